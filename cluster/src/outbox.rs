@@ -380,6 +380,16 @@ impl Outbox {
         Ok(found)
     }
 
+    /// Entries of a shard before the one at `index`, each whole, newest first.
+    pub fn entries_before(&self, shard: u32, index: u64) -> impl Iterator<Item = Result<Entry, StoreError>> + use<> {
+        let bound = |index| RowKey::span(shard, index).0;
+        self.records.range(&bound(0), &bound(index)).rev().map(|item| {
+            let (key, row) = item?;
+            let index = RowKey::decode(&key).map_or(0, |key| key.index);
+            Ok((index, Row(&row).map(|(_, record)| record.to_vec()).collect()))
+        })
+    }
+
     /// Records of a shard with this tag, in order; those of 1,000 entries at most.
     ///
     /// # Errors

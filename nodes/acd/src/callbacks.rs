@@ -245,11 +245,11 @@ impl Tenant {
         let now = self.now;
         let line = self.calls[key].line.as_deref().expect("a call in line");
         let Some(wish) = line.callback.as_deref().filter(|wish| wish.rest_until.is_none()) else { return };
-        let opening_hours = self.queues[line.queue].policy.opening_hours.as_ref();
-        if opening_hours.is_none_or(|hours| hours.is_open(now)) {
+        let queue = &self.queues[line.queue];
+        if queue.is_open_at(now) {
             return;
         }
-        let opens = opening_hours.and_then(|hours| hours.next_change(now)).unwrap_or(wish.expires);
+        let opens = queue.opens(now).unwrap_or(wish.expires);
         if let Some(wish) = self.line_mut(key).callback.as_mut() {
             wish.rest_until = Some(opens.min(wish.expires));
         }

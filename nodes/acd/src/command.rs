@@ -147,6 +147,7 @@ impl Tenant {
             }
             Kind::SetRules(asked) => self.set_rules(asked.version),
             Kind::CloseSchedule(asked) => self.close_schedule(&asked, out),
+            Kind::CloseQueue(asked) => self.close_queue(&asked, out),
             Kind::ExtendWrapUp(asked) => self.extend_wrap_up(&asked.agent, asked.seconds),
             Kind::PullCall(asked) => self.pull_call(asked.call, &asked.agent, &asked.by, out),
             Kind::GiveResult(asked) => self.give_result(&asked.agent, asked.result, asked.note, out),

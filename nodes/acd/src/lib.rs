@@ -111,8 +111,9 @@ pub type Name = std::sync::Arc<str>;
 /// The latest rules this release knows. Under 5 a configuration comes as what changed of it, and snapshots keep documents as they are
 /// on the wire; under 6 gateways tell calls apart whose INVITEs differ in their CSeq alone; under 7 who has lost an agent's phone
 /// is next in line; under 8 agents call from their phones; under 9 numbers are known however they are written; under 10 teams and
-/// regions have figures; under 11 callers go through flows; under 12 people have a desk. What else begins with rules says so where it is (`_RULES`).
-pub const RULES: u32 = 12;
+/// regions have figures; under 11 callers go through flows; under 12 people have a desk; under 13 queues are closed by hand.
+/// What else begins with rules says so where it is (`_RULES`).
+pub const RULES: u32 = 13;
 /// The latest rules that the release before this one knows: a new tenant begins with them, and has later ones from the
 /// directory when every node can follow them.
 pub const RULES_BEFORE: u32 = 4;

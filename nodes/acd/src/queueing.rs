@@ -120,7 +120,7 @@ impl Tenant {
         } else {
             (Some(row.policy.closed()), Release::Closed)
         };
-        if !row.open && self.rules >= crate::callers::RULES {
+        if !row.open && row.closed_until == 0 && self.rules >= crate::callers::RULES {
             self.calls[key].closed_by = Some(row.policy.document.schedule.as_str().into());
         }
         match action {

@@ -534,7 +534,7 @@ impl Tenant {
     pub(crate) fn look_at_the_clock(&mut self, key: QueueKey) {
         let now = self.now;
         let opening_hours = self.queues[key].policy.opening_hours.as_ref();
-        let open = opening_hours.is_none_or(|hours| hours.is_open(now));
+        let open = self.queues[key].is_open_at(now);
         let next = opening_hours.and_then(|hours| hours.next_change(now));
         // Nothing tells of a schedule that has no change within a year: it is looked at again before.
         let next = next.or_else(|| opening_hours.map(|_| now + YEAR_MS));
@@ -542,7 +542,9 @@ impl Tenant {
         let queue = &self.queues[key];
         let again =
             (queue.policy.leave().is_some() && !queue.classes.is_empty()).then(|| now + u64::from(STEP_SECONDS) * 1000);
-        let next = [next, again].into_iter().flatten().min();
+        let by_hand = Some(queue.closed_until).filter(|until| *until > now);
+        let next = [next, again, by_hand].into_iter().flatten().min();
+        self.queues[key].closed_until = by_hand.unwrap_or_default();
         self.queues[key].open = open;
         self.set_queue_alarm(key, next);
     }

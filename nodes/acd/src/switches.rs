@@ -1,6 +1,6 @@
-//! Schedules that somebody has closed by hand, until an hour or until they are opened again. Never changes the hours themselves.
+//! Schedules and queues that somebody has closed by hand, until an hour or until they are opened again. Never changes the hours themselves.
 
-use words::v1::CloseSchedule;
+use words::v1::{CloseQueue, CloseSchedule};
 
 use crate::Timestamp;
 use crate::command::{Accepted, Rejection, RejectionCode};
@@ -38,6 +38,19 @@ impl Tenant {
                     self.wake_callbacks(key);
                 }
             }
+        }
+        Ok(Accepted)
+    }
+
+    /// The same for one queue; others of its schedule stay as they are.
+    pub(crate) fn close_queue(&mut self, asked: &CloseQueue, out: &mut Output) -> Result<Accepted, Rejection> {
+        self.check_name("by", &asked.by)?;
+        let key = self.queue_key(&asked.queue)?;
+        let before = std::mem::replace(&mut self.queues[key].closed_until, asked.until_ms);
+        self.expire_queue(key, out);
+        // Callbacks rest until the hour that was said before.
+        if asked.until_ms < before {
+            self.wake_callbacks(key);
         }
         Ok(Accepted)
     }

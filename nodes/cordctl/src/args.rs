@@ -305,6 +305,19 @@ pub enum Queue {
         #[arg(long, default_value_t = 0)]
         limit: u32,
     },
+    /// Close it now, whatever its schedule says; it opens by itself.
+    Close {
+        /// The queue's name.
+        name: String,
+        /// Until this hour by the clock of the centre, such as 18:00 or "tomorrow 9:00".
+        #[arg(long, value_name = "HOUR", default_value = "tomorrow 0:00")]
+        until: String,
+    },
+    /// Take that back: it is open as its schedule says.
+    Open {
+        /// The queue's name.
+        name: String,
+    },
 }
 
 /// A kind of document that people write.

@@ -14,7 +14,7 @@ use proto::v1::{CommandId, Record, SubmitReply, WatchReply};
 use tokio::sync::{mpsc, oneshot, watch};
 
 pub use messages::{
-    Ask, ChangeMembers, CloseReplica, Decided, Drain, Durable, ForgetClient, HandOver, Look, OpenReplica,
+    Alert, Ask, ChangeMembers, CloseReplica, Decided, Drain, Durable, ForgetClient, HandOver, Look, OpenReplica,
     ProposeDirectory, ProposeTenancy, Proposed, Question, SnapshotDone, Step, Submit, TransferLead, Unreachable,
     Unwatch, Wake, Watch,
 };
@@ -84,6 +84,8 @@ pub struct ShardActor {
     decisions: BTreeMap<u64, oneshot::Sender<Decided>>,
     /// By shard and tenant: who waits for an entry about where it lives.
     tenancies: Vec<(u32, u32, Proposed)>,
+    /// By tenant: who is woken when it has changed.
+    alerted: BTreeMap<u32, Vec<mpsc::Sender<()>>>,
     next_token: AskToken,
     drain_due: bool,
     wake: Option<(u64, SpawnHandle)>,
@@ -106,6 +108,7 @@ impl ShardActor {
             questions: BTreeMap::new(),
             decisions: BTreeMap::new(),
             tenancies: Vec::new(),
+            alerted: BTreeMap::new(),
             next_token: 0,
             drain_due: false,
             wake: None,
@@ -202,6 +205,10 @@ impl ShardActor {
             for (.., done) in self.tenancies.extract_if(.., |(shard, tenant, _)| (*shard, *tenant) == changed) {
                 let _ = done.send(Ok(()));
             }
+        }
+        for alert in effects.changed.iter().filter_map(|tenant| self.alerted.get(tenant)).flatten() {
+            // One that is full was woken already.
+            let _ = alert.try_send(());
         }
         for shard in effects.gained {
             tracing::info!(shard, "leads");
@@ -326,6 +333,11 @@ on!(ForgetClient, |actor, forget| {
 on!(Watch, |actor, watch| {
     actor.watchers.insert(watch.key, watch.replies);
     actor.core.watch(watch.key, watch.request);
+});
+on!(Alert, |actor, alert| {
+    let alerted = actor.alerted.entry(alert.tenant).or_default();
+    alerted.retain(|known| !known.is_closed());
+    alerted.push(alert.changed);
 });
 on!(Unwatch, |actor, unwatch| {
     actor.watchers.remove(&unwatch.key);

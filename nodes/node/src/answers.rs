@@ -2,9 +2,11 @@
 //! another node. What a question calls a shard is a tenant's number, or 0, the directory.
 
 mod desk;
+mod ended;
 mod stats;
 
 pub(crate) use desk::News;
+use ended::info_of;
 pub use stats::{NoStats, STATS_DAYS_MAX, STATS_ROWS_MAX, checked as checked_stats};
 
 use std::{
@@ -17,10 +19,10 @@ use std::{
 };
 
 use proto::v1::{
-    AgentList, AskReply, AskRequest, CallDetail, CallExplanation, CallInfo, CallList, CallOutcome, CallPart,
-    CallRecord, DirectoryDocuments, Document, DocumentKeys, GatewayList, GetDocumentsRequest, ListCallsRequest,
-    MessageList, NodeDescription, NodeInfo, NotLeader, NothingFound, Progress, QueueInfo, QueueList, Record,
-    ReplicaInfo, ScheduleList, ShardInfo, Totals, ask_reply::About as Answer, ask_request::About, record,
+    AgentList, AskReply, AskRequest, CallDetail, CallExplanation, CallList, CallRecord, DirectoryDocuments, Document,
+    DocumentKeys, GatewayList, GetDocumentsRequest, MessageList, NodeDescription, NodeInfo, NotLeader, NothingFound,
+    Progress, QueueInfo, QueueList, Record, ReplicaInfo, ScheduleList, ShardInfo, Totals, ask_reply::About as Answer,
+    ask_request::About, record,
 };
 use tokio::sync::oneshot;
 
@@ -36,9 +38,6 @@ use crate::{
     records::{Piece, Records, figures_of, shard_of},
     translate,
 };
-
-/// Ended calls in one answer at the most.
-const ENDED_MAX: usize = 10_000;
 
 /// What others tell this start of this node from another by.
 #[derive(Debug, Clone, Default)]
@@ -145,17 +144,7 @@ impl Answers {
                     None => Ok(reply(ended_call(&self.records_of(tenant, call).await?))),
                 }
             }
-            About::Calls(list) if list.ended => {
-                let limit = usize::try_from(list.limit).unwrap_or(ENDED_MAX).min(ENDED_MAX);
-                // The question makes sure that this node has applied everything that was acknowledged.
-                let name = self.at_leader(tenant, |_, name| name.to_owned()).await?;
-                let ended = self.records.ended(&name, limit, |call| is_sought(call, list));
-                Ok(reply(Answer::Calls(CallList {
-                    calls: ended.iter().map(info_of).collect(),
-                    since_ms: self.records.ended_since().unwrap_or_default(),
-                    ..CallList::default()
-                })))
-            }
+            About::Calls(list) if list.ended => Ok(reply(Answer::Calls(self.ended(tenant, list.clone()).await?))),
             _ => self.at_leader(tenant, move |shard, _| reply(from_tenant(shard, about, now_ms))).await,
         }
     }
@@ -471,47 +460,6 @@ fn call_record(records: &[Record]) -> Option<&CallRecord> {
         Some(record::Kind::Call(call)) => Some(call),
         _ => None,
     })
-}
-
-/// Whether somebody looks for a call that has ended.
-fn is_sought(call: &CallRecord, list: &ListCallsRequest) -> bool {
-    let ListCallsRequest { queue, caller, agent, from_ms, until_ms, .. } = list;
-    let digits = |text: &str| text.chars().filter(char::is_ascii_alphanumeric).collect::<String>();
-    let talked = |part: &CallPart| part.agent == *agent;
-    (queue.is_empty() || call.queue == *queue)
-        && (agent.is_empty() || call.agent == *agent || call.parts.iter().any(talked))
-        && call.ended_ms >= *from_ms
-        && (*until_ms == 0 || call.ended_ms < *until_ms)
-        && (caller.is_empty() || {
-            let caller = digits(caller);
-            [&call.caller, &call.caller_normal].into_iter().any(|number| digits(number).contains(&caller))
-        })
-}
-
-fn info_of(call: &CallRecord) -> CallInfo {
-    let waited_until = if call.answered_ms > 0 { call.answered_ms } else { call.ended_ms };
-    CallInfo {
-        call: translate::hex(call.call),
-        state: "ended".into(),
-        number: call.number.clone(),
-        caller: call.caller.clone(),
-        queue: call.queue.clone(),
-        agent: call.agent.clone(),
-        age_ms: call.ended_ms.saturating_sub(call.offered_ms),
-        waited_ms: waited_until.saturating_sub(call.offered_ms),
-        gateway: call.gateway.clone(),
-        outcome: match call.outcome() {
-            CallOutcome::Unspecified => "",
-            CallOutcome::Completed => "completed",
-            CallOutcome::Abandoned => "abandoned",
-            CallOutcome::Refused => "refused",
-            CallOutcome::Failed => "failed",
-        }
-        .into(),
-        caller_normal: call.caller_normal.clone(),
-        ended_ms: call.ended_ms,
-        ..CallInfo::default()
-    }
 }
 
 const fn nothing() -> Answer {

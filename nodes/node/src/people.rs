@@ -368,6 +368,14 @@ impl Person {
         self.library.title(kind, &self.tenant, name)
     }
 
+    /// All queues of this person's tenant by name; none for who sees nothing of the centre.
+    pub(crate) fn queue_titles(&self) -> impl Iterator<Item = (String, String)> {
+        let kind = Kind::named("Queue").filter(|_| self.role != Role::Auditor);
+        let queues = kind.into_iter().flat_map(|kind| self.library.of_kind(kind));
+        let own = queues.filter(|document| document.tenant == self.tenant);
+        own.filter_map(|document| Some((Kind::of(document)?.1.to_owned(), document.title.clone())))
+    }
+
     fn team_named(&self, name: &str) -> Option<&Team> {
         let document = self.library.get(&Key::new(Kind::named("Team")?, &self.tenant, name.to_owned()))?;
         if let Some(document::Kind::Team(team)) = &document.kind { Some(team) } else { None }

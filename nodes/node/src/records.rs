@@ -24,6 +24,7 @@ mod figures;
 mod gaps;
 mod pieces;
 pub mod reader;
+mod search;
 #[cfg(test)]
 mod tests;
 
@@ -31,7 +32,10 @@ pub use figures::{Counted, figures_of, shard_of};
 pub use gaps::Gap;
 use gaps::Gaps;
 pub use pieces::Piece;
+pub(crate) use search::Sought;
 
+/// Clocks of tenants on one shard, and what is written down after it was.
+pub(crate) const SKEW_MS: u64 = 60_000;
 /// Bursts that may wait for the thread; then applying waits, which is the back-pressure.
 const WAITING_MAX: usize = 4_096;
 /// The latest ended calls, kept in memory for `call list --ended`.

@@ -72,6 +72,7 @@ pub const TABLE: &[(&str, Roles)] = &[
     ("Admin/GetDocuments", OPERATE),
     ("Admin/ListSchedules", CALLS),
     ("Admin/SwitchSchedule", LEAD),
+    ("Admin/SwitchQueue", LEAD),
     ("Admin/ListVersions", OPERATE),
     ("Admin/GetVersionChanges", OPERATE),
     ("Admin/RestoreVersion", OPERATE),

@@ -172,7 +172,7 @@ const DOCUMENTED: [(&str, &[&str]); 15] = [
         "change agents and calls",
         &["Admin/ChangeAgent", "Admin/HangUpCall", "Admin/ActOnCall", "Messages/Change", "Messages/ListenTo"],
     ),
-    ("close schedules", &["Admin/SwitchSchedule"]),
+    ("close schedules and queues", &["Admin/SwitchSchedule", "Admin/SwitchQueue"]),
     ("say something to everybody", &["Desk/SetNotice", "Desk/ListScreens", "Desk/SetScreen"]),
     ("reports by mail", &["Admin/ListReports"]),
     ("records", &["Admin/StreamRecords"]),

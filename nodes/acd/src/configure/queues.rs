@@ -67,6 +67,7 @@ impl Tenant {
             handled: 0,
             handle_ms: 0,
             callbacks: 0,
+            closed_until: 0,
             open: true,
             alarm: None,
         });

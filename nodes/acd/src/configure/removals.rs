@@ -90,6 +90,7 @@ impl Tenant {
     pub(super) fn remove_queue(&mut self, key: QueueKey, out: &mut Output) {
         self.queues[key].removed = true;
         self.queues[key].policy.opening_hours = None;
+        self.queues[key].closed_until = 0;
         self.look_at_the_clock(key);
         for (_, call) in self.queues[key].everybody() {
             let primary = self.calls[call].line.as_ref().is_some_and(|line| line.queue == key);

@@ -103,7 +103,9 @@ pub(crate) struct Queue {
     pub(crate) handle_ms: u64,
     /// Of those in line, who is not on the phone.
     pub(crate) callbacks: u32,
-    /// By its schedule.
+    /// By hand; 0: it is not.
+    pub(crate) closed_until: Timestamp,
+    /// By that and its schedule.
     pub(crate) open: bool,
     pub(crate) alarm: Option<Timestamp>,
 }
@@ -142,6 +144,16 @@ impl Queue {
             open += 1;
         }
         open
+    }
+
+    pub(crate) fn is_open_at(&self, at: Timestamp) -> bool {
+        at >= self.closed_until && self.policy.opening_hours.as_ref().is_none_or(|hours| hours.is_open(at))
+    }
+
+    /// When it is open next, from then on; `None`: not within a year.
+    pub(crate) fn opens(&self, from: Timestamp) -> Option<Timestamp> {
+        let from = from.max(self.closed_until);
+        if self.is_open_at(from) { Some(from) } else { self.policy.opening_hours.as_ref()?.next_change(from) }
     }
 
     /// It is closed, and nobody waits until it opens.

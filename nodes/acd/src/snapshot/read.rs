@@ -144,6 +144,7 @@ fn queue(row: &SavedQueue) -> Queue {
         handled: row.handled,
         handle_ms: row.handle_ms,
         callbacks: 0,
+        closed_until: row.closed_until,
         open: true,
         alarm: None,
     }

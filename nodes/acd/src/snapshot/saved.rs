@@ -165,6 +165,9 @@ pub(super) struct SavedQueue {
     /// From rules 12 on.
     #[prost(message, optional, tag = "30")]
     pub(super) today: Option<SavedCounts>,
+    /// From rules 13 on.
+    #[prost(uint64, tag = "31")]
+    pub(super) closed_until: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -135,6 +135,7 @@ fn queue(slot: u32, row: &Queue, demands: &Demands) -> SavedQueue {
             .collect(),
         alarm: row.alarm,
         today: counts(&row.today),
+        closed_until: row.closed_until,
     }
 }
 

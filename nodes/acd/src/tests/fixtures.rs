@@ -118,6 +118,11 @@ fn what_the_eleventh_rules_wrote_is_read_and_gone_on_with() {
 }
 
 #[test]
+fn what_the_twelfth_rules_wrote_is_read_and_gone_on_with() {
+    replay(12);
+}
+
+#[test]
 fn what_the_present_rules_wrote_is_read_and_gone_on_with() {
     if std::env::var_os("WRITE_FIXTURES").is_some() {
         write(crate::RULES);

@@ -148,7 +148,7 @@ impl Tenant {
         let mut mark = DefaultHasher::new();
         (waiting, offered, talking, longest_since_ms, agents_ready, agents_logged_in, open).hash(&mut mark);
         let Counts { offered, answered, abandoned, within_threshold, .. } = *queue.today;
-        (queue.callbacks, offered, answered, abandoned, within_threshold).hash(&mut mark);
+        (queue.callbacks, queue.closed_until, offered, answered, abandoned, within_threshold).hash(&mut mark);
         mark.finish()
     }
 
@@ -177,6 +177,7 @@ impl Tenant {
             agents_ready: queue.count(Class::Ready),
             agents_logged_in: (1..TIERS as u8).map(|tier| queue.logged_in(tier)).sum(),
             open: queue.open && !queue.policy.document.going,
+            closed_until_ms: queue.closed_until,
             ..DeskQueue::default()
         }
     }

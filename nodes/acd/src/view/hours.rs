@@ -92,7 +92,7 @@ impl View<'_> {
 
     fn way_by_queue(&self, name: &str, at: Timestamp, steps: usize) -> String {
         let Some(queue) = self.queue_row(name).filter(|_| steps < STEPS_MAX) else { return "nowhere".to_owned() };
-        if queue.policy.opening_hours.as_ref().is_none_or(|hours| hours.is_open(at)) {
+        if queue.is_open_at(at) {
             return format!("queue {name}");
         }
         format!("queue {name} is closed: {}", self.way_of(&queue.policy.closed(), at, steps + 1))

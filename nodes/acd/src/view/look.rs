@@ -238,6 +238,7 @@ impl View<'_> {
             estimate_high_ms,
             callbacks: queue.callbacks,
             open: queue.open && !queue.policy.document.going,
+            closed_until_ms: queue.closed_until,
             now: Some((*queue.counts).clone()),
             ..QueueInfo::default()
         }

@@ -23,6 +23,8 @@ cordctl queue list --waiting --unstaffed                # callers wait and nobod
 cordctl queue list -o csv > queues.csv
 cordctl queue show support
 cordctl queue show support --limit 10 --watch
+cordctl queue close support --until 14:00
+cordctl queue open support
 cordctl agent list
 cordctl agent list --skill english --sort-by state
 cordctl agent show anna

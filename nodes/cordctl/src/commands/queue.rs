@@ -1,6 +1,6 @@
-//! `cordctl queue list|show`.
+//! `cordctl queue list|show|close|open`.
 
-use proto::v1::{Counts, GetQueueRequest, ListQueuesRequest, QueueInfo, WaitingCall};
+use proto::v1::{Counts, GetQueueRequest, ListQueuesRequest, QueueInfo, SwitchQueueRequest, WaitingCall};
 use serde::Serialize;
 
 use super::agent;
@@ -12,6 +12,7 @@ use crate::{
     failure::Failure,
     listing::Listed,
     output::{Asked, Output, Page, given, lasting, or_dash, percent, plain, tenant},
+    zone,
 };
 
 /// What stands where an estimate would: one figure would be a lie.
@@ -45,8 +46,9 @@ struct View {
     calls_offered: u64,
     calls_answered: u64,
     calls_abandoned: u64,
-    /// By its schedule.
     open: bool,
+    /// By hand.
+    closed_until_ms: Option<u64>,
     /// In line without being on the phone.
     callbacks: u32,
     /// None: unknown.
@@ -88,6 +90,29 @@ pub(super) async fn run(command: Queue, cluster: &mut Cluster, output: Output) -
     match command {
         Queue::List(wanted) => list(&wanted, cluster, output).await,
         Queue::Show { name, limit } => show(name, limit, cluster, output).await,
+        Queue::Close { name, until } => switch("queue close", name, until, cluster, output).await,
+        Queue::Open { name } => switch("queue open", name, String::new(), cluster, output).await,
+    }
+}
+
+async fn switch(
+    what: &str,
+    name: String,
+    until: String,
+    cluster: &mut Cluster,
+    output: Output,
+) -> Result<String, Failure> {
+    let rpc = async |admin: &mut Admin, request| admin.switch_queue(request).await;
+    let queue = View::from(cluster.ask(what, SwitchQueueRequest { name, until, until_ms: 0 }, rpc).await?);
+    output.show(&queue, |page| {
+        page.things(cluster.asked(), std::slice::from_ref(&queue));
+        by_hand(page, &queue);
+    })
+}
+
+fn by_hand(page: &mut Page, queue: &View) {
+    if let Some(until) = queue.closed_until_ms {
+        page.pairs([("closed by hand until", plain(format!("{} ({})", zone::stamp(until), zone::name())))]);
     }
 }
 
@@ -124,6 +149,7 @@ async fn show(name: String, limit: u32, cluster: &mut Cluster, output: Output) -
     let (asked, queue) = (cluster.asked(), std::slice::from_ref(&detail.info));
     output.things(&detail, queue, |page| {
         page.things(asked, queue);
+        by_hand(page, &detail.info);
         page.line("");
         now(page, &detail.info);
         page.line("");
@@ -234,6 +260,7 @@ impl From<QueueInfo> for View {
             calls_answered: queue.calls_answered,
             calls_abandoned: queue.calls_abandoned,
             open: queue.open,
+            closed_until_ms: Some(queue.closed_until_ms).filter(|until| *until > 0),
             callbacks: queue.callbacks,
             estimate: estimate(queue.estimate_low_ms, queue.estimate_high_ms),
             now: queue.now.unwrap_or_default(),

@@ -52,6 +52,7 @@ pub(super) async fn run(asked: Stats, cluster: &mut Cluster, output: Output) -> 
         Subject::Region => ("region", Named::Document("Region")),
     };
     let request = StatsRequest {
+        together: false,
         subject: word.to_owned(),
         name: name.clone().unwrap_or_default(),
         from_ms: from_ms.unwrap_or(0),

@@ -61,6 +61,10 @@ Watch { /// The stream.
 message! { /// A Watch stream has ended.
 Unwatch { /// The stream.
     key: WatcherKey } }
+message! { /// Somebody wants to know whenever a tenant that is led here has changed.
+Alert { /// Its number.
+    tenant: u32, /// Told each time, as long as there is room.
+    changed: mpsc::Sender<()> } }
 message! { /// A change of the directory.
 ProposeDirectory { /// What.
     entry: DirectoryEntry, /// What became of it, or who leads.

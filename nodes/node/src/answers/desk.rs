@@ -1,5 +1,5 @@
-//! What desks show of a tenant, told by its leader to nodes at which somebody watches. It looks a few times a second, and only where
-//! something was applied since; what it tells is the difference.
+//! What desks show of a tenant, told by its leader to nodes at which somebody watches. It looks when something
+//! was applied to the tenant; what it tells is the difference.
 
 use std::{
     pin::Pin,
@@ -11,14 +11,14 @@ use acd::view::{Changes, Told};
 use documents::Library;
 use futures::Stream;
 use proto::v1::{DeskNews, NotLeader};
-use tokio::{sync::mpsc, time::sleep};
+use tokio::{sync::mpsc, time::sleep_until};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 use super::Answers;
-use crate::clock::now_us;
+use crate::{actor::Alert, clock::now_us};
 
-/// How often: somebody waits for the call on their screen.
+/// How often at most: somebody waits for the call on their screen.
 const EVERY: Duration = Duration::from_millis(40);
 /// Looks take a part of the time at most, however large a tenant is: the others are so many times as long as they.
 const REST: u32 = 10;
@@ -53,14 +53,17 @@ impl Answers {
             false => Err(core.leader_of_tenant(tenant)),
         });
         leads.await.ok_or_else(NotLeader::default)??;
+        let (changed, alerts) = mpsc::channel(1);
+        self.owners.place_of(home).try_send(Alert { tenant, changed }).map_err(|_| NotLeader::default())?;
         let (news, receiver) = mpsc::channel(1);
-        tokio::spawn(self.clone().tell(tenant, news));
+        tokio::spawn(self.clone().tell(tenant, alerts, news));
         Ok(Box::pin(ReceiverStream::new(receiver)))
     }
 
-    async fn tell(self, tenant: u32, news: mpsc::Sender<Result<DeskNews, Status>>) {
+    async fn tell(self, tenant: u32, mut alerts: mpsc::Receiver<()>, news: mpsc::Sender<Result<DeskNews, Status>>) {
         let (mut told, mut applied, mut whole) = (Told::default(), None, true);
         let (mut library, mut told_at) = (self.library().await, Instant::now());
+        let home = self.owners.homes().of(tenant);
         loop {
             let Some(mut seen) = self.look(tenant, applied, told, Changes::default()).await else { return };
             let (now, mut took) = (seen.applied, seen.took);
@@ -91,9 +94,18 @@ impl Answers {
                     return;
                 }
             }
+            let rested = Instant::now() + EVERY.max(took * REST);
             tokio::select! {
-                () = sleep(EVERY.max(took * REST)) => {}
+                Some(()) = alerts.recv() => {}
+                () = sleep_until((told_at + BEAT).into()) => {}
                 () = news.closed() => return,
+            }
+            if Instant::now() < rested {
+                sleep_until(rested.into()).await;
+            }
+            // Of a tenant that has moved another actor knows: whoever watches begins anew.
+            if self.owners.homes().of(tenant) != home {
+                return;
             }
         }
     }

@@ -129,13 +129,16 @@ impl<'a> Rows<'a> {
     }
 
     fn add(&mut self, mut interval: IntervalRecord) {
-        let StatsRequest { subject, name, from_ms, until_ms, intervals } = self.request;
+        let StatsRequest { subject, name, from_ms, until_ms, intervals, together } = self.request;
         if subject == "team" && interval.subject == "agent" && !interval.team.is_empty() {
             (interval.subject, interval.name) = (subject.clone(), mem::take(&mut interval.team));
         }
         let asked = interval.subject == *subject && (name.is_empty() || interval.name == *name);
         if !asked || !(*from_ms..*until_ms).contains(&interval.from_ms) {
             return;
+        }
+        if *together {
+            interval.name.clear();
         }
         let counts = interval.counts.unwrap_or_default();
         if *intervals && counts.is_empty() {
@@ -194,7 +197,7 @@ mod tests {
     use super::*;
 
     fn request(from_ms: u64, until_ms: u64, intervals: bool) -> StatsRequest {
-        StatsRequest { subject: "queue".into(), name: String::new(), from_ms, until_ms, intervals }
+        StatsRequest { subject: "queue".into(), from_ms, until_ms, intervals, ..StatsRequest::default() }
     }
 
     fn interval(name: &str, from_ms: u64, offered: u64) -> IntervalRecord {
@@ -230,6 +233,14 @@ mod tests {
             rows.add(IntervalRecord { subject: "agent".into(), ..interval("a", 20, 100) });
             assert_eq!(told(rows), expected);
         }
+    }
+
+    #[test]
+    fn together_there_is_one_row_an_interval_however_many_names_there_are() {
+        let request = StatsRequest { together: true, ..request(10, 30, true) };
+        let mut rows = Rows::new(&request);
+        (0..60_000).for_each(|number| rows.add(interval(&number.to_string(), 10 + number % 2 * 10, 1)));
+        assert_eq!(told(rows), [(String::new(), 10, 15, 30_000), (String::new(), 20, 25, 30_000)]);
     }
 
     #[test]

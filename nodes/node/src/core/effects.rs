@@ -44,6 +44,8 @@ pub struct Effects {
     pub gained: Vec<u32>,
     /// Shard and tenant of entries about where a tenant lives.
     pub tenancies: Vec<(u32, u32)>,
+    /// Tenants that this node leads and to which something was applied, or that it leads no more.
+    pub changed: Vec<u32>,
     /// Commands about calls that this node, as their leader, has decided.
     pub settled: Vec<Settled>,
     /// Commands applied by this replica, for metrics.

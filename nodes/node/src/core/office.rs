@@ -206,6 +206,7 @@ impl Office {
 
     /// What was proposed may or may not be committed by the next leader; senders ask again with the same ids.
     pub(super) fn lose_lead(&mut self, next: &NotLeader, effects: &mut Effects) {
+        effects.changed.push(self.tenant);
         for (id, pending) in std::mem::take(&mut self.pending) {
             if let Asker::Client(client) = pending.asker {
                 let result = if pending.in_flight {
@@ -370,6 +371,7 @@ impl Office {
         effects: &mut Effects,
     ) {
         self.batches.one_is_over();
+        effects.changed.push(self.tenant);
         if let Some(state) = state {
             self.watchers.tell_changes(now_us, output.orders, state, effects);
         }

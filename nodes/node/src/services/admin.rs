@@ -7,10 +7,10 @@ use proto::v1::{
     GatewayList, GetAgentRequest, GetCallRequest, GetDocumentsRequest, GetQueueRequest, GetStatusRequest,
     GetVersionChangesRequest, HangUpCallRequest, ListAgentsRequest, ListCallsRequest, ListGatewaysRequest,
     ListNodesRequest, ListQueuesRequest, ListReportsRequest, ListSchedulesRequest, ListShardsRequest,
-    ListVersionsRequest, NodeList, QueueDetail, QueueList, RecallRequest, Recollection, ReportList, ReportMail,
-    RestoreVersionRequest, ScheduleInfo, ScheduleList, ShardList, StatsReply, StatsRequest, Status as Overview,
-    StreamRecordsRequest, SwitchScheduleRequest, TalliesReply, TalliesRequest, VersionList, WatchStatusRequest,
-    admin_server, ask_reply, ask_request::About, command,
+    ListVersionsRequest, NodeList, QueueDetail, QueueInfo, QueueList, RecallRequest, Recollection, ReportList,
+    ReportMail, RestoreVersionRequest, ScheduleInfo, ScheduleList, ShardList, StatsReply, StatsRequest,
+    Status as Overview, StreamRecordsRequest, SwitchQueueRequest, SwitchScheduleRequest, TalliesReply, TalliesRequest,
+    VersionList, WatchStatusRequest, admin_server, ask_reply, ask_request::About, command,
 };
 use tonic::{Request, Response, Status, Streaming};
 
@@ -149,15 +149,19 @@ impl admin_server::Admin for AdminService {
         if request.refused && !request.ended {
             return Ok(Response::new(CallList { refused, ..CallList::default() }));
         }
-        let (mut calls, mut since_ms) = (Vec::new(), 0);
-        for reply in self.asker.ask_all(&scope, About::Calls(request)).await? {
+        let tenants = self.asker.tenants(&scope).await?;
+        if request.search.is_some() && tenants.len() > 1 {
+            return Err(Status::invalid_argument("search: it is of one tenant, and there are several: name one"));
+        }
+        let (mut calls, mut since_ms, mut rest) = (Vec::new(), 0, None);
+        for reply in self.asker.ask_each(&tenants, About::Calls(request)).await? {
             if let ask_reply::About::Calls(list) = reply {
-                since_ms = list.since_ms.max(since_ms);
+                (since_ms, rest) = (list.since_ms.max(since_ms), list.rest);
                 calls.extend(list.calls);
             }
         }
         reach.calls(&mut calls);
-        Ok(Response::new(CallList { calls, refused, since_ms }))
+        Ok(Response::new(CallList { calls, refused, since_ms, rest }))
     }
 
     async fn get_call(&self, request: Request<GetCallRequest>) -> Result<Response<CallDetail>, Status> {
@@ -252,6 +256,12 @@ impl admin_server::Admin for AdminService {
         let (person, scope) = (who(&request, ""), Scope::of(&request)?);
         Reach::of(&request).whole("a schedule of the whole tenant")?;
         self.close_schedule(&scope, request.into_inner(), person).await.map(Response::new)
+    }
+
+    async fn switch_queue(&self, request: Request<SwitchQueueRequest>) -> Result<Response<QueueInfo>, Status> {
+        let (person, scope) = (who(&request, ""), Scope::of(&request)?);
+        Reach::of(&request).queue(&request.get_ref().name)?;
+        self.close_queue(&scope, request.into_inner(), person).await.map(Response::new)
     }
 
     async fn list_versions(&self, request: Request<ListVersionsRequest>) -> Result<Response<VersionList>, Status> {

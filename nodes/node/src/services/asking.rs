@@ -16,6 +16,7 @@ use super::{
     scope::{Scope, named},
 };
 use crate::{
+    directory::Directory,
     members::Members,
     pump,
     recall::everywhere,
@@ -42,6 +43,18 @@ impl Asker {
     /// The tenants that a question is about: asked of the directory, so that it meets all of them.
     pub(super) async fn tenants(&self, scope: &Scope) -> Result<Vec<TenantRow>, Status> {
         scope.of_these(self.rows().await?.tenants)
+    }
+
+    /// The same for who needs their names and numbers alone. These never change, so one tenant is looked for nearby first: what
+    /// people do at their desks all day does not wait for the directory's leader.
+    async fn numbered(&self, scope: &Scope) -> Result<Vec<TenantRow>, Status> {
+        if let Some(name) = scope.in_records().map(|name| documents::tenant_name(name).to_owned()) {
+            let look = move |directory: &Directory| directory.tenants().find(|row| row.name == name).cloned();
+            if let Some(row) = self.shards.answers().directory_nearby(look).await.flatten() {
+                return Ok(vec![row]);
+            }
+        }
+        self.tenants(scope).await
     }
 
     /// The directory as its leader has it, without the documents, of which there are many.
@@ -81,7 +94,7 @@ impl Asker {
 
     /// A question about one thing, wherever it is; None when no tenant has it. Of several the first by number.
     pub(super) async fn find(&self, scope: &Scope, about: About) -> Result<Option<(u32, ask_reply::About)>, Status> {
-        for rows in self.tenants(scope).await?.chunks(TENANTS_AT_ONCE) {
+        for rows in self.numbered(scope).await?.chunks(TENANTS_AT_ONCE) {
             let replies = join_all(rows.iter().map(|row| self.ask(row.number, about.clone()))).await;
             for (row, reply) in rows.iter().zip(replies) {
                 match reply? {

@@ -119,6 +119,7 @@ impl DeskService {
             breaks: centre.map(|centre| centre.breaks.clone()).unwrap_or_default(),
             results: centre.map(|centre| centre.results.clone()).unwrap_or_default(),
             zone: person.zone(),
+            queues: person.queue_titles().collect(),
         })
     }
 

@@ -1,10 +1,10 @@
-//! Business time for people: whether a schedule is open at an hour, and closing one by hand. What is open is a tenant's decision.
+//! Business time for people: whether a schedule is open at an hour, and closing one or a queue by hand. What is open is a tenant's decision.
 
 use std::collections::BTreeMap;
 
 use proto::v1::{
-    CloseSchedule, ListSchedulesRequest, ScheduleInfo, ScheduleList, SwitchScheduleRequest, TenantRow, ask_reply,
-    ask_request::About, command::Kind,
+    CloseQueue, CloseSchedule, GetQueueRequest, ListSchedulesRequest, QueueInfo, ScheduleInfo, ScheduleList,
+    SwitchQueueRequest, SwitchScheduleRequest, TenantRow, ask_reply, ask_request::About, command::Kind,
 };
 use tonic::Status;
 
@@ -42,28 +42,59 @@ impl AdminService {
     ) -> Result<ScheduleInfo, Status> {
         let SwitchScheduleRequest { name, until, until_ms } = asked;
         let about = || About::Schedules(ListSchedulesRequest { name: name.clone(), ..ListSchedulesRequest::default() });
-        let all = self.asker.tenants(scope).await?;
-        let mut rows = Vec::new();
-        for (row, reply) in all.iter().zip(self.asker.ask_each(&all, about()).await?) {
-            if !told(reply)?.is_empty() {
-                rows.push(row);
-            }
-        }
-        let [row] = rows.as_slice() else {
-            return Err(match rows.len() {
-                0 => missing("schedule", &name, "schedule list"),
-                _ => Status::invalid_argument(format!("several tenants have a schedule {name}: name one by --tenant")),
-            });
-        };
-        let until_ms = if until.is_empty() { until_ms } else { self.moment(row, &until).await? };
-        if until_ms != 0 && until_ms <= now_us() / 1_000 {
-            return Err(Status::invalid_argument("until is over already"));
-        }
+        let row = &self.owner(scope, ("schedule", &name), about(), |reply| Ok(!told(reply)?.is_empty())).await?;
+        let until_ms = self.until(row, &until, until_ms).await?;
         let close = CloseSchedule { schedule: name.clone(), until_ms, by: person };
         self.asker.change(row.number, Kind::CloseSchedule(close)).await?;
         let found = self.asker.ask_each(std::slice::from_ref(row), about()).await?;
         let found = found.into_iter().next().map(told).transpose()?.and_then(|all| all.into_iter().next());
         found.ok_or_else(|| missing("schedule", &name, "schedule list"))
+    }
+
+    /// `by` is who asks.
+    pub(super) async fn close_queue(
+        &self,
+        scope: &Scope,
+        asked: SwitchQueueRequest,
+        by: String,
+    ) -> Result<QueueInfo, Status> {
+        let SwitchQueueRequest { name, until, until_ms } = asked;
+        let about = || About::Queue(GetQueueRequest { name: name.clone(), limit: 1 });
+        let info = |reply| if let ask_reply::About::Queue(queue) = reply { queue.info } else { None };
+        let row = self.owner(scope, ("queue", &name), about(), |reply| Ok(info(reply).is_some())).await?;
+        let until_ms = self.until(&row, &until, until_ms).await?;
+        self.asker.change(row.number, Kind::CloseQueue(CloseQueue { queue: name.clone(), until_ms, by })).await?;
+        let found = self.asker.ask_each(&[row], about()).await?;
+        found.into_iter().find_map(info).ok_or_else(|| missing("queue", &name, "queue list"))
+    }
+
+    /// The one tenant that has a thing of this name: nothing is closed by a guess.
+    async fn owner(
+        &self,
+        scope: &Scope,
+        (kind, name): (&str, &str),
+        about: About,
+        has: impl Fn(ask_reply::About) -> Result<bool, Status>,
+    ) -> Result<TenantRow, Status> {
+        let all = self.asker.tenants(scope).await?;
+        let replies = self.asker.ask_each(&all, about).await?;
+        let mut owner = None;
+        for (row, reply) in all.into_iter().zip(replies) {
+            if has(reply)? && owner.replace(row).is_some() {
+                let why = format!("several tenants have a {kind} {name}: name one by --tenant");
+                return Err(Status::invalid_argument(why));
+            }
+        }
+        owner.ok_or_else(|| missing(kind, name, &format!("{kind} list")))
+    }
+
+    /// Until when something is closed, said in words or else in milliseconds; 0 opens it.
+    async fn until(&self, row: &TenantRow, words: &str, ms: u64) -> Result<u64, Status> {
+        let until_ms = if words.is_empty() { ms } else { self.moment(row, words).await? };
+        if until_ms != 0 && until_ms <= now_us() / 1_000 {
+            return Err(Status::invalid_argument("until is over already"));
+        }
+        Ok(until_ms)
     }
 
     /// An hour by the clock of the tenant's centre.

@@ -21,7 +21,9 @@ impl AdminService {
     pub(super) async fn stats(&self, request: Request<StatsRequest>) -> Result<Response<StatsReply>, Status> {
         let (scope, reach) = (Scope::of(&request)?, Reach::of(&request));
         let of = request.metadata().get(STATS_OF).map(|shard| shard.to_str().ok().and_then(|shard| shard.parse().ok()));
-        let request = checked_stats(request.into_inner(), now_us() / 1_000).map_err(Status::invalid_argument)?;
+        let mut request = checked_stats(request.into_inner(), now_us() / 1_000).map_err(Status::invalid_argument)?;
+        // Who sees some names alone has the others taken out below.
+        request.together &= matches!(reach, Reach::All);
         match of {
             Some(Some(shard)) => self.stats_of(shard, request).await,
             Some(None) => Err(Status::invalid_argument(format!("{STATS_OF} is a shard's number"))),

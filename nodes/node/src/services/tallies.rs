@@ -11,11 +11,10 @@ use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status, metadata::MetadataMap};
 
 use super::{admin::AdminService, reach::Reach};
+use crate::records::SKEW_MS;
 
 /// How long it may read.
 const READING_MAX: Duration = Duration::from_secs(8);
-/// Clocks of tenants on one shard, and what is written down after it was.
-const SKEW_MS: u64 = 60_000;
 /// Rows in one answer.
 const ROWS_MAX: usize = 10_000;
 /// Calls with a result.

@@ -81,8 +81,7 @@ pub(super) fn build(tenant: &mut Tenant, saved: &[SavedQueue]) -> Result<()> {
             return Err(BROKEN("queue pools"));
         }
         tenant.queues[key].pools = pools;
-        let opening_hours = tenant.queues[key].policy.opening_hours.as_ref();
-        tenant.queues[key].open = opening_hours.is_none_or(|hours| hours.is_open(tenant.now));
+        tenant.queues[key].open = tenant.queues[key].is_open_at(tenant.now);
         tenant.set_queue_alarm(key, row.alarm);
     }
     for key in tenant.agents.keys() {

@@ -5,8 +5,8 @@ use crate::tests::whom;
 use crate::*;
 use words::v1::{
     AdvanceClock, AnswerLeg, AnswerLookUp, AttachGateway, CancelCallback, ChangeCall, ChangeMessage, ChooseAgents,
-    ClearCall, CloseSchedule, ConfirmLeg, ConsultCall, ControlCall, DrainGateway, EndLeg, EndMail, EndRecording,
-    EndRobot, EndSpeech, ExtendWrapUp, GiveResult, HoldLeg, Kept, LogInAgent, LogOutAgent, LoseGateway,
+    ClearCall, CloseQueue, CloseSchedule, ConfirmLeg, ConsultCall, ControlCall, DrainGateway, EndLeg, EndMail,
+    EndRecording, EndRobot, EndSpeech, ExtendWrapUp, GiveResult, HoldLeg, Kept, LogInAgent, LogOutAgent, LoseGateway,
     MakeAgentNotReady, MakeAgentReady, OfferCall, PressDigits, PullCall, ReferLeg, RegisterContact, RequestCallback,
     SetRules, TakeLead, TransferCall, command::Kind,
 };
@@ -161,6 +161,11 @@ impl World {
                 let note = if self.tenant.rules >= 12 { self.text(&["", "calls again"]) } else { String::new() };
                 Kind::GiveResult(GiveResult { agent, result: self.text(&["sold", "lost"]), note })
             }
+            992..995 if self.tenant.rules >= 13 => Kind::CloseQueue(CloseQueue {
+                queue: self.text(&["q0", "q1", "x"]),
+                until_ms: if self.dice.bool() { self.tenant.now + self.dice.u64(0..200_000) } else { 0 },
+                by: self.text(&["", "kim"]),
+            }),
             _ => Kind::AdvanceClock(AdvanceClock {}),
         }
     }

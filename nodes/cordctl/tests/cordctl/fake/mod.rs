@@ -336,6 +336,12 @@ impl Admin for Fake {
         Ok(Response::new(ScheduleInfo { name, open: !closed, because, at_ms: START_MS, ..ScheduleInfo::default() }))
     }
 
+    async fn switch_queue(&self, request: Request<SwitchQueueRequest>) -> Answer<QueueInfo> {
+        let SwitchQueueRequest { name, until, .. } = request.into_inner();
+        let closed_until_ms = if until.is_empty() { 0 } else { START_MS };
+        Ok(Response::new(QueueInfo { name, open: until.is_empty(), closed_until_ms, ..QueueInfo::default() }))
+    }
+
     async fn delete(&self, request: Request<DeleteRequest>) -> Answer<ApplyReply> {
         let DeleteRequest { kind, names, .. } = request.into_inner();
         let change = |name| DocumentChange {

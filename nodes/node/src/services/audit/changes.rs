@@ -6,7 +6,7 @@ use proto::v1::{
     ActOnCallRequest, AddShardsRequest, AgentChange, ApplyRequest, ChangeAgentRequest, ChangeMessageRequest,
     ChangeNodeRequest, Command, DeleteRequest, DrainGatewayRequest, EndSessionRequest, HangUpCallRequest,
     MoveLeadRequest, MoveTenantRequest, NodeWish, RaiseRulesRequest, RemoveSecretRequest, RestoreVersionRequest,
-    SaveRequest, SetNoticeRequest, SetScreenRequest, SetSecretRequest, SwitchScheduleRequest,
+    SaveRequest, SetNoticeRequest, SetScreenRequest, SetSecretRequest, SwitchQueueRequest, SwitchScheduleRequest,
     act_on_call_request::Action, command::Kind,
 };
 use words::Value;
@@ -45,6 +45,7 @@ pub fn changes(path: &str) -> Option<Change> {
         "Admin/Apply" => ("Admin.Apply", Some(|bytes| told(bytes, apply))),
         "Admin/Delete" => ("Admin.Delete", Some(|bytes| told(bytes, delete))),
         "Admin/SwitchSchedule" => ("Admin.SwitchSchedule", Some(|bytes| told(bytes, switch_schedule))),
+        "Admin/SwitchQueue" => ("Admin.SwitchQueue", Some(|bytes| told(bytes, switch_queue))),
         "Messages/Change" => ("Messages.Change", Some(|bytes| told(bytes, change_message))),
         "Admin/RestoreVersion" => ("Admin.RestoreVersion", Some(|bytes| told(bytes, restore_version))),
         "Admin/DrainGateway" => ("Admin.DrainGateway", Some(|bytes| told(bytes, drain_gateway))),
@@ -139,6 +140,11 @@ fn delete(request: &DeleteRequest) -> Option<Told> {
 fn switch_schedule(request: &SwitchScheduleRequest) -> Option<Told> {
     let opens = request.until.is_empty() && request.until_ms == 0;
     about(format!("schedule {}: {}", cut(&request.name), if opens { "open" } else { "close" }), "")
+}
+
+fn switch_queue(request: &SwitchQueueRequest) -> Option<Told> {
+    let opens = request.until.is_empty() && request.until_ms == 0;
+    about(format!("queue {}: {}", cut(&request.name), if opens { "open" } else { "close" }), "")
 }
 
 fn change_message(request: &ChangeMessageRequest) -> Option<Told> {
