@@ -13,6 +13,7 @@ mod look;
 mod metrics;
 mod nodes;
 mod session;
+mod texts;
 mod tls;
 
 use std::{
@@ -33,6 +34,7 @@ use limits::Limits;
 use metrics::Metrics;
 use nodes::Nodes;
 use session::Origins;
+use texts::Texts;
 use tls::Tls;
 
 /// How long pages may take to end what they asked for, after SIGTERM.
@@ -42,6 +44,7 @@ const END_MAX: Duration = Duration::from_secs(2);
 struct Desk {
     pages: Pages,
     words: Words,
+    texts: Texts,
     nodes: Nodes,
     origins: Origins,
     limits: Limits,
@@ -62,6 +65,7 @@ pub async fn run(config: DeskConfig, stop: impl Future<Output = ()>) -> anyhow::
     let desk = Arc::new(Desk {
         pages: Pages::open(&config.phones, config.visitor.is_some())?,
         words: Words::new()?,
+        texts: Texts::default(),
         nodes: Nodes::new(&config.nodes, &config.trust)?,
         origins,
         limits: Limits::default(),

@@ -29,7 +29,6 @@ use tonic::Code;
 use crate::{
     Desk,
     door::Connected,
-    json,
     limits::Place,
     nodes::{Answer, Question, is_passing},
     session,
@@ -179,8 +178,7 @@ impl Page {
 
     async fn say(&self, socket: &mut Socket, news: Bytes) -> bool {
         self.desk.metrics.news.inc();
-        let text = json::write(self.kind.clone(), news).ok().and_then(|text| String::from_utf8(text).ok());
-        match text {
+        match self.desk.texts.of(&self.kind, &news) {
             Some(text) => write(socket, Message::text(text)).await,
             None => false,
         }
