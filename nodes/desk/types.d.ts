@@ -12,6 +12,7 @@ export interface Session {
   breaks: string[];
   results: string[];
   zone: string;
+  queues: Record<string, string>;
 }
 
 export interface PhoneLogin {
@@ -122,6 +123,7 @@ export interface DeskAgent {
 }
 
 export interface DeskQueue {
+  closed_until_ms: number;
   name: string;
   title: string;
   waiting: number;
@@ -192,6 +194,14 @@ export interface CallInfo {
   ended_ms: number;
   waited_ms: number;
   outcome: string;
+}
+
+export interface PromptRow {
+  name: string;
+  language: string;
+  sound: string;
+  is_made: boolean;
+  fault: string;
 }
 
 export interface Tally {

@@ -23,6 +23,7 @@ import { w } from './words.js';
  * @typedef {object} Here
  * @property {Session} session
  * @property {Centre} centre
+ * @property {boolean} leads may change what others do
  * @property {import('./voice.js').Voice | undefined} phone of the page; nothing where people have phones of their own
  */
 
@@ -47,6 +48,8 @@ const SCREEN = 'screen';
 
 /** Sessions last for hours. */
 const RENEW_MS = 600_000;
+/** Nobody is at a television to try again. */
+const TELEVISION_MS = 5000;
 
 /** The link of one, in the address. */
 const television = /^#tv=([\w-]+)/.exec(location.hash)?.[1];
@@ -64,7 +67,7 @@ function enter(why = '') {
 async function begin(session) {
   const watches = WATCHERS.includes(session.role);
   const centre = new Centre(watches);
-  const here = { session, centre, phone: await voice(session) };
+  const here = { session, centre, leads: LEADERS.includes(session.role), phone: await voice(session) };
   const names = session.role === SCREEN ? ['wall'] : watches ? ['lead', 'wall', 'reports', 'contacts'] : ['desk', 'wall'];
   if (EDITORS.includes(session.role)) names.push('configuration');
   /** @type {View | undefined} */
@@ -106,11 +109,15 @@ async function begin(session) {
     const target = event.target instanceof Element ? event.target : document.body;
     const writes = target.closest('input, select, textarea, dialog, [popover]');
     if (writes || event.ctrlKey || event.altKey || event.metaKey || event.repeat || !bar.keys()) return;
-    if (view?.key?.(event.key.toLowerCase())) event.preventDefault();
+    // A Russian keyboard has the same keys in the same places.
+    const key = (/^[ -~]+$/.test(event.key) ? event.key : event.code.replace('Key', '')).toLowerCase();
+    if (view?.key?.(key) || bar.key(key)) event.preventDefault();
   };
   const over = (/** @type {string} */ why) => {
     view?.end?.();
     centre.close();
+    here.phone?.removeEventListener('change', bar.update);
+    document.body.classList.remove('stale');
     here.phone?.stop();
     clearInterval(renewal);
     window.removeEventListener('hashchange', choose);
@@ -121,9 +128,11 @@ async function begin(session) {
   // A session that is half over is renewed when it is asked about.
   const renewal = setInterval(async () => {
     const renewed = await ask('Desk/GetSession').catch(() => undefined);
+    Object.assign(session, renewed);
     if (renewed?.phone) here.phone?.renew(renewed.phone);
   }, RENEW_MS);
   centre.addEventListener('change', update);
+  here.phone?.addEventListener('change', bar.update);
   centre.addEventListener('ended', () => over(television ? w.linkOver : w.sessionOver));
   window.addEventListener('hashchange', choose);
   document.addEventListener('keydown', press);
@@ -133,11 +142,17 @@ async function begin(session) {
 }
 
 if (television) speakWith(television);
-const back = comeBack();
-try {
-  await begin(await (back ?? ask('Desk/GetSession')));
-} catch (error) {
-  if (!(error instanceof Refused)) throw error;
-  if (back) enter(why(error));
-  else enter(error.code === 'Unauthenticated' ? '' : w.unavailable);
+
+/** @param {Promise<Session> | undefined} [back] of who comes back from their company's log-in */
+async function start(back) {
+  try {
+    await begin(await (back ?? ask('Desk/GetSession')));
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error;
+    const isAway = error.code !== 'Unauthenticated';
+    enter(back ? why(error) : isAway ? w.unavailable : '');
+    if (television && isAway) setTimeout(() => start(), TELEVISION_MS);
+  }
 }
+
+await start(comeBack());

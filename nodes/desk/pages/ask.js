@@ -30,7 +30,7 @@ const NOTICE_MS = 8000;
  * @param {string} title
  * @param {string} action the word on the button that does it
  * @param {Field[]} fields
- * @param {{ text?: string, grave?: boolean }} [more]
+ * @param {{ text?: string, grave?: boolean, below?: HTMLElement[], changed?: (values: Record<string, string>) => void }} [more]
  * @returns {Promise<Record<string, string> | undefined>}
  */
 export function askFor(title, action, fields, more = {}) {
@@ -42,16 +42,17 @@ export function askFor(title, action, fields, more = {}) {
     return el('label', {}, el('span', {}, field.label), input);
   });
   const cancel = button(w.cancel, () => dialog.close());
-  const form = el('form', { method: 'dialog' }, el('h2', { id: 'ask-title' }, title), more.text && el('p', {}, more.text), ...inputs,
+  const form = el('form', { method: 'dialog' }, el('h2', { id: 'ask-title' }, title), more.text && el('p', {}, more.text), ...inputs, ...more.below ?? [],
     el('footer', {}, cancel, el('button', { type: 'submit', className: more.grave ? 'grave' : 'main', value: 'do' }, action)));
   const dialog = el('dialog', { 'aria-labelledby': 'ask-title' }, form);
+  const values = () => Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value)]));
+  form.addEventListener('change', () => more.changed?.(values()));
   document.body.append(dialog);
   dialog.showModal();
   return new Promise((resolve) => {
     dialog.addEventListener('close', () => {
-      const values = Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value)]));
       dialog.remove();
-      resolve(dialog.returnValue === 'do' ? values : undefined);
+      resolve(dialog.returnValue === 'do' ? values() : undefined);
     });
   });
 }

@@ -10,6 +10,8 @@ import * as clock from './clock.js';
 
 /** News come at least every 5 seconds; the rest is for the way. */
 const SILENCE_MS = 7000;
+/** A socket that says nothing for so long leads nowhere: after a sleep, or in another network, nobody closes it. */
+const DEAD_MS = 12000;
 const AGAIN_MS = [300, 1000, 2000, 5000];
 
 /** Events: `change`, at most one for each picture on the screen; `ended`, when the session is over. */
@@ -30,6 +32,7 @@ export class Centre extends EventTarget {
   fresh = false;
 
   #heard = 0;
+  #begun = 0;
   #tries = 0;
   #due = false;
   /** @type {WebSocket | undefined} */
@@ -57,6 +60,7 @@ export class Centre extends EventTarget {
   #connect() {
     const socket = open(`/live${this.query}`);
     this.#socket = socket;
+    this.#begun = performance.now();
     socket.addEventListener('message', (event) => this.#hear(JSON.parse(event.data)));
     socket.addEventListener('close', () => {
       if (this.#socket !== socket) return;
@@ -107,6 +111,11 @@ export class Centre extends EventTarget {
       this.fresh = false;
       clock.stop(this.at_ms);
       this.#changed();
+    }
+    if (performance.now() - Math.max(this.#heard, this.#begun) > DEAD_MS) {
+      const dead = this.#socket;
+      this.#connect();
+      dead?.close();
     }
   }
 

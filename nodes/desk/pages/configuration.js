@@ -3,6 +3,7 @@ import { ask } from './api.js';
 import { askFor, attempt } from './ask.js';
 import * as clock from './clock.js';
 import { button, el, fill, list, say, show } from './el.js';
+import { sounds } from './prompts.js';
 import { w } from './words.js';
 
 /** @typedef {import('../types').ApplyReply} Reply */
@@ -83,6 +84,7 @@ export function configuration() {
     const { yaml } = await ask('Admin/GetDocuments', { kind: kind.value, name });
     [open, text.value, checked] = [name, yaml, undefined];
     edited();
+    fill(told, kind.value === 'Prompt' && sounds(name));
   }
 
   /** What the text would change. */
@@ -112,7 +114,8 @@ export function configuration() {
     }
     checked = undefined;
     edited();
-    fill(told, el('p', { className: 'done' }, `${w.savedAs} ${reply.version}`), difference(reply));
+    fill(told, el('p', { className: 'done' }, `${w.savedAs} ${reply.version}`), difference(reply),
+      kind.value === 'Prompt' && sounds(reply.changes[0]?.name ?? open));
     await load();
     await history.load();
   }

@@ -10,11 +10,13 @@ import { named, w } from './words.js';
 /** @typedef {import('../types').CallInfo} Info */
 /** @typedef {Record<string, any>} Record_ */
 
-/** In one answer, the latest first. */
+/** The latest so many that are found; earlier ones are found by their day. */
 const CALLS_MAX = 1000;
 const NUMBER = /^\+?[\d\s()/.-]{3,}$/;
 /** Until somebody has written a word. */
 const TYPING_MS = 300;
+/** Within one millisecond a talk and the end come after what has led to them. */
+const LAST = 0.5;
 
 /**
  * @param {import('./app.js').Here} here
@@ -25,7 +27,7 @@ export function contacts({ centre, session }) {
   /** @type {import('./table.js').Column<Info>[]} */
   const columns = [
     { title: w.caller, value: (call) => call.caller || w.unknownCaller },
-    { title: w.began, value: (call) => call.ended_ms, tell: (cell, call) => fill(cell, clock.moment(call.ended_ms)), figure: true },
+    { title: w.ended, value: (call) => call.ended_ms, tell: (cell, call) => fill(cell, clock.moment(call.ended_ms)), figure: true },
     { title: w.number, value: (call) => call.number },
     { title: w.queue, value: (call) => centre.queues.get(call.queue)?.title || call.queue },
     { title: w.agent, value: (call) => centre.agents.get(call.agent)?.title || call.agent },
@@ -37,15 +39,18 @@ export function contacts({ centre, session }) {
   const field = el('input', { type: 'search', placeholder: w.searchContacts, 'aria-label': w.searchContacts, autocomplete: 'off' });
   const zone = session.zone || 'UTC';
   const day = el('input', { type: 'date', max: days.date(clock.now(), zone), 'aria-label': w.day });
-  const since = el('p', { className: 'quiet' });
+  const since = el('p', { className: 'quiet', role: 'status' });
 
   /** @param {Info} call */
   async function tell(call) {
     const told = await attempt(() => ask('Admin/ExplainCall', { call: call.call }));
     if (!told) return;
-    const lines = told.records.flatMap((/** @type {Record_} */ record) => chapter(record, centre)).sort((/** @type {[number, string]} */ one, /** @type {[number, string]} */ other) => one[0] - other[0]);
+    // Of what happened in one moment the call's own beginning comes first.
+    const lines = told.records.toSorted((/** @type {Record_} */ one, /** @type {Record_} */ other) => Number(!one['call']) - Number(!other['call']))
+      .flatMap((/** @type {Record_} */ record) => chapter(record, centre)).sort((/** @type {[number, string]} */ one, /** @type {[number, string]} */ other) => one[0] - other[0]);
     fill(story, el('h2', {}, call.caller || w.unknownCaller), el('ol', { className: 'story' }, ...lines.map((/** @type {[number, string]} */ [at, text]) => (
       el('li', {}, el('time', { className: 'quiet' }, clock.exactly(at)), el('span', {}, text))))));
+    story.scrollIntoView({ block: 'nearest' });
   }
 
   /** @type {Info[]} */
@@ -55,19 +60,31 @@ export function contacts({ centre, session }) {
   /** Titles come with the centre. */
   const update = () => found.update(known);
 
-  /** Numbers, agents and days are looked for in all that is at hand, other words in what is shown. */
+  /** Numbers, agents, queues and days are looked for in all that is written down, other words in what is shown. */
   async function look() {
     const [turn, words] = [++asked, field.value.trim()];
-    const isNumber = NUMBER.test(words);
-    const named = words.length > 1 && [...centre.agents.values()].filter((agent) => `${agent.name} ${agent.title}`.toLowerCase().includes(words.toLowerCase()));
-    const agent = named && named.length === 1 ? named[0]?.name : undefined;
+    const only = (/** @type {Map<string, { name: string, title: string }>} */ rows) => {
+      const [all, word] = [[...rows.values()], words.toLowerCase()];
+      const fit = all.filter((row) => word.length > 1 && `${row.name} ${row.title}`.toLowerCase().includes(word));
+      return (fit.length === 1 ? fit[0] : fit.find((row) => [row.name, row.title].some((name) => name.toLowerCase() === word)))?.name;
+    };
+    const [agent, queue] = [only(centre.agents), only(centre.queues)];
+    const sought = NUMBER.test(words) ? { caller: words } : agent ? { agent } : queue ? { queue } : undefined;
     const span = day.value ? { from_ms: days.midnight(day.value, zone), until_ms: days.midnight(days.shift(day.value, 1), zone) } : {};
-    const told = await attempt(() => ask('Admin/ListCalls', { ended: true, limit: CALLS_MAX, ...span, ...(isNumber && { caller: words }), ...(agent && { agent }) }));
-    if (!told || turn !== asked) return;
-    known = told.calls;
-    found.search(isNumber || agent ? '' : words);
-    update();
-    say(since, told.since_ms ? `${w.contactsSince} ${clock.moment(told.since_ms)}` : '');
+    /** @type {Info[]} */
+    const calls = [];
+    say(since, w.searching);
+    // Each answer has looked at a part, and says where the next one begins.
+    for (let search = {}; search;) {
+      const told = await attempt(() => ask('Admin/ListCalls', { ended: true, limit: CALLS_MAX, search, ...span, ...sought }));
+      if (turn !== asked) return;
+      calls.push(...told?.calls ?? []);
+      known = calls;
+      found.search(sought ? '' : words);
+      update();
+      search = calls.length < CALLS_MAX && told?.rest;
+      if (!search) say(since, told?.since_ms ? `${w.contactsSince} ${clock.moment(told.since_ms)}` : '');
+    }
   }
 
   /** @type {number | undefined} */
@@ -81,7 +98,10 @@ export function contacts({ centre, session }) {
   return {
     node: el('div', { className: 'lead' }, el('header', {}, el('h1', { className: 'unseen' }, w.views.contacts), field, day, since), el('div', { className: 'two' }, found.node, story)),
     update,
-    end: () => clearTimeout(pause),
+    end() {
+      clearTimeout(pause);
+      asked += 1;
+    },
   };
 }
 
@@ -95,11 +115,15 @@ function chapter(record, centre) {
   const agent = (/** @type {string} */ name) => centre.agents.get(name)?.title || name;
   const queue = (/** @type {string} */ name) => centre.queues.get(name)?.title || name;
   const at = record['at_ms'];
-  const { decision, transfer, result, call } = record;
+  const { decision, transfer, result, message, call } = record;
   if (decision) return [[at, `${w.offeredTo} ${[decision.chosen, ...decision.also].map(agent).join(', ')} (${queue(decision.queue)})`]];
   if (transfer) return [[at, `${w.transferTo} ${agent(transfer.target)}: ${named(w.moves, transfer.result)}`]];
   if (result) return [[at, `${w.result}: ${[result.result, result.note].filter(Boolean).join(', ')}`]];
+  if (message?.state === 'MESSAGE_STATE_NEW') return [[at, `${w.leavesMessage}, ${clock.duration(message.length_ms)}`]];
   if (!call) return [];
-  const parts = call.parts.map((/** @type {Record_} */ part) => [part['from_ms'], `${w.talksTo} ${agent(part['agent'])}, ${clock.duration(part['until_ms'] - part['from_ms'])}`]);
-  return [[call.offered_ms, `${w.dials} ${call.number}`], ...parts, [call.ended_ms, `${w.ends}: ${named(w.outcomes, call.outcome.replace('CALL_OUTCOME_', '').toLowerCase())}`]];
+  const steps = call.steps.map((/** @type {Record_} */ step) => (
+    [step['from_ms'], `${w.inMenu} ${step['flow']}, ${w.step} ${step['step']}${step['pressed'] && `: ${step['pressed']}`}`]));
+  const kept = call.kept.map((/** @type {Record_} */ one) => [steps.at(-1)?.[0] ?? call.offered_ms, `${one['name']}: ${one['value']}`]);
+  const parts = call.parts.map((/** @type {Record_} */ part) => [part['from_ms'] + LAST, `${w.talksTo} ${agent(part['agent'])}, ${clock.duration(part['until_ms'] - part['from_ms'])}`]);
+  return [[call.offered_ms, `${w.dials} ${call.number}`], ...steps, ...kept, ...parts, [call.ended_ms + LAST, `${w.ends}: ${named(w.outcomes, call.outcome.replace('CALL_OUTCOME_', '').toLowerCase())}`]];
 }

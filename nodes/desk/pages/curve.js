@@ -1,52 +1,55 @@
-// Counts through the time as lines, each with a pattern of its own beside its colour.
+// Counts through the time as lines, each with a pattern of its own beside its colour; those of another span are pale.
 import * as clock from './clock.js';
 import { el } from './el.js';
 import { language, w } from './words.js';
 
-/** @typedef {{ name: string, from_ms: number, counts: import('./figures.js').Counts }} Interval */
+/** By day or hour, as `days.step` calls them. @typedef {Map<string, import('./figures.js').Counts>} Steps */
 
 const SVG = 'http://www.w3.org/2000/svg';
 const [WIDTH, HEIGHT] = [1000, 160];
 const LINES = ['offered', 'answered', 'abandoned'];
-const [HOUR, DAY] = [3600000, 86400000];
+/** Times that are written below it. */
+const MARKS_MAX = 6;
 
 /**
  * @param {string} title
- * @param {Interval[]} intervals
- * @param {boolean} byDay else by hour
- * @param {string} zone
+ * @param {string[]} steps all of the span: those of which nothing is told had nothing
+ * @param {Steps} now
+ * @param {Steps} before
  * @returns {HTMLElement}
  */
-export function curve(title, intervals, byDay, zone) {
-  /** @type {Map<string, { at: number, counts: Record<string, number> }>} */
-  const steps = new Map();
-  const format = new Intl.DateTimeFormat(language, { timeZone: zone, day: 'numeric', month: 'short', ...(byDay ? {} : { hour: '2-digit', minute: '2-digit' }) });
-  const label = (/** @type {number} */ ms) => format.format(byDay ? ms : Math.floor(ms / HOUR) * HOUR);
-  const starts = intervals.map((row) => row.from_ms);
-  const [first, last] = [Math.min(...starts), Math.max(...starts)];
-  // Times of which nothing is told had nothing.
-  for (let at = first; at <= last; at += byDay ? DAY : HOUR) steps.set(label(at), { at, counts: {} });
-  for (const row of intervals) {
-    const step = steps.get(label(row.from_ms)) ?? { at: row.from_ms, counts: {} };
-    steps.set(label(row.from_ms), step);
-    for (const name of LINES) step.counts[name] = (step.counts[name] ?? 0) + (row.counts[name] ?? 0);
-  }
-  const all = [...steps.entries()].sort(([, one], [, other]) => one.at - other.at);
-  if (all.length < 2) return el('p', { className: 'quiet' });
-  const most = Math.max(1, ...all.flatMap(([, { counts }]) => Object.values(counts)));
+export function curve(title, steps, now, before) {
+  const lines = [before, now].flatMap((span) => LINES.map((name) => (
+    { name, kind: span === now ? name : `${name} earlier`, counts: steps.map((step) => Number(span.get(step)?.[name] ?? 0)) })))
+    .filter((line) => line.counts.some(Boolean));
+  if (steps.length < 2 || !lines.length) return el('p', { className: 'quiet' });
+  // Even, so that its half is a count, too.
+  const most = Math.ceil(Math.max(...lines.flatMap((line) => line.counts)) / 2) * 2;
+  const [hasHours, hasDays] = [steps[0]?.includes(' '), steps[0]?.slice(0, 10) !== steps.at(-1)?.slice(0, 10)];
+  const format = new Intl.DateTimeFormat(language, { timeZone: 'UTC', ...(hasDays && { day: 'numeric', month: 'short' }), ...(hasHours && { hour: '2-digit', minute: '2-digit' }) });
+  const label = (/** @type {string} */ step) => format.format(Date.parse(hasHours ? `${step.replace(' ', 'T')}Z` : step));
+  const across = (/** @type {number} */ at) => at / (steps.length - 1);
+
   const svg = document.createElementNS(SVG, 'svg');
   svg.setAttribute('viewBox', `0 0 ${WIDTH} ${HEIGHT}`);
   svg.setAttribute('preserveAspectRatio', 'none');
   svg.setAttribute('role', 'img');
-  svg.setAttribute('aria-label', `${title}: ${all.map(([when, { counts }]) => `${when} ${counts['offered'] ?? 0}`).join(', ')}`);
-  const shown = LINES.filter((name) => all.some(([, { counts }]) => counts[name]));
-  for (const name of shown) {
+  svg.setAttribute('aria-label', `${title}, ${w.answered}: ${steps.map((step) => `${label(step)} ${now.get(step)?.['answered'] ?? 0}`).join(', ')}`);
+  for (const { kind, counts } of lines) {
     const line = document.createElementNS(SVG, 'polyline');
-    line.setAttribute('points', all.map(([, { counts }], at) => `${(at / (all.length - 1)) * WIDTH},${HEIGHT - ((counts[name] ?? 0) / most) * (HEIGHT - 6) - 3}`).join(' '));
-    line.classList.add(name);
+    line.setAttribute('points', counts.map((count, at) => `${across(at) * WIDTH},${HEIGHT * (1 - count / most)}`).join(' '));
+    line.setAttribute('class', kind);
     svg.append(line);
   }
-  const legend = shown.map((name) => el('span', { className: name }, w.figures[name]?.[0]));
-  return el('figure', { className: 'curve' }, el('figcaption', {}, el('b', {}, title), ...legend, el('span', { className: 'quiet' }, `${w.most} ${clock.figure(most)}`)),
-    svg, el('p', { className: 'quiet' }, el('span', {}, all[0]?.[0]), el('span', {}, all.at(-1)?.[0])));
+  const every = Math.ceil(steps.length / MARKS_MAX);
+  const marks = steps.flatMap((step, at) => {
+    if (at % every) return [];
+    const mark = el('span', {}, label(step));
+    mark.style.left = `${across(at) * 100}%`;
+    mark.style.translate = `${across(at) * -100}%`;
+    return [mark];
+  });
+  const legend = lines.toReversed().map(({ name, kind }) => el('span', { className: kind }, w.figures[name]?.[0], kind !== name && ` (${w.before})`));
+  return el('figure', { className: 'curve' }, el('figcaption', {}, el('b', {}, title), ...legend),
+    el('p', { className: 'scale quiet' }, ...[most, most / 2, 0].map((count) => el('span', {}, clock.figure(count)))), svg, el('p', { className: 'marks quiet' }, ...marks));
 }

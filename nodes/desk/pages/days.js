@@ -2,9 +2,13 @@
 
 const DAY = 86400000;
 
+/** By zone: to make one takes as long as to use it a hundred times. @type {Map<string, Intl.DateTimeFormat>} */
+const formats = new Map();
+
 /** How far a zone is ahead of UTC at a moment. @param {number} ms @param {string} zone */
 function ahead(ms, zone) {
-  const format = new Intl.DateTimeFormat('en-US', { timeZone: zone, hourCycle: 'h23', year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: 'numeric', second: 'numeric' });
+  const format = formats.get(zone) ?? new Intl.DateTimeFormat('en-US', { timeZone: zone, hourCycle: 'h23', year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: 'numeric', second: 'numeric' });
+  formats.set(zone, format);
   const part = Object.fromEntries(format.formatToParts(ms).map(({ type, value }) => [type, Number(value)]));
   const local = Date.UTC(part['year'] ?? 0, (part['month'] ?? 1) - 1, part['day'], part['hour'], part['minute'], part['second']);
   return local - Math.floor(ms / 1000) * 1000;
@@ -22,9 +26,17 @@ export function date(ms, zone) {
   return new Date(ms + ahead(ms, zone)).toISOString().slice(0, 10);
 }
 
-/** The hour there: 2026-05-01 14:00. @param {number} ms @param {string} zone */
-export function hour(ms, zone) {
-  return `${new Date(ms + ahead(ms, zone)).toISOString().slice(0, 13).replace('T', ' ')}:00`;
+/**
+ * The day, hour or quarter of an hour there: 2026-05-01 14:00.
+ * @param {number} ms
+ * @param {string} zone
+ * @param {string} each `day`, `hour` or `quarter`
+ * @param {number} [later] as it is called so many days later
+ */
+export function step(ms, zone, each, later = 0) {
+  const length = each === 'quarter' ? DAY / 96 : DAY / 24;
+  const local = Math.floor((ms + ahead(ms, zone)) / length) * length + later * DAY;
+  return new Date(local).toISOString().slice(0, each === 'day' ? 10 : 16).replace('T', ' ');
 }
 
 /** @param {string} day @param {number} days */

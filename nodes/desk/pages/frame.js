@@ -3,6 +3,7 @@ import { askFor, menu } from './ask.js';
 import * as clock from './clock.js';
 import { button, el, fill, icon, say, show } from './el.js';
 import { notices } from './notices.js';
+import { phoneAlarm } from './voice.js';
 import { w } from './words.js';
 
 const SCHEMES = ['light dark', 'light', 'dark'];
@@ -23,7 +24,7 @@ colour(SCHEMES.find((scheme) => scheme === localStorage.getItem('scheme')) ?? 'l
 export function frame(here, names, leave) {
   const { session, centre } = here;
   let keys = localStorage.getItem('keys') !== 'off';
-  const said = notices(here);
+  const [said, alarm] = [notices(here), phoneAlarm(here.phone)];
   const links = el('nav', { 'aria-label': w.pages });
   const state = el('p', { className: 'live', role: 'status' });
   const who = menu(button(session.title || session.name, () => undefined, { icon: 'people', kind: 'plain who', label: session.title || session.name }), () => [
@@ -32,7 +33,7 @@ export function frame(here, names, leave) {
   ]);
   const old = el('p', { className: 'old', role: 'alert', hidden: true }, icon('warn'), el('span'));
   const node = el('header', { className: 'bar' }, button(w.toContent, () => document.getElementById('main')?.focus(), { kind: 'skip' }),
-    el('span', { className: 'brand' }, 'Cordboard'), links, state, who, button(w.logOut, leave, { icon: 'off', kind: 'plain' }), old, said.node);
+    el('span', { className: 'brand' }, 'Cordboard'), links, state, who, button(w.logOut, leave, { icon: 'off', kind: 'plain' }), old, alarm.node, said.node);
 
   async function chooseColours() {
     const options = SCHEMES.map((scheme, at) => /** @type {[string, string]} */ ([scheme, w.schemes[at] ?? scheme]));
@@ -54,12 +55,14 @@ export function frame(here, names, leave) {
     node,
     /** Whether single keys do something. */
     keys: () => keys,
+    key: alarm.key,
     /** @param {string} name */
     chosen(name) {
       fill(links, ...names.map((page) => el('a', { href: `#${page}`, 'aria-current': page === name ? 'page' : undefined }, Reflect.get(w.views, page))));
     },
     update() {
       said.update();
+      alarm.update();
       const isOld = !centre.fresh && centre.at_ms > 0;
       say(state, centre.fresh ? w.live : w.connecting);
       state.classList.toggle('fresh', centre.fresh);

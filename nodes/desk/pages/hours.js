@@ -10,7 +10,14 @@ import { w } from './words.js';
 /** Nobody tells when hours change, and they seldom do. */
 const AGAIN_MS = 60000;
 
-export function hours() {
+/** Until when something is to be closed; nothing when the person thinks better of it. @param {string} title */
+export async function askUntil(title) {
+  const said = await askFor(`${w.closeIt}: ${title}`, w.closeIt, [{ name: 'until', label: w.until, type: 'datetime-local', value: local(clock.now() + 3600000) }]);
+  return said?.['until'] ? new Date(said['until']).getTime() : undefined;
+}
+
+/** @param {boolean} leads */
+export function hours(leads) {
   const rows = el('ul', { className: 'hours' });
   const node = el('section', { className: 'card', 'aria-label': w.hours, hidden: true }, el('h2', {}, w.hours), rows);
 
@@ -22,8 +29,8 @@ export function hours() {
       await look();
     };
     const close = button(w.closeUntil, async () => {
-      const said = await askFor(`${w.closeUntil} ${title}`, w.closeIt, [{ name: 'until', label: w.until, type: 'datetime-local', value: local(clock.now() + 3600000) }]);
-      if (said?.['until']) await change(new Date(said['until']).getTime());
+      const until_ms = await askUntil(title);
+      if (until_ms) await change(until_ms);
     }, { label: `${w.closeUntil} ${title}` });
     const open = button(w.openAgain, () => change(0), { label: `${w.openAgain}: ${title}` });
     return {
@@ -33,8 +40,8 @@ export function hours() {
         const until = by_hand ? schedule.closed_until_ms : schedule.until_ms;
         const words = by_hand ? w.closedByHand : schedule.open ? w.open : w.closed;
         say(state, until ? `${words} ${w.untilWhen} ${clock.moment(until)}` : words);
-        show(close, !by_hand);
-        show(open, by_hand);
+        show(close, leads && !by_hand);
+        show(open, leads && by_hand);
       },
     };
   });

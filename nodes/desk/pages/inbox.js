@@ -1,8 +1,9 @@
 // What waits without a caller on the phone: those who want to be called back, and messages, of this agent and her queues.
-import { act, ask, askAll, callId } from './api.js';
+import { act, ask, callId } from './api.js';
 import { attempt } from './ask.js';
 import * as clock from './clock.js';
 import { button, el, list, say, show } from './el.js';
+import { listener } from './listen.js';
 import { FREE } from './states.js';
 import { w } from './words.js';
 
@@ -19,16 +20,12 @@ export function inbox(here) {
   const update = list(rows, (/** @type {Message} */ message) => String(message.id), (first) => {
     const change = (/** @type {string} */ state) => attempt(() => ask('Messages/Change', { change: { message: first.id, state: `MESSAGE_STATE_${state}`, agent: session.name } }));
     const take = button(w.take, () => change('TAKEN'), { kind: 'main', label: `${w.take}: ${first.caller}` });
-    const listen = button(w.listen, async () => {
-      const sound = await attempt(() => askAll('Messages/ListenTo', { message: first.id }));
-      if (sound) await play(sound, player);
-    }, { icon: 'sound', label: `${w.listen}: ${first.caller}` });
+    const [listen, player] = listener(first.caller, 'Messages/ListenTo', { message: first.id });
     const call = button(w.callBack, () => {
       phone?.dial(first.caller);
       return change('CALLED_BACK');
     }, { icon: 'phone', label: `${w.callBack}: ${first.caller}` });
     const done = button(w.done, () => change('DONE'), { icon: 'ready', label: `${w.done}: ${first.caller}` });
-    const player = el('audio', { controls: true, hidden: true });
     return {
       node: el('li', {}, el('span', { className: 'name' }, first.caller || w.unknownCaller,
         el('span', { className: 'about quiet' }, `${clock.moment(first.left_ms)} · ${clock.duration(first.length_ms)} · ${centre.queues.get(first.queue)?.title || first.queue || w.forMe}`)),
@@ -73,16 +70,4 @@ export function inbox(here) {
     },
     key: () => false,
   };
-}
-
-/**
- * @param {import('../types').SoundPiece[]} pieces
- * @param {HTMLAudioElement} player
- */
-async function play(pieces, player) {
-  const bytes = pieces.map((piece) => Uint8Array.from(atob(piece.data), (letter) => letter.charCodeAt(0)));
-  URL.revokeObjectURL(player.src);
-  player.src = URL.createObjectURL(new Blob(bytes, { type: 'audio/wav' }));
-  player.hidden = false;
-  await player.play().catch(() => undefined);
 }

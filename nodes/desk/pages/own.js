@@ -2,6 +2,7 @@
 import { ask } from './api.js';
 import { attempt, menu } from './ask.js';
 import * as clock from './clock.js';
+import * as days from './days.js';
 import { button, el, fill, list, say, show } from './el.js';
 import { changeAgent, FREE, makeBreak, makeReady, stateSign, stateTime } from './states.js';
 import { phoneState } from './voice.js';
@@ -58,7 +59,7 @@ export function own(here) {
     },
     /** @param {string} key */
     key(key) {
-      const does = { r: ready, b: rest }[key];
+      const does = { r: ready, b: rest, n: lines.next }[key];
       does?.click();
       return Boolean(does);
     },
@@ -85,6 +86,7 @@ function queues(here) {
       el('th', { scope: 'col', className: 'figure' }, w.longest))), body), el('div', { className: 'buttons' }, next));
   return {
     node,
+    next,
     /** @param {Agent} agent */
     update(agent) {
       const mine = agent.queues.flatMap((name) => centre.queues.get(name) ?? []);
@@ -95,24 +97,28 @@ function queues(here) {
   };
 }
 
-/** Counted by the centre, and asked again when a call was answered. @param {import('./app.js').Here} here */
+/** Counted by the centre, and asked again when the agent's state is another. @param {import('./app.js').Here} here */
 function today(here) {
   const { session } = here;
   const facts = el('dl', { className: 'facts' });
-  let answered = -1;
+  let asked = '';
   return {
     node: el('section', { className: 'card', 'aria-label': w.today }, el('h2', {}, w.today), facts),
     /** @param {Agent} agent */
     async update(agent) {
-      if (agent.answered === answered) return;
-      answered = agent.answered;
+      const now = `${agent.answered} ${agent.state}`;
+      if (now === asked) return;
+      asked = now;
       const fact = (/** @type {string} */ name, /** @type {string} */ value) => [el('dt', {}, name), el('dd', {}, value)];
-      const rows = fact(w.answered, clock.figure(answered));
-      fill(facts, ...rows);
-      const midnight = new Date().setHours(0, 0, 0, 0);
+      const rows = fact(w.answered, clock.figure(agent.answered));
+      fill(facts, ...rows, ...[...facts.children].slice(rows.length));
+      // What a call took is counted when it is over.
+      if (facts.children.length > rows.length && !['ready', 'not-ready', 'logged-out'].includes(agent.state)) return;
+      const zone = session.zone || 'UTC';
+      const midnight = days.midnight(days.date(clock.now(), zone), zone);
       const told = await ask('Admin/GetStats', { subject: 'agent', name: session.name, from_ms: midnight }).catch(() => undefined);
       const counts = told?.rows[0]?.counts;
-      if (!counts || agent.answered !== answered) return;
+      if (!counts || now !== asked) return;
       const mean = counts.answered ? (counts.talk_ms + counts.hold_ms + counts.wrap_up_ms) / counts.answered : 0;
       fill(facts, ...rows, ...fact(w.talkTime, clock.duration(counts.talk_ms)), ...fact(w.handleTime, clock.duration(mean)),
         ...fact(w.missed, clock.figure(counts.rona)));

@@ -72,6 +72,8 @@ export function people(here) {
       if (!done) return;
     }
     field.value = '';
+    // Single keys work again.
+    field.blur();
     look(undefined);
   }
 
@@ -92,9 +94,10 @@ export function people(here) {
       .filter((agent) => agent.name !== session.name && fits(agent.name, agent.title, agent.team) && (words || agent.state !== 'logged-out'))
       .sort((one, other) => order(one.state) - order(other.state) || (one.title || one.name).localeCompare(other.title || other.name))
       .map((agent) => ({ key: `agent ${agent.name}`, title: agent.title || agent.name, target: { agent: agent.name }, dial: agent.name, agent }));
-    const queues = [...centre.queues.values()]
-      .filter((queue) => (words || purpose === 'transfer') && purpose !== 'consult' && fits(queue.name, queue.title))
-      .map((queue) => ({ key: `queue ${queue.name}`, title: queue.title || queue.name, target: { queue: queue.name }, dial: queue.name }));
+    const queues = ((words || purpose === 'transfer') && purpose !== 'consult' ? Object.entries(session.queues) : [])
+      .filter(([name, title]) => fits(name, title))
+      .map(([name, title]) => ({ key: `queue ${name}`, title: title || name, target: { queue: name }, dial: name }))
+      .sort((one, other) => one.title.localeCompare(other.title));
     const number = words.replace(/[^+\d]/g, '');
     const numbers = NUMBER.test(words) ? [{ key: `number ${number}`, title: words, target: { number }, dial: number }] : [];
     return [...numbers, ...agents, ...queues];

@@ -4,19 +4,23 @@ import { attempt } from './ask.js';
 import * as clock from './clock.js';
 import { curve } from './curve.js';
 import * as days from './days.js';
-import { button, el, fill } from './el.js';
+import { button, el, fill, say } from './el.js';
 import { FIGURES, sum } from './figures.js';
-import { csv, xlsx } from './sheet.js';
+import { files } from './files.js';
 import { tallies } from './tallies.js';
-import { language, w } from './words.js';
+import { w } from './words.js';
 
 /** @typedef {import('./figures.js').Counts} Counts */
 /** @typedef {import('./figures.js').Subject} Subject */
+/** @typedef {{ name: string, from_ms: number, counts: Counts }} Interval */
 /** @typedef {{ name: string, now: Counts, before?: Counts | undefined }} Row */
 
 const SUBJECTS = /** @type {Subject[]} */ (['queue', 'number', 'agent', 'team', 'region']);
 /** By how many days the other span is earlier; 0 is no other, -1 the same length before. */
 const OTHERS = [0, -1, 7, 28, 364];
+/** A curve of more days has a point a day. */
+const BY_HOUR_DAYS_MAX = 3;
+const HOUR = 3600000;
 
 /**
  * @param {import('./app.js').Here} here
@@ -27,17 +31,22 @@ export function reports(here) {
   const zone = session.zone || 'UTC';
   const today = days.date(clock.now(), zone);
   const subject = el('select', {}, ...SUBJECTS.map((name) => el('option', { value: name }, w.subjects[name])));
-  const [from, until] = [today, today].map((value) => el('input', { type: 'date', value, max: today, required: true }));
+  const [from, until] = [today, today].map((value) => el('input', { type: 'date', value, min: '2000-01-01', max: today, required: true }));
   const each = el('select', {}, ...Object.entries(w.eachOf).map(([value, words]) => el('option', { value }, words)));
   const other = el('select', {}, ...OTHERS.map((value, at) => el('option', { value: String(value) }, w.others[at] ?? '')));
   const field = (/** @type {string} */ words, /** @type {HTMLElement | undefined} */ input) => el('label', {}, el('span', {}, words), input);
-  const form = el('form', { className: 'choice' }, field(w.about, subject), field(w.from, from), field(w.until, until), field(w.rowFor, each), field(w.besides, other));
+  const quick = (/** @type {string} */ words, /** @type {number} */ first, /** @type {number} */ last) => button(words, () => {
+    if (from && until) [from.value, until.value] = [days.shift(today, first), days.shift(today, last)];
+    look();
+  });
+  const form = el('form', { className: 'choice' }, field(w.about, subject), field(w.from, from), field(w.until, until), field(w.rowFor, each), field(w.besides, other),
+    el('div', { className: 'buttons' }, quick(w.today, 0, 0), quick(w.yesterday, -1, -1), quick(w.lastWeek, -7, -1)));
   const [head, body, lines, drawn, beneath] = [el('thead'), el('tbody'), el('dl', { className: 'facts' }), el('div'), el('p', { className: 'quiet' })];
-  const save = (/** @type {string} */ end, /** @type {typeof csv} */ write) => button(end.toUpperCase(), () => keep(`cordboard-${subject.value}-${from?.value}.${end}`, write(cells(), language)), { label: `${w.saveAs} ${end.toUpperCase()}` });
+  const missing = el('p', { className: 'hint', role: 'status' });
   const node = el('div', { className: 'lead' }, el('h1', { className: 'unseen' }, w.views.reports),
-    el('section', { className: 'card', 'aria-label': w.views.reports }, form, drawn,
-      el('div', { className: 'scroll' }, el('table', {}, head, body)),
-      beneath, el('div', { className: 'buttons' }, save('csv', csv), save('xlsx', xlsx)), el('details', {}, el('summary', {}, w.definitions), lines)));
+    el('section', { className: 'card', 'aria-label': w.views.reports }, form, missing, drawn,
+      el('div', { className: 'scroll', tabIndex: 0 }, el('table', {}, head, body)),
+      beneath, files(() => `${subject.value}-${from?.value}`, cells), el('details', {}, el('summary', {}, w.definitions), lines)));
   /** @type {Row[]} */
   let rows = [];
   /** The latest question: answers to earlier ones are late. */
@@ -49,55 +58,58 @@ export function reports(here) {
     return known?.get(name)?.title || name;
   };
 
+  const heading = () => (each.value === 'name' ? w.subjects[/** @type {Subject} */ (subject.value)] : w.eachOf[each.value]);
+  const length = () => days.count(from?.value ?? today, until?.value ?? today);
+  const earlier = () => (Number(other.value) < 0 ? length() : Number(other.value));
   const span = (/** @type {number} */ back) => ({
     from_ms: days.midnight(days.shift(from?.value ?? today, -back), zone), until_ms: days.midnight(days.shift(until?.value ?? today, 1 - back), zone),
   });
-  const words = tallies(() => span(0));
+  const words = tallies(() => span(0), () => from?.value ?? today);
   node.append(words.node);
 
-  /** @param {number} back so many days earlier @param {object} [more] @returns {Promise<import('./curve.js').Interval[]>} */
-  async function counted(back, more = {}) {
-    return (await ask('Admin/GetStats', { subject: subject.value, ...span(back), ...more })).rows;
+  /**
+   * By name, or by the time of the later span in which it was.
+   * @param {number} back so many days earlier
+   * @param {string} by `name`, or as `days.step` takes it
+   * @param {string} name of one alone
+   */
+  async function counted(back, by, name) {
+    const intervals = by !== 'name';
+    /** @type {{ rows: Interval[], complete: boolean }} */
+    const told = await ask('Admin/GetStats', { subject: subject.value, name, intervals, together: intervals, ...span(back) });
+    const parts = Map.groupBy(told.rows, (row) => (intervals ? days.step(row.from_ms, zone, by, back) : row.name));
+    return { complete: told.complete, sums: new Map([...parts].map(([key, part]) => [key, sum(part.map((row) => row.counts))])) };
   }
 
-  /**
-   * By name, or by the hour or day of the later span in which it was.
-   * @param {import('./curve.js').Interval[]} all
-   * @param {number} back so many days earlier
-   * @returns {Map<string, Counts>}
-   */
-  function gathered(all, back) {
-    const key = (/** @type {import('./curve.js').Interval} */ row) => {
-      if (each.value === 'name') return row.name;
-      const time = days.hour(row.from_ms, zone);
-      return days.shift(time.slice(0, 10), back) + (each.value === 'hour' ? time.slice(10) : '');
-    };
-    /** @type {Map<string, Counts[]>} */
-    const parts = new Map();
-    for (const row of all) parts.set(key(row), [...(parts.get(key(row)) ?? []), row.counts]);
-    return new Map([...parts].map(([name, counts]) => [name, sum(counts)]));
-  }
+  /** Both spans. @param {string} by */
+  const both = (by, name = '') => attempt(async () => {
+    const [now, before] = await Promise.all([counted(0, by, name), earlier() ? counted(earlier(), by, name) : undefined]);
+    return { now: now.sums, before: before?.sums ?? new Map(), complete: now.complete && before?.complete !== false };
+  });
 
   async function look() {
-    if (!form.reportValidity() || !from || !until) return;
+    // A year that is being typed is no question yet.
+    if (!form.checkValidity() || !from || !until) return;
     if (until.value < from.value) until.value = from.value;
     const turn = ++asked;
     words.look();
-    const back = Number(other.value) < 0 ? days.count(from.value, until.value) : Number(other.value);
-    const more = each.value === 'name' ? {} : { intervals: true };
-    const told = await attempt(() => Promise.all([counted(0, more), back ? counted(back, more) : []]));
-    if (!told || turn !== asked) return;
-    const [now, before] = [gathered(told[0], 0), gathered(told[1], back)];
-    rows = [...now].map(([name, counts]) => ({ name, now: counts, before: before.get(name) })).sort((one, two) => title(one.name).localeCompare(title(two.name)));
-    if (rows.length > 1) rows.push({ name: '', now: sum(rows.map((row) => row.now)), before: back ? sum([...before.values()]) : undefined });
-    fill(beneath, back > 0 && `${w.beneath} ${other.selectedOptions[0]?.textContent}`);
+    const told = await both(each.value);
+    if (turn !== asked) return;
+    // What was shown is no answer to this question.
+    const { now, before } = told ?? { now: new Map(), before: new Map() };
+    rows = [...new Set([...now.keys(), ...before.keys()])].map((name) => ({ name, now: now.get(name) ?? sum([]), before: before.get(name) }))
+      .sort((one, two) => title(one.name).localeCompare(title(two.name)));
+    if (rows.length > 1) rows.push({ name: '', now: sum([...now.values()]), before: earlier() ? sum([...before.values()]) : undefined });
+    fill(beneath, earlier() > 0 && `${w.beneath} ${other.selectedOptions[0]?.textContent}`);
+    say(missing, told?.complete === false ? w.incomplete : '');
     tell();
-    await draw(each.value === 'name' ? rows.at(-1)?.name ?? '' : '');
+    if (told) await draw(each.value === 'name' ? rows.at(-1)?.name ?? '' : '');
+    else fill(drawn);
   }
 
   function tell() {
     const shown = figures();
-    fill(head, el('tr', {}, el('th', { scope: 'col' }, each.value === 'name' ? w.subjects[/** @type {Subject} */ (subject.value)] : w.eachOf[each.value]),
+    fill(head, el('tr', {}, el('th', { scope: 'col' }, heading()),
       ...shown.map(([name]) => el('th', { scope: 'col', className: 'figure', title: w.figures[name]?.[1] }, w.figures[name]?.[0]))));
     fill(body, ...rows.map((row) => el('tr', { className: row.name ? '' : 'sum' },
       el('th', { scope: 'row' }, each.value === 'name' ? button(row.name ? title(row.name) : w.all, () => draw(row.name), { kind: 'plain' }) : row.name || w.all),
@@ -109,21 +121,23 @@ export function reports(here) {
 
   /** The way of one row through the time; all together without a name. @param {string} name */
   async function draw(name) {
-    const turn = asked;
-    const told = await attempt(() => counted(0, { name, intervals: true }));
-    if (told && turn === asked) fill(drawn, curve(name ? title(name) : w.all, told, days.count(from?.value ?? today, until?.value ?? today) > 3, zone));
+    const [turn, by, { from_ms, until_ms }] = [asked, length() > BY_HOUR_DAYS_MAX ? 'day' : 'hour', span(0)];
+    const told = await both(by, name);
+    if (!told || turn !== asked) return;
+    const hours = Array.from({ length: Math.ceil((Math.min(until_ms, clock.now()) - from_ms) / HOUR) }, (_, at) => days.step(from_ms + at * HOUR, zone, by));
+    fill(drawn, curve(name ? title(name) : w.all, [...new Set(hours)], told.now, told.before));
   }
 
-  /** What is shown, as a file has it: times in seconds. @returns {(string | number | undefined)[][]} */
+  /** What is shown, as a file has it: times in seconds, shares in percent. @returns {(string | number | undefined)[][]} */
   function cells() {
     const shown = figures();
     const value = (/** @type {import('./figures.js').Figure} */ figure, /** @type {Counts | undefined} */ counts) => {
       const found = counts && figure.value(counts);
-      return found === undefined ? undefined : figure.kind === 'time' ? Math.round(found / 1000) : found;
+      return found === undefined ? undefined : figure.kind === 'time' ? Math.round(found / 1000) : figure.kind === 'share' ? Math.round(found * 1000) / 10 : found;
     };
-    const names = shown.map(([name, figure]) => `${w.figures[name]?.[0] ?? name}${figure.kind === 'time' ? `, ${w.seconds}` : ''}`);
+    const names = shown.map(([name, figure]) => `${w.figures[name]?.[0] ?? name}${{ time: `, ${w.seconds}`, share: ', %', count: '' }[figure.kind]}`);
     const has = rows.some((row) => row.before);
-    return [[w.subjects[/** @type {Subject} */ (subject.value)], ...names, ...(has ? names.map((name) => `${name} (${w.before})`) : [])],
+    return [[heading(), ...names, ...(has ? names.map((name) => `${name} (${w.before})`) : [])],
       ...rows.map((row) => [row.name ? title(row.name) : w.all, ...shown.map(([, figure]) => value(figure, row.now)), ...(has ? shown.map(([, figure]) => value(figure, row.before)) : [])])];
   }
 
@@ -137,11 +151,4 @@ export function reports(here) {
 function written(kind, value) {
   if (value === undefined) return '–';
   return kind === 'time' ? clock.duration(value) : kind === 'share' ? clock.share(value) : clock.figure(value);
-}
-
-/** @param {string} name @param {Blob} file */
-function keep(name, file) {
-  const link = el('a', { href: URL.createObjectURL(file), download: name });
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 60000);
 }

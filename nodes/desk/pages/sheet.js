@@ -23,6 +23,8 @@ export function csv(rows, language) {
   return new Blob(['\ufeff', rows.map((row) => row.map(cell).join(between)).join('\r\n'), '\r\n'], { type: 'text/csv' });
 }
 
+/** Of a column, in letters. */
+const WIDTH_MAX = 50;
 const TYPE = 'application/vnd.openxmlformats-officedocument.spreadsheetml';
 const [PACKAGE, OFFICE, MAIN] = ['http://schemas.openxmlformats.org/package/2006', 'http://schemas.openxmlformats.org/officeDocument/2006/relationships',
   'http://schemas.openxmlformats.org/spreadsheetml/2006/main'];
@@ -35,16 +37,20 @@ export function xlsx(rows) {
   const safe = (/** @type {string} */ text) => text.replace(/[<>&]/g, (sign) => `&#${sign.charCodeAt(0)};`)
     .replace(/[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu, '');
   const cell = (/** @type {Cell} */ value) => {
+    if (value === undefined) return '<c/>';
     if (typeof value === 'number') return `<c><v>${value}</v></c>`;
-    return `<c t="inlineStr"><is><t xml:space="preserve">${safe(value ?? '')}</t></is></c>`;
+    return `<c t="inlineStr"><is><t xml:space="preserve">${safe(value)}</t></is></c>`;
   };
   const table = rows.map((row) => `<row>${row.map(cell).join('')}</row>`).join('');
+  const width = (/** @type {number} */ at) => Math.min(WIDTH_MAX, 2 + rows.reduce((most, row) => Math.max(most, String(row[at] ?? '').length), 0));
+  const columns = (rows[0] ?? ['']).map((_, at) => `<col min="${at + 1}" max="${at + 1}" width="${width(at)}" customWidth="1"/>`).join('');
+  // The standard lets parts have any name; many readers know the usual ones alone.
   return zip({
-    '[Content_Types].xml': `${HEAD}<Types xmlns="${PACKAGE}/content-types"><Default Extension="rels" ContentType="application/vnd.openxmlformats-package.relationships+xml"/><Override PartName="/book.xml" ContentType="${TYPE}.sheet.main+xml"/><Override PartName="/sheet.xml" ContentType="${TYPE}.worksheet+xml"/></Types>`,
-    '_rels/.rels': relation('officeDocument', 'book.xml'),
-    'book.xml': `${HEAD}<workbook xmlns="${MAIN}" xmlns:r="${OFFICE}"><sheets><sheet name="Cordboard" sheetId="1" r:id="r1"/></sheets></workbook>`,
-    '_rels/book.xml.rels': relation('worksheet', 'sheet.xml'),
-    'sheet.xml': `${HEAD}<worksheet xmlns="${MAIN}"><sheetData>${table}</sheetData></worksheet>`,
+    '[Content_Types].xml': `${HEAD}<Types xmlns="${PACKAGE}/content-types"><Default Extension="rels" ContentType="application/vnd.openxmlformats-package.relationships+xml"/><Override PartName="/xl/workbook.xml" ContentType="${TYPE}.sheet.main+xml"/><Override PartName="/xl/worksheets/sheet1.xml" ContentType="${TYPE}.worksheet+xml"/></Types>`,
+    '_rels/.rels': relation('officeDocument', 'xl/workbook.xml'),
+    'xl/workbook.xml': `${HEAD}<workbook xmlns="${MAIN}" xmlns:r="${OFFICE}"><sheets><sheet name="Cordboard" sheetId="1" r:id="r1"/></sheets></workbook>`,
+    'xl/_rels/workbook.xml.rels': relation('worksheet', 'worksheets/sheet1.xml'),
+    'xl/worksheets/sheet1.xml': `${HEAD}<worksheet xmlns="${MAIN}"><cols>${columns}</cols><sheetData>${table}</sheetData></worksheet>`,
   });
 }
 

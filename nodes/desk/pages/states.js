@@ -39,7 +39,8 @@ export function order(state) {
  * @param {Agent} agent
  */
 export function stateWords(agent) {
-  const reason = agent.reason && agent.reason !== 'logged-in' ? named(w.reasons, agent.reason) : '';
+  const isPlain = agent.reason === 'logged-in' || (agent.reason === 'break' && agent.state === 'not-ready');
+  const reason = isPlain ? '' : named(w.reasons, agent.reason);
   const state = named(w.states, agent.state);
   // Who talks has said what comes after; who waits to be rung has no phone.
   return reason && agent.state !== 'logged-out' ? `${state}: ${reason}` : state;

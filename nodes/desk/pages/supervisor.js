@@ -3,7 +3,7 @@ import { act, ask, callId } from './api.js';
 import { askFor, attempt, menu } from './ask.js';
 import * as clock from './clock.js';
 import { button, el, say } from './el.js';
-import { hours } from './hours.js';
+import { askUntil, hours } from './hours.js';
 import { sayToAll } from './notices.js';
 import { changeAgent, makeBreak, makeReady, order, stateSign, stateTime, stateWords } from './states.js';
 import { table } from './table.js';
@@ -18,11 +18,10 @@ import { named, w } from './words.js';
  * @returns {import('./app.js').View}
  */
 export function supervisor(here) {
-  const { centre } = here;
+  const { centre, leads } = here;
   const field = el('input', { type: 'search', placeholder: w.searchAll, 'aria-label': w.searchAll, autocomplete: 'off', 'aria-keyshortcuts': '/' });
-  const [queues, calls, agents, schedules] = [queueTable(), callTable(here), agentTable(here), hours()];
+  const [queues, calls, agents, schedules] = [queueTable(here), callTable(here), agentTable(here), hours(leads)];
   field.addEventListener('input', () => [queues, calls, agents].forEach((one) => one.search(field.value)));
-  const leads = ['supervisor', 'admin'].includes(here.session.role);
   const node = el('div', { className: 'lead' }, el('header', {}, el('h1', { className: 'unseen' }, w.views.lead), field,
     leads && button(w.sayToAll, sayToAll, { icon: 'talk' })),
     queues.node, el('div', { className: 'two' }, calls.node, agents.node), schedules.node);
@@ -42,14 +41,17 @@ export function supervisor(here) {
 }
 
 /**
+ * @param {boolean} leads who only watches has none
  * @param {string} of whose menu it is, for screen readers
  * @param {() => import('./ask.js').Item[]} items
  */
-function more(of, items) {
+function more(leads, of, items) {
+  if (!leads) return el('span');
   return menu(button('', () => undefined, { icon: 'more', kind: 'plain', label: `${w.actions}: ${of}` }), items);
 }
 
-function queueTable() {
+/** @param {import('./app.js').Here} here */
+function queueTable({ leads }) {
   /** @type {import('./table.js').Column<Queue>[]} */
   const columns = [
     { title: w.queue, value: (queue) => queue.title || queue.name },
@@ -62,13 +64,20 @@ function queueTable() {
     { title: w.came, value: (queue) => queue.came, figure: true },
     { title: w.abandoned, value: (queue) => queue.abandoned, figure: true },
     { title: w.serviceLevel, value: (queue) => (queue.came ? queue.service_level : -1), tell: (cell, queue) => say(cell, queue.came ? clock.share(queue.service_level / 10000) : '–'), figure: true },
-    { title: w.open, value: (queue) => (queue.open ? w.open : w.closed) },
+    { title: w.open, value: (queue) => (queue.closed_until_ms ? `${w.closed} ${w.untilWhen} ${clock.moment(queue.closed_until_ms)}` : queue.open ? w.open : w.closed) },
   ];
-  return table(w.queues, (queue) => queue.name, columns, { by: 1, down: true }, () => el('span'));
+  return table(w.queues, (queue) => queue.name, columns, { by: 1, down: true }, (row) => more(leads, row().title || row().name, () => {
+    const change = (/** @type {number} */ until_ms) => attempt(() => ask('Admin/SwitchQueue', { name: row().name, until_ms }));
+    const close = { words: w.closeUntil, press: async () => {
+      const until_ms = await askUntil(row().title || row().name);
+      if (until_ms) await change(until_ms);
+    } };
+    return row().closed_until_ms ? [{ words: w.openAgain, press: () => change(0) }, close] : [close];
+  }));
 }
 
 /** @param {import('./app.js').Here} here */
-function callTable({ centre }) {
+function callTable({ centre, leads }) {
   const since = (/** @type {Call} */ call) => call.talks_since_ms || call.waits_since_ms || call.since_ms;
   /** @type {import('./table.js').Column<Call>[]} */
   const columns = [
@@ -87,7 +96,7 @@ function callTable({ centre }) {
   return table(w.calls, (call) => call.call, columns, { by: 2, down: true }, (row) => {
     const who = () => row().caller_title || row().caller || w.unknownCaller;
     const change = (/** @type {object} */ what) => attempt(() => act({ change: { call: callId(row().call), ...what } }));
-    return more(who(), () => [
+    return more(leads, who(), () => [
       ...(row().talks_since_ms ? [] : [
         { words: w.giveTo, press: async () => {
           const said = await askFor(`${w.giveTo} ${who()}`, w.give, [{ name: 'agent', label: w.agent, type: 'select', options: agents() }]);
@@ -112,7 +121,7 @@ function callTable({ centre }) {
 }
 
 /** @param {import('./app.js').Here} here */
-function agentTable({ session }) {
+function agentTable({ session, leads }) {
   /** @type {WeakMap<HTMLElement, ReturnType<typeof stateSign>>} */
   const signs = new WeakMap();
   /** @type {import('./table.js').Column<Agent>[]} */
@@ -130,7 +139,7 @@ function agentTable({ session }) {
     { title: w.team, value: (agent) => agent.team },
     { title: w.answered, value: (agent) => agent.answered, figure: true },
   ];
-  return table(w.agents, (agent) => agent.name, columns, { by: 1 }, (row) => more(row().title || row().name, () => {
+  return table(w.agents, (agent) => agent.name, columns, { by: 1 }, (row) => more(leads, row().title || row().name, () => {
     const rest = (/** @type {string} */ reason) => ({ words: `${w.rest}: ${reason}`, press: () => attempt(() => makeBreak(row(), reason)) });
     const out = { words: w.logOut, grave: true, press: () => attempt(() => changeAgent(row().name, 'LOG_OUT')) };
     return [

@@ -25,8 +25,6 @@ export function talk(here, colleagues) {
   let me;
   /** The last call, for its result. @type {Call | undefined} */
   let last;
-  /** Calls in which all three talk: rows do not say so. @type {Set<string>} */
-  const conferences = new Set();
 
   const cards = el('div', { className: 'stack' });
   const [none, heading] = [el('p', { className: 'quiet' }), el('h2', {})];
@@ -39,10 +37,7 @@ export function talk(here, colleagues) {
 
   /** @param {Call} first */
   function card(first) {
-    const control = (/** @type {string} */ what) => attempt(async () => {
-      await act({ control: { call: callId(first.call), agent: session.name, control: `CALL_CONTROL_${what}` } });
-      if (what === 'CONFERENCE') conferences.add(first.call);
-    });
+    const control = (/** @type {string} */ what) => attempt(() => act({ control: { call: callId(first.call), agent: session.name, control: `CALL_CONTROL_${what}` } }));
     const buttons = {
       answer: button(w.answer, () => {
         phone?.answer();
@@ -75,17 +70,20 @@ export function talk(here, colleagues) {
         say(who, call.caller_title || call.caller || w.unknownCaller);
         say(number, [call.caller_title && call.caller, call.region].filter(Boolean).join(' · '));
         const state = me?.state ?? '';
-        const rings = state === 'reserved' && !call.talks_since_ms;
+        // Who is consulted is rung for a call that talks already.
+        const rings = state === 'reserved' && !(call.talks_since_ms && call.agent === session.name);
         node.dataset['state'] = rings ? 'reserved' : state;
         clock.runSince(time, rings && me ? me.since_ms : call.talks_since_ms || call.since_ms);
-        say(what, rings ? w.rings : Reflect.get(w.states, state) ?? '');
-        const asides = state === 'consulting' && !conferences.has(call.call);
-        const [mine, talks] = [phone && phone.state !== 'off' && phone.state !== 'elsewhere', !rings && !asides];
-        const together = conferences.has(call.call);
+        say(what, rings ? w.rings : call.state === 'conference' ? w.conference : Reflect.get(w.states, state) ?? '');
+        const asides = call.state === 'consulting' && call.agent === session.name;
+        const [mine, talks] = [phone && phone.state !== 'off' && phone.state !== 'elsewhere', !rings && call.state !== 'consulting'];
+        const together = call.state === 'conference';
+        // Who was asked in hangs up their own phone, and not the caller.
+        const guest = (together || call.state === 'consulting') && call.agent !== session.name;
         for (const [name, shown] of /** @type {[keyof typeof buttons, boolean | undefined][]} */ ([
-          ['answer', rings && mine], ['resume', state === 'held'], ['hold', talks && state !== 'held' && !together],
+          ['answer', rings && phone?.state === 'ringing'], ['resume', state === 'held'], ['hold', talks && state !== 'held' && !together],
           ['mute', !rings && mine], ['keys', !rings && mine], ['transfer', talks && !together], ['consult', talks && !together],
-          ['complete', asides], ['swap', asides], ['conference', asides], ['back', asides], ['leave', together], ['end', !rings || mine],
+          ['complete', asides], ['swap', asides], ['conference', asides], ['back', asides], ['leave', together && !guest], ['end', !(rings || guest) || mine],
         ])) show(buttons[name], Boolean(shown));
         buttons.mute.setAttribute('aria-pressed', String(Boolean(phone?.call?.muted)));
         say(hint, rings && !mine ? w.answerThere : phone?.call?.bad ? named(w.bad, phone.call.bad) : '');
@@ -113,7 +111,6 @@ export function talk(here, colleagues) {
       me = agent;
       const mine = [...centre.calls.values()].filter((call) => call.agent === session.name || agent?.calls.includes(call.call));
       last = mine[0] ?? last;
-      for (const call of conferences) if (!centre.calls.has(call)) conferences.delete(call);
       update(mine);
       const rings = agent?.state === 'reserved';
       document.title = rings && mine[0] ? `${w.rings}: ${mine[0].caller_title || mine[0].caller}` : title;
@@ -180,8 +177,8 @@ function results(session) {
         if (note.value !== written) give(given);
         [of, given, note.value, written] = [call.call, '', '', ''];
       }
-      show(node, wanted && Boolean(call));
-      say(heading, `${w.result}: ${call?.caller_title || call?.caller || ''}`);
+      show(node, wanted);
+      say(heading, [w.result, call?.caller_title || call?.caller].filter(Boolean).join(': '));
       mark();
     },
   };

@@ -42,7 +42,7 @@ function grade(value, [look = 0, help = 0]) {
  * @returns {import('./app.js').View}
  */
 export function wallboard(here) {
-  const { centre } = here;
+  const { centre, leads } = here;
   let thresholds = kept();
   let side = 0;
   const [tiles, people, counts] = [el('div', { className: 'tiles' }), el('ul', { className: 'crew' }), el('ul', { className: 'counts' })];
@@ -50,13 +50,12 @@ export function wallboard(here) {
   const time = el('p', { className: 'hour' });
   const full = button(w.fullScreen, () => (document.fullscreenElement ? document.exitFullscreen() : node.requestFullscreen()), { icon: 'screen', kind: 'plain', key: 'f' });
   const tune = button(w.thresholds, choose, { icon: 'tune', kind: 'plain' });
-  const leads = ['supervisor', 'admin'].includes(here.session.role);
   const links = leads && button(w.televisions, () => televisions(() => thresholds), { icon: 'wall', kind: 'plain' });
   const old = el('p', { className: 'old', hidden: true }, icon('warn'), el('span'));
   const node = el('div', { className: 'wall' }, el('header', {}, el('h1', {}, w.views.wall), time, old, sides, links, tune, full),
     tiles, el('section', { 'aria-label': w.agents }, counts, people));
 
-  const updateTiles = list(tiles, (/** @type {Queue} */ queue) => queue.name, (first) => {
+  const updateTiles = list(tiles, (/** @type {Queue} */ queue) => `${queue.name} ${queue.title}`, (first) => {
     const [waiting, longest, ready, level, sign] = [el('b'), el('b'), el('b'), el('b'), el('span', { className: 'sign' })];
     const part = (/** @type {string} */ words, /** @type {HTMLElement} */ value, name = '') => el('p', { className: name }, value, el('span', {}, words));
     const tile = el('section', { className: 'tile', 'aria-label': first.title || first.name }, el('h2', {}, first.title || first.name, sign),
@@ -84,7 +83,7 @@ export function wallboard(here) {
     };
   });
 
-  const updatePeople = list(people, (/** @type {Agent} */ agent) => agent.name, (first) => {
+  const updatePeople = list(people, (/** @type {Agent} */ agent) => `${agent.name} ${agent.title}`, (first) => {
     const [sign, since] = [stateSign(), el('b')];
     return {
       node: el('li', {}, el('span', { className: 'name' }, first.title || first.name), sign.node, since),

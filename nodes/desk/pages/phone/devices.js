@@ -43,8 +43,10 @@ export class Devices {
 
   async #open() {
     if (this.#track?.readyState === 'live') return this.#track;
-    const audio = { deviceId: { ideal: this.choice.microphone } };
-    const stream = await navigator.mediaDevices.getUserMedia({ audio }).catch(() => null);
+    const open = (/** @type {MediaTrackConstraints} */ audio) => navigator.mediaDevices.getUserMedia({ audio }).catch(() => null);
+    // A browser may put its own choice before one that is only wished for.
+    const exact = this.choice.microphone;
+    const stream = (exact && await open({ deviceId: { exact } })) || await open({});
     const track = this.#track = stream?.getAudioTracks()[0] ?? null;
     if (track) track.onended = () => this.#renew();
     return track;

@@ -1,0 +1,18 @@
+// A table that is shown is saved as a file.
+import { button, el } from './el.js';
+import { csv, xlsx } from './sheet.js';
+import { language, w } from './words.js';
+
+/**
+ * A button for each kind of file.
+ * @param {() => string} name
+ * @param {() => import('./sheet.js').Cell[][]} cells
+ */
+export function files(name, cells) {
+  const save = (/** @type {string} */ end, /** @type {typeof csv} */ write) => button(end.toUpperCase(), () => {
+    const link = el('a', { href: URL.createObjectURL(write(cells(), language)), download: `cordboard-${name()}.${end}` });
+    link.click();
+    setTimeout(() => URL.revokeObjectURL(link.href), 60000);
+  }, { label: `${w.saveAs} ${end.toUpperCase()}` });
+  return el('div', { className: 'buttons' }, save('csv', csv), save('xlsx', xlsx));
+}

@@ -1,0 +1,25 @@
+// A sound that the cluster keeps is heard in the page: a message, or a prompt.
+import { askAll } from './api.js';
+import { attempt } from './ask.js';
+import { button, el } from './el.js';
+import { w } from './words.js';
+
+/**
+ * A button, and the player that it shows.
+ * @param {string} of what it is, for screen readers
+ * @param {string} method that answers with the pieces of a WAV file
+ * @param {object} request
+ */
+export function listener(of, method, request) {
+  const player = el('audio', { controls: true, hidden: true });
+  const press = button(w.listen, () => attempt(async () => {
+    /** @type {import('../types').SoundPiece[]} */
+    const pieces = await askAll(method, request);
+    const bytes = pieces.map((piece) => Uint8Array.from(atob(piece.data), (letter) => letter.charCodeAt(0)));
+    URL.revokeObjectURL(player.src);
+    player.src = URL.createObjectURL(new Blob(bytes, { type: 'audio/wav' }));
+    player.hidden = false;
+    await player.play().catch(() => undefined);
+  }), { icon: 'sound', label: `${w.listen}: ${of}` });
+  return [press, player];
+}
