@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 
+/** A folder for pictures of each page, to be looked at. */
+const PICTURES = process.env['DESK_PICTURES'];
 const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
 /** @param {import('playwright-core').Page} page @param {string} where */
@@ -14,4 +16,9 @@ export async function accessible(page, where) {
       .map((/** @type {any} */ one) => `${one.id}: ${one.nodes.map((/** @type {any} */ node) => node.html).join(' | ')}`);
   });
   assert.deepEqual(found, [], where);
+  for (const width of [400, 1280]) {
+    await page.setViewportSize({ width, height: 720 });
+    if (PICTURES) await page.screenshot({ path: `${PICTURES}/${where}-${width}.png`, fullPage: true });
+    assert.ok(await page.locator('html').evaluate((all) => all.scrollWidth) <= width, `${where} is wider than ${width} pixels`);
+  }
 }

@@ -1,32 +1,19 @@
-// The desk's pages as people use them, in a real browser: node desk.mjs http://127.0.0.1:PORT. A caller waits in `support`, and the phone
-// of anna answers by itself. Ends with 0 when all of it went well.
+// The desk's pages as people use them, in a real browser: node desk.mjs http://127.0.0.1:PORT DOWNLOADS. A caller waits in `support`, and
+// the phone of anna answers by itself. Ends with 0 when all of it went well.
 import assert from 'node:assert/strict';
 import { accessible } from './accessible.mjs';
-import { open } from './chromium.mjs';
+import { have, headset, logIn, see, story, visit } from './people.mjs';
 
-const home = process.argv[2] ?? '';
-const browser = await open();
+const [home = '', downloads = ''] = process.argv.slice(2);
+const browser = await headset(700);
+const comes = async (/** @type {string} */ name) => logIn(await visit(browser, home), name);
 
-/** @param {string} name @param {string} password */
-async function logIn(name, password) {
-  const page = await (await browser.newContext({ locale: 'en-GB' })).newPage();
-  page.on('pageerror', (error) => { throw error; });
-  await page.goto(home);
-  await page.getByLabel('Name').fill(name);
-  await page.getByLabel('Password').fill(password);
-  await page.getByRole('button', { name: 'Log in' }).click();
-  return page;
-}
-
-/** Until it is on the page. @param {import('playwright-core').Locator} locator */
-const see = (locator) => locator.first().waitFor();
-
-try {
-  const stranger = await logIn('anna', 'wrong');
+await story(async () => {
+  const stranger = await logIn(await visit(browser, home), 'anna', 'wrong');
   await see(stranger.getByRole('alert').getByText('The name or the password is wrong.'));
   await accessible(stranger, 'log-in');
 
-  const petra = await logIn('petra', 'petra-secret');
+  const petra = await comes('petra');
   const calls = petra.getByRole('region', { name: 'Calls' }).first();
   const caller = calls.getByRole('row', { name: /4930123/ });
   await see(caller.getByText('Support'));
@@ -37,7 +24,17 @@ try {
   await petra.getByRole('dialog').getByRole('button', { name: 'Move' }).click();
   await see(caller.getByText('Sales'));
 
-  const anna = await logIn('anna', 'anna-secret');
+  const support = petra.getByRole('region', { name: 'Queues' }).getByRole('row', { name: /Support/ });
+  await support.getByRole('button', { name: /Actions/ }).click();
+  await petra.getByRole('button', { name: 'Close until' }).click();
+  await petra.getByRole('dialog').getByRole('button', { name: 'Close' }).click();
+  await see(support.getByText(/Closed until/));
+  await have('a caller finds it closed');
+  await support.getByRole('button', { name: /Actions/ }).click();
+  await petra.getByRole('button', { name: 'Open again' }).click();
+  await see(support.getByRole('cell', { name: 'Open', exact: true }));
+
+  const anna = await comes('anna');
   const own = anna.getByRole('region', { name: 'My state' });
   await see(own.getByText('Logged out'));
   await own.getByRole('button', { name: 'Break' }).click();
@@ -76,11 +73,15 @@ try {
   await petra.getByRole('button', { name: 'Make a link' }).click();
   const link = await petra.getByLabel('Link: Floor 2').inputValue();
   await accessible(petra, 'televisions');
-  const television = await (await browser.newContext({ locale: 'en-GB' })).newPage();
-  await television.goto(link);
+  const television = await visit(browser, link);
   await see(television.getByRole('region', { name: 'Sales' }));
   assert.equal(await television.getByRole('navigation').count(), 0, 'it leads nowhere else');
   await accessible(television, 'television');
+  await have('the desk dies');
+  await see(television.getByText(/No news: this is how it was at/));
+  await accessible(television, 'stale');
+  await have('the desk is back');
+  await television.getByText(/No news/).waitFor({ state: 'hidden' });
   await petra.getByRole('button', { name: 'End: Floor 2' }).click();
   await see(television.getByText('This link has been ended.'));
   await petra.getByRole('button', { name: 'Close' }).click();
@@ -88,18 +89,38 @@ try {
   await petra.getByRole('link', { name: 'Reports' }).click();
   await see(petra.getByRole('table'));
   await see(petra.getByRole('region', { name: 'Results, breaks and menus' }).getByRole('row', { name: 'Solved 1' }));
+  const report = petra.getByRole('region', { name: 'Reports' });
+  await see(report.getByRole('row', { name: /=1\+1 <b>Übel<\/b>/ }));
+  for (const kind of ['csv', 'xlsx']) {
+    const [file] = await Promise.all([petra.waitForEvent('download'), report.getByRole('button', { name: `Save as ${kind}` }).click()]);
+    await file.saveAs(`${downloads}/report.${kind}`);
+  }
+  await report.getByLabel('From').fill(new Date(Date.now() - 86400000).toISOString().slice(0, 10));
+  await report.getByLabel('Beside it').selectOption('A week earlier');
+  await report.getByLabel('A row for each').selectOption('Quarter of an hour');
+  await see(report.getByRole('rowheader', { name: /\d\d:(00|15|30|45)$/ }));
+  await see(report.getByRole('img', { name: /Answered: .*:00 1/ }));
   await accessible(petra, 'reports');
   await petra.getByRole('link', { name: 'Contacts' }).click();
-  await petra.getByPlaceholder('Number, agent, queue or result').fill('30-123');
+  await petra.getByPlaceholder('Number, agent, queue or result').fill('030-123');
+  await see(petra.getByRole('heading', { name: 'Contacts: 1' }));
+  await see(petra.getByText(/Stories go back to/));
   await petra.getByRole('button', { name: /Story/ }).click();
   await see(petra.getByRole('region', { name: 'Story' }).getByText(/Talks to Anna Lindqvist/));
   await accessible(petra, 'contacts');
 
-  const otto = await logIn('otto', 'otto-secret');
+  const otto = await comes('otto');
+  await see(otto.getByRole('row', { name: /Support/ }));
+  assert.equal(await otto.getByRole('button', { name: /Actions/ }).count(), 0, 'who may not act is offered nothing');
   await otto.getByRole('link', { name: 'Configuration' }).click();
+  await otto.getByRole('combobox', { name: 'Documents' }).selectOption('Prompt');
+  await otto.getByRole('button', { name: 'hello', exact: true }).click();
+  await otto.getByRole('button', { name: 'Listen: hello' }).click();
+  await otto.locator('audio').waitFor();
   await otto.getByRole('combobox', { name: 'Documents' }).selectOption('Queue');
   await otto.getByRole('button', { name: 'Sales', exact: true }).click();
   const text = otto.getByRole('textbox', { name: 'Text', exact: true });
+  await see(otto.getByRole('heading', { name: 'Queues: sales' }));
   const before = await text.inputValue();
   await text.fill(before.replace('title: Sales', 'title: Sales\nring_seconds: 900'));
   await otto.getByRole('button', { name: 'Show the difference' }).click();
@@ -114,9 +135,9 @@ try {
   await see(otto.getByText(/Saved as version/));
   await see(otto.getByRole('region', { name: 'Versions' }).getByText(/otto · a better name/));
 
+  for (const [locale, password] of /** @type {const} */ ([['de-AT', 'Passwort'], ['ru', 'Пароль']])) await see((await visit(browser, home, locale)).getByLabel(password));
+
   await anna.getByRole('button', { name: 'Log out' }).click();
   await see(anna.getByRole('button', { name: 'Log in' }));
   assert.deepEqual(await anna.context().cookies(), [], 'nothing of the session stays');
-} finally {
-  await browser.close();
-}
+});

@@ -31,7 +31,7 @@ const isTold = (page, words) => page.getByRole('alert').getByText(words).waitFor
 
 try {
   const anna = await leave(`${home}/#wall`);
-  console.log('away');
+  console.log('please: away');
   await once(process.stdin, 'data');
   await be(anna, 'anna');
   await anna.getByRole('region', { name: 'Support' }).waitFor();

@@ -1,46 +1,21 @@
 // An agent at her desk and one who calls from a page, in two real browsers: node talk.mjs http://127.0.0.1:PORT. They hear each other, also
-// after the desk was loaded again, and when their gateway has gone: `talking` goes out when it may, a line comes in when it has.
-import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { open } from './chromium.mjs';
-import { giveEars, hears, withMicrophone } from './ears.mjs';
-import { sine } from './sine.mjs';
+// after the desk was loaded again, and when their gateway has gone.
+import { hears } from './ears.mjs';
+import { have, headset, logIn, story, visit } from './people.mjs';
 
 const home = process.argv[2] ?? '';
 /** What each of them says. */
 const [ANNA, CALLER] = [700, 500];
-const folder = await mkdtemp(join(tmpdir(), 'cb-talk-'));
-/** @type {import('playwright-core').Browser[]} */
-const browsers = [];
 
-/** @param {number} hertz @param {string} address */
-async function page(hertz, address) {
-  const tone = join(folder, `${hertz}.wav`);
-  await writeFile(tone, sine(hertz));
-  const browser = await open(withMicrophone(tone));
-  browsers.push(browser);
-  const context = await browser.newContext({ locale: 'en-GB', permissions: ['microphone'] });
-  await giveEars(context);
-  const one = await context.newPage();
-  one.on('pageerror', (error) => { throw error; });
-  await one.goto(address);
-  return one;
-}
-
-try {
-  const anna = await page(ANNA, home);
-  await anna.getByLabel('Name').fill('anna');
-  await anna.getByLabel('Password').fill('anna-secret');
-  await anna.getByRole('button', { name: 'Log in' }).click();
+await story(async () => {
+  const anna = await logIn(await visit(await headset(ANNA), home), 'anna');
   const phone = anna.getByRole('region', { name: 'Phone', exact: true });
   await phone.getByText('Connected').waitFor();
   const own = anna.getByRole('region', { name: 'My state' });
   await own.getByRole('button', { name: 'Ready' }).click();
   await own.getByText('Ready', { exact: true }).first().waitFor();
 
-  const caller = await page(CALLER, `${home}/call`);
+  const caller = await visit(await headset(CALLER), `${home}/call`);
   await caller.getByText('Connected').waitFor();
   await caller.getByRole('textbox').fill('5003');
   await caller.getByRole('button', { name: 'Call', exact: true }).click();
@@ -55,14 +30,9 @@ try {
   await anna.reload();
   await bothHear();
 
-  console.log('talking');
-  await once(process.stdin, 'data');
+  await have('the gateway dies');
   await bothHear();
   await call.getByRole('button', { name: 'Hang up' }).click();
   await anna.getByRole('heading', { name: 'No call' }).waitFor();
   await caller.getByRole('button', { name: 'Call', exact: true }).waitFor();
-} finally {
-  await Promise.all(browsers.map((browser) => browser.close()));
-  await rm(folder, { recursive: true });
-  process.stdin.destroy();
-}
+});

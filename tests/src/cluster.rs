@@ -97,6 +97,14 @@ pub struct Gateway {
     pub sip: SocketAddr,
 }
 
+impl Gateway {
+    /// Of its process.
+    #[must_use]
+    pub fn pid(&self) -> u32 {
+        self.child.id()
+    }
+}
+
 impl Drop for Gateway {
     fn drop(&mut self) {
         let _ = self.child.kill();
@@ -275,7 +283,9 @@ impl Cluster {
     /// # Errors
     /// There is no such child, or it does not go.
     pub fn kill(&mut self, id: &str) -> anyhow::Result<()> {
-        let pid = self.row(id)?.pid;
+        let row = self.told()?.into_iter().find(|row| row["id"] == id);
+        let pid =
+            i32::try_from(row.and_then(|row| row["pid"].as_i64()).with_context(|| format!("dev.json has no {id}"))?)?;
         ensure!(self.is_ours(pid), "{id} (pid {pid}) does not run");
         kill(Pid::from_raw(pid), Signal::SIGKILL)?;
         wait_for(&format!("{id} is gone"), || (!self.is_ours(pid)).then_some(()))

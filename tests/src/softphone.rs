@@ -187,7 +187,7 @@ impl Softphone {
         let child = program
             .arg("-f")
             .arg(dir.path())
-            .args(["-4", "-s", "-t", "120"])
+            .args(["-4", "-s", "-t", "240"])
             .env("HOME", dir.path())
             .stdin(Stdio::null())
             .stdout(said.try_clone()?)

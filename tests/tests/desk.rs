@@ -1,5 +1,5 @@
 //! The desk in a real browser: an agent is ready, breaks and talks, a supervisor moves a caller; people log in by their company. What
-//! they see is in `tests/browser/desk.mjs` and `log-in.mjs`; here are the centre and its telephones.
+//! they see is in `tests/browser/*.mjs`; here are the centre and its telephones.
 
 use std::{
     fs,
@@ -10,19 +10,67 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
+use calamine::{Data, Reader as _};
 use tests::{
     cluster::{Cluster, Plan},
     http,
+    patience::wait_for,
     ports::Ports,
     rtp::Rtp,
-    tone::Law,
+    softphone::Softphone,
+    tone::{self, Law},
     ua::{End, Phone, Rule, State},
 };
+
+/// A queue's title that must stay text.
+const ODD: &str = "=1+1 <b>Übel</b>";
+
+/// Plays a story of `tests/browser`, and does for it what it asks for.
+fn story(
+    cluster: &mut Cluster,
+    name: &str,
+    more: &str,
+    mut wished: impl FnMut(&mut Cluster, &str) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let said = cluster.dir().join("story.out");
+    let mut story = Command::new("node")
+        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("browser/{name}.mjs")))
+        .args([&format!("http://{}", cluster.desk()?), more])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(fs::File::create(&said)?)
+        .spawn()?;
+    let done = BufReader::new(story.stdout.take().context("a way out")?).lines().try_for_each(|line| {
+        // Libraries have their own words to say.
+        if let Some(wish) = line?.strip_prefix("please: ") {
+            wished(cluster, wish)?;
+            writeln!(story.stdin.as_mut().context("a way in")?, "done")?;
+        }
+        anyhow::Ok(())
+    });
+    ensure!(story.wait()?.success() && done.is_ok(), "{done:?}\n{}\n{}", fs::read_to_string(said)?, cluster.logs());
+    Ok(())
+}
+
+/// Both files of the report, as libraries of others read them.
+fn read_back(downloads: &Path) -> anyhow::Result<()> {
+    let mut book = calamine::open_workbook_auto(downloads.join("report.xlsx"))?;
+    let sheet = book.worksheet_range("Cordboard")?;
+    let answered = |name: &str| sheet.rows().find(|row| row[0] == name).map(|row| row[2].clone());
+    let expected = [Data::String("Answered".into()), Data::Float(1.0), Data::Float(0.0)];
+    ensure!(["Queues", "Sales", ODD].map(answered) == expected.map(Some), "{sheet:?}");
+    ensure!(book.worksheet_formula("Cordboard")?.is_empty());
+    let rows = csv::Reader::from_path(downloads.join("report.csv"))?.records().collect::<Result<Vec<_>, _>>()?;
+    let answered = |name: &str| rows.iter().find(|row| &row[0] == name).map(|row| &row[2]);
+    ensure!(["Sales", &format!("'{ODD}")].map(answered) == [Some("1"), Some("0")], "{rows:?}");
+    Ok(())
+}
 
 fn documents(phone: std::net::SocketAddr) -> String {
     format!(
         "kind: Queue\nname: support\ntitle: Support\n---\nkind: Queue\nname: sales\ntitle: Sales\nscript: Ask for the size of the firm.\n---\n\
+         kind: Queue\nname: odd\ntitle: {ODD}\n---\nkind: Prompt\nname: hello\ntext: Hello.\n---\n\
          kind: Number\nname: \"5000\"\nroute: {{ queue: support }}\n---\n\
          kind: Centre\nname: main\nbreaks: [lunch, training]\nresults: [Solved, Complaint]\n\
          screen_pop: https://crm.example/?phone={{caller}}\n---\n\
@@ -44,10 +92,22 @@ fn an_agent_takes_the_caller_whom_a_supervisor_has_moved() -> anyhow::Result<()>
     cluster.ask_until(&["queue", "show", "support"], |queue| {
         queue["waiting"].as_array().is_some_and(|it| it.len() == 1)
     })?;
-    let browser = Path::new(env!("CARGO_MANIFEST_DIR")).join("browser/desk.mjs");
-    let story = Command::new("node").arg(browser).arg(format!("http://{}", cluster.desk()?)).output()?;
-    let said = String::from_utf8_lossy(&story.stderr);
-    ensure!(story.status.success(), "{said}\n{}", cluster.logs());
+    let downloads = cluster.dir().to_owned();
+    story(&mut cluster, "desk", &downloads.to_string_lossy(), |cluster, wish| match wish {
+        "a caller finds it closed" => {
+            let late = caller.call(cluster.sip(1), "5000", "+4989777");
+            caller.wait(&late, "it is closed", |call| matches!(call.state, State::Ended(_))).map(drop)
+        }
+        "the desk dies" => cluster.kill("d1"),
+        "the desk is back" => cluster.restart("d1"),
+        other => bail!("{other}?"),
+    })?;
+    read_back(&downloads)?;
+    let audit = cluster.ask(&["audit"])?.to_string();
+    ensure!(audit.contains("queue support: close") && audit.contains("petra"), "{audit}");
+    let closed = cluster.ask(&["queue", "close", "sales", "--until", "tomorrow 9:00"])?;
+    ensure!(closed["open"] == false && closed["closed_until_ms"].is_u64(), "{closed}");
+    ensure!(cluster.ask(&["queue", "open", "sales"])?["open"] == true);
     caller.wait(&call, "the agent has hung up", |call| call.state == State::Ended(End::ByThem))?;
     let calls = cluster.ask(&["call", "list", "--ended"])?;
     ensure!(calls[0]["queue"] == "sales" && calls[0]["agent"] == "anna", "{calls}");
@@ -61,24 +121,51 @@ fn a_desk_and_a_page_that_calls_it_talk_on_without_their_gateway() -> anyhow::Re
                      kind: Agent\nname: anna\npassword: anna-secret\nqueues: [support]\n---\n\
                      kind: Agent\nname: visitor\npassword: visitor-secret\n";
     let mut cluster = Cluster::start(Plan { gateways: 2, ..Plan::of(documents) })?;
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("browser/talk.mjs");
-    let mut story = Command::new("node")
-        .arg(script)
-        .arg(format!("http://{}", cluster.desk()?))
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()?;
-    let mut said = String::new();
-    BufReader::new(story.stdout.take().context("a way out")?).read_line(&mut said)?;
-    if said == "talking\n" {
-        let calls = cluster.ask(&["call", "list"])?;
-        cluster.kill(calls[0]["gateway"].as_str().context("a gateway has the call")?)?;
-        writeln!(story.stdin.take().context("a way in")?, "gone")?;
-    }
-    let story = story.wait_with_output()?;
-    ensure!(story.status.success(), "{}\n{}", String::from_utf8_lossy(&story.stderr), cluster.logs());
-    Ok(())
+    story(&mut cluster, "talk", "", |cluster, _| kill_its_gateway(cluster))
+}
+
+fn kill_its_gateway(cluster: &mut Cluster) -> anyhow::Result<()> {
+    let calls = cluster.ask(&["call", "list"])?;
+    cluster.kill(calls[0]["gateway"].as_str().context("a gateway has the call")?)
+}
+
+#[test]
+fn two_agents_with_headsets_pass_on_a_customer_with_a_softphone() -> anyhow::Result<()> {
+    let documents = "kind: Queue\nname: support\nwrap_up_seconds: 0\n---\nkind: Queue\nname: sales\n---\n\
+        kind: Flow\nname: front\nsteps: [{ ask: welcome, wait: 60s, keys: { 1: { queue: support } } }]\n---\n\
+        kind: Flow\nname: post\nsteps: [{ message: { queue: support } }]\n---\n\
+        kind: Number\nname: '5000'\nroute: { flow: front }\n---\nkind: Number\nname: '5001'\nroute: { flow: post }\n---\n\
+        kind: Caller\nname: ada\ntitle: <i>Ada</i> & Co\nnumbers: '+4930123'\n---\n\
+        kind: Agent\nname: anna\npassword: anna-secret\nqueues: [support]\n---\n\
+        kind: Agent\nname: boris\npassword: boris-secret\nqueues: [sales]\n---\n\
+        kind: Agent\nname: petra\npassword: petra-secret\nrole: supervisor\n";
+    let mut cluster = Cluster::start(Plan { gateways: 2, ..Plan::of(documents) })?;
+    let calls = |cluster: &Cluster, gateway, number| {
+        let mut phone = Softphone::start(&cluster.ports, cluster.sip(gateway), "+4930123", "none")?;
+        phone.enter("dial", number)?;
+        phone.wait_for("CALL_RTPESTAB").map(|()| phone)
+    };
+    let mut customer = None;
+    story(&mut cluster, "shift", "", |cluster, wish| match wish.rsplit_once(' ').context("several words")? {
+        ("the customer", "calls") => customer.insert(calls(cluster, 1, "5000")?).enter("sndcode", "1"),
+        ("the customer leaves a", "message") => {
+            let phone = customer.insert(calls(cluster, 2, "5001")?);
+            phone.enter("sndcode", "1")?;
+            // So long is the message.
+            std::thread::sleep(Duration::from_secs(4));
+            phone.press("hangup")
+        }
+        ("the gateway", "dies") => kill_its_gateway(cluster),
+        (verb, hertz) => {
+            let (phone, hertz) = (customer.as_ref().context("the customer has called")?, hertz.parse()?);
+            let before = phone.heard().len();
+            wait_for(wish, || {
+                let heard = phone.heard();
+                let level = tone::amplitude(heard.get(before..)?.last_chunk::<4_000>()?, hertz);
+                if verb.ends_with("hears") { level > 1_000.0 } else { level < 300.0 }.then_some(())
+            })
+        }
+    })
 }
 
 #[test]
@@ -95,23 +182,8 @@ fn people_log_in_by_their_company_while_a_node_is_lost() -> anyhow::Result<()> {
     fs::write(&secret, "hush")?;
     let set = cluster.cordctl(&["secret", "set", "desk", "--from-file", &secret.to_string_lossy()])?;
     ensure!(set.status.success(), "{}", String::from_utf8_lossy(&set.stderr));
-    let mut story = Command::new("node")
-        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("browser/log-in.mjs"))
-        .args([format!("http://{}", cluster.desk()?), port.to_string()])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()?;
     // She is at the provider; the node that sent her there is the one that the desk asks first.
-    // The provider has its own words to say, before and after.
-    let mut said = BufReader::new(story.stdout.take().context("a way out")?).lines();
-    if said.by_ref().map_while(Result::ok).any(|line| line == "away") {
-        cluster.kill("n1")?;
-        writeln!(story.stdin.as_mut().context("a way in")?, "gone")?;
-    }
-    let story = story.wait_with_output()?;
-    ensure!(story.status.success(), "{}\n{}", String::from_utf8_lossy(&story.stderr), cluster.logs());
-    Ok(())
+    story(&mut cluster, "log-in", &port.to_string(), |cluster, _| cluster.kill("n1"))
 }
 
 #[test]

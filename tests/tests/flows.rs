@@ -2,6 +2,7 @@
 
 use std::{
     fs,
+    net::TcpListener,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -124,6 +125,52 @@ fn a_question_is_heard_again_when_its_gateway_dies() -> anyhow::Result<()> {
     caller.rtp.say(moved, Law::Mu, vec![0xFF; 8_000]);
     caller.rtp.press(1);
     wait_for("in the line of sales", || Some(cluster.waiting("sales").ok()?).filter(|line| line.len() == 1)).map(drop)
+}
+
+/// Keys go by INFO here. The service and the robot take a connection and say nothing.
+#[test]
+fn a_caller_goes_on_when_gateway_and_leader_die_together_in_each_kind_of_step() -> anyhow::Result<()> {
+    let (service, robot) = (TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?);
+    let steps = format!(
+        "  - say: [hello, hello, hello]
+  - {{ ask: choose, keep: account, digits: 2, wait: 60s }}
+  - {{ look-up: 'http://{}/{{account}}', within: 5s, keep: {{ tier: tier }} }}
+  - robot: ws://{}
+    keep: [order]
+  - {{ when: {{ kept: {{ account: '42' }} }}, queue: sales }}
+  - queue: support
+",
+        service.local_addr()?,
+        robot.local_addr()?
+    );
+    let head = CENTRE.split_once("  - say: hello").context("steps")?.0;
+    let (mut cluster, caller) = begin(2, &format!("{head}{steps}"))?;
+    let (call, _) = caller.call(cluster.sip(1), "5002")?;
+    let mut gateway = 1;
+    let mut pull_plugs = || {
+        let lost = [format!("g{gateway}"), cluster.leader(1)?];
+        lost.iter().try_for_each(|id| cluster.kill(id))?;
+        gateway = 3 - gateway;
+        let other = cluster.sip(gateway);
+        caller.phone.wait(&call, "the other gateway has the call", |call| call.target == other)?;
+        lost.iter().try_for_each(|id| cluster.restart(id))?;
+        wait_for("both are back", || lost.iter().all(|id| cluster.is_ready(id).unwrap_or(false)).then_some(()))
+    };
+    caller.hears("the greeting", HELLO_HZ.into())?;
+    pull_plugs()?;
+    caller.hears("the question", CHOOSE_HZ.into())?;
+    pull_plugs()?;
+    for (count, key) in [(1, 4), (2, 2)] {
+        caller.phone.ask(&call, "INFO", &format!("Signal={key}\r\nDuration=100\r\n"), "application/dtmf-relay");
+        caller.phone.wait(&call, "the key is taken", |call| call.infos == count)?;
+    }
+    for (what, listener) in [("the service is asked", service), ("the robot is called", robot)] {
+        listener.set_nonblocking(true)?;
+        let _silent = wait_for(what, || listener.accept().ok())?;
+        pull_plugs()?;
+    }
+    wait_for("in the line of sales", || cluster.waiting("sales").ok().filter(|line| line.len() == 1))?;
+    caller.hears("music", MUSIC_HZ)
 }
 
 const SPOKEN: &str = "\

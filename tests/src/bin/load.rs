@@ -6,8 +6,8 @@ use std::{io::Write as _, path::PathBuf};
 use anyhow::{Context as _, bail};
 use tests::load::{self, Plan};
 
-const USAGE: &str = "load [--only direct|idle|setup|queue|music|killed|drained|setting_up|keys|again|crowd|steps|apply|desks|centre]... [--calls N] [--rate N] [--waiting N] [--served N] [--talking N]
-     [--agents N] [--step N] [--pairs N] [--pages N] [--country NAME] [--cordboard FILE]
+const USAGE: &str = "load [--only direct|idle|setup|queue|music|killed|drained|setting_up|keys|again|crowd|steps|apply|desks|legs|centre]... [--calls N] [--rate N] [--waiting N] [--served N] [--talking N]
+     [--agents N] [--step N] [--pairs N] [--pages N] [--colleagues N] [--country NAME] [--cordboard FILE]
   direct  SIPp calls SIPp: what the load itself costs on this machine
   idle    the cluster without a call
   setup   500 agents, SIPp callers and agents: CPU per call, set-up time
@@ -22,6 +22,7 @@ const USAGE: &str = "load [--only direct|idle|setup|queue|music|killed|drained|s
   steps   calls through three steps of a flow to an agent, and straight there, N times in turns: CPU per call
   apply   a flow of 500 steps with 1,000 prompts: how long its apply takes
   desks   N agents at their desks, 50 in each tenant, who change their state: how late a page is, what all of them cost
+  legs    real browsers, softphones with SRTP and plain ones talk at a gateway each, N times: CPU of a leg
   centre  only when it is named: N agents, N numbers and N/10 queues, N documents a step; what a change and a question cost, and a restart
   --country NAME    make numbers normal by its rules, such as DE
   --cordboard FILE  measure this binary instead of the one beside this program";
@@ -42,6 +43,7 @@ fn main() -> anyhow::Result<()> {
             "--step" => plan.step = value()?.parse()?,
             "--pairs" => plan.pairs = value()?.parse()?,
             "--pages" => plan.pages = value()?.parse()?,
+            "--colleagues" => plan.colleagues = value()?.parse()?,
             "--country" => plan.country = value()?,
             "--cordboard" => plan.cordboard = PathBuf::from(value()?),
             _ => bail!("unknown argument {argument}\n{USAGE}"),

@@ -4,6 +4,7 @@
 use std::{
     fmt::Write as _,
     fs,
+    path::Path,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -13,8 +14,14 @@ use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use proto::v1::{AgentChange, ChangeAgentRequest, admin_client::AdminClient};
 use serde_json::{Value, json};
-use tokio::time::{MissedTickBehavior, interval};
-use tonic::transport::{Channel, Endpoint};
+use tokio::{
+    task::JoinSet,
+    time::{MissedTickBehavior, interval},
+};
+use tonic::{
+    Request,
+    transport::{Channel, Endpoint},
+};
 use trust::{Far, Files, Role, Trust};
 
 use super::{
@@ -25,8 +32,6 @@ use super::{
     site::{Answer, Site},
 };
 
-/// Agents of one tenant: each sees the others.
-const COLLEAGUES: usize = 50;
 /// Each changes her state as often.
 const CHANGE_EVERY: Duration = Duration::from_secs(30);
 /// Pages that are open while it is looked how late changes are.
@@ -39,25 +44,25 @@ pub(super) fn run(plan: &Plan) -> anyhow::Result<Value> {
     let (_, most) = getrlimit(Resource::RLIMIT_NOFILE)?;
     setrlimit(Resource::RLIMIT_NOFILE, most, most)?;
     let (site, _) = Site::with_gateways(plan, Answer::OnEntry, 0, 1)?;
-    let all = plan.pages as usize;
+    let (all, colleagues) = (plan.pages as usize, plan.colleagues.max(1) as usize);
     let file = site.directory().join("desks.yaml");
-    fs::write(&file, centre(all)?)?;
+    fs::write(&file, centre(all, colleagues)?)?;
     site.cordctl(&["apply", "-f", &file.display().to_string()])?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-    runtime.block_on(measure(&site, all))
+    runtime.block_on(measure(&site, all, colleagues))
 }
 
 fn name(number: usize) -> String {
     format!("desk{number}")
 }
 
-fn centre(agents: usize) -> anyhow::Result<String> {
-    let mut text = String::new();
-    for tenant in 0..agents.div_ceil(COLLEAGUES) {
+fn centre(agents: usize, colleagues: usize) -> anyhow::Result<String> {
+    let mut text = "kind: Agent\nname: lead\ntenant: t0\npassword: secret\nrole: supervisor\n".to_owned();
+    for tenant in 0..agents.div_ceil(colleagues) {
         write!(text, "---\nkind: Tenant\nname: t{tenant}\n---\nkind: Queue\nname: q\ntenant: t{tenant}\n")?;
     }
     for number in 0..agents {
-        let tenant = number / COLLEAGUES;
+        let tenant = number / colleagues;
         write!(
             text,
             "---\nkind: Agent\nname: {}\ntenant: t{tenant}\npassword: secret\nqueues: [q]\nstart: ready\n",
@@ -67,18 +72,19 @@ fn centre(agents: usize) -> anyhow::Result<String> {
     Ok(text)
 }
 
-async fn measure(site: &Site, all: usize) -> anyhow::Result<Value> {
-    let changing = tokio::spawn(change(site.admin()?, all));
+async fn measure(site: &Site, all: usize, colleagues: usize) -> anyhow::Result<Value> {
+    let first = in_a_browser(site, "first").await?;
+    let changing = tokio::spawn(change(site.admin()?, all, colleagues));
     tokio::time::sleep(SETTLE).await;
     let idle = used(site).await?;
     let before = resident(site.pid("d1")?)?;
     let heard = Arc::new(Heard::default());
-    open(site, 0..SOME.min(all), &heard).await?;
+    open(site, 0..SOME.min(all), colleagues, &heard).await?;
     tokio::time::sleep(SETTLE).await;
     heard.late_us();
-    tokio::time::sleep(LOOK).await;
+    let drawn = in_a_browser(site, "changes").await?;
     let late = heard.late_us();
-    open(site, SOME.min(all)..all, &heard).await?;
+    open(site, SOME.min(all)..all, colleagues, &heard).await?;
     tokio::time::sleep(SETTLE).await;
     heard.late_us();
     let (messages, began) = (heard.messages(), Instant::now());
@@ -96,6 +102,8 @@ async fn measure(site: &Site, all: usize) -> anyhow::Result<Value> {
     };
     Ok(json!({
         "late_ms_with_some_pages": ms(&late),
+        "drawn_ms_with_some_pages": ms(&serde_json::from_value::<Vec<u64>>(drawn)?),
+        "first_page": first,
         "some_pages": SOME.min(all),
         "pages": all,
         "late_ms_with_all_pages": ms(&later),
@@ -107,6 +115,14 @@ async fn measure(site: &Site, all: usize) -> anyhow::Result<Value> {
     }))
 }
 
+/// What `tests/browser/times.mjs` sees.
+async fn in_a_browser(site: &Site, what: &str) -> anyhow::Result<Value> {
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("browser/times.mjs");
+    let desk = format!("http://{}", site.desk.context("dev.json has a desk")?);
+    let said = tokio::process::Command::new("node").arg(script).args([&desk, what]).output().await?;
+    serde_json::from_slice(&said.stdout).with_context(|| String::from_utf8_lossy(&said.stderr).into_owned())
+}
+
 /// Percent of a core by process, over a while.
 async fn used(site: &Site) -> anyhow::Result<std::collections::BTreeMap<String, f64>> {
     let (began, before) = (Instant::now(), cpu(&site.processes)?);
@@ -115,32 +131,42 @@ async fn used(site: &Site) -> anyhow::Result<std::collections::BTreeMap<String, 
     Ok(by_process(&used).into_iter().map(|(name, used)| (name, used * 100.0 / seconds)).collect())
 }
 
-async fn open(site: &Site, numbers: std::ops::Range<usize>, heard: &Arc<Heard>) -> anyhow::Result<()> {
+async fn open(
+    site: &Site,
+    numbers: std::ops::Range<usize>,
+    colleagues: usize,
+    heard: &Arc<Heard>,
+) -> anyhow::Result<()> {
     let desk = site.desk.context("dev.json has a desk")?;
     let opened = stream::iter(numbers).map(|number| async move {
-        let who = format!("{}@t{}", name(number), number / COLLEAGUES);
+        let who = format!("{}@t{}", name(number), number / colleagues);
         pages::open(desk, number, &who, heard).await.with_context(|| who)
     });
     opened.buffer_unordered(OPENED_AT_ONCE).try_collect().await
 }
 
-/// Agents are ready, and have a break, and are ready again, one after the other.
-async fn change(admin: AdminClient<Channel>, agents: usize) -> anyhow::Result<()> {
+/// Agents are ready, and have a break, and are ready again, one after the other. Tenants take turns, so that no two changes share a message.
+async fn change(admin: AdminClient<Channel>, agents: usize, colleagues: usize) -> anyhow::Result<()> {
     let mut due = interval(CHANGE_EVERY / u32::try_from(agents)?);
     due.set_missed_tick_behavior(MissedTickBehavior::Burst);
+    let mut order: Vec<usize> = (0..agents).collect();
+    order.sort_by_key(|number| number % colleagues);
+    let mut asking = JoinSet::new();
     for turn in 0.. {
+        let number = order[turn % agents];
         due.tick().await;
         let is_break = (turn / agents).is_multiple_of(2);
         let change = if is_break { AgentChange::NotReady } else { AgentChange::Ready };
         let reason = if is_break { "lunch".to_owned() } else { String::new() };
-        let asked = ChangeAgentRequest {
-            name: name(turn % agents),
-            change: change.into(),
-            reason,
-            ..ChangeAgentRequest::default()
-        };
+        let asked =
+            ChangeAgentRequest { name: name(number), change: change.into(), reason, ..ChangeAgentRequest::default() };
         let mut admin = admin.clone();
-        tokio::spawn(async move { admin.change_agent(asked).await });
+        let mut asked = Request::new(asked);
+        asked.metadata_mut().insert("cordboard-tenant", format!("t{}", number / colleagues).parse()?);
+        asking.spawn(async move { admin.change_agent(asked).await });
+        while let Some(done) = asking.try_join_next() {
+            done??;
+        }
     }
     Ok(())
 }

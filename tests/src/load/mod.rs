@@ -9,6 +9,7 @@ mod figures;
 mod flows;
 mod gateways;
 mod keypads;
+mod legs;
 mod line;
 mod menus;
 mod pages;
@@ -50,6 +51,8 @@ pub struct Plan {
     pub pairs: u32,
     /// Desks that are open.
     pub pages: u32,
+    /// Of them in each tenant: each sees the others.
+    pub colleagues: u32,
     /// By which numbers are made normal, such as DE; nothing: they are not.
     pub country: String,
 }
@@ -69,6 +72,7 @@ impl Default for Plan {
             step: 10_000,
             pairs: 5,
             pages: 5_000,
+            colleagues: 50,
             country: String::new(),
         }
     }
@@ -115,6 +119,7 @@ pub fn run(plan: &Plan, say: &mut dyn FnMut(&str)) -> anyhow::Result<Value> {
     scenario("steps", &menus::steps)?;
     scenario("apply", &flows::apply)?;
     scenario("desks", &desks::run)?;
+    scenario("legs", &legs::run)?;
     // Minutes long: only for whoever asks.
     if plan.only.iter().any(|only| only == "centre") {
         scenario("centre", &centre::run)?;

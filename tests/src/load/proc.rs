@@ -60,3 +60,15 @@ fn stat(path: &str) -> Option<(String, f64)> {
     let (user, system): (f64, f64) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
     Some((text[open + 1..close].to_owned(), user + system))
 }
+
+/// CPU seconds of the threads whose names begin so, to the nanosecond.
+pub(super) fn exactly(pid: u32, threads: &str) -> anyhow::Result<f64> {
+    let mut used = 0.0;
+    for thread in fs::read_dir(format!("/proc/{pid}/task"))?.flatten() {
+        if fs::read_to_string(thread.path().join("comm")).is_ok_and(|name| name.starts_with(threads)) {
+            let told = fs::read_to_string(thread.path().join("schedstat"))?;
+            used += told.split(' ').next().unwrap_or_default().parse::<f64>()? / 1e9;
+        }
+    }
+    Ok(used)
+}

@@ -1,0 +1,66 @@
+// People before their browsers, and the test that plays the rest of the centre for them.
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { open } from './chromium.mjs';
+import { giveEars, withMicrophone } from './ears.mjs';
+import { sine } from './sine.mjs';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+/** @type {import('playwright-core').Browser[]} */
+const browsers = [];
+const folder = await mkdtemp(join(tmpdir(), 'cb-people-'));
+const answers = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
+
+/** Has the test do something, and waits until it is done. @param {string} what */
+export async function have(what) {
+  console.log(`please: ${what}`);
+  if ((await answers.next()).done) throw new Error(`not done: ${what}`);
+}
+
+/** Until it is on the page. @param {import('playwright-core').Locator} locator */
+export const see = (locator) => locator.filter({ visible: true }).first().waitFor();
+
+/** A browser whose microphone hears this tone. @param {number} hertz */
+export async function headset(hertz) {
+  const tone = join(folder, `${hertz}.wav`);
+  await writeFile(tone, sine(hertz));
+  const browser = await open(withMicrophone(tone));
+  browsers.push(browser);
+  return browser;
+}
+
+/** A page that shares nothing with others. @param {import('playwright-core').Browser} browser @param {string} address */
+export async function visit(browser, address, locale = 'en-GB') {
+  const context = await browser.newContext({ locale, permissions: ['microphone'] });
+  await giveEars(context);
+  const page = await context.newPage();
+  page.on('pageerror', (error) => { throw error; });
+  await page.goto(address);
+  return page;
+}
+
+/** @param {Page} page @param {string} name */
+export async function logIn(page, name, password = `${name}-secret`) {
+  await page.getByLabel('Name').fill(name);
+  await page.getByLabel('Password').fill(password);
+  await page.getByRole('button', { name: 'Log in' }).click();
+  return page;
+}
+
+/** Plays a story; one that fails says what its pages showed. @param {() => Promise<void>} play */
+export async function story(play) {
+  try {
+    await play();
+  } catch (error) {
+    const pages = browsers.flatMap((browser) => browser.contexts()).flatMap((context) => context.pages());
+    for (const page of pages) console.error(`${page.url()}: ${(await page.innerText('body').catch(String)).replace(/\s+/g, ' ')}`);
+    throw error;
+  } finally {
+    await Promise.all(browsers.map((browser) => browser.close()));
+    await rm(folder, { recursive: true });
+    process.stdin.destroy();
+  }
+}

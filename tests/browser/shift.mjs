@@ -1,0 +1,109 @@
+// Two agents with headsets and a customer with a real softphone: node shift.mjs http://127.0.0.1:PORT. Whatever they do with the call, each
+// hears whom they should.
+import assert from 'node:assert/strict';
+import { accessible } from './accessible.mjs';
+import { hears } from './ears.mjs';
+import { have, headset, logIn, see, story, visit } from './people.mjs';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+const home = process.argv[2] ?? '';
+/** What each of them says. */
+const [ANNA, BORIS, CUSTOMER] = [700, 1000, 440];
+const region = (/** @type {Page} */ page, /** @type {string} */ name) => page.getByRole('region', { name, exact: true });
+const button = (/** @type {Page} */ page, /** @type {string} */ name) => page.getByRole('button', { name, exact: true });
+
+/** @param {string} name @param {number} hertz */
+async function begins(name, hertz) {
+  const page = await logIn(await visit(await headset(hertz), home), name);
+  await see(region(page, 'Phone').getByText('Connected'));
+  await see(region(page, 'My state'));
+  // R on a Russian keyboard.
+  await page.locator('body').dispatchEvent('keydown', { key: 'к', code: 'KeyR' });
+  await see(page.getByRole('button', { name: 'Ready', pressed: true }));
+  return page;
+}
+
+/** @param {Page} page @param {number} hertz */
+async function talks(page, hertz) {
+  await hears(page, CUSTOMER);
+  await have(`the customer hears ${hertz}`);
+}
+
+await story(async () => {
+  const anna = await begins('anna', ANNA);
+  await button(anna, 'Microphone and speaker').click();
+  await see(anna.locator('meter[value]:not([value="0"])'));
+  await button(anna, 'Play a tone').click();
+  await accessible(anna, 'devices');
+  await button(anna, 'Save').click();
+  await anna.getByRole('dialog').waitFor({ state: 'detached' });
+
+  // It rings while she looks at another page.
+  await anna.getByRole('link', { name: 'Wallboard' }).click();
+  await have('the customer calls');
+  await button(anna, 'Answer').click();
+  await see(region(anna, 'Call').getByRole('heading', { name: '<i>Ada</i> & Co' }));
+  await see(region(anna, 'Call').getByText('front, step 1: 1'));
+  await talks(anna, ANNA);
+  await anna.reload();
+  await talks(anna, ANNA);
+  await anna.keyboard.press('m');
+  await have(`the customer misses ${ANNA}`);
+  await anna.keyboard.press('m');
+  await have('the gateway dies');
+  await talks(anna, ANNA);
+
+  const boris = await begins('boris', BORIS);
+  await anna.keyboard.press('c');
+  await anna.keyboard.type('bor\n');
+  await region(boris, 'Call').getByRole('button', { name: 'Answer' }).click();
+  await hears(boris, ANNA);
+  await have(`the customer misses ${ANNA}`);
+  assert.equal(await button(boris, 'Hold').or(button(boris, 'Hand over')).count(), 0, 'the call is not his');
+  await accessible(anna, 'consult');
+  await button(anna, 'Conference').click();
+  await talks(boris, BORIS);
+  await anna.reload();
+  await talks(anna, ANNA);
+  await button(anna, 'Leave').click();
+  await see(anna.getByRole('heading', { name: 'No call' }));
+  await talks(boris, BORIS);
+
+  // Into a queue that is not his; she takes the caller out of her break.
+  await anna.keyboard.press('b');
+  await see(anna.getByRole('button', { name: 'Break', pressed: true }));
+  await boris.keyboard.press('t');
+  await boris.keyboard.type('supp\n');
+  await see(anna.getByRole('button', { name: 'Take next caller', disabled: false }));
+  await anna.keyboard.press('n');
+  await see(region(anna, 'Call').getByRole('button', { name: 'Answer' }));
+  await anna.keyboard.press('a');
+  await talks(anna, ANNA);
+  await anna.keyboard.press('e');
+  await see(anna.getByRole('heading', { name: 'No call' }));
+
+  // A call of her own.
+  await button(anna, 'Call: boris').click();
+  await region(boris, 'Call').getByRole('button', { name: 'Answer' }).click();
+  await hears(boris, ANNA);
+  await hears(anna, BORIS);
+  await button(anna, 'Hang up').click();
+  await see(boris.getByRole('heading', { name: 'No call' }));
+
+  await have('the customer leaves a message');
+  await button(anna, 'Take: +4930123').click();
+  await button(anna, 'Listen: +4930123').click();
+  await see(anna.locator('audio'));
+  await accessible(anna, 'message');
+  await button(anna, 'Done: +4930123').click();
+  await region(anna, 'Messages').waitFor({ state: 'hidden' });
+
+  await button(boris, 'Log out').click();
+  await see(button(boris, 'Log in'));
+  const petra = await logIn(boris, 'petra');
+  await petra.getByRole('link', { name: 'Contacts' }).click();
+  await petra.getByRole('row', { name: /5000/ }).getByRole('button', { name: /Story/ }).click();
+  await see(region(petra, 'Story').getByText('Menu front, step 1: 1'));
+  await accessible(petra, 'story');
+});

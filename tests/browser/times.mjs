@@ -1,0 +1,45 @@
+// How soon a real browser draws the desk, for `make load`: node times.mjs http://127.0.0.1:PORT first|changes. Prints JSON, judges nothing.
+/* global document, MutationObserver, requestAnimationFrame */
+import { headset, logIn, see, story, visit } from './people.mjs';
+
+const [home = '', what] = process.argv.slice(2);
+const [LOADS, SLOWED, WATCH_MS] = [9, 4, 90000];
+
+/** Loads a page with an empty cache, until a frame has been drawn with this in it. @param {import('playwright-core').Page} page @param {string} part */
+async function first(page, part) {
+  const tools = await page.context().newCDPSession(page);
+  await page.addInitScript((wanted) => Reflect.set(globalThis, 'drawn', new Promise((done) => {
+    const look = () => (document.querySelector(wanted) ? setTimeout(() => done(performance.now())) : requestAnimationFrame(look));
+    requestAnimationFrame(look);
+  })), part);
+  await tools.send('Emulation.setCPUThrottlingRate', { rate: SLOWED });
+  const times = [];
+  for (let load = 0; load < LOADS; load += 1) {
+    await tools.send('Network.clearBrowserCache');
+    await page.goto(home);
+    times.push(Math.round(await page.evaluate(() => Reflect.get(globalThis, 'drawn'))));
+  }
+  const bytes = await page.evaluate(() => performance.getEntries().reduce((sum, entry) => sum + (Reflect.get(entry, 'transferSize') ?? 0), 0));
+  await page.close();
+  return { kb: bytes / 1000, p50_ms: times.sort((one, other) => one - other)[LOADS >> 1], max_ms: times.at(-1) };
+}
+
+/** Microseconds from each change of an agent in the shard until the frame with it has been drawn. @param {number} ms */
+const changes = (ms) => new Promise((done) => {
+  const [began, seen, late] = [Date.now(), new Set(), /** @type {number[]} */ ([])];
+  new MutationObserver((records) => records.forEach(({ target }) => {
+    const since = Number(/** @type {HTMLElement} */ (target).dataset['since']);
+    // Pages change just before a frame; a timer runs behind it.
+    if (since > began && !seen.has(since)) setTimeout(() => late.push((Date.now() - since) * 1000));
+    seen.add(since);
+  })).observe(document.body, { subtree: true, attributeFilter: ['data-since'] });
+  setTimeout(() => done(late), ms);
+});
+
+await story(async () => {
+  const browser = await headset(700);
+  const log_in = what === 'first' && await first(await visit(browser, 'about:blank'), '.login');
+  const page = await logIn(await visit(browser, home), log_in ? 'desk0@t0' : 'lead@t0', 'secret');
+  await see(page.getByText('Live'));
+  console.log(JSON.stringify(log_in ? { log_in, desk: await first(page, '.people li') } : await page.evaluate(changes, WATCH_MS)));
+});
