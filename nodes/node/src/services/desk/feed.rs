@@ -137,6 +137,14 @@ impl Feed {
 }
 
 impl Edition {
+    /// Whether it may be told later, in one message with what follows. What is gone may not: it could be back by then.
+    pub(super) fn can_wait(&self, sight: &Sight) -> bool {
+        self.changes.iter().all(|(_, before, now)| {
+            now.as_ref().is_some_and(|row| sight.is_aside(&row.about))
+                || before.iter().chain(now).all(|row| sight.part(&row.about) == Part::Nothing)
+        })
+    }
+
     /// What one who watches is told of it; None: nothing.
     pub(super) fn told(&self, sight: &Sight) -> Option<Bytes> {
         let seen = |row: &Option<Row>| row.as_ref().map_or(Part::Nothing, |row| sight.part(&row.about));

@@ -36,6 +36,16 @@ impl Sight {
         Self { reach, is_blind: role == Role::Auditor, calls, own }
     }
 
+    /// Whether a row is only beside what somebody works with: to an agent, colleagues and the figures of queues.
+    pub(super) fn is_aside(&self, about: &About) -> bool {
+        let Reach::Own(own) = &self.reach else { return false };
+        match about {
+            About::Agent(name) => *name != own.name,
+            About::Queue(_) => true,
+            About::Call { .. } | About::Message { .. } => false,
+        }
+    }
+
     pub(super) fn part(&self, about: &About) -> Part {
         if self.own.as_ref().is_some_and(|own| own.is_screen())
             && matches!(about, About::Call { .. } | About::Message { .. })

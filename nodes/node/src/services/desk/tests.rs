@@ -151,3 +151,18 @@ fn the_next_leader_says_all_and_only_what_is_another_is_told() {
     let edition = editions.try_recv().expect("one");
     assert_eq!(seen(&edition.told(&sight("cleo")).expect("something")), ["-cleo", "-sales"]);
 }
+
+#[test]
+fn an_agents_own_state_and_calls_never_wait_nor_does_what_is_gone() {
+    let feed = begun();
+    let mut editions = feed.editions();
+    let mut waits = |news: DeskNews| {
+        feed.take(news);
+        let edition = editions.try_recv().expect("one");
+        ["anna", "ben", "kim"].map(|name| edition.can_wait(&sight(name)))
+    };
+    let none = DeskNews::default;
+    assert_eq!(waits(DeskNews { agents: vec![agent("anna", "ready", "-")], ..none() }), [false, true, false]);
+    assert_eq!(waits(DeskNews { calls: vec![call("c1", &["cleo"], "sales")], ..none() }), [false, true, false]);
+    assert_eq!(waits(DeskNews { agents_gone: vec!["anna".into()], ..none() }), [false; 3]);
+}

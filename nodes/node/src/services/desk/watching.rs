@@ -14,7 +14,7 @@ use prost::Message as _;
 use proto::v1::{DeskNews, DeskNotice, DeskNotices, Notice, WatchDeskRequest};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, broadcast, watch},
-    time::{Interval, MissedTickBehavior, interval, sleep, timeout},
+    time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until, timeout},
 };
 use tonic::{Request, Status};
 use trust::{Caller, Role};
@@ -35,6 +35,9 @@ use crate::{
 const DESKS_MAX: usize = 5_000;
 /// Of them, streams of one person: tabs, and those that are about to end.
 const DESKS_OF_ONE_MAX: usize = 16;
+/// Where more watch, agents are told of colleagues and queues in one message for so long. Their own state and calls never wait.
+const CROWD: usize = 1_000;
+const GATHER: Duration = Duration::from_secs(1);
 /// How often it is told that what is shown is still so, and looked at who it is that watches.
 const BEAT: Duration = Duration::from_secs(2);
 /// A leader that has said nothing for so long is looked for anew.
@@ -91,6 +94,9 @@ impl Watching {
             beats,
             is_over: false,
             notices: Vec::new(),
+            gathered: Vec::new(),
+            due: Instant::now(),
+            places: Arc::clone(&self.places),
             _place: place,
         };
         let frames = stream::unfold(watcher, |mut watcher| async { Some((watcher.next().await?, watcher)) });
@@ -184,6 +190,10 @@ struct Watcher {
     is_over: bool,
     /// What those who lead have said, as it was told last.
     notices: Vec<(Notice, String)>,
+    /// News that can wait, and until when.
+    gathered: Vec<Bytes>,
+    due: Instant,
+    places: Arc<Semaphore>,
     _place: Place,
 }
 
@@ -211,7 +221,14 @@ impl Watcher {
                         self.number = edition.number;
                         if let Some(news) = edition.told(&self.sight) {
                             self.told_ms = *self.heard.borrow();
-                            return Some(Ok(news));
+                            if self.gathered.is_empty() {
+                                self.due = Instant::now() + GATHER;
+                            }
+                            self.gathered.push(news);
+                            let is_crowd = DESKS_MAX - self.places.available_permits() > CROWD;
+                            if !(is_crowd && edition.can_wait(&self.sight)) {
+                                return Some(Ok(self.all_gathered()));
+                            }
                         }
                     }
                     Err(broadcast::error::RecvError::Lagged(_)) => {
@@ -220,6 +237,7 @@ impl Watcher {
                     }
                     Err(broadcast::error::RecvError::Closed) => return None,
                 },
+                () = sleep_until(self.due), if !self.gathered.is_empty() => return Some(Ok(self.all_gathered())),
                 _ = stopping.wait_for(Option::is_none) => return None,
                 _ = self.beats.tick() => match self.look_again() {
                     Err(over) => {
@@ -232,7 +250,7 @@ impl Watcher {
                         // While no leader is heard nothing is said: what is shown may be old.
                         let is_led = heard_ms + SILENT_MAX.as_millis() as u64 > now_ms();
                         let is_said = is_led && self.hear();
-                        if heard_ms > self.told_ms || is_said {
+                        if heard_ms > self.told_ms && self.gathered.is_empty() || is_said {
                             self.told_ms = heard_ms;
                             let mut news = begin(false, heard_ms);
                             if is_said {
@@ -268,7 +286,15 @@ impl Watcher {
         DeskNews { notices: Some(notices), ..DeskNews::default() }.encode_to_vec()
     }
 
+    /// Messages one after the other are one message, whose later rows count.
+    fn all_gathered(&mut self) -> Bytes {
+        let news = if let [one] = self.gathered.as_slice() { one.clone() } else { self.gathered.concat().into() };
+        self.gathered.clear();
+        news
+    }
+
     fn whole(&mut self) -> Bytes {
+        self.gathered.clear();
         self.told_ms = *self.heard.borrow();
         let (number, news) = self.feed.whole(&self.sight);
         self.number = number;
