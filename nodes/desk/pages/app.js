@@ -1,19 +1,14 @@
 // Begins: finds out who is here, opens the centre, and shows the page that the address names.
 import { agentDesk } from './agent.js';
-import { contacts } from './contacts.js';
 import { ask, Refused, speakWith } from './api.js';
-import { askFor } from './ask.js';
+import { askFor, notice } from './ask.js';
 import { Centre } from './centre.js';
-import { configuration } from './configuration.js';
 import { el, fill } from './el.js';
 import { frame } from './frame.js';
 import { login } from './login.js';
 import { comeBack, why } from './provider.js';
-import { reports } from './reports.js';
 import { changeAgent, isWithCaller } from './states.js';
-import { supervisor } from './supervisor.js';
 import { voice } from './voice.js';
-import { wallboard } from './wall.js';
 import { w } from './words.js';
 
 /** @typedef {import('../types').Session} Session */
@@ -36,8 +31,15 @@ import { w } from './words.js';
  * @property {() => void} [end]
  */
 
-/** @type {Record<string, (here: Here) => View>} */
-const VIEWS = { desk: agentDesk, wall: wallboard, lead: supervisor, reports, contacts, configuration };
+/** What most people never open is not loaded before their first page. @type {Record<string, () => Promise<(here: Here) => View>>} */
+const VIEWS = {
+  desk: async () => agentDesk,
+  wall: async () => (await import('./wall.js')).wallboard,
+  lead: async () => (await import('./supervisor.js')).supervisor,
+  reports: async () => (await import('./reports.js')).reports,
+  contacts: async () => (await import('./contacts.js')).contacts,
+  configuration: async () => (await import('./configuration.js')).configuration,
+};
 
 /** Who may change what others do. */
 const LEADERS = ['supervisor', 'admin'];
@@ -50,6 +52,8 @@ const SCREEN = 'screen';
 const RENEW_MS = 600_000;
 /** Nobody is at a television to try again. */
 const TELEVISION_MS = 5000;
+/** The first page is drawn by then. */
+const OTHERS_MS = 2000;
 
 /** The link of one, in the address. */
 const television = /^#tv=([\w-]+)/.exec(location.hash)?.[1];
@@ -67,6 +71,7 @@ function enter(why = '') {
 async function begin(session) {
   const watches = WATCHERS.includes(session.role);
   const centre = new Centre(watches);
+  centre.open();
   const here = { session, centre, leads: LEADERS.includes(session.role), phone: await voice(session) };
   const names = session.role === SCREEN ? ['wall'] : watches ? ['lead', 'wall', 'reports', 'contacts'] : ['desk', 'wall'];
   if (EDITORS.includes(session.role)) names.push('configuration');
@@ -84,13 +89,18 @@ async function begin(session) {
     over('');
   }
 
-  const choose = () => {
+  /** Counts pages that were chosen: one may be loaded when another is wanted already. */
+  let turn = 0;
+  const choose = async () => {
     const wanted = location.hash.slice(1);
     // Supervisors who take calls themselves have both.
     if (centre.agents.has(session.name) && !names.includes('desk')) names.push('desk');
     const name = names.includes(wanted) ? wanted : names[0] ?? 'wall';
+    const mine = ++turn;
+    const make = await VIEWS[name]?.().catch(() => notice(w.unavailable));
+    if (!make || mine !== turn) return;
     view?.end?.();
-    view = VIEWS[name]?.(here);
+    view = make(here);
     place.dataset['view'] = name;
     bar.chosen(name);
     if (view) fill(main, view.node);
@@ -114,6 +124,7 @@ async function begin(session) {
     if (view?.key?.(key) || bar.key(key)) event.preventDefault();
   };
   const over = (/** @type {string} */ why) => {
+    turn += 1;
     view?.end?.();
     centre.close();
     here.phone?.removeEventListener('change', bar.update);
@@ -137,8 +148,10 @@ async function begin(session) {
   window.addEventListener('hashchange', choose);
   document.addEventListener('keydown', press);
   fill(place, session.role !== SCREEN && bar.node, main);
-  choose();
-  centre.open();
+  await choose();
+  update();
+  // The others of this person come while the desk is still of the same release.
+  setTimeout(() => names.forEach((name) => VIEWS[name]?.().catch(() => undefined)), OTHERS_MS);
 }
 
 if (television) speakWith(television);

@@ -53,6 +53,15 @@ export function exactly(ms) {
   return exact.format(new Date(ms));
 }
 
+/**
+ * As a field of a form has it.
+ * @param {number} ms
+ */
+export function local(ms) {
+  const when = new Date(ms);
+  return new Date(ms - when.getTimezoneOffset() * 60000).toISOString().slice(0, 16);
+}
+
 /** @param {number} count */
 export function figure(count) {
   return number.format(count);

@@ -12,7 +12,7 @@ const AGAIN_MS = 60000;
 
 /** Until when something is to be closed; nothing when the person thinks better of it. @param {string} title */
 export async function askUntil(title) {
-  const said = await askFor(`${w.closeIt}: ${title}`, w.closeIt, [{ name: 'until', label: w.until, type: 'datetime-local', value: local(clock.now() + 3600000) }]);
+  const said = await askFor(`${w.closeIt}: ${title}`, w.closeIt, [{ name: 'until', label: w.until, type: 'datetime-local', value: clock.local(clock.now() + 3600000) }]);
   return said?.['until'] ? new Date(said['until']).getTime() : undefined;
 }
 
@@ -56,13 +56,4 @@ export function hours(leads) {
   look();
   const again = setInterval(look, AGAIN_MS);
   return { node, end: () => clearInterval(again) };
-}
-
-/**
- * As a field of a form has it.
- * @param {number} ms
- */
-export function local(ms) {
-  const when = new Date(ms);
-  return new Date(ms - when.getTimezoneOffset() * 60000).toISOString().slice(0, 16);
 }

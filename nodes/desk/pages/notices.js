@@ -3,7 +3,6 @@ import { ask } from './api.js';
 import { askFor, attempt } from './ask.js';
 import * as clock from './clock.js';
 import { button, el, icon, list, show } from './el.js';
-import { local } from './hours.js';
 import { w } from './words.js';
 
 /** @typedef {import('../types').DeskNotice} Notice */
@@ -39,7 +38,7 @@ export function notices({ session, centre }) {
 export async function sayToAll() {
   const said = await askFor(w.sayToAll, w.sayIt, [
     { name: 'text', label: w.whatToSay, max: 300 },
-    { name: 'until', label: w.until, type: 'datetime-local', value: local(clock.now() + HOUR_MS) },
+    { name: 'until', label: w.until, type: 'datetime-local', value: clock.local(clock.now() + HOUR_MS) },
   ]);
   if (said) await attempt(() => ask('Desk/SetNotice', { text: said['text'], until_ms: new Date(said['until'] ?? '').getTime() || 0 }));
 }
