@@ -27,6 +27,18 @@ const TALKS: u32 = 3;
 const LOOK: Duration = Duration::from_secs(5);
 
 pub(super) fn run(plan: &Plan) -> anyhow::Result<Value> {
+    let pairs = (0..plan.pairs).map(|_| pair()).collect::<anyhow::Result<Vec<_>>>()?;
+    let mean = |of: fn(&(f64, f64)) -> f64| round(pairs.iter().map(of).sum::<f64>() / pairs.len() as f64);
+    Ok(json!({
+        "srtp_cpu_ms_per_s": mean(|pair| pair.0),
+        "browser_cpu_ms_per_s": mean(|pair| pair.1),
+        "browser_over_srtp": ratio(&pairs),
+    }))
+}
+
+/// CPU-milliseconds for a second of a phone's leg and of a browser's. Each pair has calls of its own: how their packets fall together
+/// stays the same while they last, and counts.
+fn pair() -> anyhow::Result<(f64, f64)> {
     let agent = |n| {
         format!(
             "---\nkind: Queue\nname: q{n}\n---\nkind: Number\nname: '50{n}'\nroute: {{ queue: q{n} }}\n---\n\
@@ -86,19 +98,10 @@ pub(super) fn run(plan: &Plan) -> anyhow::Result<Value> {
     all_talk()?;
     let used =
         || anyhow::Ok([exactly(plain.pid(), "media")?, exactly(secure.pid(), "media")?, exactly(web.pid(), "media")?]);
-    let mut pairs = Vec::new();
-    for _ in 0..plan.pairs {
-        let before = used()?;
-        sleep(LOOK);
-        let after = used()?;
-        let [plain, secure, web] = [0, 1, 2].map(|at| (after[at] - before[at]) * 1e3 / (LOOK * TALKS).as_secs_f64());
-        pairs.push((secure - plain / 2.0, web - plain / 2.0));
-    }
+    let before = used()?;
+    sleep(LOOK);
+    let after = used()?;
     all_talk()?;
-    let mean = |of: fn(&(f64, f64)) -> f64| round(pairs.iter().map(of).sum::<f64>() / pairs.len() as f64);
-    Ok(json!({
-        "srtp_cpu_ms_per_s": mean(|pair| pair.0),
-        "browser_cpu_ms_per_s": mean(|pair| pair.1),
-        "browser_over_srtp": ratio(&pairs),
-    }))
+    let [plain, secure, web] = [0, 1, 2].map(|at| (after[at] - before[at]) * 1e3 / (LOOK * TALKS).as_secs_f64());
+    Ok((secure - plain / 2.0, web - plain / 2.0))
 }
