@@ -3,7 +3,7 @@
 //! The `.proto` files are the documentation; one word per idea, the same as in `docs/glossary.md`. Messages are those of package
 //! `words`, for whoever has no use for gRPC.
 
-pub use words::DESCRIPTORS;
+pub use words::{DESCRIPTORS, SOUND_FILE_BYTES_MAX};
 
 /// Version 1 of every message and service.
 #[allow(missing_docs, clippy::all, clippy::pedantic)]

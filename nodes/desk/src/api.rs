@@ -8,6 +8,7 @@ use axum::{
     http::{HeaderValue, Method, Request, StatusCode, header, uri::PathAndQuery},
     response::Response,
 };
+use bytes::Bytes;
 use futures::stream;
 use prost_reflect::{MessageDescriptor, MethodDescriptor};
 use serde_json::json;
@@ -21,7 +22,7 @@ use crate::{
     log_ins,
     metrics::Outcome,
     nodes::{Answer, Question},
-    session,
+    recordings, session,
 };
 
 /// Where requests go.
@@ -52,9 +53,11 @@ async fn hand_on(desk: &Desk, request: Request<Body>, address: IpAddr) -> Result
     let name = head.uri.path().strip_prefix(FOLDER).unwrap_or_default();
     let method = method(desk, name).ok_or_else(|| Status::unimplemented("there is no such method"))?;
     let kind = head.headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
+    let is_file = name == recordings::METHOD;
+    let wanted = if is_file { recordings::KIND } else { "application/json" };
     // A form of another page could not be of this kind, whatever its browser says of where it comes from.
-    if head.method != Method::POST || !kind.starts_with("application/json") {
-        return Err(Status::invalid_argument("requests are POST with JSON"));
+    if head.method != Method::POST || !kind.starts_with(wanted) {
+        return Err(Status::invalid_argument(format!("this request is a POST of {wanted}")));
     }
     if !desk.origins.are_ours(&head.headers) {
         return Err(Status::permission_denied("this request comes from a page of somebody else"));
@@ -70,14 +73,15 @@ async fn hand_on(desk: &Desk, request: Request<Body>, address: IpAddr) -> Result
         desk.metrics.reached(limit);
         Status::resource_exhausted("too many requests at once")
     })?;
-    let body = timeout(REQUEST_MAX, to_bytes(body, REQUEST_BYTES_MAX)).await;
-    let body = body.ok().and_then(Result::ok).ok_or_else(|| Status::invalid_argument("too large, or broke off"))?;
-    let message = json::read(method.input(), &body).map_err(|error| Status::invalid_argument(error.to_string()))?;
-    let (message, forgets) = log_ins::asked(desk, name, message, &head.headers, address)?;
     let path = PathAndQuery::try_from(format!("/{PACKAGE}.{name}")).map_err(|_| Status::invalid_argument("no path"))?;
     let session = token.and_then(|token| token.parse().ok());
-    let question = Question { path, message, changes: changes(&method), session, browser: Some(address) };
-    let mut answer = desk.nodes.ask(&question).await?;
+    let question = Question { path, message: Bytes::new(), changes: changes(&method), session, browser: Some(address) };
+    let (mut answer, forgets) = if is_file {
+        (recordings::keep(&desk.nodes, &question, body).await?, None)
+    } else {
+        let (message, forgets) = log_ins::asked(desk, name, read(&method, body).await?, &head.headers, address)?;
+        (desk.nodes.ask(&Question { message, ..question }).await?, forgets)
+    };
     if method.is_server_streaming() {
         return Ok(lines(method.output(), answer));
     }
@@ -92,13 +96,20 @@ async fn hand_on(desk: &Desk, request: Request<Body>, address: IpAddr) -> Result
     Ok(response)
 }
 
-/// A method with one request, of a service for people.
+/// The JSON of a request as its message.
+async fn read(method: &MethodDescriptor, body: Body) -> Result<Bytes, Status> {
+    let body = timeout(REQUEST_MAX, to_bytes(body, REQUEST_BYTES_MAX)).await;
+    let body = body.ok().and_then(Result::ok).ok_or_else(|| Status::invalid_argument("too large, or broke off"))?;
+    json::read(method.input(), &body).map_err(|error| Status::invalid_argument(error.to_string()))
+}
+
+/// A method with one request or a file, of a service for people.
 fn method(desk: &Desk, name: &str) -> Option<MethodDescriptor> {
     let (service, method) = name.split_once('/')?;
     SERVICES
         .contains(&service)
         .then(|| desk.words.method(service, method))?
-        .filter(|method| !method.is_client_streaming())
+        .filter(|method| !method.is_client_streaming() || name == recordings::METHOD)
 }
 
 /// Whether a method does more than tell something. To log in twice does no harm, but with a provider's code.

@@ -12,6 +12,7 @@ mod log_ins;
 mod look;
 mod metrics;
 mod nodes;
+mod recordings;
 mod session;
 mod texts;
 mod tls;
@@ -49,7 +50,7 @@ struct Desk {
     origins: Origins,
     limits: Limits,
     metrics: Metrics,
-    /// What pages are told of this process, as JSON.
+    /// What the page for one who calls in is told, as JSON.
     settings: String,
     /// It has been told to end, and balancers may not know it yet.
     drains: AtomicBool,

@@ -5,14 +5,13 @@ use std::sync::{Arc, atomic::Ordering::Relaxed};
 use axum::{
     Router,
     extract::State,
-    http::{StatusCode, header, uri::PathAndQuery},
+    http::{StatusCode, header},
     response::IntoResponse,
     routing::get,
 };
-use bytes::Bytes;
 use tokio::net::TcpListener;
 
-use crate::{Desk, nodes::Question};
+use crate::Desk;
 
 /// Serves until the process ends.
 pub(crate) async fn serve(listener: TcpListener, desk: Arc<Desk>) {
@@ -36,10 +35,8 @@ async fn ready(State(desk): State<Arc<Desk>>) -> (StatusCode, String) {
     if desk.drains.load(Relaxed) {
         return (StatusCode::SERVICE_UNAVAILABLE, "it ends: ask another desk\n".to_owned());
     }
-    let path = PathAndQuery::from_static("/grpc.health.v1.Health/Check");
-    match desk.nodes.ask(&Question { path, message: Bytes::new(), changes: false, session: None, browser: None }).await
-    {
-        Ok(_) => (StatusCode::OK, "ready\n".to_owned()),
+    match desk.nodes.find().await {
+        Ok(()) => (StatusCode::OK, "ready\n".to_owned()),
         Err(status) => (StatusCode::SERVICE_UNAVAILABLE, format!("{}\n", status.message())),
     }
 }

@@ -9,6 +9,7 @@ use std::{
 use anyhow::{Context as _, ensure};
 use axum::http::uri::PathAndQuery;
 use bytes::{Buf as _, BufMut as _, Bytes};
+use futures::{Stream, stream};
 use tokio::time::{Instant, timeout};
 use tonic::{
     Code, ConnectError, Request, Status, Streaming,
@@ -89,7 +90,24 @@ impl Nodes {
         Ok(answer)
     }
 
-    /// The same for a page that stays.
+    /// Whether any node answers; that one is asked first from now on.
+    pub(crate) async fn find(&self) -> Result<(), Status> {
+        let path = PathAndQuery::from_static("/grpc.health.v1.Health/Check");
+        let question = Question { path, message: Bytes::new(), changes: false, session: None, browser: None };
+        self.ask(&question).await.map(drop)
+    }
+
+    /// Asks one node that has just answered, with these messages in place of the question's own: they can be read only once.
+    pub(crate) async fn ask_in_pieces(
+        &self,
+        question: &Question,
+        messages: impl Stream<Item = Bytes> + Send + 'static,
+    ) -> Result<Answer, Status> {
+        self.find().await?;
+        ask(self.all[self.first.load(Relaxed)].asked.clone(), question, messages).await
+    }
+
+    /// The same as `ask` for a page that stays.
     pub(crate) async fn watch(&self, question: &Question) -> Result<Answer, Status> {
         let turn = self.turn.fetch_add(1, Relaxed);
         self.in_turn(turn, |node| &node.watched, question).await.map(|(_, answer)| answer)
@@ -110,7 +128,8 @@ impl Nodes {
             let index = from.wrapping_add(step) % count;
             let left = deadline.saturating_duration_since(Instant::now());
             let share = left / u32::try_from(count - step).unwrap_or(1);
-            let asked = Box::pin(ask(channel(&self.all[index]).clone(), question));
+            let message = stream::iter([question.message.clone()]);
+            let asked = Box::pin(ask(channel(&self.all[index]).clone(), question, message));
             match timeout(share, asked).await {
                 Ok(Ok(answer)) => return Ok((index, answer)),
                 Ok(Err(status)) if question.changes && may_be_done(&status) => return Err(unsaid()),
@@ -140,18 +159,22 @@ pub(crate) fn is_passing(code: Code) -> bool {
     matches!(code, Code::Unavailable | Code::Unknown | Code::Cancelled | Code::DeadlineExceeded | Code::Aborted)
 }
 
-/// On the wire a method with one answer is a stream of one message.
-async fn ask(channel: Channel, question: &Question) -> Result<Answer, Status> {
+/// On the wire one request, or one answer, is a stream of one message.
+async fn ask(
+    channel: Channel,
+    question: &Question,
+    messages: impl Stream<Item = Bytes> + Send + 'static,
+) -> Result<Answer, Status> {
     let mut client = Grpc::new(channel).max_decoding_message_size(ANSWER_BYTES_MAX);
     client.ready().await.map_err(|error| Status::unavailable(error.to_string()))?;
-    let mut request = Request::new(question.message.clone());
+    let mut request = Request::new(messages);
     if let Some(session) = &question.session {
         request.metadata_mut().insert(SESSION, session.clone());
     }
     if let Some(address) = question.browser.and_then(|address| address.to_string().parse().ok()) {
         request.metadata_mut().insert(BROWSER, address);
     }
-    let mut rest = client.server_streaming(request, question.path.clone(), Plain).await?.into_inner();
+    let mut rest = client.streaming(request, question.path.clone(), Plain).await?.into_inner();
     Ok(Answer { first: rest.message().await?, rest })
 }
 

@@ -275,8 +275,31 @@ async fn what_does_not_come_from_a_page_of_the_desk_is_refused() {
     assert!(ask("Desk/GetSession", own(free(), &cookie)).await.contains(" 403 "), "of another page");
     let form = own(desk, &cookie).replace("application/json", "text/plain");
     assert!(ask("Desk/GetSession", form).await.contains(" 400 "));
-    for machines in ["Peer/Exchange", "Shard/Submit", "Cluster/GetCluster", "Desk/WatchDesk/x", "Nothing"] {
+    for machines in
+        ["Peer/Exchange", "Shard/Submit", "Sounds/Store", "Cluster/GetCluster", "Desk/WatchDesk/x", "Nothing"]
+    {
         assert!(ask(machines, own(desk, &cookie)).await.contains(" 404 "), "{machines}");
+    }
+}
+
+#[tokio::test]
+async fn a_file_is_refused_unread_when_it_is_too_large_or_of_somebody_else() {
+    let desk = desk(&[free()]).await;
+    let file = |from, cookie| own(from, cookie).replace("application/json", "application/octet-stream");
+    let cookie = format!("cordboard={TOKEN}");
+    let cases = [
+        (file(desk, &cookie), " 400 ", "is larger than 200 MB"),
+        (file(desk, ""), " 401 ", "log in first"),
+        (file(free(), &cookie), " 403 ", "somebody else"),
+        (file(desk, &cookie).replace("application/octet-stream", "multipart/form-data"), " 400 ", "is a POST of"),
+    ];
+    for (headers, code, why) in cases {
+        let (mut stream, bytes) = (connect(desk).await, proto::SOUND_FILE_BYTES_MAX + 1);
+        let head = format!("POST /api/Sounds/Keep HTTP/1.1\r\nhost: {desk}\r\ncontent-length: {bytes}");
+        stream.write_all(format!("{head}\r\n{headers}\r\n\r\n").as_bytes()).await.expect("sent");
+        let mut answer = String::new();
+        timeout(PATIENCE, stream.read_to_string(&mut answer)).await.expect("at once").expect("UTF-8");
+        assert!(answer.contains(code) && answer.contains(why), "{answer}");
     }
 }
 

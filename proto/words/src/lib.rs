@@ -51,5 +51,8 @@ pub fn messages() -> Vec<(&'static str, &'static [Field])> {
     generated::messages()
 }
 
+/// Bytes of a file that `Sounds.Keep` takes: ten minutes of the best sound that anybody records.
+pub const SOUND_FILE_BYTES_MAX: usize = 200 << 20;
+
 /// The encoded `FileDescriptorSet` of all files, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));

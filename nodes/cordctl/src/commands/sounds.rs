@@ -11,12 +11,10 @@ use super::files;
 use crate::{cluster::Cluster, failure::Failure, output::clean};
 
 const PIECE_BYTES: usize = 256 << 10;
-/// As nodes take them.
-const FILE_BYTES_MAX: u64 = 200 << 20;
 
 /// Hands a recording over.
 pub(super) async fn keep(what: &str, path: &Path, cluster: &mut Cluster) -> Result<SoundKept, Failure> {
-    let (name, bytes) = files::bytes(what, path, FILE_BYTES_MAX)?;
+    let (name, bytes) = files::bytes(what, path, words::SOUND_FILE_BYTES_MAX as u64)?;
     let pieces: Vec<SoundPiece> = bytes.chunks(PIECE_BYTES).map(|data| SoundPiece { data: data.to_vec() }).collect();
     let rpc = async |channel: &mut Channel, request: Request<Vec<SoundPiece>>| {
         SoundsClient::new(channel.clone()).keep(request.map(stream::iter)).await

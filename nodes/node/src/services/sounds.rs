@@ -14,8 +14,6 @@ use tonic::{Request, Response, Status, Streaming, transport::Channel};
 
 use crate::{keeper::Keeper, people::Person, sounds::name_of, speaking::length_ms};
 
-/// Bytes of a file that people bring: ten minutes of the best sound that anybody records.
-const FILE_BYTES_MAX: usize = 200 << 20;
 /// Bytes of a sound as it is kept: ten minutes.
 pub(super) const KEPT_BYTES_MAX: usize = 600 * 8_000 * 2 + 1_024;
 const PIECE_BYTES: usize = 256 << 10;
@@ -49,7 +47,7 @@ type Pieces = Pin<Box<dyn Stream<Item = Result<SoundPiece, Status>> + Send>>;
 #[tonic::async_trait]
 impl sounds_server::Sounds for SoundsService {
     async fn keep(&self, request: Request<Streaming<SoundPiece>>) -> Result<Response<SoundKept>, Status> {
-        let bytes = whole(request.into_inner(), FILE_BYTES_MAX).await?;
+        let bytes = whole(request.into_inner(), words::SOUND_FILE_BYTES_MAX).await?;
         let read = tokio::task::spawn_blocking(move || speech::file::read(&bytes)).await;
         let read = read.map_err(|_| Status::internal("the file could not be read"))?;
         let sound = read.map_err(|error| Status::invalid_argument(error.to_string()))?;

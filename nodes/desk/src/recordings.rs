@@ -1,0 +1,46 @@
+//! `POST /api/Sounds/Keep`: a sound file as it is, handed on to a node while it comes. Never has more of it than a few pieces.
+
+use std::time::Duration;
+
+use axum::body::{Body, HttpBody as _};
+use bytes::Bytes;
+use futures::{StreamExt as _, stream};
+use prost::Message as _;
+use proto::{SOUND_FILE_BYTES_MAX, v1::SoundPiece};
+use tokio::{sync::mpsc, time::timeout};
+use tonic::Status;
+
+use crate::nodes::{Answer, Nodes, Question};
+
+/// The one method whose request is a file.
+pub(crate) const METHOD: &str = "Sounds/Keep";
+/// What its request says that it is; no form of another page can.
+pub(crate) const KIND: &str = "application/octet-stream";
+/// The whole file has come and is kept by then.
+const RECORDING_MAX: Duration = Duration::from_secs(600);
+/// Pieces between the browser and the node.
+const PIECES_MAX: usize = 8;
+
+/// What the node says of the file.
+pub(crate) async fn keep(nodes: &Nodes, question: &Question, file: Body) -> Result<Answer, Status> {
+    if file.size_hint().lower() > SOUND_FILE_BYTES_MAX as u64 {
+        return Err(Status::invalid_argument(format!("is larger than {} MB", SOUND_FILE_BYTES_MAX >> 20)));
+    }
+    let (sender, mut receiver) = mpsc::channel(PIECES_MAX);
+    let asked = nodes.ask_in_pieces(question, stream::poll_fn(move |context| receiver.poll_recv(context)));
+    let both = async { tokio::try_join!(asked, cut(file, sender)) };
+    let told = timeout(RECORDING_MAX, both).await.map_err(|_| Status::invalid_argument("took too long to come"))?;
+    Ok(told?.0)
+}
+
+/// The file as messages, until it ends or the node wants no more of it.
+async fn cut(file: Body, pieces: mpsc::Sender<Bytes>) -> Result<(), Status> {
+    let mut file = file.into_data_stream();
+    while let Some(data) = file.next().await {
+        let data = data.map_err(|_| Status::invalid_argument("broke off"))?.into();
+        if pieces.send(SoundPiece { data }.encode_to_vec().into()).await.is_err() {
+            break;
+        }
+    }
+    Ok(())
+}
