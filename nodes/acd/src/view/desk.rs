@@ -195,7 +195,7 @@ impl Tenant {
         let talk = if let CallState::Talking(talk) = &call.state { Some(talk) } else { None };
         let line = call.line.as_deref().map(|line| (line.queue.slot(), line.joined, line.place.priority));
         (self.state_of(call), line, call.in_line().is_some(), call.parts.len(), call.region.as_deref()).hash(&mut mark);
-        call.waits_to_be_called().hash(&mut mark);
+        (call.waits_to_be_called(), call.calling.is_some()).hash(&mut mark);
         (talk.map(|talk| (talk.since, talk.held)), self.talks_with(call)).hash(&mut mark);
         call.hands().for_each(|agent| self.agents[agent].name.hash(&mut mark));
         if let Some(known) = call.known.as_deref() {
@@ -233,6 +233,11 @@ impl Tenant {
             steps: known.into_iter().flat_map(|known| &known.steps).map(|step| self.in_a_flow(step)).collect(),
             hands: call.hands().map(|agent| self.agents[agent].name.to_string()).collect(),
             callback: call.waits_to_be_called(),
+            calling: call
+                .calling
+                .and_then(|key| self.agents.get(key))
+                .map(|agent| agent.name.to_string())
+                .unwrap_or_default(),
         }
     }
 
