@@ -5,7 +5,7 @@ DIR ?= dev
 SEED ?=
 CARGO ?= cargo
 
-.PHONY: help build dev test check fix sim sim-long faults former nightly load load-acd load-cluster advisories k8s manifests image package packages
+.PHONY: help build dev test check fix sim sim-long faults former nightly load load-acd load-cluster advisories k8s manifests bundle image package packages
 
 help: ## What there is
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
@@ -76,6 +76,9 @@ k8s: image ## docs/kubernetes.md typed on a real Kubernetes: installed, called, 
 
 manifests: ## The manifests of k8s/ anew from the chart
 	k8s/python.sh k8s/manifests.py --write
+
+bundle: packages ## The scripts of nodes/desk/bundle anew from the desk's pages
+	npm --prefix tests/browser run --silent bundle -- --write
 
 image: build ## Both programs as an OCI image: target/image/cordboard.tar
 	$(CARGO) run -q --release --locked -p image

@@ -12,6 +12,7 @@ k8s/python.sh k8s/manifests.py
 promtool test rules k8s/alerts.test.yaml
 # The desk's pages, and the phone in them with gateways that say what a test says.
 npm --prefix tests/browser run --silent lint
+npm --prefix tests/browser run --silent bundle
 npm --prefix tests/browser test --silent
 # The binaries that tests start as real processes; with the tests, so that both have the same features and nothing is
 # built twice.

@@ -159,6 +159,7 @@ export interface DeskCall {
   steps: string[];
   held: string;
   callback: boolean;
+  calling: string;
 }
 
 export interface MessageInfo {
@@ -216,4 +217,8 @@ export interface Tally {
 export interface KeyTally {
   key: string;
   count: number;
+}
+
+export interface SoundKept {
+  sound: string;
 }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { accessible } from './accessible.mjs';
 import { have, headset, logIn, see, story, visit } from './people.mjs';
+import { sine } from './sine.mjs';
 
 const [home = '', downloads = ''] = process.argv.slice(2);
 const browser = await headset(700);
@@ -115,8 +116,22 @@ await story(async () => {
   await otto.getByRole('link', { name: 'Configuration' }).click();
   await otto.getByRole('combobox', { name: 'Documents' }).selectOption('Prompt');
   await otto.getByRole('button', { name: 'hello', exact: true }).click();
-  await otto.getByRole('button', { name: 'Listen: hello' }).click();
+  await otto.getByRole('button', { name: 'Listen: hello en' }).click();
   await otto.locator('audio').waitFor();
+  const bring = async (/** @type {string} */ name, /** @type {Buffer} */ buffer) => {
+    const [chooser] = await Promise.all([otto.waitForEvent('filechooser'), otto.getByRole('button', { name: 'Use a recording' }).click()]);
+    await chooser.setFiles({ name, buffer, mimeType: 'audio/wav' });
+    await otto.getByRole('dialog').getByLabel('Language').selectOption('de');
+    await otto.getByRole('button', { name: 'Use it' }).click();
+  };
+  await bring('<b>letter</b>.wav', Buffer.from('Dear all,'));
+  await see(otto.getByRole('alert').getByText(/Not done: <b>letter<\/b>\.wav: .*WAV/));
+  // Larger than any other request may be.
+  await bring('hallo.wav', sine(440, 5));
+  await otto.getByRole('button', { name: 'Save', disabled: false }).click();
+  await otto.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
+  await see(otto.getByRole('button', { name: 'Listen: hello de' }));
+  await accessible(otto, 'prompt');
   await otto.getByRole('combobox', { name: 'Documents' }).selectOption('Queue');
   await otto.getByRole('button', { name: 'Sales', exact: true }).click();
   const text = otto.getByRole('textbox', { name: 'Text', exact: true });
@@ -134,6 +149,13 @@ await story(async () => {
   await otto.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
   await see(otto.getByText(/Saved as version/));
   await see(otto.getByRole('region', { name: 'Versions' }).getByText(/otto · a better name/));
+
+  // She loads her page while no node answers.
+  await anna.route('**/api/**', (route) => route.abort());
+  await anna.reload();
+  await see(anna.getByText('This page goes on by itself.'));
+  await anna.unrouteAll();
+  await see(own);
 
   for (const [locale, password] of /** @type {const} */ ([['de-AT', 'Passwort'], ['ru', 'Пароль']])) await see((await visit(browser, home, locale)).getByLabel(password));
 

@@ -84,7 +84,11 @@ await story(async () => {
   await see(anna.getByRole('heading', { name: 'No call' }));
 
   // A call of her own.
+  await anna.keyboard.type('/030 999\n');
+  await see(anna.getByRole('alert').getByText('030999: you may not call this number.'));
   await button(anna, 'Call: boris').click();
+  await see(region(anna, 'Call').getByRole('heading', { name: 'boris' }));
+  await see(region(anna, 'Call').getByText('Ringing'));
   await region(boris, 'Call').getByRole('button', { name: 'Answer' }).click();
   await hears(boris, ANNA);
   await hears(anna, BORIS);
@@ -99,11 +103,28 @@ await story(async () => {
   await button(anna, 'Done: +4930123').click();
   await region(anna, 'Messages').waitFor({ state: 'hidden' });
 
+  // Her desk phone has registered before the page, which would be rung in its place.
+  await have('anna has a phone of her own');
+  await anna.reload();
+  await see(region(anna, 'Phone').getByText('Connected'));
+  await button(anna, 'Use another phone').click();
+  await see(region(anna, 'Phone').getByText('Off'));
+  await anna.reload();
+  await see(region(anna, 'Phone').getByText('Off'));
+  await button(anna, 'Ready').click();
+  await have('the customer calls');
+  await see(region(anna, 'Call').getByText('Answer on your phone.'));
+  await have('her own phone answers');
+  await button(anna, 'Hang up').click();
+  await see(anna.getByRole('heading', { name: 'No call' }));
+  await button(anna, 'Use it here').click();
+  await see(region(anna, 'Phone').getByText('Connected'));
+
   await button(boris, 'Log out').click();
   await see(button(boris, 'Log in'));
   const petra = await logIn(boris, 'petra');
   await petra.getByRole('link', { name: 'Contacts' }).click();
-  await petra.getByRole('row', { name: /5000/ }).getByRole('button', { name: /Story/ }).click();
+  await petra.getByRole('row', { name: /5000/ }).last().getByRole('button', { name: /Story/ }).click();
   await see(region(petra, 'Story').getByText('Menu front, step 1: 1'));
   await accessible(petra, 'story');
 });

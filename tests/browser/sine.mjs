@@ -1,16 +1,17 @@
 // A tone for the microphones of browsers.
 const RATE = 48_000;
 
-/** One second of it as a WAV file, which a browser repeats. @param {number} hertz */
-export function sine(hertz) {
-  const bytes = Buffer.alloc(44 + 2 * RATE);
+/** As a WAV file, which a browser repeats. @param {number} hertz */
+export function sine(hertz, seconds = 1) {
+  const samples = seconds * RATE;
+  const bytes = Buffer.alloc(44 + 2 * samples);
   bytes.write('RIFF', 0);
-  bytes.writeUInt32LE(36 + 2 * RATE, 4);
+  bytes.writeUInt32LE(36 + 2 * samples, 4);
   bytes.write('WAVEfmt ', 8);
   // 16 bytes follow: PCM, one channel, samples and bytes a second, bytes and bits of a sample.
   [16, 0x0001_0001, RATE, 2 * RATE, 0x0010_0002].forEach((word, at) => bytes.writeUInt32LE(word, 16 + 4 * at));
   bytes.write('data', 36);
-  bytes.writeUInt32LE(2 * RATE, 40);
-  for (let at = 0; at < RATE; at++) bytes.writeInt16LE(Math.round(12_000 * Math.sin((2 * Math.PI * hertz * at) / RATE)), 44 + 2 * at);
+  bytes.writeUInt32LE(2 * samples, 40);
+  for (let at = 0; at < samples; at++) bytes.writeInt16LE(Math.round(12_000 * Math.sin((2 * Math.PI * hertz * at) / RATE)), 44 + 2 * at);
   return bytes;
 }

@@ -11,9 +11,6 @@ await story(async () => {
   const anna = await logIn(await visit(await headset(ANNA), home), 'anna');
   const phone = anna.getByRole('region', { name: 'Phone', exact: true });
   await phone.getByText('Connected').waitFor();
-  const own = anna.getByRole('region', { name: 'My state' });
-  await own.getByRole('button', { name: 'Ready' }).click();
-  await own.getByText('Ready', { exact: true }).first().waitFor();
 
   const caller = await visit(await headset(CALLER), `${home}/call`);
   await caller.getByText('Connected').waitFor();
@@ -26,6 +23,8 @@ await story(async () => {
     await hears(caller, ANNA);
   };
   await bothHear();
+  // She is in none of her queues so far; it holds for afterwards.
+  await anna.getByRole('button', { name: 'Ready' }).click();
 
   await anna.reload();
   await bothHear();
@@ -33,6 +32,6 @@ await story(async () => {
   await have('the gateway dies');
   await bothHear();
   await call.getByRole('button', { name: 'Hang up' }).click();
-  await anna.getByRole('heading', { name: 'No call' }).waitFor();
+  await anna.getByText('The next caller comes by itself.').waitFor();
   await caller.getByRole('button', { name: 'Call', exact: true }).waitFor();
 });

@@ -70,7 +70,7 @@ fn read_back(downloads: &Path) -> anyhow::Result<()> {
 fn documents(phone: std::net::SocketAddr) -> String {
     format!(
         "kind: Queue\nname: support\ntitle: Support\n---\nkind: Queue\nname: sales\ntitle: Sales\nscript: Ask for the size of the firm.\n---\n\
-         kind: Queue\nname: odd\ntitle: {ODD}\n---\nkind: Prompt\nname: hello\ntext: Hello.\n---\n\
+         kind: Queue\nname: odd\ntitle: {ODD}\n---\nkind: Prompt\nname: hello\ntext: {{ en: Hello., de: Hallo. }}\n---\n\
          kind: Number\nname: \"5000\"\nroute: {{ queue: support }}\n---\n\
          kind: Centre\nname: main\nbreaks: [lunch, training]\nresults: [Solved, Complaint]\n\
          screen_pop: https://crm.example/?phone={{caller}}\n---\n\
@@ -103,6 +103,10 @@ fn an_agent_takes_the_caller_whom_a_supervisor_has_moved() -> anyhow::Result<()>
         other => bail!("{other}?"),
     })?;
     read_back(&downloads)?;
+    let prompts = cluster.ask(&["prompt", "list"])?;
+    let said = |at: usize| (prompts[at]["language"].as_str(), prompts[at]["text"].as_str());
+    ensure!([said(0), said(1)] == [(Some("de"), None), (Some("en"), Some("Hello."))], "{prompts}");
+    ensure!(prompts[0]["length_ms"].as_u64().is_some_and(|ms| ms.abs_diff(5_000) < 100), "{prompts}");
     let audit = cluster.ask(&["audit"])?.to_string();
     ensure!(audit.contains("queue support: close") && audit.contains("petra"), "{audit}");
     let closed = cluster.ask(&["queue", "close", "sales", "--until", "tomorrow 9:00"])?;
@@ -145,17 +149,29 @@ fn two_agents_with_headsets_pass_on_a_customer_with_a_softphone() -> anyhow::Res
         phone.enter("dial", number)?;
         phone.wait_for("CALL_RTPESTAB").map(|()| phone)
     };
-    let mut customer = None;
+    let (mut customer, mut own, mut living) = (None, None, 1);
     story(&mut cluster, "shift", "", |cluster, wish| match wish.rsplit_once(' ').context("several words")? {
-        ("the customer", "calls") => customer.insert(calls(cluster, 1, "5000")?).enter("sndcode", "1"),
+        ("the customer", "calls") => customer.insert(calls(cluster, living, "5000")?).enter("sndcode", "1"),
+        ("anna has a phone of her", "own") => {
+            own = Some(Softphone::start(&cluster.ports, cluster.sip(living), "anna", "anna-secret")?);
+            Ok(())
+        }
+        ("her own phone", "answers") => {
+            let phone = own.as_mut().context("she has one")?;
+            phone.wait_for("CALL_INCOMING")?;
+            phone.press("accept")
+        }
         ("the customer leaves a", "message") => {
-            let phone = customer.insert(calls(cluster, 2, "5001")?);
+            let phone = customer.insert(calls(cluster, living, "5001")?);
             phone.enter("sndcode", "1")?;
             // So long is the message.
             std::thread::sleep(Duration::from_secs(4));
             phone.press("hangup")
         }
-        ("the gateway", "dies") => kill_its_gateway(cluster),
+        ("the gateway", "dies") => {
+            living = 2;
+            kill_its_gateway(cluster)
+        }
         (verb, hertz) => {
             let (phone, hertz) = (customer.as_ref().context("the customer has called")?, hertz.parse()?);
             let before = phone.heard().len();

@@ -34,15 +34,16 @@ const ANSWER_MS = 15000;
 
 /**
  * @param {string} method such as `Admin/ChangeAgent`
- * @param {object} [message]
+ * @param {object} [message] or a file, which takes as long as it takes
  * @returns {Promise<Response>}
  */
 async function post(method, message = {}) {
-  const headers = { 'content-type': 'application/json', ...(shown && { authorization: `Bearer ${shown}` }) };
-  const signal = AbortSignal.timeout(ANSWER_MS);
+  const [kind, body, signal] = message instanceof Blob ? ['application/octet-stream', message, null]
+    : ['application/json', JSON.stringify(message), AbortSignal.timeout(ANSWER_MS)];
+  const headers = { 'content-type': kind, ...(shown && { authorization: `Bearer ${shown}` }) };
   let response;
   try {
-    response = await fetch(`/api/${method}`, { method: 'POST', headers, signal, body: JSON.stringify(message) });
+    response = await fetch(`/api/${method}`, { method: 'POST', headers, signal, body });
   } catch {
     throw new Refused('Unavailable', '');
   }

@@ -1,14 +1,19 @@
 // Begins: finds out who is here, opens the centre, and shows the page that the address names.
 import { agentDesk } from './agent.js';
 import { ask, Refused, speakWith } from './api.js';
-import { askFor, notice } from './ask.js';
+import { askFor } from './ask.js';
 import { Centre } from './centre.js';
+import { configuration } from './configuration.js';
+import { contacts } from './contacts.js';
 import { el, fill } from './el.js';
 import { frame } from './frame.js';
 import { login } from './login.js';
 import { comeBack, why } from './provider.js';
+import { reports } from './reports.js';
 import { changeAgent, isWithCaller } from './states.js';
+import { supervisor } from './supervisor.js';
 import { voice } from './voice.js';
+import { wallboard } from './wall.js';
 import { w } from './words.js';
 
 /** @typedef {import('../types').Session} Session */
@@ -31,15 +36,8 @@ import { w } from './words.js';
  * @property {() => void} [end]
  */
 
-/** What most people never open is not loaded before their first page. @type {Record<string, () => Promise<(here: Here) => View>>} */
-const VIEWS = {
-  desk: async () => agentDesk,
-  wall: async () => (await import('./wall.js')).wallboard,
-  lead: async () => (await import('./supervisor.js')).supervisor,
-  reports: async () => (await import('./reports.js')).reports,
-  contacts: async () => (await import('./contacts.js')).contacts,
-  configuration: async () => (await import('./configuration.js')).configuration,
-};
+/** @type {Record<string, (here: Here) => View>} */
+const VIEWS = { desk: agentDesk, wall: wallboard, lead: supervisor, reports, contacts, configuration };
 
 /** Who may change what others do. */
 const LEADERS = ['supervisor', 'admin'];
@@ -50,10 +48,8 @@ const SCREEN = 'screen';
 
 /** Sessions last for hours. */
 const RENEW_MS = 600_000;
-/** Nobody is at a television to try again. */
-const TELEVISION_MS = 5000;
-/** The first page is drawn by then. */
-const OTHERS_MS = 2000;
+/** While no node answers: a caller may wait for this page, and nobody is at a television to try again. */
+const AGAIN_MS = 2000;
 
 /** The link of one, in the address. */
 const television = /^#tv=([\w-]+)/.exec(location.hash)?.[1];
@@ -64,15 +60,20 @@ document.body.append(place);
 /** @param {string} why */
 function enter(why = '') {
   document.title = 'Cordboard';
-  fill(place, television ? el('main', { className: 'entrance' }, el('p', { className: 'told', role: 'alert' }, why || w.linkOver)) : login(why, begin));
+  fill(place, television ? only(why || w.linkOver) : login(why, begin));
+}
+
+/** A page that says one thing. @param {string} text */
+function only(text) {
+  return el('main', { className: 'entrance' }, el('p', { className: 'told', role: 'alert' }, text));
 }
 
 /** @param {Session} session */
-async function begin(session) {
+function begin(session) {
   const watches = WATCHERS.includes(session.role);
   const centre = new Centre(watches);
   centre.open();
-  const here = { session, centre, leads: LEADERS.includes(session.role), phone: await voice(session) };
+  const here = { session, centre, leads: LEADERS.includes(session.role), phone: voice(session) };
   const names = session.role === SCREEN ? ['wall'] : watches ? ['lead', 'wall', 'reports', 'contacts'] : ['desk', 'wall'];
   if (EDITORS.includes(session.role)) names.push('configuration');
   /** @type {View | undefined} */
@@ -82,25 +83,20 @@ async function begin(session) {
 
   async function leave() {
     const me = centre.agents.get(session.name);
-    if (me && isWithCaller(me) && here.phone && !await askFor(w.logOut, w.logOut, [], { text: w.logOutInCall, grave: true })) return;
+    if (me && isWithCaller(me) && here.phone?.call && !await askFor(w.logOut, w.logOut, [], { text: w.logOutInCall, grave: true })) return;
     // Nobody is to ring where nobody is.
     if (me && me.state !== 'logged-out') await changeAgent(me.name, 'LOG_OUT').catch(() => undefined);
     await ask('Desk/EndSession').catch(() => undefined);
     over('');
   }
 
-  /** Counts pages that were chosen: one may be loaded when another is wanted already. */
-  let turn = 0;
-  const choose = async () => {
+  const choose = () => {
     const wanted = location.hash.slice(1);
     // Supervisors who take calls themselves have both.
     if (centre.agents.has(session.name) && !names.includes('desk')) names.push('desk');
     const name = names.includes(wanted) ? wanted : names[0] ?? 'wall';
-    const mine = ++turn;
-    const make = await VIEWS[name]?.().catch(() => notice(w.unavailable));
-    if (!make || mine !== turn) return;
     view?.end?.();
-    view = make(here);
+    view = VIEWS[name]?.(here);
     place.dataset['view'] = name;
     bar.chosen(name);
     if (view) fill(main, view.node);
@@ -124,7 +120,6 @@ async function begin(session) {
     if (view?.key?.(key) || bar.key(key)) event.preventDefault();
   };
   const over = (/** @type {string} */ why) => {
-    turn += 1;
     view?.end?.();
     centre.close();
     here.phone?.removeEventListener('change', bar.update);
@@ -148,10 +143,8 @@ async function begin(session) {
   window.addEventListener('hashchange', choose);
   document.addEventListener('keydown', press);
   fill(place, session.role !== SCREEN && bar.node, main);
-  await choose();
+  choose();
   update();
-  // The others of this person come while the desk is still of the same release.
-  setTimeout(() => names.forEach((name) => VIEWS[name]?.().catch(() => undefined)), OTHERS_MS);
 }
 
 if (television) speakWith(television);
@@ -159,12 +152,12 @@ if (television) speakWith(television);
 /** @param {Promise<Session> | undefined} [back] of who comes back from their company's log-in */
 async function start(back) {
   try {
-    await begin(await (back ?? ask('Desk/GetSession')));
+    begin(await (back ?? ask('Desk/GetSession')));
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
-    const isAway = error.code !== 'Unauthenticated';
-    enter(back ? why(error) : isAway ? w.unavailable : '');
-    if (television && isAway) setTimeout(() => start(), TELEVISION_MS);
+    if (back || error.code === 'Unauthenticated') return enter(back ? why(error) : '');
+    if (!place.firstChild) fill(place, only(w.triesAgain));
+    setTimeout(() => start(), AGAIN_MS);
   }
 }
 

@@ -130,15 +130,16 @@ export function notice(text) {
  * Does something, and says why when it cannot be done.
  * @template T
  * @param {() => Promise<T>} work
+ * @param {string} [about] what the reason speaks of, such as a file
  * @returns {Promise<T | undefined>}
  */
-export async function attempt(work) {
+export async function attempt(work, about) {
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
     const why = error.code === 'Unavailable' ? w.unavailable : error.message;
-    notice(`${w.notDone} ${why}`);
+    notice(`${w.notDone} ${about ? `${about}: ` : ''}${why}`);
     return undefined;
   }
 }

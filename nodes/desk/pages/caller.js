@@ -9,9 +9,9 @@ const KEYS = ['1', '2', '3', '4', '5', '6', '7', '8', '9', '*', '0', '#'];
 
 const { visitor } = await (await fetch('/settings')).json();
 const session = await ask('Desk/LogIn', visitor).catch(() => undefined);
-const phone = session && await voice(session);
+const phone = session && voice(session);
 
-const number = el('input', { id: 'number', type: 'tel', value: '5000' });
+const number = el('input', { id: 'number', type: 'tel', value: '5003' });
 const state = el('p', { role: 'status' });
 const call = button(w.callThem, () => phone?.dial(number.value), { icon: 'phone', kind: 'main' });
 const end = button(w.hangUp, () => phone?.hangUp(), { icon: 'end', kind: 'grave' });

@@ -3,7 +3,7 @@ import { ask } from './api.js';
 import { askFor, attempt } from './ask.js';
 import * as clock from './clock.js';
 import { button, el, fill, list, say, show } from './el.js';
-import { sounds } from './prompts.js';
+import { recording, sounds } from './prompts.js';
 import { w } from './words.js';
 
 /** @typedef {import('../types').ApplyReply} Reply */
@@ -41,6 +41,10 @@ export function configuration() {
     edited();
     text.focus();
   });
+  const record = recording(text, () => {
+    edited();
+    return attempt(look);
+  });
   const history = versions(() => attempt(load));
 
   /** @type {Entry[]} */
@@ -64,6 +68,7 @@ export function configuration() {
   function edited() {
     say(heading, open ? `${w.kinds[/** @type {keyof typeof w.kinds} */ (kind.value)]}: ${open}` : w.newDocument);
     show(remove, Boolean(open));
+    show(record, kind.value === 'Prompt' && text.value !== '');
     const isChecked = checked?.text === text.value;
     save.disabled = !isChecked;
     if (!isChecked) fill(told);
@@ -151,7 +156,7 @@ export function configuration() {
     node: el('div', { className: 'lead documents' }, el('h1', { className: 'unseen' }, w.views.configuration),
       el('section', { className: 'card', 'aria-label': w.documents }, el('label', { for: 'kind' }, w.documents), kind, field, names, more),
       el('section', { className: 'card', 'aria-label': w.text }, heading, el('label', { for: 'text', className: 'unseen' }, w.text), text,
-        el('div', { className: 'buttons' }, check, save, fresh, remove), told),
+        el('div', { className: 'buttons' }, check, save, record, fresh, remove), told),
       history.node),
     update() {},
   };

@@ -33,7 +33,7 @@ export function inbox(here) {
       update(message) {
         const taken = message.by === session.name;
         show(take, !taken);
-        show(call, taken && Boolean(phone) && Boolean(message.caller));
+        show(call, taken && phone?.state === 'ready' && Boolean(message.caller));
         show(done, taken);
       },
     };

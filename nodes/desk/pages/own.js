@@ -47,7 +47,7 @@ export function own(here) {
       node.dataset['state'] = agent.state;
       stateTime(time, agent);
       say(since, agent.state === 'wrap-up' ? w.wrapUpEnds : `${w.since} ${clock.moment(agent.since_ms)}`);
-      const silent = !agent.reachable && agent.state !== 'logged-out' && !here.phone;
+      const silent = !agent.reachable && agent.state !== 'logged-out' && (!here.phone || here.phone.state === 'off');
       voice.update();
       say(hint, silent ? w.noPhone : '');
       show(hint, silent);

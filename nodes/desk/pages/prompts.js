@@ -1,7 +1,9 @@
-// What callers hear of a prompt, in each of its languages.
+// What callers hear of a prompt, in each of its languages, and recordings that are brought for it.
 import { ask } from './api.js';
-import { el, fill } from './el.js';
+import { askFor, attempt } from './ask.js';
+import { button, el, fill, say } from './el.js';
 import { listener } from './listen.js';
+import { languages, withSound } from './wording.js';
 import { w } from './words.js';
 
 /** While a sound is being made. */
@@ -22,4 +24,33 @@ export function sounds(name) {
   }
   look();
   return node;
+}
+
+/**
+ * A button that has the cluster keep a sound file, and writes it into the document in the editor: callers hear it when that is saved.
+ * @param {HTMLTextAreaElement} editor
+ * @param {() => unknown} changed
+ */
+export function recording(editor, changed) {
+  const file = el('input', { type: 'file', accept: 'audio/*,.wav,.mp3,.flac,.ogg', hidden: true });
+  const press = button(w.useRecording, () => file.click(), { icon: 'sound' });
+  file.addEventListener('change', async () => {
+    const [chosen] = file.files ?? [];
+    file.value = '';
+    const options = languages(editor.value).map((language) => /** @type {[string, string]} */ ([language, language]));
+    const said = options.length ? await askFor(w.useRecording, w.useIt, [{ name: 'language', label: w.language, type: 'select', options }]) : {};
+    if (!chosen || !said) return;
+    // Another document may be opened while it is on its way.
+    const before = editor.value;
+    press.disabled = editor.readOnly = true;
+    say(press.lastElementChild ?? press, w.beingSent);
+    /** @type {import('../types').SoundKept | undefined} */
+    const kept = await attempt(() => ask('Sounds/Keep', chosen), chosen.name);
+    press.disabled = editor.readOnly = false;
+    say(press.lastElementChild ?? press, w.useRecording);
+    if (!kept || editor.value !== before) return;
+    editor.value = withSound(before, kept.sound, said['language']);
+    changed();
+  });
+  return el('span', {}, press, file);
 }

@@ -82,12 +82,17 @@ export function changeAgent(name, change, more = {}) {
   return ask('Admin/ChangeAgent', { name, change: `AGENT_CHANGE_${change}`, ...more });
 }
 
+/** Whoever has a call may be logged out behind it: colleagues reach everybody. To log in twice does nothing. @param {Agent} agent */
+async function logIn(agent) {
+  if (!FREE.includes(agent.state)) await changeAgent(agent.name, 'LOG_IN');
+}
+
 /**
  * Ready, from whatever an agent is.
  * @param {Agent} agent
  */
 export async function makeReady(agent) {
-  if (agent.state === 'logged-out') await changeAgent(agent.name, 'LOG_IN');
+  await logIn(agent);
   await changeAgent(agent.name, 'READY');
 }
 
@@ -97,6 +102,6 @@ export async function makeReady(agent) {
  * @param {string} reason
  */
 export async function makeBreak(agent, reason) {
-  if (agent.state === 'logged-out') await changeAgent(agent.name, 'LOG_IN');
+  await logIn(agent);
   await changeAgent(agent.name, 'NOT_READY', { reason });
 }

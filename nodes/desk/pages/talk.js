@@ -35,6 +35,14 @@ export function talk(here, colleagues) {
 
   const update = list(cards, (/** @type {Call} */ call) => call.call, (first) => card(first));
 
+  /** Who is at the other end, and their number where that is not their name. @param {Call} call */
+  function other(call) {
+    const [title, number] = call.calling === session.name
+      ? [call.number_title || (centre.agents.get(call.number) ?? centre.queues.get(call.number))?.title, call.number]
+      : [call.caller_title, call.caller];
+    return { name: title || number || w.unknownCaller, number: title && number };
+  }
+
   /** @param {Call} first */
   function card(first) {
     const control = (/** @type {string} */ what) => attempt(() => act({ control: { call: callId(first.call), agent: session.name, control: `CALL_CONTROL_${what}` } }));
@@ -67,14 +75,15 @@ export function talk(here, colleagues) {
       node,
       /** @param {Call} call */
       update(call) {
-        say(who, call.caller_title || call.caller || w.unknownCaller);
-        say(number, [call.caller_title && call.caller, call.region].filter(Boolean).join(' · '));
+        const isOwn = call.calling === session.name;
+        say(who, other(call).name);
+        say(number, [other(call).number, call.region].filter(Boolean).join(' · '));
         const state = me?.state ?? '';
         // Who is consulted is rung for a call that talks already.
         const rings = state === 'reserved' && !(call.talks_since_ms && call.agent === session.name);
         node.dataset['state'] = rings ? 'reserved' : state;
         clock.runSince(time, rings && me ? me.since_ms : call.talks_since_ms || call.since_ms);
-        say(what, rings ? w.rings : call.state === 'conference' ? w.conference : Reflect.get(w.states, state) ?? '');
+        say(what, rings || (isOwn && !call.talks_since_ms) ? w.rings : call.state === 'conference' ? w.conference : Reflect.get(w.states, state) ?? '');
         const asides = call.state === 'consulting' && call.agent === session.name;
         const [mine, talks] = [phone && phone.state !== 'off' && phone.state !== 'elsewhere', !rings && call.state !== 'consulting'];
         const together = call.state === 'conference';
@@ -88,8 +97,9 @@ export function talk(here, colleagues) {
         buttons.mute.setAttribute('aria-pressed', String(Boolean(phone?.call?.muted)));
         say(hint, rings && !mine ? w.answerThere : phone?.call?.bad ? named(w.bad, phone.call.bad) : '');
         if (rings || !mine) show(pad, false);
-        aid.update(call);
-        const rows = about(call, rings && me ? me.since_ms : call.talks_since_ms, centre.queues.get(call.queue)?.title);
+        // Both are about who calls.
+        if (!isOwn) aid.update(call);
+        const rows = isOwn ? [] : about(call, rings && me ? me.since_ms : call.talks_since_ms, centre.queues.get(call.queue)?.title);
         if (told !== rows.join('\n')) {
           told = rows.join('\n');
           fill(facts, ...rows.flatMap(([name, value]) => [el('dt', {}, name), el('dd', {}, value)]));
@@ -113,8 +123,8 @@ export function talk(here, colleagues) {
       last = mine[0] ?? last;
       update(mine);
       const rings = agent?.state === 'reserved';
-      document.title = rings && mine[0] ? `${w.rings}: ${mine[0].caller_title || mine[0].caller}` : title;
-      after.update(last, isWithCaller(agent) || agent?.state === 'wrap-up');
+      document.title = rings && mine[0] ? `${w.rings}: ${other(mine[0]).name}` : title;
+      after.update(last?.call, last && other(last).name, isWithCaller(agent) || agent?.state === 'wrap-up');
       show(idle, mine.length === 0);
       say(heading, w.noCall);
       say(none, agent?.state === 'ready' ? w.nextComes : w.notOffered);
@@ -168,17 +178,18 @@ function results(session) {
   return {
     node,
     /**
-     * @param {Call | undefined} call
+     * @param {string | undefined} call
+     * @param {string | undefined} who is at its other end
      * @param {boolean} wanted
      */
-    update(call, wanted) {
-      if (call && call.call !== of) {
+    update(call, who, wanted) {
+      if (call && call !== of) {
         // The next caller rings while somebody still writes about the last one.
         if (note.value !== written) give(given);
-        [of, given, note.value, written] = [call.call, '', '', ''];
+        [of, given, note.value, written] = [call, '', '', ''];
       }
       show(node, wanted);
-      say(heading, [w.result, call?.caller_title || call?.caller].filter(Boolean).join(': '));
+      say(heading, [w.result, who].filter(Boolean).join(': '));
       mark();
     },
   };

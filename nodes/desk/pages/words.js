@@ -1,19 +1,20 @@
 // The words of the pages, in the language that the browser prefers.
+import { words as de } from './words/de.js';
+import { words as en } from './words/en.js';
+import { words as ru } from './words/ru.js';
 
-/** @typedef {typeof import('./words/en.js').words} Words */
+/** @typedef {typeof en} Words */
 
-const KNOWN = ['en', 'de', 'ru'];
+/** @type {Record<string, Words>} */
+const KNOWN = { en, de, ru };
 
 /** With its region, for times and numbers. */
-export const language = navigator.languages.find((name) => KNOWN.includes(name.slice(0, 2))) ?? 'en';
+export const language = navigator.languages.find((name) => name.slice(0, 2) in KNOWN) ?? 'en';
 
 const short = language.slice(0, 2);
 document.documentElement.lang = short;
 
-/** @type {{ words: Words }} */
-const loaded = await import(`./words/${short}.js`);
-
-export const w = loaded.words;
+export const w = KNOWN[short] ?? en;
 
 /**
  * A word that nodes say, such as a state; what is not known is shown as it is.

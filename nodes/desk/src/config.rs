@@ -52,10 +52,10 @@ pub struct DeskConfig {
 }
 
 impl DeskConfig {
-    /// What pages are told.
+    /// What the page for one who calls in is told.
     pub(crate) fn settings(&self) -> String {
         let visitor = self.visitor.as_deref().and_then(|visitor| visitor.split_once(':'));
         let visitor = visitor.map(|(name, password)| json!({ "name": name, "password": password }));
-        json!({ "phones": self.phones, "visitor": visitor }).to_string()
+        json!({ "visitor": visitor }).to_string()
     }
 }

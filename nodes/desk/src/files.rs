@@ -15,7 +15,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::session::BACK;
 
-/// Every page, by its path below `pages`.
+/// Every file of the pages, by its name.
 static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));
 
 const FIRST: &str = "index.html";
@@ -23,6 +23,8 @@ const FIRST: &str = "index.html";
 const CALLER: &str = "call.html";
 /// What pages call the folder of their files.
 const FOLDER: &str = "/pages/";
+/// Where a page is told the gateways of its phone: one that had to ask could be left without.
+const PHONES: &str = r#"name="phones" content=""#;
 /// A folder to read pages from instead, for whoever writes them; builds for development alone know it.
 #[cfg(debug_assertions)]
 const READ_FROM: &str = "DESK_PAGES";
@@ -33,6 +35,9 @@ pub(crate) struct Pages {
     /// `/1a2b3c4d5e6f7a8b/`.
     folder: String,
     has_caller: bool,
+    /// What stands in the place of `PHONES`.
+    #[cfg(debug_assertions)]
+    phones: String,
     /// What a page may load, and whom it may speak with.
     policy: HeaderValue,
 }
@@ -56,9 +61,12 @@ impl Pages {
             let _ = write!(text, "{byte:02x}");
             text
         }) + "/";
+        let told = format!("{PHONES}{}", phones.join(" ").replace('&', "&amp;").replace('"', "&quot;"));
         let all = FILES.iter().map(|(name, text)| {
             let text = match std::str::from_utf8(text) {
-                Ok(page) if name.ends_with(".html") => Bytes::from(page.replace(FOLDER, &folder)),
+                Ok(page) if name.ends_with(".html") => {
+                    Bytes::from(page.replace(FOLDER, &folder).replace(PHONES, &told))
+                }
                 _ => Bytes::from_static(text),
             };
             Ok((*name, Page { kind: kind(name), packed: pack(&text)?, plain: text }))
@@ -71,7 +79,15 @@ impl Pages {
             phones.join(" ")
         );
         let policy = HeaderValue::from_str(&policy).ok().filter(|_| phones.iter().all(|url| !url.contains([';', ' '])));
-        Ok(Self { all, folder, has_caller, policy: policy.context("--phones has an address that is none")? })
+        let policy = policy.context("--phones has an address that is none")?;
+        Ok(Self {
+            all,
+            folder,
+            has_caller,
+            #[cfg(debug_assertions)]
+            phones: told,
+            policy,
+        })
     }
 
     /// The page of this path.
@@ -114,7 +130,11 @@ impl Pages {
     fn fresh(&self, name: &str) -> Option<Response> {
         let folder = std::path::PathBuf::from(std::env::var_os(READ_FROM)?).canonicalize().ok()?;
         let path = folder.join(name).canonicalize().ok().filter(|path| path.starts_with(&folder))?;
-        Some(self.page(kind(name), "no-store", std::fs::read(path).ok()?.into()))
+        Some(self.page(
+            kind(name),
+            "no-store",
+            std::fs::read_to_string(path).ok()?.replace(PHONES, &self.phones).into(),
+        ))
     }
 }
 
@@ -152,6 +172,7 @@ mod tests {
         let said = |response: &Response, name| response.headers()[name].to_str().expect("text").to_owned();
         assert_eq!((first.status(), said(&first, header::CACHE_CONTROL).as_str()), (StatusCode::OK, "no-cache"));
         assert!(said(&first, header::CONTENT_SECURITY_POLICY).contains("connect-src 'self' wss://g1.example;"));
+        assert!(String::from_utf8_lossy(&pages.all[FIRST].plain).contains(r#"content="wss://g1.example">"#));
         let script = pages.get(&format!("{}app.js", pages.folder), &headers);
         assert!(said(&script, header::CACHE_CONTROL).contains("immutable"));
         assert_eq!(said(&script, header::CONTENT_ENCODING), "gzip");

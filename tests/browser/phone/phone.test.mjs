@@ -121,11 +121,13 @@ test('a call out logs in, rings there, and ends here', async () => {
 });
 
 test('who is busy is heard to be', async () => {
+  const told = [];
+  phone.addEventListener('refused', ({ detail }) => told.push(detail));
   phone.dial('666');
   here().answer(await dialled(), 486);
   await here().hears('ACK');
   await is('ready');
-  assert.deepEqual(sounds, [BUSY]);
+  assert.deepEqual([sounds, told], [[BUSY], [{ number: '666', status: 486 }]]);
 });
 
 test('a call out is taken back, also when it was just answered', async () => {
@@ -264,6 +266,18 @@ test('a gateway that is open and silent is left', async () => {
   silent.frozen = true;
   await until(() => next.socket && phone.state === 'ready', 'another one', 12_000);
 });
+
+for (const [how, gateway] of Object.entries({ refuse: { up: false }, 'say nothing': { frozen: true } })) {
+  test(`a phone is loud when gateways ${how} from the beginning`, async () => {
+    await done(phone.stop());
+    for (const each of [one, two]) Object.assign(each, gateway);
+    phone.start();
+    await is('connecting');
+    await until(() => phone.state === 'lost' && sounds[0] === LOST, 'loud', 7_000);
+    await done(phone.stop());
+    assert.deepEqual([phone.state, sounds], ['off', []]);
+  });
+}
 
 test('a phone that is lost is loud until it is back', async () => {
   one.up = two.up = false;

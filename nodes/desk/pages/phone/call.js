@@ -25,9 +25,10 @@ export class Call {
   muted = false;
   /** @type {Bad} */
   bad = '';
-  /** Whoever is called has a phone that rings, or did not take the call. */
+  /** Whoever is called has a phone that rings. */
   rings = false;
-  refused = false;
+  /** The status by which a call of ours came to nothing. */
+  refused = 0;
   /** The far end is there. Not known of what another page has left. */
   sure = true;
   /** @type {Dialog | undefined} */
@@ -313,7 +314,7 @@ export class Call {
     } else if (this.stage !== 'calling') {
       return;
     } else if (status >= 300) {
-      this.refused = true;
+      this.refused = status;
       return this.drop();
     }
     this.rings = status === 180 && !body;

@@ -12,10 +12,12 @@ const KEY = 'cordboard-phone';
 const LOOK_MS = 2_000;
 /** What another gateway has by then was lost to nobody's ears. */
 const LOUD_MS = 1_000;
+/** A phone that has found no gateway by then is lost, too. */
+const CONNECT_MS = 5_000;
 
 /** @import { Choice, Kept, Login, Memory, Served, State } from '../../phone.d.ts' */
 
-/** Tells `change` when anything that it shows is another. */
+/** Tells `change` when anything that it shows is another, and `refused` with number and status of a call of its own that came to nothing. */
 export class Phone extends EventTarget {
   /** @type {State} */
   state = 'off';
@@ -24,7 +26,8 @@ export class Phone extends EventTarget {
   /** @type {Line | null} */
   #line = null;
   #address = '';
-  #was = false;
+  /** It has been connected, or ought to be by now. */
+  #due = false;
   #loud = false;
   #devices = new Devices(() => void this.#call?.speak());
   #tones = new Tones(this.#devices);
@@ -115,6 +118,11 @@ export class Phone extends EventTarget {
     });
     if (kept?.dialog) this.#newCall(kept);
     line.wire.open();
+    after(CONNECT_MS, () => {
+      if (this.#line !== line || this.#due) return;
+      this.#due = true;
+      this.#changed();
+    });
     this.#changed();
   }
 
@@ -122,7 +130,7 @@ export class Phone extends EventTarget {
   #close(state) {
     const [line, call] = [this.#line, this.#call];
     this.#line = this.#call = null;
-    this.#was = false;
+    this.#due = false;
     this.#changed(state);
     line?.close();
     // Whoever has the phone now goes on with it.
@@ -171,7 +179,7 @@ export class Phone extends EventTarget {
     if (!line) return this.state;
     if (call?.sure) return call.stage === 'ringing' ? 'ringing' : 'talking';
     if (line.ready) return call ? 'connecting' : 'ready';
-    return this.#was || line.refused ? 'lost' : 'connecting';
+    return this.#due || line.refused ? 'lost' : 'connecting';
   }
 
   /** @param {State} [state] when the phone is not here */
@@ -182,7 +190,7 @@ export class Phone extends EventTarget {
       this.#hush();
       this.#devices.close();
     }
-    this.#was ||= line?.ready ?? false;
+    this.#due ||= line?.ready ?? false;
     this.state = state ?? this.#present();
     if (line) {
       const { agent } = this;
@@ -197,6 +205,7 @@ export class Phone extends EventTarget {
       });
     }
     this.#tones.play(this.state === 'ringing' ? 'ring' : this.#call?.rings ? 'back' : call?.refused ? 'busy' : this.#loud ? 'lost' : '');
+    if (call?.refused) this.dispatchEvent(new CustomEvent('refused', { detail: { number: call.caller, status: call.refused } }));
     this.dispatchEvent(new Event('change'));
   }
 }

@@ -1,0 +1,23 @@
+// The scripts of the desk's pages as they are in the binary: node bundle.mjs [--write]. Without the flag it fails where they are older than
+// their sources. One file for each page: a slow machine takes longer to ask for forty modules than to run them.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+
+const write = process.argv.includes('--write');
+const { outputFiles = [] } = await build({
+  absWorkingDir: fileURLToPath(new URL('../../nodes/desk', import.meta.url)),
+  entryPoints: ['pages/app.js', 'pages/caller.js', 'pages/phone/timer-worker.js'],
+  entryNames: '[name]',
+  outdir: 'bundle',
+  banner: { js: '// Made from nodes/desk/pages by `make bundle`.' },
+  bundle: true,
+  minify: true,
+  format: 'esm',
+  charset: 'utf8',
+  write,
+});
+for (const { path, text } of outputFiles) {
+  assert.ok(text === await readFile(path, 'utf8').catch(() => ''), `${path} is older than its sources: make bundle`);
+}

@@ -1,0 +1,24 @@
+// A recording is written into the text of a prompt, and all else stays: node --test.
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { languages, withSound } from '../../nodes/desk/pages/wording.js';
+
+const HEAD = 'kind: Prompt\nname: hello\n';
+
+test('it takes the place of one wording for all, however that is written', () => {
+  for (const said of ['', 'text: Hello.', 'sound: "old"\n', 'text: >-\n  de: is no language\n\n  here\n', 'text: { en: Hello. }\n']) {
+    assert.deepEqual(languages(HEAD + said), [], said);
+    assert.equal(withSound(HEAD + said, 'new'), `${HEAD}sound: "new"\n`, said);
+  }
+  assert.equal(withSound(`${HEAD}text: Hello.\ntenant: acme\n`, 'new'), `${HEAD}tenant: acme\nsound: "new"\n`);
+});
+
+test('it takes the place of one language', () => {
+  const long = '  de: >-\n    Guten Tag,\n\n    en: so geht es weiter\n';
+  const text = `${HEAD}text:\n${long}  "no": Hei.\nsound:\n  en: old\n`;
+  assert.deepEqual(languages(text), ['de', 'en', 'no']);
+  assert.equal(withSound(text, 'new', 'en'), `${HEAD}text:\n${long}  "no": Hei.\nsound:\n  "en": "new"\n`);
+  const once = withSound(text, 'one', 'de');
+  assert.equal(once, `${HEAD}text:\n  "no": Hei.\nsound:\n  en: old\n  "de": "one"\n`);
+  assert.equal(withSound(once, 'two', 'no'), `${HEAD}sound:\n  en: old\n  "de": "one"\n  "no": "two"\n`);
+});
