@@ -16,9 +16,16 @@ export async function accessible(page, where) {
       .map((/** @type {any} */ one) => `${one.id}: ${one.nodes.map((/** @type {any} */ node) => node.html).join(' | ')}`);
   });
   assert.deepEqual(found, [], where);
+  await fits(page, where);
+}
+
+/** Nothing stands out of the page or of its card, on a telephone or a laptop. @param {import('playwright-core').Page} page @param {string} where */
+export async function fits(page, where) {
   for (const width of [400, 1280]) {
     await page.setViewportSize({ width, height: 720 });
     if (PICTURES) await page.screenshot({ path: `${PICTURES}/${where}-${width}.png`, fullPage: true });
     assert.ok(await page.locator('html').evaluate((all) => all.scrollWidth) <= width, `${where} is wider than ${width} pixels`);
+    const burst = await page.locator('.card, .tile').evaluateAll((cards) => cards.filter((card) => card.scrollWidth > card.clientWidth).map((card) => card.ariaLabel));
+    assert.deepEqual(burst, [], `${where} at ${width} pixels`);
   }
 }

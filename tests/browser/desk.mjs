@@ -1,7 +1,7 @@
 // The desk's pages as people use them, in a real browser: node desk.mjs http://127.0.0.1:PORT DOWNLOADS. A caller waits in `support`, and
 // the phone of anna answers by itself. Ends with 0 when all of it went well.
 import assert from 'node:assert/strict';
-import { accessible } from './accessible.mjs';
+import { accessible, fits } from './accessible.mjs';
 import { have, headset, logIn, see, story, visit } from './people.mjs';
 import { sine } from './sine.mjs';
 
@@ -157,7 +157,20 @@ await story(async () => {
   await anna.unrouteAll();
   await see(own);
 
-  for (const [locale, password] of /** @type {const} */ ([['de-AT', 'Passwort'], ['ru', 'Пароль']])) await see((await visit(browser, home, locale)).getByLabel(password));
+  // Their words are longer.
+  for (const [locale, password] of /** @type {const} */ ([['de-AT', 'Passwort'], ['ru', 'Пароль']])) {
+    const page = await visit(browser, home, locale);
+    await page.locator('#name').fill('otto');
+    await page.getByLabel(password).fill('otto-secret');
+    await page.keyboard.press('Enter');
+    const parts = { lead: 'tbody tr', wall: '.tile', reports: '.curve', contacts: 'tbody tr', configuration: '.inbox li', desk: '.own .state' };
+    for (const [view, part] of Object.entries(parts)) {
+      await page.locator(`nav [href="#${view}"]`).click();
+      await see(page.locator(`[data-view="${view}"] main ${part}`));
+      await fits(page, `${view}-${locale}`);
+    }
+    await page.close();
+  }
 
   await anna.getByRole('button', { name: 'Log out' }).click();
   await see(anna.getByRole('button', { name: 'Log in' }));

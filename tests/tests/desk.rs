@@ -70,14 +70,16 @@ fn read_back(downloads: &Path) -> anyhow::Result<()> {
 fn documents(phone: std::net::SocketAddr) -> String {
     format!(
         "kind: Queue\nname: support\ntitle: Support\n---\nkind: Queue\nname: sales\ntitle: Sales\nscript: Ask for the size of the firm.\n---\n\
-         kind: Queue\nname: odd\ntitle: {ODD}\n---\nkind: Prompt\nname: hello\ntext: {{ en: Hello., de: Hallo. }}\n---\n\
+         kind: Queue\nname: odd\ntitle: {ODD}\n---\n\
+         kind: Queue\nname: long\ntitle: Premium customers and key accounts of all regions\n---\n\
+         kind: Prompt\nname: hello\ntext: {{ en: Hello., de: Hallo. }}\n---\n\
          kind: Number\nname: \"5000\"\nroute: {{ queue: support }}\n---\n\
          kind: Centre\nname: main\nbreaks: [lunch, training]\nresults: [Solved, Complaint]\n\
          screen_pop: https://crm.example/?phone={{caller}}\n---\n\
          kind: Agent\nname: anna\ntitle: Anna Lindqvist\npassword: anna-secret\ncontact: sip:anna@{phone}\n\
          queues: [support, sales]\n---\n\
          kind: Agent\nname: petra\ntitle: Petra Voss\npassword: petra-secret\nrole: supervisor\n---\n\
-         kind: Agent\nname: otto\npassword: otto-secret\nrole: operator\n"
+         kind: Agent\nname: otto\npassword: otto-secret\nrole: operator\nqueues: [odd]\n"
     )
 }
 

@@ -76,6 +76,7 @@ export function talk(here, colleagues) {
       /** @param {Call} call */
       update(call) {
         const isOwn = call.calling === session.name;
+        const dials = isOwn && !call.talks_since_ms && call.state !== 'in-flow';
         say(who, other(call).name);
         say(number, [other(call).number, call.region].filter(Boolean).join(' · '));
         const state = me?.state ?? '';
@@ -83,9 +84,9 @@ export function talk(here, colleagues) {
         const rings = state === 'reserved' && !(call.talks_since_ms && call.agent === session.name);
         node.dataset['state'] = rings ? 'reserved' : state;
         clock.runSince(time, rings && me ? me.since_ms : call.talks_since_ms || call.since_ms);
-        say(what, rings || (isOwn && !call.talks_since_ms) ? w.rings : call.state === 'conference' ? w.conference : Reflect.get(w.states, state) ?? '');
+        say(what, rings || dials ? w.rings : call.state === 'conference' ? w.conference : Reflect.get(w.states, state) ?? '');
         const asides = call.state === 'consulting' && call.agent === session.name;
-        const [mine, talks] = [phone && phone.state !== 'off' && phone.state !== 'elsewhere', !rings && call.state !== 'consulting'];
+        const [mine, talks] = [phone && phone.state !== 'off' && phone.state !== 'elsewhere', !rings && !dials && call.state !== 'consulting'];
         const together = call.state === 'conference';
         // Who was asked in hangs up their own phone, and not the caller.
         const guest = (together || call.state === 'consulting') && call.agent !== session.name;

@@ -58,7 +58,7 @@ export function wallboard(here) {
   const updateTiles = list(tiles, (/** @type {Queue} */ queue) => `${queue.name} ${queue.title}`, (first) => {
     const [waiting, longest, ready, level, sign] = [el('b'), el('b'), el('b'), el('b'), el('span', { className: 'sign' })];
     const part = (/** @type {string} */ words, /** @type {HTMLElement} */ value, name = '') => el('p', { className: name }, value, el('span', {}, words));
-    const tile = el('section', { className: 'tile', 'aria-label': first.title || first.name }, el('h2', {}, first.title || first.name, sign),
+    const tile = el('section', { className: 'tile', 'aria-label': first.title || first.name }, el('h2', {}, el('span', { className: 'name' }, first.title || first.name), sign),
       part(w.waiting, waiting, 'large'), part(w.longest, longest), part(w.agentsReady, ready), part(w.serviceLevel, level));
     return {
       node: tile,
@@ -67,6 +67,7 @@ export function wallboard(here) {
         const grades = [grade(queue.waiting, thresholds.waiting), queue.longest_since_ms ? grade(longest_ms / 1000, thresholds.longest) : 0,
           queue.came ? grade(queue.service_level / 100, thresholds.level) : 0];
         say(waiting, clock.figure(queue.waiting));
+        waiting.classList.toggle('long', queue.waiting > 99);
         clock.runSince(longest, queue.longest_since_ms);
         if (!queue.longest_since_ms) say(longest, '–');
         say(ready, clock.figure(queue.agents_ready));

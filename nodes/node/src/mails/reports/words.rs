@@ -75,7 +75,7 @@ pub(super) const fn words(language: Language) -> &'static Words {
                 "Bearbeitungszeit",
                 "Gespräch",
                 "Gehalten",
-                "Nachbearbeitung",
+                "Nacharbeit",
                 "Angemeldet",
                 "Auslastung",
                 "Verpasst",
