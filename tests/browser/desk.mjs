@@ -117,7 +117,7 @@ await story(async () => {
   await otto.getByRole('combobox', { name: 'Documents' }).selectOption('Prompt');
   await otto.getByRole('button', { name: 'hello', exact: true }).click();
   await otto.getByRole('button', { name: 'Listen: hello en' }).click();
-  await otto.locator('audio').waitFor();
+  await see(otto.locator('audio'));
   const bring = async (/** @type {string} */ name, /** @type {Buffer} */ buffer) => {
     const [chooser] = await Promise.all([otto.waitForEvent('filechooser'), otto.getByRole('button', { name: 'Use a recording' }).click()]);
     await chooser.setFiles({ name, buffer, mimeType: 'audio/wav' });
@@ -125,7 +125,7 @@ await story(async () => {
     await otto.getByRole('button', { name: 'Use it' }).click();
   };
   await bring('<b>letter</b>.wav', Buffer.from('Dear all,'));
-  await see(otto.getByRole('alert').getByText(/Not done: <b>letter<\/b>\.wav: .*WAV/));
+  await see(otto.getByRole('alert').getByText(/Not done: <b>letter<\/b>\.wav: is .*, not a sound/));
   // Larger than any other request may be.
   await bring('hallo.wav', sine(440, 5));
   await otto.getByRole('button', { name: 'Save', disabled: false }).click();

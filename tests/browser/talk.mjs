@@ -24,7 +24,9 @@ await story(async () => {
   };
   await bothHear();
   // She is in none of her queues so far; it holds for afterwards.
+  const isReady = anna.waitForResponse((answer) => answer.ok() && Boolean(answer.request().postData()?.includes('AGENT_CHANGE_READY')));
   await anna.getByRole('button', { name: 'Ready' }).click();
+  await isReady;
 
   await anna.reload();
   await bothHear();

@@ -108,7 +108,9 @@ fn an_agent_takes_the_caller_whom_a_supervisor_has_moved() -> anyhow::Result<()>
     let prompts = cluster.ask(&["prompt", "list"])?;
     let said = |at: usize| (prompts[at]["language"].as_str(), prompts[at]["text"].as_str());
     ensure!([said(0), said(1)] == [(Some("de"), None), (Some("en"), Some("Hello."))], "{prompts}");
-    ensure!(prompts[0]["length_ms"].as_u64().is_some_and(|ms| ms.abs_diff(5_000) < 100), "{prompts}");
+    let kept = downloads.join("kept.wav");
+    ensure!(cluster.cordctl(&["prompt", "save", "hello", &kept.to_string_lossy(), "--language=de"])?.status.success());
+    ensure!(fs::metadata(kept)?.len().abs_diff(5 * 16_000) < 1_600, "all five seconds have come");
     let audit = cluster.ask(&["audit"])?.to_string();
     ensure!(audit.contains("queue support: close") && audit.contains("petra"), "{audit}");
     let closed = cluster.ask(&["queue", "close", "sales", "--until", "tomorrow 9:00"])?;
