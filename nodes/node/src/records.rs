@@ -84,6 +84,7 @@ pub struct Records {
     gaps: Gaps,
     /// Counts up with each change of the outbox; None when nothing will follow.
     written: Arc<watch::Sender<Option<u64>>>,
+    stopping: Arc<watch::Sender<bool>>,
     buffered: Arc<AtomicU64>,
     thread: Arc<Mutex<Option<thread::JoinHandle<()>>>>,
 }
@@ -101,6 +102,7 @@ impl Records {
             ended: Arc::default(),
             gaps: Gaps::default(),
             written: Arc::new(watch::Sender::new(Some(0))),
+            stopping: Arc::new(watch::Sender::new(false)),
             buffered: Arc::default(),
             thread: Arc::default(),
         };
@@ -160,8 +162,15 @@ impl Records {
         self.written.subscribe()
     }
 
+    /// Becomes true when streams are to end. Who wants no records waits for this: thousands do, and `written` would wake them all.
+    #[must_use]
+    pub fn stopping(&self) -> watch::Receiver<bool> {
+        self.stopping.subscribe()
+    }
+
     /// Tells everybody who follows that nothing will follow.
     pub fn end_streams(&self) {
+        self.stopping.send_replace(true);
         self.written.send_replace(None);
     }
 

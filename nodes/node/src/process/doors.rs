@@ -161,7 +161,7 @@ pub(super) async fn open(
                 .max_decoding_message_size(MESSAGE_BYTES_MAX)
                 .max_encoding_message_size(MESSAGE_BYTES_MAX),
         )
-        .add_service(DeskService::new(inside.people.clone(), outside, members.clone(), records.written()))
+        .add_service(DeskService::new(inside.people.clone(), outside, members.clone(), records.stopping()))
         .add_service(SecretsServer::new(SecretsService { shards: shards.clone() }))
         .add_service(TenancyServer::new(tenancy).max_decoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(

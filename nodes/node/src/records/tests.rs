@@ -517,3 +517,16 @@ fn a_time_is_found_without_reading_all_that_was_before_it() {
     }
     records.stop();
 }
+
+#[test]
+fn who_waits_for_the_end_is_woken_by_no_record() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let records = open(dir.path(), 100);
+    let (written, stopping) = (records.written(), records.stopping());
+    records.put(SHARD, 1, vec![call(1)]);
+    records.settle();
+    assert_eq!([written.has_changed().ok(), stopping.has_changed().ok()], [Some(true), Some(false)]);
+    records.end_streams();
+    assert!(*stopping.borrow() && written.borrow().is_none());
+    records.stop();
+}

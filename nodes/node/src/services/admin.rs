@@ -54,7 +54,7 @@ impl AdminService {
     pub fn new(shards: Shards, records: Records, owners: Owners, members: Members, own: u64) -> Self {
         let elsewhere = Elsewhere::new(shards.channels().clone(), &members, own);
         let asker = Asker { shards, members };
-        let watching = Watching::new(asker.clone(), records.written());
+        let watching = Watching::new(asker.clone(), records.stopping());
         let streams = Streams::new(records, owners, elsewhere);
         Self { asker, checks: Checks::default(), streams, watching }
     }

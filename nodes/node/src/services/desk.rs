@@ -75,15 +75,10 @@ pub(crate) struct DeskService {
 }
 
 impl DeskService {
-    /// `written` becomes None when the node stops.
-    pub(crate) fn new(
-        people: People,
-        outside: Outside,
-        members: Members,
-        written: watch::Receiver<Option<u64>>,
-    ) -> Self {
+    /// `stopping` becomes true when the node stops.
+    pub(crate) fn new(people: People, outside: Outside, members: Members, stopping: watch::Receiver<bool>) -> Self {
         let shards = outside.shards.clone();
-        let watching = Watching::new(people.clone(), shards.clone(), written);
+        let watching = Watching::new(people.clone(), shards.clone(), stopping);
         Self { people, asker: Asker { shards, members }, providers: Arc::new(Providers::new(outside)), watching }
     }
 

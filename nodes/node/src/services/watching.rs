@@ -36,8 +36,8 @@ pub(super) struct Watching {
     places: Arc<Semaphore>,
     /// Whoever finds it old looks again, and the others wait for that.
     last: Arc<Mutex<Option<Arc<Seen>>>>,
-    /// None when the node stops.
-    written: watch::Receiver<Option<u64>>,
+    /// True when the node stops.
+    stopping: watch::Receiver<bool>,
 }
 
 /// The cluster at one moment.
@@ -51,9 +51,9 @@ struct Seen {
 }
 
 impl Watching {
-    /// `written` becomes None when the node stops.
-    pub(super) fn new(asker: Asker, written: watch::Receiver<Option<u64>>) -> Self {
-        Self { asker, places: Arc::new(Semaphore::new(WATCHERS_MAX)), last: Arc::default(), written }
+    /// `stopping` becomes true when the node stops.
+    pub(super) fn new(asker: Asker, stopping: watch::Receiver<bool>) -> Self {
+        Self { asker, places: Arc::new(Semaphore::new(WATCHERS_MAX)), last: Arc::default(), stopping }
     }
 
     pub(super) fn open(&self, request: Request<Streaming<WatchStatusRequest>>) -> Result<Response<Frames>, Status> {
@@ -121,7 +121,7 @@ struct Watcher {
 impl Watcher {
     /// The next frame: when it is time, or something else is to be seen. None when the node stops or the client breaks off.
     async fn next(&mut self) -> Option<Result<StatusFrame, Status>> {
-        let mut stopping = self.watching.written.clone();
+        let mut stopping = self.watching.stopping.clone();
         loop {
             tokio::select! {
                 wish = next_wish(&mut self.wishes) => match wish {
@@ -134,7 +134,7 @@ impl Watcher {
                     Err(_) => return None,
                 },
                 _ = self.ticks.tick(), if self.wish.is_some() => break,
-                _ = stopping.wait_for(Option::is_none) => return None,
+                _ = stopping.wait_for(|stops| *stops) => return None,
             }
             if self.wishes.is_none() && self.wish.is_none() {
                 return Some(Err(Status::invalid_argument("say what is to be seen")));

@@ -57,14 +57,14 @@ pub(super) struct Watching {
     feeds: Arc<Mutex<BTreeMap<u32, Weak<Feed>>>>,
     places: Arc<Semaphore>,
     of_one: Arc<Mutex<HashMap<String, usize>>>,
-    /// None when the node stops.
-    written: watch::Receiver<Option<u64>>,
+    /// True when the node stops.
+    stopping: watch::Receiver<bool>,
 }
 
 impl Watching {
-    pub(super) fn new(people: People, shards: Shards, written: watch::Receiver<Option<u64>>) -> Self {
+    pub(super) fn new(people: People, shards: Shards, stopping: watch::Receiver<bool>) -> Self {
         let places = Arc::new(Semaphore::new(DESKS_MAX));
-        Self { people, shards, feeds: Arc::default(), places, of_one: Arc::default(), written }
+        Self { people, shards, feeds: Arc::default(), places, of_one: Arc::default(), stopping }
     }
 
     pub(super) fn open(&self, request: &Request<WatchDeskRequest>) -> Result<Frames, Status> {
@@ -84,7 +84,7 @@ impl Watching {
             heard: feed.heard(),
             sight: Sight::new(role, person.clone(), calls),
             people: self.people.clone(),
-            written: self.written.clone(),
+            stopping: self.stopping.clone(),
             feed,
             person,
             calls,
@@ -176,7 +176,7 @@ struct Watcher {
     feed: Arc<Feed>,
     editions: broadcast::Receiver<Arc<Edition>>,
     heard: watch::Receiver<u64>,
-    written: watch::Receiver<Option<u64>>,
+    stopping: watch::Receiver<bool>,
     people: People,
     person: Option<Arc<Person>>,
     sight: Sight,
@@ -207,12 +207,12 @@ impl Watcher {
             // The leader has to be found first.
             tokio::select! {
                 heard = self.heard.wait_for(|at_ms| *at_ms > 0) => drop(heard.ok()?),
-                _ = self.written.wait_for(Option::is_none) => return None,
+                _ = self.stopping.wait_for(|stops| *stops) => return None,
             }
             self.begun = true;
             return Some(Ok(self.whole()));
         }
-        let mut stopping = self.written.clone();
+        let mut stopping = self.stopping.clone();
         loop {
             tokio::select! {
                 edition = self.editions.recv() => match edition {
@@ -238,7 +238,7 @@ impl Watcher {
                     Err(broadcast::error::RecvError::Closed) => return None,
                 },
                 () = sleep_until(self.due), if !self.gathered.is_empty() => return Some(Ok(self.all_gathered())),
-                _ = stopping.wait_for(Option::is_none) => return None,
+                _ = stopping.wait_for(|stops| *stops) => return None,
                 _ = self.beats.tick() => match self.look_again() {
                     Err(over) => {
                         self.is_over = true;
