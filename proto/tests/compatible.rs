@@ -180,3 +180,13 @@ fn every_breaking_change_is_reported() {
         "adding a field is not a breaking change"
     );
 }
+
+#[test]
+fn every_file_has_the_same_go_and_java_package() {
+    let set = FileDescriptorSet::decode(proto::DESCRIPTORS)
+        .expect("this build's protobuf descriptors are valid");
+    for file in set.file.iter().filter(|file| file.package().starts_with("cordboard")) {
+        let packages = file.options.as_ref().map(|it| (it.go_package(), it.java_package()));
+        assert_eq!(packages, Some(("cordboard/v1;cordboardv1", "cordboard.v1")), "{}", file.name());
+    }
+}
