@@ -21,10 +21,13 @@ pub(crate) struct ApplyOptions {
     #[arg(long)]
     prune: bool,
     /// Confirm that --prune deletes exactly N documents; if the count differs, nothing is applied.
-    /// If --prune would delete documents and --remove is not given, cordctl asks for confirmation
-    /// in a terminal, or applies nothing when run from a script.
+    /// If --prune would delete documents and neither --remove nor --yes is given, cordctl asks for
+    /// confirmation in a terminal, or applies nothing when run from a script.
     #[arg(long, value_name = "N", requires = "prune")]
     remove: Option<u32>,
+    /// Let --prune delete any number of documents without confirmation, as a GitOps pipeline needs.
+    #[arg(short, long, requires = "prune", conflicts_with = "remove")]
+    yes: bool,
     /// Comment to record with this change in `cordctl history`.
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
@@ -37,7 +40,7 @@ pub(super) async fn run(
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
-    let ApplyOptions { prune, remove, note } = options;
+    let ApplyOptions { prune, remove, yes, note } = options;
     let note = note.unwrap_or_default();
     if prune || !note.is_empty() {
         // Older nodes silently ignore `--prune` and `--note`. They also lack the `ListVersions`
@@ -54,13 +57,18 @@ pub(super) async fn run(
         remove: remove.unwrap_or_default(),
         base: 0,
     };
-    if prune && !dry_run && remove.is_none() && confirmation_prompt::is_interactive() {
+    if prune && !dry_run && remove.is_none() && (yes || confirmation_prompt::is_interactive()) {
         let preview =
             apply_command::send(ApplyRequest { dry_run: true, ..request.clone() }, cluster).await?;
         if !preview.errors.is_empty() {
             return apply_command::show(preview, true, output);
         }
-        request.remove = confirm_removals("apply", &preview)?;
+        request.remove = if yes {
+            let removed = preview.changes.iter().filter(|change| change.action == "removed");
+            u32::try_from(removed.count()).unwrap_or(u32::MAX)
+        } else {
+            confirm_removals("apply", &preview)?
+        };
     }
     apply_command::show(apply_command::send(request, cluster).await?, dry_run, output)
 }

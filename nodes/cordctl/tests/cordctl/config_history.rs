@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn prune_without_a_terminal_requires_the_removal_count() {
+fn prune_without_a_terminal_requires_the_removal_count_or_yes() {
     let cluster = start_cluster();
     let dir = tempfile::tempdir().expect("the temporary directory is created");
     let path = dir.path().join("centre.yaml");
@@ -28,13 +28,23 @@ fn prune_without_a_terminal_requires_the_removal_count() {
         Some(2),
         "--remove without --prune is a usage error"
     );
+    assert!(cluster.text(&format!("{line} --yes")).contains("old    removed"));
     let received = cluster.received.blocking_lock();
     let requests: Vec<_> = received
         .applies
         .iter()
         .map(|it| (it.prune, it.remove, it.dry_run, it.note.as_str()))
         .collect();
-    assert_eq!(requests, [(true, 0, false, ""), (true, 1, false, "tidy"), (true, 0, true, "")]);
+    assert_eq!(
+        requests,
+        [
+            (true, 0, false, ""),
+            (true, 1, false, "tidy"),
+            (true, 0, true, ""),
+            (true, 0, true, ""),
+            (true, 1, false, "")
+        ]
+    );
 }
 
 #[test]
