@@ -1,6 +1,9 @@
 //! Implements `make image`, which packs `cordboard`, `cordctl` and their shared libraries into an
 //! OCI image archive. The build needs no container daemon and no root, and is reproducible for a
 //! given commit and compiler. The image has no shell.
+//!
+//! Usage: `image [BINARIES [OUTPUT [VERSION]]]`. The defaults are `target/release`, `target/image`
+//! and the workspace's version.
 
 // This tool reports its result on stdout.
 #![allow(clippy::print_stdout)]
@@ -21,17 +24,19 @@ use crate::{image_contents::ImageContents, oci::ImageMetadata};
 
 /// The binaries that `make build` produces.
 const PROGRAMS: [&str; 2] = ["cordboard", "cordctl"];
-const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 fn main() -> anyhow::Result<()> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize()?;
     let target = env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
-    let out = target.join("image");
+    let mut arguments = env::args().skip(1);
+    let binaries = arguments.next().map_or_else(|| target.join("release"), PathBuf::from);
+    let out = arguments.next().map_or_else(|| target.join("image"), PathBuf::from);
+    let version = arguments.next().unwrap_or_else(|| env!("CARGO_PKG_VERSION").to_owned());
     fs::create_dir_all(&out)?;
 
     let mut files = ImageContents::default();
     for program in PROGRAMS {
-        let built = target.join("release").join(program);
+        let built = binaries.join(program);
         ensure!(built.exists(), "{} does not exist: run `make build` first", built.display());
         let stripped = out.join(program);
         // Strip debug information, but keep function names for backtraces.
@@ -53,14 +58,14 @@ fn main() -> anyhow::Result<()> {
     files
         .copy("usr/share/doc/cordboard/voices.md", &root.join("gateway/speech/voices/NOTICE.md"))?;
 
-    let sbom_json = sbom::generate(&root, VERSION, &PROGRAMS, &files.packages)?;
+    let sbom_json = sbom::generate(&root, &version, &PROGRAMS, &files.packages)?;
     files.add_text("usr/share/doc/cordboard/bom.cdx.json", &sbom_json);
     fs::write(out.join("cordboard.cdx.json"), &sbom_json)?;
 
     let git =
         |arguments: &[&str]| run_command(Command::new("git").arg("-C").arg(&root).args(arguments));
     let image = ImageMetadata {
-        version: VERSION.to_owned(),
+        version: version.clone(),
         revision: git(&["rev-parse", "HEAD"])?.trim().to_owned(),
         created_seconds: git(&["log", "-1", "--format=%ct"])?.trim().parse()?,
         created_rfc3339: git(&["log", "-1", "--format=%cI"])?.trim().to_owned(),
@@ -68,7 +73,7 @@ fn main() -> anyhow::Result<()> {
     let archive = out.join("cordboard.tar");
     let compressed_bytes = oci::write(&archive, &image, &files)?;
     println!(
-        "{}: cordboard:{VERSION}, {:.1} MB compressed",
+        "{}: cordboard:{version}, {:.1} MB compressed",
         archive.display(),
         compressed_bytes as f64 / 1e6
     );
