@@ -1,34 +1,20 @@
-//! A minimal certificate authority (CA) for development and tests. Its directory holds `ca.pem`,
-//! `ca.key`, and a certificate and key for each process and user. Organizations with their own CA
-//! only need to issue the same identity URIs.
+//! A minimal certificate authority (CA) in a directory, which holds `ca.pem`, `ca.key`, and a
+//! certificate and key for each process and user. Organizations with their own CA only need to
+//! issue the same identity URIs.
 
 use std::{
     fs, io,
     io::Write as _,
     os::unix::fs::OpenOptionsExt as _,
     path::{Path, PathBuf},
-    time::{Duration, SystemTime},
 };
-
-use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyPair, KeyUsagePurpose, SanType,
-};
-use tokio_rustls::rustls::pki_types::{CertificateDer, pem::PemObject};
 
 use crate::{
-    certificate_files::{CertificateFiles, ClusterTls},
-    certificate_identity::{AccessRole, CertificateIdentity, CertificateIdentityError},
+    certificate_files::CertificateFiles,
+    certificate_identity::{AccessRole, CertificateIdentityError},
+    certificate_signer::{CertificateSigner, CertificateSubject, PemKeyPair, SigningError},
+    host_names::{HostName, host_names_in},
 };
-
-/// The user name in the certificate authority's own certificate. It is a placeholder, and no client
-/// is meant to connect under this name.
-const CA_NAME: &str = "authority";
-/// Validity of the CA certificate in days.
-const CA_VALIDITY_DAYS: u64 = 3_650;
-/// How far certificates are backdated to tolerate clock skew.
-const BACKDATE: Duration = Duration::from_secs(3_600);
-const DAY: Duration = Duration::from_secs(86_400);
 
 /// An error from creating a CA or issuing a certificate.
 #[derive(Debug, thiserror::Error)]
@@ -39,27 +25,26 @@ pub enum CaError {
         /// The file or directory.
         path: PathBuf,
         /// The underlying error.
-        why: String,
+        why: io::Error,
     },
     /// A CA already exists, and replacing it would invalidate all of its certificates.
     #[error(
         "{0} already exists; to replace the CA and invalidate its certificates, remove ca.pem and ca.key first"
     )]
     Exists(PathBuf),
+    /// The certificate would overwrite the CA's own files.
+    #[error("the name ca is reserved for the CA's own files; choose another name")]
+    ReservedName,
     /// The name is not valid in a certificate identity.
     #[error(transparent)]
     Name(#[from] CertificateIdentityError),
-    /// The certificate library failed.
-    #[error("cannot create the certificate: {0}")]
-    Generation(#[from] rcgen::Error),
-    /// The CA was created by a tool other than `cordboard certs ca`. This module cannot issue valid
-    /// certificates from such a CA.
-    #[error("the CA in {folder} was not created by `cordboard certs ca`: {why}")]
-    Foreign {
+    /// The certificate could not be signed. No file was changed.
+    #[error("{folder}: {why}")]
+    Signing {
         /// The CA's directory.
         folder: PathBuf,
-        /// The verification error.
-        why: String,
+        /// The underlying error.
+        why: SigningError,
     },
 }
 
@@ -67,8 +52,7 @@ pub enum CaError {
 #[derive(Debug)]
 pub struct CertificateAuthority {
     folder: PathBuf,
-    cluster: String,
-    issuer: Issuer<'static, KeyPair>,
+    signer: CertificateSigner,
 }
 
 impl CertificateAuthority {
@@ -81,17 +65,10 @@ impl CertificateAuthority {
         if let Some(existing) = [&certificate, &key].into_iter().find(|path| path.exists()) {
             return Err(CaError::Exists(existing.clone()));
         }
-        let params = ca_params(cluster)?;
-        let pair = KeyPair::generate()?;
-        let certificate_out = params.self_signed(&pair)?;
-        fs::create_dir_all(folder).map_err(|why| file_error(folder, &why))?;
-        write_atomically(&key, &pair.serialize_pem(), true)?;
-        write_atomically(&certificate, &certificate_out.pem(), false)?;
-        Ok(Self {
-            folder: folder.to_owned(),
-            cluster: cluster.to_owned(),
-            issuer: Issuer::new(params, pair),
-        })
+        let ca = CertificateSigner::generate_ca(cluster).map_err(signing_error(folder))?;
+        fs::create_dir_all(folder).map_err(file_error(folder))?;
+        write_pair(&ca, &certificate, &key)?;
+        Self::open(folder)
     }
 
     /// Opens an existing CA.
@@ -100,106 +77,174 @@ impl CertificateAuthority {
     ///
     /// Fails if the CA is missing or was not created by `cordboard certs ca`.
     pub fn open(folder: &Path) -> Result<Self, CaError> {
-        let (certificate, key) = (folder.join("ca.pem"), folder.join("ca.key"));
-        let foreign = |why: String| CaError::Foreign { folder: folder.to_owned(), why };
-        let der = CertificateDer::from_pem_file(&certificate)
-            .map_err(|why| file_error(&certificate, &why))?;
-        let identity =
-            CertificateIdentity::from_certificate(&der).map_err(|why| foreign(why.to_string()))?;
-        let text = fs::read_to_string(&key).map_err(|why| file_error(&key, &why))?;
-        let pair = KeyPair::from_pem(&text).map_err(|why| file_error(&key, &why))?;
-        let issuer = Issuer::new(ca_params(&identity.cluster)?, pair);
-        Ok(Self { folder: folder.to_owned(), cluster: identity.cluster, issuer })
+        let read = |name: &str| {
+            let path = folder.join(name);
+            fs::read_to_string(&path).map_err(file_error(&path))
+        };
+        let ca = PemKeyPair { certificate: read("ca.pem")?, key: read("ca.key")? };
+        let signer = CertificateSigner::new(&ca).map_err(signing_error(folder))?;
+        Ok(Self { folder: folder.to_owned(), signer })
     }
 
     /// Returns the name of the CA's cluster.
     #[must_use]
     pub fn cluster(&self) -> &str {
-        &self.cluster
+        self.signer.cluster()
     }
 
-    /// Issues a key and a certificate that is valid for `days` days. Existing files are replaced
-    /// atomically, and running processes reload them.
+    /// Returns the host names in the certificate that was last issued for `name`, if there is one.
+    #[must_use]
+    pub fn issued_hosts(&self, name: &str, role: AccessRole) -> Vec<HostName> {
+        let files = CertificateFiles::in_folder(&self.folder, name, role);
+        let certificate = fs::read_to_string(files.certificate).unwrap_or_default();
+        host_names_in(&certificate).into_iter().flatten().collect()
+    }
+
+    /// Issues a key and a certificate that is valid for `days` days. A renewed certificate keeps
+    /// the host names of the one that it replaces.
     ///
     /// # Errors
-    /// Fails if the certificate cannot be created or written.
+    /// See [`Self::issue_for_hosts`].
     pub fn issue(
         &self,
         name: &str,
         role: AccessRole,
         days: u32,
     ) -> Result<CertificateFiles, CaError> {
-        let identity = CertificateIdentity::new(&self.cluster, name, role)?;
+        self.issue_for_hosts(name, role, days, &self.issued_hosts(name, role))
+    }
+
+    /// Issues a key and a certificate for `hosts` that is valid for `days` days. Existing files are
+    /// replaced only by a verified certificate, and running processes reload them.
+    ///
+    /// # Errors
+    /// Fails if the certificate cannot be created or written.
+    pub fn issue_for_hosts(
+        &self,
+        name: &str,
+        role: AccessRole,
+        days: u32,
+        hosts: &[HostName],
+    ) -> Result<CertificateFiles, CaError> {
+        let subject = CertificateSubject::new(self.cluster(), name, role, hosts)?;
         let files = CertificateFiles::in_folder(&self.folder, name, role);
         if files.certificate == files.ca {
-            return Err(CertificateIdentityError::InvalidFormat(identity.to_string()).into());
+            return Err(CaError::ReservedName);
         }
-        let mut params =
-            certificate_params(&identity, Duration::from_secs(u64::from(days) * DAY.as_secs()))?;
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
-        if matches!(role, AccessRole::Node | AccessRole::Gateway) {
-            params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
-        }
-        params.use_authority_key_identifier_extension = true;
-        let pair = KeyPair::generate()?;
-        let certificate_out = params.signed_by(&pair, &self.issuer)?;
-        write_atomically(&files.key, &pair.serialize_pem(), true)?;
-        write_atomically(&files.certificate, &certificate_out.pem(), false)?;
-        // Load the new certificate to verify it against the CA. If another tool created the CA, the
-        // issuer name may not match, and the error would otherwise appear only in a later TLS
-        // handshake.
-        let foreign = |why: String| CaError::Foreign { folder: self.folder.clone(), why };
-        ClusterTls::load(files.clone()).map_err(|why| foreign(why.to_string()))?;
+        let issued = self.signer.sign(&subject, days).map_err(signing_error(&self.folder))?;
+        write_pair(&issued, &files.certificate, &files.key)?;
         Ok(files)
     }
 }
 
-fn ca_params(cluster: &str) -> Result<CertificateParams, CaError> {
-    // Give the CA's certificate a user identity with the read-only role, so that it can never be
-    // mistaken for a node or gateway.
-    let identity = CertificateIdentity::new(cluster, CA_NAME, AccessRole::Viewer)?;
-    let mut params =
-        certificate_params(&identity, Duration::from_secs(CA_VALIDITY_DAYS * DAY.as_secs()))?;
-    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
-    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    Ok(params)
+/// Writes both files under temporary names before it renames either. A reader therefore never sees
+/// part of a file, and a full disk cannot leave a new key beside an old certificate.
+fn write_pair(pair: &PemKeyPair, certificate: &Path, key: &Path) -> Result<(), CaError> {
+    let new_certificate = write_temporary(certificate, &pair.certificate, 0o644)?;
+    let new_key = write_temporary(key, &pair.key, 0o600)?;
+    fs::rename(new_key, key).map_err(file_error(key))?;
+    fs::rename(new_certificate, certificate).map_err(file_error(certificate))
 }
 
-fn certificate_params(
-    identity: &CertificateIdentity,
-    validity: Duration,
-) -> Result<CertificateParams, CaError> {
-    let mut params = CertificateParams::new(Vec::<String>::new())?;
-    params.distinguished_name = DistinguishedName::new();
-    params
-        .distinguished_name
-        .push(DnType::OrganizationName, format!("Cordboard cluster {}", identity.cluster));
-    params.distinguished_name.push(DnType::CommonName, identity.name.clone());
-    params.subject_alt_names = vec![SanType::URI(identity.to_string().try_into()?)];
-    let now = SystemTime::now();
-    params.not_before = (now - BACKDATE).into();
-    params.not_after = (now + validity).into();
-    Ok(params)
-}
-
-/// Writes a file atomically, so that a concurrent reader never sees part of it.
-fn write_atomically(path: &Path, text: &str, secret: bool) -> Result<(), CaError> {
+/// Writes `PATH.new` and returns that path.
+fn write_temporary(path: &Path, text: &str, mode: u32) -> Result<PathBuf, CaError> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(".new");
     let temporary = PathBuf::from(temporary);
-    let written = || -> io::Result<()> {
+    let write = || -> io::Result<()> {
         let _ = fs::remove_file(&temporary);
-        let mode = if secret { 0o600 } else { 0o644 };
         let mut out =
             fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&temporary)?;
         out.write_all(text.as_bytes())?;
-        out.sync_all()?;
-        fs::rename(&temporary, path)
+        out.sync_all()
     };
-    written().map_err(|why| file_error(path, &why))
+    write().map_err(file_error(&temporary))?;
+    Ok(temporary)
 }
 
-fn file_error(path: &Path, why: &impl ToString) -> CaError {
-    CaError::File { path: path.to_owned(), why: why.to_string() }
+fn file_error(path: &Path) -> impl FnOnce(io::Error) -> CaError + use<> {
+    let path = path.to_owned();
+    move |why| CaError::File { path, why }
+}
+
+fn signing_error(folder: &Path) -> impl FnOnce(SigningError) -> CaError + use<> {
+    let folder = folder.to_owned();
+    move |why| CaError::Signing { folder, why }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use tokio_rustls::rustls::{
+        RootCertStore,
+        client::{WebPkiServerVerifier, danger::ServerCertVerifier as _},
+        crypto::ring,
+        pki_types::{CertificateDer, ServerName, UnixTime, pem::PemObject as _},
+    };
+
+    use super::*;
+
+    /// Returns whether a standard TLS client that connects to `host` accepts the certificate.
+    fn is_valid_for(files: &CertificateFiles, host: &str) -> bool {
+        let read = |path| CertificateDer::from_pem_file(path).expect("the certificate is readable");
+        let mut roots = RootCertStore::empty();
+        roots.add(read(&files.ca)).expect("the CA is valid");
+        let provider = Arc::new(ring::default_provider());
+        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
+            .build()
+            .expect("the verifier is built");
+        let host = ServerName::try_from(host).expect("the host name is valid");
+        verifier
+            .verify_server_cert(&read(&files.certificate), &[], &host, &[], UnixTime::now())
+            .is_ok()
+    }
+
+    #[test]
+    fn standard_clients_accept_a_node_under_its_host_names_also_after_renewal() {
+        let folder = tempfile::tempdir().expect("a temporary directory is created");
+        let ca = CertificateAuthority::create(folder.path(), "east").expect("the CA is created");
+        let hosts: [HostName; 4] = ["n1.example.com", "*.nodes.example.com", "10.0.0.1", "::1"]
+            .map(|host| host.parse().expect("the host name is valid"));
+        ca.issue_for_hosts("n1", AccessRole::Node, 1, &hosts).expect("the certificate is issued");
+        let files = ca.issue("n1", AccessRole::Node, 2).expect("the certificate is renewed");
+        for host in ["n1", "n1.example.com", "a.nodes.example.com", "10.0.0.1", "::1"] {
+            assert!(is_valid_for(&files, host), "{host}");
+        }
+        for host in ["n2", "n2.example.com", "10.0.0.2"] {
+            assert!(!is_valid_for(&files, host), "{host}");
+        }
+
+        ca.issue_for_hosts("n1", AccessRole::Node, 1, &hosts[..1]).expect("it is issued again");
+        assert!(is_valid_for(&files, "n1.example.com") && !is_valid_for(&files, "10.0.0.1"));
+        let gateway = ca.issue("n3", AccessRole::Gateway, 1).expect("the certificate is issued");
+        assert!(!is_valid_for(&gateway, "n3"), "only nodes serve the gRPC API");
+        ca.issue("n@4", AccessRole::Node, 1).expect("a node ID need not be a DNS name");
+    }
+
+    #[test]
+    fn failed_renewal_keeps_the_working_certificate_and_key() {
+        let folder = tempfile::tempdir().expect("a temporary directory is created");
+        let ca = CertificateAuthority::create(folder.path(), "east").expect("the CA is created");
+        let files = ca.issue("n1", AccessRole::Node, 1).expect("the certificate is issued");
+        let read =
+            || [&files.certificate, &files.key].map(|path| fs::read(path).expect("it exists"));
+        let before = read();
+
+        for blocked in ["n1.pem.new", "n1.key.new"].map(|name| folder.path().join(name)) {
+            let _ = fs::remove_file(&blocked);
+            fs::create_dir(&blocked).expect("a directory takes the temporary file's place");
+            ca.issue("n1", AccessRole::Node, 1).expect_err("the file cannot be written");
+            assert_eq!(read(), before);
+            fs::remove_dir(&blocked).expect("the directory is removed");
+        }
+
+        let other = CertificateSigner::generate_ca("east").expect("the CA is generated");
+        fs::write(folder.path().join("ca.key"), other.key).expect("the write succeeds");
+        let error = CertificateAuthority::open(folder.path())
+            .and_then(|ca| ca.issue("n1", AccessRole::Node, 1))
+            .expect_err("the key belongs to another CA");
+        assert!(error.to_string().contains("cannot issue certificates"), "{error}");
+        assert_eq!(read(), before);
+    }
 }

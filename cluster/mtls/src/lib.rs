@@ -3,18 +3,20 @@
 //!
 //! A certificate states its identity in a URI: `cordboard://CLUSTER/node/n1`,
 //! `cordboard://CLUSTER/gateway/g1`, `cordboard://CLUSTER/desk/d1`,
-//! `cordboard://CLUSTER/worker/w1` or `cordboard://CLUSTER/user/anna?role=operator`. Host names are
-//! ignored, so a node keeps its identity wherever it runs.
+//! `cordboard://CLUSTER/worker/w1` or `cordboard://CLUSTER/user/anna?role=operator`. Cordboard's
+//! processes ignore host names, so a node keeps its identity wherever it runs.
 
 pub mod audit_hash;
 pub mod certificate_authority;
 mod certificate_files;
 mod certificate_identity;
+pub mod certificate_signer;
 mod certificate_verifiers;
 mod channel_pool;
 pub mod dev_cert_registry;
 mod grpc_authorization;
 mod grpc_listener;
+mod host_names;
 pub mod phone_credentials;
 mod tls_client;
 mod tls_flags;
@@ -31,4 +33,5 @@ pub use grpc_authorization::{
     SessionAuthenticator,
 };
 pub use grpc_listener::{AcceptedConnection, GrpcCaller, IncomingConnections};
+pub use host_names::{HostName, InvalidHostName, host_names_in};
 pub use tls_client::ExpectedServerIdentity;

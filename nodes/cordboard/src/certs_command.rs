@@ -5,7 +5,7 @@
 
 mod kubernetes_cert_secrets;
 
-use mtls::{AccessRole, certificate_authority::CertificateAuthority};
+use mtls::{AccessRole, HostName, certificate_authority::CertificateAuthority};
 
 use crate::cli_args::{CertArgs, CertsCommand};
 
@@ -21,17 +21,21 @@ pub(crate) async fn run(command: &CertsCommand) -> anyhow::Result<()> {
             );
             Ok(())
         }
-        CertsCommand::Node(certificate) => issue(certificate, AccessRole::Node),
-        CertsCommand::Gateway(certificate) => issue(certificate, AccessRole::Gateway),
-        CertsCommand::Desk(certificate) => issue(certificate, AccessRole::Desk),
-        CertsCommand::Worker(certificate) => issue(certificate, AccessRole::Worker),
+        CertsCommand::Node { certificate, hosts } => issue(certificate, AccessRole::Node, hosts),
+        CertsCommand::Gateway(certificate) => issue(certificate, AccessRole::Gateway, &[]),
+        CertsCommand::Desk(certificate) => issue(certificate, AccessRole::Desk, &[]),
+        CertsCommand::Worker(certificate) => issue(certificate, AccessRole::Worker, &[]),
         CertsCommand::Kubernetes(secrets) => kubernetes_cert_secrets::run(secrets).await,
-        CertsCommand::User { certificate, role } => issue(certificate, *role),
+        CertsCommand::User { certificate, role } => issue(certificate, *role, &[]),
     }
 }
 
-fn issue(args: &CertArgs, role: AccessRole) -> anyhow::Result<()> {
-    let files = CertificateAuthority::open(&args.dir)?.issue(&args.name, role, args.days)?;
+fn issue(args: &CertArgs, role: AccessRole, hosts: &[HostName]) -> anyhow::Result<()> {
+    let authority = CertificateAuthority::open(&args.dir)?;
+    let files = match hosts {
+        [] => authority.issue(&args.name, role, args.days)?,
+        hosts => authority.issue_for_hosts(&args.name, role, args.days, hosts)?,
+    };
     let (ca, certificate, key) =
         (files.ca.display(), files.certificate.display(), files.key.display());
     println!("--cluster-ca {ca} --cluster-certificate {certificate} --cluster-key {key}");

@@ -7,7 +7,7 @@ use clap::{ArgAction, Args as ClapArgs, Parser, Subcommand};
 use clap_complete::Shell;
 use desk::DeskConfig;
 use gateway::GatewayConfig;
-use mtls::{AccessRole as CertificateRole, ClusterTls};
+use mtls::{AccessRole as CertificateRole, ClusterTls, HostName};
 use node::NodeConfig;
 use worker::{TaskExecutorConfig, WorkerConfig};
 
@@ -52,6 +52,9 @@ pub(crate) enum CordboardCommand {
         /// Directory to write the man pages to.
         dir: PathBuf,
     },
+    /// Enlarge the nodes' PersistentVolumeClaims. The Helm chart runs this command in a Job.
+    #[command(hide = true)]
+    ExpandVolumes(ExpandVolumesArgs),
     /// Run the simulated callers and agents of `cordboard dev --demo`.
     #[command(hide = true)]
     Demo(DemoArgs),
@@ -186,7 +189,16 @@ pub(crate) enum CertsCommand {
     /// this command in a Job.
     Kubernetes(KubernetesSecretsArgs),
     /// Issue a certificate and key for a node (NAME.pem and NAME.key).
-    Node(CertArgs),
+    Node {
+        /// ID of the node and options for the node's certificate.
+        #[command(flatten)]
+        certificate: CertArgs,
+        /// Comma-separated DNS names and IP addresses at which gRPC clients reach the node. The
+        /// certificate is always valid for the node's ID as well. If unset, a renewed certificate
+        /// keeps the host names of the old one in --dir.
+        #[arg(long, value_delimiter = ',', value_name = "HOSTS")]
+        hosts: Vec<HostName>,
+    },
     /// Issue a certificate and key for a gateway (NAME.pem and NAME.key).
     Gateway(CertArgs),
     /// Issue a certificate and key for the desk web application (NAME.pem and NAME.key).
@@ -231,10 +243,28 @@ pub(crate) struct KubernetesSecretsArgs {
     /// Namespace for the gateways' Secret. Defaults to the namespace of this pod.
     #[arg(long, value_name = "NAMESPACE")]
     pub(crate) gateway_namespace: Option<String>,
-    /// Empty working directory for the generated private keys. Other users must not be able to read
-    /// this directory.
-    #[arg(long)]
-    pub(crate) dir: PathBuf,
+    /// Comma-separated DNS names and IP addresses at which gRPC clients reach the nodes. Node
+    /// certificates with other host names are reissued.
+    #[arg(long, env = "CORDBOARD_NODE_HOSTS", value_delimiter = ',', value_name = "HOSTS")]
+    pub(crate) node_hosts: Vec<HostName>,
+    /// User to issue a client certificate for, such as reports=supervisor. The certificate is
+    /// stored in the Secret NAME-user-USER as tls.crt, tls.key and ca.crt. Can be repeated.
+    #[arg(long = "user", value_name = "USER=ROLE", value_parser = parse_user)]
+    pub(crate) users: Vec<(String, CertificateRole)>,
+    /// Ignored. Earlier releases needed a working directory.
+    #[arg(long = "dir", value_name = "DIR")]
+    _dir: Option<PathBuf>,
+}
+
+/// Arguments of `expand-volumes`.
+#[derive(Debug, ClapArgs)]
+pub(crate) struct ExpandVolumesArgs {
+    /// Size to request, such as 50Gi. Larger claims are left unchanged.
+    #[arg(long, value_name = "QUANTITY")]
+    pub(crate) size: String,
+    /// Names of the PersistentVolumeClaims, in the namespace of this pod.
+    #[arg(required = true, value_name = "CLAIM")]
+    pub(crate) claims: Vec<String>,
 }
 
 /// Arguments for issuing one certificate.
@@ -255,6 +285,11 @@ pub(crate) struct CertArgs {
 fn parse_user_role(name: &str) -> Result<CertificateRole, String> {
     let names = CertificateRole::USER_ROLES.map(CertificateRole::as_str).join(", ");
     CertificateRole::parse_user_role(name).ok_or_else(|| format!("expected one of {names}"))
+}
+
+fn parse_user(text: &str) -> Result<(String, CertificateRole), String> {
+    let (name, role) = text.split_once('=').ok_or("expected USER=ROLE, such as reports=viewer")?;
+    Ok((name.to_owned(), parse_user_role(role)?))
 }
 
 /// Commands for a running `cordboard dev`.

@@ -1,5 +1,8 @@
-//! A minimal Kubernetes API client for reading and writing Secrets and for finding a Kubernetes
-//! node's external address.
+//! A minimal Kubernetes API client for reading and writing Secrets and other objects, and for
+//! finding a Kubernetes node's external address.
+
+#[cfg(test)]
+pub(crate) mod mock;
 
 use std::{collections::BTreeMap, env, fs, net::IpAddr, path::Path, sync::Arc, time::Duration};
 
@@ -42,10 +45,11 @@ pub(crate) struct KubernetesClient {
     client: Client,
 }
 
-/// The data and annotations of a Kubernetes Secret.
+/// The data, labels and annotations of a Kubernetes Secret.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct KubernetesSecret {
     pub(crate) files: BTreeMap<String, String>,
+    pub(crate) labels: BTreeMap<String, String>,
     pub(crate) annotations: BTreeMap<String, String>,
     /// The resource version, which prevents overwriting a concurrent change. It is empty if the
     /// Secret does not exist.
@@ -87,6 +91,18 @@ impl KubernetesClient {
         Ok(read_account_file("namespace")?.trim().to_owned())
     }
 
+    /// Reads the object at a URL path, or returns `None` if it does not exist.
+    pub(crate) async fn get(&self, path: &str) -> anyhow::Result<Option<Value>> {
+        self.request(Method::GET, path, None).await
+    }
+
+    /// Replaces an object. Fails if the object has changed since it was read.
+    pub(crate) async fn replace(&self, path: &str, object: &Value) -> anyhow::Result<()> {
+        let replaced = self.request(Method::PUT, path, Some(object)).await?;
+        ensure!(replaced.is_some(), "{path} no longer exists");
+        Ok(())
+    }
+
     /// Reads a Secret, or returns `None` if it does not exist.
     pub(crate) async fn get_secret(
         &self,
@@ -94,7 +110,7 @@ impl KubernetesClient {
         name: &str,
     ) -> anyhow::Result<Option<KubernetesSecret>> {
         let path = format!("/api/v1/namespaces/{namespace}/secrets/{name}");
-        let Some(found) = self.request(Method::GET, &path, None).await? else { return Ok(None) };
+        let Some(found) = self.get(&path).await? else { return Ok(None) };
         let texts = |object: &Value| -> BTreeMap<String, String> {
             let texts = object.as_object().into_iter().flatten();
             texts
@@ -115,6 +131,7 @@ impl KubernetesClient {
             found["metadata"]["resourceVersion"].as_str().unwrap_or_default().to_owned();
         Ok(Some(KubernetesSecret {
             files,
+            labels: texts(&found["metadata"]["labels"]),
             annotations: texts(&found["metadata"]["annotations"]),
             resource_version,
         }))
@@ -130,7 +147,7 @@ impl KubernetesClient {
         let all = format!("/api/v1/namespaces/{namespace}/secrets");
         let mut body = json!({
             "apiVersion": "v1", "kind": "Secret", "type": "Opaque",
-            "metadata": { "name": name, "annotations": secret.annotations },
+            "metadata": { "name": name, "labels": secret.labels, "annotations": secret.annotations },
             "data": secret.files.iter().map(|(name, text)| (name, STANDARD.encode(text))).collect::<BTreeMap<_, _>>(),
         });
         let (method, path) = if secret.resource_version.is_empty() {
@@ -148,7 +165,7 @@ impl KubernetesClient {
 
     /// Returns the ExternalIP address of a Kubernetes node.
     pub(crate) async fn external_address(&self, machine: &str) -> anyhow::Result<Option<IpAddr>> {
-        let found = self.request(Method::GET, &format!("/api/v1/nodes/{machine}"), None).await?;
+        let found = self.get(&format!("/api/v1/nodes/{machine}")).await?;
         let found = found.with_context(|| {
             format!("Kubernetes node {machine} does not exist; check --machine")
         })?;

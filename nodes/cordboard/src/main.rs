@@ -15,6 +15,7 @@ mod man_pages;
 mod metrics_page_generator;
 mod quorum_recovery;
 mod renamed_flags;
+mod volume_expansion;
 
 /// Environment variable that makes a child of `cordboard dev` exit when its parent does.
 pub(crate) const EXIT_WITH_PARENT_ENV: &str = "CORDBOARD_WITH_PARENT";
@@ -81,6 +82,7 @@ fn main() -> ExitCode {
         }
         CordboardCommand::Man { dir } => man_pages::write_man_pages(&dir),
         CordboardCommand::Certs(command) => run_async(1, || certs_command::run(&command)),
+        CordboardCommand::ExpandVolumes(args) => run_async(1, || volume_expansion::run(&args)),
         CordboardCommand::Demo(args) => run_async(1, || demo_command::run(args, stop_signal())),
         CordboardCommand::Dev(args) => match args.command {
             Some(DevCommand::Restart { id, dir }) => run_async(1, || dev_cluster::restart(dir, id)),

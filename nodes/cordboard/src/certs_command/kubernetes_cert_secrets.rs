@@ -1,15 +1,13 @@
 //! The `cordboard certs kubernetes` command, which creates and renews a cluster's CA and
 //! certificates as Kubernetes Secrets. A Job and a CronJob in the manifests run it.
 
-use std::{
-    collections::BTreeMap,
-    fs,
-    path::Path,
-    time::{Duration, SystemTime},
-};
+use std::time::{Duration, SystemTime};
 
-use anyhow::{Context as _, bail};
-use mtls::{AccessRole, certificate_authority::CertificateAuthority};
+use anyhow::{Context as _, ensure};
+use mtls::{
+    AccessRole, HostName,
+    certificate_signer::{CertificateSigner, CertificateSubject, PemKeyPair},
+};
 
 use crate::{
     cli_args::KubernetesSecretsArgs,
@@ -22,9 +20,23 @@ const ISSUED_AT_ANNOTATION: &str = "cordboard/made";
 const VALIDITY_DAYS: u32 = 365;
 /// Age at which the certificates are renewed.
 const RENEW_AFTER: Duration = Duration::from_secs(30 * 86_400);
-/// The user name in the admin certificate that `cordctl` uses inside a node's pod.
+/// The user name in the admin certificate that `cordctl` uses inside the chart's pods.
 const ADMIN_USER: &str = "admin";
-const CA_FILES: [&str; 2] = ["ca.pem", "ca.key"];
+
+/// A Secret that must exist, and the certificates that it must hold.
+struct WantedSecret<'a> {
+    namespace: &'a str,
+    name: String,
+    /// The file name of the CA's certificate.
+    ca_file: &'static str,
+    certificates: Vec<WantedCertificate>,
+}
+
+struct WantedCertificate {
+    subject: CertificateSubject,
+    certificate_file: String,
+    key_file: String,
+}
 
 /// Creates or renews the Kubernetes Secrets that hold the cluster's certificates, using this pod's
 /// service account.
@@ -39,50 +51,67 @@ async fn ensure_secrets(
     own_namespace: &str,
     args: &KubernetesSecretsArgs,
 ) -> anyhow::Result<()> {
-    let authority = load_or_create_ca(api, own_namespace, args).await?;
-    let nodes = names("n", args.nodes)
-        .map(|name| (name, AccessRole::Node))
-        .chain([(ADMIN_USER.to_owned(), AccessRole::Admin)]);
-    let gateways = names("g", args.gateways).map(|name| (name, AccessRole::Gateway));
-    let desks = names("d", args.desks).map(|name| (name, AccessRole::Desk));
-    let workers = names("w", args.workers).map(|name| (name, AccessRole::Worker));
-    let gateway_namespace = args.gateway_namespace.as_deref().unwrap_or(own_namespace);
-    renew(
-        api,
-        own_namespace,
-        &format!("{}-nodes", args.name),
-        &authority,
-        &args.dir,
-        nodes.collect(),
-    )
-    .await?;
-    renew(
-        api,
-        gateway_namespace,
-        &format!("{}-gateways", args.name),
-        &authority,
-        &args.dir,
-        gateways.collect(),
-    )
-    .await?;
-    // Renew the web server and worker certificates last. An outdated Kubernetes RBAC role may deny
-    // access to their Secrets, and that must not block the renewal of node and gateway
-    // certificates.
-    renew(
-        api,
-        own_namespace,
-        &format!("{}-desks", args.name),
-        &authority,
-        &args.dir,
-        desks.collect(),
-    )
-    .await?;
-    let name = format!("{}-workers", args.name);
-    renew(api, own_namespace, &name, &authority, &args.dir, workers.collect()).await
+    let secrets = wanted_secrets(own_namespace, args)?;
+    let name = format!("{}-authority", args.name);
+    let ca = load_or_create_ca(api, own_namespace, &name, &args.cluster).await?;
+    let signer =
+        CertificateSigner::new(&ca).with_context(|| format!("secret {own_namespace}/{name}"))?;
+    ensure!(
+        signer.cluster() == args.cluster,
+        "secret {own_namespace}/{name} holds the CA of cluster {}, not {}",
+        signer.cluster(),
+        args.cluster
+    );
+    for wanted in &secrets {
+        renew(api, wanted, &signer, &ca.certificate).await?;
+    }
+    Ok(())
 }
 
-fn names(letter: &str, count: u32) -> impl Iterator<Item = String> {
-    (1..=count).map(move |number| format!("{letter}{number}"))
+/// Lists the Secrets. Those of the nodes and gateways come first, so that an outdated Kubernetes
+/// RBAC role that denies access to a later one cannot block their renewal.
+fn wanted_secrets<'a>(
+    own_namespace: &'a str,
+    args: &'a KubernetesSecretsArgs,
+) -> anyhow::Result<Vec<WantedSecret<'a>>> {
+    let certificate = |name: &str, role: AccessRole, hosts: &[HostName], stem: &str| {
+        anyhow::Ok(WantedCertificate {
+            subject: CertificateSubject::new(&args.cluster, name, role, hosts)?,
+            certificate_file: format!("{stem}.pem"),
+            key_file: format!("{stem}.key"),
+        })
+    };
+    let numbered = |letter: char, count: u32, role: AccessRole, hosts: &[HostName]| {
+        let names = (1..=count).map(|number| format!("{letter}{number}"));
+        names.map(|name| certificate(&name, role, hosts, &name)).collect::<anyhow::Result<Vec<_>>>()
+    };
+    let secret = |namespace: &'a str, suffix: &str, certificates| WantedSecret {
+        namespace,
+        name: format!("{}-{suffix}", args.name),
+        ca_file: "ca.pem",
+        certificates,
+    };
+    let mut nodes = numbered('n', args.nodes, AccessRole::Node, &args.node_hosts)?;
+    nodes.push(certificate(ADMIN_USER, AccessRole::Admin, &[], &format!("user-{ADMIN_USER}"))?);
+    let gateway_namespace = args.gateway_namespace.as_deref().unwrap_or(own_namespace);
+    let gateways = numbered('g', args.gateways, AccessRole::Gateway, &[])?;
+    let mut secrets = vec![
+        secret(own_namespace, "nodes", nodes),
+        secret(gateway_namespace, "gateways", gateways),
+        secret(own_namespace, "desks", numbered('d', args.desks, AccessRole::Desk, &[])?),
+        secret(own_namespace, "workers", numbered('w', args.workers, AccessRole::Worker, &[])?),
+    ];
+    for (user, role) in &args.users {
+        // These are cert-manager's file names, so that a client works with either issuer.
+        let certificate = WantedCertificate {
+            subject: CertificateSubject::new(&args.cluster, user, *role, &[])?,
+            certificate_file: "tls.crt".to_owned(),
+            key_file: "tls.key".to_owned(),
+        };
+        let secret = secret(own_namespace, &format!("user-{user}"), vec![certificate]);
+        secrets.push(WantedSecret { ca_file: "ca.crt", ..secret });
+    }
+    Ok(secrets)
 }
 
 /// Loads the cluster's certificate authority from its Kubernetes Secret, or creates both if the
@@ -91,191 +120,162 @@ fn names(letter: &str, count: u32) -> impl Iterator<Item = String> {
 async fn load_or_create_ca(
     api: &KubernetesClient,
     namespace: &str,
-    args: &KubernetesSecretsArgs,
-) -> anyhow::Result<CertificateAuthority> {
-    let name = format!("{}-authority", args.name);
-    if let Some(existing) = api.get_secret(namespace, &name).await? {
-        for file in CA_FILES {
-            let text = existing.files.get(file).with_context(|| {
-                format!("the Kubernetes secret {namespace}/{name} has no {file}, so the CA cannot be loaded")
-            })?;
-            fs::write(args.dir.join(file), text)?;
-        }
-        let authority = CertificateAuthority::open(&args.dir)?;
-        if authority.cluster() != args.cluster {
-            bail!(
-                "secret {namespace}/{name} holds the CA of cluster {}, not {}",
-                authority.cluster(),
-                args.cluster
-            );
-        }
-        return Ok(authority);
+    name: &str,
+    cluster: &str,
+) -> anyhow::Result<PemKeyPair> {
+    if let Some(mut existing) = api.get_secret(namespace, name).await? {
+        let mut take = |file: &str| {
+            existing.files.remove(file).with_context(|| {
+                format!("secret {namespace}/{name} has no {file}, so the CA cannot be loaded")
+            })
+        };
+        return Ok(PemKeyPair { certificate: take("ca.pem")?, key: take("ca.key")? });
     }
-    let authority = CertificateAuthority::create(&args.dir, &args.cluster)?;
-    let secret = KubernetesSecret {
-        files: read_files(&args.dir, &CA_FILES.map(str::to_owned))?,
-        ..KubernetesSecret::default()
-    };
-    api.put_secret(namespace, &name, &secret).await?;
-    println!(
-        "secret {namespace}/{name}: created a CA for cluster {}; back up this secret",
-        args.cluster
-    );
-    Ok(authority)
+    let ca = CertificateSigner::generate_ca(cluster)?;
+    let mut secret = KubernetesSecret::default();
+    secret.files.insert("ca.pem".to_owned(), ca.certificate.clone());
+    secret.files.insert("ca.key".to_owned(), ca.key.clone());
+    api.put_secret(namespace, name, &secret).await?;
+    println!("secret {namespace}/{name}: created a CA for cluster {cluster}; back up this secret");
+    Ok(ca)
 }
 
-/// Reissues all certificates in a Secret if they are older than `RENEW_AFTER`, one is missing or
-/// the CA has changed.
+/// Reissues all certificates in a Secret if they are older than `RENEW_AFTER`, the CA has changed,
+/// or one of them is missing or has other host names or another role than it should.
 async fn renew(
     api: &KubernetesClient,
-    namespace: &str,
-    name: &str,
-    authority: &CertificateAuthority,
-    dir: &Path,
-    subjects: Vec<(String, AccessRole)>,
+    wanted: &WantedSecret<'_>,
+    signer: &CertificateSigner,
+    ca_certificate: &str,
 ) -> anyhow::Result<()> {
+    let WantedSecret { namespace, name, ca_file, certificates } = wanted;
     let mut secret = api.get_secret(namespace, name).await?.unwrap_or_default();
-    let ca = fs::read_to_string(dir.join("ca.pem"))?;
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH)?;
-    let stems: Vec<String> = subjects.iter().map(|(name, role)| file_stem(name, *role)).collect();
-    let issued = secret
+    let issued_at = secret
         .annotations
         .get(ISSUED_AT_ANNOTATION)
-        .and_then(|issued| issued.parse().ok())
+        .and_then(|seconds| seconds.parse().ok())
         .map_or(Duration::ZERO, Duration::from_secs);
-    let is_complete = secret.files.get("ca.pem") == Some(&ca)
-        && stems.iter().all(|stem| secret.files.contains_key(&format!("{stem}.pem")));
-    if is_complete && now.saturating_sub(issued) < RENEW_AFTER {
+    let is_stored = |certificate: &WantedCertificate| {
+        let stored = secret.files.get(&certificate.certificate_file);
+        stored.and_then(|pem| CertificateSubject::of(pem)).as_ref() == Some(&certificate.subject)
+    };
+    if secret.files.get(*ca_file).is_some_and(|stored| stored == ca_certificate)
+        && certificates.iter().all(is_stored)
+        && now.saturating_sub(issued_at) < RENEW_AFTER
+    {
         println!("secret {namespace}/{name}: up to date");
         return Ok(());
     }
-    for (name, role) in &subjects {
-        authority.issue(name, *role, VALIDITY_DAYS)?;
+    secret.files = [((*ca_file).to_owned(), ca_certificate.to_owned())].into();
+    for certificate in certificates {
+        let issued = signer.sign(&certificate.subject, VALIDITY_DAYS)?;
+        secret.files.insert(certificate.certificate_file.clone(), issued.certificate);
+        secret.files.insert(certificate.key_file.clone(), issued.key);
     }
-    let wanted: Vec<String> =
-        stems.iter().flat_map(|stem| [format!("{stem}.pem"), format!("{stem}.key")]).collect();
-    secret.files = read_files(dir, &wanted)?;
-    secret.files.insert("ca.pem".to_owned(), ca);
     secret.annotations.insert(ISSUED_AT_ANNOTATION.to_owned(), now.as_secs().to_string());
     api.put_secret(namespace, name, &secret).await?;
-    println!("secret {namespace}/{name}: issued {} certificates", subjects.len());
+    println!("secret {namespace}/{name}: issued {} certificates", certificates.len());
     Ok(())
-}
-
-fn file_stem(name: &str, role: AccessRole) -> String {
-    if role.is_user() { format!("user-{name}") } else { name.to_owned() }
-}
-
-fn read_files(dir: &Path, names: &[String]) -> anyhow::Result<BTreeMap<String, String>> {
-    names.iter().map(|name| Ok((name.clone(), fs::read_to_string(dir.join(name))?))).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::{Arc, Mutex};
+    use std::fs;
 
-    use axum::{
-        Router,
-        body::Bytes,
-        extract::State,
-        http::{Method, StatusCode, Uri},
-    };
-    use mtls::{CertificateFiles, ClusterTls};
-    use serde_json::{Value, json};
-    use tokio::net::TcpListener;
-    use tokio_rustls::rustls::RootCertStore;
+    use mtls::{CertificateFiles, ClusterTls, host_names_in};
+    use serde_json::json;
 
     use super::*;
+    use crate::{
+        cli_args::{CertsCommand, CordboardCommand},
+        kubernetes_client::mock::MockKubernetes,
+        renamed_flags,
+    };
 
-    /// The mock API's Secrets by URL path.
-    type MockSecrets = Arc<Mutex<BTreeMap<String, Value>>>;
+    const SECRETS: &str = "/api/v1/namespaces/calls/secrets";
 
-    /// Handles a request to the mock Kubernetes Secrets API.
-    async fn handle_request(
-        State(all): State<MockSecrets>,
-        method: Method,
-        uri: Uri,
-        body: Bytes,
-    ) -> (StatusCode, String) {
-        let mut all = all.lock().expect("the mutex is not poisoned");
-        if method == Method::GET {
-            let found = all.get(uri.path()).map(ToString::to_string);
-            return found
-                .map_or((StatusCode::NOT_FOUND, String::new()), |found| (StatusCode::OK, found));
-        }
-        let mut secret: Value = serde_json::from_slice(&body).expect("the text is valid JSON");
-        secret["metadata"]["resourceVersion"] = json!("1");
-        let name = secret["metadata"]["name"].as_str().expect("the Secret has a name").to_owned();
-        let path = if method == Method::POST {
-            format!("{}/{name}", uri.path())
-        } else {
-            uri.path().to_owned()
+    /// Runs the command in the namespace `calls`, with further flags.
+    async fn run_job(kubernetes: &MockKubernetes, flags: &str) {
+        let line = format!(
+            "cordboard certs kubernetes --cluster east --nodes 2 --gateways 1 --gateway-namespace phones --dir /work {flags}"
+        );
+        let parsed = renamed_flags::parse_from(line.split_whitespace()).expect("the line is valid");
+        let CordboardCommand::Certs(CertsCommand::Kubernetes(args)) = parsed.role else {
+            panic!("expected the certs kubernetes subcommand")
         };
-        let response = secret.to_string();
-        all.insert(path, secret);
-        (StatusCode::OK, response)
+        ensure_secrets(&kubernetes.client, "calls", &args).await.expect("the Secrets are stored");
+    }
+
+    async fn secret(kubernetes: &MockKubernetes, name: &str) -> KubernetesSecret {
+        let found = kubernetes.client.get_secret("calls", name).await;
+        found.expect("the mock API responds").expect("the Secret exists")
+    }
+
+    /// Loads a CA, certificate and key from a Secret as a process would, and returns the identity.
+    fn identity(secret: &KubernetesSecret, names: [&str; 3]) -> String {
+        let folder = tempfile::tempdir().expect("a temporary directory is created");
+        for (name, text) in &secret.files {
+            fs::write(folder.path().join(name), text).expect("the write succeeds");
+        }
+        let [ca, certificate, key] = names.map(|name| folder.path().join(name));
+        let tls = ClusterTls::load(CertificateFiles { ca, certificate, key });
+        tls.expect("the certificate is trusted").identity().expect("mTLS is on").to_string()
     }
 
     #[tokio::test]
     async fn missing_desk_secret_is_created_without_changing_the_others() {
-        let secrets = MockSecrets::default();
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a local port is free");
-        let base =
-            format!("http://{}", listener.local_addr().expect("the socket has a local address"));
-        let server = axum::serve(
-            listener,
-            Router::new().fallback(handle_request).with_state(Arc::clone(&secrets)),
-        );
-        tokio::spawn(async move { server.await });
-        let api = KubernetesClient::new(base, "", RootCertStore::empty())
-            .expect("the API client is created");
-        let run = async || {
-            let folder = tempfile::tempdir().expect("a temporary directory is created");
-            let args = KubernetesSecretsArgs {
-                cluster: "east".into(),
-                name: "cordboard".into(),
-                nodes: 2,
-                gateways: 1,
-                desks: 1,
-                workers: 1,
-                gateway_namespace: Some("phones".into()),
-                dir: folder.path().to_owned(),
-            };
-            ensure_secrets(&api, "calls", &args).await.expect("the resource is created");
-        };
-        run().await;
-        let desks = "/api/v1/namespaces/calls/secrets/cordboard-desks";
-        secrets
-            .lock()
-            .expect("the mutex is not poisoned")
-            .remove(desks)
-            .expect("the desks' Secret exists");
-        let before = secrets.lock().expect("the mutex is not poisoned").clone();
+        let kubernetes = MockKubernetes::start().await;
+        run_job(&kubernetes, "").await;
+        let desks = format!("{SECRETS}/cordboard-desks");
+        kubernetes.objects().remove(&desks).expect("the desks' Secret exists");
+        let before = kubernetes.objects().clone();
         assert_eq!(before.len(), 4, "the CA, node, gateway and worker Secrets remain");
-        assert!(before.contains_key("/api/v1/namespaces/calls/secrets/cordboard-workers"));
+        assert!(before.contains_key(&format!("{SECRETS}/cordboard-workers")));
 
-        run().await;
-        let issued = api
-            .get_secret("calls", "cordboard-desks")
-            .await
-            .expect("the mock API responds")
-            .expect("the desks' Secret is recreated");
-        secrets.lock().expect("the mutex is not poisoned").remove(desks);
-        assert_eq!(*secrets.lock().expect("the mutex is not poisoned"), before);
+        run_job(&kubernetes, "").await;
+        let issued = secret(&kubernetes, "cordboard-desks").await;
+        kubernetes.objects().remove(&desks);
+        assert_eq!(*kubernetes.objects(), before);
+        assert_eq!(identity(&issued, ["ca.pem", "d1.pem", "d1.key"]), "cordboard://east/desk/d1");
+    }
 
-        let folder = tempfile::tempdir().expect("a temporary directory is created");
-        for (name, text) in &issued.files {
-            fs::write(folder.path().join(name), text).expect("the write succeeds");
+    #[tokio::test]
+    async fn new_host_names_reissue_only_the_node_certificates() {
+        let kubernetes = MockKubernetes::start().await;
+        run_job(&kubernetes, "").await;
+        let path = format!("{SECRETS}/cordboard-nodes");
+        kubernetes.objects().get_mut(&path).expect("the Secret exists")["metadata"]["labels"] =
+            json!({ "team": "voice" });
+        let before = kubernetes.objects().clone();
+
+        let flags = "--node-hosts *.nodes.calls.svc,127.0.0.1";
+        run_job(&kubernetes, flags).await;
+        let after = kubernetes.objects().clone();
+        let changed: Vec<&String> =
+            after.keys().filter(|key| after[*key] != before[*key]).collect();
+        assert_eq!(changed, [&path]);
+        let nodes = secret(&kubernetes, "cordboard-nodes").await;
+        assert_eq!(nodes.labels["team"], "voice");
+        assert_eq!(identity(&nodes, ["ca.pem", "n2.pem", "n2.key"]), "cordboard://east/node/n2");
+        let hosts = host_names_in(&nodes.files["n2.pem"]).expect("the certificate is readable");
+        let hosts: Vec<String> = hosts.iter().map(ToString::to_string).collect();
+        assert_eq!(hosts, ["*.nodes.calls.svc", "n2", "127.0.0.1"]);
+
+        run_job(&kubernetes, flags).await;
+        assert_eq!(*kubernetes.objects(), after);
+    }
+
+    #[tokio::test]
+    async fn user_certificate_follows_the_role() {
+        let kubernetes = MockKubernetes::start().await;
+        for role in ["supervisor", "viewer"] {
+            run_job(&kubernetes, &format!("--user reports={role}")).await;
+            let issued = secret(&kubernetes, "cordboard-user-reports").await;
+            assert_eq!(
+                identity(&issued, ["ca.crt", "tls.crt", "tls.key"]),
+                format!("cordboard://east/user/reports?role={role}")
+            );
         }
-        let trust = ClusterTls::from_files(Some(CertificateFiles::in_folder(
-            folder.path(),
-            "d1",
-            AccessRole::Desk,
-        )))
-        .expect("the issued certificate is trusted");
-        assert_eq!(
-            trust.identity().map(ToString::to_string).as_deref(),
-            Some("cordboard://east/desk/d1")
-        );
     }
 }

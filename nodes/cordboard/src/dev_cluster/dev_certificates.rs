@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use mtls::{
-    AccessRole, CertificateFiles, ClusterTls,
+    AccessRole, CertificateFiles, ClusterTls, HostName,
     certificate_authority::CertificateAuthority,
     dev_cert_registry::{DevCertRegistration, register},
 };
@@ -15,6 +15,8 @@ const USER: &str = "dev";
 const CLUSTER: &str = "cordboard";
 /// Validity in days. An expired certificate is reissued at the next start.
 const VALIDITY_DAYS: u32 = 365;
+/// The host names at which gRPC clients reach a development cluster's nodes.
+const NODE_HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
 
 /// The mTLS certificates of a development cluster. It holds none if mTLS is disabled with `--open`.
 #[derive(Debug, Clone, Default)]
@@ -74,22 +76,48 @@ impl DevCertificates {
     }
 }
 
-/// Returns the existing certificate files if they are valid, or issues new ones.
+/// Returns the existing certificate files if they are valid and, for a node, cover `NODE_HOSTS`.
+/// Otherwise it issues new ones.
 fn ensure_certificate(
     folder: &Path,
     name: &str,
     role: AccessRole,
 ) -> anyhow::Result<CertificateFiles> {
     let files = CertificateFiles::in_folder(folder, name, role);
-    if ClusterTls::load(files.clone()).is_ok() {
+    let mut is_current = ClusterTls::load(files.clone()).is_ok();
+    let authority = match CertificateAuthority::open(folder) {
+        // The developer has installed certificates from another CA.
+        Err(_) if is_current => return Ok(files),
+        opened => opened?,
+    };
+    let mut hosts = authority.issued_hosts(name, role);
+    if role == AccessRole::Node {
+        for host in NODE_HOSTS {
+            let host: HostName = host.parse()?;
+            is_current &= hosts.contains(&host);
+            hosts.push(host);
+        }
+    }
+    if is_current {
         return Ok(files);
     }
-    Ok(CertificateAuthority::open(folder)?.issue(name, role, VALIDITY_DAYS)?)
+    Ok(authority.issue_for_hosts(name, role, VALIDITY_DAYS, &hosts)?)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn node_certificate_without_localhost_is_reissued() {
+        let dir = tempfile::tempdir().expect("a temporary directory is created");
+        let ca = CertificateAuthority::create(dir.path(), CLUSTER).expect("the CA is created");
+        ca.issue("n1", AccessRole::Node, 1).expect("the certificate is issued");
+        ensure_certificate(dir.path(), "n1", AccessRole::Node).expect("it is reissued");
+        let hosts = ca.issued_hosts("n1", AccessRole::Node);
+        let hosts: Vec<String> = hosts.iter().map(ToString::to_string).collect();
+        assert_eq!(hosts, ["localhost", "n1", "127.0.0.1"]);
+    }
 
     #[test]
     fn valid_certificates_are_kept_and_invalid_ones_reissued() {
