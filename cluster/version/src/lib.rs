@@ -141,6 +141,18 @@ features! {
     CallDispositions = 14,
     /// If a failover interrupts DTMF input, the IVR asks the caller to enter it again.
     InputRestart = 14,
+    /// Every IVR step and star code follows the same rules for type-ahead, the `#` terminator and
+    /// the inter-digit timeout. Star codes may start with `#`, and CSAT scores may go up to 10.
+    DtmfRules = 14,
+    /// An IVR menu runs its `otherwise` action only once, even if the destination does not answer.
+    SingleMenuFallback = 14,
+    /// An agent who dials their own name or extension reaches their voicemail.
+    VoicemailByOwnAddress = 14,
+    /// An agent is busy while their static SIP contact makes a call that arrives over a trunk.
+    StaticContactCalls = 14,
+    /// A caller ID that has no E.164 form matches a configured number that differs from it only by
+    /// separators or a leading plus sign.
+    LooseCallerIdMatching = 14,
     /// Sensitive DTMF input, such as a PIN, is replaced with placeholders before it is written to
     /// the Raft log.
     SecretDigits = 14,

@@ -17,7 +17,7 @@ pub mod rpc_policies;
 mod spoken_caller_names;
 mod worker_tasks;
 
-pub use phone_numbers::strip_formatting;
+pub use phone_numbers::{strip_formatting, with_plus_sign, without_separators};
 pub use proto_reflection::{
     EnumValue, Field, Fields, Form, TextFormat, Value, fill_defaults, required_version,
     unsupported_fields,
@@ -63,6 +63,9 @@ pub fn messages() -> Vec<(&'static str, &'static [Field])> {
 /// The maximum size in bytes of an audio file uploaded with the gRPC method `Sounds.Keep`, enough
 /// for ten minutes at studio quality.
 pub const SOUND_FILE_BYTES_MAX: usize = 200 << 20;
+
+/// The inter-digit timeout in milliseconds: the pause after a DTMF key that ends a caller's entry.
+pub const INTER_DIGIT_TIMEOUT_MS: u64 = 3_000;
 
 /// The encoded `FileDescriptorSet` of all `.proto` files, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));

@@ -38,6 +38,21 @@ pub fn strip_formatting(written: &str) -> String {
         .collect()
 }
 
+/// Returns a phone number without its visual separators (RFC 3966 section 5.1.1), or `None` if it
+/// has none or is not a number.
+#[must_use]
+pub fn without_separators(written: &str) -> Option<String> {
+    dialled_digits(written).filter(|digits| digits != written)
+}
+
+/// Reads digits as an E.164 number whose plus sign was left out. Returns `None` for anything that
+/// cannot be one, such as an extension or a number that starts with a dialling prefix.
+#[must_use]
+pub fn with_plus_sign(written: &str) -> Option<String> {
+    let digits = dialled_digits(written).filter(|digits| !digits.starts_with(['+', '0']))?;
+    (BARE_DIGITS_MIN + 1..=E164_DIGITS_MAX).contains(&digits.len()).then(|| format!("+{digits}"))
+}
+
 impl Country {
     /// Returns the E.164 form of a number as dialled in this country, or `None` for an extension, a
     /// service number or a name.
@@ -215,6 +230,15 @@ mod tests {
             ["5000", "110", "anna", "*14", "", "+", "00", "+49", "+0301234567", "4930", "030"]
         {
             assert_eq!(germany().to_e164(number), None, "{number}");
+        }
+    }
+
+    #[test]
+    fn numbers_are_normalised_without_a_country() {
+        assert_eq!(without_separators("+49-30-555.01").as_deref(), Some("+493055501"));
+        assert_eq!(with_plus_sign("33 1 23456789").as_deref(), Some("+33123456789"));
+        for written in ["+493055501", "03055501", "5000", "a-1", "1234567890123456"] {
+            assert_eq!((without_separators(written), with_plus_sign(written)), (None, None));
         }
     }
 
