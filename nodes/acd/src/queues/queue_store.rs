@@ -90,6 +90,7 @@ impl QueueStore {
                 "a call cannot be both routable and offered"
             );
             row.waiting_lists.entry(list).or_default().insert(entry.sort_key, call);
+            row.by_join_time.insert((entry.joined_at, call));
         }
         if let WaitingListKey::Exclusive(agent) = list {
             let exclusive_queues = &mut agents[agent].exclusive_queues.0;
@@ -105,6 +106,7 @@ impl QueueStore {
         for queue in queues_of(entry) {
             if let Some(row) = self.rows.get_mut(queue) {
                 row.offered.insert(entry.sort_key, call);
+                row.by_join_time.insert((entry.joined_at, call));
             }
         }
     }
@@ -120,6 +122,7 @@ impl QueueStore {
         let list = waiting_list_key(entry);
         for queue in queues_of(entry) {
             let Some(row) = self.rows.get_mut(queue) else { continue };
+            row.by_join_time.remove(&(entry.joined_at, call));
             if let Some(offered) = row.offered.remove(&entry.sort_key) {
                 debug_assert_eq!(offered, call, "a queue position belongs to one call");
                 continue;
@@ -153,6 +156,7 @@ impl QueueStore {
         for key in self.rows.keys() {
             self.rows[key].waiting_lists.clear();
             self.rows[key].offered.clear();
+            self.rows[key].by_join_time.clear();
         }
         for key in agents.keys() {
             agents[key].exclusive_queues.0.clear();
@@ -198,6 +202,10 @@ impl QueueStore {
         for (key, queue) in self.rows.iter() {
             let name = &queue.name;
             ensure!(self.find(name) == Some(key), "queue {name}: the name index entry is wrong");
+            ensure!(
+                queue.by_join_time.len() == queue.queued_count(),
+                "queue {name}: the join time index has the wrong size"
+            );
             let callbacks = self.callbacks.iter().filter(|(_, at, _)| *at == key).count();
             ensure!(queue.callbacks as usize == callbacks, "queue {name}: callbacks");
         }

@@ -331,7 +331,7 @@ impl TenantView<'_> {
     }
 
     fn queue_info(&self, key: QueueKey, queue: &Queue) -> QueueInfo {
-        let joined = self.tenant.calls.oldest_join_time(queue);
+        let joined = queue.oldest_join_time();
         let (estimate_low_ms, estimate_high_ms) =
             estimate_bounds(self.tenant.estimate_wait(key, queue.queued_count()));
         QueueInfo {

@@ -9,7 +9,7 @@ use api_types::v1::{DeskAgent, DeskCall, DeskNews, DeskQueue, MessageInfo};
 use super::id_to_hex;
 use crate::agents::{Agent, AgentCallStage};
 use crate::call_statistics::Counts;
-use crate::calls::{Call, CallState, CallStore, ConnectedParty};
+use crate::calls::{Call, CallState, ConnectedParty};
 use crate::config_document::{Document, key_of};
 use crate::phone_numbers::caller_id_lookup::CALLER_NAME;
 use crate::queues::{AgentAvailability, Queue, TIERS};
@@ -355,26 +355,13 @@ impl Tenant {
             waiting: queue.waiting() as u32,
             offered: queue.offered().len() as u32,
             talking: queue.talking(),
-            longest_since_ms: self.calls.oldest_join_time(queue).unwrap_or_default(),
+            longest_since_ms: queue.oldest_join_time().unwrap_or_default(),
             agents_ready: queue.count(AgentAvailability::Ready),
             agents_logged_in: (1..TIERS as u8).map(|tier| queue.logged_in(tier)).sum(),
             open: queue.open && !queue.policy.document.going,
             closed_until_ms: queue.closed_until,
             ..DeskQueue::default()
         }
-    }
-}
-
-impl CallStore {
-    /// Returns the time at which the queue's longest-waiting call joined the queue. For speed, only
-    /// the head of each waiting list and the calls being offered to agents are checked.
-    pub(super) fn oldest_join_time(&self, queue: &Queue) -> Option<Timestamp> {
-        let heads = queue
-            .waiting_lists()
-            .values()
-            .filter_map(|enqueued| enqueued.first().map(|(_, call)| call));
-        let heads = heads.chain(queue.offered().values().copied());
-        heads.filter_map(|call| self[call].queue_entry().map(|enqueued| enqueued.joined_at)).min()
     }
 }
 

@@ -1,6 +1,6 @@
 //! The snapshot format of queues, DIDs, skill requirements and statistics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::{Fields as _, Value};
 
@@ -60,6 +60,7 @@ stored! {
         pools: Vec::new(),
         timer: None,
         waiting_lists: BTreeMap::new(),
+        by_join_time: BTreeSet::new(),
         offered: BTreeMap::new(),
         talking: 0,
         members: Vec::new(),

@@ -1,6 +1,6 @@
 //! The state of a queue: waiting lists, agent pools, member counts and statistics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::call_statistics::Counts;
 use crate::config_document::ClosingPolicy;
@@ -106,6 +106,9 @@ pub(crate) struct Queue {
     /// ringing at an agent, awaiting an external routing decision, or dialling the customer for a
     /// callback.
     pub(super) offered: BTreeMap<QueueSortKey, CallKey>,
+    /// All queued calls, by the time at which they joined. The waiting lists cannot tell which call
+    /// has waited longest, because they are sorted by priority and boost.
+    pub(super) by_join_time: BTreeSet<(Timestamp, CallKey)>,
     pub(super) talking: u32,
     /// The agents who are ready for a call, in one sorted pool for each set of required skills. The
     /// first pool is for calls that require no skills.
@@ -142,6 +145,7 @@ impl Queue {
             removed: false,
             waiting_lists: BTreeMap::new(),
             offered: BTreeMap::new(),
+            by_join_time: BTreeSet::new(),
             talking: 0,
             pools: vec![ReadyAgentPool::new(0, 0)],
             members: Vec::new(),
@@ -169,6 +173,11 @@ impl Queue {
 
     pub(crate) fn offered(&self) -> &BTreeMap<QueueSortKey, CallKey> {
         &self.offered
+    }
+
+    /// Returns the time at which the longest-waiting call joined.
+    pub(crate) fn oldest_join_time(&self) -> Option<Timestamp> {
+        self.by_join_time.first().map(|(joined_at, _)| *joined_at)
     }
 
     pub(crate) fn talking(&self) -> u32 {
