@@ -1,5 +1,7 @@
 //! Reports whether a schedule is open at a given time, why, and where calls are routed then.
 
+use std::collections::BTreeSet;
+
 use api_types::v1::{ScheduleInfo, ScheduleWay};
 
 use super::TenantView;
@@ -64,10 +66,18 @@ impl TenantView<'_> {
     /// Only opening hours are taken into account, and routing rules with other conditions are
     /// ignored.
     fn schedule_routes(&self, schedule: &str, at: Timestamp) -> Vec<ScheduleWay> {
+        let tests_schedule = |when: &Condition| when.closed == schedule || when.open == schedule;
+        let flows = self.tenant.documents_of("Flow").filter_map(config_document::flow);
+        let flows: BTreeSet<&str> = flows
+            .filter(|flow| {
+                flow.steps.iter().filter_map(|step| step.when.as_ref()).any(tests_schedule)
+            })
+            .map(|flow| flow.name.as_str())
+            .collect();
         let uses_schedule = |number: &Number| {
-            let conditions = number.first.iter().filter_map(|rule| rule.when.as_ref());
             let queue = self.queue_row(&number.queue);
-            conditions.into_iter().any(|when| when.closed == schedule || when.open == schedule)
+            number.first.iter().filter_map(|rule| rule.when.as_ref()).any(tests_schedule)
+                || flows.contains(number.flow.as_str())
                 || number.routes.iter().any(|route| route.schedule == schedule)
                 || queue.is_some_and(|queue| queue.policy.document.schedule == schedule)
         };
@@ -91,6 +101,9 @@ impl TenantView<'_> {
             return self.describe_action(action, at, 0);
         }
         let route = number.routes.iter().find(|route| self.is_open(&route.schedule, at));
+        if route.is_none() && !number.flow.is_empty() {
+            return format!("flow {}", number.flow);
+        }
         self.describe_queue_route(route.map_or(&number.queue, |route| &route.queue), at, 0)
     }
 

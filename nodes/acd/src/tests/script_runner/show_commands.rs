@@ -206,6 +206,11 @@ impl GoldenScriptRunner {
                     self.lines.push(format!("{}: {}", voicemail.id, voicemail.sounds.join(" ")));
                 }
             }
+            ["schedule", name] => {
+                let schedules = self.tenant.view_at(0).schedules(name, 0);
+                let routes = schedules.iter().flat_map(|schedule| &schedule.ways);
+                self.lines.extend(routes.map(|route| format!("{}: {}", route.number, route.goes)));
+            }
             ["version"] => self.lines.push(format!("version {}", self.tenant.config_version())),
             ["senders"] => {
                 for (id, sender) in &self.tenant.reply_cache.rows {
