@@ -12,6 +12,7 @@ mod call_assignment;
 pub(crate) mod dispositions;
 mod sip_registrations;
 pub(crate) mod skills;
+pub(crate) mod static_contact;
 
 pub(crate) use agent_store::agent_state::{
     AfterCallState, Agent, AgentCallStage, AgentPresence, AgentReadyOrder, AgentSettings,

@@ -18,9 +18,11 @@ mod call_timeouts;
 mod connected_calls;
 mod consultations;
 mod dtmf_dispatch;
+mod in_call_star_codes;
 mod leg_orders;
 pub(crate) mod phone_requests;
 mod release_reason;
+mod static_contact_calls;
 mod transfer_targets;
 mod transfers;
 
@@ -65,6 +67,15 @@ pub(crate) struct NewCallDetails {
     pub(crate) trace: Option<Name>,
 }
 
+/// Who sent a new call.
+pub(crate) enum CallOrigin {
+    /// An unauthenticated sender at a trunk's address, which may be unknown (empty).
+    Trunk {
+        source: String,
+    },
+    Agent(AgentCallRequest),
+}
+
 /// The details of a call that an agent's phone places.
 pub(crate) struct AgentCallRequest {
     pub(crate) agent: String,
@@ -82,7 +93,7 @@ impl Tenant {
         (gateway, incarnation): (&str, u64),
         identity: NewCallDetails,
         dialog_state: Vec<u8>,
-        agent_call: Option<AgentCallRequest>,
+        origin: CallOrigin,
         out: &mut StateMachineOutput,
     ) -> Result<CommandAccepted, CommandRejection> {
         let gateway = self.gateways.connected_gateway(gateway, incarnation)?;
@@ -119,6 +130,10 @@ impl Tenant {
         // call.
         let trace = identity.trace.filter(|trace| trace.len() <= self.limits.name_bytes_max);
         let identity = NewCallDetails { trace, ..identity };
+        let (agent_call, source) = match origin {
+            CallOrigin::Trunk { source } => (None, source),
+            CallOrigin::Agent(request) => (Some(request), String::new()),
+        };
         let agent = agent_call
             .as_ref()
             .map(|agent_call| self.agents.agent_key(&agent_call.agent))
@@ -147,6 +162,7 @@ impl Tenant {
         if let Some(title) = self.caller_title(&self.calls[key]).map(str::to_owned) {
             self.set_caller_name(key, &title);
         }
+        self.occupy_static_contact_agent(key, &source, out);
         self.route_new_call(key, out);
         let caller = self.calls.get_mut(key).and_then(|call| call.leg_mut(CALLER_LEG));
         if let Some(leg) = caller {

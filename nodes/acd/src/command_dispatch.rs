@@ -126,21 +126,25 @@ impl Tenant {
                     caller_name: request.caller_name.into(),
                     trace: trace.map(Into::into),
                 };
-                let agent_call = (!request.agent.is_empty()
-                    && Feature::AgentCalls.is_enabled(self.cluster_version))
-                .then(|| calls::AgentCallRequest {
-                    agent: request.agent,
-                    dialled_e164: request.dialled_normal,
-                    emergency: request.emergency,
-                    replaces_leg: (request.instead_call != 0)
-                        .then_some((request.instead_call, request.instead_leg)),
-                });
+                let origin = if !request.agent.is_empty()
+                    && Feature::AgentCalls.is_enabled(self.cluster_version)
+                {
+                    calls::CallOrigin::Agent(calls::AgentCallRequest {
+                        agent: request.agent,
+                        dialled_e164: request.dialled_normal,
+                        emergency: request.emergency,
+                        replaces_leg: (request.instead_call != 0)
+                            .then_some((request.instead_call, request.instead_leg)),
+                    })
+                } else {
+                    calls::CallOrigin::Trunk { source: request.source_address }
+                };
                 self.offer_call(
                     request.call,
                     (&request.gateway, request.incarnation),
                     identity,
                     request.passport,
-                    agent_call,
+                    origin,
                     out,
                 )
             }

@@ -8,17 +8,20 @@ mod dtmf_failover;
 mod dtmf_input;
 pub(crate) mod dtmf_masking;
 mod flow_execution;
+mod flow_lookahead;
 mod http_lookups;
 pub(crate) mod ivr_snapshot_format;
 mod ivr_store;
 mod prompt_playback;
 pub(crate) mod secret_dtmf_input;
+mod type_ahead;
 mod voice_bots;
 
 pub(crate) use flow_execution::{
     CallAttributes, FlowExecution, FlowVariable, IvrStepStage, MaskedSecret,
 };
 pub(crate) use ivr_store::IvrStore;
+pub(crate) use type_ahead::KeyTiming;
 
 use std::sync::Arc;
 
@@ -31,6 +34,7 @@ use crate::calls::{
 };
 use crate::command_dispatch::{CommandAccepted, CommandRejection};
 use crate::config_document::{Action, Document, Target, action, key_of};
+use crate::dtmf_rules::{INTER_DIGIT_TIMEOUT_MS, accepts};
 use crate::queues::routing_actions::RoutingActionContext;
 use crate::slab_table::CallKey;
 use crate::state_machine_output::{CallOutcome, StateMachineOutput};
@@ -51,8 +55,6 @@ const STEP_BEFORE_FIRST: u16 = u16::MAX;
 /// A marker value for `FlowExecution::tries`. It means that the current IVR step has already run
 /// its fallback (`otherwise`) action, which must not run twice.
 const TRIES_EXHAUSTED: u8 = u8::MAX;
-/// The maximum number of type-ahead DTMF digits.
-const TYPE_AHEAD_MAX: usize = 32;
 
 impl Tenant {
     /// Starts an IVR flow from its first step, and answers the caller if necessary.
@@ -244,8 +246,9 @@ impl Tenant {
         step: &FlowStep,
         out: &mut StateMachineOutput,
     ) -> bool {
+        self.discard_unwanted_type_ahead(key, step);
         if let Some(ActionKind::Ask(question)) = &step.kind {
-            self.requeue_type_ahead(key, question);
+            self.unmask_type_ahead(key, question);
         }
         let has_type_ahead = !self.calls.execution_mut(key).type_ahead.is_empty();
         match &step.kind {
@@ -257,7 +260,7 @@ impl Tenant {
             Some(ActionKind::Ask(question)) if has_type_ahead => {
                 let digit = self.calls.execution_mut(key).type_ahead.remove(0);
                 self.record_step(key);
-                self.handle_question_digit(key, question, digit, out);
+                self.handle_question_digit(key, question, digit, KeyTiming::TypedAhead, out);
             }
             // The caller has already entered some digits of the answer, so wait for the rest
             // without replaying the prompt.
@@ -295,6 +298,7 @@ impl Tenant {
             }
             Some(ActionKind::LookUp(lookup)) => {
                 self.record_step(key);
+                self.note_lookup(key);
                 self.start_lookup(key, lookup, out);
                 return true;
             }
@@ -377,14 +381,15 @@ impl Tenant {
                 && !self.calls.execution_mut(key).typed.is_empty()
             {
                 if self.calls[key].needs_leader() {
-                    return self.await_digit(key, dtmf_input::INTER_DIGIT_TIMEOUT_MS);
+                    return self.await_digit(key, INTER_DIGIT_TIMEOUT_MS);
                 }
                 // The gateway has confirmed that the caller pressed nothing after the last DTMF
                 // digit, so the answer is complete.
-                self.accept_digits(key, question, out);
+                self.end_entry(key, question, out);
                 return self.continue_flow(key, out);
             }
             self.calls.execution_mut(key).ignore_digits_until = 0;
+            self.note_question_heard(key);
             return self.await_digit(key, u64::from(question.wait_seconds) * 1000);
         }
         self.calls.next_step(key);
@@ -396,6 +401,7 @@ impl Tenant {
         &mut self,
         key: CallKey,
         digit: char,
+        timing: KeyTiming,
         out: &mut StateMachineOutput,
     ) {
         if self.is_in_voicemail(key) {
@@ -404,12 +410,12 @@ impl Tenant {
         let flow = self.flow_of(key);
         let interrupted = self.calls.playing_announcement(key);
         let step = flow.as_ref().and_then(|flow| self.calls.current_step(flow, key)?.kind.as_ref());
-        if self.discards_digit(key, step, digit) {
+        if self.discards_digit(key, step, digit) || self.ignores_key(key, step, digit) {
             return;
         }
         match step {
             Some(ActionKind::Ask(question)) => {
-                self.handle_question_digit(key, question, digit, out)
+                self.handle_question_digit(key, question, digit, timing, out)
             }
             // The gateway passes DTMF digits directly to the voice bot, so there is nothing to do
             // here.
@@ -451,6 +457,9 @@ impl Tenant {
         }
         if let Action::Jump(label) = action {
             return self.jump(key, label);
+        }
+        if self.has_dtmf_rules() {
+            self.requeue_type_ahead(key);
         }
         if self.calls.is_queued(key) {
             self.calls.next_step(key);
@@ -540,6 +549,18 @@ impl Tenant {
         matches!(step, Some(ActionKind::Ask(_)))
     }
 
+    /// Returns true if the call is at a question that has no use for `digit` as the first key of an
+    /// answer.
+    pub(crate) fn question_rejects(&self, key: CallKey, digit: char) -> bool {
+        let flow = self.flow_of(key);
+        let step = flow.as_ref().and_then(|flow| self.calls.current_step(flow, key)?.kind.as_ref());
+        let is_first_key = self.calls[key]
+            .execution
+            .as_deref()
+            .is_some_and(|execution| execution.typed.is_empty());
+        is_first_key && matches!(step, Some(ActionKind::Ask(question)) if !accepts(question, digit))
+    }
+
     /// Returns the definition of the IVR flow that the call is executing.
     fn flow_of(&self, key: CallKey) -> Option<Arc<Document>> {
         let call = self.calls.get(key).filter(|call| call.is_in_flow())?;
@@ -603,13 +624,6 @@ impl CallStore {
         self[key].execution.as_deref_mut().expect("the call is in an IVR flow")
     }
 
-    pub(crate) fn buffer_type_ahead(&mut self, key: CallKey, digit: char) {
-        let execution = self.execution_mut(key);
-        if execution.type_ahead.chars().count() < TYPE_AHEAD_MAX {
-            execution.type_ahead.push(digit);
-        }
-    }
-
     pub(crate) fn attributes_mut(&mut self, key: CallKey) -> &mut CallAttributes {
         self[key].attributes.get_or_insert_default()
     }
@@ -645,6 +659,7 @@ impl CallStore {
         };
         (execution.step, execution.tries, execution.repeats, execution.lookup_id) = (step, 0, 0, 0);
         execution.typed.clear();
+        execution.is_typed_ahead = false;
     }
 }
 

@@ -23,9 +23,10 @@
 //! contain the business rules. A rule that concerns one type is a method of that type, and a rule
 //! that spans several is a method of `Tenant`.
 //!
-//! `config_changes` applies configuration documents, `snapshot` saves and restores the state, and
-//! `tenant_views` answers read-only queries. Assertions guard single state changes in debug builds, and
-//! [`Tenant::check`] verifies the whole state in tests and after every restore.
+//! `config_changes` applies configuration documents, `snapshot` saves and restores the state,
+//! `tenant_views` answers read-only queries, and `dtmf_rules` defines what key presses mean.
+//! Assertions guard single state changes in debug builds, and [`Tenant::check`] verifies the whole
+//! state in tests and after every restore.
 //!
 //! # Routing order
 //! 1. A queued call has a sort key: (priority, join time minus boost, tenant-wide join sequence),
@@ -63,6 +64,7 @@ mod command_dispatch;
 mod config_changes;
 mod config_document;
 mod deterministic_hashers;
+mod dtmf_rules;
 mod gateways;
 mod invariant_checks;
 mod ivr;

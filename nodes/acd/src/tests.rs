@@ -2,6 +2,7 @@
 //! snapshots.
 
 mod compatibility_fixtures;
+mod dtmf_rules;
 mod golden_scripts;
 mod limits_and_bad_input;
 mod live_update_checker;

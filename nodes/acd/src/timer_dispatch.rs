@@ -136,10 +136,18 @@ impl Tenant {
         }
     }
 
-    /// Postpones the call's timeouts by `ms`. This covers the IVR step, ringing, the external
-    /// routing request and the final prompt. If the call is ringing at an agent, its next queue
-    /// overflow action is postponed too.
+    /// Postpones the call's timeouts by `ms`. This covers the IVR step, the inter-digit timeout,
+    /// ringing, the external routing request and the final prompt. If the call is ringing at an
+    /// agent, its next queue overflow action is postponed too.
     pub(crate) fn extend_call_deadlines(&mut self, key: CallKey, ms: u64) {
+        let postpone = |last_key_at: &mut Timestamp| {
+            if *last_key_at != 0 {
+                *last_key_at = last_key_at.saturating_add(ms);
+            }
+        };
+        if let Some(attributes) = &mut self.calls[key].attributes {
+            postpone(&mut attributes.last_key_at);
+        }
         if let Some(execution) = &mut self.calls[key].execution {
             execution.until = execution.until.saturating_add(ms);
             if execution.ignore_digits_until != 0 {
@@ -170,6 +178,7 @@ impl Tenant {
                     transfer.until = transfer.until.saturating_add(ms)
                 }
                 CallState::Talking(conversation) => {
+                    postpone(&mut conversation.star_code.last_key_at);
                     if let Some(consultation) = &mut conversation.consultation
                         && let ConsultationStage::Ringing { until } = &mut consultation.stage
                     {

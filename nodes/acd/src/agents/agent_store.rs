@@ -1,5 +1,5 @@
-//! [`AgentStore`] owns a tenant's agents and indexes them by name and extension. It also indexes
-//! their call forwarding rules.
+//! [`AgentStore`] owns a tenant's agents and indexes them by name, extension and static contact.
+//! It also indexes their call forwarding rules.
 
 pub(crate) mod agent_snapshot_format;
 pub(super) mod agent_state;
@@ -10,6 +10,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::Name;
 use crate::agents::Agent;
 use crate::agents::skills::{SkillRequirementsTable, meets};
+use crate::agents::static_contact::StaticContact;
 use crate::command_dispatch::{CommandRejection, RejectionCode};
 use crate::config_document::Document;
 use crate::deterministic_hashers::BuildNameHasher;
@@ -26,6 +27,8 @@ pub(crate) struct AgentStore {
     by_name: HashMap<Name, AgentKey, BuildNameHasher>,
     /// The (extension, agent name) pairs, sorted so that an agent can be found by extension.
     extensions: NamePairs,
+    /// The (user part of the static contact, agent name) pairs in which the two differ.
+    contact_users: NamePairs,
     /// Pairs of (agent name, `Forwarding` document name), used to look up the call forwarding rules
     /// that are configured for an agent.
     forwardings: NamePairs,
@@ -87,6 +90,13 @@ impl AgentStore {
         (known == extension).then_some(agent)
     }
 
+    /// Returns the names of the agents whose static contact has this user part, except for an agent
+    /// with that very name.
+    pub(crate) fn agents_by_contact_user(&self, user: &str) -> impl Iterator<Item = &str> {
+        let from_user = self.contact_users.range((user.to_owned(), String::new())..);
+        from_user.take_while(move |(known, _)| known == user).map(|(_, name)| name.as_str())
+    }
+
     /// Returns the names of the `Forwarding` configuration documents, which hold the agent's call
     /// forwarding rules, in alphabetical order.
     pub(crate) fn forwarding_documents(&self, agent: &str) -> impl Iterator<Item = &str> {
@@ -95,9 +105,10 @@ impl AgentStore {
     }
 
     /// Adds a configuration document to the lookup indexes. An `Agent` document is indexed by its
-    /// extension, and a `Forwarding` document by the agent that it applies to. Other documents are
-    /// ignored.
+    /// extension and static contact, and a `Forwarding` document by the agent that it applies to.
+    /// Other documents are ignored.
     pub(crate) fn index_document(&mut self, document: &Document) {
+        self.contact_users.extend(contact_user_entry(document));
         if let Some((index, entry)) = self.document_entry(document) {
             index.insert(entry);
         }
@@ -106,6 +117,9 @@ impl AgentStore {
     /// Removes the index entry that [`AgentStore::index_document`] added for a configuration
     /// document.
     pub(crate) fn unindex_document(&mut self, document: &Document) {
+        if let Some(entry) = contact_user_entry(document) {
+            self.contact_users.remove(&entry);
+        }
         if let Some((index, entry)) = self.document_entry(document) {
             let was_indexed = index.remove(&entry);
             debug_assert!(was_indexed, "every active configuration document must be indexed");
@@ -114,6 +128,7 @@ impl AgentStore {
 
     pub(crate) fn unindex_all_documents(&mut self) {
         self.extensions.clear();
+        self.contact_users.clear();
         self.forwardings.clear();
     }
 
@@ -167,4 +182,10 @@ impl AgentStore {
         }
         Ok(())
     }
+}
+
+fn contact_user_entry(document: &Document) -> Option<(String, String)> {
+    let Document::Agent(agent) = document else { return None };
+    let user = StaticContact::parse(&agent.contact)?.user;
+    (!user.is_empty() && user != agent.name).then(|| (user.to_owned(), agent.name.clone()))
 }

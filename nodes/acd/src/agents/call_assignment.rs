@@ -86,9 +86,10 @@ impl Tenant {
         out: &mut StateMachineOutput,
     ) {
         debug_assert!(!self.calls[call].is_ended(), "an ended call cannot occupy an agent");
-        let (id, is_calling_agent) =
-            (self.calls[call].id(), self.calls[call].calling_agent == Some(key));
-        if stage != AgentCallStage::Reserved && !self.calls[call].is_internal() {
+        let (id, is_calling_agent) = (self.calls[call].id(), self.calls[call].is_from(key));
+        let is_customer_call =
+            !self.calls[call].is_internal() && self.calls[call].static_contact_agent != Some(key);
+        if stage != AgentCallStage::Reserved && is_customer_call {
             self.add_recent_call(key, id);
         }
         self.transition_agent(key, "", id, out, |agent| {

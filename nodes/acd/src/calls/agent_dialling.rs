@@ -9,6 +9,7 @@ use crate::calls::{
 };
 use crate::command_dispatch::{CommandAccepted, CommandRejection, EndCause, wrong_state};
 use crate::config_document::{self, CodeAct, StarCode, Target, key_of};
+use crate::dtmf_rules::TERMINATOR;
 use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::{CallOutcome, StateMachineOutput};
 use crate::tenant_limits::{CAPACITY_MAX, STAR_CODE_RESULT_MS};
@@ -50,6 +51,13 @@ impl Tenant {
                 false if emergency => Target::Sip(dialled.to_string()),
                 false => self.resolve_target(Target::Number(dialled.to_string())),
             };
+        // A phone's message key dials the Message-Account of its MWI notification, which is the
+        // agent's own address (RFC 3842).
+        if Feature::VoicemailByOwnAddress.is_enabled(self.cluster_version)
+            && matches!(&target, Target::Agent(name) if **name == **self.agents[agent].name())
+        {
+            return self.begin_playback(key, agent, out);
+        }
         let refused = if emergency { None } else { self.dial_refusal(agent, &target, e164) };
         if let Some(release) = refused {
             self.agents[agent].counts.calls_out_refused +=
@@ -189,6 +197,9 @@ impl Tenant {
         };
         let match_code = |code: &str, action: CodeAct| {
             let rest = dialled.strip_prefix(code).filter(|_| is_supported(action))?;
+            // Some phones send the `#` with which the user ended dialling.
+            let rest =
+                rest.strip_suffix(TERMINATOR).filter(|_| self.has_dtmf_rules()).unwrap_or(rest);
             let takes_argument = matches!(action, CodeAct::PickUp | CodeAct::Close);
             (rest.is_empty() || takes_argument).then(|| rest.trim_start_matches('*').to_owned())
         };
@@ -283,9 +294,8 @@ impl Tenant {
                 .filter(|assigned| assigned.stage == AgentCallStage::Reserved)
         });
         let ringing = ringing.map(|assigned| assigned.call);
-        let ringing = ringing.filter(|call| {
-            self.calls[*call].is_ringing() && self.calls[*call].calling_agent != Some(agent)
-        });
+        let ringing = ringing
+            .filter(|call| self.calls[*call].is_ringing() && !self.calls[*call].is_from(agent));
         ringing.min_by_key(|call| (self.calls[*call].arrived_at, self.calls[*call].id()))
     }
 
@@ -296,6 +306,7 @@ impl Tenant {
         {
             self.unassign_call(agent, key, "", out);
         }
+        self.free_static_contact_agent(key, out);
     }
 
     /// Ends an agent's call that no target accepted. A busy target is reported as SIP 486.

@@ -93,7 +93,7 @@ impl Tenant {
             }
             _ => false,
         };
-        let others = |(key, _): &(CallKey, u32)| self.calls[*key].calling_agent != Some(agent);
+        let others = |(key, _): &(CallKey, u32)| !self.calls[*key].is_from(agent);
         let Some((key, _)) = self.calls.resolve_leg(call, leg, 0).ok().filter(rings).filter(others)
         else {
             return self.reject_call(pickup_call, None, ReleaseReason::NotTaken, 481, out);

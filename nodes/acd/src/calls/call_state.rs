@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::config_document::Target;
+use crate::dtmf_rules::StarCodeEntry;
 use crate::slab_table::{AgentKey, QueueKey};
 use crate::state_machine_output::CallRecord;
 use crate::{Name, Timestamp};
@@ -75,8 +76,8 @@ pub(crate) struct Conversation {
     pub(crate) ring_ms: u64,
     /// The consultation that is in progress, if any.
     pub(crate) consultation: Option<Box<Consultation>>,
-    /// The digits of a star code that the agent has entered so far.
-    pub(crate) star_code: String,
+    /// The star code that the agent is entering.
+    pub(crate) star_code: StarCodeEntry,
 }
 
 /// The reason why a call is sent to a target. The discriminants are stored in snapshots.

@@ -6,6 +6,7 @@ use crate::calls::{
     CallState, ConnectedParty, Conversation, DesiredLegState, ReleaseReason, RingingLeg,
 };
 use crate::command_dispatch::EndCause;
+use crate::dtmf_rules::StarCodeEntry;
 use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::{CallOutcome, CallPart, StateMachineOutput};
 use crate::tenant_state_machine::Tenant;
@@ -61,7 +62,7 @@ impl Tenant {
             hold_ms: 0,
             ring_ms,
             consultation: None,
-            star_code: String::new(),
+            star_code: StarCodeEntry::default(),
         };
         let call = &mut self.calls[key];
         (call.state, call.execution) = (CallState::Talking(Box::new(conversation)), None);

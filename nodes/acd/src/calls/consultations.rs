@@ -1,6 +1,6 @@
 //! Handles consultations (attended transfers), in which an agent talks to a third party while the
 //! caller is on hold. The agent can swap between them, start a conference, complete the transfer or
-//! cancel it, also by dialling star codes.
+//! cancel it.
 
 use crate::agents::AgentCallStage;
 use crate::calls::transfers::transfer_result;
@@ -15,7 +15,6 @@ use crate::config_document::Target;
 use crate::queues::call_offers::miss_reason;
 use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::StateMachineOutput;
-use crate::tenant_limits::STAR_CODE_DIGITS_MAX;
 use crate::tenant_state_machine::Tenant;
 use crate::{CallId, Name};
 use cluster_version::Feature;
@@ -33,7 +32,7 @@ impl Tenant {
         self.consult(key, agent, target, out)
     }
 
-    fn consult(
+    pub(super) fn consult(
         &mut self,
         key: CallKey,
         agent: AgentKey,
@@ -415,43 +414,6 @@ impl Tenant {
         self.return_from_transfer(key, "taken-back", out);
         Ok(true)
     }
-
-    /// Collects an agent's DTMF digits and executes the star code when `#` arrives.
-    pub(crate) fn collect_star_code(
-        &mut self,
-        key: CallKey,
-        leg: u32,
-        digit: char,
-        out: &mut StateMachineOutput,
-    ) {
-        let Some(conversation) =
-            self.calls.conversation_mut(key).filter(|conversation| conversation.leg == leg)
-        else {
-            return;
-        };
-        if conversation.star_code.is_empty() && digit != '*' {
-            return;
-        }
-        if digit != '#' {
-            if conversation.star_code.len() < STAR_CODE_DIGITS_MAX {
-                conversation.star_code.push(digit);
-            }
-            return;
-        }
-        let code = std::mem::take(&mut conversation.star_code);
-        let ConnectedParty::Agent(agent) = conversation.party else { return };
-        let number = |prefix: &str| code.strip_prefix(prefix).filter(|number| !number.is_empty());
-        if let Some(number) = number(&self.centre.blind_code) {
-            let target = Target::Number(number.to_owned());
-            if self.check_transfer_allowed(key, agent, &target).is_ok() {
-                self.blind_transfer(key, agent, target, out);
-            }
-        } else if let Some(number) = number(&self.centre.consult_code) {
-            let target = Target::Number(number.to_owned());
-            // If the consultation is rejected, the agent stays with the caller.
-            let _ = self.consult(key, agent, &target, out);
-        }
-    }
 }
 
 impl Call {
@@ -462,7 +424,7 @@ impl Call {
 }
 
 impl CallStore {
-    fn conversation_mut(&mut self, key: CallKey) -> Option<&mut Conversation> {
+    pub(super) fn conversation_mut(&mut self, key: CallKey) -> Option<&mut Conversation> {
         match &mut self[key].state {
             CallState::Talking(conversation) => Some(conversation),
             _ => None,

@@ -3,7 +3,8 @@
 use crate::CallId;
 use crate::calls::CallState;
 use crate::command_dispatch::{CommandAccepted, CommandRejection};
-use crate::config_document;
+use crate::config_document::{self, Action};
+use crate::ivr::KeyTiming;
 use crate::ivr::dtmf_masking::is_placeholder;
 use crate::queues::routing_actions::RoutingActionContext;
 use crate::slab_table::CallKey;
@@ -24,6 +25,9 @@ impl Tenant {
         self.check_digits(digits)?;
         for digit in digits.chars() {
             let is_caller = leg == self.calls[key].caller_leg;
+            if is_caller {
+                self.note_key_press(key);
+            }
             if is_caller && self.queue_digit(key, digit) || is_placeholder(digit) {
                 continue;
             }
@@ -31,7 +35,7 @@ impl Tenant {
                 self.calls.take_control(key, leg);
             }
             if leg == self.calls[key].caller_leg {
-                if !self.handle_caller_digit(key, digit, out) {
+                if !self.handle_caller_digit(key, digit, KeyTiming::DuringStep, out) {
                     break;
                 }
             } else if self.calls[key].leg(leg).is_some_and(|leg| leg.desired.awaits_confirmation())
@@ -50,23 +54,37 @@ impl Tenant {
         &mut self,
         key: CallKey,
         digit: char,
+        timing: KeyTiming,
         out: &mut StateMachineOutput,
     ) -> bool {
-        if self.is_at_question(key) || self.calls[key].state == CallState::InFlow {
-            self.handle_flow_digit(key, digit, out);
+        let is_typed_ahead = timing == KeyTiming::TypedAhead;
+        if self.take_terminator(key, digit) || is_typed_ahead && self.is_in_voicemail(key) {
+            return true;
+        }
+        let option = self.queue_option(key, digit).filter(|_| !is_typed_ahead).cloned();
+        let is_for_queue =
+            option.is_some() && self.has_dtmf_rules() && self.question_rejects(key, digit);
+        if self.is_at_question(key) && !is_for_queue || self.calls[key].state == CallState::InFlow {
+            self.handle_flow_digit(key, digit, timing, out);
             return self.calls.get(key).is_some();
         }
         if !self.calls.is_queued(key) {
             return false;
         }
-        let queue = self.calls.queue_entry(key).queue;
-        let keys = &self.queues[queue].policy.document.keys;
-        let pressed = keys.iter().find(|key| key.key.starts_with(digit));
-        match pressed.and_then(|key| config_document::action(&key.action)).cloned() {
+        match option {
             Some(action) => self.execute_action(key, RoutingActionContext::Queued, &action, out),
-            None if self.calls.is_in_flow(key) => self.handle_flow_digit(key, digit, out),
+            None if self.calls.is_in_flow(key) && !is_typed_ahead => {
+                self.handle_flow_digit(key, digit, timing, out)
+            }
             None => {}
         }
         true
+    }
+
+    /// Returns the action that the queue in which the call waits assigns to a DTMF key.
+    pub(crate) fn queue_option(&self, key: CallKey, digit: char) -> Option<&Action> {
+        let queue = self.calls[key].active_queue_entry()?.queue;
+        let keys = &self.queues[queue].policy.document.keys;
+        config_document::action(&keys.iter().find(|option| option.key.starts_with(digit))?.action)
     }
 }

@@ -7,7 +7,7 @@
 use api_types::v1::{Question, SpeechPart, flow_step::Kind as ActionKind};
 use cluster_version::Feature;
 
-use super::dtmf_input::INTER_DIGIT_TIMEOUT_MS;
+use crate::dtmf_rules::{INTER_DIGIT_TIMEOUT_MS, TERMINATOR};
 use crate::ivr::IvrStepStage;
 use crate::slab_table::CallKey;
 use crate::tenant_state_machine::Tenant;
@@ -72,7 +72,9 @@ impl Tenant {
         let now = self.now;
         let execution = self.calls.execution_mut(key);
         let is_whole_answer = match step {
-            Some(ActionKind::Ask(question)) => question.keep.is_empty() && question.extensions == 0,
+            Some(ActionKind::Ask(question)) => {
+                question.keep.is_empty() && question.extensions == 0 && question.marks < 10
+            }
             Some(ActionKind::Robot(_)) => true,
             _ => false,
         };
@@ -80,7 +82,8 @@ impl Tenant {
             execution.ignore_digits_until = 0;
             return false;
         }
-        execution.ignore_digits_until = if digit == '#' { 0 } else { now + INTER_DIGIT_TIMEOUT_MS };
+        execution.ignore_digits_until =
+            if digit == TERMINATOR { 0 } else { now + INTER_DIGIT_TIMEOUT_MS };
         if let Some(ActionKind::Ask(question)) = step {
             self.repeat_question(key, question);
         }

@@ -1,138 +1,139 @@
 //! Handles IVR steps that prompt the caller for DTMF input: menus, multi-digit entry, dial by
 //! extension and satisfaction (CSAT) surveys. It also handles invalid input and timeouts.
+//! `dtmf_rules.rs` decides what each key means.
 
-use api_types::v1::Question;
+use api_types::v1::{FlowKey, Question};
+use cluster_version::Feature;
 
+use super::TRIES_EXHAUSTED;
+use super::type_ahead::KeyTiming;
 use crate::calls::CallStore;
 use crate::config_document::{Action, Target, action};
+use crate::dtmf_rules::{self, Entry, KeyEffect, PAUSE, PreviousAnswer};
 use crate::slab_table::CallKey;
 use crate::state_machine_output::StateMachineOutput;
 use crate::tenant_state_machine::Tenant;
 
 /// The maximum number of times that a caller can ask for an IVR prompt to be replayed.
 const REPEATS_MAX: u8 = 10;
-/// The inter-digit timeout in milliseconds.
-pub(super) const INTER_DIGIT_TIMEOUT_MS: u64 = 3_000;
 /// The maximum number of DTMF digits that the CDR stores for one IVR step.
 const RECORDED_DIGITS_MAX: usize = 32;
 
 impl Tenant {
-    /// Handles a DTMF digit that the caller pressed during an IVR step that prompts for input.
+    /// Handles a DTMF digit at an IVR step that prompts for input.
     pub(super) fn handle_question_digit(
         &mut self,
         key: CallKey,
         question: &Question,
         digit: char,
+        timing: KeyTiming,
         out: &mut StateMachineOutput,
     ) {
-        self.calls.record_digit(key, digit, question.secret);
-        if !question.keep.is_empty() {
-            return self.collect_digit(key, question, digit, out);
-        }
-        if let Some(score) = digit.to_digit(10).filter(|score| (1..=question.marks).contains(score))
-        {
-            self.count_csat_score(key, score);
-            return self.calls.next_step(key);
-        }
+        let has_rules = self.has_dtmf_rules();
         let execution = self.calls.execution_mut(key);
-        match question
-            .keys
-            .iter()
-            .find(|option| execution.typed.is_empty() && option.key.starts_with(digit))
-        {
-            Some(option) if option.again && execution.repeats < REPEATS_MAX => {
-                execution.repeats += 1
+        if execution.typed.is_empty() {
+            if digit == PAUSE {
+                return;
             }
-            Some(option) => match action(&option.action) {
-                Some(action) => self.execute_flow_action(key, action, out),
+            execution.is_typed_ahead = has_rules && timing == KeyTiming::TypedAhead;
+        }
+        let effect = match has_rules {
+            true => dtmf_rules::key_effect(question, &execution.typed, digit),
+            false => dtmf_rules::legacy::key_effect(question, &execution.typed, digit),
+        };
+        if digit != PAUSE {
+            self.calls.record_digit(key, digit, question.secret);
+        }
+        match effect {
+            KeyEffect::Append => {
+                self.append_digit(key, digit);
+                self.await_next_digit(key);
+            }
+            KeyEffect::Complete => {
+                self.append_digit(key, digit);
+                self.expect_terminator(key, PreviousAnswer::Unterminated);
+                self.end_entry(key, question, out);
+            }
+            KeyEffect::Terminate => self.end_entry(key, question, out),
+            KeyEffect::Clear => self.calls.execution_mut(key).typed.clear(),
+            KeyEffect::Score(score) => {
+                self.expect_terminator(key, PreviousAnswer::Unterminated);
+                self.accept_score(key, score);
+            }
+            KeyEffect::Select(option) => {
+                self.expect_terminator(key, PreviousAnswer::MayBeTerminated);
+                self.select_option(key, question, option, out);
+            }
+            KeyEffect::Invalid => {
+                self.expect_terminator(key, PreviousAnswer::MayBeTerminated);
+                self.handle_invalid_input(key, question, out);
+            }
+        }
+    }
+
+    fn select_option(
+        &mut self,
+        key: CallKey,
+        question: &Question,
+        option: &FlowKey,
+        out: &mut StateMachineOutput,
+    ) {
+        let execution = self.calls.execution_mut(key);
+        match action(&option.action) {
+            _ if option.again && execution.repeats < REPEATS_MAX => execution.repeats += 1,
+            Some(action) => self.execute_flow_action(key, action, out),
+            None => self.handle_invalid_input(key, question, out),
+        }
+    }
+
+    /// Ends the caller's entry, and stores its digits, counts its score or dials its extension.
+    pub(super) fn end_entry(
+        &mut self,
+        key: CallKey,
+        question: &Question,
+        out: &mut StateMachineOutput,
+    ) {
+        let typed = self.calls.execution_mut(key).typed.clone();
+        match dtmf_rules::read_entry(question, &typed) {
+            Entry::Digits => {
+                let attributes = self.calls.attributes_mut(key);
+                attributes.set_variable(&question.keep, &typed, question.secret);
+                self.mark_masked(key, question);
+                self.calls.next_step(key);
+            }
+            Entry::Score(score) => self.accept_score(key, score),
+            Entry::Extension => match self.agents.agent_by_extension(&typed) {
+                Some(agent) => {
+                    let ring = Action::Forward(Target::Agent(agent.to_owned()).into());
+                    self.execute_flow_action(key, &ring, out);
+                }
                 None => self.handle_invalid_input(key, question, out),
             },
-            None if digit.is_ascii_digit() && question.extensions > 0 => {
-                self.collect_extension_digit(key, question, digit, out)
-            }
-            None => self.handle_invalid_input(key, question, out),
+            Entry::Invalid => self.handle_invalid_input(key, question, out),
         }
     }
 
-    fn collect_extension_digit(
-        &mut self,
-        key: CallKey,
-        question: &Question,
-        digit: char,
-        out: &mut StateMachineOutput,
-    ) {
-        let typed = self.append_digit(key, digit);
-        if typed.len() < question.extensions as usize {
-            return self.await_digit(key, INTER_DIGIT_TIMEOUT_MS);
-        }
-        match self.agents.agent_by_extension(&typed).map(str::to_owned) {
-            Some(agent) => {
-                self.execute_flow_action(key, &Action::Forward(Target::Agent(agent).into()), out)
-            }
-            None => self.handle_invalid_input(key, question, out),
-        }
-    }
-
-    /// Collects a digit of a multi-digit answer. `#` ends the answer and `*` restarts it.
-    fn collect_digit(
-        &mut self,
-        key: CallKey,
-        question: &Question,
-        digit: char,
-        out: &mut StateMachineOutput,
-    ) {
-        match digit {
-            '#' => self.accept_digits(key, question, out),
-            '*' => self.calls.execution_mut(key).typed.clear(),
-            _ if self.append_digit(key, digit).chars().count()
-                >= question.digits_max.max(1) as usize =>
-            {
-                self.accept_digits(key, question, out)
-            }
-            _ => self.await_digit(key, INTER_DIGIT_TIMEOUT_MS),
-        }
-    }
-
-    /// Completes multi-digit IVR input by storing the digits that the caller has entered, provided
-    /// that there are enough of them.
-    pub(super) fn accept_digits(
-        &mut self,
-        key: CallKey,
-        question: &Question,
-        out: &mut StateMachineOutput,
-    ) {
-        let typed = std::mem::take(&mut self.calls.execution_mut(key).typed);
-        if typed.chars().count() < question.digits_min.max(1) as usize {
-            return self.handle_invalid_input(key, question, out);
-        }
-        self.calls.attributes_mut(key).set_variable(&question.keep, &typed, question.secret);
-        self.mark_masked(key, question);
-        self.calls.next_step(key);
-    }
-
-    /// Appends a digit to the answer and returns all digits so far. The first digit stops the
-    /// prompt.
-    fn append_digit(&mut self, key: CallKey, digit: char) -> String {
+    /// Appends a digit to the entry. The first digit stops the prompt.
+    fn append_digit(&mut self, key: CallKey, digit: char) {
         if self.calls.execution_mut(key).typed.is_empty() {
             self.stop_prompt(key);
         }
-        let execution = self.calls.execution_mut(key);
-        execution.typed.push(digit);
-        execution.typed.clone()
+        self.calls.execution_mut(key).typed.push(digit);
     }
 
-    /// Handles an input timeout.
+    /// Handles the timeout for the first digit, or the inter-digit timeout.
     pub(super) fn input_timed_out(
         &mut self,
         key: CallKey,
         question: &Question,
         out: &mut StateMachineOutput,
     ) {
-        if question.keep.is_empty() || self.calls.execution_mut(key).typed.is_empty() {
+        let pause_ends_entry = self.has_dtmf_rules() || !question.keep.is_empty();
+        if !pause_ends_entry || self.calls.execution_mut(key).typed.is_empty() {
             return self.handle_invalid_input(key, question, out);
         }
         if !self.await_pause_confirmation(key) {
-            self.accept_digits(key, question, out);
+            self.end_entry(key, question, out);
         }
     }
 
@@ -146,9 +147,16 @@ impl Tenant {
     ) {
         let execution = self.calls.execution_mut(key);
         execution.typed.clear();
+        if std::mem::take(&mut execution.is_typed_ahead) {
+            // The caller has not heard the question yet, so this was not an attempt.
+            return;
+        }
         execution.tries = execution.tries.saturating_add(1);
         if u32::from(execution.tries) < question.tries {
             return;
+        }
+        if Feature::SingleMenuFallback.is_enabled(self.cluster_version) {
+            execution.tries = TRIES_EXHAUSTED;
         }
         match action(&question.otherwise) {
             Some(action) => self.execute_flow_action(key, action, out),
@@ -156,8 +164,8 @@ impl Tenant {
         }
     }
 
-    /// Counts a caller's CSAT score for the queue and for the last agent.
-    fn count_csat_score(&mut self, key: CallKey, score: u32) {
+    /// Counts a caller's CSAT score for the queue and for the last agent, and ends the step.
+    fn accept_score(&mut self, key: CallKey, score: u32) {
         let call = &self.calls[key];
         let queue = call.queue();
         let agent = call.parts.last().and_then(|part| self.agents.find(&part.agent));
@@ -167,6 +175,7 @@ impl Tenant {
         if let Some(agent) = agent.and_then(|agent| self.agents.get_mut(agent)) {
             agent.counts.add_csat_score(score);
         }
+        self.calls.next_step(key);
     }
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use api_types::v1::{CallRecord, Kept, Question, SkillDemand, StepRecord, hear::Robot};
 
 use crate::config_document::Document;
+use crate::dtmf_rules::PreviousAnswer;
 use crate::ivr::dtmf_masking::is_placeholder;
 use crate::{Name, Timestamp};
 
@@ -22,6 +23,8 @@ pub(crate) struct FlowExecution {
     pub(crate) repeats: u8,
     /// The DTMF digits of the current answer so far.
     pub(crate) typed: String,
+    /// True if the current answer began before its question was played.
+    pub(crate) is_typed_ahead: bool,
     /// The DTMF digits that were pressed before a question asked for them.
     pub(crate) type_ahead: String,
     /// After a failover, DTMF digits are ignored until this time, because they may be the rest of
@@ -75,6 +78,7 @@ impl FlowExecution {
             tries: 0,
             repeats: 0,
             typed,
+            is_typed_ahead: false,
             type_ahead,
             ignore_digits_until: 0,
             retired_flow: 0,
@@ -101,8 +105,14 @@ pub(crate) struct CallAttributes {
     /// The flow steps that the call has reached.
     pub(crate) steps: Vec<StepRecord>,
     /// DTMF input that is waiting to be processed. It is held up until the Raft leader reveals the
-    /// first digit, which is masked in case it is part of a PIN.
+    /// first digit, which is masked in case it is part of a PIN. Type-ahead also passes through
+    /// here when the call leaves a flow (see `type_ahead.rs`).
     pub(crate) input: String,
+    /// The time of the caller's last key press, or 0 if there was none.
+    pub(crate) last_key_at: Timestamp,
+    /// The number of HTTP lookups that have started since that key press.
+    pub(crate) lookups_since_key: u8,
+    pub(crate) previous_answer: PreviousAnswer,
     /// The lowest sequence number that the call's next masked DTMF digit may have. A masked digit
     /// with a lower number is out of order and is dropped. See `dtmf_masking.rs`.
     pub(crate) references: u32,

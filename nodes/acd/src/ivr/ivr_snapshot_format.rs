@@ -5,6 +5,7 @@ use std::sync::Arc;
 use api_types::v1::{Flow, Question, SkillDemand, StepRecord, hear::Robot};
 
 use crate::config_document::{self, Document};
+use crate::dtmf_rules::PreviousAnswer;
 use crate::ivr::{CallAttributes, FlowExecution, FlowVariable, IvrStepStage, MaskedSecret};
 use crate::snapshot::{Corrupt, Result, SnapshotValue};
 
@@ -23,6 +24,7 @@ stored! {
         lookup_id: uint64 = 20,
         ignore_digits_until: uint64 = 21,
         retired_flow: uint64 = 22,
+        is_typed_ahead: bool = 24,
     }
     save(row) {
         jumped_at: uint64 = 9 => row.jumps.0,
@@ -42,6 +44,10 @@ stored_enum! {
     } else "invalid IVR flow stage"
 }
 
+stored_enum! {
+    PreviousAnswer { None, MayBeTerminated, Unterminated } else "invalid DTMF answer state"
+}
+
 stored! {
     CallAttributes as SavedCallAttributes {
         language: string = 1,
@@ -51,6 +57,9 @@ stored! {
         steps: repeated message<StepRecord> = 6,
         input: string = 7,
         references: uint32 = 8,
+        last_key_at: uint64 = 9,
+        previous_answer: uint32 = 10,
+        lookups_since_key: uint32 = 11,
     }
     save(row) {
         priority: uint32 = 2 => row.priority.into(),

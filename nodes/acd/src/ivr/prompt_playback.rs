@@ -35,7 +35,9 @@ impl Tenant {
         let call = self.calls.get(key).filter(|call| call.is_in_flow())?;
         call.execution
             .as_deref()
-            .filter(|execution| execution.stage == IvrStepStage::PlayingPrompt)?;
+            .filter(|execution| execution.stage == IvrStepStage::PlayingPrompt)
+            // During an entry, this stage only waits for the gateway to confirm a pause.
+            .filter(|execution| execution.typed.is_empty() || !self.has_dtmf_rules())?;
         let flow = self.flow_of(key);
         let speech = match flow
             .as_ref()

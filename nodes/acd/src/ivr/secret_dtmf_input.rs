@@ -14,8 +14,9 @@ use api_types::v1::{
 };
 
 use super::steps;
+use super::type_ahead::TYPE_AHEAD_END;
 use crate::CallId;
-use crate::calls::{Call, CallState, CallStore};
+use crate::calls::{Call, CallState};
 use crate::command_dispatch::{CommandAccepted, CommandRejection};
 use crate::config_document::{self, Document};
 use crate::ivr::dtmf_masking::{has_placeholders, is_placeholder, position};
@@ -76,9 +77,9 @@ impl Tenant {
             let key = |tenant: &Tenant| tenant.calls.find(id);
             while let Some(key) = key(self)
                 && self.digit_request(key).is_none()
-                && let Some(digit) = self.calls.pop_digit(key)
+                && let Some((digit, timing)) = self.calls.pop_digit(key)
             {
-                self.handle_caller_digit(key, digit, out);
+                self.handle_caller_digit(key, digit, timing, out);
             }
             if let Some(call) =
                 key(self).map(|key| &self.calls[key]).filter(|call| call.needs_leader())
@@ -97,15 +98,12 @@ impl Tenant {
     /// Moves masked DTMF digits that the caller entered before the prompt back to the input queue,
     /// so that the Raft leader unmasks them. Does nothing if `question` collects a secret, such as
     /// a PIN, which stays masked.
-    pub(super) fn requeue_type_ahead(&mut self, key: CallKey, question: &Question) {
-        if accepts_masked_digits(question)
-            || !self.calls.execution_mut(key).type_ahead.starts_with(is_placeholder)
+    pub(super) fn unmask_type_ahead(&mut self, key: CallKey, question: &Question) {
+        if !accepts_masked_digits(question)
+            && self.calls.execution_mut(key).type_ahead.starts_with(is_placeholder)
         {
-            return;
+            self.requeue_type_ahead(key);
         }
-        let type_ahead = std::mem::take(&mut self.calls.execution_mut(key).type_ahead);
-        self.calls.attributes_mut(key).input.insert_str(0, &type_ahead);
-        self.ivr.await_leader(&self.calls[key]);
     }
 
     pub(crate) fn digit_requests(&self) -> impl Iterator<Item = (CallId, DtmfUnmaskRequest)> {
@@ -129,7 +127,13 @@ impl Tenant {
         let placeholder = attributes.input.chars().next().filter(|digit| is_placeholder(*digit))?;
         let flow = self.flow_of(key);
         let step = flow.as_ref().and_then(|flow| self.calls.current_step(flow, key)?.kind.as_ref());
+        let is_typed_ahead = attributes.input.contains(TYPE_AHEAD_END);
         let only = match step {
+            // Voicemail and queue options never read type-ahead, which may have been meant for a
+            // secret question.
+            _ if is_typed_ahead && (self.is_in_voicemail(key) || !self.is_at_question(key)) => {
+                return None;
+            }
             _ if self.is_in_voicemail(key) => None,
             Some(ActionKind::Ask(question)) if accepts_masked_digits(question) => return None,
             Some(ActionKind::Ask(_)) => None,
@@ -166,9 +170,8 @@ impl Tenant {
                         .input
                         .replace_range(..placeholder.len_utf8(), &digit.to_string()),
                     None if only.is_some() => {
-                        self.calls.pop_digit(key);
-                        if self.calls.is_in_flow(key) {
-                            self.handle_flow_digit(key, placeholder, out);
+                        if let Some((digit, timing)) = self.calls.pop_digit(key) {
+                            self.handle_caller_digit(key, digit, timing, out);
                         }
                     }
                     None => {}
@@ -323,13 +326,6 @@ impl Tenant {
         patterns.sort_unstable();
         patterns.dedup();
         patterns
-    }
-}
-
-impl CallStore {
-    fn pop_digit(&mut self, key: CallKey) -> Option<char> {
-        let input = &mut self[key].attributes.as_deref_mut()?.input;
-        (!input.is_empty()).then(|| input.remove(0))
     }
 }
 

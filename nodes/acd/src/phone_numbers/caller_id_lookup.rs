@@ -68,6 +68,9 @@ impl CallerIdIndex {
     /// Returns the name of the configured caller or region that matches the call's caller ID. The
     /// longest prefix wins.
     pub(crate) fn lookup(&self, call: &Call, cluster_version: u32) -> Option<&str> {
+        if self.is_empty() {
+            return None;
+        }
         let raw = &**call.caller();
         let names = if !Feature::CallerIdNormalisation.is_enabled(cluster_version) {
             self.exact.get(raw)
@@ -75,8 +78,16 @@ impl CallerIdIndex {
             let e164 = call.caller_e164.as_deref();
             let exact_match = self.exact.get(if raw.is_empty() { WITHHELD } else { raw });
             let exact_match = exact_match.or_else(|| self.exact.get(e164?));
+            // A number without a plus sign may be foreign or national, so only a whole number
+            // matches in that form, and never a prefix.
+            let is_loose =
+                e164.is_none() && Feature::LooseCallerIdMatching.is_enabled(cluster_version);
+            let compact = is_loose.then(|| api_types::without_separators(raw)).flatten();
+            let exact_match = exact_match
+                .or_else(|| self.exact.get(compact.as_deref()?))
+                .or_else(|| self.exact.get(&is_loose.then(|| api_types::with_plus_sign(raw))??));
             exact_match.or_else(|| {
-                [e164.unwrap_or_default(), raw]
+                [e164.unwrap_or_default(), raw, compact.as_deref().unwrap_or_default()]
                     .into_iter()
                     .find_map(|number| self.longest_prefix_match(number))
             })

@@ -638,7 +638,7 @@ impl Tenant {
             && row.reserved_call().is_none()
             && row.reachable();
         let may_be_target = row.available();
-        if self.calls[key].calling_agent == Some(agent) {
+        if self.calls[key].is_from(agent) {
             return wrong_state("an agent cannot answer a call that the same agent placed");
         }
         if !is_available {

@@ -103,6 +103,7 @@ impl Tenant {
         if self.calls[key].leg(leg).is_some() {
             self.release_leg(key, leg, ReleaseReason::CalledBack);
         }
+        self.free_static_contact_agent(key, out);
         self.set_call_timer(key);
     }
 

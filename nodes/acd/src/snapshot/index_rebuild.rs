@@ -31,6 +31,7 @@ pub(super) fn check_keys(tenant: &Tenant) -> Result<()> {
     }
     for (_, call) in tenant.calls.iter() {
         call.calling_agent.map_or(Ok(()), agent)?;
+        call.static_contact_agent.map_or(Ok(()), agent)?;
         if let Some(entry) = call.queue_entry() {
             queue(entry.queue)?;
             entry.extra_queues.iter().try_for_each(|key| queue(*key))?;

@@ -332,8 +332,12 @@ impl RandomScenario {
             .collect();
         for agent in self.tenant.view_at(0).agents("") {
             // Count the agent's outbound calls separately, because they have their own limit.
-            let own =
-                |call: &Call| call.placed_by.as_deref() == Some(&agent.name) && !call.is_ended();
+            let own = |call: &Call| {
+                let static_contact = call.static_contact_agent.map(|key| &self.tenant.agents[key]);
+                let is_caller = call.placed_by.as_deref() == Some(&agent.name)
+                    || static_contact.is_some_and(|it| **it.name() == *agent.name);
+                is_caller && !call.is_ended()
+            };
             let own = self.tenant.calls.iter().filter(|(_, call)| own(call)).count();
             // An agent may exceed their capacity by picking up a colleague's call.
             let is_pickup =

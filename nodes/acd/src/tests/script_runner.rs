@@ -516,6 +516,7 @@ impl GoldenScriptRunner {
             instead_call: settings.get("instead").map(|leg| parse_leg(leg).0).unwrap_or_default(),
             instead_leg: settings.get("instead").map(|leg| parse_leg(leg).1).unwrap_or_default(),
             caller_normal: settings.get("normal").copied().unwrap_or_default().to_owned(),
+            source_address: settings.get("source").copied().unwrap_or_default().to_owned(),
             dialled_normal: settings.get("means").copied().unwrap_or_default().to_owned(),
         });
         self.send_traced(command, settings.get("trace").map(|trace| (*trace).to_owned()));

@@ -284,6 +284,10 @@ impl Tenant {
             };
         }
         draft.segments.clear();
+        if self.has_dtmf_rules() {
+            // Keys that were meant for this attempt's review menu must not answer the next one.
+            self.calls.execution_mut(key).type_ahead.clear();
+        }
         prompts.extend(["leave-message".to_owned(), "beep".to_owned()]);
         self.prompt_and_record(key, prompts);
     }

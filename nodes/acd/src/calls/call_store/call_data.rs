@@ -62,6 +62,9 @@ pub(crate) struct Call {
     pub(crate) placed_by: Option<Name>,
     /// The agent who is in the caller's role, if an agent placed this call from their phone.
     pub(crate) calling_agent: Option<AgentKey>,
+    /// The agent whose static SIP contact sent this call over a trunk. That agent is busy, but the
+    /// call has none of their permissions, because it was not authenticated.
+    pub(crate) static_contact_agent: Option<AgentKey>,
     /// The call's position in an IVR flow, which may be a queue's `while_waiting` flow.
     pub(crate) execution: Option<Box<FlowExecution>>,
     /// The attributes and variables that IVR flows have set.
@@ -107,6 +110,7 @@ impl Call {
             region: None,
             placed_by: None,
             calling_agent: None,
+            static_contact_agent: None,
             execution: None,
             attributes: None,
             timer: None,
@@ -273,8 +277,14 @@ impl Call {
         let agents = parties.filter_map(|party| {
             if let ConnectedParty::Agent(agent) = party { Some(*agent) } else { None }
         });
-        let first = self.calling_agent.filter(|_| !self.is_ended()).into_iter().chain(called);
+        let calling = self.calling_agent.into_iter().chain(self.static_contact_agent);
+        let first = calling.filter(|_| !self.is_ended()).chain(called);
         first.chain(ringing.iter().map(|ringing| ringing.agent)).chain(agents)
+    }
+
+    /// Returns true if this agent is on the caller's side of the call.
+    pub(crate) fn is_from(&self, agent: AgentKey) -> bool {
+        self.calling_agent == Some(agent) || self.static_contact_agent == Some(agent)
     }
 
     pub(crate) fn is_ended(&self) -> bool {

@@ -48,6 +48,7 @@ stored! {
         region: optional string = 41, // Since cluster version 10.
         execution: optional message<SavedFlowExecution> = 43, // Since cluster version 11.
         attributes: optional message<SavedCallAttributes> = 44, // Since cluster version 11.
+        static_contact_agent: optional uint32 = 50, // Since cluster version 14.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `save_call` replaces with the call's table index.

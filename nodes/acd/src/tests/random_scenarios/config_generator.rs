@@ -559,7 +559,8 @@ impl RandomScenario {
             digits_min: self.rng.u32(0..3),
             digits_max: self.rng.u32(0..5),
             secret: self.rng.bool(),
-            marks: self.rng.u32(0..6),
+            marks: self.rng.u32(0..if self.tenant.cluster_version < 14 { 6 } else { 11 }),
+            csat_from_zero: self.tenant.cluster_version >= 14 && self.rng.bool(),
         }
     }
 
@@ -593,7 +594,11 @@ impl RandomScenario {
         }
         Agent {
             name: name.to_owned(),
-            contact: if self.rng.u8(..) < 200 { format!("sip:{name}@host") } else { String::new() },
+            contact: if self.rng.u8(..) < 200 {
+                format!("sip:{name}@192.0.2.7")
+            } else {
+                String::new()
+            },
             queues: own.into_iter().map(|queue| member(queue, &mut self.rng)).collect(),
             start: self.rng.i32(1..4),
             wrap_up_seconds: self.rng.u32(0..2),

@@ -209,7 +209,10 @@ fn fill<'a>(message: &mut dyn Fields, settings: impl Iterator<Item = (&'a str, &
                             settings.into_iter(),
                         );
                     }
-                    None if matches!(message.fields()[at].form, Form::Number(_)) => {
+                    // The wait step of a flow is a number, but does not declare its form.
+                    None if name == "wait_seconds"
+                        || matches!(message.fields()[at].form, Form::Number(_)) =>
+                    {
                         message.set(at, Value::Number(number()))
                     }
                     None => message.set(at, Value::Text(value)),

@@ -10,6 +10,7 @@ use crate::calls::{
     PendingTransfer, RingingLeg, TransferKind,
 };
 use crate::config_document::Target;
+use crate::dtmf_rules::StarCodeEntry;
 use crate::ivr::CallAttributes;
 use crate::slab_table::{AgentKey, QueueKey, SlabKey};
 use crate::snapshot::v1_snapshot_upgrade::SavedQueueEntryV1;
@@ -230,15 +231,17 @@ stored! {
         held_since: optional uint64 = 3,
         hold_ms: uint64 = 4,
         ring_ms: uint64 = 5,
-        star_code: string = 6,
         consultation: optional message<SavedConsultation> = 7,
     }
     save(row) {
         party: optional message<SavedCallParty> = 1 => Some(save_party(&row.party, row.leg)),
+        star_code: string = 6 => row.star_code.typed.clone(),
+        last_key_at: uint64 = 8 => row.star_code.last_key_at, // Since cluster version 14.
     }
     restore(saved) {
         party: restore_party(saved.party.as_ref().ok_or(Corrupt("invalid call party"))?),
         leg: saved.party.map_or(0, |party| party.leg),
+        star_code: StarCodeEntry { typed: saved.star_code, last_key_at: saved.last_key_at },
     }
 }
 

@@ -1,0 +1,115 @@
+//! Finds the question that a caller would reach if the IVR flow skipped its prompts and pauses.
+//! That question decides whether a DTMF key interrupts them.
+
+use std::sync::Arc;
+
+use api_types::v1::{FlowStep, flow_step::Kind as ActionKind};
+
+use super::steps;
+use crate::config_document::{Action, Document, Target, action, key_of};
+use crate::dtmf_rules::accepts;
+use crate::slab_table::CallKey;
+use crate::tenant_state_machine::Tenant;
+
+/// The maximum number of steps that are examined for one key.
+const LOOKAHEAD_STEPS_MAX: usize = 100;
+
+/// A step of an IVR flow.
+#[derive(Clone)]
+struct FlowPosition {
+    flow: Arc<Document>,
+    step: usize,
+}
+
+impl FlowPosition {
+    fn is_same(&self, other: &FlowPosition) -> bool {
+        Arc::ptr_eq(&self.flow, &other.flow) && self.step == other.step
+    }
+}
+
+impl Tenant {
+    /// Returns true if the flow leads from the current step to a question that accepts `digit`. The
+    /// call is left unchanged.
+    pub(super) fn is_accepted_ahead(&mut self, key: CallKey, digit: char) -> bool {
+        let Some(flow) = self.flow_of(key).filter(|_| !self.is_in_voicemail(key)) else {
+            return false;
+        };
+        let execution = self.calls.execution_mut(key);
+        let step = if execution.repeat.is_some() { 0 } else { usize::from(execution.step) };
+        // The search runs `set` steps, because later conditions may test their variables.
+        let attributes = self.calls[key].attributes.clone();
+        let is_accepted = self.search_question(key, FlowPosition { flow, step }, digit);
+        self.calls[key].attributes = attributes;
+        is_accepted
+    }
+
+    /// Follows the flow as it would run now. The result of an HTTP lookup is unknown, so beyond a
+    /// lookup every branch that depends on a variable is followed.
+    fn search_question(&mut self, key: CallKey, start: FlowPosition, digit: char) -> bool {
+        let (mut pending, mut visited) = (vec![start], Vec::<FlowPosition>::new());
+        let mut is_after_lookup = false;
+        while let Some(position) = pending.pop()
+            && visited.len() < LOOKAHEAD_STEPS_MAX
+        {
+            if visited.iter().any(|other| other.is_same(&position)) {
+                continue;
+            }
+            visited.push(position.clone());
+            let Some(step) = steps(&position.flow).and_then(|steps| steps.get(position.step))
+            else {
+                continue;
+            };
+            let next = FlowPosition { flow: Arc::clone(&position.flow), step: position.step + 1 };
+            if is_after_lookup && tests_variables(step) {
+                pending.push(next.clone());
+            } else if !self.step_condition_holds(key, step.when.as_ref()) {
+                pending.push(next);
+                continue;
+            }
+            match &step.kind {
+                Some(ActionKind::Ask(question)) if accepts(question, digit) => return true,
+                Some(ActionKind::Ask(_) | ActionKind::Robot(_)) => {}
+                Some(ActionKind::Say(_) | ActionKind::WaitSeconds(_)) | None => pending.push(next),
+                Some(ActionKind::Set(set)) => {
+                    self.calls.apply_set_step(key, set);
+                    pending.push(next);
+                }
+                Some(ActionKind::LookUp(lookup)) => {
+                    is_after_lookup = true;
+                    pending.extend(self.position_after(&position, action(&lookup.otherwise)));
+                    pending.push(next);
+                }
+                Some(ActionKind::Act(act)) => {
+                    pending.extend(self.position_after(&position, act.kind.as_ref()))
+                }
+            }
+        }
+        false
+    }
+
+    /// Returns the step at which an action continues, or `None` if it takes the call out of the
+    /// IVR.
+    fn position_after(&self, from: &FlowPosition, action: Option<&Action>) -> Option<FlowPosition> {
+        let flow = match action? {
+            Action::Jump(label) => {
+                let step = steps(&from.flow)?.iter().position(|step| step.label == *label)?;
+                return Some(FlowPosition { flow: Arc::clone(&from.flow), step });
+            }
+            Action::Forward(target) => match target.kind.as_ref()? {
+                Target::Flow(flow) => flow,
+                Target::Number(number) => {
+                    let did = self.numbers.get(number.as_str());
+                    &did.filter(|did| !did.removed && did.policy.agent.is_empty())?.policy.flow
+                }
+                _ => return None,
+            },
+            _ => return None,
+        };
+        let flow = Arc::clone(self.documents.get(&key_of("Flow", flow)?)?);
+        Some(FlowPosition { flow, step: 0 })
+    }
+}
+
+fn tests_variables(step: &FlowStep) -> bool {
+    step.when.as_ref().is_some_and(|when| !when.kept.is_empty())
+}
