@@ -277,8 +277,12 @@ impl sip::DidAndAuthLookup for ClusterConfigView {
     }
 
     fn resolve_did(&self, dialled: &str, source: IpAddr) -> Option<(String, u32)> {
-        self.numbers
-            .resolve(dialled, self.trunk_of(source).and_then(|trunk| trunk.country.as_ref()))
+        let trunk = self.trunk_of(source);
+        let global = trunk
+            .filter(|_| self.numbers.tenant(dialled).is_none())
+            .and_then(|trunk| trunk.restore_plus_sign(dialled));
+        let country = trunk.and_then(|trunk| trunk.country.as_ref());
+        self.numbers.resolve(global.as_deref().unwrap_or(dialled), country)
     }
 
     fn trunk_allows(&self, ip: IpAddr) -> bool {
@@ -421,6 +425,27 @@ mod tests {
             (view.temporary_login("boris~1766620800"), view.temporary_login("anna")),
             (None, None)
         );
+    }
+
+    #[test]
+    fn trunk_may_send_e164_numbers_without_a_plus_sign() {
+        let trunk = |name: &str, address: &str, inbound_e164| v1::TrunkRoute {
+            trunk: Some(v1::Trunk {
+                name: name.into(),
+                addresses: vec![address.into()],
+                inbound_e164,
+                ..Default::default()
+            }),
+        };
+        let view = full_view(v1::DirectoryView {
+            version: 1,
+            secret: vec![7; 32],
+            routes: vec![trunk("a", "192.0.2.1", true), trunk("b", "192.0.2.2", false)],
+            ..Default::default()
+        });
+        let normal = |trunk: usize, caller| view.trunks[trunk].caller_to_e164(caller);
+        assert_eq!(normal(0, "33123456789").as_deref(), Some("+33123456789"));
+        assert_eq!((normal(0, "21"), normal(1, "33123456789")), (None, None));
     }
 
     #[test]

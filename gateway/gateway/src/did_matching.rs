@@ -46,6 +46,8 @@ pub(crate) struct DidTable {
     /// An index of (E.164 form, configured form) pairs, which finds a DID that was dialled in
     /// another format. If several DIDs have the same E.164 form, the first in sort order is used.
     normalized: OrdSet<(String, String)>,
+    /// An index of (digits, configured form) pairs for the DIDs that were written with separators.
+    without_separators: OrdSet<(String, String)>,
 }
 
 impl DidTable {
@@ -55,6 +57,9 @@ impl DidTable {
         {
             self.normalized.insert((e164, number.clone()));
         }
+        if let Some(digits) = proto::without_separators(&number) {
+            self.without_separators.insert((digits, number.clone()));
+        }
         self.tenants.insert(number, tenant);
     }
 
@@ -63,6 +68,9 @@ impl DidTable {
         if let Some(e164) = countries.of_tenant(tenant).and_then(|country| country.to_e164(number))
         {
             self.normalized.remove(&(e164, number.to_owned()));
+        }
+        if let Some(digits) = proto::without_separators(number) {
+            self.without_separators.remove(&(digits, number.to_owned()));
         }
     }
 
@@ -82,7 +90,7 @@ impl DidTable {
 
     /// Finds the DID that matches a dialled number, and returns it with the ID of the tenant that
     /// owns it. If no DID matches exactly, the numbers are compared in E.164 form, using the dial
-    /// plan of `country`.
+    /// plan of `country`. The last resort is to ignore separators and a missing plus sign.
     pub(crate) fn resolve(
         &self,
         dialled: &str,
@@ -91,11 +99,27 @@ impl DidTable {
         if let Some(tenant) = self.tenant(dialled) {
             return Some((dialled.to_owned(), tenant));
         }
-        let e164 = country.filter(|_| !self.normalized.is_empty())?.to_e164(dialled)?;
-        let from = (e164, String::new());
-        let (known, number) = self.normalized.range(from.clone()..).next()?;
-        (*known == from.0).then(|| Some((number.clone(), self.tenant(number)?))).flatten()
+        let e164 = country.and_then(|country| country.to_e164(dialled));
+        let number = e164.as_deref().and_then(|e164| first_with_key(&self.normalized, e164));
+        let number = number.or_else(|| {
+            let digits = proto::without_separators(dialled);
+            let global = e164.or_else(|| proto::with_plus_sign(dialled));
+            [digits.as_deref().unwrap_or(dialled)].into_iter().chain(global.as_deref()).find_map(
+                |form| {
+                    let exact = self.tenants.contains_key(form).then(|| form.to_owned());
+                    exact.or_else(|| first_with_key(&self.without_separators, form))
+                },
+            )
+        })?;
+        let tenant = self.tenant(&number)?;
+        Some((number, tenant))
     }
+}
+
+/// Returns the first DID that an index lists under `key`.
+fn first_with_key(index: &OrdSet<(String, String)>, key: &str) -> Option<String> {
+    let (known, number) = index.range((key.to_owned(), String::new())..).next()?;
+    (known == key).then(|| number.clone())
 }
 
 #[cfg(test)]
@@ -152,7 +176,7 @@ mod tests {
         assert_eq!(
             numbers.resolve("+493055500", None),
             None,
-            "without a country only an exact match counts"
+            "national numbers are not normalised without a country"
         );
         numbers.renormalize(&CountryDialPlans::default());
         assert_eq!(
@@ -160,5 +184,30 @@ mod tests {
             None,
             "numbers are not normalised once the tenant has no country"
         );
+    }
+
+    #[test]
+    fn separators_and_a_missing_plus_sign_are_ignored_without_a_country() {
+        let (mut numbers, countries) = (DidTable::default(), CountryDialPlans::default());
+        for number in ["+49-30-5550101", "+33123456789", "50.00", "a-1"] {
+            numbers.insert(number.into(), MAIN_TENANT, &countries);
+        }
+        let resolve = |numbers: &DidTable, dialled: &str| {
+            numbers.resolve(dialled, None).map(|(number, _)| number).unwrap_or_default()
+        };
+        for (dialled, expected) in [
+            ("+49305550101", "+49-30-5550101"),
+            ("+49.30.555.0101", "+49-30-5550101"),
+            ("49305550101", "+49-30-5550101"),
+            ("+33-1-23456789", "+33123456789"),
+            ("33123456789", "+33123456789"),
+            ("5000", "50.00"),
+            ("a1", ""),
+            ("0305550101", ""),
+        ] {
+            assert_eq!(resolve(&numbers, dialled), expected, "{dialled}");
+        }
+        numbers.remove("+49-30-5550101", &countries);
+        assert_eq!(resolve(&numbers, "+49305550101"), "");
     }
 }

@@ -29,6 +29,8 @@ pub(crate) struct TrunkConfig {
     normalized_prefixes: Vec<String>,
     /// The country dial plan for the trunk's numbers.
     pub(crate) country: Option<Arc<v1::Country>>,
+    /// True if the carrier sends E.164 numbers without the plus sign.
+    inbound_e164: bool,
     /// The number format that the carrier expects on outbound calls.
     number_format: v1::NumberForm,
     pub(crate) priority: u32,
@@ -89,6 +91,7 @@ impl TrunkConfig {
                 })
                 .unwrap_or_default(),
             country: country.cloned(),
+            inbound_e164: from.inbound_e164,
             number_format: from.numbers(),
             priority: or_default(from.priority, PRIORITY_DEFAULT),
             weight: or_default(from.weight, 1),
@@ -114,6 +117,16 @@ impl TrunkConfig {
     pub(crate) fn account(&self) -> Option<&str> {
         let aor = &self.registration.as_ref()?.aor;
         aor.split_once(':')?.1.split_once('@').map(|(user, _)| user)
+    }
+
+    /// Returns the E.164 form of an inbound number if this carrier leaves out the plus sign.
+    pub(crate) fn restore_plus_sign(&self, number: &str) -> Option<String> {
+        self.inbound_e164.then(|| proto::with_plus_sign(number)).flatten()
+    }
+
+    /// Returns the E.164 form of a caller ID that arrived on this trunk.
+    pub(crate) fn caller_to_e164(&self, caller: &str) -> Option<String> {
+        self.restore_plus_sign(caller).or_else(|| self.country.as_ref()?.to_e164(caller))
     }
 
     /// Returns true if outbound calls to `number` may use this trunk. If the trunk has a list of

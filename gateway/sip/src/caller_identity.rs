@@ -30,6 +30,8 @@ const WITHHELD: [&str; 9] = [
 /// Caller ID of an incoming INVITE.
 pub(crate) struct CallerId {
     pub(crate) number: String,
+    /// The E.164 form of `number`, if its `phone-context` determines it.
+    pub(crate) number_in_context: Option<String>,
     pub(crate) name: String,
     pub(crate) withheld: bool,
 }
@@ -49,23 +51,28 @@ pub(crate) fn read_caller_id(request: &Request, trusted: bool, limits: &SipLimit
         from.host.as_deref().is_some_and(|host| host.eq_ignore_ascii_case(ANONYMOUS_HOST))
             || WITHHELD.iter().any(|word| from.user.eq_ignore_ascii_case(word.as_bytes()));
     let withheld = is_anonymous || requests_privacy("id") || requests_privacy("user");
-    if trusted && let Some((number, name)) = asserted_identity(request, limits) {
-        return CallerId { number, name, withheld };
+    let caller_id = |name: &str, uri: &Uri| CallerId {
+        number: uri.user_text(limits.name_bytes_max),
+        number_in_context: uri.number_in_context.as_deref().map(str::to_owned),
+        name: sanitize(name, limits.name_bytes_max),
+        withheld,
+    };
+    if trusted && let Some((name, uri)) = asserted_identity(request, limits) {
+        return caller_id(&name, &uri);
     }
     if is_anonymous {
-        return CallerId { number: String::new(), name: String::new(), withheld };
+        let (number, name) = Default::default();
+        return CallerId { number, number_in_context: None, name, withheld };
     }
-    let number = request.from.uri.user_text(limits.name_bytes_max);
-    CallerId { number, name: sanitize(&request.from.name, limits.name_bytes_max), withheld }
+    caller_id(&request.from.name, from)
 }
 
 /// Returns the first P-Asserted-Identity value that has a user part. The header has up to two
 /// values, SIP and tel (RFC 3325 9.1).
-fn asserted_identity(request: &Request, limits: &SipLimits) -> Option<(String, String)> {
+fn asserted_identity(request: &Request, limits: &SipLimits) -> Option<(String, Uri)> {
     request.fields.list(SipHeaderName::AssertedIdentity).iter().take(2).find_map(|value| {
-        let (name, uri) = Uri::parse_name_addr(value.as_bytes())?;
-        let number = uri.user_text(limits.name_bytes_max);
-        (!number.is_empty()).then(|| (number, sanitize(&name, limits.name_bytes_max)))
+        Uri::parse_name_addr(value.as_bytes())
+            .filter(|(_, uri)| !uri.user_text(limits.name_bytes_max).is_empty())
     })
 }
 

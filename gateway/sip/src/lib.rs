@@ -30,6 +30,7 @@ mod message_redaction;
 mod message_summary;
 mod message_writer;
 mod multipart_body;
+mod phone_context;
 mod public_types;
 mod raw_headers;
 mod response_template;

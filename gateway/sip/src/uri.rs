@@ -6,7 +6,7 @@ use bytes::Bytes;
 use sipx_sip::Host;
 
 use crate::public_types::Transport;
-use crate::syntax_repair;
+use crate::{phone_context, syntax_repair};
 
 /// The scheme of a URI.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,6 +24,8 @@ pub(crate) struct Uri {
     pub(crate) scheme: UriScheme,
     /// The decoded user part or the digits of a tel URI, or empty.
     pub(crate) user: Bytes,
+    /// The E.164 form of `user`, if the URI has a `phone-context` that determines it.
+    pub(crate) number_in_context: Option<Box<str>>,
     /// The host, if it is an IP address.
     pub(crate) ip: Option<IpAddr>,
     pub(crate) port: Option<u16>,
@@ -44,7 +46,7 @@ impl Uri {
             sipx_sip::Scheme::Tel => UriScheme::Tel,
             _ => UriScheme::Other,
         };
-        let user = match uri.tel_parts() {
+        let subscriber: Vec<u8> = match uri.tel_parts() {
             // RFC 3966 3: visual separators are not part of the number.
             Some(tel) => {
                 tel.subscriber().iter().copied().filter(|b| !b"-.()".contains(b)).collect()
@@ -52,7 +54,12 @@ impl Uri {
             None => uri.decoded_user().unwrap_or_default(),
         };
         // RFC 3261 19.1.6: a telephone number in a user part may have its own parameters.
-        let user = user.split(|&b| b == b';').next().unwrap_or_default().to_vec();
+        let user = subscriber.split(|&b| b == b';').next().unwrap_or_default().to_vec();
+        let parameters = uri.tel_parts().and_then(|tel| tel.parameters()).unwrap_or(&subscriber);
+        let number_in_context = phone_context::find(parameters)
+            .or_else(|| uri.params()?.value("phone-context"))
+            .and_then(|context| phone_context::to_e164(&user, context))
+            .map(String::into_boxed_str);
         let transport = uri.transport().and_then(|name| {
             if name.eq_ignore_ascii_case(b"udp") {
                 Some(Transport::Udp)
@@ -70,6 +77,7 @@ impl Uri {
             text: uri.to_bytes(),
             scheme,
             user: Bytes::from(user),
+            number_in_context,
             ip: match uri.host() {
                 Some(Host::Ip(ip)) => Some(*ip),
                 _ => None,

@@ -32,19 +32,14 @@ pub fn effective_document(store: &DocumentStore, document: &Arc<Document>) -> Ar
         Some(Of::Caller(caller)) => {
             let mut caller = caller.clone();
             caller.title.clone_from(&document.title);
-            if let Some(country) = tenant_country(store, tenant) {
-                caller.normals = e164_forms(country, &caller.numbers);
-            }
+            caller.normals = normal_forms(tenant_country(store, tenant), &caller.numbers);
             Of::Caller(caller)
         }
-        Some(Of::Region(region)) => match tenant_country(store, tenant) {
-            Some(country) => {
-                let mut region = region.clone();
-                region.numbers.extend(e164_forms(country, &region.numbers));
-                Of::Region(region)
-            }
-            None => return Arc::clone(document),
-        },
+        Some(Of::Region(region)) => {
+            let mut region = region.clone();
+            region.numbers.extend(normal_forms(tenant_country(store, tenant), &region.numbers));
+            Of::Region(region)
+        }
         _ => return Arc::clone(document),
     };
     let (tenant, title) = (document.tenant.clone(), document.title.clone());
@@ -147,17 +142,33 @@ fn inherit_from_team(store: &DocumentStore, tenant: &str, mut agent: Agent) -> A
     agent
 }
 
-/// Returns the E.164 form of each phone number that is not already written that way. A prefix
-/// pattern such as `030*` yields patterns such as `+4930*`.
-fn e164_forms(country: &Country, numbers: &[String]) -> Vec<String> {
-    let forms = |number: &String| match number.strip_suffix('*') {
-        Some(prefix) => {
-            country.e164_prefixes(prefix).iter().map(|e164| format!("{e164}*")).collect()
+/// Returns the other forms in which each phone number can arrive: its E.164 form or, if it has
+/// none, its digits without separators. A prefix pattern such as `030*` yields patterns such as
+/// `+4930*`.
+fn normal_forms(country: Option<&Country>, numbers: &[String]) -> Vec<String> {
+    let mut all = Vec::new();
+    for number in numbers {
+        let (digits, wildcard) = number.strip_suffix('*').map_or((&**number, ""), |it| (it, "*"));
+        let mut forms = match country {
+            Some(country) if wildcard.is_empty() => country.to_e164(digits).into_iter().collect(),
+            Some(country) => country.e164_prefixes(digits),
+            None => Vec::new(),
+        };
+        if forms.is_empty() {
+            forms.extend(api_types::without_separators(digits));
         }
-        None => country.to_e164(number).into_iter().collect::<Vec<_>>(),
-    };
-    numbers
-        .iter()
-        .flat_map(|number| forms(number).into_iter().filter(move |e164| e164 != number))
-        .collect()
+        all.extend(forms.into_iter().filter(|form| form != digits).map(|form| form + wildcard));
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn separators_are_removed_without_a_country() {
+        let numbers = ["+49-30-5550101", "030-555*", "+4940*", "withheld"].map(str::to_owned);
+        assert_eq!(normal_forms(None, &numbers), ["+49305550101", "030555*"]);
+    }
 }

@@ -1,7 +1,7 @@
 //! Prevents two tenants from owning the same phone number written in different formats.
 //!
-//! A gateway looks up a dialled number as written, and then in E.164 form. If one tenant had
-//! `+493055500` and another had `03055500`, the first could receive the second's calls.
+//! A gateway looks up a dialled number as written, in E.164 form, and without separators. If one
+//! tenant had `+493055500` and another had `03055500`, the first could receive the second's calls.
 //!
 //! A new collision is an error. An existing one is only a warning, so that the stored configuration
 //! keeps working.
@@ -73,12 +73,15 @@ impl DialPlans {
         }
     }
 
-    /// Returns the number as written and every E.164 form that a gateway can derive from it.
+    /// Returns the number as written and every other form under which a gateway finds it.
     fn forms(&self, number: TenantPhoneNumber<'_>) -> BTreeSet<String> {
         let countries = self.by_tenant.get(number.tenant).into_iter().chain(&self.inbound);
+        let name = &number.key.name;
         countries
-            .filter_map(|country| country.to_e164(&number.key.name))
-            .chain([number.key.name.clone()])
+            .filter_map(|country| country.to_e164(name))
+            .chain(api_types::without_separators(name))
+            .chain(api_types::with_plus_sign(name))
+            .chain([name.clone()])
             .collect()
     }
 }

@@ -48,6 +48,13 @@ fn did_and_caller_id_match_in_any_format() -> anyhow::Result<()> {
         );
         fixture.hang_up(&call, recipient, &agent_call)?;
     }
+    // The `phone-context` supplies the area code of both numbers, so the caller is from Berlin.
+    let before = fixture.clara.phone.calls().len();
+    let (dialled, caller) = ("55500;phone-context=+4930", "123456;phone-context=+4930");
+    let call = fixture.customer.phone.call(fixture.sip(), dialled, caller);
+    let agent_call = fixture.clara.wait_for_new_call(before)?.id;
+    fixture.check_two_way_audio(&call, &fixture.clara, &agent_call)?;
+    fixture.hang_up(&call, &fixture.clara, &agent_call)?;
     let unknown = fixture.customer.phone.call(fixture.sip(), "0049305550", "1234");
     fixture.customer.phone.wait(&unknown, "a call to an unknown number is rejected", |call| {
         call.state

@@ -1,8 +1,6 @@
 //! Translates the SIP endpoint's events, such as an incoming INVITE or REGISTER, into commands for
 //! the cluster and calls to the media plane.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use cluster_version::Feature;
 use media::{MediaLegId, RtpEndpoint, SdesKeys, WebrtcParameters};
@@ -28,6 +26,8 @@ struct IncomingInvite {
     /// The agent whose phone sent the INVITE; empty for external callers.
     agent: String,
     caller: String,
+    /// The caller ID in E.164 form, if its `phone-context` determines it.
+    caller_in_context: Option<String>,
     caller_name: String,
     dialog_state: Vec<u8>,
     /// The leg that the INVITE's Replaces header identifies, when a phone picks up a call.
@@ -71,6 +71,7 @@ impl LegReconciler {
                     number,
                     agent,
                     caller,
+                    caller_in_context,
                     caller_name,
                     withheld: hidden,
                     replaces_leg,
@@ -79,8 +80,11 @@ impl LegReconciler {
                 } => {
                     // A caller who requests privacy (RFC 3323) is anonymous to agents, screens and
                     // records.
-                    let (caller, caller_name) =
-                        if hidden { Default::default() } else { (caller, caller_name) };
+                    let (caller, caller_in_context, caller_name) = if hidden {
+                        Default::default()
+                    } else {
+                        (caller, caller_in_context, caller_name)
+                    };
                     let media_blocked = media.is_some_and(|media| !self.allows_media_to(&media));
                     let agent = agent.unwrap_or_default();
                     let offered = IncomingInvite {
@@ -88,6 +92,7 @@ impl LegReconciler {
                         number,
                         agent,
                         caller,
+                        caller_in_context,
                         caller_name,
                         dialog_state,
                         media_blocked,
@@ -211,6 +216,7 @@ impl LegReconciler {
             number,
             agent,
             caller,
+            caller_in_context,
             caller_name,
             dialog_state,
             media_blocked,
@@ -232,17 +238,13 @@ impl LegReconciler {
         leg.trunk_slot = slot.ok().flatten();
         leg.is_agent_phone = !agent.is_empty();
         let generation = leg.generation;
-        let to_e164 = |country: Option<&Arc<v1::Country>>, number: &str| {
-            country.and_then(|country| country.to_e164(number))
-        };
+        let trunk_flow = self.inbound.as_ref().filter(|_| agent.is_empty()).map(|it| it.flow);
         let (number, caller_e164, dialled_e164) = if agent.is_empty() {
-            let source = self
-                .inbound
-                .as_ref()
-                .and_then(|inbound| self.view.trunk_of(inbound.flow.remote.ip()));
-            (number, to_e164(source.and_then(|trunk| trunk.country.as_ref()), &caller), None)
+            let trunk = trunk_flow.and_then(|flow| self.view.trunk_of(flow.remote.ip()));
+            (number, caller_in_context.or_else(|| trunk?.caller_to_e164(&caller)), None)
         } else {
-            let dialled = to_e164(self.view.countries.of_tenant(id.tenant), &number);
+            let country = self.view.countries.of_tenant(id.tenant);
+            let dialled = country.and_then(|country| country.to_e164(&number));
             (self.view.internal_number(&number, id.tenant).unwrap_or(number), None, dialled)
         };
         let command = Kind::OfferCall(v1::OfferCall {
@@ -259,6 +261,7 @@ impl LegReconciler {
             instead_leg: replaced_leg.map_or(0, |leg| leg.leg),
             caller_normal: caller_e164.unwrap_or_default(),
             dialled_normal: dialled_e164.unwrap_or_default(),
+            source_address: trunk_flow.map(source_address).unwrap_or_default(),
         });
         let ticket = CommandReplyTag::Offer { call: id.call, generation };
         if admitted && self.submit(id.tenant, command, CommandUrgency::Urgent, Some(ticket)) {
@@ -464,7 +467,9 @@ impl LegReconciler {
             return;
         }
         let kind = match ours || is_tel(&to) {
-            true => v1::target::Kind::Number(user),
+            true => v1::target::Kind::Number(
+                self.view.internal_number(&user, id.tenant).unwrap_or(user),
+            ),
             false => v1::target::Kind::Sip(to),
         };
         let Some(leg) = self.legs.get(&key(id)).filter(|leg| leg.is_active()) else { return };
@@ -539,6 +544,16 @@ fn first_hop(binding: &v1::RegisterContact) -> &str {
     match binding.path.split(',').next() {
         Some(hop) if !hop.trim().is_empty() => hop.trim(),
         _ => &binding.contact,
+    }
+}
+
+/// Formats the address from which a request came. The source port of a connection is left out,
+/// because it says nothing about the sender.
+fn source_address(flow: TransportFlow) -> String {
+    let ip = flow.remote.ip().to_canonical();
+    match flow.connection {
+        0 => std::net::SocketAddr::new(ip, flow.remote.port()).to_string(),
+        _ => ip.to_string(),
     }
 }
 

@@ -181,13 +181,18 @@ impl Endpoint {
         let dialog_state = self.core.dialog_state(&leg).unwrap_or_default();
         self.legs.insert(id, leg);
         let trusted = agent.is_none() && access.trusts_identity(source);
-        let caller_identity::CallerId { number: caller, name: caller_name, withheld } =
-            caller_identity::read_caller_id(request, trusted, &limits);
+        let caller_identity::CallerId {
+            number: caller,
+            number_in_context: caller_in_context,
+            name: caller_name,
+            withheld,
+        } = caller_identity::read_caller_id(request, trusted, &limits);
         self.core.emit(EndpointEffect::Offered {
             leg: id,
             number,
             agent,
             caller,
+            caller_in_context,
             caller_name,
             withheld,
             replaces_leg,
@@ -316,7 +321,14 @@ pub(super) fn dialled_number(
     bytes_max: usize,
     access: &dyn DidAndAuthLookup,
 ) -> Option<(String, u32)> {
-    let known = |number: String| access.resolve_did(&number, source).filter(|_| !number.is_empty());
+    let known = |uri: &Uri| {
+        let number = uri.user_text(bytes_max);
+        // A DID that is configured exactly as it was dialled takes precedence.
+        let in_context =
+            uri.number_in_context.as_deref().filter(|_| access.tenant_of_number(&number).is_none());
+        let forms = in_context.into_iter().chain([number.as_str()]);
+        forms.filter(|form| !form.is_empty()).find_map(|form| access.resolve_did(form, source))
+    };
     let called = request.uri.user_text(bytes_max);
     if !called.is_empty() && access.is_trunk_account(&called, source) {
         // RFC 7315 4.2: P-Called-Party-ID holds the Request-URI from before the registrar
@@ -325,12 +337,12 @@ pub(super) fn dialled_number(
             .fields
             .first(SipHeaderName::CalledParty)
             .and_then(|value| Uri::from_header_value(value.as_bytes()));
-        let numbers = [called_party.as_ref(), Some(&request.to.uri)].into_iter().flatten();
-        if let Some(found) = numbers.map(|uri| uri.user_text(bytes_max)).find_map(known) {
+        let mut uris = [called_party.as_ref(), Some(&request.to.uri)].into_iter().flatten();
+        if let Some(found) = uris.find_map(known) {
             return Some(found);
         }
     }
-    known(called)
+    known(&request.uri)
 }
 
 /// Sends 100 Trying, unless the INVITE has had a response.

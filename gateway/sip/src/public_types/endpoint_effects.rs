@@ -61,6 +61,8 @@ pub enum EndpointEffect {
         agent: Option<String>,
         /// The caller ID, which may be empty.
         caller: String,
+        /// The caller ID in E.164 form, if its `phone-context` (RFC 3966) determines it.
+        caller_in_context: Option<String>,
         /// The caller's display name, which may be empty. It never contains control characters.
         caller_name: String,
         /// True if the caller ID is withheld (`Privacy`, RFC 3323 and 3325), so that `caller` may

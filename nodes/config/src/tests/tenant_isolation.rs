@@ -222,6 +222,15 @@ fn number_of_another_tenant_is_rejected_in_every_format() {
 }
 
 #[test]
+fn separators_and_a_plus_sign_do_not_make_another_number() {
+    let stored = two_tenants_with(&number("+49-30-5550101", "main"));
+    for theirs in ["+49305550101", "+49.30.555.0101", "49305550101"] {
+        let error = check_text(&stored, &number(theirs, "acme")).expect_err(theirs);
+        assert!(error.contains("is the same phone number"), "{error}");
+    }
+}
+
+#[test]
 fn a_country_that_would_make_two_numbers_equal_is_refused() {
     let stored = two_tenants_with(&format!(
         "{}---\n{}",
