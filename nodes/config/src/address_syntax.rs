@@ -230,14 +230,14 @@ pub(super) fn is_quotable(text: &str) -> bool {
 }
 
 /// The format of a star code, as shown in errors.
-pub(super) const STAR_CODE_ALLOWED: &str = "a star and 1 to 4 digits, such as *8";
+pub(super) const STAR_CODE_ALLOWED: &str = "* or # followed by 1 to 4 keys, such as *8 or \"#1\"";
 
-/// Returns whether `text` is a valid star code (phone feature code): a `*` followed by one to four
-/// digits.
+/// Returns whether `text` is a valid star code (phone feature code): `*` or `#`, followed by one to
+/// four DTMF keys.
 pub(super) fn is_star_code(text: &str) -> bool {
-    let digits = text.strip_prefix('*').unwrap_or_default();
-    (1..=STAR_CODE_DIGITS_MAX).contains(&digits.len())
-        && digits.bytes().all(|byte| byte.is_ascii_digit())
+    let keys = text.strip_prefix(['*', '#']).unwrap_or_default();
+    (1..=STAR_CODE_DIGITS_MAX).contains(&keys.len())
+        && keys.bytes().all(|key| key.is_ascii_digit() || matches!(key, b'*' | b'#'))
 }
 
 /// The URL format that validation errors show for an external routing service. This is the gRPC

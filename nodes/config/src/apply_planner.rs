@@ -16,8 +16,8 @@ use super::{
     document_deletion::is_draining,
     document_references::references,
     document_store::{CONTACT_FIELD, DocumentStore, UniqueFieldValue, memberships, unique_values},
-    ivr_checks, limits, phone_number_collisions, phone_number_warnings, routing_loops,
-    secret_references, tenant_name, time_zones,
+    ivr_checks, ivr_extension_checks, limits, phone_number_collisions, phone_number_warnings,
+    routing_loops, secret_references, tenant_name, time_zones,
     yaml_field_reader::QuotedInput,
 };
 
@@ -58,6 +58,8 @@ pub(super) fn plan(
         .into_iter()
         .partition(|(field_name, _)| *field_name == CONTACT_FIELD);
     errors.extend(claimed.into_iter().map(|(_, error)| error));
+    let extensions = ivr_extension_checks::find(&change);
+    errors.extend(extensions.errors);
     errors.extend(ivr_checks::find_errors(&change));
     errors.extend(routing_loops::find_loops(&change));
     errors.extend(change.limit_errors());
@@ -74,6 +76,8 @@ pub(super) fn plan(
     let input_warnings = phone_number_warnings::find_warnings(&change)
         .into_iter()
         .chain(ivr_checks::missing_prompt_warnings(&change))
+        .chain(ivr_checks::callback_warnings(&change))
+        .chain(extensions.warnings)
         .collect::<Vec<_>>();
     drop(change);
     let warnings = shared
@@ -388,7 +392,7 @@ impl<'a> PendingConfigChange<'a> {
         errors
     }
 
-    fn is_incoming(&self, document: &Document) -> bool {
+    pub(super) fn is_incoming(&self, document: &Document) -> bool {
         super::key(document).is_some_and(|key| self.incoming_by_key.contains_key(&key))
     }
 

@@ -1,5 +1,5 @@
 //! Validates IVR flows against the rest of the configuration: prompts must exist in the selected
-//! languages, and menu keys must not hide agent extensions.
+//! languages, and queues must allow the callbacks that flows request.
 
 use std::collections::BTreeSet;
 
@@ -9,31 +9,71 @@ use proto::v1::{
 };
 
 use super::{
-    DocumentKind, ParsedDocument,
+    ParsedDocument,
     apply_planner::{PendingConfigChange, field_error},
     audio_prompt_yaml::is_built_in,
     document_references::{DocumentReference, references},
     document_store::DocumentStore,
-    yaml_field_reader::{QuotedInput, path_segment},
+    ivr_extension_checks::documents,
+    yaml_field_reader::QuotedInput,
 };
 
-/// Returns errors for IVR menu keys that are also the first digit of an agent's extension, and for
-/// prompts that are missing in a language that the flow selects.
+/// Returns errors for prompts that are missing in a language that the flow selects.
 pub(super) fn find_errors(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
-    let mut errors = Vec::new();
+    let errors = change.incoming.iter().flat_map(|sourced| match &sourced.document.kind {
+        Some(Itself::Flow(flow)) => missing_languages(&change.after, sourced, flow),
+        _ => Vec::new(),
+    });
+    errors.collect()
+}
+
+/// Returns warnings for `callback` actions whose queue has no callbacks. The caller would keep
+/// waiting instead.
+pub(super) fn callback_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
+    let allows_callbacks = |document: &Document| match &document.kind {
+        Some(Itself::Queue(queue)) => queue.callback.is_some_and(|callback| callback.on),
+        _ => false,
+    };
+    let mut warnings = Vec::new();
     for sourced in change.incoming {
-        match &sourced.document.kind {
-            Some(Itself::Flow(flow)) => {
-                errors.extend(keys_hiding_extensions(&change.after, sourced, flow));
-                errors.extend(missing_languages(&change.after, sourced, flow));
+        let tenant = sourced.document.tenant.as_str();
+        let mut warn = |field: &str, queue: &str, flow: &str| {
+            let message = format!(
+                "callbacks are not enabled for queue {}, so a caller who requests one in Flow {flow} keeps waiting",
+                QuotedInput(queue)
+            );
+            let allowed = format!("callback: true in Queue {queue}");
+            warnings.push(field_error(sourced, field, message, allowed));
+        };
+        for action in callback_actions(&sourced.document) {
+            if !change.after.find("Queue", tenant, action.name).is_some_and(allows_callbacks) {
+                warn(&action.field, action.name, &sourced.key.name);
             }
-            Some(Itself::Agent(agent)) if !agent.extension.is_empty() => {
-                errors.extend(extension_hidden_by_key(&change.after, sourced, &agent.extension));
+        }
+        let allowed_them = change.before.get(&sourced.key).is_some_and(|it| allows_callbacks(it));
+        if allowed_them && !allows_callbacks(&sourced.document) {
+            let queue = sourced.key.name.as_str();
+            for document in documents(&change.after, "Flow", tenant) {
+                if let Some(Itself::Flow(flow)) = &document.kind
+                    && !change.is_incoming(document)
+                    && callback_actions(document).iter().any(|action| action.name == queue)
+                {
+                    warn("callback", queue, &flow.name);
+                }
             }
-            _ => {}
         }
     }
-    errors
+    warnings
+}
+
+/// Returns the queues that a flow's `callback` actions name.
+fn callback_actions(document: &Document) -> Vec<DocumentReference<'_>> {
+    if !matches!(document.kind, Some(Itself::Flow(_))) {
+        return Vec::new();
+    }
+    let mut queues = references(document);
+    queues.retain(|named| named.kind == "Queue" && named.field.ends_with(".callback"));
+    queues
 }
 
 /// Returns warnings for prompts that are neither built in nor configured. These are not errors,
@@ -54,82 +94,6 @@ pub(super) fn missing_prompt_warnings(change: &PendingConfigChange<'_>) -> Vec<D
         })
     });
     warnings.collect()
-}
-
-/// Returns the flow's IVR menus that also let callers dial an agent's extension. Each result holds
-/// the index of the step, the number of digits in an extension, and the menu's own DTMF keys.
-fn extension_menus(flow: &Flow) -> impl Iterator<Item = (usize, usize, Vec<&str>)> {
-    flow.steps.iter().enumerate().filter_map(|(index, step)| match &step.kind {
-        Some(ActionKind::Ask(ask)) if ask.extensions > 0 => Some((
-            index,
-            ask.extensions as usize,
-            ask.keys.iter().map(|key| key.key.as_str()).collect(),
-        )),
-        _ => None,
-    })
-}
-
-fn extensions<'a>(store: &'a DocumentStore, tenant: &'a str) -> impl Iterator<Item = &'a str> {
-    let agents = store.of_tenant(
-        DocumentKind::from_name("Agent").expect("Agent is a known document kind"),
-        tenant,
-    );
-    agents.filter_map(|(_, document)| match &document.kind {
-        Some(Itself::Agent(agent)) if !agent.extension.is_empty() => Some(agent.extension.as_str()),
-        _ => None,
-    })
-}
-
-fn keys_hiding_extensions(
-    store: &DocumentStore,
-    sourced: &ParsedDocument,
-    flow: &Flow,
-) -> Vec<DocumentError> {
-    let mut errors = Vec::new();
-    for (index, digits, keys) in extension_menus(flow) {
-        let starts_with_key = |extension: &&str| {
-            extension.len() == digits && keys.iter().any(|key| extension.starts_with(key))
-        };
-        if let Some(extension) = extensions(store, &sourced.document.tenant).find(starts_with_key) {
-            let field = format!("steps[{index}].keys.{}", path_segment(&extension[..1]));
-            let message = format!(
-                "{extension} is an agent's extension that starts with this menu key, so callers could not dial it"
-            );
-            errors.push(field_error(
-                sourced,
-                &field,
-                message,
-                "a key that is not the first digit of an extension".to_owned(),
-            ));
-        }
-    }
-    errors
-}
-
-fn extension_hidden_by_key(
-    store: &DocumentStore,
-    sourced: &ParsedDocument,
-    extension: &str,
-) -> Option<DocumentError> {
-    let flows = store.of_tenant(DocumentKind::from_name("Flow")?, &sourced.document.tenant);
-    let hidden = |document: &Document| match &document.kind {
-        Some(Itself::Flow(flow)) => extension_menus(flow).any(|(_, digits, keys)| {
-            extension.len() == digits && keys.iter().any(|key| extension.starts_with(key))
-        }),
-        _ => false,
-    };
-    let (key, _) = flows.into_iter().find(|(_, document)| hidden(document))?;
-    let message = format!(
-        "{} starts with a menu key of Flow {}, so callers could not dial it there",
-        QuotedInput(extension),
-        key.name
-    );
-    Some(field_error(
-        sourced,
-        "extension",
-        message,
-        "an extension that starts with a different digit".to_owned(),
-    ))
 }
 
 /// Checks that an IVR flow's prompts exist in the language that the flow selects with a `set` step.

@@ -11,7 +11,7 @@ use proto::v1::{
     flow_step::Kind as ActionKind,
 };
 
-pub(super) use self::ivr_flow_printer::print_flow;
+pub(super) use self::{dtmf_input_step::unsupported_csat_scale, ivr_flow_printer::print_flow};
 use super::{
     audio_prompt_yaml::{parse_language, parse_speech},
     limits,

@@ -22,6 +22,7 @@ mod document_references;
 mod document_store;
 mod effective_config;
 mod ivr_checks;
+mod ivr_extension_checks;
 mod ivr_flow_parser;
 pub mod limits;
 mod local_time_parser;
@@ -328,6 +329,8 @@ fn version_errors(
     let too_new = api_types::unsupported_fields(&*sourced.document, cluster_version).into_iter();
     let too_new = too_new
         .chain(trunks::unsupported_field(&sourced.document, cluster_version))
+        .chain(tenant_settings_parser::unsupported_field(&sourced.document, cluster_version))
+        .chain(ivr_flow_parser::unsupported_csat_scale(&sourced.document, cluster_version))
         .chain(business_hours::unsupported_field(&sourced.document, cluster_version));
     too_new.map(move |(path, since)| {
         let field = match path.strip_prefix(kind) {

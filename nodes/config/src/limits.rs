@@ -105,7 +105,7 @@ pub const EXTENSION_DIGITS: RangeInclusive<u32> = 1..=10;
 /// Allowed range of the number of DTMF digits that an IVR `ask` step collects into a call variable.
 pub const ANSWER_DIGITS: RangeInclusive<u32> = 1..=32;
 /// Allowed range of the highest CSAT score that a caller can give.
-pub const CSAT_SCALE: RangeInclusive<u32> = 2..=9;
+pub const CSAT_SCALE: RangeInclusive<u32> = 2..=10;
 /// Allowed range of a voice bot's silence timeout, in seconds.
 pub const BOT_WAIT_SECONDS: RangeInclusive<u32> = 1..=60;
 /// Allowed range of a voice bot conversation's time limit, in seconds.
@@ -133,7 +133,7 @@ pub const LANGUAGES_MAX: usize = 32;
 pub const PROMPT_CHARS_MAX: usize = 4_000;
 /// Maximum number of star codes (feature codes that agents dial) per tenant.
 pub const STAR_CODES_MAX: usize = 64;
-/// Maximum number of digits in a star code, excluding the star.
+/// Maximum number of keys in a star code, excluding the leading `*` or `#`.
 pub const STAR_CODE_DIGITS_MAX: usize = 4;
 /// Maximum number of names shown in a routing loop error.
 pub const LOOP_SHOWN_MAX: usize = 10;

@@ -1,7 +1,8 @@
 //! Parses the YAML document of kind `Centre`, which holds a tenant's general settings, such as its
 //! country and time zone, and a few cluster-wide ones.
 
-use proto::v1::{Centre, CodeAct, Presentation, StarCode};
+use cluster_version::Feature;
+use proto::v1::{Centre, CodeAct, Document, Presentation, StarCode, document::Kind};
 
 use super::{
     address_syntax::{self, STAR_CODE_ALLOWED},
@@ -10,7 +11,7 @@ use super::{
     limits::{self, NUMBER_ALLOWED},
     routing_rules,
     sso::parse_sso,
-    yaml_field_reader::{ParseDiagnostics, QuotedInput, YamlFieldReader},
+    yaml_field_reader::{ParseDiagnostics, QuotedInput, YamlFieldReader, path_segment},
     yaml_key_aliases::{former_action, standard_action},
     yaml_tree::YamlValue,
     yaml_value_readers::{read_entries, read_name, read_one_or_more, read_single_entry, read_text},
@@ -59,6 +60,22 @@ pub(super) fn parse_centre(
     centre.codes = parse_star_codes(&centre.results, fields, diagnostics);
     centre.log_in = parse_sso(fields, diagnostics);
     centre
+}
+
+/// Returns the path of the first star code that `cluster_version` does not support yet, and the
+/// version that it needs. Earlier versions accept only a `*` followed by digits.
+pub(super) fn unsupported_field(
+    document: &Document,
+    cluster_version: u32,
+) -> Option<(String, u32)> {
+    let Some(Kind::Centre(centre)) = &document.kind else { return None };
+    let in_call = [("blind_code", &centre.blind_code), ("consult_code", &centre.consult_code)];
+    let dialled =
+        centre.codes.iter().map(|code| (format!("codes.{}", path_segment(&code.code)), &code.code));
+    let mut codes = in_call.into_iter().map(|(path, code)| (path.to_owned(), code)).chain(dialled);
+    let (path, _) =
+        codes.find(|(_, code)| code.strip_prefix('*').unwrap_or(code).contains(['*', '#']))?;
+    (!Feature::DtmfRules.is_enabled(cluster_version)).then(|| (path, Feature::DtmfRules.since()))
 }
 
 /// Parses the star codes (feature codes that agents dial) and their actions, such as `"*13": ready`

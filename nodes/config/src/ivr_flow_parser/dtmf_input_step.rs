@@ -1,6 +1,7 @@
 //! Parses the `ask` step of an IVR flow, which collects DTMF input.
 
-use proto::v1::{FlowKey, Question};
+use cluster_version::Feature;
+use proto::v1::{Document, FlowKey, FlowStep, Question, document, flow_step};
 
 use super::FLOW_ACTIONS;
 use crate::{
@@ -32,9 +33,9 @@ pub(super) fn parse_ask_step(
             routing_rules::parse_action(node, &otherwise, &FLOW_ACTIONS, diagnostics)
         }),
         keep: fields.name("keep", diagnostics),
-        marks: fields.integer("csat", &limits::CSAT_SCALE, diagnostics),
         ..Question::default()
     };
+    (question.csat_from_zero, question.marks) = parse_csat_scale(fields, diagnostics);
     if !question.keep.is_empty() {
         (question.digits_min, question.digits_max) = parse_digit_range(fields, diagnostics);
         question.secret = fields.boolean("secret", diagnostics);
@@ -63,6 +64,46 @@ pub(super) fn parse_ask_step(
         None => {}
     }
     question
+}
+
+/// Parses a CSAT scale, such as `5`, `1-5` or `0-10`. Returns whether it starts at 0, and its
+/// highest score, which is 0 if the step asks for no score.
+fn parse_csat_scale(
+    fields: &mut YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> (bool, u32) {
+    let path = fields.path_of("csat");
+    let Some((text, line)) = fields.text("csat", diagnostics) else { return (false, 0) };
+    let (lowest, highest) = text.split_once('-').unwrap_or(("1", &text));
+    match (lowest.trim(), highest.trim().parse::<u32>()) {
+        (lowest @ ("0" | "1"), Ok(highest)) if limits::CSAT_SCALE.contains(&highest) => {
+            (lowest == "0", highest)
+        }
+        _ => {
+            let (least, most) = (limits::CSAT_SCALE.start(), limits::CSAT_SCALE.end());
+            diagnostics.report(
+                line,
+                &path,
+                format_args!("{} is not a valid CSAT scale", QuotedInput(&text)),
+                format_args!("a highest score from {least} to {most}, or a range such as 0-10"),
+            );
+            (false, *least)
+        }
+    }
+}
+
+/// Returns the path of the first CSAT scale with two-digit scores, and the cluster version that it
+/// needs, if `cluster_version` is lower.
+pub(crate) fn unsupported_csat_scale(
+    document: &Document,
+    cluster_version: u32,
+) -> Option<(String, u32)> {
+    let Some(document::Kind::Flow(flow)) = &document.kind else { return None };
+    let has_two_digits =
+        |step: &FlowStep| matches!(&step.kind, Some(flow_step::Kind::Ask(ask)) if ask.marks > 9);
+    let at = flow.steps.iter().position(has_two_digits)?;
+    (!Feature::DtmfRules.is_enabled(cluster_version))
+        .then(|| (format!("steps[{at}].csat"), Feature::DtmfRules.since()))
 }
 
 /// Parses the number of digits to collect, such as `4` or `4-6`.

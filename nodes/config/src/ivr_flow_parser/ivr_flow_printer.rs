@@ -79,7 +79,10 @@ fn print_ask_step(mapping: YamlMappingBuilder, question: &Question) -> YamlMappi
     }
     mapping = mapping
         .boolean("secret", question.secret)
-        .number("csat", question.marks)
+        .with_if("csat", question.marks > 0, || match question.csat_from_zero {
+            true => YamlOutput::Text(format!("0-{}", question.marks)),
+            false => YamlOutput::Number(question.marks),
+        })
         .duration("wait", question.wait_seconds)
         .number("tries", question.tries)
         .number("extensions", question.extensions)

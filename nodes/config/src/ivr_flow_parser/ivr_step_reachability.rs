@@ -2,13 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use proto::v1::{Action, FlowStep, action, flow_step::Kind as ActionKind, target};
+use proto::v1::{Action, FlowStep, Target, action, flow_step::Kind as ActionKind, target};
 
 use super::{is_conditional, jump_label, voice_bot_step};
-use crate::{
-    routing_rules,
-    yaml_field_reader::{ParseDiagnostics, QuotedInput},
-};
+use crate::yaml_field_reader::{ParseDiagnostics, QuotedInput};
 
 /// The steps that can follow an IVR step.
 struct IvrStepSuccessors {
@@ -114,24 +111,18 @@ fn successors_of(
         jump_labels(step).into_iter().filter_map(|label| labels.get(label).copied()).collect();
     let (mut falls_through, mut can_exit) = (true, false);
     match &step.kind {
-        Some(ActionKind::Act(act)) => match &act.kind {
-            Some(action::Kind::Jump(_)) => falls_through = false,
-            // This step sends the call to a destination. A call sent to a queue or another IVR flow
-            // never comes back. A call sent anywhere else may return, for example if it is not
-            // answered, and continue with the next step.
-            Some(action::Kind::Go(target)) => {
-                can_exit = true;
-                falls_through =
-                    !matches!(target.kind, Some(target::Kind::Queue(_) | target::Kind::Flow(_)));
-            }
-            _ => (falls_through, can_exit) = (false, true),
-        },
+        Some(ActionKind::Act(act)) => {
+            (falls_through, can_exit) = (may_return(act), jump_label(Some(act)).is_none())
+        }
         Some(ActionKind::Ask(ask)) => {
             let all =
                 ask.keys.iter().map(|key| key.action.as_ref()).chain([ask.otherwise.as_ref()]);
             can_exit = ask.extensions > 0
                 || all.flatten().any(|action| jump_label(Some(action)).is_none());
-            falls_through = ask.otherwise.is_none() || !ask.keep.is_empty() || ask.marks > 0;
+            falls_through = ask.otherwise.as_ref().is_none_or(may_return)
+                || ask.keys.iter().filter_map(|key| key.action.as_ref()).any(is_voicemail)
+                || !ask.keep.is_empty()
+                || ask.marks > 0;
         }
         Some(ActionKind::LookUp(lookup)) => {
             can_exit =
@@ -141,11 +132,8 @@ fn successors_of(
             can_exit = voice_bot_step::bot_actions(bot)
                 .flatten()
                 .any(|action| jump_label(Some(action)).is_none());
-            // Work out whether the flow can continue with the step after this voice bot. It can if
-            // there is no `otherwise` action, or if that action rings a phone, which might not
-            // answer.
-            let rings = |act: &Action| matches!(&act.kind, Some(action::Kind::Go(target)) if routing_rules::rings_a_phone(target));
-            falls_through = bot.otherwise.as_ref().is_none_or(rings);
+            falls_through = bot.otherwise.as_ref().is_none_or(may_return)
+                || voice_bot_step::bot_actions(bot).flatten().any(is_voicemail);
         }
         Some(ActionKind::WaitSeconds(_)) => can_exit = true,
         Some(ActionKind::Say(_) | ActionKind::Set(_)) | None => {}
@@ -156,6 +144,20 @@ fn successors_of(
     can_exit |= steps.iter().any(|next| *next >= count);
     steps.retain(|next| *next < count);
     IvrStepSuccessors { steps, can_exit }
+}
+
+/// Returns true if the flow may continue with its next step after this action. It does so if a
+/// queue is full or a phone is not answered, and after a voicemail.
+fn may_return(act: &Action) -> bool {
+    match &act.kind {
+        Some(action::Kind::Go(target)) => !matches!(target.kind, Some(target::Kind::Flow(_))),
+        Some(action::Kind::CallBack(_)) => true,
+        _ => false,
+    }
+}
+
+fn is_voicemail(act: &Action) -> bool {
+    matches!(&act.kind, Some(action::Kind::Go(Target { kind: Some(target::Kind::Message(_)) })))
 }
 
 /// Returns for each step whether it is reachable from the first step.

@@ -20,7 +20,7 @@ fn infinite_loops_and_invalid_steps_are_rejected() {
             "- { label: top, say: hello }\n- jump: top",
             "16: Flow f: steps[0]: the flow loops forever from this step",
         ),
-        ("- queue: sales\n- say: hello", "17: Flow f: steps[1]: the step is unreachable"),
+        ("- hang-up\n- say: hello", "17: Flow f: steps[1]: the step is unreachable"),
         ("- jump: nowhere", "steps[0]: no step has the label \"nowhere\""),
         (
             "- { label: a, say: hello }\n- { label: a, say: hello }",
@@ -31,6 +31,8 @@ fn infinite_loops_and_invalid_steps_are_rejected() {
             "- { ask: hello }",
             "steps[0].keys: the IVR flow's `ask` step does not say which DTMF input to collect",
         ),
+        ("- { ask: hello, csat: 2-10 }", "\"2-10\" is not a valid CSAT scale"),
+        ("- { ask: hello, csat: 0-11 }", "\"0-11\" is not a valid CSAT scale"),
         ("- { ask: hello, keep: pin, digits: 6-4 }", "\"6-4\" is not a valid number of digits"),
         (
             "- { when: { waiting-over: 3 }, say: hello }",
@@ -78,6 +80,13 @@ fn infinite_loops_and_invalid_steps_are_rejected() {
         "- message: { agent: anna, greeting: hello }\n- say: hello",
         "- { label: a, robot: \"ws://bot:8080/a\", intents: { a: { jump: a }, b: { queue: sales } } }\n- hang-up",
         "- { robot: wss://bot, keep: [name, order] }",
+        // The flow continues after a full queue, an unanswered phone or a voicemail.
+        "- queue: sales\n- voicemail: { queue: sales }",
+        "- callback: sales\n- say: hello",
+        "- { ask: hello, keys: { 1: hang-up }, otherwise: { queue: sales } }\n- say: hello",
+        "- { ask: hello, keys: { 1: hang-up }, otherwise: { agent: anna } }\n- say: hello",
+        "- { ask: hello, keys: { 1: { voicemail: { agent: anna } } }, otherwise: hang-up }\n- say: hello",
+        "- { bot: wss://bot, otherwise: { queue: sales } }\n- say: hello",
         "- { when: { of: sales, waiting-over: 3 }, queue: sales }\n- say: [hello, { number: pin }]",
     ] {
         assert_eq!(flow_errors(steps), "", "{steps}");
@@ -183,6 +192,73 @@ fn menu_key_that_hides_an_extension_is_rejected() {
     let errors = check_text(&known, "kind: Agent\nname: ben\nextension: 222")
         .expect_err("an extension that starts with a menu key is rejected");
     assert!(errors.contains("extension: \"222\" starts with a menu key of Flow f"), "{errors}");
+}
+
+/// Returns the warnings for `text` when it is applied after `stored`.
+fn warnings(stored: &str, text: &str) -> String {
+    let stored = check_text(&[], stored).expect("the stored configuration is valid").upserts;
+    let plan = check_text(&stored, text).expect("the configuration is valid");
+    plan.warnings.iter().map(crate::format_error).collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+fn extension_that_a_menu_cannot_reach_causes_a_warning() {
+    let flow = |more: &str| {
+        format!("kind: Flow\nname: f\nsteps: [{{ ask: welcome, extensions: 3, {more} }}]\n")
+    };
+    let (menu, survey) = (flow("keys: { 2: hang-up }"), flow("csat: 5"));
+    for (flow, extension, at_flow, at_agent) in [
+        (
+            &menu,
+            "21",
+            "keys.2: 21 is an agent's extension that starts with",
+            "a menu key of Flow f",
+        ),
+        (&menu, "4100", "extensions: 4100 is an agent's extension that has more", "is too long"),
+        (&survey, "41", "csat: 41 is an agent's extension that starts with", "a CSAT score"),
+    ] {
+        let agent = format!("kind: Agent\nname: ben\nextension: {extension}\n");
+        assert!(warnings(&agent, flow).contains(at_flow), "{}", warnings(&agent, flow));
+        assert!(warnings(flow, &agent).contains(at_agent), "{}", warnings(flow, &agent));
+        assert_eq!(warnings(flow, &format!("{agent}---\n{flow}")).lines().count(), 1);
+    }
+    assert_eq!(warnings(&menu, "kind: Agent\nname: ben\nextension: 41\n"), "");
+}
+
+#[test]
+fn callback_from_a_queue_without_callbacks_causes_a_warning() {
+    let (without, with) = ("kind: Queue\nname: q\n", "kind: Queue\nname: q\ncallback: true\n");
+    let message =
+        "callbacks are not enabled for queue \"q\", so a caller who requests one in Flow f";
+    for step in [
+        "{ callback: q }",
+        "{ ask: welcome, keys: { 1: { callback: q } } }",
+        "{ ask: welcome, csat: 5, otherwise: { callback: q } }",
+        "{ bot: wss://bot, intents: { later: { callback: q } } }",
+    ] {
+        let flow = format!("kind: Flow\nname: f\nsteps: [{step}]\n");
+        assert_eq!(warnings(with, &flow), "", "{step}");
+        assert!(warnings(without, &flow).contains(message), "{step}");
+        assert!(warnings(&format!("{with}---\n{flow}"), without).contains(message), "{step}");
+    }
+}
+
+#[test]
+fn new_star_codes_and_csat_scales_require_cluster_version_14() {
+    for text in [
+        "kind: Centre\nname: c\nblind_code: \"#1\"\n",
+        "kind: Centre\nname: c\nconsult_code: \"##\"\n",
+        "kind: Centre\nname: c\ncodes: { \"**\": pick-up }\n",
+        "kind: Flow\nname: f\nsteps: [{ ask: welcome, csat: 10 }]\n",
+        "kind: Flow\nname: f\nsteps: [{ ask: welcome, csat: 0-5 }]\n",
+    ] {
+        let check = |version| {
+            crate::check(&crate::DocumentStore::default(), version, &[super::file("a.yaml", text)])
+        };
+        assert_eq!(check(14).err(), None, "{text}");
+        let errors = check(13).expect_err("cluster version 13 rejects the document");
+        assert!(errors[0].message.starts_with("requires cluster version 14"), "{errors:?}");
+    }
 }
 
 #[test]

@@ -297,7 +297,7 @@ impl RandomConfigGenerator {
                 }
                 _ => String::new(),
             };
-            StarCode { code: format!("*{code}"), act, reason }
+            StarCode { code: format!("{}{code}", ["*", "#"][random.0.usize(0..2)]), act, reason }
         })
     }
 

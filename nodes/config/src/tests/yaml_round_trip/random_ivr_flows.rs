@@ -143,7 +143,11 @@ impl RandomConfigGenerator {
                 secret: self.0.bool(),
                 ..question
             },
-            1 => Question { marks: self.within(&limits::CSAT_SCALE), ..question },
+            1 => Question {
+                marks: self.within(&limits::CSAT_SCALE),
+                csat_from_zero: self.0.bool(),
+                ..question
+            },
             _ => Question {
                 extensions: self.maybe(&limits::EXTENSION_DIGITS),
                 keys: vec![

@@ -55,7 +55,15 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             row("digits", "Question.digits_max", &format!("a count or a range within {digits}"))
                 .with_default(&digits),
             row("secret", "Question.secret", "boolean").with_default("false"),
-            integer("csat", "Question.marks", &limits::CSAT_SCALE),
+            row(
+                "csat",
+                "Question.marks",
+                &format!(
+                    "a highest score from {} to {}, or a range from 0",
+                    limits::CSAT_SCALE.start(),
+                    limits::CSAT_SCALE.end()
+                ),
+            ),
             duration("wait", "Question.wait_seconds", &limits::ASK_SECONDS),
             integer("tries", "Question.tries", &limits::TRIES),
             otherwise("Question"),
