@@ -58,9 +58,14 @@ pub enum CliError {
             .0.join("\n"), pluralize(.0.len(), "error"))]
     StillReferenced(Vec<String>),
     /// The configuration for a simulation is invalid, so nothing was simulated.
-    #[error("{}\ncordctl: simulate: nothing was simulated ({}); fix the errors above and try again",
-            .0.join("\n"), pluralize(.0.len(), "error"))]
-    InvalidSimulation(Vec<String>),
+    #[error("{}\ncordctl: {what}: nothing was simulated ({}); fix the errors above and try again",
+            .errors.join("\n"), pluralize(.errors.len(), "error"))]
+    InvalidSimulation {
+        /// The command that failed.
+        what: &'static str,
+        /// One line per error in the configuration.
+        errors: Vec<String>,
+    },
     /// The requested object does not exist.
     #[error("cordctl: {what}: not found: {why}")]
     NotFound {
@@ -109,7 +114,7 @@ impl CliError {
             | Self::Incomplete { .. }
             | Self::Invalid { .. }
             | Self::StillReferenced(_)
-            | Self::InvalidSimulation(_)
+            | Self::InvalidSimulation { .. }
             | Self::Local(_) => 1,
             Self::Usage(_) => 2,
             Self::Unreachable { .. } | Self::NotReady { .. } | Self::NoDevCluster(_) => 3,

@@ -128,6 +128,7 @@ pub(super) async fn run(
             let mut documents = simulation_config::fetch_current(cluster).await?;
             if !file.is_empty() {
                 documents = simulation_config::apply_files(
+                    "flow try",
                     &documents,
                     &config_files::read("flow try", &file)?,
                 )?;
@@ -146,7 +147,10 @@ pub(super) async fn run(
                 dtmf_inputs: press.into(),
             };
             let events = simulate_flow(simulation_config::for_shard(&documents), test_call)
-                .map_err(|rejection| CliError::InvalidSimulation(vec![rejection.to_string()]))?;
+                .map_err(|rejection| CliError::InvalidSimulation {
+                    what: "flow try",
+                    errors: vec![rejection.to_string()],
+                })?;
             let events: Vec<FlowEventView> = events.into_iter().map(FlowEventView::from).collect();
             output.show(&events, |page| {
                 let row = |it: &FlowEventView| [text_cell(format_duration(it.after_ms)), state_cell(it.event_label()), text_cell(&it.what)];
@@ -398,10 +402,14 @@ fn describe_inputs(ask: &Question) -> Vec<String> {
         answers.push(format!("DTMF digits, stored in the variable {}", ask.keep));
     }
     if ask.marks > 0 {
-        answers.push(format!("a CSAT score from 1 to {}", ask.marks));
+        answers.push(format!(
+            "a CSAT score from {} to {}",
+            u8::from(!ask.csat_from_zero),
+            ask.marks
+        ));
     }
     if ask.extensions > 0 {
-        answers.push(format!("an extension of {} digits", ask.extensions));
+        answers.push(format!("an extension of up to {} digits", ask.extensions));
     }
     answers.push(format!(
         "otherwise {}",

@@ -165,7 +165,11 @@ pub(super) async fn run(
     let base = if args.base.is_empty() {
         simulation_config::fetch_current(&mut cluster()?).await?
     } else {
-        simulation_config::apply_files(&[], &config_files::read("simulate", &args.base)?)?
+        simulation_config::apply_files(
+            "simulate",
+            &[],
+            &config_files::read("simulate", &args.base)?,
+        )?
     };
     let changes = config_files::read("simulate", &args.policy)?;
     let staff = config_files::read("simulate", &args.agents_from)?;
@@ -214,9 +218,8 @@ fn run_simulations(
     ));
     let run = |name: &str, documents, replay: CdrReplayPlan| {
         what_if_analysis::run(documents, replay.plan, seed, horizon).map_err(|rejection| {
-            CliError::InvalidSimulation(vec![format!(
-                "the {name} configuration is invalid: {rejection}"
-            )])
+            let errors = vec![format!("the {name} configuration is invalid: {rejection}")];
+            CliError::InvalidSimulation { what: "simulate", errors }
         })
     };
     let before = run("baseline", before, replay)?;

@@ -75,6 +75,9 @@ struct IvrFlowSimulator {
     now: Timestamp,
     last_command_number: u64,
     announcement: Option<Announcement>,
+    /// True if the caller has heard a prompt since their last DTMF input. Until then they send
+    /// nothing more, so that a pause can end their previous entry.
+    is_prompted: bool,
     /// The sequence number of a requested voicemail recording, if any. The recording starts when
     /// the current prompts have finished.
     recording: Option<u32>,
@@ -105,6 +108,7 @@ pub fn simulate_flow(
         now: at,
         last_command_number: 0,
         announcement: None,
+        is_prompted: true,
         recording: None,
         ringing: Vec::new(),
         direct,
@@ -152,7 +156,11 @@ impl IvrFlowSimulator {
             return false;
         }
         if let Some(played) = self.announcement.take() {
-            self.add_trace_entry(IvrTraceEvent::PromptsPlayed(played.parts));
+            // An empty announcement only asks the gateway to confirm a pause.
+            if !played.parts.is_empty() {
+                self.is_prompted = true;
+                self.add_trace_entry(IvrTraceEvent::PromptsPlayed(played.parts));
+            }
             let end = EndSpeech { call: CALL, leg: CALLER, tenure: 0, number: played.number };
             let _ = self.apply(Kind::EndSpeech(end));
             return true;
@@ -193,8 +201,10 @@ impl IvrFlowSimulator {
         let due =
             self.tenant.next_deadline().filter(|due| *due < self.started_at + CALL_DURATION_MS_MAX);
         let Some(due) = due else { return false };
-        match dtmf_inputs.pop_front().filter(|digits| !digits.is_empty()) {
+        let input = if self.is_prompted { dtmf_inputs.pop_front() } else { None };
+        match input.filter(|digits| !digits.is_empty()) {
             Some(digits) => {
+                self.is_prompted = false;
                 self.add_trace_entry(IvrTraceEvent::DigitsSent(digits.clone()));
                 let _ = self.apply(Kind::PressDigits(PressDigits {
                     call: CALL,
@@ -263,5 +273,45 @@ fn with_ready_agent(document: Document) -> Document {
             Document::Agent(agent)
         }
         other => other,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use api_types::v1::{
+        Flow, FlowStep, Number, Question, Speech, SpeechPart, SpokenAs, flow_step,
+    };
+
+    use super::*;
+
+    #[test]
+    fn each_input_answers_its_own_question() {
+        let step = |kind| FlowStep { kind: Some(kind), ..FlowStep::default() };
+        let ask = |name: &str| {
+            let parts = vec![SpeechPart { prompt: name.to_owned(), ..SpeechPart::default() }];
+            let (prompt, keep) = (Some(Speech { parts }), name.to_owned());
+            let question = Question { prompt, keep, digits_max: 6, ..Question::default() };
+            step(flow_step::Kind::Ask(question))
+        };
+        let read_back = ["account", "pin"].map(|name| SpeechPart {
+            spoken: SpokenAs::Digits.into(),
+            value: name.to_owned(),
+            ..SpeechPart::default()
+        });
+        let read_back = step(flow_step::Kind::Say(Speech { parts: read_back.into() }));
+        let steps = vec![ask("account"), ask("pin"), read_back];
+        let documents = vec![
+            Document::Flow(Flow { name: "f".to_owned(), steps }),
+            Document::Number(Number { name: "1".into(), flow: "f".into(), ..Number::default() }),
+        ];
+        let call = IvrTestCall {
+            number: "1".to_owned(),
+            at: 1_000_000,
+            dtmf_inputs: ["123".to_owned(), "45".to_owned()].into(),
+            ..IvrTestCall::default()
+        };
+        let trace = simulate_flow(documents, call).expect("the configuration is valid");
+        let heard = IvrTraceEvent::PromptsPlayed(vec!["=digits:123".into(), "=digits:45".into()]);
+        assert!(trace.iter().any(|entry| entry.event == heard), "{trace:?}");
     }
 }

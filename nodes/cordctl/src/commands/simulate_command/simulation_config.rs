@@ -32,15 +32,16 @@ pub(in crate::commands) async fn fetch_current(
 }
 
 /// Returns the configuration that results from applying the YAML `files` to `current`, or all
-/// errors that `cordctl apply` would report.
+/// errors that `cordctl apply` would report. `command` is the command to name in the error.
 pub(in crate::commands) fn apply_files(
+    command: &'static str,
     current: &[Document],
     files: &[SourceFile],
 ) -> Result<Vec<Document>, CliError> {
     // Validate against the highest possible cluster version (`u32::MAX`), so that a simulation can
     // try features that the real cluster has not enabled yet.
     let plan = config::check(&document_store(current), u32::MAX, files)
-        .map_err(|errors| invalid_configuration(&errors))?;
+        .map_err(|errors| invalid_configuration(command, &errors))?;
     Ok(merge(current, plan.upserts))
 }
 
@@ -53,13 +54,14 @@ pub(super) fn baseline_and_proposed(
     staff: &[SourceFile],
 ) -> Result<SimulatedConfigurations, CliError> {
     let after = if staff.is_empty() {
-        apply_files(base, changes)?
+        apply_files("simulate", base, changes)?
     } else {
         let (changes, staff) = (config::parse(changes), config::parse(staff));
         let (mut incoming, staff) = match (changes, staff) {
             (Ok(changes), Ok(staff)) => (changes, staff),
             (changes, staff) => {
                 return Err(invalid_configuration(
+                    "simulate",
                     &[changes.err(), staff.err()]
                         .into_iter()
                         .flatten()
@@ -75,7 +77,7 @@ pub(super) fn baseline_and_proposed(
         merge(
             &others,
             config::plan(&document_store(&others), incoming)
-                .map_err(|errors| invalid_configuration(&errors))?
+                .map_err(|errors| invalid_configuration("simulate", &errors))?
                 .upserts,
         )
     };
@@ -108,8 +110,19 @@ pub(in crate::commands) fn for_shard(documents: &[Document]) -> Vec<what_if_anal
     documents.into_iter().chain(zones).filter_map(|document| document.kind).collect()
 }
 
-fn invalid_configuration(errors: &[DocumentError]) -> CliError {
-    CliError::InvalidSimulation(
-        errors.iter().map(|error| sanitize(&config::format_error(error))).collect(),
-    )
+fn invalid_configuration(what: &'static str, errors: &[DocumentError]) -> CliError {
+    let errors = errors.iter().map(|error| sanitize(&config::format_error(error))).collect();
+    CliError::InvalidSimulation { what, errors }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn error_names_the_command_that_failed() {
+        let file = SourceFile { name: "menu.yaml".to_owned(), text: "kind: Flow".to_owned() };
+        let error = apply_files("flow try", &[], &[file]).expect_err("the flow has no name");
+        assert!(error.to_string().contains("cordctl: flow try: nothing was simulated"), "{error}");
+    }
 }
