@@ -138,8 +138,9 @@ impl EndpointConfig {
     /// sides to use the same IP family.
     pub(crate) fn can_reach(&self, media: &RemoteMedia) -> bool {
         // A WebRTC peer is accepted with either IP family, because it has more ICE candidates than
-        // the default address in its SDP.
+        // the default address in its SDP. So is an unspecified address, to which nothing is sent.
         media.webrtc.is_some()
+            || media.address.ip().is_unspecified()
             || self.media_ip.is_none_or(|own| own.is_ipv4() == media.address.is_ipv4())
     }
 }

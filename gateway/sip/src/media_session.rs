@@ -105,7 +105,7 @@ impl MediaSession {
 
     /// Parses the remote party's SDP answer and checks that its encryption matches the local offer
     /// (RFC 3264 6). The only mismatch allowed is a plain RTP answer to an SRTP offer when SRTP is
-    /// optional.
+    /// optional. The address must be of the gateway's IP family.
     pub(crate) fn parse_answer(
         &mut self,
         body: &[u8],
@@ -124,7 +124,7 @@ impl MediaSession {
         self.payload_types.merge(payload_types);
         let offered = self.local.is_some_and(|local| local.crypto.is_some());
         let plain = offered && media.crypto.is_none() && self.srtp == SrtpPolicy::Optional;
-        if media.crypto.is_some() == offered || plain {
+        if (media.crypto.is_some() == offered || plain) && config.can_reach(&media) {
             Ok(media)
         } else {
             Err(SdpError::NotAcceptable)

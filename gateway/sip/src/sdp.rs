@@ -3,6 +3,7 @@
 //! are not resolved.
 
 mod codecs;
+mod connection_data;
 mod sdp_writer;
 mod webrtc;
 
@@ -124,7 +125,12 @@ pub(crate) fn parse(
 ) -> Result<RemoteSdp, SdpError> {
     let text = std::str::from_utf8(body).map_err(|_| SdpError::Malformed)?;
     let sdp = sipx_sdp::parse(&shorten_origin(text)).map_err(|_| SdpError::Malformed)?;
-    if sdp.media.is_empty() || sdp.media.len() > limits.streams_max {
+    // RFC 8866 5.1 defines only version 0.
+    let is_other_version = |line: &str| line.strip_prefix("v=").is_some_and(|v| v.trim() != "0");
+    if sdp.media.is_empty()
+        || sdp.media.len() > limits.streams_max
+        || text.lines().any(is_other_version)
+    {
         return Err(SdpError::NotAcceptable);
     }
     // Reject control characters in the `m=` lines, because their fields are copied into the SDP
@@ -140,8 +146,10 @@ pub(crate) fn parse(
     let found = sdp
         .media
         .iter()
+        .zip(connection_data::supported_by_stream(text))
         .enumerate()
-        .find_map(|(index, media)| Some((index, parse_audio(&sdp, media, accepted)?)));
+        .filter(|(_, (_, is_supported))| *is_supported)
+        .find_map(|(index, (media, _))| Some((index, parse_audio(&sdp, media, accepted)?)));
     let (chosen, (media, crypto_tag)) = found.ok_or(SdpError::NotAcceptable)?;
     let (payload_types, mid) =
         (dynamic_payload_types(&sdp.media[chosen]), webrtc::mid(&sdp.media[chosen]));
@@ -299,9 +307,13 @@ fn rtcp_address(
         return rtp.port().checked_add(1).map(|port| SocketAddr::new(rtp.ip(), port));
     };
     // RFC 3605 2.1: the format is `port [IN IP4 address]`.
-    let mut words = attribute.split_ascii_whitespace();
-    let port = words.next()?.parse().ok().filter(|port| *port != 0)?;
-    let ip = words.nth(2).and_then(|ip| ip.parse().ok()).unwrap_or(rtp.ip());
+    let (port, connection) = attribute.split_once(' ').unwrap_or((attribute, ""));
+    let port = port.parse().ok().filter(|port| *port != 0)?;
+    if !connection.is_empty() && !connection_data::is_supported(connection) {
+        return None;
+    }
+    let ip = connection.split_ascii_whitespace().nth(2).and_then(|ip| ip.parse().ok());
+    let ip = ip.unwrap_or(rtp.ip());
     Some(SocketAddr::new(ip, port))
 }
 

@@ -311,6 +311,9 @@ fn answer_offer(
             sdp::SdpError::Malformed => 400u16,
             sdp::SdpError::NotAcceptable => 488,
         })?;
+    if !core.config.can_reach(&offer.media) {
+        return Err(488.into());
+    }
     leg.audio.answer(local, &offer, &core.config);
     if let LegState::Established(established) = &mut leg.state
         && established.pending_media == Some(local)

@@ -388,10 +388,7 @@ fn on_provisional(
     let early = if response.body.is_empty() || response.status == 100 {
         None
     } else {
-        leg.audio
-            .parse_answer(&response.body, &core.config)
-            .ok()
-            .filter(|media| core.config.can_reach(media))
+        leg.audio.parse_answer(&response.body, &core.config).ok()
     };
     // 181 (forwarded) and 199 (early dialog terminated, RFC 6228) do not mean that a phone is
     // ringing.
@@ -441,7 +438,7 @@ fn on_answered(
         true => outgoing.early_media,
         false => leg.audio.parse_answer(&response.body, &core.config).ok(),
     };
-    let Some(media) = media.filter(|media| core.config.can_reach(media)) else {
+    let Some(media) = media else {
         core.hang_up(now, leg.id, &mut dialog, 488, "no common codec");
         return LegEventOutcome::Ended(LegEndCause::Media, response.status);
     };

@@ -6,6 +6,7 @@ mod basic_call;
 mod blf_mwi_subscriptions;
 mod caller_identity;
 mod codecs;
+mod connection_data;
 mod digest_client;
 mod dns;
 mod early_media;
