@@ -99,10 +99,25 @@ impl EgressPolicy {
         self.allow.is_empty() && !within(&self.deny) && !is_link_local(ip)
     }
 
-    /// Returns true if an SDP may contain `address`. Port 0 and `0.0.0.0` are allowed, because they
-    /// disable media (RFC 3264 sections 5.1 and 8.4).
-    pub(crate) fn allows_media(&self, address: SocketAddr) -> bool {
-        address.port() == 0 || address.ip().is_unspecified() || self.allows(address)
+    /// Returns true if the SDP of a party whose SIP messages come from `source` may contain
+    /// `address`. Port 0 and `0.0.0.0` are allowed, because they disable media (RFC 3264 sections
+    /// 5.1 and 8.4).
+    ///
+    /// A party behind NAT names a private address but receives media at its public one, so it is
+    /// enough that `source` is allowed. The media plane sends nothing to the blocked address.
+    pub(crate) fn allows_media(&self, address: SocketAddr, source: Option<SocketAddr>) -> bool {
+        let is_behind_allowed_nat = |source: SocketAddr| {
+            let ip = canonical_ip(address.ip());
+            sip::is_behind_nat(ip, canonical_ip(source.ip()))
+                && !is_unroutable(ip)
+                && !is_link_local(ip)
+                && !self.own.contains(&(ip, address.port()))
+                && self.allows(source)
+        };
+        address.port() == 0
+            || address.ip().is_unspecified()
+            || self.allows(address)
+            || source.is_some_and(is_behind_allowed_nat)
     }
 
     /// Returns true if the gateway may send a request to this SIP URI, which may be enclosed in
@@ -139,6 +154,12 @@ impl EgressPolicy {
                     && !self.own_names.contains(&(name, port))
             }
         }
+    }
+}
+
+impl media::EgressFilter for EgressPolicy {
+    fn allows(&self, address: SocketAddr) -> bool {
+        Self::allows(self, address)
     }
 }
 
@@ -263,6 +284,26 @@ mod tests {
     }
 
     #[test]
+    fn private_sdp_address_is_accepted_from_an_allowed_nat() {
+        let denying = egress(&[], &["10.0.0.0/8", "198.51.100.0/24"], "192.0.2.1");
+        let allowing = egress(&["203.0.113.0/24"], &[], "192.0.2.1");
+        for (sdp, source, expected) in [
+            ("10.1.1.5:4000", "203.0.113.9:5060", true),
+            ("127.0.0.1:4000", "203.0.113.9:5060", true),
+            ("10.1.1.5:4000", "10.1.1.5:5060", false),
+            ("10.1.1.5:4000", "198.51.100.9:5060", false),
+            ("198.51.100.9:4000", "203.0.113.9:5060", false),
+            ("169.254.1.1:4000", "203.0.113.9:5060", false),
+            ("10.0.0.1:7000", "203.0.113.9:5060", false),
+        ] {
+            for egress in [&denying, &allowing] {
+                let allowed = egress.allows_media(sdp.parse().unwrap(), source.parse().ok());
+                assert_eq!(allowed, expected, "{sdp} from {source}");
+            }
+        }
+    }
+
+    #[test]
     fn only_cluster_endpoints_are_blocked_by_default() {
         let egress = egress(&[], &[], "10.0.0.5");
         for good in [
@@ -381,9 +422,9 @@ mod tests {
     #[test]
     fn sdp_that_disables_media_is_allowed() {
         let egress = egress(&[], &[], "10.0.0.5");
-        assert!(egress.allows_media("0.0.0.0:4000".parse().unwrap()));
-        assert!(egress.allows_media("192.0.2.1:0".parse().unwrap()));
-        assert!(!egress.allows_media("10.0.0.1:7000".parse().unwrap()));
-        assert!(!egress.allows_media("127.0.0.1:4000".parse().unwrap()));
+        assert!(egress.allows_media("0.0.0.0:4000".parse().unwrap(), None));
+        assert!(egress.allows_media("192.0.2.1:0".parse().unwrap(), None));
+        assert!(!egress.allows_media("10.0.0.1:7000".parse().unwrap(), None));
+        assert!(!egress.allows_media("127.0.0.1:4000".parse().unwrap(), None));
     }
 }

@@ -162,7 +162,7 @@ pub(crate) struct LegReconciler {
     media: Arc<dyn MediaBackend>,
     io: Box<dyn ReconcilerIo>,
     view: Arc<ClusterConfigView>,
-    egress: EgressPolicy,
+    egress: Arc<EgressPolicy>,
     /// The inbound SIP message that is being processed.
     inbound: Option<InboundSipMessage>,
     /// Incoming INVITEs whose call the cluster has not accepted or rejected yet. They are forwarded
@@ -218,7 +218,7 @@ impl LegReconciler {
         io: Box<dyn ReconcilerIo>,
         view: Arc<ClusterConfigView>,
     ) -> Self {
-        let egress = EgressPolicy::from_view(&view, &config.own_addresses);
+        let egress = Arc::new(EgressPolicy::from_view(&view, &config.own_addresses));
         Self {
             config,
             endpoint,
@@ -310,7 +310,7 @@ impl LegReconciler {
     /// Applies a new version of the cluster configuration.
     pub(crate) fn set_view(&mut self, view: Arc<ClusterConfigView>) {
         if !view.has_same_settings(&self.view) {
-            self.egress = EgressPolicy::from_view(&view, &self.config.own_addresses);
+            self.egress = Arc::new(EgressPolicy::from_view(&view, &self.config.own_addresses));
             self.endpoint.set_cluster_version(view.cluster_version);
             self.view = view;
             return self.update_local_names();

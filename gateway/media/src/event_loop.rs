@@ -18,7 +18,7 @@ use self::rtp_relay::DecodedAudioCache;
 use crate::announcement_playback::AnnouncementPlayback;
 use crate::leg_table::{LegTable, LegWithSocket, MediaCommandIgnored};
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
-use crate::media_interface::{MediaEvent, MediaLegId, RtpEndpoint};
+use crate::media_interface::{EgressFilter, MediaEvent, MediaLegId, RtpEndpoint};
 use crate::media_leg::{ReceivedPacket, SAMPLES_PER_MS};
 use crate::prompt_store::EncodedPrompt;
 use crate::rtp_ports::RtpPortPool;
@@ -63,6 +63,7 @@ pub(crate) enum MediaCommand {
     Connect {
         key: MediaLegId,
         remote: RtpEndpoint,
+        egress: Option<Arc<dyn EgressFilter>>,
     },
     SetSources {
         key: MediaLegId,
@@ -304,10 +305,14 @@ impl MediaEventLoop {
                 }
                 legs.send(open_legs).map_err(|_| MediaCommandIgnored)
             }
-            MediaCommand::Connect { key, remote } => self
-                .leg_table
-                .find_open_mut(key)
-                .map(|(_, open_leg)| open_leg.leg.connect(now_ms, remote)),
+            MediaCommand::Connect { key, remote, egress } => {
+                self.leg_table.find_open_mut(key).map(|(_, open_leg)| {
+                    open_leg.leg.connect(now_ms, remote);
+                    if let Some(party) = &mut open_leg.leg.remote_party {
+                        party.set_egress_filter(egress);
+                    }
+                })
+            }
             MediaCommand::SetSources { key, prompt, legs } => {
                 self.leg_table.set_sources(key, prompt, &legs)
             }

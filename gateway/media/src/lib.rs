@@ -62,8 +62,8 @@ pub use media_config::MediaConfig;
 pub use media_counters::MediaCounter;
 pub use media_error::MediaError;
 pub use media_interface::{
-    AudioSources, Codec, MediaBackend, MediaDirection, MediaEvent, MediaEventReceiver, MediaLegId,
-    QualityReport, RtpEndpoint, SdesKeys, WebrtcParameters,
+    AudioSources, Codec, EgressFilter, MediaBackend, MediaDirection, MediaEvent,
+    MediaEventReceiver, MediaLegId, QualityReport, RtpEndpoint, SdesKeys, WebrtcParameters,
 };
 pub use media_leg::SHORT_LEG_MS;
 pub use media_plane::{MediaPlane, THREADS_MAX};

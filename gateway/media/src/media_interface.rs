@@ -166,6 +166,12 @@ impl RtpEndpoint {
     }
 }
 
+/// Decides to which addresses RTP and RTCP may be sent.
+pub trait EgressFilter: std::fmt::Debug + Send + Sync {
+    /// Returns true if packets may be sent to `address`.
+    fn allows(&self, address: SocketAddr) -> bool;
+}
+
 /// The SRTP master keys for AES_CM_128_HMAC_SHA1_80 (RFC 3711) as SDES carries them: 16 octets of
 /// key and 14 of salt (RFC 4568, 6.1).
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -287,8 +293,9 @@ pub trait MediaBackend: Send + Sync {
     /// Reserves an RTP port for a leg and returns it. A repeated call for the same leg returns the
     /// same port.
     fn open(&self, key: MediaLegId) -> Result<u16, MediaError>;
-    /// Sets or updates the RTP parameters of the leg's remote party.
-    fn connect(&self, key: MediaLegId, remote: RtpEndpoint);
+    /// Sets or updates the RTP parameters of the leg's remote party. Nothing is sent to an address
+    /// that `egress` blocks, unless ICE has verified that address.
+    fn connect(&self, key: MediaLegId, remote: RtpEndpoint, egress: Arc<dyn EgressFilter>);
     /// Replaces the audio sources of a leg without affecting other legs. The call is idempotent.
     fn set_sources(&self, key: MediaLegId, sources: &AudioSources);
     /// Plays an announcement that consists of the prompts in `parts`. It replaces the leg's other

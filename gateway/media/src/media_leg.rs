@@ -306,6 +306,7 @@ impl MediaLeg {
             RtpLatchVerdict::UnknownSource => return ReceivedPacket::UnknownSource,
             RtpLatchVerdict::Accept => {}
             RtpLatchVerdict::NewlyLatched => {
+                party.check_destination();
                 tracing::trace!(call = self.key.call, leg = self.key.leg, "RTP source latched")
             }
         }

@@ -17,7 +17,7 @@ use crate::media_config::MediaConfig;
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
 use crate::media_error::MediaError;
 use crate::media_interface::{
-    AudioSources, MediaBackend, MediaEventReceiver, MediaLegId, RtpEndpoint,
+    AudioSources, EgressFilter, MediaBackend, MediaEventReceiver, MediaLegId, RtpEndpoint,
 };
 use crate::media_leg::MediaLeg;
 use crate::mixer::{LEGS_MAX, distinct_other_legs};
@@ -211,7 +211,7 @@ impl MediaPlane {
     /// has no effect. After a change, the leg relearns the address from which the remote party
     /// sends (RTP latching).
     pub fn connect(&self, key: MediaLegId, remote: RtpEndpoint) {
-        self.shared.send(key, MediaCommand::Connect { key, remote });
+        self.shared.send(key, MediaCommand::Connect { key, remote, egress: None });
     }
 
     /// Sets what a call leg hears: an optional looping prompt and the audio of other legs. Sources
@@ -322,8 +322,8 @@ impl MediaBackend for MediaPlane {
         self.open(key)
     }
 
-    fn connect(&self, key: MediaLegId, remote: RtpEndpoint) {
-        self.connect(key, remote);
+    fn connect(&self, key: MediaLegId, remote: RtpEndpoint, egress: Arc<dyn EgressFilter>) {
+        self.shared.send(key, MediaCommand::Connect { key, remote, egress: Some(egress) });
     }
 
     fn set_sources(&self, key: MediaLegId, sources: &AudioSources) {

@@ -2,8 +2,9 @@
 //! last packet.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
-use crate::media_interface::{Codec, RtpEndpoint};
+use crate::media_interface::{Codec, EgressFilter, RtpEndpoint};
 use crate::rtp::RtpHeader;
 use crate::rtp_latching::RtpLatch;
 
@@ -20,6 +21,20 @@ pub(crate) struct RemoteParty {
     /// The last received RTP timestamp and its equivalent on the internal 8 kHz clock. Only used
     /// for codecs with another clock rate, such as Opus.
     last_timestamps: Option<(u32, u32)>,
+    egress: Option<Arc<dyn EgressFilter>>,
+    route: RtpRoute,
+}
+
+/// Where the egress filter lets RTP go. The result is stored, so that the filter does not run for
+/// every packet.
+#[derive(Clone, Copy, Debug)]
+enum RtpRoute {
+    /// The address that the latch chooses is allowed.
+    Latch,
+    /// The remote party sends from a blocked address, but the address in its SDP is allowed.
+    Sdp,
+    /// No allowed address is known.
+    Blocked,
 }
 
 /// The destination address and payload format of a leg's outgoing stream.
@@ -62,6 +77,38 @@ impl RemoteParty {
             last_packet_ms: now_ms,
             rtcp_source: None,
             last_timestamps: None,
+            egress: None,
+            route: RtpRoute::Latch,
+        }
+    }
+
+    /// Sets the egress filter. It does not apply to a browser, which receives only at an address
+    /// from which it has sent an authenticated ICE check.
+    pub(crate) fn set_egress_filter(&mut self, egress: Option<Arc<dyn EgressFilter>>) {
+        self.egress = egress.filter(|_| self.remote.webrtc.is_none());
+        self.check_destination();
+    }
+
+    /// Applies the egress filter to the RTP destination. Call it whenever the latch has changed.
+    pub(crate) fn check_destination(&mut self) {
+        self.route = match self.latch.destination() {
+            Some(latched) if !self.allows(latched) && self.allows(self.remote.address) => {
+                RtpRoute::Sdp
+            }
+            Some(latched) if !self.allows(latched) => RtpRoute::Blocked,
+            Some(_) | None => RtpRoute::Latch,
+        };
+    }
+
+    fn allows(&self, address: SocketAddr) -> bool {
+        self.egress.as_ref().is_none_or(|egress| egress.allows(address))
+    }
+
+    fn rtp_address(&self) -> Option<SocketAddr> {
+        match self.route {
+            RtpRoute::Latch => self.latch.destination(),
+            RtpRoute::Sdp => Some(self.remote.address),
+            RtpRoute::Blocked => None,
         }
     }
 
@@ -80,7 +127,7 @@ impl RemoteParty {
     /// Returns the destination of the outgoing stream regardless of the media direction, or `None`
     /// while the address is unknown.
     pub(crate) fn rtp_destination(&self) -> Option<RtpDestination> {
-        let destination = self.latch.destination()?;
+        let destination = self.rtp_address()?;
         let RtpEndpoint { codec, payload_type, ptime_ms, dtmf_payload, comfort_noise, .. } =
             self.remote;
         let packet_ms = if ptime_ms < 10 { 20 } else { (ptime_ms / 10 * 10).min(60) };
@@ -135,7 +182,11 @@ impl RemoteParty {
 
     /// Returns the address to send RTCP to, or `None` if no RTCP should be sent.
     pub(crate) fn rtcp_destination(&self) -> Option<SocketAddr> {
-        let (declared, rtp_address) = (self.remote.rtcp?, self.latch.destination()?);
+        self.rtcp_address().filter(|address| self.allows(*address))
+    }
+
+    fn rtcp_address(&self) -> Option<SocketAddr> {
+        let (declared, rtp_address) = (self.remote.rtcp?, self.rtp_address()?);
         if declared == self.remote.address {
             // RTCP is multiplexed on the RTP port (RFC 5761), so send it to the same address as
             // RTP.
@@ -196,6 +247,45 @@ mod tests {
         );
         party.set_rtcp_source(at("203.0.113.9:7"));
         assert_eq!(party.rtcp_destination(), Some(at("203.0.113.9:7")));
+    }
+
+    /// Blocks 10.0.0.0/8.
+    #[derive(Debug)]
+    struct DenyTen;
+
+    impl EgressFilter for DenyTen {
+        fn allows(&self, address: SocketAddr) -> bool {
+            !address.to_string().starts_with("10.")
+        }
+    }
+
+    #[test]
+    fn egress_filter_applies_to_the_address_that_is_sent_to() {
+        let (private, public) = ("10.1.1.5:4000", "203.0.113.9:4000");
+        let (private_rtcp, public_rtcp) = ("10.1.1.5:4001", "203.0.113.9:4001");
+        for (sdp, sdp_rtcp, source, rtp_to, rtcp_to) in [
+            (private, private_rtcp, None, None, None),
+            (private, private_rtcp, Some(public), Some(public), Some(public_rtcp)),
+            (private, private_rtcp, Some(private), None, None),
+            (public, public_rtcp, Some(private), Some(public), Some(public_rtcp)),
+            (public, private_rtcp, Some(public), Some(public), None),
+        ] {
+            let rtcp = Some(at(sdp_rtcp));
+            let mut party =
+                RemoteParty::new(0, RtpEndpoint { rtcp, ..RtpEndpoint::new(at(sdp), Codec::Pcma) });
+            party.set_egress_filter(Some(Arc::new(DenyTen)));
+            for (sequence, from) in (0..5).zip(source.iter().cycle()) {
+                let header =
+                    RtpHeader { marker: false, payload_type: 8, sequence, timestamp: 0, ssrc: 1 };
+                party.latch.check_source(0, at(from), header, false);
+                party.check_destination();
+            }
+            assert_eq!(
+                (party.rtp_destination().map(|to| to.destination), party.rtcp_destination()),
+                (rtp_to.map(at), rtcp_to.map(at)),
+                "{sdp} {sdp_rtcp} {source:?}"
+            );
+        }
     }
 
     #[test]

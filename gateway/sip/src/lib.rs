@@ -58,4 +58,5 @@ pub use public_types::{
     UnknownLegError, WebrtcParams,
 };
 pub use saved_dialog_state::DialogStateError;
+pub use uri::is_behind_nat;
 pub use worker_routing::{WorkerThreadRoute, peek};

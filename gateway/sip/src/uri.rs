@@ -224,7 +224,8 @@ pub(crate) fn is_unsafe_char(c: char) -> bool {
 /// Returns whether a peer appears to be behind NAT, given the address `ip` that it advertises and
 /// the address `source` that its packets come from. This is true if `ip` is private and differs
 /// from `source`, or is unspecified or multicast.
-pub(crate) fn is_behind_nat(ip: IpAddr, source: IpAddr) -> bool {
+#[must_use]
+pub fn is_behind_nat(ip: IpAddr, source: IpAddr) -> bool {
     ip.is_unspecified() || ip.is_multicast() || (is_private(ip) && ip != source)
 }
 

@@ -85,7 +85,8 @@ impl LegReconciler {
                     } else {
                         (caller, caller_in_context, caller_name)
                     };
-                    let media_blocked = media.is_some_and(|media| !self.allows_media_to(&media));
+                    let media_blocked =
+                        media.is_some_and(|media| !self.allows_media_to(leg, &media));
                     let agent = agent.unwrap_or_default();
                     let offered = IncomingInvite {
                         id: leg,
@@ -356,11 +357,12 @@ impl LegReconciler {
         allowed
     }
 
-    /// Returns true if the egress policy allows RTP to the address in the SDP.
-    fn allows_media_to(&self, media: &RemoteMedia) -> bool {
+    /// Returns true if the egress policy accepts the address in a leg's SDP.
+    fn allows_media_to(&self, id: LegId, media: &RemoteMedia) -> bool {
         // The SDP address of a WebRTC peer is not checked, because its media only goes to an
         // address that ICE has verified.
-        let allowed = media.webrtc.is_some() || self.egress.allows_media(media.address);
+        let source = self.endpoint.flow(id).map(|flow| flow.remote);
+        let allowed = media.webrtc.is_some() || self.egress.allows_media(media.address, source);
         if !allowed {
             self.config.metrics.egress_refused.inc();
         }
@@ -369,8 +371,8 @@ impl LegReconciler {
 
     /// Sends the leg's audio to the remote party's SDP address if the egress policy allows it.
     pub(super) fn connect_media(&mut self, id: LegId, media: &RemoteMedia) {
-        if self.allows_media_to(media) {
-            self.media.connect(key(id), self.remote_with_webrtc(id, media));
+        if self.allows_media_to(id, media) {
+            self.media.connect(key(id), self.remote_with_webrtc(id, media), self.egress.clone());
         }
     }
 
@@ -390,7 +392,7 @@ impl LegReconciler {
     /// Handles the answer of an outbound leg.
     fn on_answered(&mut self, now_ms: u64, id: LegId, media: &RemoteMedia, dialog_state: Vec<u8>) {
         let key = key(id);
-        if !self.allows_media_to(media) {
+        if !self.allows_media_to(id, media) {
             return self.end_leg(now_ms, key, v1::EndCause::Media, 488, "");
         }
         let Some(leg) = self.legs.get_mut(&key).filter(|leg| leg.is_active()) else { return };
@@ -398,7 +400,7 @@ impl LegReconciler {
         let (generation, owner_epoch) = (leg.generation, leg.owner_epoch);
         self.on_outbound_answered(key);
         self.set_phase(key, CallLegPhase::Answered);
-        self.media.connect(key, self.remote_with_webrtc(id, media));
+        self.connect_media(id, media);
         let command = Kind::AnswerLeg(v1::AnswerLeg {
             call: id.call,
             leg: id.leg,

@@ -3,8 +3,10 @@
 //! egress policy fails.
 
 use proto::v1::{self, EndCause, Gone, Ring, command::Kind, order::Want};
+use tokio::{net::UdpSocket, time::timeout};
 
 use crate::{
+    TIMEOUT,
     basic_calls::{connect_call, play_music, ring},
     gateway,
     mock_cluster::MockCluster,
@@ -129,5 +131,39 @@ async fn rtp_and_sip_requests_to_a_node_are_blocked() {
     cluster.wait_for_end(call, 1).await;
     let metrics = http_get(gateway.http().unwrap(), "/metrics").await;
     assert!(metrics.contains("cordboard_gateway_egress_refused_total 3"), "{metrics}");
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn caller_behind_nat_gets_audio_only_at_the_allowed_address() {
+    let cluster = MockCluster::start(1).await;
+    cluster.edit_config(|view| view.egress_deny = vec!["127.0.0.2/32".into()]);
+    let gateway = gateway(&cluster).await;
+    let mut caller = SipPeer::udp(gateway.sip()).await;
+    let private = UdpSocket::bind("127.0.0.2:0").await.unwrap();
+    let public = std::mem::replace(&mut caller.rtp, private);
+    let invite = caller.invite("nat", "5000").replace("c=IN IP4 127.0.0.1", "c=IN IP4 127.0.0.2");
+    caller.send(&invite).await;
+    let call = cluster.wait_for_offer().await.call;
+    cluster.order(call, 1, play_music());
+    let ok = caller.expect("SIP/2.0 200").await;
+    caller.send(&caller.in_dialog("ACK", 1, "nat", &ok)).await;
+
+    // Send RTP from the public address until the gateway has latched onto it and sends music back.
+    let mut received = [0; 2_048];
+    let hears_music = async {
+        for sequence in 0..u16::MAX {
+            let mut packet = [0; 172];
+            packet[..2].copy_from_slice(&[0x80, 8]);
+            packet[2..4].copy_from_slice(&sequence.to_be_bytes());
+            public.send_to(&packet, ("127.0.0.1", ok.audio_port())).await.unwrap();
+            let packet_time = std::time::Duration::from_millis(20);
+            if timeout(packet_time, public.recv(&mut received)).await.is_ok() {
+                break;
+            }
+        }
+    };
+    timeout(TIMEOUT, hears_music).await.expect("audio arrives at the public address");
+    assert!(caller.rtp.try_recv(&mut received).is_err(), "the blocked address received a packet");
     gateway.stop().await;
 }
