@@ -245,7 +245,8 @@ pub struct GatewayLimits {
     /// that it is not ready.
     pub probe_misses_max: u32,
     /// Maximum number of remote addresses for which the gateway remembers the host name that the
-    /// server's TLS certificate must match.
+    /// server's TLS certificate must match. The least recently used name is evicted first, and
+    /// trunks do not count.
     pub tls_names_max: usize,
     /// Time limit for establishing a TCP connection.
     pub connect_ms_max: u64,

@@ -4,6 +4,7 @@
 
 mod sip_connection;
 mod sip_websocket;
+mod tls_server_names;
 
 use std::{
     collections::HashMap,
@@ -20,12 +21,16 @@ use tokio::{
     task::JoinSet,
 };
 
-use self::sip_connection::{SipConnection, canonical_address};
+use self::{
+    sip_connection::{SipConnection, canonical_address},
+    tls_server_names::TlsServerNames,
+};
 use crate::{
     cluster_config::SharedDirectory,
     observability::metrics::{ConnectionCloseReason, GatewayMetrics},
     sip_tls::SipTls,
     startup_config::GatewayLimits,
+    trunks::SharedTrunks,
     worker_router::{SipWorkerMessage, SipWorkerRouter},
 };
 
@@ -59,9 +64,9 @@ impl SipTcpSender {
         self.outgoing.try_send(TcpManagerRequest::Message(flow, bytes)).is_ok()
     }
 
-    /// Sets the name that the TLS certificate of `remote` must match (RFC 5922 section 7.1). Call
-    /// this before the first message, or the certificate must match the IP address. Returns false
-    /// if the queue is full.
+    /// Sets the name that the TLS certificate of `remote` must match (RFC 5922 section 7.1). Unless
+    /// `remote` belongs to a trunk, call this before the first message, or the certificate must
+    /// match the IP address. Returns false if the queue is full.
     pub(crate) fn set_server_name(&self, remote: SocketAddr, name: &str) -> bool {
         self.outgoing
             .try_send(TcpManagerRequest::ServerName(canonical_address(remote), name.to_owned()))
@@ -76,6 +81,7 @@ pub(crate) struct TcpTransportConfig {
     pub(crate) tls: Option<SipTls>,
     pub(crate) ws_origins: Arc<[String]>,
     pub(crate) directory: SharedDirectory,
+    pub(crate) trunks: SharedTrunks,
     pub(crate) router: SipWorkerRouter,
     pub(crate) metrics: Arc<GatewayMetrics>,
 }
@@ -113,8 +119,7 @@ struct TcpConnectionManager {
     /// that outgoing messages can reuse the connection.
     by_remote: HashMap<(Transport, SocketAddr), u64>,
     per_address: HashMap<IpAddr, usize>,
-    /// The TLS server name to verify for each remote address.
-    server_names: HashMap<SocketAddr, String>,
+    server_names: TlsServerNames,
     next_connection: u64,
     closed: mpsc::Sender<TcpConnectionClosed>,
 }
@@ -138,12 +143,13 @@ async fn run(
     for listener in listeners {
         accept_tasks.spawn(accept(listener, arrived.clone()));
     }
+    let server_names = TlsServerNames::new(Arc::clone(&config.trunks), config.limits.tls_names_max);
     let mut manager = TcpConnectionManager {
         config,
         connections: HashMap::new(),
         by_remote: HashMap::new(),
         per_address: HashMap::new(),
-        server_names: HashMap::new(),
+        server_names,
         next_connection: 1,
         closed,
     };
@@ -152,7 +158,7 @@ async fn run(
             Some(arrival) = arrivals.recv() => manager.on_accepted(arrival),
             message = messages.recv() => match message {
                 Some(TcpManagerRequest::Message(flow, bytes)) => manager.send(flow, bytes),
-                Some(TcpManagerRequest::ServerName(remote, name)) => manager.set_server_name(remote, name),
+                Some(TcpManagerRequest::ServerName(remote, name)) => manager.server_names.insert(remote, name),
                 None => return,
             },
             Some(closed) = closings.recv() => manager.close(closed.connection, closed.reason),
@@ -252,7 +258,11 @@ impl TcpConnectionManager {
         if !possible || self.connections.len() >= self.config.limits.connections_max {
             return None;
         }
-        let name = self.server_names.get(&flow.remote).cloned();
+        let name = if flow.transport == Transport::Tls {
+            self.server_names.get(flow.remote)
+        } else {
+            None
+        };
         let connection = self.register(flow.transport, flow.remote);
         let (number, closed) = (connection.flow.connection, self.closed.clone());
         tokio::spawn(async move {
@@ -266,14 +276,6 @@ impl TcpConnectionManager {
             let _ = closed.send(TcpConnectionClosed { connection: number, reason }).await;
         });
         Some(number)
-    }
-
-    fn set_server_name(&mut self, remote: SocketAddr, name: String) {
-        if self.server_names.len() < self.config.limits.tls_names_max
-            || self.server_names.contains_key(&remote)
-        {
-            self.server_names.insert(remote, name);
-        }
     }
 
     fn close(&mut self, connection: u64, reason: ConnectionCloseReason) {

@@ -15,11 +15,11 @@ mod trunk_registrations;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    net::IpAddr,
+    net::{IpAddr, SocketAddr},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use sip::{OutboundRegistrationParams, TransportFlow};
+use sip::{OutboundRegistrationParams, Transport, TransportFlow};
 
 use crate::{
     cluster_config::ClusterConfigView,
@@ -147,6 +147,14 @@ impl TrunkTable {
         resolved_addresses.truncate(ADDRESSES_PER_HOST_MAX);
         self.resolved.insert(name, resolved_addresses);
         self.sync_addresses(now_ms);
+    }
+
+    /// Returns the host name of the TLS trunk server that has this address.
+    pub(crate) fn tls_server_name(&self, address: SocketAddr) -> Option<&str> {
+        let mut tls_hosts =
+            self.resolved.iter().filter(|(name, _)| name.transport == Transport::Tls);
+        let (name, _) = tls_hosts.find(|(_, all)| all.iter().any(|one| one.address == address))?;
+        Some(&name.host)
     }
 
     /// Returns the trunk routes to try for an outbound call to `number`, best first.

@@ -140,7 +140,7 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
         })
         .collect::<Result<Vec<_>, _>>()?;
 
-    let dns_names = startup.spawn_trunk_dns(services.tcp);
+    let dns_names = startup.spawn_trunk_dns();
     let connector = startup.shard_connector(handles, dns_names, traces);
     startup.spawn_directory_sync(connector, services.prompts);
     startup.spawn_certificate_reload(listeners.tls);
@@ -172,6 +172,7 @@ impl GatewayStartupContext {
             limits: self.config.limits.clone(),
             tls,
             ws_origins: self.config.ws_origins.clone().into(),
+            trunks: Arc::clone(&self.status.trunks),
             directory: self.directory(),
             router: self.router.clone(),
             metrics: self.metrics(),
@@ -266,21 +267,12 @@ impl GatewayStartupContext {
 
     /// Starts the task that periodically resolves the host names of SIP trunks. Returns the sender
     /// through which the task is told which hosts to resolve.
-    fn spawn_trunk_dns(&mut self, tcp: SipTcpSender) -> watch::Sender<Vec<SipHost>> {
+    fn spawn_trunk_dns(&mut self) -> watch::Sender<Vec<SipHost>> {
         let (names, names_in) = watch::channel(Vec::new());
         if let Some(resolver) = self.resolver.clone() {
             let (trunks, clock) = (Arc::clone(&self.status.trunks), self.status.clock);
             let router = self.router.clone();
             self.tasks.spawn(refresh_hosts(resolver, names_in, move |name, hops| {
-                // A TLS trunk's certificate must match its configured host name, so store that name
-                // for each resolved address (RFC 5922 section 7.1).
-                let secure = name.transport == sip::Transport::Tls;
-                if secure && !hops.iter().all(|hop| tcp.set_server_name(hop.address, &name.host)) {
-                    tracing::warn!(
-                        host = name.host,
-                        "cannot set the TLS server name for a trunk host: an internal queue of the gateway is full"
-                    );
-                }
                 lock_trunks(&trunks).set_resolved(clock.now_ms(), name, hops);
                 // Wake SIP worker 0, which runs the trunks' registration and health check timers,
                 // now that the addresses have changed.

@@ -1,0 +1,56 @@
+//! Finds the host name that a TLS server's certificate must match, which is the name that was
+//! resolved to the server's address (RFC 5922 section 7.1).
+
+use std::{net::SocketAddr, num::NonZeroUsize};
+
+use lru::LruCache;
+
+use crate::trunks::{SharedTrunks, lock_trunks};
+
+/// The TLS server names by address.
+pub(super) struct TlsServerNames {
+    /// The names of trunk hosts are read from the trunk table, so that they are never evicted.
+    trunks: SharedTrunks,
+    /// The names that were resolved for individual calls.
+    recent: LruCache<SocketAddr, String>,
+}
+
+impl TlsServerNames {
+    pub(super) fn new(trunks: SharedTrunks, recent_max: usize) -> Self {
+        let capacity = NonZeroUsize::new(recent_max).unwrap_or(NonZeroUsize::MIN);
+        Self { trunks, recent: LruCache::new(capacity) }
+    }
+
+    /// Stores a name. At the limit, the least recently used name is evicted.
+    pub(super) fn insert(&mut self, address: SocketAddr, name: String) {
+        self.recent.put(address, name);
+    }
+
+    pub(super) fn get(&mut self, address: SocketAddr) -> Option<String> {
+        let trunk_host = lock_trunks(&self.trunks).tls_server_name(address).map(str::to_owned);
+        trunk_host.or_else(|| self.recent.get(&address).cloned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::dns::{ResolvedAddress, SipHost};
+
+    #[test]
+    fn old_names_are_evicted_but_trunk_names_stay() {
+        let address = |last: u8| SocketAddr::from(([192, 0, 2, last], 5061));
+        let trunks = SharedTrunks::default();
+        let host =
+            SipHost { host: "trunk.example".into(), port: 0, transport: sip::Transport::Tls };
+        let resolved = ResolvedAddress { address: address(100), priority: 0, weight: 0 };
+        lock_trunks(&trunks).set_resolved(0, host, vec![resolved]);
+        let mut names = TlsServerNames::new(trunks, 2);
+        for last in 1..=3 {
+            names.insert(address(last), format!("host{last}.example"));
+        }
+        assert_eq!(names.get(address(1)), None);
+        assert_eq!(names.get(address(3)).as_deref(), Some("host3.example"));
+        assert_eq!(names.get(address(100)).as_deref(), Some("trunk.example"));
+    }
+}
