@@ -174,6 +174,9 @@ features! {
     FullRestore = 14,
     /// Each cluster writes to a folder of its own in the voicemail store.
     VoicemailStoreFolder = 14,
+    /// A phone whose ringing call is picked up by a colleague is told that the call was answered
+    /// elsewhere, so that it lists no missed call.
+    PickupReason = 14,
 }
 
 impl Feature {

@@ -49,6 +49,7 @@ pub use endpoint::{Endpoint, RegisteredPhone, VOICEMAIL_PREFIX};
 pub use endpoint_config::{EndpointConfig, SipLimits, SipTimers};
 pub use message_head::{MessageHead, StartLine, caller_of, user_of};
 pub use message_redaction::{TransactionInfo, is_call_related, redact, transaction_info};
+pub use message_writer::COMPLETED_ELSEWHERE;
 pub use public_types::{
     CallerIdOptions, ClientCredentials, Codec, DidAndAuthLookup, DigestHa1, DiversionReason,
     EndpointEffect, FailoverLegState, IceCredentials, InviteParams, LegEndCause, LegId, LocalMedia,

@@ -146,6 +146,25 @@ impl<'a> MessageHead<'a> {
         })
     }
 
+    /// Returns true for a CANCEL whose Reason header says that the call was answered elsewhere:
+    /// SIP cause 200 (RFC 3326 section 3.1) or Q.850 cause 26, non-selected user clearing.
+    #[must_use]
+    pub fn is_completed_elsewhere(&self) -> bool {
+        let says_so = |reason: &[u8]| {
+            let protocol = reason.split(|byte| *byte == b';').next().unwrap_or_default();
+            match raw_headers::param(reason, b"cause") {
+                b"200" => protocol.trim_ascii().eq_ignore_ascii_case(b"SIP"),
+                b"26" => protocol.trim_ascii().eq_ignore_ascii_case(b"Q.850"),
+                _ => false,
+            }
+        };
+        matches!(self.start, StartLine::Request { method: b"CANCEL", .. })
+            && raw_headers::fields(self.bytes)
+                .take(FIELDS_MAX)
+                .filter(|(name, _)| name.eq_ignore_ascii_case(b"Reason"))
+                .any(|(_, value)| raw_headers::split_list(value).any(says_so))
+    }
+
     /// Builds the 503 response with Retry-After that rejects this request under overload. Returns
     /// the destination and the response bytes, or `None` if the message cannot be answered, such as
     /// an ACK.

@@ -14,6 +14,9 @@ pub(crate) const SUPPORTED: &str = "timer, 100rel, norefersub";
 /// Value of the Supported header for calls that agents place from their phones. It includes
 /// `replaces`, because some phones hide their transfer button otherwise.
 pub(crate) const SUPPORTED_FOR_PHONES: &str = "timer, 100rel, norefersub, replaces";
+/// The cause and text of the Reason header that tells a phone that another phone took its call, so
+/// that it lists no missed call (RFC 3326 section 3.1).
+pub const COMPLETED_ELSEWHERE: (u16, &str) = (200, "Call completed elsewhere");
 
 /// Writes a decimal number.
 pub(crate) fn number(out: &mut Vec<u8>, value: u64) {

@@ -83,6 +83,8 @@ pub(super) struct CallLeg {
     pub(super) unreachable: bool,
     /// True once the remote party has responded to this gateway.
     pub(super) reached: bool,
+    /// True if the caller cancelled the call because it was answered outside this cluster.
+    pub(super) completed_elsewhere: bool,
     pub(super) desired: Option<DesiredLegState>,
     /// The audio sources that were last set in the media plane.
     pub(super) audio_sources: Arc<AudioSources>,
@@ -125,6 +127,7 @@ impl CallLeg {
             tombstoned: false,
             unreachable: false,
             reached: false,
+            completed_elsewhere: false,
             desired: None,
             audio_sources: Arc::default(),
             port: None,

@@ -19,6 +19,8 @@ use super::{
 const QUEUE_HEADER: &str = "X-Cordboard-Queue";
 /// The reason that the cluster gives when it hangs up a leg whose transfer it has accepted.
 const TRANSFERRED: &str = "transferred";
+/// The reason that the cluster gives when it hangs up a leg because another phone took the call.
+const ANSWERED_ELSEWHERE: &str = "answered elsewhere";
 /// The reason that the cluster gives when it rejects a call because the agent exceeded the outbound
 /// call limit.
 const OUTBOUND_LIMIT_REACHED: &str = "the agent has too many calls out";
@@ -273,9 +275,22 @@ impl LegReconciler {
                 if is_new && &*reason == OUTBOUND_LIMIT_REACHED {
                     self.config.metrics.calls_out_refused.inc();
                 }
-                self.end_leg(now_ms, key, v1::EndCause::Ordered, status, &reason);
+                let (status, reason) = match self.is_completed_elsewhere(key) {
+                    true => sip::COMPLETED_ELSEWHERE,
+                    false => (status, &*reason),
+                };
+                self.end_leg(now_ms, key, v1::EndCause::Ordered, status, reason);
             }
         }
+    }
+
+    /// Returns true if a called leg is being hung up because another phone took the call, inside or
+    /// outside this cluster.
+    pub(super) fn is_completed_elsewhere(&self, key: MediaLegId) -> bool {
+        let desired = self.legs.get(&key).and_then(|leg| leg.desired.as_ref());
+        let caller = self.legs.get(&MediaLegId { leg: CALLER_LEG, ..key });
+        matches!(desired, Some(DesiredLegState::Gone { reason, .. }) if &**reason == ANSWERED_ELSEWHERE)
+            || caller.is_some_and(|caller| caller.completed_elsewhere)
     }
 
     /// Makes a call leg hear the audio that the cluster has requested, with two exceptions. Early

@@ -144,11 +144,16 @@ impl LegReconciler {
                 Rang::Ring(ring) => self.ring_invite(ring, placeholder_media),
                 Rang::Dial(dial) => self.first_route_invite(now_ms, key, &dial, placeholder_media),
             };
+            let reason = match self.is_completed_elsewhere(key) {
+                true => sip::COMPLETED_ELSEWHERE,
+                false => (0, "taken over"),
+            };
             return self.endpoint.cancel_foreign_invite(
                 TimestampMs(now_ms),
                 id,
                 invite,
                 &takeover.former_sip,
+                reason,
             );
         }
         let adopted = self.endpoint.adopt(TimestampMs(now_ms), id, &takeover.passport);

@@ -11,6 +11,8 @@ pub(super) struct InboundSipMessage {
     pub(super) invite: Option<Bytes>,
     /// The Retry-After value of a 503 response in seconds, or 0 if absent.
     pub(super) retry_after_seconds: u32,
+    /// True for a CANCEL of a call that was answered elsewhere.
+    pub(super) is_completed_elsewhere: bool,
     /// The reason for refusing the request, if the SIP status does not explain it.
     pub(super) refusal_reason: Option<&'static str>,
 }
@@ -19,6 +21,12 @@ impl InboundSipMessage {
     pub(super) fn new(flow: TransportFlow, head: &MessageHead<'_>) -> Self {
         let is_invite = matches!(head.start, StartLine::Request { method: b"INVITE", .. });
         let invite = is_invite.then(|| Bytes::copy_from_slice(head.bytes));
-        Self { flow, invite, retry_after_seconds: head.retry_after_seconds(), refusal_reason: None }
+        Self {
+            flow,
+            invite,
+            retry_after_seconds: head.retry_after_seconds(),
+            is_completed_elsewhere: head.is_completed_elsewhere(),
+            refusal_reason: None,
+        }
     }
 }

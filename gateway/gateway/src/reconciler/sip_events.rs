@@ -172,6 +172,11 @@ impl LegReconciler {
                     self.on_dtmf(now_ms, key(leg), &digits);
                 }
                 EndpointEffect::Ended { leg, cause, status } => {
+                    if self.inbound.as_ref().is_some_and(|inbound| inbound.is_completed_elsewhere)
+                        && let Some(cancelled) = self.legs.get_mut(&key(leg))
+                    {
+                        cancelled.completed_elsewhere = true;
+                    }
                     if !self.retry_on_next_route(now_ms, key(leg), cause, status) {
                         self.on_leg_ended(key(leg), proto_end_cause(cause), status);
                     }

@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 
 use super::Endpoint;
+use super::failover_cancel::ForeignCancel;
 use super::invite_routing::transport_of;
 use crate::call_leg::InviteAttempt;
 use crate::public_types::{
@@ -17,8 +18,8 @@ use crate::uri::Uri;
 #[derive(Debug)]
 pub(super) struct PendingDnsLookup {
     attempt: InviteAttempt,
-    /// Address of the gateway whose INVITE is to be cancelled, or `None` to send an INVITE.
-    previous_gateway: Option<String>,
+    /// The CANCEL to send for another gateway, or `None` to send an INVITE.
+    cancel: Option<ForeignCancel>,
     transport: Transport,
     deadline: TimestampMs,
 }
@@ -28,7 +29,7 @@ impl Endpoint {
     /// `addresses` must be in the order in which to try them (RFC 3263), and is empty if the lookup
     /// failed. The result is ignored if the leg no longer needs it.
     pub fn resolved(&mut self, now: TimestampMs, leg: LegId, addresses: &[SocketAddr]) {
-        let Some(PendingDnsLookup { attempt: mut plan, previous_gateway, transport, .. }) =
+        let Some(PendingDnsLookup { attempt: mut plan, cancel, transport, .. }) =
             self.pending_lookups.remove(&leg)
         else {
             return self.on_dialog_hop_resolved(now, leg, addresses);
@@ -36,11 +37,11 @@ impl Endpoint {
         let to_flow =
             |remote: &SocketAddr| TransportFlow { transport, remote: *remote, connection: 0 };
         let mut flows = addresses.iter().take(self.core.config.limits.addresses_max).map(to_flow);
-        if let Some(previous_gateway) = previous_gateway {
+        if let Some(cancel) = cancel {
             for (attempt, flow) in (plan.invite.attempt..).zip(flows) {
                 let invite =
                     InviteParams { destination: Some(flow), attempt, ..plan.invite.clone() };
-                self.cancel_as_gateway(now, leg, &invite, &previous_gateway);
+                self.cancel_as_gateway(now, leg, &invite, &cancel);
             }
             return;
         }
@@ -59,14 +60,14 @@ impl Endpoint {
     /// Starts a DNS lookup if the next hop of an outgoing INVITE is a host name, and then returns
     /// `None`. If no lookup is needed, `plan` is returned so that the caller can proceed at once.
     ///
-    /// `previous_gateway` is set when the lookup is for cancelling an INVITE that another gateway
+    /// `cancel` is set when the lookup is for cancelling an INVITE that another gateway
     /// sent before a failover.
     pub(super) fn resolve_next_hop(
         &mut self,
         now: TimestampMs,
         leg: LegId,
         plan: InviteAttempt,
-        previous_gateway: Option<String>,
+        cancel: Option<ForeignCancel>,
     ) -> Option<InviteAttempt> {
         let Some(hop) = self.hop_to_resolve(&plan.invite) else { return Some(plan) };
         let host = hop.host.as_deref().unwrap_or_default().to_ascii_lowercase();
@@ -74,7 +75,7 @@ impl Endpoint {
         if self.pending_lookups.len() >= self.core.config.limits.lookups_max
             || !self.has_room_for_leg()
         {
-            if previous_gateway.is_none() {
+            if cancel.is_none() {
                 self.core.emit(EndpointEffect::Ended {
                     leg,
                     cause: LegEndCause::Unreachable,
@@ -86,7 +87,7 @@ impl Endpoint {
         let deadline = now.plus(self.core.config.dns_timeout_ms);
         self.core.timers.arm(deadline, SipTimerId::DnsLookup(leg));
         self.pending_lookups
-            .insert(leg, PendingDnsLookup { attempt: plan, previous_gateway, transport, deadline });
+            .insert(leg, PendingDnsLookup { attempt: plan, cancel, transport, deadline });
         self.core.emit(EndpointEffect::Resolve {
             leg,
             host,
@@ -119,6 +120,6 @@ impl Endpoint {
 
     /// Drops a pending lookup. Returns whether it was for an outgoing INVITE.
     pub(super) fn cancel_lookup(&mut self, leg: LegId) -> bool {
-        self.pending_lookups.remove(&leg).is_some_and(|lookup| lookup.previous_gateway.is_none())
+        self.pending_lookups.remove(&leg).is_some_and(|lookup| lookup.cancel.is_none())
     }
 }

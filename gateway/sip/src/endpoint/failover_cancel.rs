@@ -5,7 +5,7 @@
 use super::Endpoint;
 use super::outgoing_call::early_dialog;
 use super::shared_endpoint_state::OutgoingRequest;
-use crate::call_leg::InviteAttempt;
+use crate::call_leg::{InviteAttempt, TerminationReason};
 use crate::message_parser::Method;
 use crate::public_types::{
     EndpointEffect, InviteParams, LegEndCause, LegId, SrtpPolicy, TimestampMs,
@@ -13,9 +13,18 @@ use crate::public_types::{
 use crate::transaction::OutgoingRequestPurpose;
 use crate::{leg_tag, message_writer};
 
+/// The details of a CANCEL that is sent on behalf of a failed gateway.
+#[derive(Debug, Clone)]
+pub(super) struct ForeignCancel {
+    /// The `host:port` in the failed gateway's Via header.
+    gateway: String,
+    reason: TerminationReason,
+}
+
 impl Endpoint {
     /// Stops a phone from ringing after a failover, by cancelling the INVITE that the failed
     /// gateway sent. `previous_gateway` is the `host:port` from that gateway's Via header.
+    /// `status` and `reason` go into the Reason header, as in `Endpoint::end`.
     ///
     /// `EndpointEffect::Ended` is emitted immediately, because the 487 response goes to the failed
     /// gateway. The CANCEL is retransmitted until it is answered.
@@ -26,19 +35,18 @@ impl Endpoint {
         leg: LegId,
         invite: InviteParams,
         previous_gateway: &str,
+        (status, reason): (u16, &str),
     ) {
         if self.legs.contains_key(&leg) || self.pending_lookups.contains_key(&leg) {
             // This gateway sent the INVITE itself, so the leg is cancelled in the normal way.
-            let _ = self.end(now, leg, 0, "");
+            let _ = self.end(now, leg, status, reason);
             return;
         }
-        if let Some(attempt) = self.resolve_next_hop(
-            now,
-            leg,
-            InviteAttempt::new(invite),
-            Some(previous_gateway.to_owned()),
-        ) {
-            self.cancel_as_gateway(now, leg, &attempt.invite, previous_gateway);
+        let reason = TerminationReason { status, reason: reason.to_owned() };
+        let cancel = ForeignCancel { gateway: previous_gateway.to_owned(), reason };
+        let attempt = InviteAttempt::new(invite);
+        if let Some(attempt) = self.resolve_next_hop(now, leg, attempt, Some(cancel.clone())) {
+            self.cancel_as_gateway(now, leg, &attempt.invite, &cancel);
         }
         self.core.emit(EndpointEffect::Ended { leg, cause: LegEndCause::Ordered, status: 0 });
     }
@@ -48,16 +56,21 @@ impl Endpoint {
         now: TimestampMs,
         leg: LegId,
         invite: &InviteParams,
-        previous_gateway: &str,
+        cancel: &ForeignCancel,
     ) {
         // The CANCEL must carry the previous gateway's address to match its INVITE.
-        let local_host_port =
-            std::mem::replace(&mut self.core.host_port, previous_gateway.to_owned());
-        self.cancel_all_attempts(now, leg, invite);
+        let local_host_port = std::mem::replace(&mut self.core.host_port, cancel.gateway.clone());
+        self.cancel_all_attempts(now, leg, invite, &cancel.reason);
         self.core.host_port = local_host_port;
     }
 
-    fn cancel_all_attempts(&mut self, now: TimestampMs, leg: LegId, invite: &InviteParams) {
+    fn cancel_all_attempts(
+        &mut self,
+        now: TimestampMs,
+        leg: LegId,
+        invite: &InviteParams,
+        reason: &TerminationReason,
+    ) {
         let Some((target, flow, route)) = self.route_invite(invite) else { return };
         let token = leg_tag::encode(&self.core.keys, leg);
         let invite_parts = self.build_invite_parts(leg, &token, &target, invite, invite.cseq());
@@ -85,7 +98,7 @@ impl Endpoint {
                 continue;
             }
             let mut out = dialog.request("CANCEL", cseq, &self.core.host_port, &branch);
-            message_writer::reason(&mut out, 0, "taken over");
+            message_writer::reason(&mut out, reason.status, &reason.reason);
             let (purpose, bytes) = (OutgoingRequestPurpose::Cancel, message_writer::finish(out));
             let timeout_ms = self.core.config.timers.transaction_timeout_ms();
             self.core.send_request(

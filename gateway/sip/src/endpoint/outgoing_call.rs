@@ -311,7 +311,8 @@ impl Endpoint {
                             self.core.config.limits.routes_max,
                         );
                         self.core.ack(id, &fork, invite_parts.cseq);
-                        self.core.hang_up(now, id, &mut fork, 200, "answered elsewhere");
+                        let (status, reason) = message_writer::COMPLETED_ELSEWHERE;
+                        self.core.hang_up(now, id, &mut fork, status, reason);
                     }
                 }
                 self.core.client_transactions.insert(key, tx);

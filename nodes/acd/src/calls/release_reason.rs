@@ -1,5 +1,7 @@
 //! The reasons for hanging up a leg, with their SIP status codes.
 
+use cluster_version::Feature;
+
 /// The reason why a leg is hung up. The discriminants are stored in snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(i32)]
@@ -49,6 +51,14 @@ impl ReleaseReason {
         ReleaseReason::Done,
         ReleaseReason::CallerBlocked,
     ];
+
+    /// Returns the reason for a ringing phone whose call another agent picks up.
+    pub(crate) fn picked_up(cluster_version: u32) -> Self {
+        match Feature::PickupReason.is_enabled(cluster_version) {
+            true => ReleaseReason::AnsweredElsewhere,
+            false => ReleaseReason::Withdrawn,
+        }
+    }
 
     /// Returns the final SIP status for an unanswered INVITE (RFC 3261 section 21) and the reason
     /// text.

@@ -253,7 +253,8 @@ impl Tenant {
         let CallState::Transferring(transfer) = &mut self.calls[key].state else { return };
         let ringing = std::mem::take(&mut transfer.ringing);
         transfer.remaining_targets.insert(0, (Target::Agent(name), 0));
-        self.stop_ringing_targets(key, &ringing, None, ReleaseReason::Withdrawn, "picked up", out);
+        let release = ReleaseReason::picked_up(self.cluster_version);
+        self.stop_ringing_targets(key, &ringing, None, release, "picked up", out);
         self.calls[key].hops = 0;
         self.try_next_target(key, "busy", out);
     }

@@ -651,7 +651,8 @@ impl Tenant {
             CallState::Waiting => {}
             CallState::ExternalRouting { .. } => self.requeue(key),
             CallState::Offered(_) if Feature::AgentCalls.is_enabled(self.cluster_version) => {
-                self.withdraw_offer(key, ReleaseReason::Withdrawn, "picked up", out);
+                let release = ReleaseReason::picked_up(self.cluster_version);
+                self.withdraw_offer(key, release, "picked up", out);
                 self.requeue(key);
             }
             CallState::Transferring(_)

@@ -371,6 +371,7 @@ impl SipDialogSimulation {
                     leg,
                     InviteParams::to(&ring.contact, media(index)),
                     &takeover.former_sip,
+                    (0, "taken over"),
                 );
                 return self.drain(index, "");
             }

@@ -133,6 +133,7 @@ fn failed_gateway_invite_to_host_name_is_cancelled() {
         LEG,
         invite_to("sip:bob@phone.example"),
         "192.0.2.1:5060",
+        (0, "taken over"),
     );
     harness.drain();
     assert!(matches!(harness.next_effect(), EndpointEffect::Resolve { .. }));

@@ -549,7 +549,13 @@ fn trunk_credentials_survive_failover() {
     let second = previous.expect_sent("INVITE ");
     // The new gateway cancels both the original INVITE and its authenticated retry.
     let mut harness = successor_gateway();
-    harness.endpoint.cancel_foreign_invite(harness.now, RINGING_LEG, ring(), "192.0.2.1:5060");
+    harness.endpoint.cancel_foreign_invite(
+        harness.now,
+        RINGING_LEG,
+        ring(),
+        "192.0.2.1:5060",
+        (0, "taken over"),
+    );
     harness.drain();
     for invite in [&first, &second] {
         let cancel = harness.expect_sent("CANCEL ");

@@ -24,6 +24,7 @@ fn invite_of_failed_gateway_is_cancelled_on_its_behalf() {
         RINGING_LEG,
         invite_to("sip:bob@192.0.2.50:5070"),
         "192.0.2.1:5060",
+        sip::COMPLETED_ELSEWHERE,
     );
     harness.drain();
     let (flow, cancel) =
@@ -33,6 +34,7 @@ fn invite_of_failed_gateway_is_cancelled_on_its_behalf() {
         assert_eq!(field(&cancel, name), field(&invite, name), "{name}");
     }
     assert_eq!(field(&cancel, "CSeq"), "1 CANCEL");
+    assert_eq!(field(&cancel, "Reason"), "SIP;cause=200;text=\"Call completed elsewhere\"");
     harness.expect_ended(RINGING_LEG, LegEndCause::Ordered, 0);
     // The CANCEL is retransmitted, and calling `cancel_foreign_invite` again sends nothing new.
     harness.advance(500);
@@ -42,6 +44,7 @@ fn invite_of_failed_gateway_is_cancelled_on_its_behalf() {
         RINGING_LEG,
         invite_to("sip:bob@192.0.2.50:5070"),
         "192.0.2.1:5060",
+        (0, "taken over"),
     );
     harness.drain();
     harness.expect_nothing_sent();

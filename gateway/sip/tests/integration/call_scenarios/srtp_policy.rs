@@ -236,6 +236,7 @@ fn failover_also_cancels_plain_rtp_fallback_invite() {
         LEG,
         invite_params(SrtpPolicy::Optional, tls(BOB)),
         "192.0.2.1:5060",
+        (0, "taken over"),
     );
     harness.drain();
     let branches = [harness.expect_sent("CANCEL "), harness.expect_sent("CANCEL ")]

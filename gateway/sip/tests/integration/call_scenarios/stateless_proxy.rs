@@ -295,6 +295,7 @@ fn relayed_cancel_and_ack_use_invite_branch() {
         LEG,
         invite_via_path(&path()),
         "192.0.2.1:5060",
+        (0, "taken over"),
     );
     third.drain();
     let (flow, cancel) = third.expect_sent_with_flow("CANCEL ");

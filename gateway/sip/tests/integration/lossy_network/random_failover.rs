@@ -220,6 +220,7 @@ impl FailoverSimulation {
                     leg,
                     self.invites[&leg].clone(),
                     "127.0.0.1:5060",
+                    (0, "taken over"),
                 ),
             }
             self.drain(REPLACEMENT, now, "");
