@@ -18,6 +18,7 @@ mod leg_end_reports;
 mod outbound_calls;
 mod phone_registrations;
 mod sip_events;
+mod stray_requests;
 mod voice_bot_control;
 mod voicemail;
 
@@ -43,6 +44,7 @@ use self::{
     inbound_sip_message::InboundSipMessage,
     leg_end_reports::LegEndReport,
     phone_registrations::SipFlowRegistrations,
+    stray_requests::UnansweredRequests,
     voice_bot_control::AttachedVoiceBot,
     voicemail::ActiveVoicemailRecording,
 };
@@ -168,6 +170,7 @@ pub(crate) struct LegReconciler {
     /// Incoming INVITEs whose call the cluster has not accepted or rejected yet. They are forwarded
     /// if it replies that another gateway owns the call.
     pending_invites: HashMap<MediaLegId, (TransportFlow, Bytes)>,
+    unanswered: UnansweredRequests,
     /// Registrations that depend on a connection or a NAT mapping to this gateway.
     flow_registrations: SipFlowRegistrations,
     legs: HashMap<MediaLegId, CallLeg>,
@@ -228,6 +231,7 @@ impl LegReconciler {
             view,
             inbound: None,
             pending_invites: HashMap::new(),
+            unanswered: UnansweredRequests::default(),
             flow_registrations: SipFlowRegistrations::default(),
             legs: HashMap::new(),
             sync_epochs: BTreeMap::new(),
@@ -278,7 +282,7 @@ impl LegReconciler {
         }
     }
 
-    /// Responds with 481 to a SIP request whose call no gateway owns.
+    /// Responds with 481 to a SIP request whose call leg no gateway holds.
     pub(crate) fn reject_stray(&mut self, now_ms: u64, flow: TransportFlow, bytes: &[u8]) {
         self.endpoint.reject_stray(TimestampMs(now_ms), flow, bytes);
         self.process_effects(now_ms);
@@ -378,6 +382,7 @@ impl LegReconciler {
         self.mark_unreachable_legs(now_ms);
         self.check_first_order_deadlines(now_ms);
         self.adopt_next_batch(now_ms);
+        self.retry_stray_requests(now_ms);
         self.run_trunk_timers(now_ms);
         self.send_nat_keepalives(now_ms);
         if self.endpoint.next_timeout().is_some_and(|due| due.0 <= now_ms) {
@@ -403,6 +408,7 @@ impl LegReconciler {
             batch,
             tombstone,
             failover,
+            self.unanswered.due_ms(),
             first(&self.yielded),
             first(&self.first_order_deadlines),
             trunks,

@@ -49,8 +49,8 @@ const EMERGENCY_LEGS: usize = 64;
 /// Maximum number of datagrams or inbox messages handled between timer checks.
 const BURST_MAX: usize = 128;
 /// Maximum number of concurrent lookups of which gateway owns a call. A SIP message that matches no
-/// local call needs such a lookup. Above the limit, the message is dropped and its sender must
-/// retransmit it.
+/// local call needs such a lookup. Above the limit, the message is dropped until it is
+/// repeated.
 const LOCATING_MAX: usize = 512;
 /// Retry-After value of the 503 responses sent during startup and draining.
 const RETRY_AFTER_SECONDS: u32 = 2;
@@ -326,6 +326,10 @@ impl SipWorker {
                 self.log_refusal(now_ms, flow, bytes, OVERLOAD);
                 self.refuse(flow, &head, retry_after_seconds);
             }
+            // A request over a connection is never retransmitted, and its source cannot be forged.
+            AdmissionVerdict::Drop if flow.transport.is_reliable() => {
+                self.refuse(flow, &head, RETRY_AFTER_SECONDS)
+            }
             AdmissionVerdict::Drop => {}
         }
     }
@@ -389,6 +393,9 @@ impl SipWorker {
         | StatelessProxyAction::Respond { flow, bytes } = action
         {
             self.config.reconciler.metrics.relayed.inc();
+            if let Some(reconciler) = self.reconciler.as_mut() {
+                reconciler.on_message_sent(flow, &bytes);
+            }
             self.io.send(flow, bytes);
         }
     }
@@ -416,12 +423,12 @@ impl SipWorker {
         let Some(reconciler) = self.reconciler.as_mut() else { return };
         match location {
             CallLocation::NotFound => reconciler.reject_stray(now_ms, stray.flow, &stray.bytes),
-            // No shard leader answered. A 481 could end a live call, so send nothing and let the
-            // remote party retransmit.
+            // No shard leader answered. A 481 could end a live call, so wait until the request is
+            // repeated.
             CallLocation::Unknown => {}
-            // The cluster names this gateway as the owner, so the call is still failing over to it.
-            // Drop the message and let the remote party retransmit.
-            CallLocation::Owned { gateway, .. } if gateway == self.config.gateway.id => {}
+            CallLocation::Owned { gateway, .. } if gateway == self.config.gateway.id => {
+                reconciler.on_stray_for_own_call(now_ms, stray)
+            }
             CallLocation::Owned { sip, .. } => {
                 let Ok(remote) = sip.parse::<SocketAddr>() else { return };
                 let flow = TransportFlow { transport: Transport::Udp, remote, connection: 0 };

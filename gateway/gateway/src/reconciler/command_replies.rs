@@ -16,6 +16,7 @@ impl LegReconciler {
         ticket: CommandReplyTag,
         reply: CommandOutcome,
     ) {
+        self.now_ms = now_ms;
         match ticket {
             CommandReplyTag::Offer { call, generation } => {
                 self.on_offer_outcome(now_ms, MediaLegId { call, leg: 1 }, generation, &reply)
@@ -120,7 +121,7 @@ impl LegReconciler {
         self.endpoint.forget_leg(LegId { tenant, call: key.call, leg: key.leg });
         self.set_phase(key, CallLegPhase::Ended);
         self.remove_leg(key);
-        self.io.locate(StraySipMessage { tenant: Some(tenant), call: key.call, flow, bytes });
+        self.locate_stray(StraySipMessage { tenant: Some(tenant), call: key.call, flow, bytes });
     }
 
     /// Answers a phone's REFER according to the cluster's decision about the transfer.

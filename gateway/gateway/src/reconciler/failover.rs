@@ -60,6 +60,10 @@ impl FailoverQueue {
         }
     }
 
+    pub(super) fn contains(&self, call: u64) -> bool {
+        self.orders.contains_key(&call)
+    }
+
     pub(super) fn due_ms(&self) -> Option<u64> {
         (!self.calls.is_empty()).then_some(self.next_ms)
     }
@@ -91,8 +95,7 @@ impl LegReconciler {
             .legs
             .get(&key)
             .is_some_and(|leg| leg.is_active() || leg.owner_epoch >= order.tenure);
-        !is_local
-            && (order.takeover.is_some() || self.failover_queue.orders.contains_key(&order.call))
+        !is_local && (order.takeover.is_some() || self.failover_queue.contains(order.call))
     }
 
     pub(super) fn queue_failover(&mut self, tenant: u32, order: Order) {

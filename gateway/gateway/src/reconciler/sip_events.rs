@@ -152,7 +152,7 @@ impl LegReconciler {
                     self.on_options_response(now_ms, id, status)
                 }
                 EndpointEffect::Stray { tenant, call, flow, bytes } => {
-                    self.io.locate(StraySipMessage { tenant, call, flow, bytes })
+                    self.locate_stray(StraySipMessage { tenant, call, flow, bytes })
                 }
                 EndpointEffect::PresenceSubscribed { id, resource } => {
                     self.io.watch_blf(id, resource)
@@ -315,6 +315,7 @@ impl LegReconciler {
                 true => {}
             }
         }
+        self.on_message_sent(flow, &bytes);
         self.io.send(flow, bytes);
     }
 

@@ -17,6 +17,7 @@ mod monitoring_and_lifecycle;
 mod overload_protection;
 mod rfc4475_torture;
 mod sip_transports;
+mod stray_requests_over_tcp;
 mod test_sip_peer;
 mod trunk_calls;
 mod voice_bots;

@@ -85,6 +85,19 @@ impl Endpoint {
         }
     }
 
+    /// Responds with 500 and Retry-After to a request that was reported as `EndpointEffect::Stray`
+    /// and could not be delivered to the gateway that has its call. Unlike 408 and 481, this
+    /// status does not end the dialog (RFC 5057 5.1).
+    pub fn reject_undeliverable(&mut self, flow: TransportFlow, bytes: &[u8]) {
+        if let ParsedMessage::Request(request) =
+            message_parser::parse(bytes, flow, &self.core.config.limits)
+            && request.method != Method::Ack
+        {
+            let seconds = self.core.config.retry_after_seconds.to_string();
+            self.core.respond_stateless(&request.template, 500, &[("Retry-After", &seconds)]);
+        }
+    }
+
     /// Acknowledges a 2xx response to an INVITE for which this gateway has no transaction. This
     /// happens if the response is late or the gateway that sent the INVITE has failed. If the 2xx
     /// would start an unwanted call, a BYE follows the ACK.
