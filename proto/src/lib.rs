@@ -3,7 +3,9 @@
 //! The `.proto` files are the documentation and use the terms of `docs/glossary.md`. The messages
 //! are re-exported from the `api_types` crate, which code without gRPC can use directly.
 
-pub use api_types::{DESCRIPTORS, SOUND_FILE_BYTES_MAX, with_plus_sign, without_separators};
+pub use api_types::{
+    DESCRIPTORS, MEDIA_CONNECT_TIMEOUT_MS, SOUND_FILE_BYTES_MAX, with_plus_sign, without_separators,
+};
 
 /// Version 1 of every message and service.
 #[allow(missing_docs, clippy::all, clippy::pedantic)]

@@ -177,6 +177,9 @@ features! {
     /// A phone whose ringing call is picked up by a colleague is told that the call was answered
     /// elsewhere, so that it lists no missed call.
     PickupReason = 14,
+    /// A WebRTC phone has answered only when its media has connected. An agent whose media fails
+    /// becomes not ready, and the call returns to its queue.
+    MediaConnectCheck = 14,
 }
 
 impl Feature {

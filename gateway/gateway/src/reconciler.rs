@@ -21,6 +21,7 @@ mod sip_events;
 mod stray_requests;
 mod voice_bot_control;
 mod voicemail;
+mod webrtc_connection;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, VecDeque},
@@ -47,6 +48,7 @@ use self::{
     stray_requests::UnansweredRequests,
     voice_bot_control::AttachedVoiceBot,
     voicemail::ActiveVoicemailRecording,
+    webrtc_connection::{WebrtcDeadlines, WebrtcState},
 };
 use crate::{
     cluster_config::ClusterConfigView,
@@ -203,6 +205,7 @@ pub(crate) struct LegReconciler {
     /// The legs that this gateway took over in a failover, each with a deadline for its phone to
     /// respond. After the deadline, the other parties hear music.
     reachability_deadlines: VecDeque<(u64, MediaLegId)>,
+    webrtc_deadlines: WebrtcDeadlines,
     /// The new calls that the cluster has accepted, as (deadline, leg, generation). If the cluster
     /// has sent no desired state for a call by its deadline, the call is reported as lost.
     first_order_deadlines: VecDeque<(u64, MediaLegId, u32)>,
@@ -246,6 +249,7 @@ impl LegReconciler {
             failover_queue: FailoverQueue::default(),
             yielded: VecDeque::new(),
             reachability_deadlines: VecDeque::new(),
+            webrtc_deadlines: WebrtcDeadlines::default(),
             first_order_deadlines: VecDeque::new(),
             uncertain_leases: BTreeSet::new(),
             dtmf_batches: Vec::new(),
@@ -363,6 +367,9 @@ impl LegReconciler {
                 }
             }
             MediaEvent::RtpResumed { key } => self.mark_reachable(now_ms, key),
+            MediaEvent::WebrtcConnection { key, connected } => {
+                self.on_webrtc_connection(now_ms, key, connected)
+            }
         }
     }
 
@@ -380,6 +387,7 @@ impl LegReconciler {
         self.expire_queued_ends(now_ms);
         self.close_yielded(now_ms);
         self.mark_unreachable_legs(now_ms);
+        self.end_unconnected_legs(now_ms);
         self.check_first_order_deadlines(now_ms);
         self.adopt_next_batch(now_ms);
         self.retry_stray_requests(now_ms);
@@ -409,6 +417,7 @@ impl LegReconciler {
             tombstone,
             failover,
             self.unanswered.due_ms(),
+            self.webrtc_deadlines.due_ms(),
             first(&self.yielded),
             first(&self.first_order_deadlines),
             trunks,
@@ -467,6 +476,7 @@ impl LegReconciler {
     fn remove_leg(&mut self, key: MediaLegId) {
         self.stop_bot(key);
         self.pending_invites.remove(&key);
+        self.webrtc_deadlines.remove(key);
         self.recordings.remove(&key);
         if let Some(leg) = self.legs.remove(&key) {
             if leg.port.is_some() {
@@ -530,7 +540,11 @@ impl LegReconciler {
             leg.answered && leg.answered_ms + media::SHORT_LEG_MS <= self.now_ms;
         let known = leg.acceptance != LegAcceptanceStatus::Unknown;
         let moved_to = leg.redirect_contacts.take().map_or_else(Vec::new, |moved_to| *moved_to);
-        let cause = leg.cause.unwrap_or(cause);
+        let cause = match (leg.cause.unwrap_or(cause), leg.webrtc) {
+            // The agent gave up waiting for audio, which is not the same as declining the call.
+            (v1::EndCause::Hangup, WebrtcState::AnswerHeld) => v1::EndCause::NoMedia,
+            (cause, _) => cause,
+        };
         let had_port = leg.port.take().is_some();
         (leg.outbound, leg.trunk_slot) = (None, None);
         if had_port {

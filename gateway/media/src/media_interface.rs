@@ -253,6 +253,14 @@ pub enum MediaEvent {
         /// The leg that receives RTP again.
         key: MediaLegId,
     },
+    /// A browser's media connection has been established or lost. It is established while the leg
+    /// has SRTP keys from DTLS and the browser's ICE consent is current.
+    WebrtcConnection {
+        /// The browser's leg.
+        key: MediaLegId,
+        /// True if the connection is established.
+        connected: bool,
+    },
     /// An announcement that was started with `notify` set has played to its end.
     AnnouncementFinished {
         /// The leg on which the announcement played.
@@ -277,6 +285,7 @@ impl MediaEvent {
             MediaEvent::Digit { key, .. }
             | MediaEvent::RtpTimeout { key, .. }
             | MediaEvent::RtpResumed { key }
+            | MediaEvent::WebrtcConnection { key, .. }
             | MediaEvent::AnnouncementFinished { key, .. }
             | MediaEvent::QualityReport { key, .. } => *key,
         }

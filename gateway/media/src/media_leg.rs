@@ -58,6 +58,8 @@ pub(crate) struct MediaLeg {
     srtp: Option<Box<SrtpSession>>,
     /// The ICE and DTLS state, if the remote party is a browser.
     pub(crate) webrtc: Option<Box<WebrtcSession>>,
+    /// The state in the last `WebrtcConnection` event.
+    pub(crate) reported_connected: bool,
     /// The recorder of the remote party's audio.
     pub(crate) recorder: Option<Box<LegAudioRecorder>>,
     /// The ID of the most recent announcement, and whether to emit `AnnouncementFinished` when it
@@ -137,6 +139,7 @@ impl MediaLeg {
             decoders: [None, None],
             srtp: None,
             webrtc: None,
+            reported_connected: false,
             recorder: None,
             last_announcement: None,
             digits: DtmfDetector::default(),
@@ -243,7 +246,7 @@ impl MediaLeg {
     }
 
     /// Returns whether sending is allowed. A browser requires SRTP keys and current ICE consent.
-    fn may_send(&self) -> bool {
+    pub(crate) fn may_send(&self) -> bool {
         self.webrtc.as_ref().is_none_or(|browser| self.srtp.is_some() && browser.has_consent())
     }
 

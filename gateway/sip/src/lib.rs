@@ -45,7 +45,7 @@ mod transaction;
 mod uri;
 mod worker_routing;
 
-pub use endpoint::{Endpoint, RegisteredPhone, VOICEMAIL_PREFIX};
+pub use endpoint::{Endpoint, RECONNECT_TIMEOUT_MS, RegisteredPhone, VOICEMAIL_PREFIX};
 pub use endpoint_config::{EndpointConfig, SipLimits, SipTimers};
 pub use message_head::{MessageHead, StartLine, caller_of, user_of};
 pub use message_redaction::{TransactionInfo, is_call_related, redact, transaction_info};

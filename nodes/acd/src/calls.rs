@@ -20,6 +20,7 @@ mod consultations;
 mod dtmf_dispatch;
 mod in_call_star_codes;
 mod leg_orders;
+mod media_connection;
 pub(crate) mod phone_requests;
 mod release_reason;
 mod static_contact_calls;
@@ -341,6 +342,7 @@ impl Tenant {
                 .expect("the leg exists after its dialog state is stored")
                 .answered = true;
         }
+        self.wait_for_media(key, leg);
         Ok(CommandAccepted)
     }
 
@@ -423,13 +425,11 @@ impl Tenant {
             CallState::Transferring(_) => self.target_failed(key, leg, cause, moved_to, out),
             CallState::Talking(_) if leg == caller => {
                 let ended_by = call.caller_side_name(cause);
-                self.end_call(
-                    key,
-                    CallOutcome::Completed,
-                    ended_by,
-                    ReleaseReason::OtherSideEnded,
-                    out,
-                );
+                let outcome = match cause {
+                    EndCause::NoMedia => CallOutcome::Failed,
+                    _ => CallOutcome::Completed,
+                };
+                self.end_call(key, outcome, ended_by, ReleaseReason::OtherSideEnded, out);
             }
             CallState::Talking(conversation) if conversation.leg == leg => {
                 self.party_left(key, cause, out)
@@ -446,6 +446,9 @@ impl Tenant {
                 panic!("a waiting call has only the caller's leg")
             }
             CallState::Ended { .. } => panic!("every leg of an ended call is already released"),
+        }
+        if let Some(agent) = ended.party.as_deref().filter(|_| cause == EndCause::NoMedia) {
+            self.pause_agent_without_audio(agent, out);
         }
         self.calls.drop_call_without_legs(key);
         Ok(CommandAccepted)
@@ -470,6 +473,7 @@ impl Tenant {
             }
             EndCause::Unreachable
             | EndCause::Media
+            | EndCause::NoMedia
             | EndCause::Ordered
             | EndCause::Failed
             | EndCause::Lost
@@ -626,7 +630,7 @@ pub(crate) fn final_prompt_outcome(done: bool) -> CallOutcome {
 /// Returns the `ended_by` value of a CDR: "system" for a failure, otherwise `party`.
 pub(crate) fn ending_party(cause: EndCause, party: &'static str) -> &'static str {
     match cause {
-        EndCause::Media | EndCause::Failed | EndCause::Lost => "system",
+        EndCause::Media | EndCause::NoMedia | EndCause::Failed | EndCause::Lost => "system",
         EndCause::Hangup
         | EndCause::Cancelled
         | EndCause::Busy

@@ -63,6 +63,12 @@ pub(crate) fn check(command: &Kind, cluster_version: u32) -> Result<(), CommandR
         Kind::EndLeg(request) if request.cause() == EndCause::Unspecified => {
             invalid("EndLeg requires a cause")
         }
+        Kind::EndLeg(request)
+            if request.cause() == EndCause::NoMedia
+                && !Feature::MediaConnectCheck.is_enabled(cluster_version) =>
+        {
+            invalid("the end cause requires a newer cluster version")
+        }
         Kind::ChangeMessage(request) if request.state() == MessageState::Unspecified => {
             invalid("ChangeMessage requires a state")
         }

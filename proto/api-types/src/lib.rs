@@ -67,5 +67,9 @@ pub const SOUND_FILE_BYTES_MAX: usize = 200 << 20;
 /// The inter-digit timeout in milliseconds: the pause after a DTMF key that ends a caller's entry.
 pub const INTER_DIGIT_TIMEOUT_MS: u64 = 3_000;
 
+/// The time that a WebRTC phone has to complete ICE and DTLS. The gateway then hangs up, and the
+/// shard keeps the call's ring timeout from expiring first.
+pub const MEDIA_CONNECT_TIMEOUT_MS: u64 = 10_000;
+
 /// The encoded `FileDescriptorSet` of all `.proto` files, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use media::AudioSources;
 use proto::v1;
 
-use super::outbound_calls::OutboundCallAttempt;
+use super::{outbound_calls::OutboundCallAttempt, webrtc_connection::WebrtcState};
 use crate::{observability::metrics::CallLegPhase, trunks::TrunkCallSlot};
 
 /// The `owner_epoch` of a call that is still on the gateway that first received it and has never
@@ -89,6 +89,7 @@ pub(super) struct CallLeg {
     /// The audio sources that were last set in the media plane.
     pub(super) audio_sources: Arc<AudioSources>,
     pub(super) port: Option<u16>,
+    pub(super) webrtc: WebrtcState,
     /// The number of the leg, within the same call, to which this leg's early media is played. It
     /// is 0 if there is none.
     pub(super) early_media_listener: u32,
@@ -131,6 +132,7 @@ impl CallLeg {
             desired: None,
             audio_sources: Arc::default(),
             port: None,
+            webrtc: WebrtcState::Disconnected,
             early_media_listener: 0,
             cause: None,
             redirect_contacts: None,

@@ -361,6 +361,7 @@ impl LegReconciler {
             (leg.answered, leg.answered_ms) = (true, now_ms);
         }
         self.set_phase(key, CallLegPhase::Answered);
+        self.await_webrtc(now_ms, id);
         true
     }
 

@@ -249,6 +249,8 @@ impl LegReconciler {
         if let Some(media) = self.endpoint.remote_media(id).cloned() {
             self.connect_media(id, &media);
         }
+        // A browser may first have to reconnect its WebSocket.
+        self.await_webrtc(now_ms + sip::RECONNECT_TIMEOUT_MS, id);
         if self.endpoint.reoffer(TimestampMs(now_ms), id, media).is_err() {
             self.on_leg_ended(key, v1::EndCause::Lost, 0);
         }

@@ -12,7 +12,7 @@ use sip::{
 
 use super::{
     CallLegPhase, GatewayDrainState, LegAcceptanceStatus, LegReconciler, StraySipMessage,
-    desired_leg_state::CALLER_LEG,
+    WebrtcState, desired_leg_state::CALLER_LEG,
 };
 use crate::{
     dns::SipHost,
@@ -403,10 +403,24 @@ impl LegReconciler {
         }
         let Some(leg) = self.legs.get_mut(&key).filter(|leg| leg.is_active()) else { return };
         (leg.answered, leg.answered_ms) = (true, now_ms);
-        let (generation, owner_epoch) = (leg.generation, leg.owner_epoch);
         self.on_outbound_answered(key);
         self.set_phase(key, CallLegPhase::Answered);
         self.connect_media(id, media);
+        if self.await_webrtc(now_ms, id) {
+            if let Some(leg) = self.legs.get_mut(&key) {
+                leg.webrtc = WebrtcState::AnswerHeld;
+            }
+            self.submit_dialog_state(id, dialog_state, CommandUrgency::Urgent);
+        } else {
+            self.submit_answer(id, dialog_state);
+        }
+        self.reconcile(now_ms, key);
+    }
+
+    /// Reports to the cluster that an outbound leg has been answered.
+    pub(super) fn submit_answer(&mut self, id: LegId, dialog_state: Vec<u8>) {
+        let Some(leg) = self.legs.get(&key(id)) else { return };
+        let (generation, owner_epoch) = (leg.generation, leg.owner_epoch);
         let command = Kind::AnswerLeg(v1::AnswerLeg {
             call: id.call,
             leg: id.leg,
@@ -415,13 +429,16 @@ impl LegReconciler {
         });
         let ticket = CommandReplyTag::Answer { call: id.call, leg: id.leg, generation };
         self.submit(id.tenant, command, CommandUrgency::Urgent, Some(ticket));
-        self.reconcile(now_ms, key);
     }
 
     /// Sends a leg's updated SIP dialog state to the cluster, which stores it for failover. This is
     /// not urgent, so the command may be batched.
     fn on_confirmed(&mut self, now_ms: u64, id: LegId, dialog_state: Vec<u8>) {
         self.mark_reachable(now_ms, key(id));
+        self.submit_dialog_state(id, dialog_state, CommandUrgency::Deferred);
+    }
+
+    fn submit_dialog_state(&mut self, id: LegId, dialog_state: Vec<u8>, urgency: CommandUrgency) {
         let Some(leg) = self.legs.get(&key(id)).filter(|leg| leg.is_active()) else { return };
         let owner_epoch = leg.owner_epoch;
         let command = Kind::ConfirmLeg(v1::ConfirmLeg {
@@ -430,7 +447,7 @@ impl LegReconciler {
             passport: dialog_state,
             tenure: owner_epoch,
         });
-        self.submit(id.tenant, command, CommandUrgency::Deferred, None);
+        self.submit(id.tenant, command, urgency, None);
     }
 
     /// Applies a changed SDP. Reports hold and resume by an agent's phone to the cluster, which

@@ -10,7 +10,7 @@ use super::MediaEventLoop;
 use super::leg_socket::LegSocket;
 use crate::leg_table::LegWithSocket;
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
-use crate::media_interface::MediaLegId;
+use crate::media_interface::{MediaEvent, MediaLegId};
 use crate::webrtc::DtlsHandshakeOutput;
 
 /// The maximum number of DTLS datagrams that wait to be processed. Further ones are dropped, and
@@ -72,12 +72,13 @@ impl MediaEventLoop {
             return;
         };
         let now = self.instant(now_ms);
-        let Ok((_, open_leg)) = self.leg_table.find_open_mut(key) else { return };
+        let Ok((index, open_leg)) = self.leg_table.find_open_mut(key) else { return };
         let Some(browser) = &mut open_leg.leg.webrtc else { return };
         match browser.handle_dtls((now_ms, now), from, &datagram, &self.context.identity) {
             Some(output) => apply_handshake_output(open_leg, from, output, &self.context.counters),
             None => self.count(MediaCounter::ChecksRefused),
         }
+        self.report_connection(index);
     }
 
     /// Runs the ICE consent and DTLS timers of a browser leg, and sends any DTLS retransmissions
@@ -91,6 +92,19 @@ impl MediaEventLoop {
             open_leg.leg.remote_party.as_ref().and_then(|party| party.latch.destination())
         {
             apply_handshake_output(open_leg, address, output, &self.context.counters);
+        }
+        self.report_connection(index);
+    }
+
+    /// Emits an event if a browser's connection state has changed. If the event channel is full,
+    /// the next periodic check tries again, because the call depends on this event.
+    fn report_connection(&mut self, index: u32) {
+        let Some(LegWithSocket { leg, .. }) = self.leg_table.get_mut(index) else { return };
+        let (key, connected) = (leg.key, leg.may_send());
+        if connected != leg.reported_connected
+            && self.context.events.try_send(MediaEvent::WebrtcConnection { key, connected }).is_ok()
+        {
+            leg.reported_connected = connected;
         }
     }
 

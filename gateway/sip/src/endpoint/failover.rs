@@ -29,7 +29,7 @@ const CSEQ_GAP: u32 = 10_000;
 
 /// Time after a gateway failover for which the remote party may be unreachable before its call leg
 /// is ended.
-pub(super) const RECONNECT_TIMEOUT_MS: u64 = 25_000;
+pub const RECONNECT_TIMEOUT_MS: u64 = 25_000;
 /// The Unix time from which CSeq numbers are derived after a failover. A gateway that takes over a
 /// dialog raises its CSeq to at least the number of `CSEQ_STEP_MS` intervals since this time.
 ///

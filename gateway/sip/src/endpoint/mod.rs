@@ -40,6 +40,7 @@ mod unsolicited_mwi;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use self::blf_mwi_subscriptions::VOICEMAIL_PREFIX;
+pub use self::failover::RECONNECT_TIMEOUT_MS;
 use self::registrar::PendingRegister;
 use self::registration_client::ClientRegistration;
 use self::shared_endpoint_state::SharedEndpointState;

@@ -17,7 +17,12 @@ pub(crate) enum MissedOfferReason {
     Busy,
     Rejected,
     Unreachable,
+    /// The agent answered in a browser whose media did not connect.
+    NoMedia,
 }
+
+/// The not-ready reason of an agent whose media failed.
+const NO_AUDIO: &str = "no-audio";
 
 impl Tenant {
     /// Updates an agent's state after they missed an offered call, according to the queue's
@@ -40,6 +45,7 @@ impl Tenant {
             MissedOfferReason::Busy => ("busy", Some(policy.busy_ms())),
             MissedOfferReason::Rejected => ("rejected", Some(policy.busy_ms())),
             MissedOfferReason::Unreachable => ("unreachable", Some(policy.unreachable_ms())),
+            MissedOfferReason::NoMedia => (NO_AUDIO, None),
         };
         let rona_max = policy.document.rona_max;
         let agent = &mut self.agents[key];
@@ -75,6 +81,23 @@ impl Tenant {
             pending => pending.into(),
         };
         self.set_presence(key, presence, reason, id, Some(call), out);
+    }
+
+    /// Makes an agent not ready after their phone's media has failed, because the next call would
+    /// fail too. A break or logout that the agent chose stays in effect, and nothing changes while
+    /// another of the agent's phones rings.
+    pub(crate) fn pause_agent_without_audio(&mut self, name: &str, out: &mut StateMachineOutput) {
+        let Ok(key) = self.agents.agent_key(name) else { return };
+        let agent = &self.agents[key];
+        let stays_away = *agent.after_call() != AfterCallState::Ready
+            || matches!(
+                agent.presence(),
+                AgentPresence::LoggedOut | AgentPresence::NotReady { until: None, .. }
+            );
+        if !stays_away && agent.reserved_call().is_none() {
+            let not_ready = AfterCallState::NotReady { reason: NO_AUDIO.into() };
+            self.stop_taking_calls(key, not_ready, NO_AUDIO, out);
+        }
     }
 
     /// Assigns a call to the agent, or updates the stage of an assigned call.

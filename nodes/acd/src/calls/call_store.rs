@@ -246,14 +246,14 @@ impl CallStore {
         key: CallKey,
         number: u32,
         desired: DesiredLegState,
-        supports_failover: bool,
+        save_for_cancel: bool,
     ) {
         self.revision += 1;
 
         let leg = self.rows[key].leg_mut(number).expect("the leg whose state is set exists");
         let was_ringing = leg.is_ringing() && matches!(desired, DesiredLegState::Released { .. });
         let previous = std::mem::replace(&mut leg.desired, desired);
-        if supports_failover && was_ringing && !leg.answered {
+        if save_for_cancel && was_ringing && !leg.answered {
             leg.cancelled_invite = Some(Box::new(previous));
         }
         leg.revision = self.revision;

@@ -38,8 +38,10 @@ impl Tenant {
     /// Sets the desired state of a leg. Only the final state is sent to the gateway, once the
     /// current command has been applied.
     pub(crate) fn set_leg_state(&mut self, key: CallKey, number: u32, desired: DesiredLegState) {
-        let supports_failover = Feature::GatewayFailover.is_enabled(self.cluster_version);
-        self.calls.set_leg_state(key, number, desired, supports_failover);
+        // After a failover, a phone that has already answered needs a BYE instead of a CANCEL.
+        let save_for_cancel = Feature::GatewayFailover.is_enabled(self.cluster_version)
+            && !self.awaits_media(key, number);
+        self.calls.set_leg_state(key, number, desired, save_for_cancel);
     }
 
     pub(crate) fn release_leg(&mut self, key: CallKey, number: u32, release: ReleaseReason) {

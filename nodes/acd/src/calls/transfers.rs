@@ -264,6 +264,6 @@ pub(crate) fn transfer_result(miss: MissedOfferReason) -> &'static str {
     match miss {
         MissedOfferReason::NoAnswer => "no-answer",
         MissedOfferReason::Busy | MissedOfferReason::Rejected => "busy",
-        MissedOfferReason::Unreachable => "unreachable",
+        MissedOfferReason::Unreachable | MissedOfferReason::NoMedia => "unreachable",
     }
 }

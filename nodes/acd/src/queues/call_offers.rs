@@ -473,6 +473,7 @@ pub(crate) fn miss_reason(cause: EndCause) -> MissedOfferReason {
     match cause {
         EndCause::NoAnswer => MissedOfferReason::NoAnswer,
         EndCause::Busy => MissedOfferReason::Busy,
+        EndCause::NoMedia => MissedOfferReason::NoMedia,
         EndCause::Rejected | EndCause::Moved | EndCause::Hangup | EndCause::Cancelled => {
             MissedOfferReason::Rejected
         }

@@ -78,8 +78,14 @@ pub(crate) const INTERNAL_COMMAND_ERROR: &str =
     "this command is internal to the cluster; clients cannot submit it";
 
 /// The leg end causes that indicate a failure, so that the call's trace is exported.
-const FAILURE_CAUSES: [EndCause; 5] =
-    [EndCause::NoAnswer, EndCause::Unreachable, EndCause::Media, EndCause::Failed, EndCause::Lost];
+const FAILURE_CAUSES: [EndCause; 6] = [
+    EndCause::NoAnswer,
+    EndCause::Unreachable,
+    EndCause::Media,
+    EndCause::NoMedia,
+    EndCause::Failed,
+    EndCause::Lost,
+];
 
 type CommandKey = (u64, u64);
 

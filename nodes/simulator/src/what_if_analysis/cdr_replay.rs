@@ -100,7 +100,7 @@ fn agent_names(documents: &[Document]) -> impl Iterator<Item = &str> {
 
 /// Not-ready reasons that the ACD sets automatically. They are not replayed as breaks, because they
 /// might not occur with a different routing configuration.
-const SYSTEM_NOT_READY_REASONS: [&str; 4] = ["rona", "busy", "rejected", "unreachable"];
+const SYSTEM_NOT_READY_REASONS: [&str; 5] = ["rona", "busy", "rejected", "unreachable", "no-audio"];
 
 /// Time after an unsuccessful call within which the same caller's next call counts as a redial.
 pub const REDIAL_WINDOW_MS: u64 = 3_600_000;

@@ -381,8 +381,11 @@ impl RandomScenario {
             Failed,
             Lost,
             Moved,
+            NoMedia,
         ];
-        *self.rng.choice(&causes).expect("the list of causes is not empty")
+        let has_no_media = Feature::MediaConnectCheck.is_enabled(self.tenant.cluster_version);
+        let causes = &causes[..causes.len() - usize::from(!has_no_media)];
+        *self.rng.choice(causes).expect("the list of causes is not empty")
     }
 
     pub(super) fn text(&mut self, texts: &[&str]) -> String {
