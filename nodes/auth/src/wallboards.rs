@@ -19,6 +19,11 @@ const NAME_PREFIX: &str = "tv:";
 
 /// Returns the link ID in a wallboard token, without verifying the token.
 pub(crate) fn link_id(token: &str) -> Option<u64> {
+    // A session token starts with the agent's name, which may look like a wallboard token. Only
+    // session tokens contain a colon.
+    if token.contains(':') {
+        return None;
+    }
     let (id, _) = token.strip_prefix(TOKEN_PREFIX)?.split_once('-')?;
     u64::from_str_radix(id, 16).ok()
 }
@@ -107,5 +112,21 @@ impl Authenticator {
             |by: &str| snapshot.find(by).map(|document| document.title.clone()).unwrap_or_default();
         let current = snapshot.desk_displays.notices(&user.tenant, user.team(), now_ms);
         current.into_iter().map(|notice| (notice.clone(), title(&notice.by))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn session_of_an_agent_named_like_a_link_is_not_a_wallboard() {
+        let keys = TokenSigningKeys::derive(&[7; 32]);
+        let link = keys.wallboard_token(&Screen { id: 1, ..Screen::default() });
+        assert_eq!(link_id(&link), Some(1));
+        for name in ["tv-1-x", "tv-abc-", &link] {
+            let claims = SessionClaims::new(name, 0, 0).expect("random bytes are available");
+            assert_eq!(link_id(&keys.sign(&claims, &Document::default())), None, "{name}");
+        }
     }
 }
