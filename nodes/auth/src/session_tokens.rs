@@ -113,15 +113,8 @@ impl TokenSigningKeys {
 
     /// Returns whether the token is signed for this agent and the agent's current password.
     pub(crate) fn verify(&self, token: &str, claims: &SessionClaims, document: &Document) -> bool {
-        let Some((text, signature_given)) = token.rsplit_once(':') else { return false };
-        let octets = (0..signature_given.len())
-            .step_by(2)
-            .map(|at| u8::from_str_radix(signature_given.get(at..at + 2)?, 16).ok());
-        let signature_given: Option<Vec<u8>> = octets.collect();
-        text == claims.text()
-            && signature_given.is_some_and(|signature_given| {
-                self.mac(text, document).verify_slice(&signature_given).is_ok()
-            })
+        // Only the exact spelling is valid, because the desk's rate limits are per token.
+        constant_time_eq(self.sign(claims, document).as_bytes(), token.as_bytes())
     }
 
     /// Returns the HMAC of a text in hexadecimal.
@@ -224,6 +217,8 @@ mod tests {
         );
         assert_eq!(SessionClaims::parse(&token), Some(claims.clone()));
         assert!(keys.verify(&token, &claims, &anna));
+        let (text, signature) = token.rsplit_once(':').expect("the token has a signature");
+        assert!(!keys.verify(&format!("{text}:{}", signature.to_uppercase()), &claims, &anna));
         assert!(!TokenSigningKeys::derive(&[8; 32]).verify(&token, &claims, &anna));
         assert!(
             !keys.verify(&token, &claims, &self::anna("another")),

@@ -2,10 +2,10 @@
 //! browsers. A metric counts the rejections by limit name, and `docs/limits.md` lists the limits.
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, HashSet},
     hash::{BuildHasher as _, RandomState},
-    net::IpAddr,
-    sync::{Arc, Mutex, PoisonError},
+    net::{IpAddr, Ipv6Addr},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
 
@@ -15,7 +15,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 const CONNECTIONS_MAX: usize = 20_000;
 /// Maximum number of concurrent API requests from all clients.
 const REQUESTS_MAX: usize = 1_024;
-/// Maximum requests in ten seconds per session, or per IP address for clients without a session.
+/// Maximum requests in ten seconds per session. The same limit applies per IP address to requests
+/// without a session, and to requests with a token that no node has accepted.
 const REQUESTS_PER_SESSION_MAX: u32 = 200;
 /// Maximum login attempts per user name in one minute.
 const LOG_INS_PER_NAME_MAX: u32 = 10;
@@ -65,7 +66,14 @@ pub(crate) struct ClientLimits {
     requests: Arc<Semaphore>,
     /// Hashes user names and session tokens, so that they are never stored.
     hasher: RandomState,
+    /// The session tokens that a node has accepted. Only these get a rate limit of their own,
+    /// because a client can invent any number of other tokens.
+    valid_tokens: Mutex<HashSet<u64>>,
     sessions: RateLimiter,
+    /// Counts the requests with other tokens by IP address.
+    unknown_tokens: RateLimiter,
+    /// Counts the requests that need no session by IP address.
+    anonymous: RateLimiter,
     names: RateLimiter,
     addresses: RateLimiter,
     open_tabs: Arc<Mutex<HashMap<u64, u32>>>,
@@ -77,7 +85,10 @@ impl Default for ClientLimits {
             connections: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
             requests: Arc::new(Semaphore::new(REQUESTS_MAX)),
             hasher: RandomState::new(),
+            valid_tokens: Mutex::default(),
             sessions: RateLimiter::new(REQUESTS_PER_SESSION_MAX, REQUEST_WINDOW),
+            unknown_tokens: RateLimiter::new(REQUESTS_PER_SESSION_MAX, REQUEST_WINDOW),
+            anonymous: RateLimiter::new(REQUESTS_PER_SESSION_MAX, REQUEST_WINDOW),
             names: RateLimiter::new(LOG_INS_PER_NAME_MAX, LOGIN_WINDOW),
             addresses: RateLimiter::new(LOG_INS_PER_ADDRESS_MAX, LOGIN_WINDOW),
             open_tabs: Arc::default(),
@@ -91,22 +102,67 @@ impl ClientLimits {
         Arc::clone(&self.connections).try_acquire_owned().map_err(|_| ClientLimitKind::Connections)
     }
 
-    /// Admits an API request if both the client's rate limit and the server's concurrency limit
-    /// allow it. `client` is a session token or an IP address. Hold the returned permit until the
-    /// request ends.
-    pub(crate) fn acquire_request(
+    /// Counts a request against the rate limit of its session or IP address. If the result is an
+    /// `UnknownToken`, pass it to `confirm_token` once a node has accepted the request.
+    pub(crate) fn check_rate(
         &self,
-        client: &str,
-    ) -> Result<OwnedSemaphorePermit, ClientLimitKind> {
-        if !self.sessions.allow(self.hasher.hash_one(client)) {
-            return Err(ClientLimitKind::SessionRequests);
+        token: Option<&str>,
+        address: IpAddr,
+    ) -> Result<Option<UnknownToken>, ClientLimitKind> {
+        let address = self.address_key(address);
+        let (is_allowed, unknown) = match token.map(|token| self.hasher.hash_one(token)) {
+            None => (self.anonymous.allow(address), None),
+            Some(token) if self.valid_tokens().contains(&token) => {
+                (self.sessions.allow(token), None)
+            }
+            Some(token) => {
+                (self.unknown_tokens.allow(address), Some(UnknownToken { token, address }))
+            }
+        };
+        if is_allowed { Ok(unknown) } else { Err(ClientLimitKind::SessionRequests) }
+    }
+
+    /// Records that a node has accepted a token. The request no longer counts against its IP
+    /// address, because all agents of a company may share that address.
+    pub(crate) fn confirm_token(&self, UnknownToken { token, address }: UnknownToken) {
+        self.unknown_tokens.refund(address);
+        self.add_valid_token(token);
+    }
+
+    /// Records a session token that a node has just issued.
+    pub(crate) fn add_issued_token(&self, token: &str) {
+        self.add_valid_token(self.hasher.hash_one(token));
+    }
+
+    fn add_valid_token(&self, token: u64) {
+        let mut valid = self.valid_tokens();
+        if valid.len() >= TRACKED_KEYS_MAX {
+            valid.clear();
         }
+        valid.insert(token);
+    }
+
+    fn valid_tokens(&self) -> MutexGuard<'_, HashSet<u64>> {
+        self.valid_tokens.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the key for a client's address. An IPv6 client can choose any address in its /64
+    /// network, so that network counts as one address.
+    fn address_key(&self, address: IpAddr) -> u64 {
+        self.hasher.hash_one(match address.to_canonical() {
+            IpAddr::V6(ip) => IpAddr::V6(Ipv6Addr::from_bits(ip.to_bits() & (u128::MAX << 64))),
+            ip @ IpAddr::V4(_) => ip,
+        })
+    }
+
+    /// Acquires a slot for an API request. Hold the permit until the request ends.
+    pub(crate) fn acquire_request(&self) -> Result<OwnedSemaphorePermit, ClientLimitKind> {
         Arc::clone(&self.requests).try_acquire_owned().map_err(|_| ClientLimitKind::Requests)
     }
 
     /// Counts a login attempt, and fails if a login rate limit is exceeded.
     pub(crate) fn check_login(&self, name: &str, address: IpAddr) -> Result<(), ClientLimitKind> {
-        let is_allowed = self.addresses.allow(self.hasher.hash_one(address))
+        let is_allowed = self.addresses.allow(self.address_key(address))
             && self.names.allow(self.hasher.hash_one(name));
         if is_allowed { Ok(()) } else { Err(ClientLimitKind::LogIns) }
     }
@@ -128,6 +184,14 @@ impl ClientLimits {
         let all = u32::try_from(REQUESTS_MAX).unwrap_or(u32::MAX);
         let _all = self.requests.acquire_many(all).await;
     }
+}
+
+/// A session token that no node has accepted yet, and the IP address that its request was counted
+/// against. Both are hashed.
+#[derive(Clone, Copy)]
+pub(crate) struct UnknownToken {
+    token: u64,
+    address: u64,
 }
 
 /// The slot of one open browser tab, which is released on drop.
@@ -170,8 +234,17 @@ impl RateLimiter {
             counts.clear();
         }
         let count = counts.entry(client).or_default();
-        *count = count.saturating_add(1);
-        *count <= self.limit
+        let is_allowed = *count < self.limit;
+        *count += u32::from(is_allowed);
+        is_allowed
+    }
+
+    /// Takes back one request that `allow` counted.
+    fn refund(&self, client: u64) {
+        let mut all = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(count) = all.1.get_mut(&client) {
+            *count = count.saturating_sub(1);
+        }
     }
 }
 
@@ -188,6 +261,33 @@ mod tests {
         let tries = (0..50).filter(|_| limits.check_login("anna", address).is_ok()).count();
         assert_eq!(u32::try_from(tries), Ok(LOG_INS_PER_NAME_MAX));
         assert_eq!(limits.check_login("boris", address), Ok(()));
+    }
+
+    #[test]
+    fn invented_tokens_share_the_limit_of_their_network() {
+        let limits = ClientLimits::default();
+        let address = |host: u16| IpAddr::from([0x2001, 0xdb8, 0, 0, 0, 0, 0, host]);
+        limits.add_issued_token("valid");
+        let admitted = (0..1_000)
+            .filter(|n| limits.check_rate(Some(&format!("forged{n}")), address(*n)).is_ok())
+            .count();
+        assert_eq!(u32::try_from(admitted), Ok(REQUESTS_PER_SESSION_MAX));
+        assert!(limits.check_rate(Some("valid"), address(1)).is_ok());
+        assert!(limits.check_rate(None, address(1)).is_ok(), "logins are counted separately");
+    }
+
+    #[test]
+    fn valid_sessions_behind_one_address_have_their_own_limits() {
+        let limits = ClientLimits::default();
+        let address = IpAddr::from(Ipv4Addr::LOCALHOST);
+        for n in 0..1_000 {
+            let unknown = limits.check_rate(Some(&format!("session{n}")), address);
+            limits.confirm_token(unknown.ok().flatten().expect("a new token is admitted"));
+        }
+        let admitted =
+            (0..1_000).filter(|_| limits.check_rate(Some("session0"), address).is_ok()).count();
+        assert_eq!(u32::try_from(admitted), Ok(REQUESTS_PER_SESSION_MAX));
+        assert!(limits.check_rate(Some("session1"), address).is_ok());
     }
 
     #[test]

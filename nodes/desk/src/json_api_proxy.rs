@@ -97,11 +97,12 @@ async fn proxy(
             "the request has no session cookie or token; log in first",
         ));
     }
-    let client = token.map_or_else(|| address.to_string(), str::to_owned);
-    let _permit = desk.limits.acquire_request(&client).map_err(|limit| {
+    let too_many = |limit| {
         desk.metrics.record_limit_reached(limit);
         Status::resource_exhausted("too many requests; try again in 10 seconds")
-    })?;
+    };
+    let unknown_token = desk.limits.check_rate(token, address).map_err(too_many)?;
+    let _permit = desk.limits.acquire_request().map_err(too_many)?;
     let path = PathAndQuery::try_from(format!("/{PACKAGE}.{name}"))
         .map_err(|_| Status::invalid_argument("invalid request path"))?;
     let session = token.and_then(|token| token.parse().ok());
@@ -124,6 +125,9 @@ async fn proxy(
         )?;
         (desk.nodes.send(&GrpcRequest { message, ..grpc_request }).await?, cleared_cookie)
     };
+    if let Some(token) = unknown_token {
+        desk.limits.confirm_token(token);
+    }
     if method.is_server_streaming() {
         return Ok(ndjson_response(method.output(), grpc_response));
     }

@@ -28,7 +28,7 @@ use tonic::Code;
 
 use crate::{
     WebServerState,
-    client_limits::BrowserTabPermit,
+    client_limits::{BrowserTabPermit, UnknownToken},
     http_listener::ConnectionPermit,
     node_client::{GrpcRequest, GrpcResponse, is_retryable},
     session_cookies,
@@ -53,6 +53,7 @@ struct LiveUpdateConnection {
     desk: Arc<WebServerState>,
     grpc_request: GrpcRequest,
     descriptor: MessageDescriptor,
+    unknown_token: Option<UnknownToken>,
     _permits: (ConnectionPermit, BrowserTabPermit),
 }
 
@@ -84,8 +85,10 @@ pub(crate) fn open(
     let Some(token) = session_cookies::token(headers) else {
         return StatusCode::UNAUTHORIZED.into_response();
     };
-    let tab_permit = match desk.limits.acquire_tab(token) {
-        Ok(tab_permit) => tab_permit,
+    let admitted = desk.limits.check_rate(Some(token), address);
+    let admitted = admitted.and_then(|unknown| Ok((unknown, desk.limits.acquire_tab(token)?)));
+    let (unknown_token, tab_permit) = match admitted {
+        Ok(admitted) => admitted,
         Err(limit) => {
             desk.metrics.record_limit_reached(limit);
             return StatusCode::TOO_MANY_REQUESTS.into_response();
@@ -106,6 +109,7 @@ pub(crate) fn open(
         desk: Arc::clone(desk),
         grpc_request,
         descriptor: method.output(),
+        unknown_token,
         _permits: (connection_permit, tab_permit),
     };
     tokio::spawn(connection.run(hyper::upgrade::on(&mut request)));
@@ -151,9 +155,15 @@ impl LiveUpdateConnection {
     }
 
     async fn follow(&self, socket: &mut BrowserSocket) {
+        let mut unknown_token = self.unknown_token;
         loop {
             let end = match Box::pin(self.desk.nodes.watch(&self.grpc_request)).await {
-                Ok(response) => self.forward_updates(socket, response).await,
+                Ok(response) => {
+                    if let Some(token) = unknown_token.take() {
+                        self.desk.limits.confirm_token(token);
+                    }
+                    self.forward_updates(socket, response).await
+                }
                 Err(status) => classify_error(status.code()),
             };
             match end {

@@ -95,6 +95,9 @@ pub(crate) fn prepare_response(
         "Session" => {
             let mut session: Session = decode(&message)?;
             let token = std::mem::take(&mut session.token);
+            if !token.is_empty() {
+                desk.limits.add_issued_token(&token);
+            }
             let cookie = Some(token)
                 .filter(|token| !token.is_empty())
                 .and_then(|token| desk.origins.session_cookie(&token));
