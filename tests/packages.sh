@@ -4,7 +4,7 @@ set -euo pipefail
 missing=()
 # In addition to SIP peers, the tests need a TTS engine and tools that inject network, disk and clock faults.
 wanted=(sipp:sip-tester baresip:baresip-core promtool:prometheus gcc:gcc ip:iproute2 nft:nftables fiu-run:fiu-utils
-    faketime:faketime espeak-ng:espeak-ng chromium:chromium node:nodejs npm:npm)
+    faketime:faketime espeak-ng:espeak-ng chromium:chromium node:nodejs npm:npm turnserver:coturn)
 # The replication benchmark compares Cordboard with etcd.
 [ "${1:-}" = etcd ] && wanted+=(etcd:etcd-server etcdctl:etcd-client)
 # Linphone is a second softphone. It is optional because it has many desktop dependencies.

@@ -18,6 +18,13 @@ export interface Session {
 export interface PhoneLogin {
   user: string;
   password: string;
+  ice_servers?: IceServer[];
+}
+
+export interface IceServer {
+  urls: string[];
+  username: string;
+  credential: string;
 }
 
 export interface LogInList {

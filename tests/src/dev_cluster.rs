@@ -53,6 +53,8 @@ pub struct DevClusterOptions {
     pub node_flags: Vec<String>,
     /// Extra flags for the gateways.
     pub gateway_flags: Vec<String>,
+    /// Extra flags for the desk.
+    pub desk_flags: Vec<String>,
     /// Whether to run the demo, with its simulated callers and agents, instead of `config`.
     pub demo: bool,
     /// The path of a `cordboard` executable from another release. If `None`, the cluster runs the
@@ -73,6 +75,7 @@ impl DevClusterOptions {
             environment: Vec::new(),
             node_flags: Vec::new(),
             gateway_flags: Vec::new(),
+            desk_flags: Vec::new(),
             demo: false,
             program: None,
         }
@@ -233,6 +236,7 @@ impl DevCluster {
         command.args(self.options.node_flags.iter().map(|flag| format!("--node-flag={flag}")));
         command
             .args(self.options.gateway_flags.iter().map(|flag| format!("--gateway-flag={flag}")));
+        command.args(self.options.desk_flags.iter().map(|flag| format!("--desk-flag={flag}")));
         if let Some(otlp) = &self.options.otlp {
             command.arg("--otlp").arg(otlp);
         }

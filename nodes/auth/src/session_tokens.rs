@@ -148,7 +148,8 @@ impl TokenSigningKeys {
     /// Returns SIP credentials that expire at the given Unix time in seconds.
     pub(crate) fn phone(&self, agent: &str, until_seconds: u64) -> PhoneLogin {
         let user = phone_credentials::user(agent, until_seconds);
-        PhoneLogin { password: phone_credentials::password(&self.secret, &user), user }
+        let password = phone_credentials::password(&self.secret, &user);
+        PhoneLogin { user, password, ice_servers: Vec::new() }
     }
 }
 

@@ -149,6 +149,9 @@ pub(crate) struct DevArgs {
     /// repeated.
     #[arg(long, value_name = "FLAG", allow_hyphen_values = true)]
     pub(crate) gateway_flag: Vec<String>,
+    /// Extra flag for the desk, such as --desk-flag=--turn-url=turn:127.0.0.1:3478. Can be repeated.
+    #[arg(long, value_name = "FLAG", allow_hyphen_values = true)]
+    pub(crate) desk_flag: Vec<String>,
     /// Disable cluster mTLS. Any client that can reach a node then has full access.
     #[arg(long)]
     pub(crate) open: bool,

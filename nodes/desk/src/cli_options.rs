@@ -40,6 +40,22 @@ pub struct DeskConfig {
         value_delimiter = ','
     )]
     pub phones: Vec<String>,
+    /// URL of a TURN server that relays the browser phone's audio when a firewall blocks the
+    /// gateways' RTP ports: turn:HOST:3478 for UDP, turn:HOST:3478?transport=tcp for TCP, or
+    /// turns:HOST:443 for TLS. Repeat the flag or separate up to 16 URLs with commas.
+    #[arg(
+        long = "turn-url",
+        env = "CORDBOARD_TURN_URL",
+        value_name = "URL",
+        value_delimiter = ',',
+        requires = "turn_secret_file"
+    )]
+    pub turn_urls: Vec<String>,
+    /// File with the secret that the TURN servers share (coturn's use-auth-secret and
+    /// static-auth-secret). Logged-in agents get credentials derived from it, which are valid for
+    /// one hour and renewed automatically. A changed file takes effect without a restart.
+    #[arg(long, env = "CORDBOARD_TURN_SECRET_FILE", value_name = "FILE", requires = "turn_urls")]
+    pub turn_secret_file: Option<PathBuf>,
     /// For development only: serve a test call page at /call, where anyone can place calls with the
     /// agent credentials given in this flag (NAME:PASSWORD).
     #[arg(long, env = "CORDBOARD_VISITOR")]

@@ -18,6 +18,7 @@ mod protobuf_json;
 mod session_cookies;
 mod static_assets;
 mod tls;
+mod turn_credentials;
 mod update_json_cache;
 
 use std::{
@@ -39,6 +40,7 @@ use protobuf_json::ProtoDescriptors;
 use session_cookies::OriginPolicy;
 use static_assets::StaticAssets;
 use tls::ReloadingTlsAcceptor;
+use turn_credentials::TurnCredentialIssuer;
 use update_json_cache::UpdateJsonCache;
 
 /// Maximum time that in-flight requests get to finish at shutdown.
@@ -53,6 +55,7 @@ struct WebServerState {
     origins: OriginPolicy,
     limits: ClientLimits,
     metrics: DeskMetrics,
+    turn: Option<TurnCredentialIssuer>,
     /// The JSON served at `/settings`, which holds the credentials for the public click-to-call web
     /// page.
     settings: String,
@@ -70,7 +73,7 @@ pub fn metrics_sample() -> String {
 /// Serves browsers until `stop` completes.
 ///
 /// # Errors
-/// Fails if an address is in use or a certificate cannot be loaded.
+/// Fails if an address is in use, a certificate cannot be loaded or the TURN settings are invalid.
 pub async fn run(config: DeskConfig, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
     let tls = ReloadingTlsAcceptor::load(&config)?;
     let origins = OriginPolicy::from_config(&config, tls.is_some())?;
@@ -82,6 +85,7 @@ pub async fn run(config: DeskConfig, stop: impl Future<Output = ()>) -> anyhow::
         origins,
         limits: ClientLimits::default(),
         metrics: DeskMetrics::new(&config.id),
+        turn: TurnCredentialIssuer::from_config(&config)?,
         settings: config.settings(),
         is_draining: AtomicBool::new(false),
     });

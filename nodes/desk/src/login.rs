@@ -1,7 +1,7 @@
 //! Adds rate limits and HttpOnly cookies to login and logout requests. Nodes authenticate the
 //! users.
 
-use std::net::IpAddr;
+use std::{net::IpAddr, time::SystemTime};
 
 use axum::http::{HeaderMap, HeaderValue};
 use bytes::Bytes;
@@ -85,7 +85,7 @@ fn check_rate_limit(desk: &WebServerState, name: &str, address: IpAddr) -> Resul
 }
 
 /// Moves the session token or the OIDC state parameter from a node's response into an HttpOnly
-/// cookie, so that JavaScript never sees it.
+/// cookie, so that JavaScript never sees it. Adds TURN credentials to a session.
 pub(crate) fn prepare_response(
     desk: &WebServerState,
     message_name: &str,
@@ -94,6 +94,9 @@ pub(crate) fn prepare_response(
     match message_name {
         "Session" => {
             let mut session: Session = decode(&message)?;
+            if let Some(turn) = &desk.turn {
+                turn.add_to(&mut session, SystemTime::now());
+            }
             let token = std::mem::take(&mut session.token);
             if !token.is_empty() {
                 desk.limits.add_issued_token(&token);

@@ -163,7 +163,9 @@ impl DevProcesses {
             let child = DevProcess::new(id, "gateway", http, arguments);
             all.push(DevProcess { grpc: Some(grpc), sip: Some(sip), ws: Some(ws), ..child });
         }
-        all.push(Self::desk(&all, &endpoints, certificates, &ports)?);
+        let mut desk = Self::desk(&all, &endpoints, certificates, &ports)?;
+        desk.arguments.extend(args.desk_flag.iter().cloned());
+        all.push(desk);
         all.push(Self::worker(&endpoints, args, certificates, &ports)?);
         let mut demo = args.demo.then(|| DemoProcess::new(&all, ports.phones()));
         if let Some(demo) = &mut demo {

@@ -13,9 +13,9 @@ use mtls::ClusterTls;
 use proto::v1::{
     BeginLogInRequest, BegunLogIn, CallCard, DeskAgent, DeskNews, Disposition, EndLogInRequest,
     EndSessionRequest, GetCallCardRequest, GetDispositionRequest, GetSessionRequest,
-    ListLogInsRequest, ListScreensRequest, LogInList, LogInRequest, ProviderInfo, ResetSsoReply,
-    ResetSsoRequest, ScreenList, Session, SessionsEnded, SetNoticeReply, SetNoticeRequest,
-    SetScreenRequest, WatchDeskRequest,
+    ListLogInsRequest, ListScreensRequest, LogInList, LogInRequest, PhoneLogin, ProviderInfo,
+    ResetSsoReply, ResetSsoRequest, ScreenList, Session, SessionsEnded, SetNoticeReply,
+    SetNoticeRequest, SetScreenRequest, WatchDeskRequest,
     desk_server::{Desk, DeskServer},
 };
 use serde_json::{Value, json};
@@ -47,6 +47,7 @@ impl FakeNode {
             token: TOKEN.into(),
             name: "anna".into(),
             role: "agent".into(),
+            phone: Some(PhoneLogin::default()),
             ..Session::default()
         }
     }
@@ -212,6 +213,8 @@ fn config(nodes: &[SocketAddr]) -> DeskConfig {
         tls_certificate: None,
         tls_key: None,
         phones: Vec::new(),
+        turn_urls: Vec::new(),
+        turn_secret_file: None,
         visitor: None,
         http: None,
         drain_ms: 0,
@@ -223,7 +226,10 @@ fn config(nodes: &[SocketAddr]) -> DeskConfig {
 
 /// Starts a desk web server and returns its address.
 async fn start_desk(nodes: &[SocketAddr]) -> SocketAddr {
-    let config = config(nodes);
+    start_desk_with(config(nodes)).await
+}
+
+async fn start_desk_with(config: DeskConfig) -> SocketAddr {
     let web = config.web;
     tokio::spawn(async move {
         desk::run(config, std::future::pending()).await.expect("the web server runs without errors")
@@ -335,6 +341,34 @@ async fn session_token_appears_only_in_the_cookie() {
     let (head, _) =
         post(desk, "Desk/EndSession", &json!({}), &same_origin_headers(desk, &cookie)).await;
     assert!(head.contains("set-cookie: cordboard=; path=/; max-age=0"), "{head}");
+}
+
+#[tokio::test]
+async fn only_a_valid_session_gets_turn_credentials() {
+    let at = free_address();
+    let _node = start_node("n1", at);
+    let secret = tempfile::NamedTempFile::new().expect("a temporary file is created");
+    std::fs::write(&secret, "shared-turn-secret").expect("the write succeeds");
+    let desk = start_desk_with(DeskConfig {
+        turn_urls: vec!["turns:turn.example:443".into()],
+        turn_secret_file: Some(secret.path().into()),
+        ..config(&[at])
+    })
+    .await;
+    drop(connect(at).await);
+    let get_session = async |token: &str| {
+        let headers = same_origin_headers(desk, &format!("cordboard={token}"));
+        post(desk, "Desk/GetSession", &json!({}), &headers).await.1
+    };
+    let session = get_session(TOKEN).await;
+    let server = &session["phone"]["ice_servers"][0];
+    assert_eq!(server["urls"], json!(["turns:turn.example:443"]));
+    assert!(server["username"].as_str().is_some_and(|name| name.ends_with(":anna")), "{server}");
+    let refused = get_session("stolen").await;
+    assert_eq!((&refused["code"], &refused["phone"]), (&json!("Unauthenticated"), &Value::Null));
+    for public in [session.to_string(), get(desk, "/").await, get(desk, "/settings").await] {
+        assert!(!public.contains("shared-turn-secret"), "{public}");
+    }
 }
 
 #[tokio::test]
