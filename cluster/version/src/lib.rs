@@ -172,6 +172,14 @@ features! {
     /// Restoring a backup also restores statistics, the audit log, the configuration history,
     /// wallboard links and SSO user bindings.
     FullRestore = 14,
+    /// A voicemail stores the name of a known caller for its e-mail.
+    VoicemailCallerName = 14,
+    /// A scheduled report whose e-mail failed can be sent again.
+    ResendReports = 14,
+    /// The `egress_allow` list can contain host names.
+    EgressHostNames = 14,
+    /// External routing services can be reached over TLS.
+    ExternalRoutingTls = 14,
     /// Each cluster writes to a folder of its own in the voicemail store.
     VoicemailStoreFolder = 14,
     /// A phone whose ringing call is picked up by a colleague is told that the call was answered

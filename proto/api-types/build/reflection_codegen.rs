@@ -176,6 +176,7 @@ fn form_code(field: &FieldDescriptor, says: &DynamicMessage) -> GeneratedCode {
                 "AS_HOST" => "Host",
                 "AS_DOMAIN" => "Domain",
                 "AS_NETWORK" => "Network",
+                "AS_NETWORK_OR_HOST" => "NetworkOrHost",
                 _ => return Err("a string needs `as`, and AS_TEXT also needs `most`".into()),
             };
             let format = format!("crate::TextFormat::{format}");

@@ -100,6 +100,8 @@ pub enum TextFormat {
     Domain,
     /// An IP address or a CIDR block.
     Network,
+    /// An IP address, a CIDR block, or a host name that may start with `*.`.
+    NetworkOrHost,
 }
 
 /// One value of a protobuf enum.

@@ -3,7 +3,9 @@
 
 use std::fmt;
 
-use crate::v1::{HttpContext, HttpLookupTask, LookupError, SsoTask, task};
+use crate::v1::{
+    HttpContext, HttpLookupTask, LookupError, MailState, SsoTask, TaskFailure, task, task_failure,
+};
 
 impl LookupError {
     /// All the reasons for which an IVR flow's HTTP lookup can fail.
@@ -48,6 +50,20 @@ impl task::Kind {
             | Self::DeleteObject(_) => "object_store",
             Self::BeginSso(_) | Self::FinishSso(_) => "sso",
         }
+    }
+}
+
+impl MailState {
+    /// Returns whether the e-mail was not delivered and is no longer retried.
+    #[must_use]
+    pub const fn is_failed(self) -> bool {
+        matches!(self, Self::Refused | Self::GivenUp)
+    }
+}
+
+impl From<task_failure::Reason> for TaskFailure {
+    fn from(reason: task_failure::Reason) -> Self {
+        Self { reason: Some(reason), detail: String::new() }
     }
 }
 
