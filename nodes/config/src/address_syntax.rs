@@ -161,6 +161,28 @@ pub(super) fn check_network(text: &str) -> Result<String, String> {
     Ok(format!("{address}/{prefix}"))
 }
 
+/// The syntax of an `egress_allow` entry, as shown in error messages.
+pub(super) const NETWORK_OR_HOST_ALLOWED: &str = "an IP address, a CIDR block or a host name, such as \
+    192.0.2.7, 192.0.2.0/24, crm.example.net or \"*.example.net\"";
+
+/// Validates an IP address, a CIDR block or a host name pattern, and returns its canonical text.
+pub(super) fn check_network_or_host(text: &str) -> Result<String, String> {
+    if is_host_pattern(text) {
+        Ok(text.to_ascii_lowercase())
+    } else if text.split('/').next().is_some_and(|address| address.parse::<IpAddr>().is_ok()) {
+        check_network(text)
+    } else {
+        Err("is not an IP address or a host name".to_owned())
+    }
+}
+
+/// Returns whether `text` is a DNS name, optionally preceded by the wildcard `*.`.
+#[must_use]
+pub fn is_host_pattern(text: &str) -> bool {
+    let name = text.strip_prefix("*.").unwrap_or(text);
+    is_domain(name) && name.parse::<IpAddr>().is_err()
+}
+
 /// The syntax of a SIP server's host name or IP address, as shown in error messages.
 pub(super) const HOST_ALLOWED: &str =
     "an IP address or a host name, such as 192.0.2.7, 2001:db8::7 or sip.example.net";
@@ -242,12 +264,12 @@ pub(super) fn is_star_code(text: &str) -> bool {
 
 /// The URL format that validation errors show for an external routing service. This is the gRPC
 /// service that chooses agents for a queue with `strategy: external`.
-pub(super) const ENDPOINT_ALLOWED: &str = "http://HOST:PORT";
+pub(super) const ENDPOINT_ALLOWED: &str = "http://HOST:PORT or https://HOST:PORT";
 
-/// Returns whether `text` is a gRPC endpoint: `http://`, a host and a port, without a path.
+/// Returns whether `text` is a gRPC endpoint: a scheme, a host and a port, without a path.
 pub(super) fn is_endpoint(text: &str) -> bool {
-    let Some((host, port)) = text.strip_prefix("http://").and_then(|rest| rest.rsplit_once(':'))
-    else {
+    let authority = text.strip_prefix("http://").or_else(|| text.strip_prefix("https://"));
+    let Some((host, port)) = authority.and_then(|rest| rest.rsplit_once(':')) else {
         return false;
     };
     let named = !host.is_empty()

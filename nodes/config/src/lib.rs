@@ -24,8 +24,10 @@ mod effective_config;
 mod ivr_checks;
 mod ivr_extension_checks;
 mod ivr_flow_parser;
+mod json_templates;
 pub mod limits;
 mod local_time_parser;
+mod oauth_client;
 mod phone_number_collisions;
 mod phone_number_parser;
 mod phone_number_warnings;
@@ -62,7 +64,7 @@ use proto::v1::{Document, DocumentChange, DocumentError, SourceFile};
 
 use yaml_field_reader::ParseDiagnostics;
 
-pub use address_syntax::{REALM, hash_password};
+pub use address_syntax::{REALM, hash_password, is_host_pattern};
 pub use atomic_changeset::plan_rollback;
 pub use audio_prompt_yaml::BUILT_IN_PROMPTS;
 pub use config_diff::compare;
@@ -72,12 +74,13 @@ pub use document_deletion::{draining_queues, plan_queue_drain, plan_removal};
 pub use document_kinds::{DocumentKind, DocumentKindInfo, DocumentScope};
 pub use document_store::DocumentStore;
 pub use effective_config::{dependent_documents, effective_document};
+pub use json_templates::expand_json;
 pub use local_time_parser::{format_local_minute, parse_local_time};
 pub use report_schedule::{ReportPeriod, ReportSchedule};
 pub use scheduled_report_yaml::report_subject_kind;
 pub use secret_references::{SecretReference, secrets_in_use};
 pub use time_zones::{FROM_SECONDS, TO_SECONDS, time_zones, tzdb_version};
-pub use url_templates::expand_url;
+pub use url_templates::{check_secure_url, expand_url};
 pub use yaml_key_aliases::standard_key;
 pub use yaml_printer::to_yaml;
 
@@ -328,6 +331,8 @@ fn version_errors(
     let kind = sourced.key.kind.proto_field();
     let too_new = api_types::unsupported_fields(&*sourced.document, cluster_version).into_iter();
     let too_new = too_new
+        .chain(queue_parser::unsupported_field(&sourced.document, cluster_version))
+        .chain(tenant_settings_parser::unsupported_host_name(&sourced.document, cluster_version))
         .chain(trunks::unsupported_field(&sourced.document, cluster_version))
         .chain(tenant_settings_parser::unsupported_field(&sourced.document, cluster_version))
         .chain(ivr_flow_parser::unsupported_csat_scale(&sourced.document, cluster_version))

@@ -123,6 +123,8 @@ pub const HTTP_LOOKUP_MS: RangeInclusive<u32> = 100..=10_000;
 pub const URL_CHARS_MAX: usize = 2_000;
 /// Maximum number of headers per HTTP lookup.
 pub const HEADERS_MAX: usize = 32;
+/// Maximum length of an HTTP lookup's JSON body before its placeholders are replaced, in characters.
+pub const BODY_CHARS_MAX: usize = 16_384;
 /// Maximum length of a JSON path in an HTTP lookup, in characters.
 pub const PATH_CHARS_MAX: usize = 255;
 /// Maximum number of prompts and variables that one IVR step plays.

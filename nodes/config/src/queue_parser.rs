@@ -1,9 +1,11 @@
 //! Parses the YAML documents that define ACD queues and rejects settings that would have no effect.
 //! References to other documents are checked elsewhere.
 
+use cluster_version::Feature;
 use proto::v1::{
-    Action, Announcement, AnnouncementKind, Callback, Chooser, Condition, JoinRule, OverflowStep,
-    ProgressiveStep, Queue, RonaPolicy, Sticky, Strategy, Tier, Window, action,
+    Action, Announcement, AnnouncementKind, Callback, Chooser, Condition, Document, JoinRule,
+    OverflowStep, ProgressiveStep, Queue, RonaPolicy, Sticky, Strategy, Tier, Window, action,
+    document,
 };
 
 use super::{
@@ -242,6 +244,19 @@ fn parse_external_router(
     fields.scalar_fields(&mut router, diagnostics);
     fields.finish(diagnostics);
     Some(router)
+}
+
+/// Returns the path and the required cluster version of an HTTPS external routing endpoint, if
+/// `cluster_version` does not support HTTPS there yet.
+pub(super) fn unsupported_field(
+    document: &Document,
+    cluster_version: u32,
+) -> Option<(String, u32)> {
+    let Some(document::Kind::Queue(queue)) = &document.kind else { return None };
+    let feature = Feature::ExternalRoutingTls;
+    let uses_tls = queue.chooser.as_ref()?.endpoint.starts_with("https:");
+    (uses_tls && !feature.is_enabled(cluster_version))
+        .then(|| ("chooser.endpoint".to_owned(), feature.since()))
 }
 
 /// Parses a queue's `tiers` setting, such as `{ 2: 30s, 3: 60s }`. It says how long a call must

@@ -150,6 +150,9 @@ fn read_formatted(
             address_syntax::DOMAIN_ALLOWED,
         ),
         TextFormat::Network => (address_syntax::check_network, address_syntax::NETWORK_ALLOWED),
+        TextFormat::NetworkOrHost => {
+            (address_syntax::check_network_or_host, address_syntax::NETWORK_OR_HOST_ALLOWED)
+        }
         TextFormat::Url => (check_url, URL_ALLOWED),
     };
     let (text, line) = read_text(node, path, diagnostics)?;

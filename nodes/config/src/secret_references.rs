@@ -1,5 +1,5 @@
-//! Finds the stored secrets, such as API keys, that the YAML configuration refers to in HTTP lookup
-//! headers and SSO settings.
+//! Finds the stored secrets, such as API keys, that the YAML configuration refers to in HTTP
+//! lookups and SSO settings.
 
 use proto::v1::{Document, DocumentError, document, flow_step};
 
@@ -71,6 +71,9 @@ fn secret_fields(document: &Document) -> Vec<(String, &str)> {
                         format!("steps[{index}].headers.{}", path_segment(&header.name)),
                         header.secret.as_str(),
                     ));
+                }
+                if let Some(oauth) = &lookup.oauth {
+                    named.push((format!("steps[{index}].oauth.secret"), oauth.secret.as_str()));
                 }
             }
         }

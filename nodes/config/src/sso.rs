@@ -2,11 +2,12 @@
 //! the provider.
 
 use proto::v1::Provider;
-use url::{Host, Url};
 
 use super::{
     document_kinds::parse_title,
-    limits, sip_credentials,
+    oauth_client::read_secure_url,
+    sip_credentials,
+    url_templates::check_secure_url,
     yaml_builder::{YamlMappingBuilder, YamlOutput},
     yaml_field_reader::{ParseDiagnostics, QuotedInput, YamlFieldReader},
     yaml_value_readers::read_text,
@@ -15,6 +16,8 @@ use super::{
 const FIELD: &str = "sso";
 const ISSUER_ALLOWED: &str =
     "the `issuer` in the OIDC discovery document, such as https://login.example.com/realms/acme";
+const DISCOVERY_ALLOWED: &str =
+    "a URL such as https://login.example.com/.well-known/openid-configuration?appid=cordboard";
 
 /// Parses `sso: { issuer: https://login.example.com, client: cordboard, secret: desk }`.
 pub(super) fn parse_sso(
@@ -30,6 +33,10 @@ pub(super) fn parse_sso(
     let mut provider = Provider { issuer, client, ..Provider::default() };
     fields.scalar_fields(&mut provider, diagnostics);
     fields.field_group(1, &mut provider, diagnostics);
+    if let Some(node) = fields.take("discovery_url", diagnostics) {
+        let path = fields.path_of("discovery_url");
+        provider.discovery_url = read_secure_url(node, &path, DISCOVERY_ALLOWED, diagnostics);
+    }
     provider.title = parse_title(&mut fields, diagnostics);
     fields.finish(diagnostics);
     Some(provider)
@@ -55,35 +62,8 @@ fn parse_issuer(fields: &mut YamlFieldReader, diagnostics: &mut ParseDiagnostics
 /// Validates an issuer URL (OpenID Connect Discovery 1.0, section 3). Issuers are compared exactly,
 /// so the URL is not normalized.
 fn check_issuer(issuer: &str) -> Result<(), &'static str> {
-    let url = Url::parse(issuer).map_err(|_| "is not a valid URL")?;
-    let is_loopback = match url.host() {
-        Some(Host::Domain(name)) => name == "localhost",
-        Some(Host::Ipv4(ip)) => ip.is_loopback(),
-        Some(Host::Ipv6(ip)) => ip.is_loopback(),
-        None => return Err("has no host"),
-    };
-    let is_plain =
-        issuer.bytes().all(|byte| byte.is_ascii_graphic() && !b"{}<>\"\\^`|".contains(&byte));
-    match url.scheme() {
-        "https" => {}
-        // Only loopback may use plain HTTP, because an on-path attacker could otherwise forge
-        // logins.
-        "http" if is_loopback => {}
-        _ => return Err("must use HTTPS"),
-    }
-    if !is_plain || issuer.len() > limits::URL_CHARS_MAX {
-        return Err(
-            "is not a valid OIDC issuer URL: the URL is too long or contains invalid characters",
-        );
-    }
-    if url.query().is_some()
-        || url.fragment().is_some()
-        || !url.username().is_empty()
-        || url.password().is_some()
-    {
-        return Err(
-            "is not a valid OIDC issuer URL: remove any credentials, query string or fragment",
-        );
+    if check_secure_url(issuer)?.query().is_some() {
+        return Err("must not have a query string; put the query in discovery_url");
     }
     if issuer.contains("/.well-known/") {
         Err("is the OIDC discovery URL, not the issuer URL; remove the /.well-known/ part")
@@ -97,7 +77,11 @@ pub(super) fn print_sso(provider: &Provider) -> YamlOutput {
         .text("issuer", &provider.issuer)
         .text("client", &provider.client)
         .scalar_fields(provider);
-    mapping.field_group(1, provider).text("title", &provider.title).build()
+    mapping
+        .field_group(1, provider)
+        .text("discovery_url", &provider.discovery_url)
+        .text("title", &provider.title)
+        .build()
 }
 
 #[cfg(test)]

@@ -78,6 +78,18 @@ pub(super) fn unsupported_field(
     (!Feature::DtmfRules.is_enabled(cluster_version)).then(|| (path, Feature::DtmfRules.since()))
 }
 
+/// Returns the path and the required cluster version of the first host name in `egress_allow`, if
+/// `cluster_version` does not support host names yet.
+pub(super) fn unsupported_host_name(
+    document: &Document,
+    cluster_version: u32,
+) -> Option<(String, u32)> {
+    let Some(Kind::Centre(centre)) = &document.kind else { return None };
+    let at = centre.egress_allow.iter().position(|entry| address_syntax::is_host_pattern(entry))?;
+    let feature = Feature::EgressHostNames;
+    (!feature.is_enabled(cluster_version)).then(|| (format!("egress_allow[{at}]"), feature.since()))
+}
+
 /// Parses the star codes (feature codes that agents dial) and their actions, such as `"*13": ready`
 /// and `"*14": { not-ready: lunch }`.
 fn parse_star_codes(

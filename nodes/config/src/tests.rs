@@ -9,6 +9,7 @@ mod document_deletion;
 mod document_store_indexes;
 mod field_diffs;
 mod ivr_flow_validation;
+mod outside_services;
 mod realistic_config;
 mod reference_docs;
 mod renamed_yaml_keys;

@@ -1,7 +1,9 @@
-//! Validates URL templates and expands their placeholders with the values of a call.
+//! Validates URLs and URL templates, and expands placeholders with the values of a call.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use url::Url;
+use url::{Host, Url};
+
+use super::limits::URL_CHARS_MAX;
 
 /// The characters to percent-encode: all except the unreserved ones (RFC 3986 section 2.3).
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -50,6 +52,34 @@ pub(super) fn check_url_template(url: &str) -> Result<(), &'static str> {
         );
     }
     Ok(())
+}
+
+/// Validates the URL of an OAuth 2.0 or OIDC endpoint. Only a loopback address may use plain HTTP,
+/// because an on-path attacker could otherwise read secrets or forge logins.
+///
+/// # Errors
+///
+/// Returns the problem as the rest of a sentence that begins with the URL.
+pub fn check_secure_url(text: &str) -> Result<Url, &'static str> {
+    let url = Url::parse(text).map_err(|_| "is not a valid URL")?;
+    let is_loopback = match url.host() {
+        Some(Host::Domain(name)) => name == "localhost",
+        Some(Host::Ipv4(ip)) => ip.is_loopback(),
+        Some(Host::Ipv6(ip)) => ip.is_loopback(),
+        None => return Err("has no host"),
+    };
+    if url.scheme() != "https" && !(url.scheme() == "http" && is_loopback) {
+        return Err("must use HTTPS");
+    }
+    let is_plain =
+        text.bytes().all(|byte| byte.is_ascii_graphic() && !b"{}<>\"\\^`|".contains(&byte));
+    if !is_plain || text.len() > URL_CHARS_MAX {
+        return Err("is too long or contains characters that a URL cannot have");
+    }
+    if url.fragment().is_some() || !url.username().is_empty() || url.password().is_some() {
+        return Err("must not contain credentials or a fragment");
+    }
+    Ok(url)
 }
 
 #[cfg(test)]

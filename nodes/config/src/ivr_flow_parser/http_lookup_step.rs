@@ -4,7 +4,7 @@ use proto::v1::{HttpHeader, HttpMethod, LookUp, NamedPath};
 
 use super::FLOW_ACTIONS;
 use crate::{
-    limits, routing_rules, routing_yaml, time_syntax, url_templates,
+    json_templates, limits, oauth_client, routing_rules, routing_yaml, time_syntax, url_templates,
     yaml_builder::{YamlMappingBuilder, YamlOutput},
     yaml_field_reader::{ParseDiagnostics, QuotedInput, YamlFieldReader, reject_ineffective},
     yaml_tree::{YamlEntry, YamlValue},
@@ -13,6 +13,8 @@ use crate::{
 
 const URL_ALLOWED: &str = "a URL such as https://crm.example.net/callers/{caller}";
 const HEADER_ALLOWED: &str = "printable ASCII text, or { secret: NAME }";
+const BODY_ALLOWED: &str =
+    r#"JSON text with placeholders in its strings, such as '{"filter": {"phone": "{caller}"}}'"#;
 const PATH_ALLOWED: &str = "a dot-separated JSON path, such as orders.0.agent";
 /// The HTTP headers that the HTTP client sets itself, which an IVR lookup step may not override.
 const RESERVED_HEADERS: [&str; 5] =
@@ -43,7 +45,9 @@ pub(super) fn parse_http_lookup(
         url,
         method: parse_method(fields, diagnostics).into(),
         headers: parse_headers(fields, diagnostics),
+        oauth: oauth_client::parse_oauth(fields, diagnostics),
         send: parse_named_paths("send", fields, diagnostics, |_, _| None),
+        body: parse_body(fields, diagnostics),
         within_ms: parse_timeout_ms(fields, diagnostics),
         keep: parse_named_paths("keep", fields, diagnostics, validate_keep),
         otherwise: fields.take("otherwise", diagnostics).and_then(|node| {
@@ -51,13 +55,19 @@ pub(super) fn parse_http_lookup(
         }),
     };
     if matches!(lookup.method(), HttpMethod::Unspecified | HttpMethod::Get) {
-        reject_ineffective(
-            fields,
-            "send",
-            "a GET request has no body",
-            "only with method: POST or PUT",
-            diagnostics,
-        );
+        for field in ["send", "body"] {
+            let allowed = "only with method: POST or PUT";
+            reject_ineffective(fields, field, "a GET request has no body", allowed, diagnostics);
+        }
+    } else if fields.has("body") {
+        let reason = "body defines the whole request body";
+        reject_ineffective(fields, "send", reason, "either send or body", diagnostics);
+    }
+    if let Some(line) = fields.line_of("oauth")
+        && lookup.headers.iter().any(|header| header.name.eq_ignore_ascii_case("authorization"))
+    {
+        let message = "oauth cannot be combined with an Authorization header";
+        diagnostics.report(line, &fields.path_of("oauth"), message, "either oauth or the header");
     }
     if lookup.keep.is_empty() && !fields.has("keep") {
         diagnostics.report(
@@ -72,6 +82,23 @@ pub(super) fn parse_http_lookup(
 
 fn check_url_length(text: &str) -> Result<(), &'static str> {
     if text.len() <= limits::URL_CHARS_MAX { Ok(()) } else { Err("is too long") }
+}
+
+fn parse_body(fields: &mut YamlFieldReader, diagnostics: &mut ParseDiagnostics<'_>) -> String {
+    let Some(node) = fields.take("body", diagnostics) else { return String::new() };
+    let problem = match node.value {
+        YamlValue::Text(body) => match json_templates::check_json_template(&body) {
+            Ok(()) => return body,
+            Err(problem) => problem,
+        },
+        YamlValue::Map(_) | YamlValue::List(_) => {
+            "the body must be JSON text; put it in single quotes, or on the lines below `body: |`"
+                .to_owned()
+        }
+        YamlValue::Null | YamlValue::Invalid => return String::new(),
+    };
+    diagnostics.report(node.line, &fields.path_of("body"), problem, BODY_ALLOWED);
+    String::new()
 }
 
 fn parse_method(
@@ -227,8 +254,14 @@ pub(super) fn print_http_lookup(
     let mapping = mapping
         .text("http-lookup", &lookup.url)
         .text("method", &lookup.method().word().to_uppercase())
-        .map("headers", lookup.headers.iter().map(|it| (it.name.clone(), header(it))))
+        .map("headers", lookup.headers.iter().map(|it| (it.name.clone(), header(it))));
+    let mapping = match &lookup.oauth {
+        Some(oauth) => mapping.with("oauth", oauth_client::print_oauth(oauth)),
+        None => mapping,
+    };
+    let mapping = mapping
         .map("send", paths(&lookup.send).into_iter())
+        .text("body", &lookup.body)
         .text("within", &within)
         .map("keep", paths(&lookup.keep).into_iter());
     match &lookup.otherwise {

@@ -120,6 +120,41 @@ fn invalid_http_lookup_is_rejected_with_a_reason() {
             "steps[0].send: the field has no effect because a GET request has no body",
         ),
         (
+            lookup_steps(good, "body: '{}', keep: { a: b }"),
+            "steps[0].body: the field has no effect because a GET request has no body",
+        ),
+        (
+            lookup_steps(good, "method: POST, body: '{}', send: { a: b }, keep: { a: b }"),
+            "steps[0].send: the field has no effect because body defines",
+        ),
+        (
+            lookup_steps(good, "method: POST, body: { a: b }, keep: { a: b }"),
+            "steps[0].body: the body must be JSON text",
+        ),
+        (
+            lookup_steps(good, "method: POST, body: '[{caller}]', keep: { a: b }"),
+            "steps[0].body: the body is not valid JSON",
+        ),
+        (
+            lookup_steps(
+                good,
+                "oauth: { token_url: 'http://id/', client: c, secret: s }, keep: { a: b }",
+            ),
+            "steps[0].oauth.token_url: \"http://id/\" must use HTTPS",
+        ),
+        (
+            lookup_steps(good, "oauth: { token_url: 'https://id/', client: c }, keep: { a: b }"),
+            "steps[0].oauth.secret: required field is missing",
+        ),
+        (
+            lookup_steps(
+                good,
+                "oauth: { token_url: 'https://id/', client: c, secret: s }, \
+                 headers: { authorization: a }, keep: { a: b }",
+            ),
+            "oauth cannot be combined with an Authorization header",
+        ),
+        (
             lookup_steps(good, "headers: { A b: c }, keep: { a: b }"),
             "\"A b\" is not an HTTP header",
         ),

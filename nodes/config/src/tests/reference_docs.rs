@@ -207,7 +207,7 @@ fn every_accepted_key_is_in_the_reference() {
                 kind: Number\nname: m\nroute: { first: [{ queue: q, x: 1 }], timed: [{ x: 1 }] }\n---\n\
                 kind: Queue\nname: s\nsteps: [{ x: 1 }]\nchooser: { x: 1 }\njoin: [{ x: 1, do: x }]\n---\n\
                 kind: Flow\nname: f\nx: 1\nsteps:\n- x\n- { say: { x: a }, x: 1 }\n- { ask: a, keep: k, x: 1 }\n\
-                - { http-lookup: a, x: 1 }\n- { bot: a, x: 1 }\n- { set: { x: 1 } }\n- { agent: a, x: 1 }\n\
+                - { http-lookup: a, oauth: { x: 1 }, x: 1 }\n- { bot: a, x: 1 }\n- { set: { x: 1 } }\n- { agent: a, x: 1 }\n\
                 - { voicemail: { x: 1 } }\n- { hang-up: { x: 1 } }\n";
     let errors = check(&[], &[file("f", text), file("g", more)]).expect_err("x is not a field");
     let unknown = errors.iter().filter(|error| error.message.starts_with("unknown"));

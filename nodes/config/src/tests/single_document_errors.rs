@@ -110,8 +110,8 @@ fn external_and_progressive_strategies_require_their_settings() {
         "4: Queue q: steps: the list of steps is empty (allowed: a list of { agents, for })",
     );
     assert_queue_rejected(
-        "strategy: external\nchooser: { endpoint: \"https://x:1\" }",
-        "4: Queue q: chooser.endpoint: \"https://x:1\" is not a valid gRPC endpoint (allowed: http://HOST:PORT)",
+        "strategy: external\nchooser: { endpoint: \"grpc://x:1\" }",
+        "4: Queue q: chooser.endpoint: \"grpc://x:1\" is not a valid gRPC endpoint (allowed: http://HOST:PORT or https://HOST:PORT)",
     );
 }
 

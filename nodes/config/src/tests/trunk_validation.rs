@@ -82,7 +82,7 @@ login: { user: a, realm: r, password: geheim, ha1_sha256: geheim }
 kind: Centre
 name: main
 egress_deny: [10.0.0.1/8]
-egress_allow: nowhere
+egress_allow: https://crm.example.net
 emergency: "1?1 2"
 "#;
     assert_rejected(
@@ -114,7 +114,7 @@ centre.yaml:27: Trunk bare: hosts: the list of hosts is empty (allowed: 1 to 16 
 centre.yaml:28: Trunk bare: login.ha1_sha256: the value is not a valid password digest (allowed: 64 hex digits)
 centre.yaml:28: Trunk bare: login.password: password cannot be combined with ha1_md5 or ha1_sha256 (allowed: one or the other; remove the digests to set a new password)
 centre.yaml:32: Centre main: egress_deny[0]: "10.0.0.1/8" is not a valid CIDR block because host bits are set; use 10.0.0.0/8 (allowed: an IP address or a CIDR block, such as 192.0.2.7, 192.0.2.0/24 or 2001:db8::/32)
-centre.yaml:33: Centre main: egress_allow: "nowhere" is not an IP address (allowed: an IP address or a CIDR block, such as 192.0.2.7, 192.0.2.0/24 or 2001:db8::/32)
+centre.yaml:33: Centre main: egress_allow: "https://crm.example.net" is not an IP address or a host name (allowed: an IP address, a CIDR block or a host name, such as 192.0.2.7, 192.0.2.0/24, crm.example.net or "*.example.net")
 centre.yaml:34: Centre main: emergency: "1?1 2" is not a valid phone number (allowed: 1 to 64 letters, digits and . _ - + * #, such as +493012345)
 "#,
     );

@@ -94,6 +94,7 @@ impl RandomConfigGenerator {
             TextFormat::Email => &["a.b+c@example.com", "no@example.net"],
             TextFormat::Host => &["sip.example.net", "192.0.2.1", "::1"],
             TextFormat::Domain => &["example.net", "192.0.2.1", "true"],
+            TextFormat::NetworkOrHost => &["10.0.0.0/8", "::1", "crm.example.net", "*.example.net"],
             TextFormat::Network => &["10.0.0.0/8", "::/0", "192.0.2.1"],
         };
         samples[self.0.usize(0..samples.len())].to_owned()
@@ -474,6 +475,8 @@ impl RandomConfigGenerator {
     fn provider(&mut self) -> Provider {
         Provider {
             issuer: ["https://login.example.com/", "http://localhost:9/a"][self.0.usize(0..2)]
+                .to_owned(),
+            discovery_url: ["", "https://login.example.com/a?appid=7"][self.0.usize(0..2)]
                 .to_owned(),
             client: ["null", "a b", "7"][self.0.usize(0..3)].to_owned(),
             title: ["", "Große Firma", "no"][self.0.usize(0..3)].to_owned(),

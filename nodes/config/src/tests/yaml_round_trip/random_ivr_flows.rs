@@ -86,12 +86,20 @@ impl RandomConfigGenerator {
         let urls = ["https://crm/{caller}", "http://[::1]:8080/a?b={a b}&c=#d", "http://10.0.0.1"];
         let named = |name: String, path: &str| vec![NamedPath { name, path: path.to_owned() }];
         let method = self.0.i32(0..=3);
+        let bodies = ["", "null", r#"{"a": ["{caller}", 1.50]}"#, "{\n  \"it's\": \"# é\"\n}\n"];
+        let body = if method > 1 { bodies[self.0.usize(0..bodies.len())] } else { "" };
+        let oauth = self.0.bool().then(|| OAuthClient {
+            token_url: "https://login.example.com/token?a=b".to_owned(),
+            client: "7".to_owned(),
+            secret: self.name(),
+            ..self.scalar_fields()
+        });
         LookUp {
             url: urls[self.0.usize(0..urls.len())].to_owned(),
             method,
             headers: vec![
                 HttpHeader {
-                    name: "Authorization".to_owned(),
+                    name: if oauth.is_some() { "Api-Key" } else { "Authorization" }.to_owned(),
                     secret: self.name(),
                     ..HttpHeader::default()
                 },
@@ -101,7 +109,13 @@ impl RandomConfigGenerator {
                     ..HttpHeader::default()
                 },
             ],
-            send: if method > 1 { named("a b: {".to_owned(), "null") } else { Vec::new() },
+            send: if method > 1 && body.is_empty() {
+                named("a b: {".to_owned(), "null")
+            } else {
+                Vec::new()
+            },
+            body: body.to_owned(),
+            oauth,
             within_ms: self.maybe(&limits::HTTP_LOOKUP_MS),
             keep: named(self.name(), "orders.0.- #"),
             otherwise: self.0.bool().then(|| self.exit_step_action()),

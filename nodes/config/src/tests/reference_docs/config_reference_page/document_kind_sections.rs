@@ -292,6 +292,7 @@ pub(super) fn centre(page: &mut ConfigReferencePage, kind: DocumentKind) {
     let provider = vec![
         row("issuer", "Provider.issuer", "URL").required(),
         row("client", "Provider.client", &text(limits::LOGIN_CHARS_MAX)).required(),
+        row("discovery_url", "Provider.discovery_url", "URL"),
         row("title", "Provider.title", &text(limits::TITLE_CHARS_MAX)),
     ];
     page.nested("Single sign-on", "Provider", &[provider, scalar_rows("Provider")].concat());

@@ -164,6 +164,9 @@ fn format_names(format: TextFormat) -> (String, String) {
         TextFormat::Email => ("email address", "email addresses"),
         TextFormat::Host => ("host name or IP address", "host names or IP addresses"),
         TextFormat::Domain => ("domain name or IPv4 address", "domain names or IPv4 addresses"),
+        TextFormat::NetworkOrHost => {
+            ("IP address, CIDR block or host name", "IP addresses, CIDR blocks or host names")
+        }
         TextFormat::Network => ("IP address or CIDR block", "IP addresses or CIDR blocks"),
     };
     (singular.to_owned(), plural.to_owned())

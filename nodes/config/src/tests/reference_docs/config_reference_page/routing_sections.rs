@@ -5,7 +5,9 @@ use std::fmt::Write as _;
 
 use super::{
     ConfigReferencePage, definition,
-    reference_table_rows::{duration, integer, list, lookup, mapping, one_or_more, row, skills},
+    reference_table_rows::{
+        duration, integer, list, lookup, mapping, one_or_more, row, scalar_rows, skills, text,
+    },
 };
 use crate::{DocumentKind, limits, routing_rules};
 
@@ -101,6 +103,8 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
                 "LookUp.send",
                 &mapping("body field to variable name", limits::CALL_VARIABLES_MAX),
             ),
+            row("body", "LookUp.body", &text(limits::BODY_CHARS_MAX)),
+            row("oauth", "LookUp.oauth", "[OAuth client](#oauth-client)"),
             row("within", "LookUp.within_ms", &within)
                 .with_default(&format!("{}ms", lookup("LookUp.within_ms").1.default_number)),
             row(
@@ -112,6 +116,12 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             otherwise("LookUp"),
         ],
     );
+    let oauth = vec![
+        row("token_url", "OAuthClient.token_url", "URL").required(),
+        row("client", "OAuthClient.client", &text(limits::LOGIN_CHARS_MAX)).required(),
+        row("secret", "OAuthClient.secret", "name").required(),
+    ];
+    page.nested("OAuth client", "OAuthClient", &[oauth, scalar_rows("OAuthClient")].concat());
     page.nested(
         "Voice bot step",
         "Robot",
