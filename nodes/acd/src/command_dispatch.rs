@@ -171,6 +171,7 @@ impl Tenant {
             Kind::AnswerLookUp(answer) => self.handle_lookup_response(&answer, out),
             Kind::EndRecording(request) => self.end_recording(&request, out),
             Kind::ChangeMessage(request) => self.change_voicemail(request, out),
+            Kind::ResendMail(request) => self.resend_emails(request.message, out),
             Kind::EndMail(request) => self.handle_email_result(&request, out),
             Kind::EndRobot(request) => self.end_bot_session(&request, out),
             Kind::ReferLeg(request) => {

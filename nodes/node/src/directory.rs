@@ -37,7 +37,7 @@ use proto::v1::{
     CommandId, ConfigVersion, DirectoryEntry, Document, Found, PutDocuments, Rejection,
     RejectionCode, TimeSpan, directory_entry,
 };
-pub(crate) use report_deliveries::ReportDeliveries;
+pub(crate) use report_deliveries::{RESEND_NEEDS_UPGRADE, ReportDeliveries};
 pub(crate) use secret_store::SecretAccess;
 use staged_config_change::ConfigChangeResult;
 pub use staged_config_change::StagedConfigChange;
@@ -168,6 +168,7 @@ impl Directory {
             Some(Kind::SetNotice(notice)) => self.set_notice(notice),
             Some(Kind::SetScreen(set)) => self.set_wallboard(set),
             Some(Kind::NoteReport(note)) => self.record_report_attempt(&note),
+            Some(Kind::ResendReport(resend)) => self.resend_report(&resend),
             Some(Kind::BindSso(binding)) => self.bind_sso(binding),
             Some(Kind::Audit(audit)) => self.write_audit(audit),
             Some(Kind::Restore(restore)) => self.restore_backup(&restore),

@@ -6,9 +6,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use proto::v1::{
-    Ask, AskedLookUp, AskedMail, ChooseAgents, TaskPriority, command, task, task_result::Output,
-};
+use proto::v1::{Ask, AskedLookUp, AskedMail, ChooseAgents, command, task_result::Output};
 use tokio::{
     sync::{Semaphore, mpsc},
     task::JoinSet,
@@ -17,6 +15,7 @@ use tokio::{
 use crate::{
     email_delivery::VoicemailMailer,
     ivr_http_lookups::HttpLookupRunner,
+    outbound_http_context::OutboundHttpContextBuilder,
     shard_router::ShardRouter,
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
@@ -62,6 +61,7 @@ pub struct ExternalRequestDispatcher {
     shards: ShardRouter,
     requests: mpsc::Receiver<(u32, Ask)>,
     workers: TaskDispatcher,
+    contexts: Arc<OutboundHttpContextBuilder>,
     lookups: HttpLookupRunner,
     mailer: VoicemailMailer,
 }
@@ -69,14 +69,15 @@ pub struct ExternalRequestDispatcher {
 impl ExternalRequestDispatcher {
     /// Creates a dispatcher that reads from `requests` and submits the results through `shards`.
     #[must_use]
-    pub(crate) const fn new(
+    pub(crate) fn new(
         shards: ShardRouter,
         requests: mpsc::Receiver<(u32, Ask)>,
         workers: TaskDispatcher,
+        contexts: OutboundHttpContextBuilder,
         lookups: HttpLookupRunner,
         mailer: VoicemailMailer,
     ) -> Self {
-        Self { shards, requests, workers, lookups, mailer }
+        Self { shards, requests, workers, contexts: Arc::new(contexts), lookups, mailer }
     }
 
     /// Dispatches requests until the node stops.
@@ -99,9 +100,10 @@ impl ExternalRequestDispatcher {
                         continue;
                     };
                     let (shards, workers) = (self.shards.clone(), self.workers.clone());
+                    let contexts = Arc::clone(&self.contexts);
                     tasks.spawn(async move {
                         let _permit = permit;
-                        call_external_router(&shards, &workers, shard, ask).await;
+                        call_external_router(&shards, &workers, &contexts, shard, ask).await;
                     });
                 }
             }
@@ -112,19 +114,23 @@ impl ExternalRequestDispatcher {
 async fn call_external_router(
     shards: &ShardRouter,
     workers: &TaskDispatcher,
+    contexts: &OutboundHttpContextBuilder,
     shard: u32,
     request: Ask,
 ) {
     let (call, ask) = (request.call, request.ask);
-    let time_limit = Duration::from_millis(u64::from(request.deadline_ms));
-    let task = task::Kind::ExternalRouting(request);
-    let agents = match workers.run(task, TaskPriority::Live, time_limit).await {
+    let endpoint = request.endpoint.clone();
+    let context = contexts.request_context(shard, Vec::new()).await.ok();
+    let agents = match workers.run_external_routing(request, context.as_ref()).await {
         Ok(Output::Choice(choice)) => choice.agents,
         // No worker supplied a routing decision. Submit an empty list of agents, so that the queue
         // uses its fallback strategy at once instead of waiting for the timeout.
         Ok(_) | Err(WorkerTaskError::NoWorker | WorkerTaskError::WorkerLost) => Vec::new(),
         Err(error) => {
-            tracing::debug!(shard, ask, %error, "the external routing request failed");
+            contexts.log_throttled(&format!("{endpoint}: {error}"), || {
+                let error = error.to_string();
+                tracing::warn!(endpoint, error, "an external routing request failed");
+            });
             return;
         }
     };

@@ -83,16 +83,18 @@ impl HttpLookupClient {
         let host = lookup.look_up.as_ref().map(host_of).unwrap_or_default();
         let found = timeout(time_limit, self.look_up(tenant, request, lookup, time_limit))
             .await
-            .unwrap_or(Err(LookupError::TimedOut));
-        self.metrics.count(found.as_ref().err().copied(), started.elapsed());
-        if let Err(failure) = found
+            .unwrap_or(Err(WorkerTaskError::TimedOut));
+        let failure = found.as_ref().err().map(outcome_of);
+        self.metrics.count(failure, started.elapsed());
+        if let (Err(error), Some(failure)) = (&found, failure)
             && !matches!(failure, LookupError::NotFound | LookupError::Incomplete)
         {
-            self.contexts.log_throttled(&format!("{host}: {}", failure.label()), || {
-                tracing::warn!(host, why = failure.label(), "an HTTP lookup in an IVR flow failed");
+            self.contexts.log_throttled(&format!("{host}: {error}"), || {
+                let (why, error) = (failure.label(), error.to_string());
+                tracing::warn!(host, why, error, "an HTTP lookup in an IVR flow failed");
             });
         }
-        if found == Err(LookupError::TimedOut) {
+        if failure == Some(LookupError::TimedOut) {
             return;
         }
         let (ok, values) = (found.is_ok(), found.unwrap_or_default());
@@ -122,10 +124,8 @@ impl HttpLookupClient {
         request: Ask,
         lookup: AskedLookUp,
         time_limit: Duration,
-    ) -> Result<Vec<Kept>, LookupError> {
-        let AskedLookUp { look_up: Some(look_up), kept: mut variables } = lookup else {
-            return Err(LookupError::Incomplete);
-        };
+    ) -> Result<Vec<Kept>, WorkerTaskError> {
+        let (look_up, mut variables) = (lookup.look_up.unwrap_or_default(), lookup.kept);
         variables.retain(|variables| !["caller", "number"].contains(&variables.name.as_str()));
         variables.push(Kept { name: "caller".into(), value: request.caller });
         variables.push(Kept { name: "number".into(), value: request.number });
@@ -133,6 +133,7 @@ impl HttpLookupClient {
             .headers
             .iter()
             .map(|header| header.secret.clone())
+            .chain(look_up.oauth.iter().map(|oauth| oauth.secret.clone()))
             .filter(|secret| !secret.is_empty());
         let context = self.contexts.request_context(tenant, secrets.collect()).await?;
         let values_max = look_up.keep.len();
@@ -141,22 +142,28 @@ impl HttpLookupClient {
         let task =
             HttpLookupTask { look_up: Some(look_up), values: variables, context: Some(context) };
         let task = task::Kind::HttpLookup(task);
-        match self.dispatcher.run(task, TaskPriority::Live, time_limit).await {
-            Ok(Output::Values(found))
+        match self.dispatcher.run(task, TaskPriority::Live, time_limit).await? {
+            Output::Values(found)
                 if found.values.len() <= values_max && found.values.iter().all(is_small) =>
             {
                 Ok(found.values)
             }
-            Ok(_) => Err(LookupError::Unreadable),
-            Err(WorkerTaskError::Http(error)) => Err(error),
-            Err(WorkerTaskError::TimedOut) => Err(LookupError::TimedOut),
-            Err(error) => {
-                self.contexts.log_throttled(&error.to_string(), || {
-                    tracing::warn!(%error, "cannot run an HTTP lookup; the IVR flow takes its fallback");
-                });
-                Err(LookupError::Unreachable)
-            }
+            _ => Err(WorkerTaskError::InvalidResult),
         }
+    }
+}
+
+/// Returns the outcome under which the metrics count a failed lookup.
+const fn outcome_of(error: &WorkerTaskError) -> LookupError {
+    match error {
+        WorkerTaskError::Http(outcome, _) => *outcome,
+        WorkerTaskError::TimedOut => LookupError::TimedOut,
+        WorkerTaskError::InvalidResult => LookupError::Unreadable,
+        WorkerTaskError::NoWorker
+        | WorkerTaskError::NotConfigured(_)
+        | WorkerTaskError::WorkerLost
+        | WorkerTaskError::Temporary(_)
+        | WorkerTaskError::Permanent(_) => LookupError::Unreachable,
     }
 }
 

@@ -17,6 +17,7 @@ use crate::{
     directory::{Directory, SecretAccess, name_in_records},
     node_config::NodeConfig,
     shard_router::ShardRouter,
+    task_dispatcher::WorkerTaskError,
 };
 
 /// Timeout for asking a tenant's leader for its gateway addresses, when this node does not host the
@@ -28,7 +29,7 @@ const LOG_THROTTLE_INTERVAL: Duration = Duration::from_secs(60);
 const LOGGED_PROBLEMS_MAX: usize = 1_000;
 
 /// Collects the egress rules and secrets ([`HttpContext`]) that a worker needs for an IVR HTTP
-/// lookup or an SSO login.
+/// lookup, an external routing request or an SSO login.
 pub(crate) struct OutboundHttpContextBuilder {
     shards: ShardRouter,
     members: ClusterMembers,
@@ -53,15 +54,13 @@ impl OutboundHttpContextBuilder {
         &self,
         tenant: u32,
         secrets: Vec<String>,
-    ) -> Result<HttpContext, LookupError> {
+    ) -> Result<HttpContext, WorkerTaskError> {
+        let incomplete = |why: &str| WorkerTaskError::Http(LookupError::Incomplete, why.to_owned());
         let read = move |directory: &Directory| EgressSettings::of(directory, tenant, secrets);
-        let settings = self
-            .shards
-            .queries()
-            .read_local_directory(read)
-            .await
-            .flatten()
-            .ok_or(LookupError::Incomplete)?;
+        let settings =
+            self.shards.queries().read_local_directory(read).await.flatten().ok_or_else(|| {
+                incomplete("this node has not loaded the tenant's configuration yet")
+            })?;
         let mut secrets = BTreeMap::new();
         for (secret, access) in settings.secrets {
             let Some(value) = self.secret(&settings.tenant, &secret, access).await else {
@@ -73,7 +72,7 @@ impl OutboundHttpContextBuilder {
                         "HTTP request not sent: the tenant has no secret with this name"
                     );
                 });
-                return Err(LookupError::Incomplete);
+                return Err(incomplete(&format!("the secret {secret} does not exist")));
             };
             secrets.insert(secret, value);
         }
@@ -84,6 +83,7 @@ impl OutboundHttpContextBuilder {
             gateways: self.gateways_of(tenant).await,
             ports: self.ports.clone(),
             secrets,
+            tenant: settings.tenant,
         })
     }
 

@@ -30,6 +30,7 @@ mod prompt_audio_quota;
 mod queue_deletion;
 mod remote_record_reader;
 pub(crate) mod replica_placement_service;
+mod scheduled_reports_api;
 pub(crate) mod secrets_service;
 pub(crate) mod session_auth_layer;
 pub mod shard_service;

@@ -4,9 +4,7 @@
 use std::time::Duration;
 
 use auth::PendingSsoLogin;
-use proto::v1::{
-    LookupError, OidcAccount, Provider, SsoTask, TaskPriority, task::Kind, task_result::Output,
-};
+use proto::v1::{OidcAccount, Provider, SsoTask, TaskPriority, task::Kind, task_result::Output};
 use tokio::{sync::Semaphore, time::timeout};
 
 use crate::{
@@ -80,11 +78,10 @@ impl SsoClient {
         let issuer = task.provider.as_ref().map(|it| it.issuer.clone()).unwrap_or_default();
         let output = timeout(REQUEST_TIMEOUT, async {
             let _permit = self.permits.acquire().await;
-            let context = self.contexts.request_context(tenant, secrets).await;
-            task.context = Some(context.map_err(WorkerTaskError::Http)?);
+            task.context = Some(self.contexts.request_context(tenant, secrets).await?);
             self.dispatcher.run(step(task), TaskPriority::Live, REQUEST_TIMEOUT).await
         });
-        let output = output.await.unwrap_or(Err(WorkerTaskError::Http(LookupError::TimedOut)));
+        let output = output.await.unwrap_or(Err(WorkerTaskError::TimedOut));
         output.inspect_err(|error| {
             self.contexts.log_throttled(&format!("{issuer}: {error}"), || {
                 tracing::warn!(issuer, why = error.to_string(), "SSO login failed");

@@ -21,8 +21,9 @@ use std::{
 use audio::AudioClip;
 use prometheus_client::metrics::gauge::Gauge;
 use proto::v1::{
-    LookupError, NodeMessage, Task, TaskPriority, WorkerCapability, WorkerHello, WorkerMessage,
-    node_message, task::Kind, task_failure::Reason, task_result::Output, worker_message,
+    Ask, HttpContext, LookupError, NodeMessage, Task, TaskFailure, TaskPriority, WorkerCapability,
+    WorkerHello, WorkerMessage, node_message, task::Kind, task_failure::Reason,
+    task_result::Output, worker_message,
 };
 use tokio::{
     sync::{Semaphore, mpsc, oneshot},
@@ -64,9 +65,10 @@ pub(crate) enum WorkerTaskError {
     TimedOut,
     #[error("the worker returned an invalid result")]
     InvalidResult,
-    /// An outbound HTTP request failed.
-    #[error("{}", .0.label())]
-    Http(LookupError),
+    /// An outbound HTTP request failed. The text gives the cause, such as the HTTP status, and
+    /// contains no personal data.
+    #[error("{1}")]
+    Http(LookupError, String),
     /// The task failed, and is worth retrying.
     #[error("{0}")]
     Temporary(String),
@@ -296,11 +298,33 @@ impl TaskDispatcher {
         priority: TaskPriority,
         time_limit: Duration,
     ) -> Result<Output, WorkerTaskError> {
+        self.run_with_context(task, None, priority, time_limit).await
+    }
+
+    /// Asks an external routing service on a worker. The worker applies the egress rules in
+    /// `context` if it uses an HTTP proxy.
+    pub(crate) async fn run_external_routing(
+        &self,
+        request: Ask,
+        context: Option<&HttpContext>,
+    ) -> Result<Output, WorkerTaskError> {
+        let time_limit = Duration::from_millis(request.deadline_ms.into());
+        let task = Kind::ExternalRouting(request);
+        self.run_with_context(task, context, TaskPriority::Live, time_limit).await
+    }
+
+    async fn run_with_context(
+        &self,
+        task: Kind,
+        routing_context: Option<&HttpContext>,
+        priority: TaskPriority,
+        time_limit: Duration,
+    ) -> Result<Output, WorkerTaskError> {
         self.check(required_capability(&task), priority)?;
         let deadline = Instant::now() + time_limit;
-        let output = timeout_at(deadline, self.run_until(&task, priority, deadline)).await;
-        match output.map_err(|_| WorkerTaskError::TimedOut)?? {
-            Output::Failure(failure) => Err(task_error(failure.reason)),
+        let attempts = self.run_until(&task, routing_context, priority, deadline);
+        match timeout_at(deadline, attempts).await.map_err(|_| WorkerTaskError::TimedOut)?? {
+            Output::Failure(failure) => Err(task_error(failure)),
             output => Ok(output),
         }
     }
@@ -324,6 +348,7 @@ impl TaskDispatcher {
     async fn run_until(
         &self,
         task: &Kind,
+        routing_context: Option<&HttpContext>,
         priority: TaskPriority,
         deadline: Instant,
     ) -> Result<Output, WorkerTaskError> {
@@ -339,7 +364,8 @@ impl TaskDispatcher {
             // crashed the previous worker, for example with a malformed audio file, and could crash
             // the node too.
             let may_embed = attempt == 0;
-            let Some(mut assigned) = self.assign(task.clone(), priority, deadline, may_embed)
+            let Some(mut assigned) =
+                self.assign(task.clone(), routing_context.cloned(), priority, deadline, may_embed)
             else {
                 return Err(if attempt == 0 {
                     WorkerTaskError::NoWorker
@@ -359,6 +385,7 @@ impl TaskDispatcher {
     fn assign(
         &self,
         task: Kind,
+        routing_context: Option<HttpContext>,
         priority: TaskPriority,
         deadline: Instant,
         may_embed: bool,
@@ -385,7 +412,12 @@ impl TaskDispatcher {
             })?;
         // A failed send can be ignored. It means that the worker has just disconnected, and all of
         // its unfinished tasks are then handled together.
-        stream.send(node_message::Kind::Task(Task { id, timeout_ms, kind: Some(task) }));
+        stream.send(node_message::Kind::Task(Task {
+            id,
+            timeout_ms,
+            kind: Some(task),
+            routing_context,
+        }));
         let (sender, output) = oneshot::channel();
         stream.unfinished.insert(id, sender);
         stream.last_task = id;
@@ -494,10 +526,12 @@ impl Drop for AssignedWorkerTask<'_> {
     }
 }
 
-fn task_error(reason: Option<Reason>) -> WorkerTaskError {
+fn task_error(TaskFailure { reason, detail }: TaskFailure) -> WorkerTaskError {
     let truncate = |text: &str| text.chars().take(ERROR_CHARS_MAX).collect();
     match reason {
-        Some(Reason::Http(error)) => WorkerTaskError::Http(error.try_into().unwrap_or_default()),
+        Some(Reason::Http(error)) => {
+            WorkerTaskError::Http(error.try_into().unwrap_or_default(), truncate(&detail))
+        }
         Some(Reason::Temporary(why)) => WorkerTaskError::Temporary(truncate(&why)),
         Some(Reason::Permanent(why)) => WorkerTaskError::Permanent(truncate(&why)),
         None => WorkerTaskError::InvalidResult,

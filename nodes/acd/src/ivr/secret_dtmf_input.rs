@@ -379,6 +379,8 @@ fn step_uses_variable(step: &FlowStep, name: &str) -> bool {
 }
 
 pub(crate) fn lookup_uses_variable(lookup: &LookUp, name: &str) -> bool {
-    lookup.url.contains(&format!("{{{name}}}"))
+    let placeholder = format!("{{{name}}}");
+    lookup.url.contains(&placeholder)
+        || lookup.body.contains(&placeholder)
         || lookup.send.iter().any(|field| field.path == name)
 }

@@ -387,7 +387,8 @@ impl VoicemailStore {
             if known(*id) != Some(&now) {
                 // Leave out the voicemail's e-mail recipients, which the desk web application does
                 // not receive.
-                updates.messages.push(MessageInfo { mails: Vec::new(), ..row.to_info(*id) });
+                let (mails, caller_name) = Default::default();
+                updates.messages.push(MessageInfo { mails, caller_name, ..row.to_info(*id) });
             }
             cursor.push(now);
         }

@@ -10,6 +10,8 @@ use cluster_version::Feature;
 use crate::business_hours::offset;
 use crate::command_dispatch::{CommandAccepted, CommandRejection, RejectionCode, wrong_state};
 use crate::config_document::{self, key_of};
+use crate::phone_numbers::caller_id_lookup::CALLER_NAME;
+use crate::slab_table::CallKey;
 use crate::state_machine_output::{RecordKind, StateMachineOutput};
 use crate::tenant_limits::{
     EMAIL_ATTEMPT_MS, EMAIL_BACKOFF_MS, EMAIL_BACKOFF_MS_MAX, EMAIL_ERROR_CHARS_MAX,
@@ -36,6 +38,43 @@ impl Tenant {
         let email =
             |to: &String| MessageMail { to: to.clone(), state, due_ms, ..MessageMail::default() };
         to.into_iter().flatten().map(email).collect()
+    }
+
+    /// Returns the name that a voicemail e-mail shows for a known caller, or an empty string. The
+    /// SIP display name is not used, because callers can choose it freely.
+    pub(crate) fn voicemail_caller_name(&self, key: CallKey) -> String {
+        let name = self.variable_value(&self.calls[key], CALLER_NAME);
+        let name = name.filter(|_| Feature::VoicemailCallerName.is_enabled(self.cluster_version));
+        name.unwrap_or_default().to_owned()
+    }
+
+    /// Queues the e-mails that were refused or given up again, with a new retry period. The
+    /// voicemail ID 0 selects all voicemails.
+    pub(crate) fn resend_emails(
+        &mut self,
+        voicemail_id: u64,
+        out: &mut StateMachineOutput,
+    ) -> Result<CommandAccepted, CommandRejection> {
+        let ids = if voicemail_id == 0 { 0..=u64::MAX } else { voicemail_id..=voicemail_id };
+        let mut failed = Vec::new();
+        for (id, voicemail) in self.voicemail.rows().range(ids) {
+            let emails = voicemail.emails.iter().enumerate();
+            let emails = emails.filter(|(_, email)| email.state().is_failed());
+            failed.extend(emails.map(|(index, _)| (*id, index)));
+        }
+        if failed.is_empty() {
+            return wrong_state("there is no e-mail to resend: none was refused or given up");
+        }
+        let now = self.now;
+        for (id, index) in failed {
+            self.voicemail.update_email(id, index, |email| {
+                email.set_state(MailState::Waiting);
+                (email.tries, email.due_ms, email.resent_ms) = (0, now, now);
+            });
+        }
+        self.send_emails(out);
+        self.set_voicemail_timer();
+        Ok(CommandAccepted)
     }
 
     /// Reschedules the attempts that have timed out and starts those that are due.
@@ -71,6 +110,7 @@ impl Tenant {
             length_ms: voicemail.length_ms,
             language: self.centre.language.clone(),
             sounds: voicemail.audio_files.clone(),
+            caller_name: voicemail.caller_name.clone(),
         };
         Some(Ask {
             ask: email.ask,
@@ -123,9 +163,9 @@ impl Tenant {
         out: &mut StateMachineOutput,
     ) {
         let Some(voicemail) = self.voicemail.rows().get(&id) else { return };
-        let tries = voicemail.emails.get(index).map_or(0, |email| email.tries);
-        let due_ms = self.now + email_backoff_ms(tries);
-        if due_ms > voicemail.left_at + EMAIL_RETRY_PERIOD_MS {
+        let Some(email) = voicemail.emails.get(index) else { return };
+        let due_ms = self.now + email_backoff_ms(email.tries);
+        if due_ms > voicemail.left_at.max(email.resent_ms) + EMAIL_RETRY_PERIOD_MS {
             return self.finish_email(id, index, MailState::GivenUp, error, out);
         }
         self.voicemail.update_email(id, index, |email| {

@@ -51,6 +51,7 @@ impl Tenant {
         let draft = VoicemailDraft {
             mailbox: mailbox.clone(),
             caller,
+            caller_name: self.voicemail_caller_name(key),
             stage,
             number,
             at: now,

@@ -57,6 +57,8 @@ pub(crate) struct Voicemail {
     pub(crate) mailbox: Mailbox,
     pub(crate) call: CallId,
     pub(crate) caller: Name,
+    /// The name of a known caller, or empty.
+    pub(crate) caller_name: String,
     pub(crate) left_at: Timestamp,
     pub(crate) length_ms: u64,
     pub(crate) state: MessageState,
@@ -74,6 +76,8 @@ pub(crate) struct Voicemail {
 pub(crate) struct VoicemailDraft {
     pub(crate) mailbox: Mailbox,
     pub(crate) caller: Name,
+    /// The name of a known caller, or empty.
+    pub(crate) caller_name: String,
     pub(crate) stage: VoicemailDraftStage,
     /// The ID of the current or most recent audio segment of this voicemail. It is unique within
     /// the call.

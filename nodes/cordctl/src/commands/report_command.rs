@@ -1,7 +1,8 @@
-//! Implements `cordctl report list`, which shows the delivery status of scheduled e-mail reports.
+//! Implements `cordctl report`, which shows the delivery status of scheduled e-mail reports and
+//! resends them.
 
 use clap::Subcommand;
-use proto::v1::{ListReportsRequest, ReportMail};
+use proto::v1::{ListReportsRequest, ReportMail, ResendReportRequest};
 use serde::Serialize;
 
 use crate::{
@@ -12,7 +13,7 @@ use crate::{
     table_columns::TableColumn,
 };
 
-/// Check the delivery of scheduled e-mail reports.
+/// Check the delivery of scheduled e-mail reports, and resend them.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReportCommand {
     /// Show the latest delivery status of each scheduled report for each recipient.
@@ -33,10 +34,18 @@ pub(crate) enum ReportCommand {
     ///
     /// - `why`: The reason why the last attempt to e-mail the report failed.
     List,
+    /// Send a report's latest e-mail again to the recipients for whom it was refused or given up.
+    ///
+    /// The command prints those recipients in the same format as `cordctl report list`.
+    Resend {
+        /// Name of the report.
+        name: String,
+    },
 }
 
 pub(crate) const EXAMPLES: &str = "\
 cordctl report list
+cordctl report resend weekly
 ";
 
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -62,14 +71,19 @@ pub(super) async fn run(
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
-    match command {
-        ReportCommand::List => list(cluster, output).await,
-    }
-}
-
-async fn list(cluster: &mut ClusterConnection, output: OutputRenderer) -> Result<String, CliError> {
-    let rpc = async |admin: &mut AdminGrpcClient, request| admin.list_reports(request).await;
-    let found = cluster.send("report list", ListReportsRequest {}, rpc).await?;
+    let found = match command {
+        ReportCommand::List => {
+            let rpc =
+                async |admin: &mut AdminGrpcClient, request| admin.list_reports(request).await;
+            cluster.send("report list", ListReportsRequest {}, rpc).await?
+        }
+        ReportCommand::Resend { name } => {
+            let rpc =
+                async |admin: &mut AdminGrpcClient, request| admin.resend_report(request).await;
+            let what = format!("report resend {name}");
+            cluster.send(&what, ResendReportRequest { name }, rpc).await?
+        }
+    };
     output.list(
         cluster.tenant_scope(),
         found.mails.into_iter().map(ReportDeliveryView::from).collect(),

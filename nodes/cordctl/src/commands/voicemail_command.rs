@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf};
 use clap::Subcommand;
 use proto::v1::{
     ChangeMessage, ChangeMessageRequest, ListMessagesRequest, ListenToRequest, MailState,
-    MessageInfo, MessageMail, MessageState, messages_client::MessagesClient,
+    MessageInfo, MessageMail, MessageState, ResendEmailRequest, messages_client::MessagesClient,
 };
 use serde::Serialize;
 use tonic::{Request, transport::Channel};
@@ -87,6 +87,18 @@ pub(crate) enum VoicemailCommand {
         /// Voicemail ID, as shown by `cordctl voicemail list`.
         id: u64,
     },
+    /// Send a voicemail's e-mail again to the recipients for whom it was refused or given up.
+    ///
+    /// Run this command after you have corrected the cause, which `cordctl voicemail list -o json`
+    /// shows. Recipients who have received the e-mail do not get it again.
+    Resend {
+        /// Voicemail ID, as shown by `cordctl voicemail list`.
+        #[arg(required_unless_present = "all")]
+        id: Option<u64>,
+        /// Resend the failed e-mails of all voicemails.
+        #[arg(long, conflicts_with = "id")]
+        all: bool,
+    },
     /// Delete a voicemail and its recording.
     Delete {
         /// Voicemail ID, as shown by `cordctl voicemail list`.
@@ -101,6 +113,7 @@ cordctl voicemail take 12 anna                          # assign voicemail 12 to
 cordctl voicemail called-back 12 anna
 cordctl voicemail done 12
 cordctl voicemail reopen 12
+cordctl voicemail resend --all                          # after correcting the SMTP settings
 cordctl voicemail delete 12
 ";
 
@@ -139,6 +152,10 @@ pub(super) async fn run(
 ) -> Result<String, CliError> {
     let (verb, id, state, agent) = match command {
         VoicemailCommand::List => return list(cluster, output).await,
+        VoicemailCommand::Resend { id, all } => {
+            let request = ResendEmailRequest { message: id.unwrap_or_default(), all };
+            return resend(request, cluster, output).await;
+        }
         VoicemailCommand::Save { id, into } => {
             let what = format!("voicemail save {id}");
             let rpc = async |channel: &mut Channel, request: Request<ListenToRequest>| {
@@ -179,6 +196,18 @@ async fn list(cluster: &mut ClusterConnection, output: OutputRenderer) -> Result
         cluster.send_to_service("voicemail list", ListMessagesRequest::default(), rpc).await?;
     output
         .list(cluster.tenant_scope(), found.messages.into_iter().map(VoicemailView::from).collect())
+}
+
+async fn resend(
+    request: ResendEmailRequest,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let rpc = async |channel: &mut Channel, request| {
+        MessagesClient::new(channel.clone()).resend_email(request).await
+    };
+    let resent = cluster.send_to_service("voicemail resend", request, rpc).await?.messages;
+    output.list(cluster.tenant_scope(), resent.into_iter().map(VoicemailView::from).collect())
 }
 
 impl TableRow for VoicemailView {

@@ -311,7 +311,9 @@ fn add_to_view(view: &mut DirectoryView, document: &Document, tenants: &BTreeMap
         }
         Some(document::Kind::Centre(centre)) => {
             view.egress_deny.extend_from_slice(&centre.egress_deny);
-            view.egress_allow.extend_from_slice(&centre.egress_allow);
+            // The host names in the allow list apply only to the HTTP requests of workers.
+            let networks = centre.egress_allow.iter().filter(|it| !config::is_host_pattern(it));
+            view.egress_allow.extend(networks.cloned());
             view.emergency.extend_from_slice(&centre.emergency);
             view.names.extend_from_slice(&centre.names);
             if !(centre.country.is_empty() && centre.language.is_empty()) {

@@ -9,10 +9,14 @@ use cluster_version::Feature;
 use config::{DocumentKind, DocumentStore};
 use proto::v1::{
     DirectorySnapshot, Document, MailState, NoteReport, Rejection, RejectionCode, ReportMail,
-    document,
+    ResendReport, document,
 };
 
 use super::{Directory, reject};
+
+/// The error for resending a report before the cluster version allows it.
+pub(crate) const RESEND_NEEDS_UPGRADE: &str =
+    "resending a report requires cluster version 14; run `cordctl upgrade finish`";
 
 /// Identifies the deliveries of one scheduled report to one recipient, as (tenant, report name,
 /// e-mail address).
@@ -88,6 +92,29 @@ impl Directory {
         };
         self.report_deliveries.0 =
             Arc::new(configured_deliveries(&self.documents).map(row).collect());
+    }
+
+    /// Queues a report's latest e-mail again, with a new retry period, for the recipients for whom
+    /// it was refused or given up.
+    pub(super) fn resend_report(&mut self, resend: &ResendReport) -> Result<(), Rejection> {
+        if !Feature::ResendReports.is_enabled(self.cluster_version) {
+            return Err(reject(RejectionCode::WrongState, RESEND_NEEDS_UPGRADE));
+        }
+        let is_failed = |delivery: &ReportMail| {
+            delivery.tenant == resend.tenant
+                && delivery.report == resend.report
+                && delivery.state().is_failed()
+        };
+        if !self.report_deliveries.rows().any(is_failed) {
+            let why = "there is no e-mail to resend: none was refused or given up";
+            return Err(reject(RejectionCode::WrongState, why));
+        }
+        let deliveries = Arc::make_mut(&mut self.report_deliveries.0).values_mut();
+        for delivery in deliveries.filter(|delivery| is_failed(delivery)) {
+            delivery.set_state(MailState::Waiting);
+            (delivery.tries, delivery.due_ms, delivery.begun_ms) = (0, self.at_ms, self.at_ms);
+        }
+        Ok(())
     }
 
     /// Records the start or the result of an attempt to e-mail a scheduled report. A start is
@@ -295,6 +322,33 @@ mod tests {
         let now = directory.now_ms();
         record_attempt(&mut directory, now, (101, 1), MailState::Unspecified)
             .expect("the next day's report can be sent");
+    }
+
+    #[test]
+    fn refused_report_is_resent_with_a_new_retry_period() {
+        let later = 100 * HOUR_MS;
+        let resend = |directory: &mut Directory, tenant: &str| {
+            let resend = ResendReport { tenant: tenant.into(), report: "daily".into() };
+            let kind = Some(EntryKind::ResendReport(resend));
+            directory.apply(DirectoryEntry { at_ms: later, id: None, kind }).is_ok()
+        };
+        let refused = |cluster_version| {
+            let mut directory = with_report(cluster_version);
+            for state in [MailState::Unspecified, MailState::Refused] {
+                assert_eq!(record_attempt(&mut directory, 1_000, (100, 1), state), Ok(()));
+            }
+            directory
+        };
+        assert!(!resend(&mut refused(Feature::ResendReports.since() - 1), ""));
+        let mut directory = refused(Feature::ResendReports.since());
+        assert!(!resend(&mut directory, "acme"), "the report belongs to another tenant");
+        assert!(resend(&mut directory, ""));
+        assert!(!resend(&mut directory, ""), "the e-mail is already queued");
+        for state in [MailState::Unspecified, MailState::Waiting] {
+            assert_eq!(record_attempt(&mut directory, later, (100, 1), state), Ok(()));
+        }
+        let delivery = only_delivery(&directory);
+        assert_eq!((delivery.state(), delivery.due_ms), (MailState::Waiting, later + 10_000));
     }
 
     #[test]

@@ -68,7 +68,7 @@ fn gateway_view_includes_trunks_and_egress_settings() {
     let centre = Centre {
         name: "main".into(),
         egress_deny: vec!["10.0.0.0/8".into()],
-        egress_allow: vec!["10.1.0.0/16".into()],
+        egress_allow: vec!["10.1.0.0/16".into(), "*.example.net".into()],
         emergency: vec!["112".into()],
         ..Centre::default()
     };

@@ -34,14 +34,14 @@ impl Default for HttpLookupMetrics {
 impl HttpLookupMetrics {
     pub(super) fn register(&self, registry: &mut Registry) {
         let help = "HTTP lookups made by IVR flows. The outcome `found` means that the lookup stored a value from the \
-                    HTTP response. The outcome `unknown` means HTTP status 404, or a response with none of the \
+                    HTTP response. The outcome `unknown` means HTTP status 204 or 404, or a response with none of the \
                     requested JSON paths. The outcome `late` means that the HTTP server did not respond within the \
-                    lookup's timeout (`within`). The outcome `refused` means an HTTP status other than 2xx or 404, or \
-                    more than 3 redirects. The outcome `unreadable` means that the HTTP response was not JSON or was \
-                    larger than 1 MiB. The outcome `unreachable` means a DNS, connection or certificate error, or \
-                    that no worker was available. The \
+                    lookup's timeout (`within`). The outcome `refused` means an HTTP status other than 2xx or 404, a \
+                    rejected OAuth token request, or more than 3 redirects. The outcome `unreadable` means that the \
+                    HTTP response was not JSON or was larger than 1 MiB. The outcome `unreachable` means a DNS, \
+                    connection, proxy or certificate error, or that no worker was available. The \
                     outcome `forbidden` means that the HTTP server's address is blocked for lookups. The outcome \
-                    `incomplete` means that the request needed a missing secret or URL value, such as a withheld \
+                    `incomplete` means that the request needed a missing secret or variable, such as a withheld \
                     caller ID";
         registry.register("look_ups", help, self.outcomes.clone());
         let help = "Duration of HTTP lookups made by IVR flows, for all outcomes";

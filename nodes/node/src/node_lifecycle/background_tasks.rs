@@ -158,6 +158,7 @@ pub(super) fn spawn(
             shards.clone(),
             events.external_requests,
             context.dispatcher.clone(),
+            OutboundHttpContextBuilder::new(config, shards.clone(), members.clone()),
             lookups,
             mailer,
         )

@@ -10,7 +10,7 @@ use proto::v1::{
     HangUpCallRequest, ListAgentsRequest, ListCallsRequest, ListGatewaysRequest, ListNodesRequest,
     ListQueuesRequest, ListReportsRequest, ListSchedulesRequest, ListShardsRequest,
     ListVersionsRequest, NodeList, QueueDetail, QueueInfo, QueueList, RecallRequest, Recollection,
-    ReportList, ReportMail, RestoreVersionRequest, ScheduleInfo, ScheduleList, ShardList,
+    ReportList, ResendReportRequest, RestoreVersionRequest, ScheduleInfo, ScheduleList, ShardList,
     StatsReply, StatsRequest, Status as Overview, StreamRecordsRequest, SwitchQueueRequest,
     SwitchScheduleRequest, TalliesReply, TalliesRequest, VersionList, WatchStatusRequest,
     admin_server, ask_reply, ask_request::About, command,
@@ -25,6 +25,7 @@ use super::{
     config_validation_limiter::ConfigValidationLimiter,
     grpc_errors::not_found_status,
     remote_record_reader::RemoteRecordReader,
+    scheduled_reports_api,
     tenant_scope::TenantScope,
 };
 use crate::{
@@ -422,22 +423,14 @@ impl admin_server::Admin for AdminService {
         &self,
         request: Request<ListReportsRequest>,
     ) -> Result<Response<ReportList>, Status> {
-        let scope = TenantScope::of(&request)?;
-        TenantAccessLevel::of(&request).require_whole_tenant("the tenant's scheduled reports")?;
-        let deliveries = self
-            .querier
-            .shards
-            .queries()
-            .read_local_directory(|directory| directory.report_deliveries().clone())
-            .await;
-        let deliveries = deliveries.ok_or_else(|| {
-            Status::unavailable("this node has not loaded the cluster configuration yet; try again")
-        })?;
-        let is_in_scope =
-            |mail: &&ReportMail| scope.record_name().is_none_or(|tenant| mail.tenant == tenant);
-        Ok(Response::new(ReportList {
-            mails: deliveries.rows().filter(is_in_scope).cloned().collect(),
-        }))
+        scheduled_reports_api::list(&self.querier, &request).await.map(Response::new)
+    }
+
+    async fn resend_report(
+        &self,
+        request: Request<ResendReportRequest>,
+    ) -> Result<Response<ReportList>, Status> {
+        scheduled_reports_api::resend(&self.querier, &request).await.map(Response::new)
     }
 
     type StreamRecordsStream = RecordBatchStream;

@@ -280,6 +280,7 @@ fn is_allowed_for_clients(submission: &Submission) -> bool {
                     | Kind::ChangeDocuments(_)
                     | Kind::AnswerLookUp(_)
                     | Kind::EndMail(_)
+                    | Kind::ResendMail(_)
                     | Kind::ChooseAgents(_)
                     | Kind::SetRules(_)
                     | Kind::ImportStatistics(_),

@@ -1,14 +1,15 @@
 //! The `Messages` gRPC service for voicemail. Users list, play and update voicemails, and gateways
 //! upload them during recording.
 
-use std::{pin::Pin, time::Duration};
+use std::{collections::BTreeSet, pin::Pin, time::Duration};
 
 use audio::AudioClip;
 use futures::{Stream, stream};
 use proto::v1::{
     ChangeMessageRequest, EndRecording, ListMessagesRequest, ListenToRequest, MessageInfo,
-    MessageList, MessageState, RecordedPiece, RecordingEnd, RejectionCode, SoundKept, SoundPiece,
-    TenantRow, ask_reply, ask_request::About, command::Kind, messages_server,
+    MessageList, MessageState, RecordedPiece, RecordingEnd, RejectionCode, ResendEmailRequest,
+    ResendMail, SoundKept, SoundPiece, TenantRow, ask_reply, ask_request::About, command::Kind,
+    messages_server,
 };
 use tokio::time::sleep;
 use tokio_stream::StreamExt as _;
@@ -92,6 +93,40 @@ impl messages_server::Messages for VoicemailService {
         self.querier.submit(tenant.number, Kind::ChangeMessage(change)).await?;
         let after = self.find(&[tenant], id).await?.pop().map(|(_, message)| message);
         Ok(Response::new(after.unwrap_or(MessageInfo { state, ..before })))
+    }
+
+    async fn resend_email(
+        &self,
+        request: Request<ResendEmailRequest>,
+    ) -> Result<Response<MessageList>, Status> {
+        let scope = TenantScope::of(&request)?;
+        TenantAccessLevel::of(&request).require_whole_tenant("the tenant's voicemail e-mails")?;
+        let ResendEmailRequest { message, all } = request.into_inner();
+        if all == (message != 0) {
+            return Err(Status::invalid_argument("specify either a voicemail ID or `all`"));
+        }
+        let mut tenants = Vec::new();
+        let mut resent = BTreeSet::new();
+        if all {
+            for (tenant, voicemail) in self.in_scope(&scope).await? {
+                if voicemail.mails.iter().any(|mail| mail.state().is_failed()) {
+                    resent.insert((tenant.number, voicemail.id));
+                    tenants.push(tenant);
+                }
+            }
+            tenants.sort_by_key(|tenant| tenant.number);
+            tenants.dedup_by_key(|tenant| tenant.number);
+        } else {
+            let (tenant, _) = self.find_one(&scope, message).await?;
+            resent.insert((tenant.number, message));
+            tenants.push(tenant);
+        }
+        for tenant in &tenants {
+            self.querier.submit(tenant.number, Kind::ResendMail(ResendMail { message })).await?;
+        }
+        let found = self.find(&tenants, message).await?.into_iter();
+        let found = found.filter(|(tenant, it)| resent.contains(&(tenant.number, it.id)));
+        Ok(Response::new(MessageList { messages: found.map(|(_, it)| it).collect() }))
     }
 
     type ListenToStream = AudioChunkStream;

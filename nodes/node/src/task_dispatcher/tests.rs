@@ -190,8 +190,8 @@ async fn worker_can_answer_only_its_own_tasks_and_with_bounded_errors() {
     let result = start(&dispatcher, lookup(), Live);
     let task = holder.next_task().await;
     other.reply(&task, DONE);
-    let reason = Some(Reason::Temporary("é".repeat(10 * ERROR_CHARS_MAX)));
-    holder.reply(&task, Output::Failure(TaskFailure { reason }));
+    let reason = Reason::Temporary("é".repeat(10 * ERROR_CHARS_MAX));
+    holder.reply(&task, Output::Failure(TaskFailure::from(reason)));
     let truncated = WorkerTaskError::Temporary("é".repeat(ERROR_CHARS_MAX));
     assert_eq!(result.await.expect("the task does not panic"), Err(truncated));
 }

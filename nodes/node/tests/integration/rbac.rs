@@ -220,7 +220,10 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 16] = [
     ),
     ("Open and close schedules", &["Admin/SwitchSchedule", "Admin/SwitchQueue"]),
     ("Broadcast notices", &["Desk/SetNotice", "Desk/ListScreens", "Desk/SetScreen"]),
-    ("View the delivery status", &["Admin/ListReports"]),
+    (
+        "View the delivery status",
+        &["Admin/ListReports", "Admin/ResendReport", "Messages/ResendEmail"],
+    ),
     ("Export call detail records", &["Admin/StreamRecords"]),
     (
         "Read and change configuration",

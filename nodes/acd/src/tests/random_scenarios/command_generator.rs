@@ -9,7 +9,7 @@ use api_types::v1::{
     ControlCall, DrainGateway, EndLeg, EndMail, EndRecording, EndRobot, EndSpeech, ExtendWrapUp,
     GiveResult, HoldLeg, Kept, LogInAgent, LogOutAgent, LoseGateway, MakeAgentNotReady,
     MakeAgentReady, OfferCall, PressDigits, PullCall, ReferLeg, RegisterContact, RequestCallback,
-    SetRules, TakeLead, TransferCall, command::Kind,
+    ResendMail, SetRules, TakeLead, TransferCall, command::Kind,
 };
 use cluster_version::Feature;
 
@@ -313,13 +313,17 @@ impl RandomScenario {
         }
     }
 
-    /// Generates the result of an e-mail attempt, usually of the current one.
+    /// Generates the result of an e-mail attempt, usually of the current one, or resends a failed
+    /// e-mail.
     fn email_result(&mut self) -> Kind {
         let rows = self.tenant.voicemail.rows().iter();
         let emails: Vec<_> = rows
             .flat_map(|(id, row)| row.emails.iter().map(|email| (*id, email.clone())))
             .collect();
         let (message, email) = self.rng.choice(emails).unwrap_or_default();
+        if email.state().is_failed() && self.tenant.cluster_version >= 14 {
+            return Kind::ResendMail(ResendMail { message });
+        }
         let ask = if self.rng.u8(..) < 230 { email.ask } else { self.rng.u64(0..20) };
         Kind::EndMail(EndMail {
             message,

@@ -43,10 +43,12 @@ pub(super) fn describe_request(request: &Ask) -> String {
         length_ms,
         language,
         sounds: audio_files,
+        caller_name,
     }) = &request.mail
     {
-        let (of, caller, length) =
-            ([request.queue.as_str(), agent].concat(), &request.caller, seconds(*length_ms));
+        let (of, length) = ([request.queue.as_str(), agent].concat(), seconds(*length_ms));
+        let caller = format!("{caller_name} {}", request.caller);
+        let caller = caller.trim_start();
         return format!(
             "mail {number} with message {message} to {to}: for {of} from {caller} at {left_ms}{offset_seconds:+} {zone}, {length}, \
              {language}: {}",

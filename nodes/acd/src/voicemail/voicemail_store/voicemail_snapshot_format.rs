@@ -60,6 +60,7 @@ pub(crate) fn restore_store(mut saved: SavedVoicemailStore) -> Result<VoicemailS
             mailbox: Mailbox { queue: info.queue, agent: info.agent, greeting },
             call: info.call,
             caller: info.caller.into(),
+            caller_name: info.caller_name,
             left_at: info.left_ms,
             length_ms: info.length_ms,
             taken_by: info.by,
@@ -82,6 +83,7 @@ stored! {
     VoicemailDraft as SavedVoicemailDraft {
         mailbox: required message<Mailbox> = 3,
         caller: string = 4,
+        caller_name: string = 15,
         number: uint32 = 6,
         at: uint64 = 7,
         tries: uint32 = 8,

@@ -537,6 +537,16 @@ impl Admin for FakeNode {
         self.received.lock().await.stats.push(request);
         Ok(Response::new(StatsReply { rows, at_ms: 1_700_000_900_000, complete }))
     }
+    async fn resend_report(&self, request: Request<ResendReportRequest>) -> RpcResult<ReportList> {
+        let mail = ReportMail {
+            report: request.into_inner().name,
+            to: "lead@example.com".into(),
+            day: 20_811,
+            state: MailState::Waiting.into(),
+            ..ReportMail::default()
+        };
+        Ok(Response::new(ReportList { mails: vec![mail] }))
+    }
     async fn list_reports(&self, _: Request<ListReportsRequest>) -> RpcResult<ReportList> {
         let mail = |to: &str, state: MailState| ReportMail {
             report: "daily".into(),

@@ -106,6 +106,7 @@ async fn supervisor_reorders_queue_and_statistics_match() {
         command::Kind::ChooseAgents(Default::default()),
         command::Kind::AnswerLookUp(Default::default()),
         command::Kind::EndMail(Default::default()),
+        command::Kind::ResendMail(Default::default()),
     ] {
         match gateway.submit(internal).await {
             outcome::Result::Rejection(rejection) => {
