@@ -25,6 +25,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("media", &["speech"]),
     ("audio", &[]),
     ("speech", &["audio"]),
+    ("object-storage", &[]),
     ("mtls", &[]),
     ("telemetry", &[]),
     ("cluster", &["proto", "mtls"]),
@@ -49,10 +50,10 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "worker",
         ],
     ),
-    ("worker", &["audio", "config", "speech", "telemetry", "proto", "mtls"]),
+    ("worker", &["audio", "config", "speech", "telemetry", "proto", "mtls", "object-storage"]),
     ("gateway", &["cluster-version", "sip", "media", "speech", "telemetry", "proto", "mtls"]),
     ("desk", &["telemetry", "proto", "mtls"]),
-    ("cordctl", &["config", "simulator", "proto", "mtls", "api-types"]),
+    ("cordctl", &["config", "simulator", "proto", "mtls", "api-types", "object-storage"]),
     (
         "cordboard",
         &["node", "gateway", "desk", "worker", "sip", "media", "telemetry", "proto", "mtls"],
@@ -256,7 +257,8 @@ fn replaceable_crates_are_used_by_one_package() -> anyhow::Result<()> {
 /// separate worker processes keeps their crashes away from the Raft replicas.
 #[test]
 fn node_does_not_link_external_clients() -> anyhow::Result<()> {
-    let forbidden = ["worker", "speech", "reqwest", "lettre", "object_store", "jsonwebtoken"];
+    let forbidden =
+        ["worker", "speech", "reqwest", "lettre", "object_store", "object-storage", "jsonwebtoken"];
     let packages = packages()?;
     let (mut unvisited, mut visited) = (vec!["node".to_owned()], BTreeSet::new());
     while let Some(name) = unvisited.pop() {

@@ -20,6 +20,7 @@ mod host_names;
 pub mod phone_credentials;
 mod tls_client;
 mod tls_flags;
+mod transport_errors;
 
 pub use certificate_files::{
     CertificateFiles, CertificateLoadError, ClusterTls, GrpcListenerCounters,
@@ -35,3 +36,4 @@ pub use grpc_authorization::{
 pub use grpc_listener::{AcceptedConnection, GrpcCaller, IncomingConnections};
 pub use host_names::{HostName, InvalidHostName, host_names_in};
 pub use tls_client::ExpectedServerIdentity;
+pub use transport_errors::describe_transport_error;

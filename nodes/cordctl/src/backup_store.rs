@@ -2,20 +2,19 @@
 //! directory get timestamped names.
 
 use std::{
-    env, fs, io,
+    error::Error,
+    fs, io,
     path::Path as File,
     sync::Arc,
     time::{SystemTime, UNIX_EPOCH},
 };
 
 use futures::TryStreamExt as _;
-use object_store::{
-    ObjectMeta, ObjectStore, ObjectStoreExt as _, buffered::BufWriter, parse_url_opts, path::Path,
-};
+use object_storage::{NetworkSettings, process_environment};
+use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt as _, buffered::BufWriter, path::Path};
 use prost::Message as _;
 use proto::v1::{BackupPiece, backup_piece};
 use tokio::io::AsyncWriteExt as _;
-use tokio_rustls::rustls::crypto::ring;
 use url::Url;
 
 use crate::{cli_error::CliError, time_formats::format_utc};
@@ -25,9 +24,6 @@ const NAME_SUFFIX: &str = ".backup";
 /// Number of bytes to read from the start of a backup file to get its header. The header lists
 /// every tenant, so this size allows for a cluster with the maximum number of tenants.
 const HEADER_BYTES_MAX: u64 = 512 << 10;
-/// Prefixes of the environment variables that configure object stores, as in the vendors' own
-/// tools.
-const ENV_PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
 
 /// The location of one backup in an object store, or of a directory of backups.
 pub(crate) struct BackupLocation {
@@ -54,14 +50,10 @@ impl BackupLocation {
             }
             false => return Ok(None),
         };
-        // Install the rustls crypto provider that HTTPS requires. This fails harmlessly if a
-        // provider is already installed.
-        let _ = ring::default_provider().install_default();
-        let options = env::vars()
-            .filter(|(name, _)| ENV_PREFIXES.iter().any(|store| name.starts_with(store)));
         let (store, path) =
-            parse_url_opts(&url, options).map_err(|error| usage_error(error.to_string()))?;
-        Ok(Some(Self { store: store.into(), path, is_folder, name }))
+            object_storage::open(&url, process_environment(), NetworkSettings::default())
+                .map_err(|error| usage_error(format!("{error:#}")))?;
+        Ok(Some(Self { store, path, is_folder, name }))
     }
 
     /// Uploads the backup in `file` and returns its destination path.
@@ -136,7 +128,9 @@ impl BackupLocation {
                 self.list_backups()
                     .await?
                     .pop()
-                    .ok_or_else(|| self.error(&"the directory contains no backups"))?
+                    .ok_or_else(|| {
+                        self.error(&io::Error::other("the directory contains no backups"))
+                    })?
                     .location
             }
             false => self.path.clone(),
@@ -165,8 +159,13 @@ impl BackupLocation {
         Ok(all)
     }
 
-    fn error(&self, why: &impl ToString) -> CliError {
-        CliError::Local(format!("{}: {}", self.name, why.to_string()))
+    fn error(&self, error: &(dyn Error + 'static)) -> CliError {
+        let why = mtls::describe_transport_error(error);
+        let advice = match why.contains("UnknownIssuer") {
+            true => "; to trust a private CA, set SSL_CERT_FILE to its PEM file",
+            false => "",
+        };
+        CliError::Local(format!("{}: {why}{advice}", self.name))
     }
 }
 

@@ -1,0 +1,134 @@
+//! Opens an object store (`s3://`, `gs://`, `az://`, `file://`) for workers and for `cordctl`.
+//!
+//! The crate `object_store` knows only some of the environment variables that the `aws`, `az` and
+//! `gcloud` commands read. This crate translates the others, so that an environment in which those
+//! commands work also works here.
+
+mod aws_settings;
+mod azure_settings;
+
+use std::{collections::BTreeMap, fs, sync::Arc};
+
+use anyhow::{Context as _, ensure};
+use object_store::{
+    Certificate, ClientOptions, ObjectStore, ObjectStoreScheme, aws::AmazonS3Builder,
+    azure::MicrosoftAzureBuilder, gcp::GoogleCloudStorageBuilder, parse_url, path::Path,
+};
+use tokio_rustls::rustls::crypto::ring;
+use url::Url;
+
+/// The cloud providers' credential services. They identify the machine that connects, so they must
+/// never be reached through a proxy.
+const CREDENTIAL_SERVICES: &str = "169.254.0.0/16,fd00:ec2::/32,metadata.google.internal";
+
+/// Environment variables by name.
+pub type Environment = BTreeMap<String, String>;
+
+/// Network settings that come from flags instead of the environment.
+#[derive(Clone, Copy, Default)]
+pub struct NetworkSettings<'a> {
+    /// The URL of an HTTP proxy. If it is `None`, `HTTPS_PROXY` and `NO_PROXY` apply.
+    pub proxy: Option<&'a str>,
+    /// The comma-separated hosts that are reached without `proxy`.
+    pub no_proxy: &'a str,
+    /// CA certificates in PEM format, which are trusted in addition to the system's.
+    pub ca_certificates: Option<&'a [u8]>,
+}
+
+/// Returns this process's environment variables, without those that are empty or not Unicode.
+#[must_use]
+pub fn process_environment() -> Environment {
+    let variables = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    variables.filter(|(_, value)| !value.is_empty()).collect()
+}
+
+/// Opens the object store at `url`, and returns it with the URL's path inside the store. No request
+/// is sent yet.
+///
+/// # Errors
+/// Fails if the URL does not name a supported store, or if a setting is invalid.
+pub fn open(
+    url: &Url,
+    mut environment: Environment,
+    network: NetworkSettings<'_>,
+) -> anyhow::Result<(Arc<dyn ObjectStore>, Path)> {
+    // This fails harmlessly if a crypto provider is already installed.
+    let _ = ring::default_provider().install_default();
+    let (scheme, path) = ObjectStoreScheme::parse(url)?;
+    // The three builders have the same methods but no common trait.
+    macro_rules! build {
+        ($builder:ty, $prefix:literal, $ca_variable:literal) => {{
+            let options = client_options(&environment, $ca_variable, network)?;
+            let mut builder = <$builder>::new().with_url(url.as_str()).with_client_options(options);
+            for (name, value) in environment.iter().filter(|(name, _)| name.starts_with($prefix)) {
+                if let Ok(key) = name.to_ascii_lowercase().parse() {
+                    builder = builder.with_config(key, value);
+                }
+            }
+            Arc::new(builder.build()?)
+        }};
+    }
+    let store: Arc<dyn ObjectStore> = match scheme {
+        ObjectStoreScheme::AmazonS3 => {
+            aws_settings::translate(&mut environment)?;
+            build!(AmazonS3Builder, "AWS_", "AWS_CA_BUNDLE")
+        }
+        ObjectStoreScheme::MicrosoftAzure => {
+            azure_settings::translate(&mut environment)?;
+            build!(MicrosoftAzureBuilder, "AZURE_", "REQUESTS_CA_BUNDLE")
+        }
+        ObjectStoreScheme::GoogleCloudStorage => {
+            build!(GoogleCloudStorageBuilder, "GOOGLE_", "CLOUDSDK_CORE_CUSTOM_CA_CERTS_FILE")
+        }
+        _ => parse_url(url)?.0.into(),
+    };
+    Ok((store, path))
+}
+
+/// Returns the HTTP client's settings. `ca_variable` is the provider's environment variable for a
+/// file of CA certificates.
+fn client_options(
+    environment: &Environment,
+    ca_variable: &str,
+    network: NetworkSettings<'_>,
+) -> anyhow::Result<ClientOptions> {
+    let mut certificates = match environment.get(ca_variable) {
+        Some(file) => {
+            read_certificates(file).with_context(|| format!("cannot use {ca_variable}={file}"))?
+        }
+        None => Vec::new(),
+    };
+    certificates.extend(Certificate::from_pem_bundle(network.ca_certificates.unwrap_or_default())?);
+    let options =
+        certificates.into_iter().fold(ClientOptions::new(), ClientOptions::with_root_certificate);
+    Ok(match network.proxy {
+        Some(proxy) => options
+            .with_proxy_url(proxy)
+            .with_proxy_excludes(format!("{CREDENTIAL_SERVICES},{}", network.no_proxy)),
+        None => options,
+    })
+}
+
+fn read_certificates(file: &str) -> anyhow::Result<Vec<Certificate>> {
+    let certificates = Certificate::from_pem_bundle(&fs::read(file)?)?;
+    ensure!(!certificates.is_empty(), "the file contains no PEM certificate");
+    Ok(certificates)
+}
+
+/// Sets a variable unless it is already set.
+fn set_default(environment: &mut Environment, name: &str, value: &str) {
+    environment.entry(name.to_owned()).or_insert_with(|| value.to_owned());
+}
+
+/// Permits unencrypted HTTP if one of the `endpoints` variables holds an `http://` URL, as the
+/// providers' own tools do. `allow_http` is the variable that grants or denies this permission.
+fn allow_http_endpoint(environment: &mut Environment, endpoints: &[&str], allow_http: &str) {
+    let mut endpoints = endpoints.iter().filter_map(|name| environment.get(*name));
+    if endpoints.any(|endpoint| endpoint.starts_with("http://")) {
+        set_default(environment, allow_http, "true");
+    }
+}
+
+#[cfg(test)]
+mod tests;
