@@ -54,7 +54,7 @@ impl Drop for PythonTestServer {
     }
 }
 
-/// An SMTP server that requires TLS and a password and stores the e-mails that it accepts.
+/// An SMTP server that requires TLS and a password or XOAUTH2, and stores the e-mails that it accepts.
 #[derive(Debug)]
 pub struct SmtpTestServer {
     server: PythonTestServer,
@@ -78,17 +78,40 @@ impl SmtpTestServer {
         Ok(Self { server: PythonTestServer::start("smtp.py", &flags)?, folder })
     }
 
-    /// Returns the flags that make a node send e-mail through this server.
+    /// Returns the flags that make a node send e-mail through this server with a password.
     #[must_use]
     pub fn node_flags(&self) -> Vec<String> {
-        let in_folder = |name: &str| self.folder.path().join(name).display().to_string();
-        vec![
+        self.flags_with(vec![format!("--mail-password-file={}", self.path("password"))])
+    }
+
+    /// Returns the flags that make a node send e-mail through this server with XOAUTH2. It uses a
+    /// refresh token as for Gmail, or else client credentials as for Microsoft 365.
+    pub fn oauth_flags(&self, uses_refresh_token: bool) -> anyhow::Result<Vec<String>> {
+        let (token_url, secret) =
+            (fs::read_to_string(self.path("token-url"))?, self.path("password"));
+        let mut login = vec![
+            format!("--smtp-oauth-token-url={token_url}"),
+            "--smtp-oauth-client-id=cordboard".to_owned(),
+            format!("--smtp-oauth-client-secret-file={secret}"),
+        ];
+        login.extend(
+            uses_refresh_token.then(|| format!("--smtp-oauth-refresh-token-file={secret}")),
+        );
+        Ok(self.flags_with(login))
+    }
+
+    fn flags_with(&self, mut login: Vec<String>) -> Vec<String> {
+        login.extend([
             format!("--mail-server=127.0.0.1:{}", self.server.address),
             "--mail-from=cordboard@example.com".to_owned(),
-            format!("--mail-roots={}", in_folder("roots.pem")),
+            format!("--mail-roots={}", self.path("roots.pem")),
             "--mail-user=cordboard".to_owned(),
-            format!("--mail-password-file={}", in_folder("password")),
-        ]
+        ]);
+        login
+    }
+
+    fn path(&self, name: &str) -> String {
+        self.folder.path().join(name).display().to_string()
     }
 
     /// Returns the accepted e-mails in order of arrival.

@@ -18,7 +18,7 @@ pub const OUTPUT_BYTES_MAX: usize = 600 * 48_000 * 2;
 const ESPEAK: &str = "espeak-ng";
 
 /// A configured text-to-speech engine.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub enum TtsEngine {
     /// A program that reads text from stdin and writes an audio file to stdout. It gets the
     /// language in `CORDBOARD_LANGUAGE`.
@@ -30,6 +30,8 @@ pub enum TtsEngine {
     },
     /// An OpenAI-compatible service that handles `POST {url}/v1/audio/speech`.
     Http {
+        /// The HTTP client, which determines the proxy and the trusted CAs.
+        client: reqwest::Client,
         /// The base URL, such as `https://speech.example`.
         url: String,
         /// The API key, sent as a bearer token unless it is empty.
@@ -103,10 +105,10 @@ impl TtsEngine {
             TtsEngine::Command { program, args } => {
                 local_tts_program::synthesize(program, args, text, language).await
             }
-            TtsEngine::Http { url, key, model, voices } => {
+            TtsEngine::Http { client, url, key, model, voices } => {
                 let voice = select_voice(voices, language)
                     .ok_or_else(|| TtsError::NoVoice(language.to_owned()))?;
-                http_tts_client::synthesize(url, key, model, voice, text).await
+                http_tts_client::synthesize(client, url, key, model, voice, text).await
             }
             TtsEngine::Espeak => {
                 let args = ["--stdin", "--stdout", "-b", "1", "-v", language].map(str::to_owned);

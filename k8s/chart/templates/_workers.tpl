@@ -10,7 +10,7 @@
 {{ first (splitList "=" .) | replace "--speech-" "--tts-" | replace "--mail-server" "--smtp-server" | replace "--message-store" "--voicemail-store" }}
 {{- end }}
 
-{{/* JSON list of workers.flags, plus the SMTP, TTS and object store flags in nodes.flags that they do not override. */}}
+{{/* JSON list of workers.flags, plus the HTTP, SMTP, TTS and object store flags in nodes.flags that they do not override. */}}
 {{- define "workers.flags" -}}
 {{- $flags := .Values.workers.flags | default list }}
 {{- $overridden := list }}
@@ -19,7 +19,7 @@
 {{- end }}
 {{- range .Values.nodes.flags }}
 {{- $name := include "workers.flagName" . }}
-{{- if and (regexMatch "^--(smtp-|mail-|tts-|voicemail-store$)" $name) (not (has $name $overridden)) }}
+{{- if and (regexMatch "^--(http-|smtp-|mail-|tts-|voicemail-store$)" $name) (not (has $name $overridden)) }}
 {{- $flags = append $flags . }}
 {{- end }}
 {{- end }}

@@ -68,7 +68,7 @@ pub(crate) struct NodeArgs {
     pub(crate) config: NodeConfig,
     /// Whether the node runs a worker in its own process: true or false. The embedded worker takes
     /// the tasks that no separate worker can take, and is configured by the flags for the voicemail
-    /// store, TTS and SMTP.
+    /// store, TTS, SMTP and outbound HTTP.
     #[arg(
         long,
         env = "CORDBOARD_EMBEDDED_WORKER",

@@ -3,36 +3,55 @@
 
 mod report_email;
 mod smtp;
+mod smtp_auth;
 mod smtp_config;
+mod smtp_rejections;
 mod voicemail_email;
 
 use lettre::{Address, Message};
-use proto::v1::{ReportEmailTask, VoicemailEmailTask, task_failure::Reason};
+use proto::v1::{ReportEmailTask, TaskFailure, VoicemailEmailTask, task_failure::Reason};
 use tokio::task::spawn_blocking;
 
-pub use self::smtp_config::{SmtpConfig, SmtpTlsMode};
+use self::smtp_auth::SmtpTokenSource;
+pub use self::smtp_config::{SmtpConfig, SmtpOAuthConfig, SmtpTlsMode};
+use crate::outbound_http::OutboundHttpClient;
 
-/// Sends a voicemail with its recording attached.
-pub(crate) async fn send_voicemail(
-    config: &SmtpConfig,
-    task: VoicemailEmailTask,
-) -> Result<(), Reason> {
-    send(config, move |from| voicemail_email::compose(from, task).map_err(Reason::Permanent)).await
+/// Sends the e-mails of one worker.
+pub(crate) struct Mailer {
+    config: SmtpConfig,
+    tokens: SmtpTokenSource,
 }
 
-/// Sends a scheduled report.
-pub(crate) async fn send_report(config: &SmtpConfig, task: ReportEmailTask) -> Result<(), Reason> {
-    send(config, move |from| report_email::compose(from, task)).await
-}
+impl Mailer {
+    /// Creates a mailer that requests its OAuth tokens with `http_client`.
+    pub(crate) fn new(config: SmtpConfig, http_client: OutboundHttpClient) -> Self {
+        Self { config, tokens: SmtpTokenSource::new(http_client) }
+    }
 
-/// Composes and delivers an e-mail. Composing runs on a blocking thread, so that a large e-mail
-/// does not delay tasks that callers are waiting for.
-async fn send(
-    config: &SmtpConfig,
-    compose: impl FnOnce(&Address) -> Result<Message, Reason> + Send + 'static,
-) -> Result<(), Reason> {
-    let server = config.server().map_err(Reason::Temporary)?;
-    let from = server.from.clone();
-    let email = spawn_blocking(move || compose(&from)).await;
-    server.deliver(&email.map_err(|error| Reason::Temporary(error.to_string()))??).await
+    pub(crate) const fn is_configured(&self) -> bool {
+        self.config.mail_server.is_some()
+    }
+
+    /// Sends a voicemail with its recording attached.
+    pub(crate) async fn send_voicemail(&self, task: VoicemailEmailTask) -> Result<(), TaskFailure> {
+        self.send(move |from| voicemail_email::compose(from, task).map_err(Reason::Permanent)).await
+    }
+
+    /// Sends a scheduled report.
+    pub(crate) async fn send_report(&self, task: ReportEmailTask) -> Result<(), TaskFailure> {
+        self.send(move |from| report_email::compose(from, task)).await
+    }
+
+    /// Composes and delivers an e-mail. Composing runs on a blocking thread, so that a large e-mail
+    /// does not delay tasks that callers are waiting for.
+    async fn send(
+        &self,
+        compose: impl FnOnce(&Address) -> Result<Message, Reason> + Send + 'static,
+    ) -> Result<(), TaskFailure> {
+        let server = self.config.server().map_err(smtp_rejections::setup_failure)?;
+        let from = server.from.clone();
+        let email = spawn_blocking(move || compose(&from)).await;
+        let email = email.map_err(|error| Reason::Temporary(error.to_string()))??;
+        Box::pin(server.deliver(&email, &self.tokens)).await
+    }
 }

@@ -1,55 +1,110 @@
 //! Asks an external routing service which agents a call should be offered to.
+//!
+//! Routing services usually run inside the operator's network, so the egress rules do not restrict
+//! direct connections to them. They do restrict connections through the proxy, which would
+//! otherwise give tenants access to everything that the proxy can reach.
 
 use std::{
     collections::BTreeMap,
-    sync::{Mutex, PoisonError},
+    error::Error as _,
+    sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 
-use proto::v1::{Ask, Choice, agent_chooser_client::AgentChooserClient, task_failure::Reason};
-use tonic::transport::{Channel, Endpoint};
+use hyper::Uri;
+use proto::v1::{Ask, Choice, LookupError, agent_chooser_client::AgentChooserClient};
+use tonic::{
+    Status,
+    transport::{Channel, Endpoint},
+};
+use tower::ServiceExt as _;
+
+use crate::{
+    http_transport::HttpTransport,
+    outbound_http::{EgressConnector, EgressPolicy, HttpError},
+};
 
 /// Maximum number of external routing services to which connections are cached.
 const ENDPOINTS_MAX: usize = 64;
-/// Timeout for connecting to an external routing service.
+/// Timeout for a direct, unencrypted connection to an external routing service.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
+/// Timeout for a connection that also needs a TLS handshake or a proxy tunnel.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum size of an external routing service's response in bytes.
 const CHOICE_BYTES_MAX: usize = 64 << 10;
 
 /// A client for external routing services, with one cached connection per endpoint.
-#[derive(Default)]
-pub(crate) struct ExternalRoutingClient(Mutex<BTreeMap<String, Channel>>);
+pub(crate) struct ExternalRoutingClient {
+    transport: Arc<HttpTransport>,
+    channels: Mutex<BTreeMap<String, CachedChannel>>,
+}
+
+struct CachedChannel {
+    /// The egress policy under which the channel connects.
+    policy: Option<Arc<EgressPolicy>>,
+    channel: Channel,
+}
 
 impl ExternalRoutingClient {
-    /// Asks the external routing service named in `request` to choose agents for a call.
-    pub(crate) async fn choose(&self, request: Ask) -> Result<Choice, Reason> {
-        let channel = self.channel(&request.endpoint);
-        let channel = channel.ok_or_else(|| Reason::Permanent("invalid endpoint".to_owned()))?;
-        let mut client =
-            AgentChooserClient::new(channel).max_decoding_message_size(CHOICE_BYTES_MAX);
-        match client.choose(request).await {
-            Ok(choice) => Ok(choice.into_inner()),
-            Err(status) => Err(Reason::Temporary(status.message().to_owned())),
-        }
+    pub(crate) fn new(transport: &Arc<HttpTransport>) -> Self {
+        Self { transport: Arc::clone(transport), channels: Mutex::default() }
     }
 
-    fn channel(&self, endpoint: &str) -> Option<Channel> {
-        let mut channels = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(channel) = channels.get(endpoint) {
-            return Some(channel.clone());
+    /// Asks the external routing service named in `request` to choose agents for a call. `policy`
+    /// is `None` if the node does not know the egress rules yet.
+    pub(crate) async fn choose(
+        &self,
+        request: Ask,
+        policy: Option<EgressPolicy>,
+    ) -> Result<Choice, HttpError> {
+        let channel = self.channel(&request.endpoint, policy)?;
+        let mut client =
+            AgentChooserClient::new(channel).max_decoding_message_size(CHOICE_BYTES_MAX);
+        let choice = client.choose(request).await.map_err(|status| describe_failure(&status))?;
+        Ok(choice.into_inner())
+    }
+
+    fn channel(&self, endpoint: &str, policy: Option<EgressPolicy>) -> Result<Channel, HttpError> {
+        let uri = endpoint.parse::<Uri>().map_err(|error| HttpError::from_transport(&error))?;
+        let policy = match (self.transport.proxy_for(&uri), policy) {
+            (None, _) => None,
+            (Some(_), Some(policy)) => Some(Arc::new(policy)),
+            (Some(_), None) => {
+                return Err(HttpError::incomplete("the egress rules are not known yet"));
+            }
+        };
+        let mut channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(cached) = channels.get(endpoint).filter(|cached| cached.policy == policy) {
+            return Ok(cached.channel.clone());
         }
-        let channel = Endpoint::from_shared(endpoint.to_owned())
-            .ok()?
-            .connect_timeout(CONNECT_TIMEOUT)
+        let is_plain = policy.is_none() && uri.scheme_str() == Some("http");
+        let transport = Arc::clone(&self.transport);
+        let connector = EgressConnector { transport, policy: policy.clone(), is_grpc: true };
+        // The connector adds TLS itself, so tonic is told that the connection is unencrypted.
+        let channel = Endpoint::from_static("http://routing.invalid")
+            .origin(uri.clone())
+            .connect_timeout(if is_plain { CONNECT_TIMEOUT } else { HANDSHAKE_TIMEOUT })
             .http2_keep_alive_interval(Duration::from_secs(10))
             .keep_alive_timeout(Duration::from_secs(5))
-            .connect_lazy();
+            .connect_with_connector_lazy(connector.map_request(move |_: Uri| uri.clone()));
         if channels.len() >= ENDPOINTS_MAX {
             // The connection cache is full, so evict an arbitrary entry. This is rare, and the
             // evicted connection is reopened when needed.
             channels.pop_first();
         }
-        channels.insert(endpoint.to_owned(), channel.clone());
-        Some(channel)
+        channels.insert(endpoint.to_owned(), CachedChannel { policy, channel: channel.clone() });
+        Ok(channel)
     }
+}
+
+/// Describes a failed request. The service's own message is left out, because it may quote the
+/// caller ID.
+fn describe_failure(status: &Status) -> HttpError {
+    status.source().map_or_else(
+        || {
+            let detail = format!("the service returned gRPC status {:?}", status.code());
+            HttpError::new(LookupError::BadStatus, detail)
+        },
+        HttpError::from_transport,
+    )
 }

@@ -10,11 +10,14 @@
 
 mod email;
 mod external_routing;
+mod http_transport;
 mod metrics;
 mod node_connections;
 mod oidc;
 mod outbound_http;
 mod task_executor;
+#[cfg(test)]
+mod test_servers;
 mod tts_engine;
 mod voicemail_store;
 mod worker_config;
@@ -27,7 +30,8 @@ use tokio::{net::TcpListener, sync::mpsc, task::JoinSet};
 use tokio_stream::wrappers::ReceiverStream;
 
 pub use crate::{
-    email::{SmtpConfig, SmtpTlsMode},
+    email::{SmtpConfig, SmtpOAuthConfig, SmtpTlsMode},
+    http_transport::OutboundHttpConfig,
     tts_engine::TtsConfig,
     worker_config::{TaskExecutorConfig, WorkerConfig},
 };

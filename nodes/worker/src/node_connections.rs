@@ -173,7 +173,7 @@ impl NodeConnections {
                     has_warned = true;
                     tracing::warn!(
                         node,
-                        error = format!("{error:#}"),
+                        error = mtls::describe_transport_error(&*error),
                         "cannot connect to a node; retrying. Check the address, the worker's \
                          certificate, and that the node is running and supports workers"
                     );

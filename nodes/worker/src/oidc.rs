@@ -13,14 +13,14 @@ use std::{
 };
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use proto::v1::{LookupError, OidcAccount, Provider, SsoTask, task_failure::Reason};
+use proto::v1::{OidcAccount, Provider, SsoTask, TaskFailure, task_failure::Reason};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Mutex as Turn;
 use url::Url;
 
 use self::oidc_discovery::OidcProviderMetadata;
-use crate::outbound_http::{OutboundHttpClient, OutboundRequestContext};
+use crate::outbound_http::{HttpError, OutboundHttpClient, OutboundRequestContext};
 
 /// How long a provider's discovery metadata is cached.
 const METADATA_TTL: Duration = Duration::from_secs(600);
@@ -37,22 +37,22 @@ const GOOGLE: &str = "https://accounts.google.com";
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum OidcError {
     /// An HTTP request to the provider failed.
-    Http(LookupError),
+    Http(HttpError),
     /// The provider's response is invalid, for this reason.
     InvalidResponse(String),
 }
 
-impl From<LookupError> for OidcError {
-    fn from(failure: LookupError) -> Self {
+impl From<HttpError> for OidcError {
+    fn from(failure: HttpError) -> Self {
         Self::Http(failure)
     }
 }
 
-impl From<OidcError> for Reason {
+impl From<OidcError> for TaskFailure {
     fn from(error: OidcError) -> Self {
         match error {
-            OidcError::Http(failure) => Self::Http(failure.into()),
-            OidcError::InvalidResponse(reason) => Self::Permanent(reason),
+            OidcError::Http(failure) => failure.into(),
+            OidcError::InvalidResponse(reason) => Reason::Permanent(reason).into(),
         }
     }
 }
@@ -62,12 +62,15 @@ fn invalid_response(reason: &str) -> OidcError {
 }
 
 /// The client for the OIDC providers of all tenants.
-#[derive(Default)]
 pub(crate) struct OidcClient {
     http_client: OutboundHttpClient,
-    /// Cached metadata by issuer. Concurrent logins wait for a single fetch.
-    metadata: Mutex<BTreeMap<String, Arc<Turn<Option<CachedOidcMetadata>>>>>,
+    /// Cached metadata by issuer and discovery URL, so that one tenant's discovery URL never
+    /// supplies the signing keys for another tenant.
+    metadata: Mutex<BTreeMap<(String, String), MetadataSlot>>,
 }
+
+/// The cache entry for one provider. Concurrent logins wait on its lock for a single fetch.
+type MetadataSlot = Arc<Turn<Option<CachedOidcMetadata>>>;
 
 /// The result of fetching a provider's metadata, and the time of the fetch.
 struct CachedOidcMetadata {
@@ -76,6 +79,10 @@ struct CachedOidcMetadata {
 }
 
 impl OidcClient {
+    pub(crate) fn new(http_client: OutboundHttpClient) -> Self {
+        Self { http_client, metadata: Mutex::default() }
+    }
+
     /// Returns the URL of the provider's login page.
     pub(crate) async fn authorization_url(
         &self,
@@ -120,7 +127,7 @@ impl OidcClient {
             .http_client
             .fetch_once(&known.token_request(provider, login, context)?, context)
             .await?;
-        let tokens = oidc_discovery::parse_response(tokens)?;
+        let tokens = oidc_discovery::parse_response(&tokens)?;
         let token = tokens["id_token"]
             .as_str()
             .ok_or_else(|| invalid_response("the identity provider returned no ID token"))?;
@@ -137,7 +144,7 @@ impl OidcClient {
             invalid_response("the ID token does not contain the configured claim")
         })?;
         let user_info = oidc_discovery::parse_response(
-            self.http_client.fetch_once(&user_info?, context).await?,
+            &self.http_client.fetch_once(&user_info?, context).await?,
         )?;
         if user_info["sub"] != claims["sub"] {
             return Err(invalid_response(
@@ -159,11 +166,12 @@ impl OidcClient {
         max_age: Duration,
     ) -> Result<Arc<OidcProviderMetadata>, OidcError> {
         let slot = {
+            let key = (provider.issuer.clone(), provider.discovery_url.clone());
             let mut known = self.metadata.lock().unwrap_or_else(PoisonError::into_inner);
-            if known.len() >= PROVIDERS_MAX && !known.contains_key(&provider.issuer) {
+            if known.len() >= PROVIDERS_MAX && !known.contains_key(&key) {
                 known.pop_first();
             }
-            Arc::clone(known.entry(provider.issuer.clone()).or_default())
+            Arc::clone(known.entry(key).or_default())
         };
         let mut cached = slot.lock().await;
         let is_fresh = |cached: &CachedOidcMetadata| {
@@ -172,7 +180,7 @@ impl OidcClient {
         if let Some(cached) = cached.as_ref().filter(|cached| is_fresh(cached)) {
             return cached.result.clone();
         }
-        let known = OidcProviderMetadata::discover(&provider.issuer, &self.http_client, context)
+        let known = OidcProviderMetadata::discover(provider, &self.http_client, context)
             .await
             .map(Arc::new);
         *cached = Some(CachedOidcMetadata { at: Instant::now(), result: known.clone() });
@@ -212,9 +220,45 @@ fn account_in(claims: &Value, provider: &Provider) -> Result<Option<OidcAccount>
 
 #[cfg(test)]
 mod tests {
+    use axum::{Router, extract::RawQuery, routing::get};
+    use hyper::{HeaderMap, StatusCode, header::HOST};
+    use proto::v1::HttpContext;
     use serde_json::json;
 
     use super::*;
+    use crate::test_servers::{direct_transport, serve};
+
+    async fn discovery_document(headers: HeaderMap, RawQuery(query): RawQuery) -> String {
+        let issuer = format!("http://{}", headers[HOST].to_str().expect("the host is ASCII"));
+        let keys = format!("{issuer}/keys?{}", query.unwrap_or_default());
+        json!({ "issuer": issuer, "authorization_endpoint": issuer, "token_endpoint": issuer, "jwks_uri": keys })
+            .to_string()
+    }
+
+    #[tokio::test]
+    async fn discovery_url_selects_the_signing_keys_of_one_application() {
+        let keys = |RawQuery(query): RawQuery| async move {
+            json!({ "keys": [{ "kid": query.unwrap_or_default() }] }).to_string()
+        };
+        let router = Router::new()
+            .route("/.well-known/openid-configuration", get(discovery_document))
+            .route("/keys", get(keys))
+            .route("/busy", get(|| async { StatusCode::TOO_MANY_REQUESTS }));
+        let issuer = format!("http://{}", serve(router).await);
+        let client = OidcClient::new(OutboundHttpClient::new(&direct_transport()));
+        let context = OutboundRequestContext::new(HttpContext::default(), None);
+        let key_id = async |discovery_url: String| {
+            let provider =
+                Provider { issuer: issuer.clone(), discovery_url, ..Provider::default() };
+            let metadata = client.metadata(&provider, &context, METADATA_TTL).await;
+            metadata.map(|metadata| metadata.keys[0]["kid"].clone())
+        };
+        let own = format!("{issuer}/.well-known/openid-configuration?appid=7");
+        assert_eq!(key_id(own).await, Ok(json!("appid=7")));
+        assert_eq!(key_id(String::new()).await, Ok(json!("")));
+        let busy = "the identity provider returned HTTP status 429 Too Many Requests";
+        assert_eq!(key_id(format!("{issuer}/busy")).await, Err(invalid_response(busy)));
+    }
 
     #[test]
     fn an_address_counts_as_verified_only_if_the_provider_vouches_for_it() {

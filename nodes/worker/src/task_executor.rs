@@ -17,11 +17,12 @@ use tokio::{
 use tokio_stream::{Stream, StreamExt as _};
 
 use crate::{
-    email::{self, SmtpConfig},
+    email::Mailer,
     external_routing::ExternalRoutingClient,
+    http_transport::HttpTransport,
     metrics::TaskMetrics,
     oidc::OidcClient,
-    outbound_http::{OutboundHttpClient, OutboundRequestContext},
+    outbound_http::{AccessTokenCache, EgressPolicy, OutboundHttpClient, OutboundRequestContext},
     voicemail_store::VoicemailObjectStore,
     worker_config::TaskExecutorConfig,
 };
@@ -35,7 +36,10 @@ pub(crate) const STREAM_CAPACITY: usize = 2_048;
 /// Runs tasks with the SMTP server, TTS engine and object store that all of this worker's streams
 /// share.
 pub(crate) struct TaskExecutor {
-    smtp: SmtpConfig,
+    transport: Arc<HttpTransport>,
+    /// The OAuth tokens of HTTP lookups.
+    tokens: AccessTokenCache,
+    mailer: Mailer,
     tts: Option<TtsEngine>,
     store: Option<VoicemailObjectStore>,
     /// The hash of the voicemail store's URL. Nodes receive the hash because the URL may contain
@@ -50,7 +54,6 @@ pub(crate) struct TaskExecutor {
 ///
 /// Streams do not share clients, because each node sends its own egress rules, and a client drops
 /// its pooled connections whenever the rules change.
-#[derive(Default)]
 struct OutboundClients {
     lookups: OutboundHttpClient,
     oidc: OidcClient,
@@ -63,11 +66,15 @@ impl TaskExecutor {
         own_port: Option<u16>,
         metrics: TaskMetrics,
     ) -> anyhow::Result<Self> {
-        let store = config.voicemail_store.as_deref().map(VoicemailObjectStore::open).transpose();
+        let transport = Arc::new(HttpTransport::new(&config.outbound_http)?);
+        let open = |url| VoicemailObjectStore::open(url, transport.object_storage_settings());
+        let store = config.voicemail_store.as_deref().map(open).transpose();
         let store = store.context("invalid --voicemail-store")?;
         Ok(Self {
-            smtp: config.mail.clone(),
-            tts: config.speech.engine(),
+            tokens: AccessTokenCache::default(),
+            mailer: Mailer::new(config.mail.clone(), OutboundHttpClient::new(&transport)),
+            tts: config.speech.engine(&transport),
+            transport,
             store,
             store_hash: config
                 .voicemail_store
@@ -83,7 +90,7 @@ impl TaskExecutor {
     pub(crate) fn hello(&self, id: &str, priority: TaskPriority) -> WorkerHello {
         let capabilities = [
             Some(WorkerCapability::Basic),
-            self.smtp.mail_server.as_ref().map(|_| WorkerCapability::Smtp),
+            self.mailer.is_configured().then_some(WorkerCapability::Smtp),
             self.tts.as_ref().map(|_| WorkerCapability::Tts),
             self.store.as_ref().map(|_| WorkerCapability::ObjectStore),
         ];
@@ -103,7 +110,11 @@ impl TaskExecutor {
         messages: impl Stream<Item = NodeMessage>,
         results: mpsc::Sender<WorkerMessage>,
     ) {
-        let clients = Arc::new(OutboundClients::default());
+        let clients = Arc::new(OutboundClients {
+            lookups: OutboundHttpClient::new(&self.transport),
+            oidc: OidcClient::new(OutboundHttpClient::new(&self.transport)),
+            routers: ExternalRoutingClient::new(&self.transport),
+        });
         let (mut tasks, mut running) = (JoinSet::new(), BTreeMap::<u64, AbortHandle>::new());
         let mut messages = pin!(messages);
         while let Some(message) = messages.next().await {
@@ -116,7 +127,7 @@ impl TaskExecutor {
             }
             match message.kind {
                 Some(node_message::Kind::Task(task)) if tasks.len() >= STREAM_CAPACITY => {
-                    let overloaded = Reason::Temporary("the worker is overloaded".to_owned());
+                    let overloaded = temporary("the worker is overloaded");
                     let _ = results.try_send(result_message(task.id, Err(overloaded)));
                 }
                 Some(node_message::Kind::Task(task)) => {
@@ -142,11 +153,15 @@ impl TaskExecutor {
         results: mpsc::Sender<WorkerMessage>,
     ) -> u64 {
         let label = task.kind.as_ref().map(Kind::label);
-        let execution = Box::pin(self.execute(task.kind, &clients));
+        let execution = Box::pin(self.execute(task.kind, task.routing_context, &clients));
         if let Ok(result) = timeout(Duration::from_millis(task.timeout_ms), execution).await {
             // The reason can quote an e-mail address or a caller's name, so only the node gets it.
-            if matches!(result, Err(Reason::Temporary(_) | Reason::Permanent(_))) {
-                tracing::warn!(task = label, "a task failed on this worker");
+            // The node logs failed HTTP requests itself.
+            if let Err(failure) = &result
+                && !matches!(failure.reason, Some(Reason::Http(_)))
+            {
+                let error = Some(failure.detail.as_str()).filter(|detail| !detail.is_empty());
+                tracing::warn!(task = label, error, "a task failed on this worker");
             }
             // Ignore a failure to send the result. It means that the stream has closed, so the node
             // no longer waits for this task.
@@ -158,24 +173,27 @@ impl TaskExecutor {
     async fn execute(
         &self,
         task: Option<Kind>,
+        routing_context: Option<HttpContext>,
         clients: &OutboundClients,
-    ) -> Result<Output, Reason> {
+    ) -> Result<Output, TaskFailure> {
         let task = task.ok_or_else(|| unsupported("this kind of task; upgrade the worker"))?;
         self.metrics.count(&task);
         let context = |context: Option<HttpContext>| {
             OutboundRequestContext::new(context.unwrap_or_default(), self.own_port)
         };
         let store = || self.store.as_ref().ok_or_else(|| unsupported("an object store"));
+        let store_failure =
+            |error: object_store::Error| temporary(mtls::describe_transport_error(&error));
         let done = |()| Output::Done(true);
         match task {
             Kind::ExternalRouting(request) => {
-                clients.routers.choose(request).await.map(Output::Choice)
+                let policy = routing_context.map(|rules| EgressPolicy::new(&rules, self.own_port));
+                Ok(Output::Choice(clients.routers.choose(request, policy).await?))
             }
             Kind::HttpLookup(task) => {
                 let (lookup, context) = (task.look_up.unwrap_or_default(), context(task.context));
-                let values = clients.lookups.look_up(lookup, &task.values, &context).await;
-                let values = values.map_err(|error| Reason::Http(error.into()))?;
-                Ok(Output::Values(LookupValues { values }))
+                let values = clients.lookups.look_up(lookup, &task.values, &context, &self.tokens);
+                Ok(Output::Values(LookupValues { values: values.await? }))
             }
             Kind::SynthesizeSpeech(task) => {
                 let engine = self.tts.as_ref().ok_or_else(|| unsupported("text-to-speech"))?;
@@ -189,21 +207,22 @@ impl TaskExecutor {
                     .map_err(|error| Reason::Permanent(error.to_string()))?;
                 Ok(Output::Audio(audio::encode_wav(&clip)))
             }
-            Kind::VoicemailEmail(task) => email::send_voicemail(&self.smtp, task).await.map(done),
-            Kind::ReportEmail(task) => email::send_report(&self.smtp, task).await.map(done),
+            Kind::VoicemailEmail(task) => self.mailer.send_voicemail(task).await.map(done),
+            Kind::ReportEmail(task) => self.mailer.send_report(task).await.map(done),
             Kind::GetObject(task) => {
-                let found = store()?.read(&task.cluster, &task.name).await.map_err(temporary)?;
+                let found =
+                    store()?.read(&task.cluster, &task.name).await.map_err(store_failure)?;
                 Ok(found.map_or(Output::Done(true), Output::Audio))
             }
             Kind::PutObject(task) => {
                 let written = store()?.write(&task.cluster, &task.name, task.data.into()).await;
-                written.map(done).map_err(temporary)
+                written.map(done).map_err(store_failure)
             }
             Kind::ListObjects(task) => {
-                store()?.list(&task.cluster).await.map(Output::Objects).map_err(temporary)
+                store()?.list(&task.cluster).await.map(Output::Objects).map_err(store_failure)
             }
             Kind::DeleteObject(task) => {
-                store()?.remove(&task.cluster, &task.name).await.map(done).map_err(temporary)
+                store()?.remove(&task.cluster, &task.name).await.map(done).map_err(store_failure)
             }
             Kind::BeginSso(mut task) => {
                 let provider = task.provider.take().unwrap_or_default();
@@ -220,17 +239,16 @@ impl TaskExecutor {
     }
 }
 
-fn result_message(id: u64, result: Result<Output, Reason>) -> WorkerMessage {
-    let output =
-        result.unwrap_or_else(|reason| Output::Failure(TaskFailure { reason: Some(reason) }));
+fn result_message(id: u64, result: Result<Output, TaskFailure>) -> WorkerMessage {
+    let output = result.unwrap_or_else(Output::Failure);
     let result = TaskResult { id, output: Some(output) };
     WorkerMessage { kind: Some(worker_message::Kind::Result(result)) }
 }
 
-fn temporary(error: impl std::fmt::Display) -> Reason {
-    Reason::Temporary(error.to_string())
+fn temporary(error: impl std::fmt::Display) -> TaskFailure {
+    Reason::Temporary(error.to_string()).into()
 }
 
-fn unsupported(what: &str) -> Reason {
-    Reason::Temporary(format!("the worker does not support {what}"))
+fn unsupported(what: &str) -> TaskFailure {
+    temporary(format_args!("the worker does not support {what}"))
 }

@@ -9,6 +9,8 @@ use std::{
 use clap::Args;
 use speech::tts::TtsEngine;
 
+use crate::http_transport::HttpTransport;
+
 /// The flags that select the TTS engine.
 #[derive(Debug, Clone, Default, Args)]
 pub struct TtsConfig {
@@ -57,7 +59,7 @@ pub struct TtsConfig {
 impl TtsConfig {
     /// Returns this worker's text-to-speech engine, or `None` if it has none and must leave speech
     /// synthesis to other workers.
-    pub(crate) fn engine(&self) -> Option<TtsEngine> {
+    pub(crate) fn engine(&self, transport: &HttpTransport) -> Option<TtsEngine> {
         if let Some(command) = &self.speech_command {
             let mut words = command.split_whitespace().map(str::to_owned);
             return Some(TtsEngine::Command { program: words.next()?, args: words.collect() });
@@ -69,12 +71,22 @@ impl TtsConfig {
                     |error| tracing::error!(%error, "TTS is disabled in this process: cannot read --tts-key-file"),
                 )
                 .ok()?;
+            let client = transport.unrestricted_client().inspect_err(|error| {
+                tracing::error!(%error, "TTS is disabled in this process: no HTTP client");
+            });
+            let client = client.ok()?;
             let voices = self.speech_voices.iter().filter_map(|voice| voice.split_once('='));
             let voices: BTreeMap<String, String> =
                 voices.map(|(language, voice)| (language.to_owned(), voice.to_owned())).collect();
             let (url, key) =
                 (url.trim_end_matches('/').to_owned(), key.unwrap_or_default().trim().to_owned());
-            return Some(TtsEngine::Http { url, key, model: self.speech_model.clone(), voices });
+            return Some(TtsEngine::Http {
+                client,
+                url,
+                key,
+                model: self.speech_model.clone(),
+                voices,
+            });
         }
         is_installed("espeak-ng").then_some(TtsEngine::Espeak)
     }

@@ -5,19 +5,14 @@
 //! Each cluster therefore writes and deletes only in a folder named after its cluster ID. Objects
 //! that older releases wrote to the top-level folder are read but never deleted.
 
-use std::{env, sync::Arc};
+use std::sync::Arc;
 
 use audio::is_audio_hash;
-use object_store::{
-    Error, ObjectStore, ObjectStoreExt as _, PutPayload, parse_url_opts, path::Path,
-};
+use object_storage::{NetworkSettings, process_environment};
+use object_store::{Error, ObjectStore, ObjectStoreExt as _, PutPayload, path::Path};
 use proto::v1::ObjectList;
-use tokio_rustls::rustls::crypto::ring;
 use url::Url;
 
-/// Prefixes of the environment variables that configure each cloud provider's store, as for its own
-/// tools.
-const ENV_PREFIXES: [&str; 3] = ["AWS_", "GOOGLE_", "AZURE_"];
 /// The empty cluster ID, which selects the object store's top-level folder. Any cluster may have
 /// written to that folder.
 const SHARED: &str = "";
@@ -37,14 +32,11 @@ impl VoicemailObjectStore {
     /// Opens the object store at `url`.
     ///
     /// # Errors
-    /// Fails if the URL does not name a supported store.
-    pub(crate) fn open(url: &str) -> anyhow::Result<Self> {
-        // This fails harmlessly if the same crypto provider is already installed.
-        let _ = ring::default_provider().install_default();
-        let options = env::vars()
-            .filter(|(name, _)| ENV_PREFIXES.iter().any(|store| name.starts_with(store)));
-        let (store, folder) = parse_url_opts(&Url::parse(url)?, options)?;
-        Ok(Self { store: store.into(), folder })
+    /// Fails if the URL does not name a supported store, or if a setting is invalid.
+    pub(crate) fn open(url: &str, network: NetworkSettings<'_>) -> anyhow::Result<Self> {
+        let (store, folder) =
+            object_storage::open(&Url::parse(url)?, process_environment(), network)?;
+        Ok(Self { store, folder })
     }
 
     /// Reads audio from a cluster's folder, falling back to the shared folder. Returns `None` if it
@@ -111,7 +103,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("the temporary directory is created");
         let url =
             Url::from_directory_path(dir.path()).expect("the path converts to a URL").to_string();
-        let store = VoicemailObjectStore::open(&url).expect("the object store opens");
+        let open = |url: &str| VoicemailObjectStore::open(url, NetworkSettings::default());
+        let store = open(&url).expect("the object store opens");
         let names = async |cluster: &str| -> Vec<String> {
             store
                 .list(cluster)
@@ -146,9 +139,6 @@ mod tests {
             Some(&b"old"[..]),
             "audio of earlier releases is found"
         );
-        assert!(
-            VoicemailObjectStore::open("ftp://host/").is_err()
-                && VoicemailObjectStore::open("sounds").is_err()
-        );
+        assert!(open("ftp://host/").is_err() && open("sounds").is_err());
     }
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use mtls::ClusterTls;
 use telemetry::LogFormat;
 
-use crate::{email::SmtpConfig, tts_engine::TtsConfig};
+use crate::{email::SmtpConfig, http_transport::OutboundHttpConfig, tts_engine::TtsConfig};
 
 /// Settings of a worker process.
 #[derive(Debug, Clone, Args)]
@@ -52,4 +52,7 @@ pub struct TaskExecutorConfig {
     /// SMTP settings.
     #[command(flatten)]
     pub mail: SmtpConfig,
+    /// The proxy and the CAs for outbound HTTP requests.
+    #[command(flatten)]
+    pub outbound_http: OutboundHttpConfig,
 }

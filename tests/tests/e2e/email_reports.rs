@@ -111,7 +111,7 @@ fn daily_report_is_sent_once_across_leader_failover() -> anyhow::Result<()> {
     let environment = clock.environment().to_vec();
     let options = DevClusterOptions {
         environment,
-        node_flags: server.node_flags(),
+        node_flags: server.oauth_flags(true)?,
         ..DevClusterOptions::with_config(&config_yaml(anna.address)?)
     };
     let mut cluster = DevCluster::start_on(ports.clone(), options)?;
@@ -184,5 +184,14 @@ fn daily_report_is_sent_once_across_leader_failover() -> anyhow::Result<()> {
         acme_rows.values().all(|row| row.get("Angeboten").is_some_and(|offered| offered == "0")),
         "{acme_rows:?}"
     );
+
+    // Only the refused e-mail is sent again, and the server refuses it again.
+    let ambiguous = cluster.cordctl(&["report", "resend", "daily"])?;
+    ensure!(String::from_utf8_lossy(&ambiguous.stderr).contains("--tenant"), "{ambiguous:?}");
+    let resent = cluster.query(&["--tenant", "main", "report", "resend", "daily"])?;
+    ensure!(resent[0]["to"] == "gone@example.com" && resent[1].is_null(), "{resent}");
+    cluster
+        .query_until(&["report", "list"], |list| state(list, "gone@example.com", "refused", 1))?;
+    ensure!(server.received().len() == 3);
     Ok(())
 }

@@ -31,6 +31,7 @@ kind: Queue\nname: zebra-queue\n---\nkind: Queue\nname: zebra-other\n---\n\
 kind: Agent\nname: zebra-agent\ntitle: zebra title\nqueues: [zebra-queue]\n---\n\
 kind: Agent\nname: zebra-colleague\n---\nkind: Skill\nname: zebra-skill\n---\n\
 kind: Schedule\nname: zebra-hours\nzone: UTC\nhours: [Mon-Fri 9:00-18:00]\n---\n\
+kind: Report\nname: zebra-report\nmail_to: zebra@example.com\n---\n\
 kind: Prompt\nname: zebra-prompt\ntext: zebra\n---\n\
 kind: Trunk\nname: zebra-trunk\naddresses: [127.0.0.0/8]\n---\n\
 kind: Number\nname: '5000'\nroute: { queue: zebra-queue }\n---\n\
@@ -84,6 +85,9 @@ fn cases(calls: &[String]) -> Vec<(&'static str, Value)> {
         ("Desk/SetNotice", json!({ "text": "hello" })),
         ("Desk/SetScreen", json!({ "name": "zebra-screen", "end": true })),
         ("Messages/Change", json!({ "change": { "message": 1, "state": 2 } })),
+        ("Messages/ResendEmail", json!({ "message": 1 })),
+        ("Messages/ResendEmail", json!({ "all": true })),
+        ("Admin/ResendReport", json!({ "name": "zebra-report" })),
         ("Messages/ListenTo", json!({ "message": 1 })),
         ("Sounds/ListPrompts", json!({ "tenant": "main" })),
     ];
@@ -311,6 +315,19 @@ fn lookup_sends_only_its_own_tenants_secret() -> anyhow::Result<()> {
     fs::create_dir_all(mounted.path().join("tenants/acme"))?;
     fs::write(mounted.path().join("tenants/acme/crm"), "mounted for acme")?;
     ensure!(sent_for("6000")? == "mounted for acme");
+
+    // An OAuth client secret comes from the same place. The mock CRM acts as the token endpoint.
+    let oauth = format!(
+        "oauth: {{ token_url: 'http://{}/', client: ivr, secret: crm }}",
+        crm.local_addr()?
+    );
+    let flow = tenant("acme", 6000).replace("headers: { Authorization: { secret: crm } }", &oauth);
+    cluster.apply(&flow)?;
+    // The header encodes `ivr:mounted+for+acme`.
+    ensure!(sent_for("6000")? == "Basic aXZyOm1vdW50ZWQrZm9yK2FjbWU=");
+    wait_for("the node logs why it has no token", || {
+        cluster.logs().contains("cannot get an OAuth token from 127.0.0.1").then_some(())
+    })?;
     Ok(())
 }
 

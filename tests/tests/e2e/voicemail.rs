@@ -224,7 +224,12 @@ fn agent_phone_shows_mwi_and_plays_voicemail() -> anyhow::Result<()> {
 
 const MAIL_TO: &str = "\
 name: support
-mail_to: [first@example.com, busy@example.com, gone@example.com]
+mail_to: [first@example.com, busy@example.com, gone@example.com, relayed@example.com, new@example.com]
+---
+kind: Caller
+name: ada
+title: Ada Li
+numbers: ['+493012345']
 ---
 kind: Centre
 name: main
@@ -237,7 +242,7 @@ fn voicemail_email_is_sent_once_across_leader_failover() -> anyhow::Result<()> {
     let server = SmtpTestServer::start()?;
     let config = CONFIG.replacen("name: support\n", MAIL_TO, 1);
     let (mut cluster, caller) = start_cluster_with(DevClusterOptions {
-        node_flags: server.node_flags(),
+        node_flags: server.oauth_flags(false)?,
         ..DevClusterOptions::with_config(&config)
     })?;
     let (call, _) = record_voicemail(&caller, cluster.sip(1), FIRST_HZ)?;
@@ -259,19 +264,37 @@ fn voicemail_email_is_sent_once_across_leader_failover() -> anyhow::Result<()> {
         is("first", "sent", 1)(list)
             && is("gone", "refused", 1)(list)
             && is("busy", "waiting", 1)(list)
+            && is("new", "refused", 1)(list)
     })?;
     ensure!(state(&list, "gone")["why"].as_str().is_some_and(|why| why.contains("550")), "{list}");
+    wait_for("a refusal to relay is logged", || {
+        cluster.logs().contains("refused our sender or relaying with 554 5.7.1").then_some(())
+    })?;
     // After the Raft leader is killed, its successor must retry only the undelivered voicemail
     // e-mail and send no duplicates.
     let leader = cluster.leader(1)?;
     cluster.kill(&leader)?;
     cluster.query_until(&["message", "list"], is("busy", "sent", 2))?;
+    cluster.query_until(&["message", "list"], is("relayed", "sent", 2))?;
+    // The recipient `new` exists by now, while `gone` is refused again.
+    for selection in ["1", "--all"] {
+        let resent = cluster.query(&["voicemail", "resend", selection])?;
+        ensure!(resent[0]["id"] == 1, "{resent}");
+        cluster.query_until(&["message", "list"], |list| {
+            is("new", "sent", 1)(list) && is("gone", "refused", 1)(list)
+        })?;
+    }
 
     let emails = server.received();
-    let to: Vec<&str> = emails.iter().filter_map(|email| email["to"][0].as_str()).collect();
-    ensure!(to == ["first@example.com", "busy@example.com"], "{emails:?}");
+    let mut to: Vec<&str> = emails.iter().filter_map(|email| email["to"][0].as_str()).collect();
+    to.sort_unstable();
+    let expected = ["busy", "first", "new", "relayed"].map(|name| format!("{name}@example.com"));
+    ensure!(to == expected, "{emails:?}");
     for email in &emails {
-        ensure!(email["subject"] == "Sprachnachricht für support von +493012345", "{email}");
+        ensure!(
+            email["subject"] == "Sprachnachricht für support von Ada Li (+493012345)",
+            "{email}"
+        );
         ensure!(
             email["text"].as_str().is_some_and(|text| text.contains("(Asia/Kathmandu)")),
             "{email}"

@@ -1,40 +1,21 @@
 //! Calls an OpenAI-compatible TTS service over HTTP.
 
-use std::sync::{Arc, LazyLock};
-
 use reqwest::{Client, Response};
 use serde_json::{Value, json};
-use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 use super::{OUTPUT_BYTES_MAX, TtsError};
 
 /// Maximum number of characters quoted from an error response.
 const ERROR_CHARS_MAX: usize = 200;
 
-/// TLS configuration that trusts the system's CAs, or `None` if TLS cannot be initialised.
-static TLS: LazyLock<Option<ClientConfig>> = LazyLock::new(|| {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    let versions = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
-    let versions = versions.with_safe_default_protocol_versions().ok()?;
-    Some(versions.with_root_certificates(roots).with_no_client_auth())
-});
-
 pub(super) async fn synthesize(
+    client: &Client,
     url: &str,
     key: &str,
     model: &str,
     voice: &str,
     text: &str,
 ) -> Result<Vec<u8>, TtsError> {
-    let tls = TLS
-        .clone()
-        .ok_or_else(|| TtsError::Failed("cannot initialise the TLS client".to_owned()))?;
-    let client = Client::builder()
-        .tls_backend_preconfigured(tls)
-        .build()
-        .map_err(|error| root_cause(&error))?;
     let payload =
         json!({ "model": model, "input": text, "voice": voice, "response_format": "wav" });
     // Accept base URLs that already end in `/v1`.

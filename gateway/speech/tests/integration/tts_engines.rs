@@ -135,7 +135,10 @@ async fn mock_service(
     response: Vec<u8>,
 ) -> anyhow::Result<(TtsEngine, tokio::task::JoinHandle<String>)> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
+    // This fails harmlessly if another test has installed the crypto provider.
+    let _ = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
     let engine = TtsEngine::Http {
+        client: reqwest::Client::builder().no_proxy().build()?,
         url: format!("http://{}", listener.local_addr()?),
         key: "secret".to_owned(),
         model: "tts-1".to_owned(),

@@ -407,8 +407,9 @@ impl DevProcess {
 /// Selects the `--node-flag` arguments that the worker process also needs, such as the SMTP and
 /// text-to-speech settings.
 fn worker_flags(node_flags: &[String]) -> Vec<String> {
-    const PREFIXES: [&str; 7] = [
+    const PREFIXES: [&str; 8] = [
         "--log-format",
+        "--http-",
         "--smtp-",
         "--tts-",
         "--voicemail-store",

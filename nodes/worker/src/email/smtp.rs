@@ -1,20 +1,23 @@
 //! Delivers an e-mail to an SMTP server. Only a permanent rejection of the recipient or the message
 //! is final; all other failures are temporary.
 
-use std::{fmt, time::Duration};
+use std::time::Duration;
 
 use lettre::{
     Address, Message,
     transport::smtp::{
-        authentication::{Credentials, DEFAULT_MECHANISMS},
         client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters},
         commands::Mail,
         extension::ClientId,
     },
 };
-use proto::v1::task_failure::Reason;
+use proto::v1::TaskFailure;
 
-use super::SmtpTlsMode;
+use super::{
+    SmtpTlsMode,
+    smtp_auth::{SmtpLogin, SmtpTokenSource},
+    smtp_rejections::{delivery_failure, setup_failure},
+};
 
 /// Timeout for connecting to the SMTP server.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -26,29 +29,29 @@ pub(super) struct SmtpServer {
     pub(super) tls: SmtpTlsMode,
     /// The trusted CA certificates in PEM format.
     pub(super) roots: Option<Vec<u8>>,
-    /// The user name and password.
-    pub(super) login: Option<(String, String)>,
+    pub(super) login: Option<SmtpLogin>,
 }
 
 impl SmtpServer {
-    pub(super) async fn deliver(&self, email: &Message) -> Result<(), Reason> {
-        let mut connection = self.connect().await.map_err(Reason::Temporary)?;
-        // Test the sender address with a separate `MAIL FROM` command, to tell its rejection from a
-        // rejected recipient. A bad sender is a configuration error that can be fixed, so it counts
-        // as a temporary failure.
-        connection
-            .command(Mail::new(Some(self.from.clone()), Vec::new()))
-            .await
-            .map_err(temporary_failure("did not accept the sender (--mail-from)"))?;
-        connection
-            .command("RSET\r\n")
-            .await
-            .map_err(temporary_failure("did not accept the RSET command"))?;
+    pub(super) async fn deliver(
+        &self,
+        email: &Message,
+        tokens: &SmtpTokenSource,
+    ) -> Result<(), TaskFailure> {
+        let mut connection = self.connect().await.map_err(setup_failure)?;
+        if let Some(login) = &self.login {
+            login.authenticate(&mut connection, tokens).await.map_err(setup_failure)?;
+        }
+        // Test the sender address with a separate `MAIL FROM` command, because its rejection here
+        // cannot concern the recipient or the message, whatever the reply says.
+        let rejected = |what: &'static str| {
+            move |error| setup_failure(format!("the SMTP server did not accept {what}: {error}"))
+        };
+        let sender = Mail::new(Some(self.from.clone()), Vec::new());
+        connection.command(sender).await.map_err(rejected("the sender (--mail-from)"))?;
+        connection.command("RSET\r\n").await.map_err(rejected("the RSET command"))?;
         let sent = connection.send(email.envelope(), &email.formatted()).await;
-        sent.map_err(|error| match error.is_permanent() {
-            true => Reason::Permanent(error.to_string()),
-            false => Reason::Temporary(error.to_string()),
-        })?;
+        sent.map_err(|error| delivery_failure(&error))?;
         // The server has accepted the e-mail, so an error on QUIT does not matter.
         let _ = connection.quit().await;
         Ok(())
@@ -81,17 +84,6 @@ impl SmtpServer {
                 .await
                 .map_err(describe("STARTTLS with the SMTP server failed"))?;
         }
-        if let Some((name, password)) = &self.login {
-            if !connection.is_encrypted() {
-                return Err("SMTP authentication requires TLS; set --mail-tls to starttls or tls"
-                    .to_owned());
-            }
-            let login = Credentials::new(name.clone(), password.clone());
-            connection
-                .auth(DEFAULT_MECHANISMS, &login)
-                .await
-                .map_err(describe("SMTP authentication failed"))?;
-        }
         Ok(connection)
     }
 
@@ -105,8 +97,4 @@ impl SmtpServer {
             None => tls.build(),
         }
     }
-}
-
-fn temporary_failure<E: fmt::Display>(what: &'static str) -> impl Fn(E) -> Reason {
-    move |error| Reason::Temporary(format!("the SMTP server {what}: {error}"))
 }

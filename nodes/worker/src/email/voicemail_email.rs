@@ -64,6 +64,11 @@ pub(super) fn compose(from: &Address, task: VoicemailEmailTask) -> Result<Messag
         }
         caller => caller,
     };
+    let caller = match strip_controls(&mail.caller_name).trim() {
+        "" => caller,
+        name if caller == texts.unknown_caller => name.to_owned(),
+        name => format!("{name} ({caller})"),
+    };
     // Fill in the subject template by splitting it at its placeholders. Successive `replace` calls
     // would also expand a placeholder that appears inside an inserted value.
     let subject = match texts
@@ -126,7 +131,7 @@ fn received_time(mail: &AskedMail) -> String {
 mod tests {
     use super::*;
 
-    fn composed(caller: &str, language: &str) -> String {
+    fn composed(caller_name: &str, caller: &str, language: &str) -> String {
         let mail = AskedMail {
             message: 12,
             to: "support@example.com".into(),
@@ -135,6 +140,7 @@ mod tests {
             zone: "Europe/Berlin".into(),
             length_ms: 62_300,
             language: language.into(),
+            caller_name: caller_name.into(),
             ..AskedMail::default()
         };
         let task = VoicemailEmailTask {
@@ -151,7 +157,7 @@ mod tests {
 
     #[test]
     fn email_lists_mailbox_caller_time_and_duration() {
-        let text = composed("+493012345", "en");
+        let text = composed("", "+493012345", "en");
         for line in [
             "Subject: Voicemail for support from +493012345\r\n",
             "Message-ID: <00000000000000ab.12@example.com>\r\n",
@@ -165,9 +171,22 @@ mod tests {
     }
 
     #[test]
+    fn email_names_a_known_caller() {
+        for (number, shown) in [("+493012345", "Ada Li (+493012345)"), ("anonymous", "Ada Li")] {
+            let text = composed("Ada Li", number, "en");
+            assert!(
+                text.contains(&format!("Subject: Voicemail for support from {shown}\r\n")),
+                "{text}"
+            );
+            assert!(text.contains(&format!("From: {shown}\r\n")), "{text}");
+        }
+    }
+
+    #[test]
     fn caller_id_cannot_inject_headers() {
         for language in ["en", "de", "fr", "ru", "tlh"] {
-            let text = composed("x\r\nBcc: all@example.com\r\n\r\n{id}", language);
+            let hostile = "x\r\nBcc: all@example.com\r\n\r\n{id}";
+            let text = composed(hostile, hostile, language);
             let (head, _) = text.split_once("\r\n\r\n").expect("the e-mail has a header section");
             assert!(!head.lines().any(|line| line.starts_with("Bcc")), "{head}");
             assert_eq!(

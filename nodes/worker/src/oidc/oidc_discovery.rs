@@ -1,17 +1,14 @@
 //! Fetches an OIDC provider's metadata (OpenID Connect Discovery 1.0) and builds the requests to
 //! its endpoints.
 
-use base64::{Engine as _, engine::general_purpose::STANDARD};
-use proto::v1::{LookupError, Provider, SsoTask};
-use reqwest::StatusCode;
+use proto::v1::{Provider, SsoTask};
 use serde_json::Value;
-use url::{Url, form_urlencoded::byte_serialize};
+use url::Url;
 
 use super::{OidcError, invalid_response};
-use crate::outbound_http::{OutboundHttpClient, OutboundHttpRequest, OutboundRequestContext};
-
-/// Maximum length of an OAuth error code that is logged.
-const ERROR_CHARS_MAX: usize = 64;
+use crate::outbound_http::{
+    HttpError, HttpResponse, OutboundHttpClient, OutboundHttpRequest, OutboundRequestContext,
+};
 
 pub(super) struct OidcProviderMetadata {
     /// The authorization endpoint, where users log in.
@@ -30,16 +27,19 @@ pub(super) struct OidcProviderMetadata {
 
 impl OidcProviderMetadata {
     pub(super) async fn discover(
-        issuer: &str,
+        provider: &Provider,
         http_client: &OutboundHttpClient,
         context: &OutboundRequestContext,
     ) -> Result<Self, OidcError> {
-        let discovery_url =
-            format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
+        let issuer = provider.issuer.as_str();
+        let discovery_url = match provider.discovery_url.as_str() {
+            "" => format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/')),
+            configured => configured.to_owned(),
+        };
         let discovery_url = Url::parse(&discovery_url)
             .map_err(|_| invalid_response("the configured issuer is not a valid URL"))?;
         let document = parse_response(
-            http_client.fetch_once(&OutboundHttpRequest::get(discovery_url), context).await?,
+            &http_client.fetch_once(&OutboundHttpRequest::get(discovery_url), context).await?,
         )?;
         if document["issuer"] != issuer {
             return Err(invalid_response(
@@ -62,7 +62,9 @@ impl OidcProviderMetadata {
         let (authorization_endpoint, tokens) =
             (needed("authorization_endpoint")?, needed("token_endpoint")?);
         let mut keys = parse_response(
-            http_client.fetch_once(&OutboundHttpRequest::get(needed("jwks_uri")?), context).await?,
+            &http_client
+                .fetch_once(&OutboundHttpRequest::get(needed("jwks_uri")?), context)
+                .await?,
         )?;
         let Some(Value::Array(keys)) = keys.get_mut("keys").map(Value::take) else {
             return Err(invalid_response("the identity provider's JWKS contains no keys"));
@@ -88,26 +90,21 @@ impl OidcProviderMetadata {
         provider: &Provider,
         login: &SsoTask,
         context: &OutboundRequestContext,
-    ) -> Result<OutboundHttpRequest, LookupError> {
-        let mut form = vec![
+    ) -> Result<OutboundHttpRequest, HttpError> {
+        let form = [
             ("grant_type", "authorization_code"),
             ("code", login.code.as_str()),
             ("redirect_uri", login.redirect_url.as_str()),
             ("code_verifier", login.verifier.as_str()),
         ];
-        let secret = context.secrets.get(&provider.secret);
-        if let Some(secret) = secret.filter(|_| !self.secret_in_form) {
-            // For HTTP Basic authentication, the client ID and secret are each URL-encoded before
-            // they are joined (RFC 6749, section 2.3.1).
-            let [client, secret] = [&provider.client, secret]
-                .map(|text| byte_serialize(text.as_bytes()).collect::<String>());
-            let both = STANDARD.encode(format!("{client}:{secret}"));
-            return OutboundHttpRequest::form(self.token_endpoint.clone(), &form)
-                .with_authorization(&format!("Basic {both}"));
-        }
-        form.push(("client_id", provider.client.as_str()));
-        form.extend(secret.map(|secret| ("client_secret", secret.as_str())));
-        Ok(OutboundHttpRequest::form(self.token_endpoint.clone(), &form))
+        let secret = context.secrets.get(&provider.secret).map(String::as_str);
+        let url = self.token_endpoint.clone();
+        OutboundHttpRequest::token_request(
+            url,
+            &form,
+            (&provider.client, secret),
+            self.secret_in_form,
+        )
     }
 
     /// Builds the UserInfo request, or returns `None` if there is no such endpoint or no access
@@ -115,30 +112,17 @@ impl OidcProviderMetadata {
     pub(super) fn user_info(
         &self,
         tokens: &Value,
-    ) -> Option<Result<OutboundHttpRequest, LookupError>> {
+    ) -> Option<Result<OutboundHttpRequest, HttpError>> {
         let (endpoint, token) = (self.user_info.clone()?, tokens["access_token"].as_str()?);
-        Some(OutboundHttpRequest::get(endpoint).with_authorization(&format!("Bearer {token}")))
+        Some(OutboundHttpRequest::get(endpoint).with_bearer(token))
     }
 }
 
 /// Parses the JSON body of a successful response, or converts an error response.
-pub(super) fn parse_response((status, body): (StatusCode, Vec<u8>)) -> Result<Value, OidcError> {
-    let document = serde_json::from_slice::<Value>(&body);
-    if status.is_success() {
-        return document.map_err(|_| LookupError::Unreadable.into());
+pub(super) fn parse_response(response: &HttpResponse) -> Result<Value, OidcError> {
+    if response.status.is_success() {
+        return Ok(response.json()?);
     }
-    // Keep only the error code, such as `invalid_client` (RFC 6749, section 5.2). The description
-    // may contain personal data.
-    let error = document.ok().and_then(|document| document["error"].as_str().map(str::to_owned));
-    let is_error_code = |error: &String| {
-        error.len() <= ERROR_CHARS_MAX
-            && error.bytes().all(|letter| letter.is_ascii_lowercase() || letter == b'_')
-    };
-    match error.filter(is_error_code) {
-        Some(error) => Err(OidcError::InvalidResponse(error)),
-        None => Err(OidcError::InvalidResponse(format!(
-            "the identity provider returned HTTP status {}",
-            status.as_u16()
-        ))),
-    }
+    let error = response.describe_oauth_error();
+    Err(OidcError::InvalidResponse(format!("the identity provider returned {error}")))
 }

@@ -17,8 +17,10 @@ const METADATA: [&str; 4] = ["fd00:ec2::254", "100.100.100.200", "168.63.129.16"
 
 /// A snapshot of the rules for the destinations of outbound HTTP requests.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct EgressPolicy {
+pub(crate) struct EgressPolicy {
     allow: Vec<CidrBlock>,
+    /// The host names in the allow list, in lower case. `*.` at the start matches any subdomain.
+    allowed_hosts: Vec<String>,
     deny: Vec<CidrBlock>,
     /// The IP addresses and ports of the cluster's nodes and gateways, which outbound requests must
     /// not reach. Those known by host name are in `cluster_host_names`.
@@ -34,7 +36,8 @@ pub(super) struct EgressPolicy {
 }
 
 impl EgressPolicy {
-    pub(super) fn new(context: &HttpContext) -> Self {
+    /// Creates the policy for one task. `own_port` is this worker's listening port.
+    pub(crate) fn new(context: &HttpContext, own_port: Option<u16>) -> Self {
         let blocks =
             |texts: &[String]| texts.iter().filter_map(|text| CidrBlock::parse(text)).collect();
         let address = |endpoint: &str| {
@@ -52,9 +55,12 @@ impl EgressPolicy {
         let loopback = names.is_empty() && addresses.iter().all(|node| node.ip().is_loopback());
         let machines = addresses.iter().map(SocketAddr::ip).collect();
         addresses.extend(context.gateways.iter().filter_map(|gateway| address(gateway).ok()));
-        let ports = context.ports.iter().filter_map(|port| u16::try_from(*port).ok()).collect();
+        let ports = context.ports.iter().filter_map(|port| u16::try_from(*port).ok());
+        let ports = ports.chain(own_port).collect();
+        let hosts = context.allow.iter().filter(|entry| config::is_host_pattern(entry));
         Self {
             allow: blocks(&context.allow),
+            allowed_hosts: hosts.cloned().collect(),
             deny: blocks(&context.deny),
             cluster_endpoints: addresses,
             cluster_host_names: names,
@@ -64,13 +70,22 @@ impl EgressPolicy {
         }
     }
 
-    /// Returns whether a request may be sent to this address.
-    pub(super) async fn allows(&self, address: SocketAddr) -> bool {
+    /// Returns whether a request for a URL's `host` may be sent to this address.
+    pub(super) async fn allows(&self, host: &str, address: SocketAddr) -> bool {
         let address = SocketAddr::new(unwrap_ipv4(address.ip()), address.port());
-        self.allows_ip(address.ip()) && !self.is_cluster_endpoint(address).await
+        self.allows_ip(host, address.ip()) && !self.is_cluster_endpoint(address).await
     }
 
-    fn allows_ip(&self, ip: IpAddr) -> bool {
+    /// Returns whether the allow list contains this host name.
+    pub(super) fn lists_host(&self, host: &str) -> bool {
+        let host = host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase();
+        self.allowed_hosts.iter().any(|pattern| match pattern.strip_prefix('*') {
+            Some(domain) => host.ends_with(domain),
+            None => host == *pattern,
+        })
+    }
+
+    fn allows_ip(&self, host: &str, ip: IpAddr) -> bool {
         let within = |blocks: &[CidrBlock]| blocks.iter().any(|block| block.contains(ip));
         if ip.is_unspecified()
             || ip.is_multicast()
@@ -81,7 +96,10 @@ impl EgressPolicy {
         if within(&self.allow) {
             return true;
         }
-        self.allow.is_empty()
+        // Whoever controls a listed name's DNS records can point it at any address, so the other
+        // rules still apply to it.
+        let has_allow_list = !self.allow.is_empty() || !self.allowed_hosts.is_empty();
+        (!has_allow_list || self.lists_host(host))
             && !within(&self.deny)
             && !is_metadata(ip)
             && (self.loopback || !ip.is_loopback())
@@ -185,17 +203,23 @@ mod tests {
     async fn allowed(allow: &[&str], deny: &[&str], node: &str, addresses: &[&str]) -> Vec<bool> {
         let texts =
             |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect::<Vec<_>>();
-        let policy = EgressPolicy::new(&HttpContext {
-            allow: texts(allow),
-            deny: texts(deny),
-            nodes: texts(&[node]),
-            gateways: texts(&["10.0.0.3:5060"]),
-            ports: vec![9_100],
-            ..HttpContext::default()
-        });
+        let policy = EgressPolicy::new(
+            &HttpContext {
+                allow: texts(allow),
+                deny: texts(deny),
+                nodes: texts(&[node]),
+                gateways: texts(&["10.0.0.3:5060"]),
+                ports: vec![9_100],
+                ..HttpContext::default()
+            },
+            None,
+        );
         let mut found = Vec::new();
         for address in addresses {
-            found.push(policy.allows(address.parse().expect("the test address is valid")).await);
+            // An address may be preceded by the host name that resolved to it.
+            let (host, address) = address.split_once(' ').unwrap_or(("", address));
+            let address = address.parse().expect("the test address is valid");
+            found.push(policy.allows(host, address).await);
         }
         found
     }
@@ -234,6 +258,27 @@ mod tests {
             allowed(&[], &["10.0.0.0/8"], node, &["10.9.9.9:80", "11.0.0.1:80"]).await,
             [false, true]
         );
+    }
+
+    #[tokio::test]
+    async fn listed_host_name_is_allowed_unless_it_resolves_to_a_blocked_address() {
+        let (allow, deny) = (["crm.example", "*.cloud.example"], ["10.9.0.0/16"]);
+        let good = [
+            "crm.example 203.0.113.9:443",
+            "CRM.example. 10.0.0.2:443",
+            "a.b.cloud.example 203.0.113.9:443",
+        ];
+        assert_eq!(allowed(&allow, &deny, "10.0.0.1:7000", &good).await, [true; 3]);
+        let bad = [
+            "203.0.113.9:443",
+            "sub.crm.example 203.0.113.9:443",
+            "cloud.example 203.0.113.9:443",
+            "mycloud.example 203.0.113.9:443",
+            "crm.example 10.9.0.1:443",
+            "crm.example 10.0.0.1:7000",
+            "crm.example 127.0.0.1:443",
+        ];
+        assert_eq!(allowed(&allow, &deny, "10.0.0.1:7000", &bad).await, [false; 7]);
     }
 
     #[tokio::test]

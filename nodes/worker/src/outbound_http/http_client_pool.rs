@@ -1,23 +1,24 @@
-//! Caches one HTTP client, with its connections, per host and port. Resolved addresses are checked
-//! against the egress policy before connecting.
+//! Caches one HTTP client, with its connections, per host and port.
 
 use std::{
     collections::BTreeMap,
-    error::Error,
-    fmt,
-    sync::{Arc, LazyLock, Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 
-use reqwest::{
-    Client, Url,
-    dns::{Addrs, Name, Resolve, Resolving},
-    redirect::Policy,
+use http_body_util::Full;
+use hyper::{
+    Request, Response, Uri,
+    body::{Bytes, Incoming},
+    header::PROXY_AUTHORIZATION,
 };
-use tokio::net::lookup_host;
-use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
+use hyper_util::{
+    client::legacy::Client,
+    rt::{TokioExecutor, TokioTimer},
+};
 
-use super::{LookupError, egress_policy::EgressPolicy};
+use super::{EgressConnector, EgressPolicy, HttpError};
+use crate::http_transport::HttpTransport;
 
 /// Maximum number of hosts with a cached client.
 const HOSTS_MAX: usize = 64;
@@ -26,123 +27,57 @@ const IDLE_CONNECTIONS_MAX: usize = 16;
 /// Time after which an idle connection is closed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A cache of HTTP clients by host and port.
-#[derive(Default)]
-pub(super) struct HttpClientPool(Mutex<CachedHttpClients>);
+type HttpClient = Client<EgressConnector, Full<Bytes>>;
 
-#[derive(Default)]
-struct CachedHttpClients {
-    /// The egress policy under which the cached connections were opened.
+/// A cache of HTTP clients by host and port.
+pub(super) struct HttpClientPool {
+    transport: Arc<HttpTransport>,
+    clients: Mutex<BTreeMap<String, CachedHttpClient>>,
+}
+
+struct CachedHttpClient {
+    /// The egress policy under which the client opens its connections.
     policy: Option<Arc<EgressPolicy>>,
-    clients: BTreeMap<(String, u16), Client>,
+    client: HttpClient,
 }
 
 impl HttpClientPool {
-    /// Returns the HTTP client for a URL.
-    pub(super) fn client(
+    pub(super) fn new(transport: Arc<HttpTransport>) -> Self {
+        Self { transport, clients: Mutex::default() }
+    }
+
+    /// Sends a request on a connection that `policy` allows.
+    pub(super) async fn send(
         &self,
-        url: &Url,
-        policy: &Arc<EgressPolicy>,
-    ) -> Result<Client, LookupError> {
-        let host_port = (
-            url.host_str().unwrap_or_default().to_owned(),
-            url.port_or_known_default().unwrap_or_default(),
-        );
-        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if cache.policy.as_ref() != Some(policy) {
-            // The egress policy has changed and may forbid the cached connections, so drop them.
-            *cache =
-                CachedHttpClients { policy: Some(Arc::clone(policy)), clients: BTreeMap::new() };
+        mut request: Request<Full<Bytes>>,
+        policy: Option<Arc<EgressPolicy>>,
+    ) -> Result<Response<Incoming>, HttpError> {
+        let transport = Arc::clone(&self.transport);
+        let connector = EgressConnector { transport, policy, is_grpc: false };
+        if let Some(authorization) = connector.proxy_authorization(request.uri()) {
+            request.headers_mut().insert(PROXY_AUTHORIZATION, authorization);
         }
-        if let Some(client) = cache.clients.get(&host_port) {
-            return Ok(client.clone());
+        let client = self.client(request.uri(), connector);
+        client.request(request).await.map_err(|error| HttpError::from_transport(&error))
+    }
+
+    fn client(&self, uri: &Uri, connector: EgressConnector) -> HttpClient {
+        let host_port = uri.authority().map(ToString::to_string).unwrap_or_default();
+        let mut clients = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        // A changed egress policy may forbid the cached connections, so they are not reused.
+        if let Some(cached) = clients.get(&host_port).filter(|it| it.policy == connector.policy) {
+            return cached.client.clone();
         }
-        let resolver = EgressDnsResolver { policy: Arc::clone(policy), port: host_port.1 };
-        let client = client(resolver).map_err(|error| {
-            tracing::error!(%error, "cannot create the HTTP client for lookups");
-            LookupError::Unreachable
-        })?;
-        if cache.clients.len() >= HOSTS_MAX {
-            cache.clients.pop_first();
+        let policy = connector.policy.clone();
+        let client = Client::builder(TokioExecutor::new())
+            .pool_timer(TokioTimer::new())
+            .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
+            .pool_idle_timeout(IDLE_TIMEOUT)
+            .build(connector);
+        if clients.len() >= HOSTS_MAX {
+            clients.pop_first();
         }
-        cache.clients.insert(host_port, client.clone());
-        Ok(client)
-    }
-}
-
-fn client(resolver: EgressDnsResolver) -> reqwest::Result<Client> {
-    static TLS: LazyLock<Option<ClientConfig>> = LazyLock::new(tls);
-    let client = Client::builder()
-        .dns_resolver(Arc::new(resolver))
-        // Automatic redirects and proxies are disabled, because every destination must pass the
-        // egress policy.
-        .redirect(Policy::none())
-        .no_proxy()
-        .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
-        .pool_idle_timeout(IDLE_TIMEOUT)
-        .user_agent(concat!("cordboard/", env!("CARGO_PKG_VERSION")));
-    match TLS.clone() {
-        Some(tls) => client.tls_backend_preconfigured(tls).build(),
-        None => client.build(),
-    }
-}
-
-/// Returns a TLS configuration that trusts the system's CA certificates.
-fn tls() -> Option<ClientConfig> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
-    Some(
-        tls.with_safe_default_protocol_versions()
-            .ok()?
-            .with_root_certificates(roots)
-            .with_no_client_auth(),
-    )
-}
-
-/// A DNS resolver that returns only addresses that the egress policy allows.
-struct EgressDnsResolver {
-    policy: Arc<EgressPolicy>,
-    port: u16,
-}
-
-impl Resolve for EgressDnsResolver {
-    fn resolve(&self, name: Name) -> Resolving {
-        let (policy, port) = (Arc::clone(&self.policy), self.port);
-        Box::pin(async move {
-            let mut allowed = Vec::new();
-            for address in lookup_host((name.as_str(), port)).await? {
-                if policy.allows(address).await {
-                    allowed.push(address);
-                }
-            }
-            if allowed.is_empty() {
-                Err(ForbiddenAddressError.into())
-            } else {
-                Ok(Box::new(allowed.into_iter()) as Addrs)
-            }
-        })
-    }
-}
-
-/// The error for a host name that resolves to no allowed address.
-#[derive(Debug)]
-struct ForbiddenAddressError;
-
-impl fmt::Display for ForbiddenAddressError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("HTTP requests to this address are not allowed")
-    }
-}
-
-impl Error for ForbiddenAddressError {}
-
-/// Classifies an HTTP client error as a blocked address or a connection failure.
-pub(super) fn classify_error(error: &reqwest::Error) -> LookupError {
-    let mut causes = std::iter::successors(error.source(), |error| (*error).source());
-    if causes.any(|cause| cause.is::<ForbiddenAddressError>()) {
-        LookupError::Forbidden
-    } else {
-        LookupError::Unreachable
+        clients.insert(host_port, CachedHttpClient { policy, client: client.clone() });
+        client
     }
 }

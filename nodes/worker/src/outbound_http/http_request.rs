@@ -1,26 +1,27 @@
 //! Builds and sends one outbound HTTP request, following its redirects.
 
-use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
-
-use proto::v1::{HttpMethod, Kept, LookUp};
-use reqwest::{
-    Method, Response, StatusCode, Url,
-    header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, LOCATION},
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use http_body_util::Full;
+use hyper::{
+    Method, Request, Response,
+    body::Incoming,
+    header::{
+        ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, LOCATION,
+        USER_AGENT,
+    },
 };
-use serde_json::{Map, Value};
+use proto::v1::{HttpMethod, Kept, LookUp, LookupError, NamedPath};
+use serde_json::Value;
+use url::{Position, Url, form_urlencoded};
 
-use super::{
-    LookupError,
-    egress_policy::EgressPolicy,
-    http_client_pool::{HttpClientPool, classify_error},
-};
+use super::{HttpError, OutboundRequestContext, http_client_pool::HttpClientPool};
 
-/// Maximum size of a response body in bytes.
-const RESPONSE_BYTES_MAX: usize = 1 << 20;
+const PRODUCT: &str = concat!("cordboard/", env!("CARGO_PKG_VERSION"));
 /// Maximum number of redirects for one request.
 const REDIRECTS_MAX: usize = 3;
 
 /// An outbound HTTP request with all placeholders filled in.
+#[derive(Clone)]
 pub(crate) struct OutboundHttpRequest {
     method: Method,
     url: Url,
@@ -35,108 +36,118 @@ impl OutboundHttpRequest {
         Self { method: Method::GET, url, headers: HeaderMap::new(), body: None }
     }
 
-    /// Creates a POST request with a URL-encoded form.
-    pub(crate) fn form(url: Url, fields: &[(&str, &str)]) -> Self {
-        let form =
-            url::form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish();
-        let body = Some(("application/x-www-form-urlencoded", form));
-        Self { method: Method::POST, body, ..Self::get(url) }
+    /// Creates a request to an OAuth 2.0 token endpoint (RFC 6749, section 2.3.1). A public client
+    /// has no secret.
+    pub(crate) fn token_request(
+        url: Url,
+        fields: &[(&str, &str)],
+        (client, secret): (&str, Option<&str>),
+        is_secret_in_body: bool,
+    ) -> Result<Self, HttpError> {
+        let mut request = Self { method: Method::POST, ..Self::get(url) };
+        let mut form = form_urlencoded::Serializer::new(String::new());
+        form.extend_pairs(fields);
+        if let Some(secret) = secret.filter(|_| !is_secret_in_body) {
+            // For HTTP Basic authentication, the client ID and secret are each URL-encoded before
+            // they are joined.
+            let [client, secret] = [client, secret]
+                .map(|text| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>());
+            let basic = format!("Basic {}", STANDARD.encode(format!("{client}:{secret}")));
+            request.headers.insert(AUTHORIZATION, sensitive_header(&basic)?);
+        } else {
+            form.append_pair("client_id", client);
+            form.extend_pairs(secret.map(|secret| ("client_secret", secret)));
+        }
+        request.body = Some(("application/x-www-form-urlencoded", form.finish()));
+        Ok(request)
     }
 
-    /// Adds an `Authorization` header.
-    pub(crate) fn with_authorization(mut self, authorization: &str) -> Result<Self, LookupError> {
-        let mut text = HeaderValue::try_from(authorization).map_err(|_| LookupError::Incomplete)?;
-        text.set_sensitive(true);
-        self.headers.insert(AUTHORIZATION, text);
+    /// Adds an access token (RFC 6750, section 2.1).
+    pub(crate) fn with_bearer(mut self, token: &str) -> Result<Self, HttpError> {
+        self.headers.insert(AUTHORIZATION, sensitive_header(&format!("Bearer {token}"))?);
         Ok(self)
     }
 
     pub(super) fn from_lookup(
         look_up: &LookUp,
         kept: &[Kept],
-        secrets: &BTreeMap<String, String>,
-    ) -> Result<Self, LookupError> {
+        context: &OutboundRequestContext,
+    ) -> Result<Self, HttpError> {
         let value =
             |name: &str| kept.iter().find(|kept| kept.name == name).map(|kept| kept.value.clone());
-        let url = config::expand_url(&look_up.url, value).map_err(|_| LookupError::Incomplete)?;
+        let url = config::expand_url(&look_up.url, value)
+            .map_err(|problem| HttpError::incomplete(format!("the URL {problem}")))?;
         let mut headers = HeaderMap::new();
         for header in &look_up.headers {
-            let text = if header.secret.is_empty() {
-                Some(&header.value)
-            } else {
-                secrets.get(&header.secret)
+            let name = HeaderName::try_from(header.name.as_str())
+                .map_err(|_| HttpError::incomplete("a header name is invalid"))?;
+            let text = match header.secret.as_str() {
+                "" => header.value.as_str(),
+                secret => context.secret(secret)?,
             };
-            let name =
-                HeaderName::try_from(header.name.as_str()).map_err(|_| LookupError::Incomplete)?;
-            let mut text = HeaderValue::try_from(text.ok_or(LookupError::Incomplete)?)
-                .map_err(|_| LookupError::Incomplete)?;
-            text.set_sensitive(true);
-            headers.insert(name, text);
+            headers.insert(name, sensitive_header(text)?);
         }
         let method = match look_up.method() {
             HttpMethod::Unspecified | HttpMethod::Get => Method::GET,
             HttpMethod::Post => Method::POST,
             HttpMethod::Put => Method::PUT,
         };
-        let field = |field: &proto::v1::NamedPath| {
-            Some((field.name.clone(), Value::String(value(&field.path)?)))
+        let json = if look_up.body.is_empty() {
+            let field =
+                |field: &NamedPath| Some((field.name.clone(), Value::String(value(&field.path)?)));
+            Value::Object(look_up.send.iter().filter_map(field).collect()).to_string()
+        } else {
+            config::expand_json(&look_up.body, value).ok_or_else(|| {
+                HttpError::incomplete("the body contains a placeholder that has no value")
+            })?
         };
-        let body: Map<String, Value> = look_up.send.iter().filter_map(field).collect();
-        let body =
-            (method != Method::GET).then(|| ("application/json", Value::Object(body).to_string()));
+        let body = (method != Method::GET).then_some(("application/json", json));
         Ok(Self { method, url, headers, body })
     }
 
-    /// Sends the request, follows redirects and returns the response body.
+    /// Sends the request, follows redirects and returns the final response.
     pub(super) async fn fetch(
         mut self,
         pool: &HttpClientPool,
-        policy: &Arc<EgressPolicy>,
-    ) -> Result<Vec<u8>, LookupError> {
+        context: &OutboundRequestContext,
+    ) -> Result<Response<Incoming>, HttpError> {
         for _ in 0..=REDIRECTS_MAX {
-            let response = self.send_once(pool, policy).await?;
-            match response.status() {
-                status if status.is_success() => return read_body(response).await,
-                StatusCode::NOT_FOUND => return Err(LookupError::NotFound),
-                status if status.is_redirection() => {
-                    self.follow_redirect(&response).ok_or(LookupError::BadStatus)?
-                }
-                _ => return Err(LookupError::BadStatus),
+            let response = self.send_once(pool, context).await?;
+            if !response.status().is_redirection() || self.follow_redirect(&response).is_none() {
+                return Ok(response);
             }
         }
-        Err(LookupError::BadStatus)
+        let detail = format!("the server redirected the request more than {REDIRECTS_MAX} times");
+        Err(HttpError::new(LookupError::BadStatus, detail))
     }
 
     pub(super) async fn send_once(
         &self,
         pool: &HttpClientPool,
-        policy: &Arc<EgressPolicy>,
-    ) -> Result<Response, LookupError> {
-        // An IP literal bypasses the DNS resolver, so check it against the egress policy here.
-        let address = match self.url.host() {
-            Some(url::Host::Ipv4(ip)) => Some(ip.into()),
-            Some(url::Host::Ipv6(ip)) => Some(ip.into()),
-            _ => None,
-        };
-        let port = self.url.port_or_known_default().unwrap_or_default();
-        if let Some(ip) = address
-            && !policy.allows(SocketAddr::new(ip, port)).await
-        {
-            return Err(LookupError::Forbidden);
+        context: &OutboundRequestContext,
+    ) -> Result<Response<Incoming>, HttpError> {
+        // Leave out the credentials and the fragment that a redirect's URL may have.
+        let rest = &self.url[Position::BeforeHost..Position::AfterQuery];
+        let mut request = Request::builder()
+            .method(self.method.clone())
+            .uri(format!("{}://{rest}", self.url.scheme()))
+            .header(ACCEPT, "application/json")
+            .header(USER_AGENT, PRODUCT);
+        let mut body = Full::default();
+        if let Some((content_type, text)) = &self.body {
+            request = request.header(CONTENT_TYPE, *content_type);
+            body = Full::from(text.clone());
         }
-        let client = pool.client(&self.url, policy)?;
-        let mut request = client
-            .request(self.method.clone(), self.url.clone())
-            .header(ACCEPT, "application/json");
-        if let Some((kind, body)) = &self.body {
-            request = request.header(CONTENT_TYPE, *kind).body(body.clone());
-        }
-        request.headers(self.headers.clone()).send().await.map_err(|error| classify_error(&error))
+        let mut request = request
+            .body(body)
+            .map_err(|error| HttpError::unreachable(format!("the URL is invalid: {error}")))?;
+        request.headers_mut().extend(self.headers.clone());
+        pool.send(request, context.policy.clone()).await
     }
 
     /// Follows a redirect (RFC 9110, section 15.4). Headers may contain secrets, so they are
     /// dropped when the origin changes.
-    fn follow_redirect(&mut self, response: &Response) -> Option<()> {
+    fn follow_redirect(&mut self, response: &Response<Incoming>) -> Option<()> {
         let next = self.url.join(response.headers().get(LOCATION)?.to_str().ok()?).ok()?;
         if !matches!(next.scheme(), "http" | "https") {
             return None;
@@ -152,14 +163,9 @@ impl OutboundHttpRequest {
     }
 }
 
-/// Reads a whole response body, unless it exceeds the size limit.
-pub(super) async fn read_body(mut response: Response) -> Result<Vec<u8>, LookupError> {
-    let mut bytes = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| classify_error(&error))? {
-        if bytes.len() + chunk.len() > RESPONSE_BYTES_MAX {
-            return Err(LookupError::Unreadable);
-        }
-        bytes.extend_from_slice(&chunk);
-    }
-    Ok(bytes)
+fn sensitive_header(text: &str) -> Result<HeaderValue, HttpError> {
+    let mut value = HeaderValue::try_from(text)
+        .map_err(|_| HttpError::incomplete("a header value contains a control character"))?;
+    value.set_sensitive(true);
+    Ok(value)
 }

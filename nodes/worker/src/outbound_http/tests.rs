@@ -1,5 +1,8 @@
 //! Tests HTTP lookups against well-behaved and faulty servers on loopback.
 
+mod oauth;
+mod proxy_and_tls;
+
 use std::{
     collections::BTreeMap, convert::Infallible, net::SocketAddr, net::TcpListener as StdListener,
 };
@@ -11,18 +14,11 @@ use axum::{
     routing::{any, get},
 };
 use proto::v1::{HttpHeader, HttpMethod, LookUp, NamedPath};
-use tokio::net::TcpListener;
 
 use super::*;
+use crate::test_servers::{direct_transport, serve};
 
 const CUSTOMER: &str = r#"{"customer":{"name":"Ada"}}"#;
-
-async fn serve(router: Router) -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a loopback port is free");
-    let address = listener.local_addr().expect("the socket has a local address");
-    tokio::spawn(async move { axum::serve(listener, router).await });
-    address
-}
 
 /// Returns a body of about `count` bytes that is not valid JSON.
 fn bytes(count: usize) -> Body {
@@ -44,21 +40,38 @@ async fn run_lookup(node: SocketAddr, look_up: LookUp) -> Result<String, LookupE
     let secrets = BTreeMap::from([("crm".to_owned(), "Bearer hush".to_owned())]);
     let context = HttpContext { nodes: vec![node.to_string()], secrets, ..HttpContext::default() };
     assert!(!format!("{context:?}").contains("hush"), "Debug output hides secrets");
-    let caller = Kept { name: "caller".into(), value: "+49 30/5".into() };
-    let (client, context) =
-        (OutboundHttpClient::default(), OutboundRequestContext::new(context, None));
-    Ok(client.look_up(look_up, &[caller], &context).await?.remove(0).value)
+    let result = LookupRunner::new(&direct_transport()).run(look_up, context).await;
+    result.map_err(|error| error.kind)
+}
+
+/// The state that a worker keeps between lookups.
+struct LookupRunner {
+    client: OutboundHttpClient,
+    tokens: AccessTokenCache,
+}
+
+impl LookupRunner {
+    fn new(transport: &Arc<HttpTransport>) -> Self {
+        Self { client: OutboundHttpClient::new(transport), tokens: AccessTokenCache::default() }
+    }
+
+    async fn run(&self, look_up: LookUp, context: HttpContext) -> Result<String, HttpError> {
+        let values = [Kept { name: "caller".into(), value: "+49 30/5".into() }];
+        let context = OutboundRequestContext::new(context, None);
+        Ok(self.client.look_up(look_up, &values, &context, &self.tokens).await?.remove(0).value)
+    }
+}
+
+/// Returns a lookup without headers that keeps `customer.name`.
+fn plain_lookup(url: String) -> LookUp {
+    let keep = vec![NamedPath { name: "name".into(), path: "customer.name".into() }];
+    LookUp { url, keep, ..LookUp::default() }
 }
 
 fn look_up(service: SocketAddr, path: &str) -> LookUp {
     let secret =
         HttpHeader { name: "Authorization".into(), secret: "crm".into(), ..HttpHeader::default() };
-    LookUp {
-        url: format!("http://{service}{path}"),
-        headers: vec![secret],
-        keep: vec![NamedPath { name: "name".into(), path: "customer.name".into() }],
-        ..LookUp::default()
-    }
+    LookUp { headers: vec![secret], ..plain_lookup(format!("http://{service}{path}")) }
 }
 
 /// An HTTP handler that returns the request's `Authorization` header and body in the JSON field
@@ -102,6 +115,37 @@ async fn caller_id_is_sent_and_secrets_stay_within_origin() {
     assert_eq!(run_lookup(node, post("/echo")).await, echoed("Bearer hush"));
     assert_eq!(run_lookup(node, post("/moved")).await, echoed("Bearer hush"));
     assert_eq!(run_lookup(node, post("/elsewhere")).await, echoed("nobody"));
+    let nested = |body: &str| LookUp { send: Vec::new(), body: body.into(), ..post("/echo") };
+    assert_eq!(
+        run_lookup(node, nested(r#"{"z": [{"is": "{caller}"}], "a": 1}"#)).await.as_deref(),
+        Ok(r#"Bearer hush {"z": [{"is": "+49 30/5"}], "a": 1}"#)
+    );
+    assert_eq!(run_lookup(node, nested(r#"["{account}"]"#)).await, Err(LookupError::Incomplete));
+}
+
+#[tokio::test]
+async fn error_carries_the_status_and_the_charset_is_honoured() {
+    let status = |path: axum::extract::Path<u16>| async move {
+        let body = Bytes::from_static(b"{\"customer\":{\"name\":\"M\xfcller\"}}");
+        let status = StatusCode::from_u16(path.0).expect("the status is valid");
+        (status, [("content-type", "application/json; charset=ISO-8859-1")], body)
+    };
+    let service = serve(Router::new().route("/{status}", get(status))).await;
+    let runner = LookupRunner::new(&direct_transport());
+    let run = async |status: &str| {
+        runner.run(plain_lookup(format!("http://{service}/{status}")), HttpContext::default()).await
+    };
+    assert_eq!(run("200").await.as_deref(), Ok("Müller"));
+    for (status, kind) in [
+        ("204 No Content", LookupError::NotFound),
+        ("304 Not Modified", LookupError::BadStatus),
+        ("401 Unauthorized", LookupError::BadStatus),
+        ("429 Too Many Requests", LookupError::BadStatus),
+        ("500 Internal Server Error", LookupError::BadStatus),
+    ] {
+        let expected = HttpError::new(kind, format!("the server returned HTTP status {status}"));
+        assert_eq!(run(&status[..3]).await, Err(expected));
+    }
 }
 
 #[tokio::test]
