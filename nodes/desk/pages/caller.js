@@ -15,7 +15,7 @@ const number = el('input', { id: 'number', type: 'tel', value: '5003' });
 const state = el('p', { role: 'status' });
 const call = button(w.callThem, () => phone?.dial(number.value), { icon: 'phone', kind: 'main' });
 const end = button(w.hangUp, () => phone?.hangUp(), { icon: 'end', kind: 'grave' });
-const keypad = el('div', { className: 'pad', role: 'group', 'aria-label': w.keypad }, ...DTMF_DIGITS.map((key) => button(key, () => phone?.keys(key))));
+const keypad = el('div', { className: 'pad', role: 'group', 'aria-label': w.keypad }, ...DTMF_DIGITS.map((key) => button(key, () => phone?.sendDtmf(key))));
 
 function render() {
   setText(state, phone ? Reflect.get(w.phoneStates, phone.state) : w.phoneBroken);
