@@ -7,6 +7,7 @@ export type { Devices } from './pages/phone/devices.js';
 export type { UserAgent } from './pages/phone/user-agent.js';
 export type { Message } from './pages/phone/message.js';
 export type { ServerTransaction } from './pages/phone/transactions.js';
+export type { PhoneLogin } from './types.d.ts';
 import type { UserAgent } from './pages/phone/user-agent.js';
 import type { Message } from './pages/phone/message.js';
 import type { ServerTransaction } from './pages/phone/transactions.js';
@@ -89,6 +90,8 @@ export interface UserAgentCallbacks {
 export interface CallContext {
   userAgent: UserAgent;
   microphone: () => Promise<MediaStreamTrack | null>;
+  /** Returns the TURN servers with their current credentials. */
+  iceServers: () => RTCIceServer[];
   onChange: () => void;
   onTrack: (track: MediaStreamTrack) => void;
 }
@@ -127,5 +130,8 @@ export type QualityProblem =
   | 'sound is lost on the way'
   | 'sound comes unevenly'
   | 'sound comes late';
+
+/** The reason why a call's media is not connected, or an empty string if it has not failed. */
+export type MediaFailure = '' | 'noTurn' | 'turnUnreachable' | 'relayBlocked' | 'firefoxLoopback' | 'lost';
 
 export type PhoneState = 'off' | 'elsewhere' | 'connecting' | 'ready' | 'ringing' | 'talking' | 'lost';

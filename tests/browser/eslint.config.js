@@ -4,8 +4,8 @@ import globals from 'globals';
 export default [
   js.configs.recommended,
   { files: ['**/*.mjs', '**/*.config.js'], languageOptions: { globals: globals.node } },
-  // This file contains code that runs in the browser.
-  { files: ['**/ears.mjs'], languageOptions: { globals: globals.browser } },
+  // These files contain code that runs in the browser.
+  { files: ['**/ears.mjs', '**/firewall.mjs'], languageOptions: { globals: globals.browser } },
   {
     files: ['**/pages/**/*.js'],
     languageOptions: { globals: globals.browser },

@@ -23,11 +23,11 @@ export async function requestStep(step) {
 /** Waits until an element is visible. @param {import('playwright-core').Locator} locator */
 export const waitVisible = (locator) => locator.filter({ visible: true }).first().waitFor();
 
-/** Launches a browser whose microphone is a tone of this frequency. @param {number} hertz */
-export async function launchWithTone(hertz) {
+/** Launches a browser whose microphone is a tone of this frequency. @param {number} hertz @param {string[]} [extraFlags] */
+export async function launchWithTone(hertz, extraFlags = []) {
   const tone = join(folder, `${hertz}.wav`);
   await writeFile(tone, sine(hertz));
-  const browser = await open(withMicrophone(tone));
+  const browser = await open([...withMicrophone(tone), ...extraFlags]);
   browsers.push(browser);
   return browser;
 }

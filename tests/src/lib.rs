@@ -27,3 +27,4 @@ pub mod standalone_node;
 pub mod test_caller;
 pub mod test_tones;
 pub mod third_party_servers;
+pub mod turn_server;

@@ -92,7 +92,9 @@ export function activeCalls(context, colleagues) {
         ])) setVisible(buttons[name], Boolean(shown));
         setText(buttons.end.lastElementChild ?? buttons.end, rings && !isOwn ? w.decline : w.hangUp);
         buttons.mute.setAttribute('aria-pressed', String(Boolean(phone?.call?.muted)));
-        setText(hint, rings && !mine ? w.answerThere : phone?.call?.qualityProblem ? translate(w.bad, phone.call.qualityProblem) : '');
+        const problem = phone?.call?.qualityProblem ? translate(w.bad, phone.call.qualityProblem) : '';
+        // An answered call counts as ringing until its audio has connected.
+        setText(hint, !rings ? problem : !mine ? w.answerThere : phone?.call?.answered ? w.connectingAudio : '');
         if (rings || !mine) setVisible(pad, false);
         // The call context and the details describe the caller, so outgoing calls show neither.
         if (!isOwn) contextPanel.update(call);

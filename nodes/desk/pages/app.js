@@ -10,6 +10,7 @@ import { header } from './header.js';
 import { login } from './login.js';
 import { completeSsoLogin, ssoErrorMessage } from './sso.js';
 import { reports } from './reports.js';
+import { startRenewal } from './session-renewal.js';
 import { changeAgent, isWithCaller } from './states.js';
 import { supervisor } from './supervisor.js';
 import { startSoftphone } from './softphone.js';
@@ -46,8 +47,6 @@ const EDITOR_ROLES = ['operator', 'admin'];
 /** The role of a wallboard display, which uses a link instead of a login. */
 const WALLBOARD_ROLE = 'screen';
 
-/** The session renewal interval. Sessions last for hours, so it can be long. */
-const RENEW_MS = 600_000;
 /**
  * The retry interval while no node responds. Retries are automatic because a caller may be waiting and wallboard displays are unattended.
  */
@@ -129,18 +128,17 @@ function startSession(session) {
     context.phone?.removeEventListener('change', bar.update);
     document.body.classList.remove('stale');
     context.phone?.stop();
-    clearInterval(renewal);
+    stopRenewal();
     window.removeEventListener('hashchange', route);
     document.removeEventListener('keydown', onKeyDown);
     showLogin(message);
   };
 
-  // GetSession renews a session once half of its lifetime has passed.
-  const renewal = setInterval(async () => {
-    const renewed = await rpc('Desk/GetSession').catch(() => undefined);
-    Object.assign(session, renewed);
-    if (renewed?.phone) context.phone?.setCredentials(renewed.phone);
-  }, RENEW_MS);
+  // GetSession renews a session once half of its lifetime has passed, and always returns new TURN credentials.
+  const stopRenewal = startRenewal(async () => {
+    Object.assign(session, await rpc('Desk/GetSession'));
+    if (session.phone) context.phone?.setCredentials(session.phone);
+  });
   centre.addEventListener('change', update);
   context.phone?.addEventListener('change', bar.update);
   centre.addEventListener('ended', () => endSession(wallboardToken ? w.linkOver : w.sessionOver));

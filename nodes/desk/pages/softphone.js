@@ -25,8 +25,8 @@ export function startSoftphone(session) {
     showError(w.needsHttps);
     return undefined;
   }
-  const { user, password } = session.phone;
-  const phone = new Phone({ agent: session.name, user, password, urls: GATEWAY_URLS });
+  const phone = new Phone({ ...session.phone, agent: session.name, urls: GATEWAY_URLS });
+  phone.addEventListener('mediafailed', () => showError(w.noAudio));
   phone.addEventListener('callfailed', (event) => {
     const { number, status } = /** @type {CustomEvent<{ number: string, status: number }>} */ (event).detail;
     showError(`${number}: ${w.refusals[FAILURE_REASONS[status] ?? 'other']}`);
@@ -67,7 +67,8 @@ export function phoneStatus(phone) {
     const isInThisTab = phone.state !== 'elsewhere' && phone.state !== 'off';
     node.dataset['phone'] = phone.state;
     setText(state, w.phoneStates[phone.state]);
-    setText(hint, !isInThisTab ? '' : microphone?.state === 'denied' ? w.noMicrophone : phone.autoplayBlocked ? w.touchPage : '');
+    const problem = phone.mediaFailure ? w.mediaFailures[phone.mediaFailure] : phone.autoplayBlocked ? w.touchPage : '';
+    setText(hint, !isInThisTab ? '' : microphone?.state === 'denied' ? w.noMicrophone : problem);
     setVisible(useHereButton, !isInThisTab);
     setVisible(off, isInThisTab && !phone.call);
   }

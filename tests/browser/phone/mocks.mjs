@@ -98,11 +98,11 @@ export class MockGateway {
     this.send(response);
   }
 
-  /** Sends a request to the phone. The third argument identifies the call by its Call-ID, To and From. */
-  request(method, cseq, { call = 'call', to = '<sip:anna@x>', from = '"Bert" <sip:0445@x>;tag=theirs' } = {}, body = '') {
+  /** Sends a request to the phone. The third argument identifies the call by its Call-ID, To and From, and may add headers. */
+  request(method, cseq, { call = 'call', to = '<sip:anna@x>', from = '"Bert" <sip:0445@x>;tag=theirs', extra = [] } = {}, body = '') {
     const message = new Message({ method, uri: this.contact }, [
       ['via', `SIP/2.0/WS gateway;branch=z9hG4bK${method}${cseq}${this.url}`], ['max-forwards', '70'], ['from', from], ['to', to],
-      ['call-id', call], ['cseq', `${cseq} ${method}`], ['contact', '<sip:leg@gateway>'],
+      ['call-id', call], ['cseq', `${cseq} ${method}`], ['contact', '<sip:leg@gateway>'], ...extra,
     ], body);
     this.send(message);
   }
@@ -145,6 +145,9 @@ export const sdp = (fingerprint) => `v=0\r\nm=audio 9 UDP/TLS/RTP/SAVPF 0\r\na=f
 /** All peer connections created so far, newest last. */
 export const peers = [];
 
+/** The simulated network: whether it blocks media, and the ICE candidates that peer connections gather in it. */
+export const network = { blocked: false, candidates: '' };
+
 class MockPeerConnection {
   signalingState = 'stable';
   connectionState = 'new';
@@ -155,8 +158,9 @@ class MockPeerConnection {
   #audio = null;
   #offers = 0;
 
-  constructor() {
+  constructor(configuration) {
     peers.push(this);
+    this.configuration = configuration;
     this.fingerprint = `phone-${peers.length}`;
   }
 
@@ -172,11 +176,13 @@ class MockPeerConnection {
   getTransceivers() { return this.#audio ? [this.#audio] : []; }
   getSenders() { return this.getTransceivers().map(({ sender }) => sender); }
   async getStats() { return new Map(this.stats?.() ?? []); }
+  getConfiguration() { return this.configuration; }
+  setConfiguration(configuration) { this.configuration = configuration; }
   restartIce() { this.#offers++; }
 
   async setLocalDescription({ type } = { type: this.signalingState === 'stable' ? 'offer' : 'answer' }) {
     this.signalingState = type === 'offer' ? 'have-local-offer' : 'stable';
-    if (type !== 'rollback') this.localDescription = { type, sdp: `${sdp(this.fingerprint)}a=ice-ufrag:${this.#offers}\r\n` };
+    if (type !== 'rollback') this.localDescription = { type, sdp: `${sdp(this.fingerprint)}a=ice-ufrag:${this.#offers}\r\n${network.candidates}` };
     if (type === 'answer') this.#connect();
   }
 
@@ -191,8 +197,10 @@ class MockPeerConnection {
   }
 
   #connect() {
+    if (network.blocked) return;
     if (this.connectionState === 'new') this.ontrack?.({ track: {} });
     this.connectionState = 'connected';
+    this.onconnectionstatechange?.();
   }
 
   close() { this.connectionState = 'closed'; }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, beforeEach, test } from 'node:test';
 
-import { MockGateway, done, advance, peers, sdp, playingTones, tracks, until } from './mocks.mjs';
+import { MockGateway, done, advance, network, peers, sdp, playingTones, tracks, until } from './mocks.mjs';
 import { Phone } from '../../../nodes/desk/pages/phone/phone.js';
 
 const [one, two] = [new MockGateway('ws://one'), new MockGateway('wss://two')];
@@ -16,6 +16,7 @@ const standbyGateway = () => (one.socket ? two : one);
 
 beforeEach(async () => {
   for (const gateway of [one, two]) Object.assign(gateway, { up: true, frozen: false, algorithm: 'MD5' });
+  Object.assign(network, { blocked: false, candidates: '' });
   phone.start();
   await waitForState('ready');
   for (const gateway of [one, two]) gateway.received = [];
@@ -24,14 +25,14 @@ afterEach(() => phone.hangUp());
 after(() => done(phone.stop()));
 
 /** Sets up an answered incoming call. Returns the Call-ID, To and From for the caller's in-dialog requests. */
-async function answerIncomingCall(gateway = activeGateway()) {
-  gateway.request('INVITE', 1, { call: `call-${peers.length}` }, sdp('caller'));
+async function answerIncomingCall(gateway = activeGateway(), offer = sdp('caller')) {
+  gateway.request('INVITE', 1, { call: `call-${peers.length}` }, offer);
   await waitForState('ringing');
   phone.answer();
   const ok = await gateway.waitFor('200 INVITE');
   const dialog = { call: ok.callId, to: ok.get('to'), from: ok.get('from') };
   gateway.request('ACK', 1, dialog);
-  await until(() => peers.at(-1).connectionState === 'connected');
+  await until(() => network.blocked || peers.at(-1).connectionState === 'connected');
   return dialog;
 }
 
@@ -84,6 +85,64 @@ test('a call rings, is answered, and the caller hangs up', async () => {
     await gateway.waitFor(`200 ${method}`);
   }
   await hangUpRemotely(dialog);
+});
+
+test('unsupported methods are rejected inside and outside a dialog', async () => {
+  const [gateway, dialog] = [activeGateway(), await answerIncomingCall()];
+  const expected = [['REFER', 405], ['UPDATE', 405], ['INFO', 405], ['MESSAGE', 405], ['SUBSCRIBE', 405], ['PRACK', 405], ['DANCE', 501]];
+  for (const [index, [method, status]] of expected.entries()) {
+    for (const call of [dialog, { call: 'outside' }]) {
+      gateway.request(method, index + 2, call);
+      assert.match((await gateway.waitFor(`${status} ${method}`)).get('allow'), /INVITE/);
+    }
+  }
+  gateway.request('BYE', 20, { call: 'outside' });
+  await gateway.waitFor('481 BYE');
+  await hangUpRemotely(dialog);
+});
+
+const turnServers = (username) => [{ urls: ['turns:turn.example:443'], username, credential: 'derived' }];
+
+test('new calls and ICE restarts use the latest TURN credentials', async () => {
+  phone.setCredentials({ ...config, ice_servers: turnServers('1:anna') });
+  const [gateway, dialog] = [activeGateway(), await answerIncomingCall()];
+  const peer = peers.at(-1);
+  assert.deepEqual(peer.configuration.iceServers, turnServers('1:anna'));
+  phone.setCredentials({ ...config, ice_servers: turnServers('2:anna') });
+  peer.connectionState = 'disconnected';
+  gateway.respond(await gateway.waitFor('INVITE'), 200, [], sdp('caller'));
+  await gateway.waitFor('ACK');
+  assert.deepEqual(peer.configuration, { bundlePolicy: 'max-bundle', iceServers: turnServers('2:anna') });
+  await hangUpRemotely(dialog);
+});
+
+test('the phone says why a call had no audio', async () => {
+  const extra = [['reason', 'SIP;cause=408;text="media did not connect"']];
+  const loopback = `${sdp('caller')}c=IN IP4 127.0.0.1\r\n`;
+  const cases = [
+    ['noTurn', { userAgent: 'Chrome/140' }],
+    ['turnUnreachable', { ice_servers: turnServers('1:anna') }],
+    ['relayBlocked', { ice_servers: turnServers('1:anna'), candidates: 'a=candidate:1 1 udp 1 192.0.2.9 50000 typ relay\r\n' }],
+    ['firefoxLoopback', { userAgent: 'Firefox/140.0' }],
+    ['lost', { blocked: false }],
+  ];
+  for (const [expected, { ice_servers = [], candidates = '', userAgent = '', blocked = true }] of cases) {
+    Object.assign(network, { blocked, candidates });
+    Object.assign(navigator, { userAgent });
+    phone.setCredentials({ ...config, ice_servers });
+    let events = 0;
+    phone.addEventListener('mediafailed', () => events++);
+    const dialog = await answerIncomingCall(activeGateway(), loopback);
+    assert.equal(phone.mediaFailure, '', 'answering clears the previous failure');
+    await hangUpRemotely({ ...dialog, extra });
+    assert.deepEqual([phone.mediaFailure, events], [expected, 1]);
+  }
+  network.blocked = true;
+  await hangUpRemotely(await answerIncomingCall());
+  assert.equal(phone.mediaFailure, '', 'the caller hung up before the timeout');
+  await answerIncomingCall();
+  phone.hangUp();
+  assert.equal(phone.mediaFailure, 'noTurn', 'the agent gave up before the timeout');
 });
 
 test('a ringing call can be cancelled by the caller or declined by the agent', async () => {

@@ -21,6 +21,7 @@ use tests::{
     sip_test_phone::{CallAnswerPolicy, CallEndReason, SipTestPhone, TestCallState},
     softphone::Softphone,
     test_tones::{self, G711Law},
+    turn_server::{TurnServer, TurnTransport},
 };
 
 /// A queue title that looks like a spreadsheet formula and contains HTML. Web pages and exported
@@ -180,6 +181,65 @@ fn desk_call_survives_gateway_crash() -> anyhow::Result<()> {
         ..DevClusterOptions::with_config(config)
     })?;
     run_browser_script(&mut cluster, "talk", "", |cluster, _| kill_gateway_of_call(cluster))
+}
+
+#[test]
+fn agent_without_udp_talks_through_turn_over_tcp() -> anyhow::Result<()> {
+    call_agent_behind_firewall(TurnTransport::Tcp)
+}
+
+#[test]
+#[ignore = "slow; `make test` covers TURN over TCP, and `make nightly` runs this test"]
+fn agent_without_udp_talks_through_turn_over_tls() -> anyhow::Result<()> {
+    call_agent_behind_firewall(TurnTransport::Tls)
+}
+
+#[test]
+#[ignore = "slow; `make test` covers TURN over TCP, and `make nightly` runs this test"]
+fn agent_without_direct_media_talks_through_turn_over_udp() -> anyhow::Result<()> {
+    call_agent_behind_firewall(TurnTransport::Udp)
+}
+
+/// Checks that a call returns to its queue while the agent's TURN server is down, and has audio in
+/// both directions once that server runs.
+fn call_agent_behind_firewall(transport: TurnTransport) -> anyhow::Result<()> {
+    let config = "kind: Queue\nname: support\n---\nkind: Number\nname: '5000'\nroute: { queue: support }\n---\n\
+                  kind: Agent\nname: anna\npassword: anna-secret\nqueues: [support]\n";
+    let (anna_hz, caller_hz, law) = (700.0, 400, G711Law::Mu);
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let mut turn = TurnServer::prepare(&ports, transport)?;
+    let rtp = RtpPeer::new(ports.socket()?)?;
+    let caller =
+        SipTestPhone::new(ports.socket()?, rtp.address, &[law], CallAnswerPolicy::Reject(603))?;
+    let options = DevClusterOptions {
+        nodes: 1,
+        desk_flags: turn.desk_flags(),
+        ..DevClusterOptions::with_config(config)
+    };
+    let mut cluster = DevCluster::start_on(ports, options)?;
+    let call = caller.call(cluster.sip(1), "5000", "+4930123");
+    let up = caller.wait(&call, "the call is queued", |call| call.state == TestCallState::Up)?;
+    let media = up.media.context("the call has no RTP address")?;
+    rtp.play(media, law, test_tones::sine_second(caller_hz, 8_000.0, law));
+    run_browser_script(&mut cluster, "firewall", transport.name(), |cluster, request| match request
+    {
+        "the caller still waits" => {
+            let calls = cluster.query(&["call", "list"])?;
+            ensure!(calls[0]["state"] == "waiting", "{calls}");
+            let agent = cluster.query(&["agent", "show", "anna"])?;
+            ensure!(agent["reason"] == "no-audio" && agent["calls_answered"] == 0, "{agent}");
+            Ok(())
+        }
+        "the TURN server starts" => turn.start(),
+        "the caller hears anna" => {
+            rtp.clear();
+            wait_for(request, || {
+                let samples = rtp.samples(law, 4_000)?;
+                (test_tones::amplitude(&samples, anna_hz) > 1_000.0).then_some(())
+            })
+        }
+        other => bail!("unknown request from the browser script: {other}"),
+    })
 }
 
 fn kill_gateway_of_call(cluster: &mut DevCluster) -> anyhow::Result<()> {

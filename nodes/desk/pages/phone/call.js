@@ -2,12 +2,13 @@
 
 import { matchesDialog, dialogFromResponse, dialogFromInvite, refreshTarget, inDialogRequest } from './dialog.js';
 import { parseAddress, uriUser } from './message.js';
+import { ALLOW, rejectUnsupported } from './methods.js';
 import { QualityMonitor } from './quality.js';
 import { RtcSession } from './rtc-session.js';
 import { startTimer, sleep } from './timers.js';
 import { TRANSACTION_TIMEOUT_MS } from './transactions.js';
 
-/** @import { QualityProblem, Dialog, CallContext, SavedCall, Message, ServerTransaction } from '../../phone.d.ts' */
+/** @import { MediaFailure, QualityProblem, Dialog, CallContext, SavedCall, Message, ServerTransaction } from '../../phone.d.ts' */
 
 /** The retransmission timers T1 and T2 (RFC 3261 13.3.1.4). */
 const T1_MS = 500;
@@ -16,7 +17,8 @@ const T2_MS = 4_000;
 const UPDATE_RETRY_MS = 3_000;
 /** How long to wait before sending an offer, because a gateway sends its own offer after a failover. */
 const REMOTE_OFFER_WAIT_MS = 1_000;
-export const ALLOW = 'INVITE, ACK, CANCEL, BYE, OPTIONS, NOTIFY';
+/** The text in the Reason header of a gateway that hangs up because ICE or DTLS failed. */
+const NO_MEDIA_REASON = 'media did not connect';
 
 export class Call {
   /** @type {'ringing' | 'calling' | 'talking' | 'ended'} */
@@ -29,6 +31,8 @@ export class Call {
   remoteRinging = false;
   /** The SIP status code with which an outgoing call failed. */
   failureStatus = 0;
+  /** The reason why the call ended without audio, if it did. @type {MediaFailure} */
+  mediaFailure = '';
   /** Whether the remote party is known to be in the call. It is initially false for a call restored from another page. */
   confirmed = true;
   /** @type {Dialog | undefined} */
@@ -43,6 +47,8 @@ export class Call {
   #track;
   /** Whether an SDP offer from either side is in progress. */
   #negotiating = false;
+  /** Whether the media of an earlier peer connection of this call has connected. */
+  #hadMedia = false;
   /** Counters of remote offers and of reconnections, used to abandon work that a newer one has superseded. */
   #remoteOffers = 0;
   #reconnects = 0;
@@ -98,6 +104,8 @@ export class Call {
 
   hangUp() {
     const { transactions } = this.context.userAgent;
+    // The agent answered and gave up waiting for audio.
+    if (this.#incomingInvite?.status === 200 && !this.#hadMedia && !this.#rtc?.hasConnected) this.#diagnoseMedia();
     if (this.#outgoingInvite && this.state === 'calling') transactions.cancel(this.#outgoingInvite);
     // Decline an incoming call that has not been answered yet.
     if (this.#incomingInvite && this.#incomingInvite.status < 200) this.#incomingInvite.respond(603, 'Declined');
@@ -152,7 +160,9 @@ export class Call {
     // Reject requests that are out of order (RFC 3261 12.2.2).
     if (cseq < this.#dialog.theirs) return transaction.respond(500, 'Out of order');
     this.#dialog.theirs = cseq;
+    if (rejectUnsupported(transaction)) return;
     if (method !== 'INVITE') transaction.respond(200, 'OK', this.#contactHeaders);
+    if (method === 'BYE' && request.get('reason').includes(NO_MEDIA_REASON)) this.#diagnoseMedia();
     if (method === 'BYE') this.terminate();
     if (method !== 'INVITE') return;
     if (this.#negotiating || this.state === 'ringing') return transaction.respond(491, 'Request pending');
@@ -204,12 +214,21 @@ export class Call {
     return [['contact', this.context.userAgent.contact], ['allow', ALLOW]];
   }
 
+  #diagnoseMedia() {
+    this.mediaFailure = this.#rtc?.diagnose() ?? 'lost';
+  }
+
+  #newRtc() {
+    return new RtcSession(this.context.onTrack, this.context.iceServers);
+  }
+
   #createRtc() {
-    return this.#setRtc(new RtcSession(this.context.onTrack));
+    return this.#setRtc(this.#newRtc());
   }
 
   /** @param {RtcSession} rtc */
   #setRtc(rtc) {
+    this.#hadMedia ||= this.#rtc?.hasConnected ?? false;
     if (rtc !== this.#rtc) this.#rtc?.close();
     this.#quality = new QualityMonitor();
     return this.#rtc = rtc;
@@ -231,7 +250,7 @@ export class Call {
   async #acceptInvite(transaction) {
     const { body } = transaction.request;
     // Another gateway has a different DTLS fingerprint, and some browsers cannot change it on an existing connection.
-    const rtc = this.#rtc && (!body || this.#rtc.isSamePeer(body)) ? this.#rtc : new RtcSession(this.context.onTrack);
+    const rtc = this.#rtc && (!body || this.#rtc.isSamePeer(body)) ? this.#rtc : this.#newRtc();
     this.#negotiating = true;
     const sdp = await (body ? rtc.createAnswer(body) : rtc.createOffer()).catch(() => '');
     this.#negotiating = false;

@@ -1,9 +1,10 @@
 // The agent's browser phone. Its calls survive page reloads, gateway failovers and network changes.
 
-import { ALLOW, Call } from './call.js';
+import { Call } from './call.js';
 import { Devices } from './devices.js';
 import { UserAgent } from './user-agent.js';
 import { parse, randomToken } from './message.js';
+import { rejectUnsupported } from './methods.js';
 import { TabLock } from './tab-lock.js';
 import { startTimer } from './timers.js';
 import { Tones } from './tones.js';
@@ -15,15 +16,19 @@ const ALARM_DELAY_MS = 1_000;
 /** A phone that has not connected to a gateway within this time is reported as lost. */
 const CONNECT_TIMEOUT_MS = 5_000;
 
-/** @import { DeviceSelection, SavedCall, Credentials, SavedPhone, ServerTransaction, PhoneState } from '../../phone.d.ts' */
+/** @import { DeviceSelection, MediaFailure, SavedCall, PhoneLogin, SavedPhone, ServerTransaction, PhoneState } from '../../phone.d.ts' */
 
 /**
- * The browser phone. It emits `change` when its visible state changes, and `callfailed` with the number and SIP status when an outgoing
- * call fails.
+ * The browser phone. It emits `change` when its visible state changes, `callfailed` with the number and SIP status when an outgoing
+ * call fails, and `mediafailed` when a call ends because its audio did not connect.
  */
 export class Phone extends EventTarget {
   /** @type {PhoneState} */
   state = 'off';
+  /** The reason why the last call had no audio. It is cleared when the next call is answered. @type {MediaFailure} */
+  mediaFailure = '';
+  /** The TURN servers. @type {RTCIceServer[]} */
+  #iceServers;
   /** @type {Call | null} */
   #call = null;
   /** @type {UserAgent | null} */
@@ -38,12 +43,13 @@ export class Phone extends EventTarget {
   #stopRemoteAudio = () => {};
   #stopAlert = () => {};
 
-  /** @param {{ agent: string, urls: string[] } & Credentials} config */
-  constructor({ agent, user, password, urls }) {
+  /** @param {{ agent: string, urls: string[] } & PhoneLogin} config */
+  constructor({ agent, user, password, ice_servers = [], urls }) {
     super();
     this.agent = agent;
     this.urls = urls;
     this.credentials = { user, password };
+    this.#iceServers = ice_servers;
     // Browsers allow audio playback and notification permission requests only after a user gesture.
     const onGesture = () => {
       void this.#tones.context.resume().then(() => this.#update());
@@ -80,10 +86,11 @@ export class Phone extends EventTarget {
     this.#tabLock.release();
   }
 
-  /** Replaces the credentials before they expire. @param {Credentials} credentials */
-  setCredentials(credentials) {
-    this.credentials = credentials;
-    this.#userAgent?.setCredentials(credentials);
+  /** Replaces the SIP and TURN credentials before they expire. @param {PhoneLogin} login */
+  setCredentials({ user, password, ice_servers = [] }) {
+    this.credentials = { user, password };
+    this.#iceServers = ice_servers;
+    this.#userAgent?.setCredentials(this.credentials);
   }
 
   answer() { void this.#call?.answer(); }
@@ -148,6 +155,7 @@ export class Phone extends EventTarget {
     const call = this.#call = new Call({
       userAgent: this.#userAgent,
       microphone: () => this.#devices.microphone(),
+      iceServers: () => this.#iceServers,
       onChange: () => this.#update(),
       onTrack: (track) => {
         this.#stopRemoteAudio();
@@ -168,14 +176,14 @@ export class Phone extends EventTarget {
     const { request } = transaction;
     if (this.#call?.matches(request)) return void this.#call.handleRequest(transaction);
     if (request.method === 'ACK') return;
-    if (request.toTag) return transaction.respond(481, 'No such call');
+    if (rejectUnsupported(transaction)) return;
+    if (request.toTag || request.method === 'BYE') return transaction.respond(481, 'No such call');
     if (request.method === 'INVITE') {
       // A new INVITE replaces a call that is still ringing.
       if (this.#call?.state === 'ringing') this.#call.hangUp();
       return this.#call ? transaction.respond(486, 'Busy') : this.#newCall()?.ring(transaction);
     }
-    if (request.method === 'OPTIONS' || request.method === 'NOTIFY') return transaction.respond(200, 'OK');
-    transaction.respond(405, 'Not allowed', [['allow', ALLOW]]);
+    transaction.respond(200, 'OK');
   }
 
   /** @returns {PhoneState} */
@@ -191,6 +199,7 @@ export class Phone extends EventTarget {
   #update(state) {
     const [previousState, call, userAgent] = [this.state, this.#call, this.#userAgent];
     if (call?.state === 'ended') this.#call = null;
+    if (call?.state === 'talking' || call?.mediaFailure) this.mediaFailure = call.mediaFailure;
     if (!this.#call) {
       this.#stopRemoteAudio();
       this.#devices.close();
@@ -215,6 +224,7 @@ export class Phone extends EventTarget {
     if (call?.failureStatus) {
       this.dispatchEvent(new CustomEvent('callfailed', { detail: { number: call.caller, status: call.failureStatus } }));
     }
+    if (call?.mediaFailure) this.dispatchEvent(new Event('mediafailed'));
     this.dispatchEvent(new Event('change'));
   }
 }

@@ -2,15 +2,36 @@
 
 import { sleep } from './timers.js';
 
+/** @import { MediaFailure } from '../../phone.d.ts' */
+
 /** The time limit for ICE gathering. The remote party learns any later candidates from their connectivity checks. */
 const ICE_GATHERING_TIMEOUT_MS = 500;
 
 export class RtcSession {
-  #connection = new RTCPeerConnection({ bundlePolicy: 'max-bundle' });
+  /** Whether the media has connected at any time. */
+  hasConnected = false;
+  #connection;
+  #iceServers;
 
-  /** @param {(track: MediaStreamTrack) => void} onTrack */
-  constructor(onTrack) {
+  /**
+   * @param {(track: MediaStreamTrack) => void} onTrack
+   * @param {() => RTCIceServer[]} iceServers returns the TURN servers with their current credentials
+   */
+  constructor(onTrack, iceServers) {
+    this.#iceServers = iceServers;
+    this.#connection = new RTCPeerConnection({ bundlePolicy: 'max-bundle', iceServers: iceServers() });
     this.#connection.ontrack = ({ track }) => onTrack(track);
+    this.#connection.onconnectionstatechange = () => { this.hasConnected ||= this.#connection.connectionState === 'connected'; };
+  }
+
+  /** Returns the most likely reason why the media is not connected. @returns {MediaFailure} */
+  diagnose() {
+    const { localDescription, remoteDescription } = this.#connection;
+    if (this.hasConnected) return 'lost';
+    // Firefox ignores loopback addresses unless media.peerconnection.ice.loopback is set and the page may always use the microphone.
+    if (/Firefox/.test(navigator.userAgent) && /^c=IN IP\d (127\.|::1\s)/m.test(remoteDescription?.sdp ?? '')) return 'firefoxLoopback';
+    if (!this.#iceServers().length) return 'noTurn';
+    return / typ relay/.test(localDescription?.sdp ?? '') ? 'relayBlocked' : 'turnUnreachable';
   }
 
   /** Whether the media connection is broken and needs an ICE restart. */
@@ -27,6 +48,8 @@ export class RtcSession {
   /** Creates an SDP offer with an ICE restart. */
   createOffer() {
     if (!this.#connection.getTransceivers().length) this.#connection.addTransceiver('audio');
+    // An ICE restart allocates new relays, and the credentials from the start of the call may have expired.
+    this.#connection.setConfiguration({ ...this.#connection.getConfiguration(), iceServers: this.#iceServers() });
     this.#connection.restartIce();
     return this.#createLocalDescription();
   }

@@ -60,6 +60,7 @@ export const words = {
   },
   reasons: {
     break: 'Pause', rona: 'Anruf verpasst', busy: 'Telefon besetzt', rejected: 'Anruf abgelehnt', unreachable: 'nicht erreichbar', 'logged-in': 'nach Anmeldung',
+    'no-audio': 'kein Ton',
   },
 
   call: 'Anruf',
@@ -113,6 +114,15 @@ export const words = {
     'sound is lost on the way': 'Schlechte Sprachqualität: Paketverlust.',
     'sound comes unevenly': 'Schlechte Sprachqualität: Jitter.',
     'sound comes late': 'Schlechte Sprachqualität: hohe Latenz.',
+  },
+  connectingAudio: 'Audio wird verbunden…',
+  noAudio: 'Der Anruf wurde beendet, weil keine Audioverbindung bestand.',
+  mediaFailures: {
+    noTurn: 'Der letzte Anruf hatte keinen Ton, vermutlich weil eine Firewall UDP blockiert. Bitten Sie Ihren Administrator, einen TURN-Server einzurichten.',
+    turnUnreachable: 'Der letzte Anruf hatte keinen Ton: Der TURN-Server ist nicht erreichbar oder hat die Anmeldung abgelehnt. Wenden Sie sich an Ihren Administrator.',
+    relayBlocked: 'Der letzte Anruf hatte keinen Ton: Der TURN-Server erreicht das Gateway nicht. Wenden Sie sich an Ihren Administrator.',
+    firefoxLoopback: 'Der letzte Anruf hatte keinen Ton: Firefox verbindet sich nicht mit einem Gateway auf 127.0.0.1. Verwenden Sie einen anderen Browser, oder setzen Sie media.peerconnection.ice.loopback in about:config auf true und erlauben Sie das Mikrofon dauerhaft.',
+    lost: 'Die Audioverbindung des letzten Anrufs ist abgebrochen. Prüfen Sie Ihre Netzwerkverbindung.',
   },
   phoneBroken: 'Das Browser-Telefon konnte nicht gestartet werden. Laden Sie die Seite neu.',
   testCall: 'Testanruf',

@@ -59,6 +59,7 @@ export const words = {
   },
   reasons: {
     break: 'break', rona: 'missed call', busy: 'phone busy', rejected: 'declined call', unreachable: 'phone unreachable', 'logged-in': 'after login',
+    'no-audio': 'no audio',
   },
 
   call: 'Call',
@@ -112,6 +113,15 @@ export const words = {
     'sound is lost on the way': 'Poor audio quality: packet loss.',
     'sound comes unevenly': 'Poor audio quality: jitter.',
     'sound comes late': 'Poor audio quality: high latency.',
+  },
+  connectingAudio: 'Connecting audio…',
+  noAudio: 'The call ended because there was no audio connection.',
+  mediaFailures: {
+    noTurn: 'The last call had no audio, probably because a firewall blocks UDP. Ask your administrator to set up a TURN server.',
+    turnUnreachable: 'The last call had no audio: the TURN server is unreachable or rejected the login. Contact your administrator.',
+    relayBlocked: 'The last call had no audio: the TURN server cannot reach the gateway. Contact your administrator.',
+    firefoxLoopback: 'The last call had no audio: Firefox does not connect to a gateway on 127.0.0.1. Use another browser, or set media.peerconnection.ice.loopback to true in about:config and allow the microphone permanently.',
+    lost: 'The audio connection of the last call was lost. Check your network connection.',
   },
   phoneBroken: 'The browser phone failed to start. Reload the page.',
   testCall: 'Test call',
