@@ -12,8 +12,8 @@ from typing import Any
 import dashboards
 import helm_python as helm
 import kubernetes_validate as schemas  # type: ignore[import-untyped]
-import upgrades
 import yaml
+from chart_tests import platform_values, upgrades
 
 HERE = Path(__file__).parent
 CHART = HERE / "chart"
@@ -72,6 +72,7 @@ EXTRA_VALUES: list[dict[str, Any]] = [
     {"desk": {"replicas": 0, "host": "desk.example.com"}},
     {"desk": {"host": "desk.example.com", "ingress": {"enabled": False}}},
     WITH_WORKERS,
+    platform_values.EVERYTHING,
 ]
 # API groups of operators, which the Kubernetes schemas do not cover.
 OPERATOR_API_GROUPS = ("cert-manager.io/", "monitoring.coreos.com/")
@@ -98,12 +99,25 @@ INVALID_VALUES: list[tuple[dict[str, Any], str]] = [
     ({"replicaCount": 3}, "replicaCount"),
     ({"nodes": {"replicas": "three"}}, "/nodes/replicas"),
     ({"traces": "tempo:4317"}, "/traces"),
+    ({"image": {"digest": "9f86d0"}}, "/image/digest"),
+    ({"image": {"tag": f"1@{platform_values.DIGEST}", "digest": platform_values.DIGEST}}, "Remove one"),
+    ({"commonLabels": {"app.kubernetes.io/instance": "other"}}, "/commonLabels"),
+    ({"nodes": {"serviceAccount": {"annotations": {"a": "b"}}}}, "serviceAccount.create"),
+    ({"grpc": {"hosts": ["api.example.com:7000"]}}, "/grpc/hosts"),
+    ({"certificates": {"users": [{"name": "a", "role": "node"}]}}, "/certificates/users"),
+    ({"certificates": {"users": [{"name": "a", "role": "admin"}, {"name": "a", "role": "viewer"}]}}, "twice"),
+    ({"certificates": {"issuer": {"kind": "Vault"}}}, "certificates.issuer.group"),
+    ({"desk": {"turn": {"urls": ["turn:turn.example.com"]}}}, "desk.turn.secret.name"),
+    ({"mail": {"server": "smtp:587"}}, "mail.from"),
+    ({"mail": {"server": "smtp:587", "from": "a@example.com", "user": "a"}}, "mail.passwordSecret.name"),
+    ({"tts": {"model": "tts-1"}}, "tts.url"),
 ]
 
 
 def rendered(chart: helm.Chart, values: dict[str, Any]) -> str:
-    """Render the chart with the given values and return all objects, ordered by template file."""
+    """Render the chart with the given values and return all objects but the test hook, ordered by template file."""
     files = chart.render(values, name=RELEASE, namespace=NAMESPACE)
+    del files["cordboard/templates/tests/status.yaml"]
     texts = [text.strip("\n") for path, text in sorted(files.items()) if path.endswith(".yaml") and text.strip()]
     text = "\n---\n".join(text.removeprefix("---\n") for text in texts) + "\n"
     return text.replace("managed-by: Helm", "managed-by: kustomize")
@@ -123,8 +137,9 @@ def problems(text: str) -> Iterator[str]:
                 except schemas.ValidationError as error:
                     yield f"{kind} {name} in Kubernetes {version}: {error.message}"
         if kind == "Service":
-            if len({port.get("protocol", "TCP") for port in obj["spec"]["ports"]}) > 1:
-                yield f"Service {name}: all ports must use the same protocol, as load balancers require"
+            protocols = {port.get("protocol", "TCP") for port in obj["spec"]["ports"]}
+            if len(protocols) > 1 and name != f"{RELEASE}-sip":
+                yield f"Service {name}: some load balancers cannot mix protocols, so only layout=single may do that"
             is_external = obj["spec"].get("type") in ("LoadBalancer", "NodePort")
             if is_external and obj["spec"].get("externalTrafficPolicy") != "Local":
                 yield f"Service {name}: externalTrafficPolicy must be Local to preserve client IP addresses"
@@ -221,7 +236,8 @@ def check(chart: helm.Chart, write: bool) -> Iterator[str]:
     for values in EXTRA_VALUES:
         yield from problems(rendered(chart, values))
     yield from worker_problems(chart)
-    yield from upgrades.problems(CHART)
+    yield from upgrades.problems()
+    yield from platform_values.problems()
     expected_files = dashboards.files()
     for folder in FOLDERS:
         values = yaml.safe_load((folder / "values.yaml").read_text())

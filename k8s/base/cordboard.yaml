@@ -111,6 +111,7 @@ spec:
         app.kubernetes.io/component: certificates
     spec:
       restartPolicy: OnFailure
+      automountServiceAccountToken: true
       serviceAccountName: cordboard-certificates
       enableServiceLinks: false
       securityContext:
@@ -124,6 +125,10 @@ spec:
         - name: certificates
           image: localhost/cordboard:0.1.0
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           args:
             - certs
             - kubernetes
@@ -134,14 +139,17 @@ spec:
             # All desk pods share one certificate.
             - --desks=1
             - --gateway-namespace=cordboard-gateways
+            # Only the previous release's image needs a working directory.
             - --dir=/work
+          env:
+            # The previous release's image would reject this setting as a flag.
+            - { name: CORDBOARD_NODE_HOSTS, value: "localhost,127.0.0.1,cordboard-grpc,cordboard-grpc.cordboard,cordboard-grpc.cordboard.svc,cordboard-grpc.cordboard.svc.cluster.local,*.cordboard-nodes.cordboard.svc,*.cordboard-nodes.cordboard.svc.cluster.local" }
           resources:
-            requests: { cpu: 50m, memory: 32Mi }
-            limits: { memory: 128Mi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 50m
+              memory: 32Mi
           volumeMounts:
             - { name: work, mountPath: /work }
       volumes:
@@ -163,6 +171,12 @@ spec:
   successfulJobsHistoryLimit: 1
   failedJobsHistoryLimit: 1
   jobTemplate:
+    metadata:
+      labels:
+        app.kubernetes.io/name: cordboard
+        app.kubernetes.io/instance: cordboard
+        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/managed-by: kustomize
     spec:
       backoffLimit: 20
       template:
@@ -175,6 +189,7 @@ spec:
             app.kubernetes.io/component: certificates
         spec:
           restartPolicy: OnFailure
+          automountServiceAccountToken: true
           serviceAccountName: cordboard-certificates
           enableServiceLinks: false
           securityContext:
@@ -188,6 +203,10 @@ spec:
             - name: certificates
               image: localhost/cordboard:0.1.0
               imagePullPolicy: IfNotPresent
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: { drop: [ALL] }
               args:
                 - certs
                 - kubernetes
@@ -198,14 +217,17 @@ spec:
                 # All desk pods share one certificate.
                 - --desks=1
                 - --gateway-namespace=cordboard-gateways
+                # Only the previous release's image needs a working directory.
                 - --dir=/work
+              env:
+                # The previous release's image would reject this setting as a flag.
+                - { name: CORDBOARD_NODE_HOSTS, value: "localhost,127.0.0.1,cordboard-grpc,cordboard-grpc.cordboard,cordboard-grpc.cordboard.svc,cordboard-grpc.cordboard.svc.cluster.local,*.cordboard-nodes.cordboard.svc,*.cordboard-nodes.cordboard.svc.cluster.local" }
               resources:
-                requests: { cpu: 50m, memory: 32Mi }
-                limits: { memory: 128Mi }
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities: { drop: [ALL] }
+                limits:
+                  memory: 256Mi
+                requests:
+                  cpu: 50m
+                  memory: 32Mi
               volumeMounts:
                 - { name: work, mountPath: /work }
           volumes:
@@ -223,6 +245,7 @@ metadata:
     app.kubernetes.io/managed-by: kustomize
 spec:
   selector:
+    app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
     app.kubernetes.io/component: desk
   ports:
@@ -256,13 +279,11 @@ spec:
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: desk
       annotations:
-        prometheus.io/scrape: "true"
         prometheus.io/port: "7081"
+        prometheus.io/scrape: "true"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # The grace period must be longer than --drain-ms.
-      terminationGracePeriodSeconds: 20
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -270,6 +291,8 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
+      # The grace period must be longer than --drain-ms.
+      terminationGracePeriodSeconds: 20
       dnsConfig: { options: [{ name: ndots, value: "1" }] }
       topologySpreadConstraints:
         - maxSkew: 1
@@ -279,6 +302,7 @@ spec:
           matchLabelKeys: [pod-template-hash]
           labelSelector:
             matchLabels:
+              app.kubernetes.io/name: cordboard
               app.kubernetes.io/instance: cordboard
               app.kubernetes.io/component: desk
         - maxSkew: 1
@@ -288,12 +312,17 @@ spec:
           matchLabelKeys: [pod-template-hash]
           labelSelector:
             matchLabels:
+              app.kubernetes.io/name: cordboard
               app.kubernetes.io/instance: cordboard
               app.kubernetes.io/component: desk
       containers:
         - name: desk
           image: localhost/cordboard:0.1.0
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           args:
             - desk
             - --id=$(POD_NAME)
@@ -329,10 +358,6 @@ spec:
             requests:
               cpu: 100m
               memory: 64Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: certificates, mountPath: /certificates, readOnly: true }
       volumes:
@@ -353,6 +378,7 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
+      app.kubernetes.io/name: cordboard
       app.kubernetes.io/instance: cordboard
       app.kubernetes.io/component: desk
 ---
@@ -369,6 +395,7 @@ metadata:
 spec:
   podSelector:
     matchLabels:
+      app.kubernetes.io/name: cordboard
       app.kubernetes.io/instance: cordboard
       app.kubernetes.io/component: desk
   policyTypes: [Ingress]
@@ -377,18 +404,6 @@ spec:
     - ports: [{ port: web }]
     # Health probes and Prometheus use this port.
     - ports: [{ port: http }]
----
-apiVersion: v1
-kind: Namespace
-metadata:
-  name: cordboard-gateways
-  labels:
-    app.kubernetes.io/name: cordboard
-    app.kubernetes.io/instance: cordboard
-    app.kubernetes.io/version: "0.1.0"
-    app.kubernetes.io/managed-by: kustomize
-    # Only host networking needs the privileged level. In all other respects the pods meet the restricted level.
-    pod-security.kubernetes.io/enforce: privileged
 ---
 apiVersion: v1
 kind: Service
@@ -403,6 +418,7 @@ metadata:
 spec:
   clusterIP: None
   selector:
+    app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
     app.kubernetes.io/component: gateway
   ports:
@@ -439,13 +455,11 @@ spec:
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: gateway
       annotations:
-        prometheus.io/scrape: "true"
         prometheus.io/port: "7061"
+        prometheus.io/scrape: "true"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # On SIGTERM a gateway hands its calls to other gateways, so the grace period must be longer than --drain-ms.
-      terminationGracePeriodSeconds: 75
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -453,6 +467,8 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
+      # On SIGTERM a gateway hands its calls to other gateways, so the grace period must be longer than --drain-ms.
+      terminationGracePeriodSeconds: 75
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       dnsConfig: { options: [{ name: ndots, value: "1" }] }
@@ -462,12 +478,17 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
+              app.kubernetes.io/name: cordboard
               app.kubernetes.io/instance: cordboard
               app.kubernetes.io/component: gateway
       containers:
         - name: gateway
           image: localhost/cordboard:0.1.0
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           args:
             - gateway
             - --id=g$(POD_INDEX)
@@ -508,10 +529,6 @@ spec:
             requests:
               cpu: 500m
               memory: 256Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: certificates, mountPath: /certificates, readOnly: true }
       volumes:
@@ -533,8 +550,28 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
+      app.kubernetes.io/name: cordboard
       app.kubernetes.io/instance: cordboard
       app.kubernetes.io/component: gateway
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: cordboard-grpc
+  namespace: cordboard
+  labels:
+    app.kubernetes.io/name: cordboard
+    app.kubernetes.io/instance: cordboard
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: kustomize
+spec:
+  selector:
+    app.kubernetes.io/name: cordboard
+    app.kubernetes.io/instance: cordboard
+    app.kubernetes.io/component: node
+  ports:
+    # The port's name stops a service mesh from treating the TLS connections as plain gRPC.
+    - { name: tls-grpc, port: 7000, protocol: TCP, targetPort: grpc }
 ---
 apiVersion: v1
 kind: Namespace
@@ -546,6 +583,27 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/managed-by: kustomize
     pod-security.kubernetes.io/enforce: restricted
+    pod-security.kubernetes.io/warn: restricted
+    pod-security.kubernetes.io/audit: restricted
+  annotations:
+    # Deleting the namespace would also delete the Secrets and volumes in it.
+    helm.sh/resource-policy: keep
+---
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: cordboard-gateways
+  labels:
+    app.kubernetes.io/name: cordboard
+    app.kubernetes.io/instance: cordboard
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: kustomize
+    pod-security.kubernetes.io/enforce: privileged
+    pod-security.kubernetes.io/warn: privileged
+    pod-security.kubernetes.io/audit: privileged
+  annotations:
+    # Deleting the namespace would also delete the Secrets and volumes in it.
+    helm.sh/resource-policy: keep
 ---
 apiVersion: v1
 kind: Service
@@ -562,6 +620,7 @@ spec:
   # Nodes become ready only after they form a quorum, so they need DNS records before they are ready.
   publishNotReadyAddresses: true
   selector:
+    app.kubernetes.io/name: cordboard
     app.kubernetes.io/instance: cordboard
     app.kubernetes.io/component: node
   ports:
@@ -578,7 +637,6 @@ metadata:
     app.kubernetes.io/instance: cordboard
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/managed-by: kustomize
-  annotations: { cordboard/storage-size: "20Gi" }
 spec:
   serviceName: cordboard-nodes
   replicas: 3
@@ -599,13 +657,11 @@ spec:
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/component: node
       annotations:
-        prometheus.io/scrape: "true"
         prometheus.io/port: "7001"
+        prometheus.io/scrape: "true"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # On SIGTERM a node transfers Raft leadership and flushes its data to disk.
-      terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -613,6 +669,8 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
+      # On SIGTERM a node transfers Raft leadership and flushes its data to disk.
+      terminationGracePeriodSeconds: 60
       # Peer names are fully qualified, so skip the DNS search domains.
       dnsConfig: { options: [{ name: ndots, value: "1" }] }
       affinity:
@@ -621,6 +679,7 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels:
+                  app.kubernetes.io/name: cordboard
                   app.kubernetes.io/instance: cordboard
                   app.kubernetes.io/component: node
       topologySpreadConstraints:
@@ -629,12 +688,17 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
+              app.kubernetes.io/name: cordboard
               app.kubernetes.io/instance: cordboard
               app.kubernetes.io/component: node
       containers:
         - name: node
           image: localhost/cordboard:0.1.0
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           args:
             - node
             - --id=n$(POD_INDEX)
@@ -683,10 +747,6 @@ spec:
             requests:
               cpu: 500m
               memory: 512Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: certificates, mountPath: /certificates, readOnly: true }
@@ -717,6 +777,7 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
+      app.kubernetes.io/name: cordboard
       app.kubernetes.io/instance: cordboard
       app.kubernetes.io/component: node
 ---
@@ -733,6 +794,7 @@ metadata:
 spec:
   podSelector:
     matchLabels:
+      app.kubernetes.io/name: cordboard
       app.kubernetes.io/instance: cordboard
       app.kubernetes.io/component: node
   policyTypes: [Ingress]

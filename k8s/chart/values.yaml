@@ -1,37 +1,80 @@
 # Name of the Cordboard cluster. Certificates and node disks contain the name, so it cannot change after installation.
 cluster: cordboard
 
+# For a parent chart that lists this one as a dependency with `condition: cordboard.enabled`. It has no other effect.
+enabled: true
+# Prefix of all object names, written RELEASE in this file. Defaults to the release's name. Set it if a parent chart uses
+# the same names. The volumes and the CA are found by this prefix, so it must not change after installation.
+fullnameOverride: ""
+# Labels for every object that the chart renders, and for every pod.
+commonLabels: {}
+
 image:
-  # Build the image with `make image` and push it to a registry that your Kubernetes cluster can reach.
+  # A repository that your Kubernetes cluster can reach. `make release REGISTRY=...` pushes the image and sets this value
+  # in the chart that it publishes.
   repository: localhost/cordboard
   # Image tag. Defaults to the chart's appVersion.
   tag: ""
+  # Pins the image, such as sha256:9f86d0... The tag is then only a label, so an upgrade must change the digest.
+  digest: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
 # Cordboard nodes store queues, agents and calls. They run in the release's namespace, each with a persistent volume.
 nodes:
-  # Include the Namespace in the rendered manifests. With Helm, leave this off and pass --create-namespace.
+  # Include the Namespace, with the restricted Pod Security level, in the rendered manifests. With Helm, leave this off
+  # and pass --create-namespace, which sets no level.
   createNamespace: false
   # Number of nodes: 3 or more for high availability, or 1 for testing.
   replicas: 3
   # Number of shards (Raft groups) for tenants. Applies only when the cluster is first bootstrapped.
   tenantShards: 1
   storage:
+    # Size of each node's volume. If you increase it, a Job expands the existing volumes, which needs a StorageClass with
+    # allowVolumeExpansion. New volumes start at the original size and are expanded within 15 minutes.
     size: 20Gi
-    # StorageClass of the volumes. If empty, the default StorageClass is used.
+    # The original size. Helm looks it up. With a tool that only renders the chart, such as Argo CD, set it to the old
+    # `size` when you first increase `size`.
+    initialSize: ""
+    # StorageClass of the volumes. If empty, the default StorageClass is used. It cannot change after installation.
     class: ""
   resources:
     requests: { cpu: 500m, memory: 512Mi }
     limits: { memory: 2Gi }
   # Pod anti-affinity. `required` allows one node per machine; `preferred` also allows tests on a single machine.
   apart: required
+  # Labels and annotations of the pods.
+  labels: {}
+  annotations: {}
+  priorityClassName: ""
   nodeSelector: {}
   tolerations: []
-  annotations: {}
-  # Extra command-line flags; see docs/processes.md.
+  # The pods' service account, for example for cloud workload identity. Set `name` alone to use an existing account.
+  # With `create`, the chart creates the account with `annotations`, and the name is optional.
+  serviceAccount: { create: false, name: "", annotations: {} }
+  # Extra command-line flags, each written as --name=value; see docs/processes.md.
   flags: []
   env: []
+  # Extra volumes, and their mounts in the container. For example, to provide the API keys of HTTP lookups:
+  #   volumes: [{ name: lookups, secret: { secretName: lookups } }]
+  #   volumeMounts: [{ name: lookups, mountPath: /lookups, readOnly: true }]
+  #   flags: [--secrets=/lookups]
+  volumes: []
+  volumeMounts: []
+
+# Programs reach the gRPC API at RELEASE-grpc.NAMESPACE.svc:7000, with a certificate from certificates.users.
+grpc:
+  # Further DNS names and IP addresses for the nodes' certificates, such as that of the load balancer. The certificates
+  # always cover the Service, each node's pod, and localhost for `kubectl port-forward`.
+  hosts: []
+  # Make RELEASE-grpc a LoadBalancer Service, for programs outside Kubernetes. It must pass TLS through.
+  loadBalancer:
+    enabled: false
+    # The loadBalancerClass of the Service. Kubernetes does not allow it to change.
+    class: ""
+    annotations: {}
+    # CIDR ranges that may connect, such as [192.0.2.0/24]. If empty, all addresses are allowed.
+    sourceRanges: []
 
 # Gateways handle SIP signalling and RTP audio.
 gateways:
@@ -39,6 +82,7 @@ gateways:
   # Gateways run in a separate namespace because host networking needs the privileged Pod Security level.
   # Defaults to the release's namespace with the suffix "-gateways".
   namespace: ""
+  # Create that namespace with its Pod Security labels, unless it exists. `helm uninstall` keeps it.
   createNamespace: true
   # `host` uses host networking, with one gateway per machine. Use `pod` only if phones and carriers can reach pod IPs.
   network: host
@@ -60,6 +104,12 @@ gateways:
   # Put all gateways behind one SIP address with LoadBalancer Services. RTP still goes directly to each machine.
   loadBalancer:
     enabled: false
+    # `single` creates one Service, RELEASE-sip, with all UDP and TCP ports. Choose it if your load balancer supports
+    # mixed protocols. `per-port` creates one Service for each port and protocol, which your annotations must give a shared
+    # address. To change the layout without dropping an address, use `both` until all carriers and phones have moved.
+    layout: per-port
+    # The loadBalancerClass of the Service. Kubernetes does not allow it to change.
+    class: ""
     annotations: {}
     # CIDR ranges that may send SIP, such as [192.0.2.0/24]. If empty, all addresses are allowed.
     sourceRanges: []
@@ -73,11 +123,17 @@ gateways:
   resources:
     requests: { cpu: 500m, memory: 256Mi }
     limits: { memory: 1Gi }
+  # These values are described under `nodes`.
+  labels: {}
+  annotations: {}
+  priorityClassName: ""
   nodeSelector: {}
   tolerations: []
-  annotations: {}
+  serviceAccount: { create: false, name: "", annotations: {} }
   flags: []
   env: []
+  volumes: []
+  volumeMounts: []
 
 # The desk is the web application for agents and supervisors. It is stateless and runs in the release's namespace.
 desk:
@@ -95,20 +151,34 @@ desk:
   # Use a LoadBalancer Service on port 443 instead of an Ingress. The desk pods then terminate TLS with `tls.secret`.
   loadBalancer:
     enabled: false
+    # The loadBalancerClass of the Service. Kubernetes does not allow it to change.
+    class: ""
     annotations: {}
     # CIDR ranges that may connect, such as [192.0.2.0/24]. If empty, all addresses are allowed.
     sourceRanges: []
   # SIP WebSocket URL of each gateway, for the WebRTC phone in the browser, such as [wss://m1.example.com:8443].
   # If this and `host` are set, gateways accept WebSocket connections only from the origin https://`host`.
   phones: []
+  # TURN server that relays the audio of agents whose firewall blocks UDP.
+  turn:
+    # For example, ["turn:turn.example.com:3478", "turns:turn.example.com:443?transport=tcp"].
+    urls: []
+    # The Secret and key that hold the server's shared secret (static-auth-secret in coturn).
+    secret: { name: "", key: secret }
   resources:
     requests: { cpu: 100m, memory: 64Mi }
     limits: { memory: 512Mi }
+  # These values are described under `nodes`.
+  labels: {}
+  annotations: {}
+  priorityClassName: ""
   nodeSelector: {}
   tolerations: []
-  annotations: {}
+  serviceAccount: { create: false, name: "", annotations: {} }
   flags: []
   env: []
+  volumes: []
+  volumeMounts: []
 
 # Workers do slow and external work: HTTP lookups, SSO requests, e-mail, text-to-speech (TTS) and object storage.
 # They are stateless and run in the release's namespace.
@@ -119,13 +189,67 @@ workers:
   resources:
     requests: { cpu: 100m, memory: 128Mi }
     limits: { memory: 1Gi }
+  # These values are described under `nodes`.
+  labels: {}
+  annotations: {}
+  priorityClassName: ""
   nodeSelector: {}
   tolerations: []
-  annotations: {}
-  # Workers inherit the SMTP, TTS and --voicemail-store flags in nodes.flags, and all of nodes.env.
-  # An entry here overrides an inherited one of the same name.
+  serviceAccount: { create: false, name: "", annotations: {} }
+  # Workers inherit the HTTP, SMTP, TTS and --voicemail-store flags in nodes.flags, all of nodes.env, and nodes.volumes with
+  # their mounts. An entry here overrides an inherited one of the same name or mount path.
   flags: []
   env: []
+  volumes: []
+  volumeMounts: []
+
+# SMTP server for voicemail and reports by e-mail. A flag in nodes.flags or workers.flags overrides these values.
+mail:
+  # HOST:PORT. If empty, e-mails stay queued.
+  server: ""
+  from: ""
+  # starttls, tls (implicit TLS) or none. Defaults to starttls.
+  tls: ""
+  # If empty, the workers do not authenticate.
+  user: ""
+  # The Secret and key that hold the user's password.
+  passwordSecret: { name: "", key: password }
+
+# OpenAI-compatible text-to-speech (TTS) service. The image has no TTS engine, so prompts with `text` need one.
+# A flag in nodes.flags or workers.flags overrides these values.
+tts:
+  url: ""
+  # Defaults to tts-1.
+  model: ""
+  # Voice for each language, such as { en: alloy, de: nova }.
+  voices: {}
+  # The Secret and key that hold the API key.
+  apiKeySecret: { name: "", key: api-key }
+
+# Configuration documents, such as queues and agents, which a Job applies together after each install, upgrade and
+# rollback. If a document is invalid, nothing is applied and the release fails; see the log of the Job RELEASE-configuration.
+configuration:
+  # Documents as one text, for example from --set-file configuration.documents=centre.yaml. They are stored in a
+  # ConfigMap, which holds at most 1 MiB.
+  documents: ""
+  # Names of existing ConfigMaps with *.yaml, *.yml or *.json files, and with the audio files that their prompts name.
+  # A change takes effect at the next `helm upgrade`.
+  configMaps: []
+  # Names of existing Secrets with such files, for documents that contain passwords.
+  secrets: []
+  # Delete the documents that were removed from these sources; see "Prune" in docs/configuration.md. This also deletes
+  # the documents of the same tenants that you applied yourself with `cordctl apply --prune`.
+  prune: true
+
+# The pods of all Jobs (certificates, configuration, volume expansion and backups) and of `helm test`.
+jobs:
+  labels: {}
+  annotations: {}
+  priorityClassName: ""
+  nodeSelector: {}
+  tolerations: []
+  # Defaults to requests of 50m CPU and 32Mi, and a limit of 256Mi. Backups use backups.resources.
+  resources: {}
 
 certificates:
   # cert-manager issuer for the mTLS certificates. If the name is empty, a Job creates a CA and the certificates,
@@ -133,11 +257,20 @@ certificates:
   issuer:
     name: ""
     kind: ClusterIssuer
+    # API group of an external issuer, such as awspca.cert-manager.io.
+    group: ""
+    # Request the host names described under `grpc` for the nodes. Turn this off if the issuer's policy forbids them;
+    # gRPC clients other than cordctl then cannot verify the nodes.
+    hostNames: true
+  # Client certificates for people and programs, such as [{ name: reports, role: supervisor }]. The roles are viewer,
+  # supervisor, operator, admin and auditor. Each certificate is renewed in the Secret RELEASE-user-NAME, as tls.crt,
+  # tls.key and ca.crt. Removing a user or changing a role does not revoke a certificate that was already issued.
+  users: []
   # Number of node and gateway certificates to issue. These are upper limits for scaling.
   nodes: 9
   gateways: 20
   # Set this if Kustomize changes the rendered manifests: a Job is immutable, so it has to be gone before the next apply.
-  # Leave it off under Helm, whose --wait needs to see the finished Job.
+  # It applies to all of the chart's Jobs. Leave it off under Helm, whose --wait needs to see the finished Job.
   deleteFinishedJob: false
 
 backups:
@@ -153,6 +286,11 @@ backups:
   resources:
     requests: { cpu: 50m, memory: 64Mi }
     limits: { memory: 512Mi }
+  # These values are described under `nodes`. `cordctl backup restore` runs in a node pod, which needs the same access.
+  serviceAccount: { create: false, name: "", annotations: {} }
+  env: []
+  volumes: []
+  volumeMounts: []
 
 log:
   format: json
@@ -167,6 +305,8 @@ monitoring:
   dashboards: false
   # Create PodMonitors and alerting rules for the Prometheus Operator. Pods always have prometheus.io/* annotations.
   operator: false
+  # Labels for the PodMonitors and the PrometheusRule, by which your Prometheus selects them.
+  labels: {}
 
 networkPolicy:
   enabled: true

@@ -1,91 +1,88 @@
-{{/* Names, addresses and flags that more than one file needs. */}}
+{{/*
+Names, labels and addresses that more than one file needs. Template names start with "cordboard.", because a parent chart
+shares them with its subcharts.
 
-{{- define "image" -}}
-{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+`helm upgrade --reuse-values` omits the values that the installed chart did not have. Templates therefore read newer
+values in a way that tolerates a missing section, such as `(.Values.mail).server`.
+*/}}
+
+{{/* The prefix of all object names. */}}
+{{- define "cordboard.fullname" -}}
+{{ .Values.fullnameOverride | default .Release.Name }}
 {{- end }}
 
-{{- define "gateways.namespace" -}}
+{{/* The image tag, without the digest that image.tag may end in. */}}
+{{- define "cordboard.version" -}}
+{{ first (splitList "@" .Values.image.tag) | default .Chart.AppVersion }}
+{{- end }}
+
+{{- define "cordboard.image" -}}
+{{- $digest := .Values.image.digest | default (regexFind "sha256:.*" .Values.image.tag) -}}
+{{ .Values.image.repository }}:{{ include "cordboard.version" . }}{{ with $digest }}@{{ . }}{{ end }}
+{{- end }}
+
+{{- define "cordboard.gateways.namespace" -}}
 {{ .Values.gateways.namespace | default (printf "%s-gateways" (.Release.Namespace | default "cordboard")) }}
 {{- end }}
 
-{{- define "labels" -}}
-app.kubernetes.io/name: cordboard
-app.kubernetes.io/instance: {{ .Release.Name }}
-app.kubernetes.io/version: {{ .Values.image.tag | default .Chart.AppVersion | quote }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- define "cordboard.labels" -}}
+{{ include "cordboard.labelsWith" (dict "root" .) }}
 {{- end }}
 
-{{/* Pod selector labels. Takes a dict with "root" (the root context) and "part" (node, gateway, desk or worker). */}}
-{{- define "selector" -}}
-app.kubernetes.io/instance: {{ .root.Release.Name }}
+{{/* The labels of every object, and further ones. Takes a dict with "root" (the root context) and "labels". */}}
+{{- define "cordboard.labelsWith" -}}
+app.kubernetes.io/name: cordboard
+app.kubernetes.io/instance: {{ include "cordboard.fullname" .root }}
+app.kubernetes.io/version: {{ include "cordboard.version" .root | trunc 63 | trimAll "-_." | quote }}
+app.kubernetes.io/managed-by: {{ .root.Release.Service }}
+{{- with mergeOverwrite (dict) (.root.Values.commonLabels | default dict) (.labels | default dict) }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{/* The immutable selector of a StatefulSet or Deployment. Takes a dict with "root" and "part" (node, gateway, desk or worker). */}}
+{{- define "cordboard.workloadSelector" -}}
+app.kubernetes.io/instance: {{ include "cordboard.fullname" .root }}
 app.kubernetes.io/component: {{ .part }}
 {{- end }}
 
-{{- define "node.domain" -}}
-{{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{/* The pod selector of all other objects. It does not match a parent chart's pods. Takes the same dict. */}}
+{{- define "cordboard.selector" -}}
+app.kubernetes.io/name: cordboard
+{{ include "cordboard.workloadSelector" . }}
+{{- end }}
+
+{{- define "cordboard.node.domain" -}}
+{{ include "cordboard.fullname" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
 {{/* gRPC addresses of the first three nodes, which bootstrap the cluster. All other nodes join them. */}}
-{{- define "bootstrap.addresses" -}}
+{{- define "cordboard.bootstrap.addresses" -}}
 {{- $addresses := list }}
 {{- range $number := untilStep 1 (int (add1 (min 3 .Values.nodes.replicas))) 1 }}
-{{- $addresses = append $addresses (printf "%s-node-%d.%s:7000" $.Release.Name $number (include "node.domain" $)) }}
+{{- $addresses = append $addresses (printf "%s-node-%d.%s:7000" (include "cordboard.fullname" $) $number (include "cordboard.node.domain" $)) }}
 {{- end }}
 {{- join "," $addresses }}
 {{- end }}
 
 {{/* The bootstrap nodes in the format of --peers. */}}
-{{- define "peers" -}}
+{{- define "cordboard.peers" -}}
 {{- $peers := list }}
-{{- range $index, $address := splitList "," (include "bootstrap.addresses" .) }}
+{{- range $index, $address := splitList "," (include "cordboard.bootstrap.addresses" .) }}
 {{- $peers = append $peers (printf "n%d=%s" (add1 $index) $address) }}
 {{- end }}
 {{- join "," $peers }}
 {{- end }}
 
-{{/* Environment variables with cordctl's endpoints and admin certificate. */}}
-{{- define "cordctl" -}}
-- { name: CORDCTL_ENDPOINT, value: {{ include "bootstrap.addresses" . | quote }} }
-- { name: CORDCTL_CLUSTER_CA, value: /certificates/ca.pem }
-- { name: CORDCTL_CLUSTER_CERTIFICATE, value: /certificates/user-admin.pem }
-- { name: CORDCTL_CLUSTER_KEY, value: /certificates/user-admin.key }
+{{/* The fields of a LoadBalancer Service. Takes a `loadBalancer` section of the values. */}}
+{{- define "cordboard.loadBalancer" -}}
+type: LoadBalancer
+# Preserve the source IP address, which identifies SIP trunks and is needed for rate limits.
+externalTrafficPolicy: Local
+{{- with .class }}
+loadBalancerClass: {{ . | quote }}
 {{- end }}
-
-{{/* Pod security context that meets the "restricted" Pod Security Standard. */}}
-{{- define "pod.security" -}}
-runAsNonRoot: true
-runAsUser: 65532
-runAsGroup: 65532
-fsGroup: 65532
-fsGroupChangePolicy: OnRootMismatch
-seccompProfile: { type: RuntimeDefault }
-{{- end }}
-
-{{- define "container.security" -}}
-allowPrivilegeEscalation: false
-readOnlyRootFilesystem: true
-capabilities: { drop: [ALL] }
-{{- end }}
-
-{{/* Volume with the certificates of all nodes, gateways, desks or workers. Takes a dict with "root", "part", "letter", "count" and "admin" (adds the admin certificate). */}}
-{{- define "certificates" -}}
-{{- $release := .root.Release.Name -}}
-{{- if .root.Values.certificates.issuer.name -}}
-projected:
-  defaultMode: 0440
-  sources:
-    - secret: { name: {{ $release }}-{{ .letter }}1, items: [{ key: ca.crt, path: ca.pem }] }
-    {{- range $number := untilStep 1 (int (add1 .count)) 1 }}
-    - secret:
-        name: {{ $release }}-{{ $.letter }}{{ $number }}
-        items: [{ key: tls.crt, path: {{ $.letter }}{{ $number }}.pem }, { key: tls.key, path: {{ $.letter }}{{ $number }}.key }]
-    {{- end }}
-    {{- if .admin }}
-    - secret:
-        name: {{ $release }}-admin
-        items: [{ key: tls.crt, path: user-admin.pem }, { key: tls.key, path: user-admin.key }]
-    {{- end }}
-{{- else -}}
-secret: { secretName: {{ $release }}-{{ .part }}s, defaultMode: 0440 }
+{{- with .sourceRanges }}
+loadBalancerSourceRanges: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}

@@ -1,43 +1,120 @@
-{{/* Helpers for separate workers. */}}
+{{/* The settings of the workers, whether they are embedded in the nodes or separate. */}}
 
-{{/* "true" if separate workers run, and empty otherwise. `workers` is missing after --reuse-values from an older chart. */}}
-{{- define "workers.enabled" -}}
-{{ if (.Values.workers | default dict).replicas }}true{{ end }}
+{{/* "true" if separate workers run, and empty otherwise. */}}
+{{- define "cordboard.workers.enabled" -}}
+{{ if (.Values.workers).replicas }}true{{ end }}
 {{- end }}
 
 {{/* The current name of a flag, without its value. See nodes/cordboard/src/renamed_flags.rs. */}}
-{{- define "workers.flagName" -}}
+{{- define "cordboard.flagName" -}}
 {{ first (splitList "=" .) | replace "--speech-" "--tts-" | replace "--mail-server" "--smtp-server" | replace "--message-store" "--voicemail-store" }}
 {{- end }}
 
-{{/* JSON list of workers.flags, plus the HTTP, SMTP, TTS and object store flags in nodes.flags that they do not override. */}}
-{{- define "workers.flags" -}}
-{{- $flags := .Values.workers.flags | default list }}
+{{/* JSON list of the flags in "overrides", plus those in "inherited" that they do not override. */}}
+{{- define "cordboard.mergeFlags" -}}
+{{- $flags := .overrides | default list }}
 {{- $overridden := list }}
 {{- range $flags }}
-{{- $overridden = append $overridden (include "workers.flagName" .) }}
+{{- $overridden = append $overridden (include "cordboard.flagName" .) }}
 {{- end }}
-{{- range .Values.nodes.flags }}
-{{- $name := include "workers.flagName" . }}
-{{- if and (regexMatch "^--(http-|smtp-|mail-|tts-|voicemail-store$)" $name) (not (has $name $overridden)) }}
+{{- range .inherited }}
+{{- if not (has (include "cordboard.flagName" .) $overridden) }}
 {{- $flags = append $flags . }}
 {{- end }}
 {{- end }}
 {{- toJson $flags }}
 {{- end }}
 
-{{/* JSON list of nodes.env and workers.env, which overrides it. Any variable may hold an object store's credentials. */}}
-{{- define "workers.env" -}}
-{{- $overrides := .Values.workers.env | default list }}
+{{/* JSON list of the objects in "inherited" and "overrides", which replace those with the same value of the field "key". */}}
+{{- define "cordboard.mergeObjects" -}}
 {{- $overridden := list }}
-{{- range $overrides }}
-{{- $overridden = append $overridden .name }}
+{{- range .overrides }}
+{{- $overridden = append $overridden (get . $.key) }}
 {{- end }}
+{{- $kept := list }}
+{{- range .inherited }}
+{{- if not (has (get . $.key) $overridden) }}
+{{- $kept = append $kept . }}
+{{- end }}
+{{- end }}
+{{- toJson (concat $kept (.overrides | default list) | default list) }}
+{{- end }}
+
+{{/* JSON list of nodes.flags, plus the flags for the `mail` and `tts` values that they do not override. */}}
+{{- define "cordboard.nodes.flags" -}}
+{{- $values := dict }}
+{{- with .Values.mail }}
+{{- if .server }}
+{{- $values = dict "smtp-server" .server "mail-from" .from "mail-tls" .tls "mail-user" .user }}
+{{- if (.passwordSecret).name }}
+{{- $_ := set $values "mail-password-file" "/mail-password/value" }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- with .Values.tts }}
+{{- if .url }}
+{{- $voices := list }}
+{{- range $language, $voice := .voices }}
+{{- $voices = append $voices (printf "%s=%s" $language $voice) }}
+{{- end }}
+{{- $values = merge $values (dict "tts-url" .url "tts-model" .model "tts-voices" (join "," $voices)) }}
+{{- if (.apiKeySecret).name }}
+{{- $_ := set $values "tts-key-file" "/tts-key/value" }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- $flags := list }}
+{{- range $name, $value := $values }}
+{{- if $value }}
+{{- $flags = append $flags (printf "--%s=%s" $name $value) }}
+{{- end }}
+{{- end }}
+{{- include "cordboard.mergeFlags" (dict "inherited" $flags "overrides" .Values.nodes.flags) }}
+{{- end }}
+
+{{/* JSON list of the Secret files for the `mail` and `tts` values, in the format of "cordboard.secretFile". */}}
+{{- define "cordboard.workers.secretFiles" -}}
+{{- $files := list }}
+{{- $mail := dict "name" "mail-password" "secret" (.Values.mail).passwordSecret "defaultKey" "password" }}
+{{- $tts := dict "name" "tts-key" "secret" (.Values.tts).apiKeySecret "defaultKey" "api-key" }}
+{{- range list $mail $tts }}
+{{- if (.secret).name }}
+{{- $files = append $files (include "cordboard.secretFile" . | fromJson) }}
+{{- end }}
+{{- end }}
+{{- toJson $files }}
+{{- end }}
+
+{{/* JSON list of workers.flags, plus the nodes' HTTP, SMTP, TTS and object store flags that they do not override. */}}
+{{- define "cordboard.workers.flags" -}}
 {{- $inherited := list }}
-{{- range .Values.nodes.env }}
-{{- if not (has .name $overridden) }}
+{{- range include "cordboard.nodes.flags" . | fromJsonArray }}
+{{- if regexMatch "^--(http-|smtp-|mail-|tts-|voicemail-store$)" (include "cordboard.flagName" .) }}
 {{- $inherited = append $inherited . }}
 {{- end }}
 {{- end }}
-{{- toJson (concat $inherited $overrides | default list) }}
+{{- include "cordboard.mergeFlags" (dict "inherited" $inherited "overrides" .Values.workers.flags) }}
+{{- end }}
+
+{{/* JSON list of nodes.env and workers.env, which overrides it. Any variable may hold an object store's credentials. */}}
+{{- define "cordboard.workers.env" -}}
+{{ include "cordboard.mergeObjects" (dict "inherited" .Values.nodes.env "overrides" .Values.workers.env "key" "name") }}
+{{- end }}
+
+{{/* JSON list of nodes.volumes and workers.volumes. An inherited flag may name a file in any of the nodes' volumes. */}}
+{{- define "cordboard.workers.volumes" -}}
+{{ include "cordboard.mergeObjects" (dict "inherited" .Values.nodes.volumes "overrides" .Values.workers.volumes "key" "name") }}
+{{- end }}
+
+{{/* JSON list of workers.volumeMounts and the mounts of nodes.volumes. Workers do not have the nodes' built-in volumes. */}}
+{{- define "cordboard.workers.volumeMounts" -}}
+{{- $inherited := list }}
+{{- range $mount := .Values.nodes.volumeMounts }}
+{{- range $.Values.nodes.volumes }}
+{{- if eq .name $mount.name }}
+{{- $inherited = append $inherited $mount }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- include "cordboard.mergeObjects" (dict "inherited" $inherited "overrides" .Values.workers.volumeMounts "key" "mountPath") }}
 {{- end }}

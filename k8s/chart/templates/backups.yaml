@@ -1,44 +1,42 @@
 {{- with .Values.backups }}
 {{- if .to }}
+{{- $settings := merge (dict "serviceAccount" .serviceAccount) ($.Values.jobs | default dict) }}
+{{- $pod := dict "root" $ "part" "backups" "settings" $settings }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: {{ $.Release.Name }}-backups
+  name: {{ include "cordboard.fullname" $ }}-backups
   namespace: {{ $.Release.Namespace }}
-  labels: {{- include "labels" $ | nindent 4 }}
+  labels: {{- include "cordboard.labels" $ | nindent 4 }}
 spec:
   schedule: {{ .schedule | quote }}
   concurrencyPolicy: Forbid
   successfulJobsHistoryLimit: 1
   failedJobsHistoryLimit: 3
   jobTemplate:
+    metadata:
+      labels: {{- include "cordboard.labels" $ | nindent 8 }}
     spec:
       backoffLimit: 5
       template:
-        metadata:
-          labels:
-            {{- include "labels" $ | nindent 12 }}
-            app.kubernetes.io/component: backups
+        metadata: {{- include "cordboard.pod.metadata" $pod | nindent 10 }}
         spec:
           restartPolicy: OnFailure
-          automountServiceAccountToken: false
-          enableServiceLinks: false
-          securityContext: {{- include "pod.security" $ | nindent 12 }}
-          {{- with $.Values.image.pullSecrets }}
-          imagePullSecrets: {{- toYaml . | nindent 12 }}
-          {{- end }}
+          {{- include "cordboard.pod.spec" $pod | nindent 10 }}
           containers:
             - name: backup
-              image: {{ include "image" $ }}
-              imagePullPolicy: {{ $.Values.image.pullPolicy }}
+              {{- include "cordboard.container" $ | nindent 14 }}
               # `snapshot` is an alias of `backup` that the previous release's image also accepts.
               command: [cordctl, snapshot, save, {{ .to | quote }}, --keep={{ .keep }}]
-              env: {{- include "cordctl" $ | nindent 16 }}
+              env:
+                {{- include "cordboard.cordctl.env" $ | nindent 16 }}
+                {{- with .env }}
+                {{- toYaml . | nindent 16 }}
+                {{- end }}
               {{- with .secret }}
               envFrom: [{ secretRef: { name: {{ . }} } }]
               {{- end }}
               resources: {{- toYaml .resources | nindent 16 }}
-              securityContext: {{- include "container.security" $ | nindent 16 }}
               volumeMounts:
                 - { name: certificates, mountPath: /certificates, readOnly: true }
                 # Temporary space for the backup before it is uploaded.
@@ -46,12 +44,19 @@ spec:
                 {{- if .claim }}
                 - { name: backups, mountPath: /backups }
                 {{- end }}
+                {{- with .volumeMounts }}
+                {{- toYaml . | nindent 16 }}
+                {{- end }}
           volumes:
             - name: certificates
-              {{- include "certificates" (dict "root" $ "part" "node" "letter" "n" "count" 1 "admin" true) | nindent 14 }}
+              {{- include "cordboard.certificates.adminVolume" $ | nindent 14 }}
             - { name: passing, emptyDir: {} }
             {{- with .claim }}
             - { name: backups, persistentVolumeClaim: { claimName: {{ . }} } }
             {{- end }}
+            {{- with .volumes }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+{{- include "cordboard.serviceAccount" $pod }}
 {{- end }}
 {{- end }}

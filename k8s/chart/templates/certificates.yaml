@@ -1,57 +1,28 @@
-{{- $gateways := include "gateways.namespace" . }}
-{{- if .Values.certificates.issuer.name }}
-{{- $identities := list (dict "name" "admin" "uri" "user/admin?role=admin" "namespace" .Release.Namespace "usages" (list "client auth")) }}
-{{- $identities = append $identities (dict "name" "d1" "uri" "desk/d1" "namespace" .Release.Namespace "usages" (list "client auth")) }}
-{{- if include "workers.enabled" . }}
-{{- $identities = append $identities (dict "name" "w1" "uri" "worker/w1" "namespace" .Release.Namespace "usages" (list "client auth")) }}
+{{/* Without cert-manager, a Job creates the CA and the certificates, and a CronJob renews them. */}}
+{{- if not .Values.certificates.issuer.name }}
+{{- $fullname := include "cordboard.fullname" . }}
+{{- $name := printf "%s-certificates" $fullname }}
+{{- $pod := dict "root" . "part" "certificates" "settings" .Values.jobs "usesKubernetesApi" true }}
+{{- include "cordboard.serviceAccount" $pod }}
+{{- $ownSecrets := list "authority" "nodes" "desks" "workers" }}
+{{- range .Values.certificates.users }}
+{{- $ownSecrets = append $ownSecrets (printf "user-%s" .name) }}
 {{- end }}
-{{- range $number := untilStep 1 (int (add1 .Values.certificates.nodes)) 1 }}
-{{- $identities = append $identities (dict "name" (printf "n%d" $number) "uri" (printf "node/n%d" $number) "namespace" $.Release.Namespace "usages" (list "server auth" "client auth")) }}
-{{- end }}
-{{- range $number := untilStep 1 (int (add1 .Values.certificates.gateways)) 1 }}
-{{- $identities = append $identities (dict "name" (printf "g%d" $number) "uri" (printf "gateway/g%d" $number) "namespace" $gateways "usages" (list "server auth" "client auth")) }}
-{{- end }}
-{{- range $identities }}
----
-apiVersion: cert-manager.io/v1
-kind: Certificate
-metadata:
-  name: {{ $.Release.Name }}-{{ .name }}
-  namespace: {{ .namespace }}
-  labels: {{- include "labels" $ | nindent 4 }}
-spec:
-  secretName: {{ $.Release.Name }}-{{ .name }}
-  uris: ["cordboard://{{ $.Values.cluster }}/{{ .uri }}"]
-  usages: {{ concat (list "digital signature") .usages | toJson }}
-  privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
-  duration: 2160h
-  renewBefore: 720h
-  issuerRef: { name: {{ $.Values.certificates.issuer.name }}, kind: {{ $.Values.certificates.issuer.kind }} }
-{{- end }}
-{{- else }}
-{{- $name := printf "%s-certificates" .Release.Name }}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
-{{- $secretsByNamespace := dict .Release.Namespace (list "authority" "nodes" "desks" "workers") $gateways (list "gateways") }}
-{{- range $namespace, $secrets := $secretsByNamespace }}
+{{- range $namespace, $secrets := dict .Release.Namespace $ownSecrets (include "cordboard.gateways.namespace" .) (list "gateways") }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}
   namespace: {{ $namespace }}
-  labels: {{- include "labels" $ | nindent 4 }}
+  labels: {{- include "cordboard.labels" $ | nindent 4 }}
 rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, update]
     resourceNames:
       {{- range $secrets }}
-      - {{ $.Release.Name }}-{{ . }}
+      - {{ $fullname }}-{{ . }}
       {{- end }}
   # Kubernetes RBAC cannot restrict `create` by resource name.
   - apiGroups: [""]
@@ -63,87 +34,49 @@ kind: RoleBinding
 metadata:
   name: {{ $name }}
   namespace: {{ $namespace }}
-  labels: {{- include "labels" $ | nindent 4 }}
+  labels: {{- include "cordboard.labels" $ | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ $.Release.Namespace }} }
 {{- end }}
-{{- $pod := include "certificates.pod" (dict "root" . "account" $name "gateways" $gateways) }}
-{{- $deleted := .Values.certificates.deleteFinishedJob | default false }}
 ---
-apiVersion: batch/v1
-kind: Job
-metadata:
-  # A Job is immutable, so it must be gone, or have a new name, when its pod changes.
-  name: {{ $name }}-{{ ternary "once" (sha256sum $pod | trunc 8) $deleted }}
-  namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
-  {{- if $deleted }}
-  annotations:
-    argocd.argoproj.io/hook: Sync
-    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation
-    kustomize.toolkit.fluxcd.io/force: enabled
-  {{- end }}
-spec:
-  {{- if $deleted }}
-  ttlSecondsAfterFinished: 0
-  {{- end }}
-  backoffLimit: 20
-  template: {{- $pod | nindent 4 }}
----
-apiVersion: batch/v1
-kind: CronJob
-metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
-spec:
-  schedule: "17 3 * * 1"
-  concurrencyPolicy: Forbid
-  successfulJobsHistoryLimit: 1
-  failedJobsHistoryLimit: 1
-  jobTemplate:
-    spec:
-      backoffLimit: 20
-      template: {{- $pod | nindent 8 }}
+{{ include "cordboard.repeatedJob" (dict "root" . "name" $name "schedule" "17 3 * * 1" "pod" (include "cordboard.certificates.pod" $pod)) }}
 {{- end }}
-{{- define "certificates.pod" -}}
-metadata:
-  labels:
-    {{- include "labels" .root | nindent 4 }}
-    app.kubernetes.io/component: certificates
+
+{{- define "cordboard.certificates.pod" -}}
+metadata: {{- include "cordboard.pod.metadata" . | nindent 2 }}
 spec:
   restartPolicy: OnFailure
-  serviceAccountName: {{ .account }}
-  enableServiceLinks: false
-  securityContext: {{- include "pod.security" .root | nindent 4 }}
-  {{- with .root.Values.image.pullSecrets }}
-  imagePullSecrets: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- include "cordboard.pod.spec" . | nindent 2 }}
+  {{- with .root }}
   containers:
     - name: certificates
-      image: {{ include "image" .root }}
-      imagePullPolicy: {{ .root.Values.image.pullPolicy }}
+      {{- include "cordboard.container" . | nindent 6 }}
       args:
         - certs
         - kubernetes
-        - --cluster={{ .root.Values.cluster }}
-        - --name={{ .root.Release.Name }}
-        - --nodes={{ .root.Values.certificates.nodes }}
-        - --gateways={{ .root.Values.certificates.gateways }}
+        - --cluster={{ .Values.cluster }}
+        - --name={{ include "cordboard.fullname" . }}
+        - --nodes={{ .Values.certificates.nodes }}
+        - --gateways={{ .Values.certificates.gateways }}
         # All desk pods share one certificate.
         - --desks=1
-        {{- if include "workers.enabled" .root }}
+        {{- if include "cordboard.workers.enabled" . }}
         - --workers=1
         {{- end }}
-        - --gateway-namespace={{ .gateways }}
+        {{- range .Values.certificates.users }}
+        - --user={{ .name }}={{ .role }}
+        {{- end }}
+        - --gateway-namespace={{ include "cordboard.gateways.namespace" . }}
+        # Only the previous release's image needs a working directory.
         - --dir=/work
-      resources:
-        requests: { cpu: 50m, memory: 32Mi }
-        limits: { memory: 128Mi }
-      securityContext: {{- include "container.security" .root | nindent 8 }}
+      env:
+        # The previous release's image would reject this setting as a flag.
+        - { name: CORDBOARD_NODE_HOSTS, value: {{ include "cordboard.node.hosts" . | quote }} }
+      resources: {{- include "cordboard.job.resources" . | nindent 8 }}
       volumeMounts:
         - { name: work, mountPath: /work }
   volumes:
     - { name: work, emptyDir: { medium: Memory, sizeLimit: 8Mi } }
+  {{- end }}
 {{- end }}

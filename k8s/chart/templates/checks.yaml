@@ -44,4 +44,35 @@
 {{- if and (or .desk.tls.secret .desk.ingress.class) (not .desk.host) (not .desk.loadBalancer.enabled) }}
 {{- fail "desk.tls and desk.ingress require a host name. Set desk.host." }}
 {{- end }}
+{{- if ne (empty (.desk.turn).urls) (empty ((.desk.turn).secret).name) }}
+{{- fail "TURN needs both the server's URLs and its shared secret. Set desk.turn.urls and desk.turn.secret.name." }}
+{{- end }}
+{{- if and .image.digest (contains "@" .image.tag) }}
+{{- fail "image.tag and image.digest both contain a digest. Remove one of them." }}
+{{- end }}
+{{- with .mail }}
+{{- if and (or .server .from .tls .user (.passwordSecret).name) (not (and .server .from)) }}
+{{- fail "e-mail needs an SMTP server and a sender address. Set mail.server and mail.from." }}
+{{- end }}
+{{- if ne (empty .user) (empty (.passwordSecret).name) }}
+{{- fail "SMTP authentication needs a user name and a password. Set mail.user and mail.passwordSecret.name." }}
+{{- end }}
+{{- end }}
+{{- with .tts }}
+{{- if and (or .model .voices (.apiKeySecret).name) (not .url) }}
+{{- fail "the tts values need a text-to-speech service. Set tts.url." }}
+{{- end }}
+{{- end }}
+{{- $users := list }}
+{{- range .certificates.users }}
+{{- if has .name $users }}
+{{- fail (printf "certificates.users lists %s twice. A user has one certificate and one role." .name) }}
+{{- end }}
+{{- $users = append $users .name }}
+{{- end }}
+{{- with .certificates.issuer }}
+{{- if and (has (.group | default "") (list "" "cert-manager.io")) (not (has .kind (list "Issuer" "ClusterIssuer"))) }}
+{{- fail (printf "certificates.issuer.kind is %s, which cert-manager does not define. Use Issuer or ClusterIssuer, or set certificates.issuer.group for an external issuer." .kind) }}
+{{- end }}
+{{- end }}
 {{- end }}

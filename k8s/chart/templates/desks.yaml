@@ -1,71 +1,51 @@
 {{- $settings := .Values.desk }}
-{{- $selector := dict "root" . "part" "desk" }}
-{{- $name := printf "%s-desks" .Release.Name }}
+{{- $fullname := include "cordboard.fullname" . }}
+{{- $pod := dict "root" . "part" "desk" "settings" $settings "metricsPort" 7081 }}
+{{- $name := printf "%s-desks" $fullname }}
 {{- /* Behind a LoadBalancer Service there is no proxy, so the desk terminates TLS itself. */}}
 {{- $tls := $settings.loadBalancer.enabled }}
+{{- $secretFiles := list }}
+{{- if ($settings.turn).urls }}
+{{- $secretFiles = list (include "cordboard.secretFile" (dict "name" "turn-secret" "secret" $settings.turn.secret "defaultKey" "secret") | fromJson) }}
+{{- end }}
 {{- if $settings.replicas }}
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
   {{- with $settings.loadBalancer.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   {{- if $settings.loadBalancer.enabled }}
-  type: LoadBalancer
-  # Preserve the client IP address, which login rate limiting needs.
-  externalTrafficPolicy: Local
-  {{- with $settings.loadBalancer.sourceRanges }}
-  loadBalancerSourceRanges: {{- toYaml . | nindent 4 }}
+  {{- include "cordboard.loadBalancer" $settings.loadBalancer | nindent 2 }}
   {{- end }}
-  {{- end }}
-  selector: {{- include "selector" $selector | nindent 4 }}
+  selector: {{- include "cordboard.selector" $pod | nindent 4 }}
   ports:
     - { name: web, port: {{ ternary 443 80 $tls }}, protocol: TCP, targetPort: web }
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ .Release.Name }}-desk
+  name: {{ $fullname }}-desk
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   replicas: {{ $settings.replicas }}
   # Start each new pod before stopping an old one, so that load balancers always have a target. Browsers reconnect.
   strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
   minReadySeconds: 5
   selector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.workloadSelector" $pod | nindent 6 }}
   template:
-    metadata:
-      labels:
-        {{- include "labels" . | nindent 8 }}
-        app.kubernetes.io/component: desk
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "7081"
-        {{- with $settings.annotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+    metadata: {{- include "cordboard.pod.metadata" $pod | nindent 6 }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "cordboard.pod.spec" $pod | nindent 6 }}
       # The grace period must be longer than --drain-ms.
       terminationGracePeriodSeconds: 20
-      securityContext: {{- include "pod.security" . | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
       dnsConfig: { options: [{ name: ndots, value: "1" }] }
-      {{- with $settings.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $settings.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
       topologySpreadConstraints:
         {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - maxSkew: 1
@@ -74,16 +54,15 @@ spec:
           # Ignore pods of the previous revision during a rolling update.
           matchLabelKeys: [pod-template-hash]
           labelSelector:
-            matchLabels: {{- include "selector" $selector | nindent 14 }}
+            matchLabels: {{- include "cordboard.selector" $pod | nindent 14 }}
         {{- end }}
       containers:
         - name: desk
-          image: {{ include "image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "cordboard.container" . | nindent 10 }}
           args:
             - desk
             - --id=$(POD_NAME)
-            - --nodes={{ include "bootstrap.addresses" . }}
+            - --nodes={{ include "cordboard.bootstrap.addresses" . }}
             - --web=0.0.0.0:8080
             {{- if $tls }}
             - --tls-certificate=/web-certificate/tls.crt
@@ -93,6 +72,10 @@ spec:
             {{- end }}
             {{- with $settings.phones }}
             - --phones={{ join "," . }}
+            {{- end }}
+            {{- with ($settings.turn).urls }}
+            - {{ printf "--turn-url=%s" (join "," .) | quote }}
+            - --turn-secret-file=/turn-secret/value
             {{- end }}
             - --http=0.0.0.0:7081
             - --drain-ms=5000
@@ -125,30 +108,42 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 3
           resources: {{- toYaml $settings.resources | nindent 12 }}
-          securityContext: {{- include "container.security" . | nindent 12 }}
           volumeMounts:
             - { name: certificates, mountPath: /certificates, readOnly: true }
             {{- if $tls }}
             - { name: web-certificate, mountPath: /web-certificate, readOnly: true }
             {{- end }}
+            {{- range $secretFiles }}
+            - {{ toJson .mount }}
+            {{- end }}
+            {{- with $settings.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: certificates
-          {{- include "certificates" (dict "root" . "part" "desk" "letter" "d" "count" 1) | nindent 10 }}
+          {{- include "cordboard.certificates.volume" (dict "root" . "part" "desk" "letter" "d" "count" 1) | nindent 10 }}
         {{- if $tls }}
         - name: web-certificate
           secret: { secretName: {{ $settings.tls.secret }}, defaultMode: 0440 }
         {{- end }}
+        {{- range $secretFiles }}
+        - {{ toJson .volume }}
+        {{- end }}
+        {{- with $settings.volumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+{{- include "cordboard.serviceAccount" $pod }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.selector" $pod | nindent 6 }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 apiVersion: networking.k8s.io/v1
@@ -156,10 +151,10 @@ kind: NetworkPolicy
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   podSelector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.selector" $pod | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
     # The reverse proxy may run in any namespace or use host networking, so all sources are allowed.
@@ -174,7 +169,7 @@ kind: Ingress
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
   {{- with $settings.ingress.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}

@@ -1,42 +1,32 @@
-{{- $selector := dict "root" . "part" "gateway" }}
-{{- $namespace := include "gateways.namespace" . }}
+{{- $fullname := include "cordboard.fullname" . }}
+{{- $namespace := include "cordboard.gateways.namespace" . }}
 {{- $settings := .Values.gateways }}
-{{- if $settings.createNamespace }}
-apiVersion: v1
-kind: Namespace
-metadata:
-  name: {{ $namespace }}
-  labels:
-    {{- include "labels" . | nindent 4 }}
-    # Only host networking needs the privileged level. In all other respects the pods meet the restricted level.
-    pod-security.kubernetes.io/enforce: {{ ternary "privileged" "restricted" (eq $settings.network "host") }}
----
-{{- end }}
+{{- $pod := dict "root" . "part" "gateway" "settings" $settings "metricsPort" 7061 "namespace" $namespace "usesKubernetesApi" $settings.externalAddress }}
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-gateways
+  name: {{ $fullname }}-gateways
   namespace: {{ $namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   clusterIP: None
-  selector: {{- include "selector" $selector | nindent 4 }}
+  selector: {{- include "cordboard.selector" $pod | nindent 4 }}
   ports:
     - { name: http, port: 7061, protocol: TCP, targetPort: http }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}-gateway
+  name: {{ $fullname }}-gateway
   namespace: {{ $namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
-  serviceName: {{ .Release.Name }}-gateways
+  serviceName: {{ $fullname }}-gateways
   {{- if not $settings.autoscaling.enabled }}
   replicas: {{ $settings.replicas }}
   {{- else }}
   {{- /* If the field left the manifest, Kubernetes would reset it to 1 and delete the other gateways at once. */}}
-  {{- with (include "live.gateways" . | fromJson).spec }}
+  {{- with (include "cordboard.live.gateways" . | fromJson).spec }}
   replicas: {{ .replicas }}
   {{- end }}
   {{- end }}
@@ -46,55 +36,31 @@ spec:
   # Let call handovers complete before the next gateway restarts.
   minReadySeconds: 5
   selector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.workloadSelector" $pod | nindent 6 }}
   template:
-    metadata:
-      labels:
-        {{- include "labels" . | nindent 8 }}
-        app.kubernetes.io/component: gateway
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "7061"
-        {{- with $settings.annotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+    metadata: {{- include "cordboard.pod.metadata" $pod | nindent 6 }}
     spec:
-      automountServiceAccountToken: {{ $settings.externalAddress }}
-      {{- if $settings.externalAddress }}
-      serviceAccountName: {{ .Release.Name }}-gateways
-      {{- end }}
-      enableServiceLinks: false
+      {{- include "cordboard.pod.spec" $pod | nindent 6 }}
       # On SIGTERM a gateway hands its calls to other gateways, so the grace period must be longer than --drain-ms.
       terminationGracePeriodSeconds: {{ add $settings.drainSeconds 15 }}
-      securityContext: {{- include "pod.security" . | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
       {{- if eq $settings.network "host" }}
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       {{- end }}
       dnsConfig: { options: [{ name: ndots, value: "1" }] }
-      {{- with $settings.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $settings.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {{- include "selector" $selector | nindent 14 }}
+            matchLabels: {{- include "cordboard.selector" $pod | nindent 14 }}
       containers:
         - name: gateway
-          image: {{ include "image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "cordboard.container" . | nindent 10 }}
           args:
             - gateway
             - --id=g$(POD_INDEX)
-            - --nodes={{ include "bootstrap.addresses" . }}
+            - --nodes={{ include "cordboard.bootstrap.addresses" . }}
             - --sip=$(POD_IP):{{ $settings.sipPort }}
             {{- with $settings.advertise }}
             - --advertise={{ . }}
@@ -167,46 +133,45 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
           resources: {{- toYaml $settings.resources | nindent 12 }}
-          securityContext: {{- include "container.security" . | nindent 12 }}
           volumeMounts:
             - { name: certificates, mountPath: /certificates, readOnly: true }
             {{- if $settings.tls.secret }}
             - { name: sip-certificate, mountPath: /sip-certificate, readOnly: true }
             {{- end }}
+            {{- with $settings.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: certificates
-          {{- include "certificates" (dict "root" . "part" "gateway" "letter" "g" "count" .Values.certificates.gateways) | nindent 10 }}
+          {{- include "cordboard.certificates.volume" (dict "root" . "part" "gateway" "letter" "g" "count" .Values.certificates.gateways) | nindent 10 }}
         {{- with $settings.tls.secret }}
         - name: sip-certificate
           secret: { secretName: {{ . }}, defaultMode: 0440 }
         {{- end }}
+        {{- with $settings.volumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+{{- include "cordboard.serviceAccount" $pod }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}-gateways
+  name: {{ $fullname }}-gateways
   namespace: {{ $namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   # An evicted gateway hands its calls to the remaining gateways.
   maxUnavailable: 1
   selector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.selector" $pod | nindent 6 }}
 {{- if $settings.externalAddress }}
-{{- $name := printf "%s-%s" $namespace .Release.Name }}
----
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ .Release.Name }}-gateways
-  namespace: {{ $namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+{{- $name := printf "%s-%s" $namespace $fullname }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ $name }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 rules:
   - { apiGroups: [""], resources: [nodes], verbs: [get] }
 ---
@@ -214,21 +179,21 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: {{ $name }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ .Release.Name }}-gateways, namespace: {{ $namespace }} }
+  - { kind: ServiceAccount, name: {{ include "cordboard.serviceAccount.name" $pod }}, namespace: {{ $namespace }} }
 {{- end }}
 {{- if $settings.autoscaling.enabled }}
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
-  name: {{ .Release.Name }}-gateway
+  name: {{ $fullname }}-gateway
   namespace: {{ $namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
-  scaleTargetRef: { apiVersion: apps/v1, kind: StatefulSet, name: {{ .Release.Name }}-gateway }
+  scaleTargetRef: { apiVersion: apps/v1, kind: StatefulSet, name: {{ $fullname }}-gateway }
   minReplicas: {{ $settings.autoscaling.min }}
   maxReplicas: {{ $settings.autoscaling.max }}
   metrics:
@@ -239,35 +204,4 @@ spec:
     scaleDown:
       stabilizationWindowSeconds: 600
       policies: [{ type: Pods, value: 1, periodSeconds: {{ add $settings.drainSeconds 30 }} }]
-{{- end }}
-{{- if $settings.loadBalancer.enabled }}
-{{- $listeners := list (dict "name" "sip-udp" "port" $settings.sipPort "protocol" "UDP" "to" "sip") (dict "name" "sip-tcp" "port" $settings.sipPort "protocol" "TCP" "to" "sip-tcp") }}
-{{- if $settings.tls.secret }}
-{{- $listeners = append $listeners (dict "name" "sips" "port" $settings.tls.port "protocol" "TCP" "to" "sips") }}
-{{- end }}
-{{- if $settings.tls.webSocketPort }}
-{{- $listeners = append $listeners (dict "name" "wss" "port" $settings.tls.webSocketPort "protocol" "TCP" "to" "wss") }}
-{{- end }}
-{{- range $listener := $listeners }}
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $.Release.Name }}-{{ $listener.name }}
-  namespace: {{ $namespace }}
-  labels: {{- include "labels" $ | nindent 4 }}
-  {{- with $settings.loadBalancer.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
-spec:
-  type: LoadBalancer
-  # Preserve the source IP address, which identifies the SIP trunk.
-  externalTrafficPolicy: Local
-  {{- with $settings.loadBalancer.sourceRanges }}
-  loadBalancerSourceRanges: {{- toYaml . | nindent 4 }}
-  {{- end }}
-  selector: {{- include "selector" $selector | nindent 4 }}
-  ports:
-    - { name: {{ $listener.name }}, port: {{ $listener.port }}, protocol: {{ $listener.protocol }}, targetPort: {{ $listener.to }} }
-{{- end }}
 {{- end }}

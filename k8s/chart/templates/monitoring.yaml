@@ -1,13 +1,14 @@
+{{- $fullname := include "cordboard.fullname" . }}
 {{- if .Values.monitoring.dashboards }}
 {{- range $path, $text := .Files.Glob "files/dashboards/*.json" }}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ $.Release.Name }}-dashboard-{{ base $path | trimSuffix ".json" }}
+  name: {{ $fullname }}-dashboard-{{ base $path | trimSuffix ".json" }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "labels" $ | nindent 4 }}
+    {{- include "cordboard.labels" $ | nindent 4 }}
     # Grafana's dashboard sidecar loads ConfigMaps with this label.
     grafana_dashboard: "1"
 data:
@@ -15,16 +16,17 @@ data:
 {{- end }}
 {{- end }}
 {{- if .Values.monitoring.operator }}
+{{- $labels := include "cordboard.labelsWith" (dict "root" . "labels" .Values.monitoring.labels) }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $fullname }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- $labels | nindent 4 }}
 spec: {{- .Files.Get "files/alerts.yaml" | fromYaml | toYaml | nindent 2 }}
-{{- $namespaces := dict "node" .Release.Namespace "desk" .Release.Namespace "gateway" (include "gateways.namespace" .) }}
-{{- if include "workers.enabled" . }}
+{{- $namespaces := dict "node" .Release.Namespace "desk" .Release.Namespace "gateway" (include "cordboard.gateways.namespace" .) }}
+{{- if include "cordboard.workers.enabled" . }}
 {{- $_ := set $namespaces "worker" .Release.Namespace }}
 {{- end }}
 {{- range $part, $namespace := $namespaces }}
@@ -32,16 +34,16 @@ spec: {{- .Files.Get "files/alerts.yaml" | fromYaml | toYaml | nindent 2 }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ $.Release.Name }}-{{ $part }}s
+  name: {{ $fullname }}-{{ $part }}s
   namespace: {{ $namespace }}
-  labels: {{- include "labels" $ | nindent 4 }}
+  labels: {{- $labels | nindent 4 }}
 spec:
   selector:
-    matchLabels: {{- include "selector" (dict "root" $ "part" $part) | nindent 6 }}
+    matchLabels: {{- include "cordboard.selector" (dict "root" $ "part" $part) | nindent 6 }}
   podMetricsEndpoints:
     - port: http
       interval: 15s
       # The alerting rules tell clusters apart by this label.
-      relabelings: [{ action: replace, targetLabel: cordboard_cluster, replacement: {{ $.Release.Namespace }}/{{ $.Release.Name }} }]
+      relabelings: [{ action: replace, targetLabel: cordboard_cluster, replacement: {{ $.Release.Namespace }}/{{ $fullname }} }]
 {{- end }}
 {{- end }}

@@ -1,25 +1,20 @@
-{{- $selector := dict "root" . "part" "node" }}
-{{- if .Values.nodes.createNamespace }}
-apiVersion: v1
-kind: Namespace
-metadata:
-  name: {{ .Release.Namespace }}
-  labels:
-    {{- include "labels" . | nindent 4 }}
-    pod-security.kubernetes.io/enforce: restricted
----
+{{- $fullname := include "cordboard.fullname" . }}
+{{- $pod := dict "root" . "part" "node" "settings" .Values.nodes "metricsPort" 7001 }}
+{{- $secretFiles := list }}
+{{- if not (include "cordboard.workers.enabled" .) }}
+{{- $secretFiles = include "cordboard.workers.secretFiles" . | fromJsonArray }}
 {{- end }}
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-nodes
+  name: {{ $fullname }}-nodes
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   clusterIP: None
   # Nodes become ready only after they form a quorum, so they need DNS records before they are ready.
   publishNotReadyAddresses: true
-  selector: {{- include "selector" $selector | nindent 4 }}
+  selector: {{- include "cordboard.selector" $pod | nindent 4 }}
   ports:
     - { name: grpc, port: 7000, protocol: TCP, targetPort: grpc }
     - { name: http, port: 7001, protocol: TCP, targetPort: http }
@@ -27,83 +22,61 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}-node
+  name: {{ $fullname }}-node
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
-  annotations: { cordboard/storage-size: {{ .Values.nodes.storage.size | quote }} }
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
-  serviceName: {{ .Release.Name }}-nodes
+  serviceName: {{ $fullname }}-nodes
   replicas: {{ .Values.nodes.replicas }}
   # Pod ordinals match the node IDs, which start at n1.
   ordinals: { start: 1 }
   podManagementPolicy: Parallel
   minReadySeconds: 5
   selector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.workloadSelector" $pod | nindent 6 }}
   template:
-    metadata:
-      labels:
-        {{- include "labels" . | nindent 8 }}
-        app.kubernetes.io/component: node
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "7001"
-        {{- with .Values.nodes.annotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+    metadata: {{- include "cordboard.pod.metadata" $pod | nindent 6 }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "cordboard.pod.spec" $pod | nindent 6 }}
       # On SIGTERM a node transfers Raft leadership and flushes its data to disk.
       terminationGracePeriodSeconds: 60
-      securityContext: {{- include "pod.security" . | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
       # Peer names are fully qualified, so skip the DNS search domains.
       dnsConfig: { options: [{ name: ndots, value: "1" }] }
-      {{- with .Values.nodes.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.nodes.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
       affinity:
         podAntiAffinity:
           {{- if eq .Values.nodes.apart "required" }}
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
-                matchLabels: {{- include "selector" $selector | nindent 18 }}
+                matchLabels: {{- include "cordboard.selector" $pod | nindent 18 }}
           {{- else }}
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
-                  matchLabels: {{- include "selector" $selector | nindent 20 }}
+                  matchLabels: {{- include "cordboard.selector" $pod | nindent 20 }}
           {{- end }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {{- include "selector" $selector | nindent 14 }}
+            matchLabels: {{- include "cordboard.selector" $pod | nindent 14 }}
       containers:
         - name: node
-          image: {{ include "image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "cordboard.container" . | nindent 10 }}
           args:
             - node
             - --id=n$(POD_INDEX)
             - --cluster={{ .Values.cluster }}
             - --dir=/data/node
-            - --peers={{ include "peers" . }}
+            - --peers={{ include "cordboard.peers" . }}
             # Require all peers for bootstrap, so that nodes with wiped disks cannot create a second cluster.
             # --found-with is an alias of --bootstrap-quorum that the previous release's image also accepts.
             - --found-with=all
             - --grpc=0.0.0.0:7000
-            - --advertise=$(POD_NAME).{{ include "node.domain" . }}:7000
+            - --advertise=$(POD_NAME).{{ include "cordboard.node.domain" . }}:7000
             - --http=0.0.0.0:7001
             - --tenant-shards={{ .Values.nodes.tenantShards }}
             - --cluster-ca=/certificates/ca.pem
@@ -113,11 +86,11 @@ spec:
             {{- with .Values.traces }}
             - --otlp={{ . }}
             {{- end }}
-            {{- if include "workers.enabled" . }}
+            {{- if include "cordboard.workers.enabled" . }}
             # The node then ignores its SMTP and TTS settings, which the workers inherit.
             - --embedded-worker=false
             {{- end }}
-            {{- with .Values.nodes.flags }}
+            {{- with include "cordboard.nodes.flags" . | fromJsonArray }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
           env:
@@ -127,7 +100,7 @@ spec:
             - { name: CORDBOARD_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
             - { name: CORDBOARD_LOG, value: {{ .Values.log.filter | quote }} }
             # These variables configure `kubectl exec ... -- cordctl`.
-            {{- include "cordctl" . | nindent 12 }}
+            {{- include "cordboard.cordctl.env" . | nindent 12 }}
             {{- with .Values.nodes.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -150,16 +123,27 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
           resources: {{- toYaml .Values.nodes.resources | nindent 12 }}
-          securityContext: {{- include "container.security" . | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: certificates, mountPath: /certificates, readOnly: true }
             # Temporary space for a backup that `cordctl` downloads.
             - { name: passing, mountPath: /tmp }
+            {{- range $secretFiles }}
+            - {{ toJson .mount }}
+            {{- end }}
+            {{- with .Values.nodes.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - { name: passing, emptyDir: {} }
         - name: certificates
-          {{- include "certificates" (dict "root" . "part" "node" "letter" "n" "count" .Values.certificates.nodes "admin" true) | nindent 10 }}
+          {{- include "cordboard.certificates.volume" (dict "root" . "part" "node" "letter" "n" "count" .Values.certificates.nodes "admin" true) | nindent 10 }}
+        {{- range $secretFiles }}
+        - {{ toJson .volume }}
+        {{- end }}
+        {{- with .Values.nodes.volumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
@@ -167,30 +151,31 @@ spec:
         {{- with .Values.nodes.storage.class }}
         storageClassName: {{ . }}
         {{- end }}
-        resources: { requests: { storage: {{ .Values.nodes.storage.size }} } }
+        resources: { requests: { storage: {{ include "cordboard.storage.initialSize" . }} } }
+{{- include "cordboard.serviceAccount" $pod }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}-nodes
+  name: {{ $fullname }}-nodes
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   # A shard with three replicas keeps its quorum only if at most one node is down.
   maxUnavailable: 1
   selector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.selector" $pod | nindent 6 }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}-nodes
+  name: {{ $fullname }}-nodes
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   podSelector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.selector" $pod | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
     # Gateways connect from host IP addresses, which no pod selector matches. mTLS controls access instead.

@@ -1,5 +1,5 @@
-{{/* Refuses an upgrade that would lose the quorum or fail half way, before Helm changes anything. Renders nothing. */}}
-{{- with (include "live.nodes" . | fromJson).spec }}
+{{/* Refuses an upgrade that would lose the quorum, drop an address or fail half way, before Helm changes anything. Renders nothing. */}}
+{{- with (include "cordboard.live.nodes" . | fromJson).spec }}
 {{- $now := int .replicas }}
 {{- $wanted := int $.Values.nodes.replicas }}
 {{- if lt (add1 $wanted) $now }}
@@ -13,12 +13,16 @@
 {{- $claim := (first .volumeClaimTemplates).spec }}
 {{- $class := $claim.storageClassName | default "" }}
 {{- if ne $class ($.Values.nodes.storage.class | default "") }}
-{{- fail (printf "nodes.storage.class cannot change from %q: Kubernetes does not allow that for a StatefulSet. See \"Change the nodes' storage\" in docs/kubernetes.md." $class) }}
+{{- fail (printf "nodes.storage.class cannot change from %q: Kubernetes does not allow that for a StatefulSet. To use another class for new volumes, delete the StatefulSet with --cascade=orphan and upgrade again." $class) }}
 {{- end }}
-{{- /* Kubernetes rewrites quantities, 1024Mi as 1Gi, so only the value that Helm last set can be compared. */}}
-{{- $size := dig "metadata" "annotations" "cordboard/storage-size" "" (include "live.nodes" $ | fromJson) }}
-{{- $wantedSize := toString $.Values.nodes.storage.size }}
-{{- if and $size (ne $size $wantedSize) (ne $claim.resources.requests.storage $wantedSize) }}
-{{- fail (printf "nodes.storage.size cannot change from %s: Kubernetes does not allow that for a StatefulSet. See \"Change the nodes' storage\" in docs/kubernetes.md." $size) }}
+{{- end }}
+{{- if .Values.gateways.loadBalancer.enabled }}
+{{- $layout := .Values.gateways.loadBalancer.layout | default "per-port" }}
+{{- $single := include "cordboard.live.singleService" . | fromJson }}
+{{- $perPort := include "cordboard.live.udpService" . | fromJson }}
+{{- $old := get (dict "single" $perPort "per-port" $single "both" dict) $layout }}
+{{- $new := ternary $single $perPort (eq $layout "single") }}
+{{- if and (dig "status" "loadBalancer" "ingress" "" $old) (not (dig "status" "loadBalancer" "ingress" "" $new)) }}
+{{- fail (printf "gateways.loadBalancer.layout=%s would delete the Service %s and release its address before the new load balancer has one. Set the layout to both, move carriers and phones to the new address, and then set it to %s." $layout $old.metadata.name $layout) }}
 {{- end }}
 {{- end }}

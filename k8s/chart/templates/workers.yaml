@@ -1,47 +1,29 @@
-{{- if include "workers.enabled" . }}
+{{- if include "cordboard.workers.enabled" . }}
 {{- $workers := .Values.workers }}
-{{- $selector := dict "root" . "part" "worker" }}
-{{- $name := printf "%s-workers" .Release.Name }}
+{{- $fullname := include "cordboard.fullname" . }}
+{{- $pod := dict "root" . "part" "worker" "settings" $workers "metricsPort" 7091 }}
+{{- $secretFiles := include "cordboard.workers.secretFiles" . | fromJsonArray }}
+{{- $name := printf "%s-workers" $fullname }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ .Release.Name }}-worker
+  name: {{ $fullname }}-worker
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   replicas: {{ $workers.replicas }}
   # Start each new pod before stopping an old one, so that HTTP lookups always find a worker.
   strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
   minReadySeconds: 5
   selector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.workloadSelector" $pod | nindent 6 }}
   template:
-    metadata:
-      labels:
-        {{- include "labels" . | nindent 8 }}
-        app.kubernetes.io/component: worker
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "7091"
-        {{- with $workers.annotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+    metadata: {{- include "cordboard.pod.metadata" $pod | nindent 6 }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "cordboard.pod.spec" $pod | nindent 6 }}
       # On SIGTERM, a worker finishes its tasks for up to 20 seconds.
       terminationGracePeriodSeconds: 30
-      securityContext: {{- include "pod.security" . | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
       dnsConfig: { options: [{ name: ndots, value: "1" }] }
-      {{- with $workers.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $workers.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
       topologySpreadConstraints:
         {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - maxSkew: 1
@@ -50,29 +32,28 @@ spec:
           # Ignore pods of the previous revision during a rolling update.
           matchLabelKeys: [pod-template-hash]
           labelSelector:
-            matchLabels: {{- include "selector" $selector | nindent 14 }}
+            matchLabels: {{- include "cordboard.selector" $pod | nindent 14 }}
         {{- end }}
       containers:
         - name: worker
-          image: {{ include "image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "cordboard.container" . | nindent 10 }}
           args:
             - worker
             - --id=$(POD_NAME)
-            - --nodes={{ include "bootstrap.addresses" . }}
+            - --nodes={{ include "cordboard.bootstrap.addresses" . }}
             - --http=0.0.0.0:7091
             # All worker pods share one certificate.
             - --cluster-ca=/certificates/ca.pem
             - --cluster-certificate=/certificates/w1.pem
             - --cluster-key=/certificates/w1.key
             - --log-format={{ .Values.log.format }}
-            {{- with include "workers.flags" . | fromJsonArray }}
+            {{- with include "cordboard.workers.flags" . | fromJsonArray }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: CORDBOARD_LOG, value: {{ .Values.log.filter | quote }} }
-            {{- with include "workers.env" . | fromJsonArray }}
+            {{- with include "cordboard.workers.env" . | fromJsonArray }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
           {{- with .Values.backups.secret }}
@@ -92,26 +73,38 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 3
           resources: {{- toYaml ($workers.resources | default dict) | nindent 12 }}
-          securityContext: {{- include "container.security" . | nindent 12 }}
           volumeMounts:
             - { name: certificates, mountPath: /certificates, readOnly: true }
             # Temporary space for a --tts-command.
             - { name: tmp, mountPath: /tmp }
+            {{- range $secretFiles }}
+            - {{ toJson .mount }}
+            {{- end }}
+            {{- with include "cordboard.workers.volumeMounts" . | fromJsonArray }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
         - name: certificates
-          {{- include "certificates" (dict "root" . "part" "worker" "letter" "w" "count" 1) | nindent 10 }}
+          {{- include "cordboard.certificates.volume" (dict "root" . "part" "worker" "letter" "w" "count" 1) | nindent 10 }}
+        {{- range $secretFiles }}
+        - {{ toJson .volume }}
+        {{- end }}
+        {{- with include "cordboard.workers.volumes" . | fromJsonArray }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+{{- include "cordboard.serviceAccount" $pod }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.selector" $pod | nindent 6 }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 apiVersion: networking.k8s.io/v1
@@ -119,10 +112,10 @@ kind: NetworkPolicy
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
   podSelector:
-    matchLabels: {{- include "selector" $selector | nindent 6 }}
+    matchLabels: {{- include "cordboard.selector" $pod | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
     # Workers open the connections to the nodes, so only health probes and Prometheus connect to a worker.

@@ -1,0 +1,206 @@
+"""Tests of the values that a platform team sets: labels, identities, volumes, certificates and configuration."""
+
+import json
+import shutil
+import tempfile
+from collections.abc import Iterator
+from fnmatch import fnmatch
+from pathlib import Path
+
+import yaml
+
+from .rendering import CHART, Object, Values, arguments, of_kind, pods, render, render_chart
+
+DIGEST = "sha256:" + "ab" * 32
+SCHEDULING: Values = {
+    "labels": {"tier": "voice"},
+    "annotations": {"sidecar": "off"},
+    "priorityClassName": "critical",
+    "nodeSelector": {"pool": "voice"},
+    "tolerations": [{"key": "voice", "operator": "Exists"}],
+}
+FILES: Values = {
+    "serviceAccount": {"create": True, "annotations": {"identity": "cloud"}},
+    "volumes": [{"name": "extra", "configMap": {"name": "extra"}}],
+    "volumeMounts": [{"name": "extra", "mountPath": "/extra"}],
+}
+DOCUMENTS = "kind: Queue\nname: support\n---\nkind: Prompt\nname: hello\ntext: '{{ not a template }}'\n"
+# Values that make the chart render every kind of pod, with every setting.
+EVERYTHING: Values = {
+    "commonLabels": {"team": "telephony"},
+    "image": {"tag": "0.2.0", "digest": DIGEST},
+    "nodes": SCHEDULING | FILES | {"storage": {"size": "50Gi", "initialSize": "20Gi"}},
+    "gateways": SCHEDULING
+    | FILES
+    | {
+        "externalAddress": True,
+        "advertise": "sip.example.com",
+        "tls": {"secret": "sip", "webSocketPort": 8443},
+        "loadBalancer": {"enabled": True, "layout": "single", "class": "example.com/lb"},
+    },
+    "desk": SCHEDULING | FILES | {"turn": {"urls": ["turn:a", "turns:b:443?transport=tcp"], "secret": {"name": "t"}}},
+    # The workers inherit the nodes' volumes.
+    "workers": SCHEDULING | {"replicas": 2, "serviceAccount": FILES["serviceAccount"]},
+    "backups": FILES | {"to": "s3://backups/"},
+    "jobs": SCHEDULING,
+    "grpc": {"hosts": ["api.example.com", "203.0.113.7", "2001:db8::7"], "loadBalancer": {"enabled": True}},
+    "certificates": {"users": [{"name": "reports", "role": "supervisor"}]},
+    "configuration": {"documents": DOCUMENTS, "configMaps": ["centre"], "secrets": ["centre"]},
+    "mail": {"server": "smtp:587", "from": "a@example.com", "user": "a", "passwordSecret": {"name": "smtp"}},
+    "tts": {"url": "http://tts", "voices": {"en": "alloy", "de": "nova"}, "apiKeySecret": {"name": "tts"}},
+    "monitoring": {"operator": True, "dashboards": True, "labels": {"release": "prometheus"}},
+}
+SERVICES = ("node", "gateway", "desk", "worker")
+JOBS = ("certificates", "configuration", "volumes", "backups", "test")
+
+
+def pod_problems(objects: list[Object]) -> Iterator[str]:
+    """Check that each setting reaches every pod."""
+    if pods(objects).keys() != {*SERVICES, *JOBS}:
+        yield f"EVERYTHING must render every kind of pod, but renders {list(pods(objects))}"
+    accounts = of_kind(objects, "ServiceAccount")
+    for name, pod in pods(objects).items():
+        metadata, spec = pod["metadata"], pod["spec"]
+        if not {"team", "tier"} <= metadata["labels"].keys() or metadata["annotations"]["sidecar"] != "off":
+            yield f"{name}: the pod lacks a label or an annotation"
+        for setting in ("priorityClassName", "nodeSelector", "tolerations"):
+            if spec.get(setting) != SCHEDULING[setting]:
+                yield f"{name}: the pod lacks its {setting}"
+        for container in spec["containers"] + spec.get("initContainers", []):
+            if container["image"] != f"localhost/cordboard:0.2.0@{DIGEST}":
+                yield f"{name}: the image {container['image']} is not pinned"
+        if name in (*SERVICES, "backups"):
+            if accounts[spec["serviceAccountName"]]["metadata"]["annotations"] != {"identity": "cloud"}:
+                yield f"{name}: the pod lacks its service account"
+            if FILES["volumeMounts"][0] not in spec["containers"][0]["volumeMounts"]:
+                yield f"{name}: the pod lacks its extra volume"
+        # With separate workers, the nodes ignore their SMTP and TTS flags.
+        if name != "node":
+            yield from file_problems(name, pod)
+
+
+def file_problems(name: str, pod: Object) -> Iterator[str]:
+    """Check that each mount has a volume, and that each file in a flag is on a mount."""
+    mounts = pod["spec"]["containers"][0].get("volumeMounts", [])
+    volumes = {volume["name"] for volume in pod["spec"].get("volumes", [])} | {"data"}
+    yield from (f"{name}: there is no volume {mount['name']}" for mount in mounts if mount["name"] not in volumes)
+    for flag in arguments(pod):
+        path = flag.partition("=")[2]
+        if path.startswith("/") and not any(Path(path).is_relative_to(mount["mountPath"]) for mount in mounts):
+            yield f"{name}: no volume is mounted for {flag}"
+
+
+def object_problems(objects: list[Object]) -> Iterator[str]:
+    """Check the labels of all objects, the subjects of all role bindings, and the load balancer."""
+    accounts = {(obj["metadata"]["namespace"], name) for name, obj in of_kind(objects, "ServiceAccount").items()}
+    for obj in objects:
+        kind, name, labels = obj["kind"], obj["metadata"]["name"], obj["metadata"]["labels"]
+        if labels.get("team") != "telephony" or labels["app.kubernetes.io/version"] != "0.2.0":
+            yield f"{kind} {name} has the labels {labels}"
+        if kind in ("PodMonitor", "PrometheusRule") and labels.get("release") != "prometheus":
+            yield f"{kind} {name} lacks monitoring.labels"
+        if any((subject["namespace"], subject["name"]) not in accounts for subject in obj.get("subjects", [])):
+            yield f"{kind} {name} names a service account that does not exist"
+    services = of_kind(objects, "Service")
+    ports = [(port["port"], port["protocol"]) for port in services["cordboard-sip"]["spec"]["ports"]]
+    if ports != [(5060, "UDP"), (5060, "TCP"), (5061, "TCP"), (8443, "TCP")] or "cordboard-sip-udp" in services:
+        yield f"one Service must have all SIP ports, but cordboard-sip has {ports}"
+
+
+def flag_problems(objects: list[Object]) -> Iterator[str]:
+    """Check the flags that the values for e-mail, TTS, TURN, users and configuration become."""
+    mail_and_tts = {
+        "--smtp-server=smtp:587",
+        "--mail-from=a@example.com",
+        "--mail-user=a",
+        "--mail-password-file=/mail-password/value",
+        "--tts-url=http://tts",
+        "--tts-voices=de=nova,en=alloy",
+        "--tts-key-file=/tts-key/value",
+    }
+    sources = {f"--file=/configuration/{path}" for path in ("values", "configmaps/centre", "secrets/centre")}
+    expected = {
+        "worker": mail_and_tts,
+        "desk": {"--turn-url=turn:a,turns:b:443?transport=tcp", "--turn-secret-file=/turn-secret/value"},
+        "certificates": {"--user=reports=supervisor"},
+        "configuration": {"--prune", "--yes", *sources},
+    }
+    for name, flags in expected.items():
+        if missing := flags - set(arguments(pods(objects)[name])):
+            yield f"{name}: the pod lacks {sorted(missing)}"
+    if of_kind(objects, "ConfigMap")["cordboard-configuration"]["data"] != {"documents.yaml": DOCUMENTS}:
+        yield "the ConfigMap must hold configuration.documents unchanged"
+
+    # The embedded workers, with one value that a flag overrides under its old name.
+    embedded = pods(
+        render(
+            {key: EVERYTHING[key] for key in ("mail", "tts")}
+            | {"nodes": {"flags": ["--mail-server=other:25"], "serviceAccount": {"name": "existing"}}}
+            | {"image": {"tag": f"0.2.0@{DIGEST}"}, "configuration": {"configMaps": ["centre"], "prune": False}}
+        )
+    )
+    node = embedded["node"]
+    yield from file_problems("node", node)
+    if mail_and_tts - set(arguments(node)) != {"--smtp-server=smtp:587"}:
+        yield f"an embedded worker must get the mail and TTS values that no flag overrides: {arguments(node)}"
+    if node["spec"]["serviceAccountName"] != "existing":
+        yield "the nodes must use an existing service account"
+    if node["metadata"]["labels"]["app.kubernetes.io/version"] != "0.2.0" or DIGEST not in json.dumps(node):
+        yield "a digest in image.tag must pin the image and stay out of the labels"
+    if "--prune" in arguments(embedded["configuration"]):
+        yield "configuration.prune=false must turn pruning off"
+
+
+def certificate_problems(objects: list[Object]) -> Iterator[str]:
+    """Check that the Job and cert-manager put every address of the nodes into the certificates."""
+    job, node = (pods(objects)[name]["spec"]["containers"][0]["env"] for name in ("certificates", "node"))
+    variables = {variable["name"]: variable.get("value", "") for variable in job + node}
+    hosts = variables["CORDBOARD_NODE_HOSTS"].split(",")
+    endpoints = [address.removesuffix(":7000") for address in variables["CORDCTL_ENDPOINT"].split(",")]
+    for host in [*endpoints, "cordboard-grpc.cordboard.svc", "localhost", *EVERYTHING["grpc"]["hosts"]]:
+        if not any(fnmatch(host, pattern) for pattern in hosts):
+            yield f"the nodes' certificates do not cover {host}"
+    roles = [obj for obj in objects if obj["kind"] == "Role"]
+    if not any("cordboard-user-reports" in role["rules"][0]["resourceNames"] for role in roles):
+        yield "the certificate Job cannot renew a user's Secret"
+
+    issuer = {"name": "ours", "kind": "AWSPCAClusterIssuer", "group": "awspca.cert-manager.io"}
+    values = EVERYTHING | {"certificates": EVERYTHING["certificates"] | {"issuer": issuer}}
+    certificates = {name: obj["spec"] for name, obj in of_kind(render(values), "Certificate").items()}
+    n2, addresses = certificates["cordboard-n2"], ["127.0.0.1", "203.0.113.7", "2001:db8::7"]
+    if n2["ipAddresses"] != addresses or set(n2["dnsNames"]) != {"n2", *hosts} - set(addresses):
+        yield f"cert-manager must request the same host names as the Job: {n2}"
+    user = certificates["cordboard-user-reports"]
+    if user["uris"] != ["cordboard://cordboard/user/reports?role=supervisor"] or user["issuerRef"] != issuer:
+        yield f"cert-manager must issue a user's certificate: {user}"
+    unnamed = render({"certificates": {"issuer": {"name": "ours", "hostNames": False}}})
+    if "dnsNames" in of_kind(unnamed, "Certificate")["cordboard-n1"]["spec"]:
+        yield "certificates.issuer.hostNames=false must request no host names"
+
+
+def subchart_problems() -> Iterator[str]:
+    """Check the chart as a dependency of a parent whose named templates have common names."""
+    with tempfile.TemporaryDirectory() as folder:
+        parent = Path(folder)
+        shutil.copytree(CHART, parent / "charts" / "cordboard")
+        dependency = {"name": "cordboard", "version": "*", "condition": "cordboard.enabled"}
+        metadata = {"apiVersion": "v2", "name": "platform", "version": "1.0.0", "dependencies": [dependency]}
+        (parent / "Chart.yaml").write_text(yaml.dump(metadata))
+        (parent / "templates").mkdir()
+        helpers = [f'{{{{ define "{name}" }}}}parent{{{{ end }}}}' for name in ("labels", "image", "selector")]
+        (parent / "templates" / "_helpers.tpl").write_text("\n".join(helpers))
+        values = EVERYTHING | {"enabled": True, "fullnameOverride": "cordboard"}
+        objects = render_chart(parent, {"cordboard": values, "global": {"region": "eu"}}, release="platform")
+    # The note in the configuration history names the Helm release.
+    if json.loads(json.dumps(objects).replace("release platform", "release cordboard")) != render(EVERYTHING):
+        yield "as a subchart with fullnameOverride, the chart must render the same objects as a release of that name"
+
+
+def problems() -> Iterator[str]:
+    """Describe each value that does not have its effect."""
+    objects = render(EVERYTHING)
+    yield from pod_problems(objects)
+    yield from object_problems(objects)
+    yield from flag_problems(objects)
+    yield from certificate_problems(objects)
+    yield from subchart_problems()
