@@ -7,7 +7,7 @@ use proto::v1::Kept;
 pub(crate) struct VoiceBotResult {
     pub(crate) reason: VoiceBotEndReason,
     /// The caller's intent as recognised by the voice bot, or an empty string if the bot returned
-    /// none.
+    /// none. A bot that closes the WebSocket normally has the intent `stream-closed`.
     pub(crate) intent: String,
     pub(crate) values: Vec<Kept>,
 }
@@ -18,7 +18,7 @@ pub(crate) enum VoiceBotEndReason {
     Decided,
     /// The bot closed the connection without a decision.
     Closed,
-    /// The bot was silent for too long.
+    /// The bot did not answer a ping, or neither the bot nor the caller spoke for a long time.
     Silent,
     /// The session reached its time limit.
     TimeLimit,

@@ -4,6 +4,9 @@
 //! Sessions run on the main Tokio runtime, so that they cannot delay SIP or media threads.
 
 mod bot_decision_callbacks;
+mod bot_liveness;
+mod bot_memory_budget;
+mod bot_playback;
 mod bot_websocket_connector;
 mod twilio_media_streams;
 mod voice_bot_session;
@@ -20,8 +23,8 @@ use tokio::{
 };
 
 use self::{
-    bot_decision_callbacks::BotCallbackRegistry, bot_websocket_connector::VoiceBotConnector,
-    twilio_media_streams::BotMessageEncoder, voice_bot_session::VoiceBotSession,
+    bot_decision_callbacks::BotCallbackRegistry, bot_memory_budget::BotMemoryBudget,
+    bot_websocket_connector::VoiceBotConnector, voice_bot_session::VoiceBotSession,
 };
 use crate::{
     cluster_config::SharedDirectory,
@@ -57,6 +60,7 @@ pub(crate) struct VoiceBotManager {
     metrics: Arc<GatewayMetrics>,
     connector: VoiceBotConnector,
     permits: Semaphore,
+    memory: BotMemoryBudget,
     decisions: BotCallbackRegistry,
 }
 
@@ -98,6 +102,7 @@ impl VoiceBotManager {
             metrics,
             connector,
             permits,
+            memory: BotMemoryBudget::default(),
             decisions,
         })
     }
@@ -120,15 +125,16 @@ impl VoiceBotManager {
         };
         self.metrics.bots.add_sessions(1);
         let mut callback = self.decisions.register();
-        let socket = timeout(
+        let connection = timeout(
             Duration::from_millis(CONNECT_TIMEOUT_MS),
             self.connector.connect(&call.bot.url),
         )
         .await;
-        match socket.unwrap_or(Err(VoiceBotEndReason::Unreachable)) {
-            Ok(socket) => {
-                let encoder = BotMessageEncoder::new(key.call, number);
-                let mut session = VoiceBotSession::new(socket, encoder, call, &self.metrics.bots);
+        match connection.unwrap_or(Err(VoiceBotEndReason::Unreachable)) {
+            Ok(connection) => {
+                let memory = self.memory.lease();
+                let mut session =
+                    VoiceBotSession::new(connection, call, memory, &self.metrics.bots);
                 let result = session.run(&mut callback).await;
                 self.report_result(key, number, result);
                 session.close().await;

@@ -4,7 +4,10 @@
 use std::{
     net::SocketAddr,
     path::PathBuf,
-    sync::{Arc, OnceLock},
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
 };
 
 use sip::Transport;
@@ -20,6 +23,7 @@ use tokio_tungstenite::{
     WebSocketStream, client_async_with_config,
     tungstenite::{Error, http::Uri, protocol::WebSocketConfig},
 };
+use tokio_util::io::InspectReader;
 
 use super::VoiceBotEndReason;
 use crate::{
@@ -29,14 +33,48 @@ use crate::{
     sip_tls,
 };
 
-/// Maximum size of a WebSocket message in bytes.
-const MESSAGE_BYTES_MAX: usize = 65_536;
-/// Size of the read and write buffers, which is small because the messages are short.
+/// Maximum size of a WebSocket message in bytes. Ten minutes of audio take 6.4 MB in Base64.
+const MESSAGE_BYTES_MAX: usize = 8 << 20;
+/// Initial size of the read and write buffers, which is small because most messages are short.
 const BUFFER_BYTES: usize = 8 * 1024;
 /// Maximum number of addresses tried per host name.
 const ADDRESSES_MAX: usize = 4;
 
 pub(super) type BotSocket = WebSocketStream<Box<dyn DuplexStream>>;
+
+/// An open WebSocket to a voice bot.
+pub(super) struct BotConnection {
+    pub(super) socket: BotSocket,
+    pub(super) read_buffer: ReadBufferMeter,
+}
+
+/// Estimates the size of a WebSocket's read buffer, which grows to hold the longest message and
+/// never shrinks. A message that has not arrived completely counts too.
+#[derive(Default)]
+pub(super) struct ReadBufferMeter {
+    /// The bytes that have been read since the last complete message.
+    partial_bytes: Arc<AtomicUsize>,
+    longest_bytes: usize,
+}
+
+impl ReadBufferMeter {
+    /// Records that a text or binary message is complete.
+    pub(super) fn on_message(&mut self) {
+        self.longest_bytes = self.longest_bytes.max(self.partial_bytes.swap(0, Relaxed));
+    }
+
+    pub(super) fn peak_bytes(&self) -> usize {
+        self.longest_bytes.max(self.partial_bytes.load(Relaxed))
+    }
+
+    /// Wraps the stream whose reads are counted.
+    fn observe(&self, stream: Box<dyn DuplexStream>) -> Box<dyn DuplexStream> {
+        let partial_bytes = Arc::clone(&self.partial_bytes);
+        Box::new(InspectReader::new(stream, move |bytes: &[u8]| {
+            partial_bytes.fetch_add(bytes.len(), Relaxed);
+        }))
+    }
+}
 
 /// A bidirectional byte stream, with or without TLS.
 pub(super) trait DuplexStream: AsyncRead + AsyncWrite + Unpin + Send {}
@@ -70,18 +108,20 @@ impl VoiceBotConnector {
         Self { directory, own_addresses, resolver, roots, tls: OnceLock::new() }
     }
 
-    pub(super) async fn connect(&self, url: &str) -> Result<BotSocket, VoiceBotEndReason> {
+    pub(super) async fn connect(&self, url: &str) -> Result<BotConnection, VoiceBotEndReason> {
         let target = VoiceBotUrl::parse(url).ok_or(VoiceBotEndReason::Refused)?;
         let stream = self.connect_tcp(&target).await?;
         let stream: Box<dyn DuplexStream> =
             if target.secure { self.connect_tls(&target, stream).await? } else { Box::new(stream) };
+        let read_buffer = ReadBufferMeter::default();
+        let stream = read_buffer.observe(stream);
         let config = WebSocketConfig::default()
             .read_buffer_size(BUFFER_BYTES)
             .write_buffer_size(BUFFER_BYTES)
             .max_message_size(Some(MESSAGE_BYTES_MAX))
             .max_frame_size(Some(MESSAGE_BYTES_MAX));
         match client_async_with_config(target.uri, stream, Some(config)).await {
-            Ok((socket, _)) => Ok(socket),
+            Ok((socket, _)) => Ok(BotConnection { socket, read_buffer }),
             Err(Error::Http(_)) => Err(VoiceBotEndReason::Refused),
             Err(_) => Err(VoiceBotEndReason::Unreachable),
         }

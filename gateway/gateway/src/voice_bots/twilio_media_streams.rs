@@ -5,12 +5,12 @@ use std::fmt::Write as _;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use media::VoiceBotInputFrame;
-use proto::v1::Kept;
+use proto::v1::{Kept, hear};
 use serde_json::{Map, Value, json};
 
-/// Maximum length in bytes of the name in a Twilio `mark` message, which labels a position in the
-/// bot's audio. Messages with longer names are ignored.
-const MARK_BYTES_MAX: usize = 256;
+/// The parameters in which pipecat expects the caller ID and the dialled number, each with the
+/// built-in parameter that has the same value.
+const PARAMETER_ALIASES: [(&str, &str); 2] = [("from_number", "caller"), ("to_number", "number")];
 /// Duration of the audio in one `media` message, in milliseconds.
 const FRAME_MS: u64 = 20;
 
@@ -104,6 +104,22 @@ impl BotMessageEncoder {
     }
 }
 
+/// Returns the `customParameters` of a session's `start` message. A parameter that the IVR flow
+/// sends takes precedence over an alias of the same name.
+pub(super) fn custom_parameters(settings: &hear::Robot, decision_url: Option<String>) -> Vec<Kept> {
+    let parameter = |name: &str, value: String| Kept { name: name.to_owned(), value };
+    let find = |name: &str| settings.parameters.iter().find(|sent| sent.name == name);
+    let mut parameters = settings.parameters.clone();
+    for (alias, name) in PARAMETER_ALIASES {
+        if let (None, Some(original)) = (find(alias), find(name)) {
+            parameters.push(parameter(alias, original.value.clone()));
+        }
+    }
+    parameters.extend(decision_url.map(|url| parameter("decisionUrl", url)));
+    parameters.extend(settings.resumed.then(|| parameter("resumed", "true".to_owned())));
+    parameters
+}
+
 /// Parses a bot's message. Returns `None` if the message is invalid or unknown.
 pub(super) fn parse_message(text: &str) -> Option<VoiceBotMessage> {
     let message: Value = serde_json::from_str(text).ok()?;
@@ -112,10 +128,7 @@ pub(super) fn parse_message(text: &str) -> Option<VoiceBotMessage> {
             .decode(message["media"]["payload"].as_str()?)
             .ok()
             .map(VoiceBotMessage::Audio),
-        "mark" => {
-            let name = message["mark"]["name"].as_str()?;
-            (name.len() <= MARK_BYTES_MAX).then(|| VoiceBotMessage::Mark(name.to_owned()))
-        }
+        "mark" => Some(VoiceBotMessage::Mark(message["mark"]["name"].as_str()?.to_owned())),
         "clear" => Some(VoiceBotMessage::Clear),
         "decision" => Some(VoiceBotMessage::Decided(VoiceBotDecision::from_json(&message))),
         _ => None,
@@ -142,7 +155,6 @@ mod tests {
 
     #[test]
     fn invalid_and_unknown_messages_are_ignored() {
-        let long = format!(r#"{{"event":"mark","mark":{{"name":"{}"}}}}"#, "m".repeat(257));
         for text in [
             "",
             "[]",
@@ -150,7 +162,7 @@ mod tests {
             "7",
             r#"{"event":"media","media":{"payload":"%"}}"#,
             r#"{"event":"hm"}"#,
-            &long,
+            r#"{"event":"mark","mark":{}}"#,
         ] {
             assert_eq!(parse_message(text), None, "{text}");
         }
@@ -178,6 +190,21 @@ mod tests {
         assert_eq!(
             parse_message(r#"{"event":"decision"}"#),
             Some(VoiceBotMessage::Decided(VoiceBotDecision::default()))
+        );
+    }
+
+    #[test]
+    fn numbers_are_also_sent_under_the_names_that_pipecat_reads() {
+        let parameters = |pairs: &[(&str, &str)]| -> Vec<Kept> {
+            let parameter =
+                |&(name, value): &(&str, &str)| Kept { name: name.into(), value: value.into() };
+            pairs.iter().map(parameter).collect()
+        };
+        let sent = [("caller", "+4930"), ("number", "5002"), ("to_number", "from the flow")];
+        let settings = hear::Robot { parameters: parameters(&sent), ..hear::Robot::default() };
+        assert_eq!(
+            custom_parameters(&settings, None),
+            [parameters(&sent), parameters(&[("from_number", "+4930")])].concat()
         );
     }
 }

@@ -2,30 +2,49 @@
 //! decision or disconnects. Timers are checked with each 20 ms audio frame from the caller.
 
 use std::{
-    collections::VecDeque,
     ops::ControlFlow::{self, Break, Continue},
     time::Duration,
 };
 
 use futures::{SinkExt as _, StreamExt as _};
 use media::VoiceBotInputFrame;
-use proto::v1::Kept;
-use tokio::time::{Instant, timeout};
-use tokio_tungstenite::tungstenite::{Error, Message};
+use proto::v1::hear;
+use tokio::{
+    sync::mpsc,
+    time::{Instant, timeout},
+};
+use tokio_tungstenite::tungstenite::{
+    Bytes, Error, Message,
+    protocol::{CloseFrame, frame::coding::CloseCode},
+};
 
 use super::{
     VALUE_CHARS_MAX, VoiceBotEndReason, VoiceBotRequest, VoiceBotResult,
     bot_decision_callbacks::BotDecisionCallback,
-    bot_websocket_connector::BotSocket,
-    twilio_media_streams::{BotMessageEncoder, VoiceBotDecision, VoiceBotMessage, parse_message},
+    bot_liveness::{BotLiveness, LivenessVerdict, is_speech},
+    bot_memory_budget::BotMemoryLease,
+    bot_playback::{BotPlayback, PlaybackOverflow},
+    bot_websocket_connector::{BotConnection, BotSocket, ReadBufferMeter},
+    twilio_media_streams::{
+        BotMessageEncoder, VoiceBotDecision, VoiceBotMessage, custom_parameters, parse_message,
+    },
 };
-use crate::observability::metrics::VoiceBotMetrics;
+use crate::{observability::metrics::VoiceBotMetrics, token_bucket::TokenBucket};
 
-/// Maximum bytes of voice bot audio that may be queued for playback, which equals one minute.
-/// Excess audio is dropped. The session ends if the dropped audio also exceeds this amount.
-const QUEUED_BYTES_MAX: u64 = 60 * 8_000;
-/// Maximum number of non-audio messages per second from a bot.
-const MESSAGES_PER_SECOND_MAX: u32 = 50;
+/// The intent of a bot that closes the WebSocket normally without a decision. That is the only way
+/// in which Twilio Media Streams lets a bot end its conversation.
+const CLOSED_INTENT: &str = "stream-closed";
+/// The sustained rate at which a bot may send messages. Audio in real time with a mark after every
+/// 20 ms needs 100 per second.
+const MESSAGES_PER_SECOND: u32 = 1_000;
+/// The number of messages that a bot may send at once. Ten minutes of audio with a mark after every
+/// 20 ms need 60,000.
+const MESSAGE_BURST: u32 = 100_000;
+/// A long message counts as one further message for each time that it contains this many bytes.
+const BYTES_PER_MESSAGE: usize = 256;
+/// Maximum number of marks that are echoed every 20 ms. The gateway must keep reading in between,
+/// or a bot that writes without reading would block.
+const MARKS_PER_FRAME_MAX: usize = 200;
 /// Timeout for writing one message to the bot.
 const WRITE_TIMEOUT_MS: u64 = 3_000;
 /// Timeout for sending the `stop` message and closing the WebSocket.
@@ -33,20 +52,21 @@ const CLOSE_TIMEOUT_MS: u64 = 1_000;
 
 pub(super) struct VoiceBotSession<'a> {
     socket: BotSocket,
+    read_buffer: ReadBufferMeter,
     encoder: BotMessageEncoder,
-    request: VoiceBotRequest,
+    settings: hear::Robot,
+    digits: mpsc::Receiver<char>,
+    playback: BotPlayback,
+    liveness: BotLiveness,
+    memory: BotMemoryLease<'a>,
     metrics: &'a VoiceBotMetrics,
-    /// The Twilio `mark` messages that the bot has sent to track playback, as pairs of audio byte
-    /// offset and name. Each mark is sent back to the bot when playback reaches its offset.
-    marks: VecDeque<(u64, String)>,
     /// The session's result, held back until the caller has heard the rest of the bot's audio. The
     /// `u64` is the byte offset at which that audio ends.
     pending_result: Option<(u64, VoiceBotResult)>,
     /// True once the bot has closed the connection.
     closed: bool,
-    quiet_since: Instant,
-    rate_window: (Instant, u32),
-    lost_bytes: u64,
+    started: Instant,
+    message_rate: TokenBucket,
     next_frame: u64,
 }
 
@@ -54,30 +74,34 @@ type SessionStep = ControlFlow<VoiceBotResult>;
 
 impl<'a> VoiceBotSession<'a> {
     pub(super) fn new(
-        socket: BotSocket,
-        encoder: BotMessageEncoder,
+        connection: BotConnection,
         request: VoiceBotRequest,
+        memory: BotMemoryLease<'a>,
         metrics: &'a VoiceBotMetrics,
     ) -> Self {
-        let now = Instant::now();
+        let VoiceBotRequest { key, bot: settings, audio, digits } = request;
+        let started = Instant::now();
         Self {
-            socket,
-            encoder,
-            request,
+            socket: connection.socket,
+            read_buffer: connection.read_buffer,
+            encoder: BotMessageEncoder::new(key.call, settings.number),
+            liveness: BotLiveness::new(started, Duration::from_secs(settings.wait_seconds.into())),
+            settings,
+            digits,
+            playback: BotPlayback::new(audio),
+            memory,
             metrics,
-            marks: VecDeque::new(),
             pending_result: None,
             closed: false,
-            quiet_since: now,
-            rate_window: (now, 0),
-            lost_bytes: 0,
+            started,
+            message_rate: TokenBucket::full(0, MESSAGE_BURST),
             next_frame: 0,
         }
     }
 
     /// Runs the session until the bot decides, disconnects or reaches its time limit.
     pub(super) async fn run(&mut self, callback: &mut BotDecisionCallback<'_>) -> VoiceBotResult {
-        let time_limit = Duration::from_secs(self.request.bot.at_most_seconds.into());
+        let time_limit = Duration::from_secs(self.settings.at_most_seconds.into());
         match timeout(time_limit, self.relay(callback)).await {
             Ok(Break(result)) => result,
             // The session has reached its time limit. If a result was only waiting for the bot's
@@ -101,117 +125,115 @@ impl<'a> VoiceBotSession<'a> {
     }
 
     async fn relay(&mut self, callback: &mut BotDecisionCallback<'_>) -> SessionStep {
-        self.send_start(callback.url()).await?;
+        let parameters = custom_parameters(&self.settings, callback.url());
+        let (connected, start) = (self.encoder.connected(), self.encoder.start(&parameters));
+        self.write(Message::text(connected)).await?;
+        self.write(Message::text(start)).await?;
         loop {
             tokio::select! {
-                frame = self.request.audio.receive() => match frame {
+                frame = self.playback.media.receive() => match frame {
                     Some(frame) => self.on_caller_frame(&frame).await?,
                     None => return Break(VoiceBotEndReason::CallerLeft.into()),
                 },
-                message = self.socket.next(), if !self.closed => self.on_bot_message(message)?,
-                Some(digit) = self.request.digits.recv() => {
+                message = self.socket.next(), if !self.closed => match message {
+                    Some(Ok(Message::Close(frame))) => self.on_close_frame(frame).await,
+                    Some(Ok(message)) => self.on_bot_message(&message)?,
+                    Some(Err(Error::Capacity(_))) => {
+                        return Break(VoiceBotEndReason::TooMuchData.into());
+                    }
+                    Some(Err(_)) | None => self.on_disconnect(""),
+                },
+                Some(digit) = self.digits.recv() => {
+                    self.liveness.on_caller_activity(Instant::now());
                     let dtmf_message = self.encoder.dtmf(digit);
-                    self.write(dtmf_message).await?;
+                    self.write(Message::text(dtmf_message)).await?;
                 }
                 decision = callback.next() => self.on_decision(decision),
             }
+            if !self.memory.resize(self.read_buffer.peak_bytes() + self.playback.memory_bytes()) {
+                return Break(VoiceBotEndReason::TooMuchData.into());
+            }
         }
     }
 
-    async fn send_start(&mut self, decision_url: Option<String>) -> SessionStep {
-        let parameter = |name: &str, value: String| Kept { name: name.to_owned(), value };
-        let mut parameters = std::mem::take(&mut self.request.bot.parameters);
-        parameters.extend(decision_url.map(|url| parameter("decisionUrl", url)));
-        parameters
-            .extend(self.request.bot.resumed.then(|| parameter("resumed", "true".to_owned())));
-        let (connected, start) = (self.encoder.connected(), self.encoder.start(&parameters));
-        self.write(connected).await?;
-        self.write(start).await
-    }
-
-    /// Sends one 20 ms frame of the caller's audio to the bot, echoes the `mark` messages that
-    /// playback has reached, and checks the silence timeout.
+    /// Sends one 20 ms frame of the caller's audio to the bot, echoes the marks that playback has
+    /// reached, and checks that the bot is alive.
     async fn on_caller_frame(&mut self, frame: &VoiceBotInputFrame) -> SessionStep {
         self.metrics.frames_lost(frame.number - self.next_frame.min(frame.number));
         self.next_frame = frame.number + 1;
+        self.playback.feed_media_thread();
         let media = self.encoder.media(frame);
-        self.write(media).await?;
-        let played = self.request.audio.played();
-        while let Some((_, name)) = self.marks.front().filter(|(offset, _)| *offset <= played) {
-            let mark = self.encoder.mark(name);
-            self.marks.pop_front();
-            self.write(mark).await?;
+        self.write(Message::text(media)).await?;
+        for _ in 0..MARKS_PER_FRAME_MAX {
+            let Some(name) = self.playback.pop_due_mark() else { break };
+            let mark = self.encoder.mark(&name);
+            self.write(Message::text(mark)).await?;
         }
-        if let Some((_, result)) = self.pending_result.take_if(|(offset, _)| *offset <= played) {
+        let played = self.pending_result.take_if(|(offset, _)| self.playback.has_played(*offset));
+        if let Some((_, result)) = played {
             return Break(result);
         }
-        if played < self.request.audio.queued() {
-            self.quiet_since = Instant::now();
+        let now = Instant::now();
+        if self.playback.is_playing() {
+            self.liveness.on_bot_activity(now);
+        } else if is_speech(&frame.audio) {
+            self.liveness.on_caller_activity(now);
         }
-        let silence_timeout = Duration::from_secs(self.request.bot.wait_seconds.into());
-        if self.quiet_since.elapsed() > silence_timeout {
-            Break(VoiceBotEndReason::Silent.into())
-        } else {
-            Continue(())
-        }
-    }
-
-    /// Handles a WebSocket message from the bot, or the end of the stream.
-    fn on_bot_message(&mut self, message: Option<Result<Message, Error>>) -> SessionStep {
-        let bot_message = match message {
-            Some(Ok(Message::Text(text))) => parse_message(&text),
-            Some(Ok(
-                Message::Binary(_) | Message::Ping(_) | Message::Pong(_) | Message::Frame(_),
-            )) => None,
-            Some(Err(Error::Capacity(_))) => return Break(VoiceBotEndReason::TooMuchData.into()),
-            Some(Ok(Message::Close(_)) | Err(_)) | None => {
-                self.closed = true;
-                self.end_after_playback(VoiceBotEndReason::Closed.into());
-                return Continue(());
-            }
-        };
-        match bot_message {
-            Some(VoiceBotMessage::Audio(payload)) => return self.queue_audio(payload),
-            Some(VoiceBotMessage::Mark(name)) => {
-                self.marks.push_back((self.request.audio.queued(), name))
-            }
-            Some(VoiceBotMessage::Clear) => self.request.audio.clear_playback(),
-            Some(VoiceBotMessage::Decided(decision)) => self.on_decision(decision),
-            None => return self.count_message(),
-        }
-        self.quiet_since = Instant::now();
-        self.count_message()
-    }
-
-    fn queue_audio(&mut self, payload: Vec<u8>) -> SessionStep {
-        let (audio, bytes) = (&mut self.request.audio, payload.len() as u64);
-        if audio.queued() - audio.played() + bytes > QUEUED_BYTES_MAX || !audio.play(payload) {
-            self.lost_bytes += bytes;
-            self.metrics.frames_lost(bytes.div_ceil(160));
-        }
-        if self.lost_bytes > QUEUED_BYTES_MAX {
-            Break(VoiceBotEndReason::TooMuchData.into())
-        } else {
-            Continue(())
+        match self.liveness.check(now) {
+            LivenessVerdict::Alive => Continue(()),
+            LivenessVerdict::Ping => self.write(Message::Ping(Bytes::new())).await,
+            LivenessVerdict::Dead => Break(VoiceBotEndReason::Silent.into()),
         }
     }
 
-    fn count_message(&mut self) -> SessionStep {
-        let (since, messages) = &mut self.rate_window;
-        if since.elapsed() >= Duration::from_secs(1) {
-            (*since, *messages) = (Instant::now(), 0);
+    fn on_bot_message(&mut self, message: &Message) -> SessionStep {
+        let now = Instant::now();
+        self.liveness.on_frame(now);
+        if message.is_text() || message.is_binary() {
+            self.read_buffer.on_message();
         }
-        *messages += 1;
-        if *messages > MESSAGES_PER_SECOND_MAX {
-            Break(VoiceBotEndReason::TooMuchData.into())
-        } else {
-            Continue(())
+        let now_us = u64::try_from((now - self.started).as_micros()).unwrap_or(u64::MAX);
+        let mut take_token = || self.message_rate.take(now_us, MESSAGES_PER_SECOND, MESSAGE_BURST);
+        if !(0..=message.len() / BYTES_PER_MESSAGE).all(|_| take_token()) {
+            return Break(VoiceBotEndReason::TooMuchData.into());
         }
+        let Message::Text(text) = message else { return Continue(()) };
+        let Some(bot_message) = parse_message(text) else { return Continue(()) };
+        self.liveness.on_bot_activity(now);
+        match self.apply(bot_message) {
+            Ok(()) => Continue(()),
+            Err(PlaybackOverflow) => Break(VoiceBotEndReason::TooMuchData.into()),
+        }
+    }
+
+    fn apply(&mut self, message: VoiceBotMessage) -> Result<(), PlaybackOverflow> {
+        match message {
+            VoiceBotMessage::Audio(payload) => self.playback.push_audio(payload)?,
+            VoiceBotMessage::Mark(name) => self.playback.push_mark(name)?,
+            VoiceBotMessage::Clear => self.playback.clear(),
+            VoiceBotMessage::Decided(decision) => self.on_decision(decision),
+        }
+        Ok(())
+    }
+
+    async fn on_close_frame(&mut self, frame: Option<CloseFrame>) {
+        let is_normal = frame.is_none_or(|frame| frame.code == CloseCode::Normal);
+        self.on_disconnect(if is_normal { CLOSED_INTENT } else { "" });
+        // Send the queued reply now, so that the bot does not wait for it during playback.
+        let _ = timeout(Duration::from_millis(CLOSE_TIMEOUT_MS), self.socket.flush()).await;
+    }
+
+    fn on_disconnect(&mut self, intent: &str) {
+        self.closed = true;
+        self.end_after_playback(VoiceBotResult {
+            intent: intent.to_owned(),
+            ..VoiceBotEndReason::Closed.into()
+        });
     }
 
     fn on_decision(&mut self, decision: VoiceBotDecision) {
         let VoiceBotDecision { intent, mut values } = decision;
-        values.retain(|variable| self.request.bot.keep.contains(&variable.name));
+        values.retain(|variable| self.settings.keep.contains(&variable.name));
         for variable in &mut values {
             variable.value = variable.value.chars().take(VALUE_CHARS_MAX).collect();
         }
@@ -225,20 +247,15 @@ impl<'a> VoiceBotSession<'a> {
     /// Ends the voice bot session with `result` once the caller has heard the bot's queued audio.
     /// If this is called more than once, the first result is used.
     fn end_after_playback(&mut self, result: VoiceBotResult) {
-        let offset = self.request.audio.queued();
+        let offset = self.playback.end_offset();
         self.pending_result.get_or_insert((offset, result));
     }
 
-    async fn write(&mut self, text: String) -> SessionStep {
+    async fn write(&mut self, message: Message) -> SessionStep {
         if self.closed {
             return Continue(());
         }
-        match timeout(
-            Duration::from_millis(WRITE_TIMEOUT_MS),
-            self.socket.send(Message::text(text)),
-        )
-        .await
-        {
+        match timeout(Duration::from_millis(WRITE_TIMEOUT_MS), self.socket.send(message)).await {
             Ok(Ok(())) => Continue(()),
             // A write error does not end the session, because the bot's last messages, such as its
             // decision, may still be unread.

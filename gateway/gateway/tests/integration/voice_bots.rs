@@ -18,7 +18,13 @@ use tokio::{
     net::{TcpListener, TcpStream},
     time::timeout,
 };
-use tokio_tungstenite::{WebSocketStream, accept_async, tungstenite::Message};
+use tokio_tungstenite::{
+    WebSocketStream, accept_async,
+    tungstenite::{
+        Message,
+        protocol::{CloseFrame, frame::coding::CloseCode},
+    },
+};
 
 use crate::{
     TIMEOUT,
@@ -267,16 +273,53 @@ async fn clear_message_discards_queued_bot_audio() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn long_audio_message_and_burst_of_marks_are_accepted() {
+    let fixture = VoiceBotCallFixture::start().await;
+    let mut bot = fixture.start_session(1).await;
+    // The level changes after the five seconds that the media thread receives at first.
+    bot.send_audio(&[vec![0x10; 41_000], vec![0x20; 90 * 8_000]].concat()).await;
+    for number in 0..1_000 {
+        bot.send_audio(&[0x30; 160]).await;
+        bot.send_json(json!({ "event": "mark", "mark": { "name": number.to_string() } })).await;
+    }
+    fixture.wait_for_level(0x10).await;
+    fixture.wait_for_level(0x20).await;
+    bot.send_json(json!({ "event": "clear" })).await;
+    for number in 0..1_000 {
+        assert_eq!(bot.expect("mark").await["mark"]["name"], number.to_string());
+    }
+    bot.send_json(json!({ "event": "decision", "intent": "sales" })).await;
+    assert_eq!(fixture.wait_for_end(1).await.intent, "sales");
+    fixture.gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn bot_that_answers_pings_may_listen_in_silence() {
+    let fixture = VoiceBotCallFixture::start().await;
+    fixture.connect_bot(Robot { wait_seconds: 3, ..fixture.bot_settings(1) });
+    let mut bot = MockVoiceBot::accept(&fixture.listener).await;
+    // Reading makes the WebSocket library answer pings. 250 frames last five seconds.
+    for _ in 0..250 {
+        bot.expect("media").await;
+    }
+    bot.send_json(json!({ "event": "decision", "intent": "sales" })).await;
+    assert_eq!(fixture.wait_for_end(1).await.intent, "sales");
+    fixture.gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bot_failure_returns_the_caller_to_the_flow() {
     let fixture = VoiceBotCallFixture::start().await;
     let mut bot = fixture.start_session(1).await;
     bot.send_audio(&[0x10; 1_600]).await;
     bot.0.close(None).await.unwrap();
     fixture.wait_for_level(0x10).await;
-    assert_eq!(fixture.wait_for_end(1).await.fault, "closed");
+    let closed = fixture.wait_for_end(1).await;
+    assert_eq!((closed.fault.as_str(), closed.intent.as_str()), ("closed", "stream-closed"));
 
     fixture.connect_bot(Robot { wait_seconds: 1, ..fixture.bot_settings(2) });
-    let _silent = MockVoiceBot::accept(&fixture.listener).await;
+    // This bot never reads from its WebSocket, so it answers no ping.
+    let _frozen = MockVoiceBot::accept(&fixture.listener).await;
     assert_eq!(fixture.wait_for_end(2).await.fault, "silent");
 
     fixture.connect_bot(Robot { at_most_seconds: 1, ..fixture.bot_settings(3) });
@@ -284,25 +327,36 @@ async fn bot_failure_returns_the_caller_to_the_flow() {
     endless.send_audio(&[0x10; 40_000]).await;
     assert_eq!(fixture.wait_for_end(3).await.fault, "late");
 
+    // Send errors are ignored, because the gateway closes the connection at each limit.
     let mut busy = fixture.start_session(4).await;
-    for _ in 0..60 {
-        // Ignore send errors, because the gateway closes the connection once the bot exceeds the
-        // message rate limit.
-        let _ = busy.0.send(Message::text("{}")).await;
+    let noise = Message::binary(vec![0; 1 << 20]);
+    for _ in 0..200 {
+        if busy.0.send(noise.clone()).await.is_err() {
+            break;
+        }
     }
     assert_eq!(fixture.wait_for_end(4).await.fault, "too-much");
 
     let mut loud = fixture.start_session(5).await;
-    let audio =
-        json!({ "event": "media", "media": { "payload": BASE64_STANDARD.encode([0x10; 45_000]) } });
-    for _ in 0..25 {
-        let _ = loud.0.send(Message::text(audio.to_string())).await;
+    let minute =
+        format!(r#"{{"event":"media","media":{{"payload":"{}"}}}}"#, "EBAQ".repeat(160_000));
+    for _ in 0..11 {
+        let _ = loud.0.send(Message::text(minute.clone())).await;
     }
     assert_eq!(fixture.wait_for_end(5).await.fault, "too-much");
 
     let mut long = fixture.start_session(6).await;
-    let _ = long.0.send(Message::text("x".repeat(70_000))).await;
+    let _ = long.0.send(Message::text("x".repeat(9 << 20))).await;
     assert_eq!(fixture.wait_for_end(6).await.fault, "too-much");
+
+    let mut crashed = fixture.start_session(7).await;
+    crashed.0.close(Some(CloseFrame { code: CloseCode::Error, reason: "".into() })).await.unwrap();
+    let failed = fixture.wait_for_end(7).await;
+    assert_eq!((failed.fault.as_str(), failed.intent.as_str()), ("closed", ""));
+
+    fixture.start_session(8).await.expect("start").await;
+    let dropped = fixture.wait_for_end(8).await;
+    assert_eq!((dropped.fault.as_str(), dropped.intent.as_str()), ("closed", ""));
 
     let metrics = http_get(fixture.gateway.http().unwrap(), "/metrics").await;
     assert!(

@@ -23,7 +23,7 @@ pub(super) fn parse_bot_step(
 ) -> Robot {
     let [send, keep, intents, otherwise] =
         ["send", "keep", "intents", "otherwise"].map(|field| fields.path_of(field));
-    let bot = Robot {
+    Robot {
         url: parse_url(fields, diagnostics),
         send: fields
             .take("send", diagnostics)
@@ -46,18 +46,7 @@ pub(super) fn parse_bot_step(
         otherwise: fields.take("otherwise", diagnostics).and_then(|node| {
             routing_rules::parse_action(node, &otherwise, &FLOW_ACTIONS, diagnostics)
         }),
-    };
-    let uses_result = fields.has("intents") || fields.has("otherwise") || fields.has("keep");
-    if !uses_result {
-        let line = fields.line();
-        diagnostics.report(
-            line,
-            &intents,
-            "the voice bot step ignores the bot's result; add `intents`, `otherwise` or `keep`",
-            "intents, otherwise or keep",
-        );
     }
-    bot
 }
 
 fn parse_url(fields: &mut YamlFieldReader, diagnostics: &mut ParseDiagnostics<'_>) -> String {

@@ -58,10 +58,6 @@ fn infinite_loops_and_invalid_steps_are_rejected() {
         ("- robot: wss://me:secret@bot", "is not a valid WebSocket URL"),
         ("- robot: wss://bot:99999", "is not a valid WebSocket URL"),
         (
-            "- { robot: wss://bot, wait: 10s }",
-            "steps[0].intents: the voice bot step ignores the bot's result; add `intents`, `otherwise` or `keep`",
-        ),
-        (
             "- { robot: wss://bot, otherwise: { queue: nobody } }",
             "steps[0].otherwise.queue: queue \"nobody\" does not exist",
         ),
@@ -87,6 +83,8 @@ fn infinite_loops_and_invalid_steps_are_rejected() {
         "- { ask: hello, keys: { 1: hang-up }, otherwise: { agent: anna } }\n- say: hello",
         "- { ask: hello, keys: { 1: { voicemail: { agent: anna } } }, otherwise: hang-up }\n- say: hello",
         "- { bot: wss://bot, otherwise: { queue: sales } }\n- say: hello",
+        "- bot: wss://bot",
+        "- { bot: wss://bot, intents: { stream-closed: { hang-up: goodbye } }, otherwise: { queue: sales } }",
         "- { when: { of: sales, waiting-over: 3 }, queue: sales }\n- say: [hello, { number: pin }]",
     ] {
         assert_eq!(flow_errors(steps), "", "{steps}");

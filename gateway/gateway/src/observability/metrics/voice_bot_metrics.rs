@@ -19,12 +19,12 @@ impl VoiceBotMetrics {
     pub(super) fn new(registry: &mut Registry) -> Self {
         let (active_sessions, frames_lost) = (Gauge::default(), Counter::default());
         registry.register("robots", "Active voice bot sessions", active_sessions.clone());
-        let help = "Audio frames (20 ms) dropped because a voice bot read the caller's audio too slowly or sent its \
-                    own audio too far ahead of playback";
+        let help =
+            "Audio frames (20 ms) dropped because a voice bot read the caller's audio too slowly";
         registry.register("robot_frames_lost", help, frames_lost.clone());
         let help = "Voice bot sessions that have ended, by the `reason` label. The reason `decided` means that the \
                     voice bot returned a decision, and `closed` means that the bot disconnected without a decision. \
-                    The reason `silent` means that the voice bot session reached its silence timeout, and `late` \
+                    The reason `silent` means that the voice bot stopped responding, and `late` \
                     means that the session reached its time limit. The reason `slow` means that the voice bot stopped \
                     reading audio, and `too-much` means that the bot sent too much data. The reason `unreachable` \
                     means that the connection to the voice bot failed. The reason `refused` means that the voice \
