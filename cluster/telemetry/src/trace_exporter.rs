@@ -23,6 +23,8 @@ use crate::{
 
 const NAME: &str = "service.name";
 const INSTANCE: &str = "service.instance.id";
+const VERSION: &str = "service.version";
+const RELEASE: &str = env!("CARGO_PKG_VERSION");
 
 /// The W3C trace flag that marks a trace as sampled.
 const SAMPLED: u32 = 1;
@@ -30,21 +32,39 @@ const SAMPLED: u32 = 1;
 /// A function that looks up an environment variable.
 pub(crate) type EnvLookup<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// The process that produced a span: its service name and instance ID.
+/// The process that produced a span.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ServiceInstance(&'static str, String);
+pub struct ServiceInstance {
+    service: &'static str,
+    id: String,
+    /// The process's release, or an empty string if it is unknown.
+    version: String,
+}
 
 impl ServiceInstance {
-    /// Returns the identity of the node with this ID.
+    /// Returns the identity of the node with this ID, running this release.
     #[must_use]
     pub fn node(id: impl Into<String>) -> Self {
-        Self("cordboard-node", id.into())
+        Self { service: "cordboard-node", id: id.into(), version: RELEASE.to_owned() }
     }
 
-    /// Returns the identity of the gateway with this ID.
+    /// Returns the identity of the gateway with this ID, running this release.
     #[must_use]
     pub fn gateway(id: impl Into<String>) -> Self {
-        Self("cordboard-gateway", id.into())
+        Self { service: "cordboard-gateway", id: id.into(), version: RELEASE.to_owned() }
+    }
+
+    /// Sets the release that another process has reported, which differs from this one during an
+    /// upgrade. An empty string omits `service.version`.
+    #[must_use]
+    pub fn with_version(self, version: impl Into<String>) -> Self {
+        Self { version: version.into(), ..self }
+    }
+
+    /// Returns whether both are the same process, whatever their versions.
+    #[must_use]
+    pub fn is_same_process(&self, other: &Self) -> bool {
+        self.service == other.service && self.id == other.id
     }
 }
 
@@ -124,6 +144,12 @@ impl TraceExporter {
                 None
             }
         }
+    }
+
+    /// Returns the identity of this process.
+    #[must_use]
+    pub const fn local_process(&self) -> &ServiceInstance {
+        &self.local_process
     }
 
     /// Returns the sampler for traces without errors.
@@ -208,17 +234,22 @@ fn to_otlp_attribute((key, value): (&'static str, SpanAttributeValue)) -> Pair {
     Pair { key: key.to_owned(), value: Some(AnyValue { value: Some(value) }), ..Pair::default() }
 }
 
-/// Returns a process's OpenTelemetry resource, adding the service name and instance ID unless the
-/// environment sets them.
+/// Returns a process's OpenTelemetry resource, adding the service name, instance ID and version
+/// unless the environment sets them.
 fn resource(process: &ServiceInstance, env: &Resource) -> Resource {
     let is_set = |key| {
         env.get(&Key::from_static_str(key))
             .is_some_and(|name| !name.as_str().starts_with("unknown_service"))
     };
-    let own = [KeyValue::new(NAME, process.0), KeyValue::new(INSTANCE, process.1.clone())];
+    let own = [
+        (NAME, process.service),
+        (INSTANCE, process.id.as_str()),
+        (VERSION, process.version.as_str()),
+    ];
     let own = own
         .into_iter()
-        .filter(|own| !is_set(if own.key.as_str() == NAME { NAME } else { INSTANCE }));
+        .filter(|(key, value)| !value.is_empty() && !is_set(*key))
+        .map(|(key, value)| KeyValue::new(key, value.to_owned()));
     let env = env.iter().map(|(key, value)| KeyValue::new(key.clone(), value.clone()));
     Resource::builder_empty().with_attributes(env.chain(own)).build()
 }
@@ -266,6 +297,18 @@ mod tests {
             ["cordboard-gateway", "g1", "test"],
             "a gateway's spans do not get this node's service name and instance ID"
         );
+    }
+
+    #[test]
+    fn each_process_has_its_own_version() {
+        let version = |process: ServiceInstance| {
+            let resource = resource(&process, &Resource::builder_empty().build());
+            resource.get(&Key::from_static_str(VERSION)).map(|value| value.to_string())
+        };
+        let gateway = || ServiceInstance::gateway("g1");
+        assert_eq!(version(gateway()).as_deref(), Some(RELEASE));
+        assert_eq!(version(gateway().with_version("9.9.9")).as_deref(), Some("9.9.9"));
+        assert_eq!(version(gateway().with_version("")), None);
     }
 
     #[tokio::test]

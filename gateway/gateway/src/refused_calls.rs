@@ -103,7 +103,11 @@ impl RefusedCallLog {
             && let Ok(permit) = traces.try_reserve()
             && let sip::WorkerThreadRoute::Call(call) = sip::peek(&view.keys, invite)
         {
-            permit.send((call, refusal_span(clock.unix_us(), call, &trunk, status, reason)));
+            let mut span = refusal_span(clock.unix_us(), call, &trunk, status, reason);
+            if let Some(call_id) = sip::traceable_call_id(invite) {
+                span.attributes.push(("sip.call_id", SpanAttributeValue::Text(call_id.to_owned())));
+            }
+            permit.send((call, span));
         }
         // During an overload, do not store the individual numbers that a source other than a trunk
         // dials, because it is probably flooding the gateway.

@@ -41,6 +41,7 @@ pub mod stateless_proxy;
 pub mod stream_framing;
 mod syntax_repair;
 mod timer_heap;
+mod traceable_call_id;
 mod transaction;
 mod uri;
 mod worker_routing;
@@ -59,5 +60,6 @@ pub use public_types::{
     UnknownLegError, WebrtcParams,
 };
 pub use saved_dialog_state::DialogStateError;
+pub use traceable_call_id::traceable_call_id;
 pub use uri::is_behind_nat;
 pub use worker_routing::{WorkerThreadRoute, peek};

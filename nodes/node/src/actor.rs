@@ -162,7 +162,8 @@ impl ShardActor {
             && effects.follower_shards.is_empty())
         {
             let led = effects.records.iter().filter(|(shard, ..)| self.core.leads(*shard));
-            let led = led.flat_map(|(_, _, records)| records);
+            let led = led
+                .flat_map(|(shard, _, records)| records.iter().map(move |record| (*shard, record)));
             self.resources.traces.record_burst(
                 &effects.completed_commands,
                 led,

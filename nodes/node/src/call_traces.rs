@@ -4,6 +4,7 @@
 //! Gateways and nodes keep a call's spans in memory until the call ends. The leader of the call's
 //! shard then collects the spans and exports them.
 
+mod call_phases;
 mod trace_spans;
 
 use std::{
@@ -12,6 +13,7 @@ use std::{
     time::Duration,
 };
 
+use history::RecordStore;
 use mtls::GrpcChannelPool;
 use proto::v1::{CallOutcome, CallRecord, Deed, DeedKind, RecallRequest, Record, record};
 use telemetry::ServiceInstance;
@@ -94,8 +96,11 @@ enum CallTraceEvent {
 #[derive(Debug, Clone)]
 struct PendingCallTrace {
     at_us: u64,
+    shard: u32,
     tenant: String,
     call: CallRecord,
+    /// The call's stored events, which are read just before the export.
+    events: Vec<Record>,
 }
 
 impl CallTraceBuffer {
@@ -110,14 +115,14 @@ impl CallTraceBuffer {
     }
 
     /// Buffers trace events for the commands and records that this node has just applied as Raft
-    /// leader.
+    /// leader. Each record comes with its shard.
     ///
     /// `follower_shards` lists the shards in which this node has become a follower. Their active
     /// calls are no longer tracked.
     pub(crate) fn record_burst<'a>(
         &self,
         completed: &[CompletedCommand],
-        records: impl Iterator<Item = &'a Record>,
+        records: impl Iterator<Item = (u32, &'a Record)>,
         follower_shards: &[u32],
         now_us: u64,
     ) {
@@ -128,9 +133,9 @@ impl CallTraceBuffer {
         for completed in completed {
             state.record_command(*completed, now_us);
         }
-        for record in records {
+        for (shard, record) in records {
             match &record.kind {
-                Some(record::Kind::Call(call)) => state.ended(now_us, &record.tenant, call),
+                Some(record::Kind::Call(call)) => state.ended(now_us, shard, &record.tenant, call),
                 Some(record::Kind::Decision(decision)) => {
                     state.push_event(CallTraceEvent::Decision {
                         call: decision.call,
@@ -239,15 +244,17 @@ impl TraceBufferState {
         self.push_event(CallTraceEvent::Command(completed, finished_us));
     }
 
-    fn ended(&mut self, now_us: u64, tenant: &str, call: &CallRecord) {
+    fn ended(&mut self, now_us: u64, shard: u32, tenant: &str, call: &CallRecord) {
         if self.ended.len() == ENDED_MAX {
             self.calls.remove(&call.call);
             return resource_limits::reached(ResourceLimit::Traces);
         }
         self.ended.push_back(PendingCallTrace {
             at_us: now_us,
+            shard,
             tenant: tenant.to_owned(),
             call: call.clone(),
+            events: Vec::new(),
         });
     }
 
@@ -302,6 +309,7 @@ impl CallTraceEvent {
 pub(crate) struct CallTraceExporter {
     pub(crate) traces: CallTraceBuffer,
     pub(crate) exporter: telemetry::TraceExporter,
+    pub(crate) records: RecordStore,
     pub(crate) members: ClusterMembers,
     pub(crate) channels: GrpcChannelPool,
 }
@@ -321,7 +329,10 @@ impl CallTraceExporter {
                     let reported = self
                         .collect_spans(ended.iter().map(|ended| ended.call.call).collect())
                         .await;
-                    self.exporter.export(trace_spans::build_spans(&ended, reported)).await;
+                    let ended = read_events(self.records.clone(), ended).await;
+                    let spans =
+                        trace_spans::build_spans(self.exporter.local_process(), &ended, reported);
+                    self.exporter.export(spans).await;
                 }
             }
             if self.traces.lock().is_some_and(|state| state.stopping) {
@@ -335,11 +346,30 @@ impl CallTraceExporter {
         let request = RecallRequest { calls, ..RecallRequest::default() };
         let mut reported = Vec::new();
         for (node, reply) in query_all_nodes(&self.members, &self.channels, request).await {
-            reported.push((ServiceInstance::node(node), reply.deeds));
+            reported.push((ServiceInstance::node(node).with_version(reply.version), reply.deeds));
             reported.extend(reply.gateways.into_iter().map(|gateway_reply| {
-                (ServiceInstance::gateway(gateway_reply.gateway), gateway_reply.deeds)
+                let gateway = ServiceInstance::gateway(gateway_reply.gateway);
+                (gateway.with_version(gateway_reply.version), gateway_reply.deeds)
             }));
         }
         reported
     }
+}
+
+/// Adds each call's events from this node's disk. If they cannot be read, the trace shows only what
+/// the CDR contains.
+async fn read_events(
+    records: RecordStore,
+    mut ended: Vec<PendingCallTrace>,
+) -> Vec<PendingCallTrace> {
+    let read = tokio::task::spawn_blocking(move || {
+        for trace in &mut ended {
+            match records.call_records(trace.shard, &trace.tenant, trace.call.call) {
+                Ok(events) => trace.events = events,
+                Err(error) => tracing::warn!(%error, "cannot read a call's events for its trace"),
+            }
+        }
+        ended
+    });
+    read.await.unwrap_or_default()
 }

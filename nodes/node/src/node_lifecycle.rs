@@ -198,6 +198,7 @@ pub async fn run(
             CallTraceExporter {
                 traces,
                 exporter: collector,
+                records: context.records.clone(),
                 members,
                 channels: context.shards.channels().clone(),
             }

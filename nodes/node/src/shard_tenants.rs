@@ -27,6 +27,12 @@ pub const DEFAULT_TENANT: u32 = 1;
 /// The default tenant's name in the configuration. CDRs and events use an empty name for it
 /// instead.
 pub const DEFAULT_TENANT_NAME: &str = "main";
+
+/// Returns a tenant's name as users know it. Shards and records store the default tenant's name as
+/// an empty string.
+pub(crate) const fn tenant_display_name(stored: &str) -> &str {
+    if stored.is_empty() { DEFAULT_TENANT_NAME } else { stored }
+}
 /// The lowest number for a tenant that is created by an `InstallTenant` Raft log entry. Lower
 /// numbers are reserved, because every shard starts with a built-in tenant that has the shard's own
 /// number.

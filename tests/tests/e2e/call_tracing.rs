@@ -55,6 +55,28 @@ fn phones(ports: &ReservedPortRange) -> anyhow::Result<(SipTestPhone, SipTestPho
     ))
 }
 
+fn attribute<'a>(span: &'a ReceivedTraceSpan, key: &str) -> Option<&'a str> {
+    span.attributes.iter().find(|(other, _)| other == key).map(|(_, value)| value.as_str())
+}
+
+/// Checks that a call that one agent answered has the spans `waiting`, `ringing` and `talking`, and
+/// that they follow each other without a gap.
+fn check_phases(spans: &[ReceivedTraceSpan], root: &ReceivedTraceSpan) -> anyhow::Result<()> {
+    let phase = |name: &str| {
+        let found = spans.iter().find(|span| span.trace == root.trace && span.name == name);
+        found.map(|span| span.time_range_ns).with_context(|| format!("no {name} span: {spans:#?}"))
+    };
+    let (waiting, ringing, talking) = (phase("waiting")?, phase("ringing")?, phase("talking")?);
+    let call = root.time_range_ns;
+    ensure!(
+        [call.0, waiting.0, ringing.0, ringing.1, talking.1, call.1].is_sorted()
+            && waiting.0 < talking.1
+            && [waiting.1, ringing.1] == [talking.0; 2],
+        "call {call:?}, waiting {waiting:?}, ringing {ringing:?}, talking {talking:?}"
+    );
+    Ok(())
+}
+
 #[test]
 fn one_call_is_one_trace_without_personal_data() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
@@ -71,7 +93,16 @@ fn one_call_is_one_trace_without_personal_data() -> anyhow::Result<()> {
 
     // Each process exports a call's spans together, so the trace is complete once every one of
     // these span names has arrived.
-    let names = ["call", "INVITE", "submit", "commit", "decide", "ring", "BYE"];
+    let names = [
+        "call",
+        "INVITE",
+        "submit answer_leg",
+        "commit answer_leg",
+        "decide",
+        "order ring",
+        "BYE",
+        "talking",
+    ];
     let complete_trace = |spans: &[ReceivedTraceSpan]| {
         names.iter().all(|name| spans.iter().any(|span| span.name == *name))
     };
@@ -101,13 +132,20 @@ fn one_call_is_one_trace_without_personal_data() -> anyhow::Result<()> {
         traces.len()
     );
 
+    check_phases(&spans, root)?;
+    ensure!(attribute(root, "cordboard.tenant") == Some("main"), "{root:#?}");
+    ensure!(attribute(root, "sip.call_id").is_some(), "{root:#?}");
+    for span in &spans {
+        ensure!(attribute(span, "service.version") == Some(env!("CARGO_PKG_VERSION")), "{span:#?}");
+    }
+
     let by_id = |id: &str| spans.iter().find(|span| span.span == id);
     for span in spans.iter().filter(|span| !span.parent.is_empty()) {
         let parent = by_id(&span.parent)
             .with_context(|| format!("cannot find the parent span of {span:#?}"))?;
-        let fits = match span.name.as_str() {
-            "commit" => parent.name == "submit",
-            _ => parent.name == "call",
+        let fits = match span.name.strip_prefix("commit ") {
+            Some(command) => parent.name == format!("submit {command}"),
+            None => parent.name == "call",
         };
         ensure!(fits, "the span {} has the unexpected parent {}", span.name, parent.name);
         ensure!(
@@ -116,7 +154,7 @@ fn one_call_is_one_trace_without_personal_data() -> anyhow::Result<()> {
             span.name
         );
     }
-    let nodes = spans.iter().filter(|span| span.name == "commit");
+    let nodes = spans.iter().filter(|span| span.name.starts_with("commit "));
     ensure!(
         nodes.clone().all(|span| span.service == "cordboard-node"),
         "every commit span must come from a node"
@@ -195,6 +233,7 @@ fn failed_calls_are_traced_even_with_zero_sampling() -> anyhow::Result<()> {
         .iter()
         .find(|span| span.name == "call" && entry(span, &id))
         .context("the call that failed over has no root span")?;
+    check_phases(&spans, root)?;
     let complete_trace: Vec<_> = spans.iter().filter(|span| span.trace == root.trace).collect();
     let by = |instance: &str| {
         complete_trace
@@ -220,6 +259,29 @@ fn failed_calls_are_traced_even_with_zero_sampling() -> anyhow::Result<()> {
         "{text}"
     );
     Ok(())
+}
+
+#[test]
+fn phases_are_traced_after_leader_failover() -> anyhow::Result<()> {
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let receiver = OtlpReceiver::start(ports.next_port()?)?;
+    let (caller, agent) = phones(&ports)?;
+    let options = DevClusterOptions {
+        otlp: Some(receiver.endpoint.clone()),
+        ..DevClusterOptions::with_config(&config_yaml(agent.address.port()))
+    };
+    let mut cluster = DevCluster::start_on(ports, options)?;
+    let call = caller.call(cluster.sip(1), "5000", CALLER);
+    caller.wait(&call, "the call is connected", |call| call.state == TestCallState::Up)?;
+    cluster.query_until(&["call", "list"], |calls| calls[0]["state"] == "talking")?;
+    let leader = cluster.leader(1)?;
+    cluster.kill(&leader)?;
+    caller.hang_up(&call);
+    let spans = wait_with_timeout("the new leader exports the trace", DEFAULT_TIMEOUT, || {
+        Some(receiver.spans()).filter(|spans| spans.iter().any(|span| span.name == "call"))
+    })?;
+    let root = spans.iter().find(|span| span.name == "call").context("no root span")?;
+    check_phases(&spans, root)
 }
 
 #[test]
@@ -252,7 +314,11 @@ fn traces_are_exported_after_collector_outage() -> anyhow::Result<()> {
         (roots() == 2).then_some(())
     })
     .with_context(|| format!("{:#?}", receiver.spans()))?;
-    ensure!(receiver.spans().iter().any(|span| span.name == "commit"), "{:#?}", receiver.spans());
+    ensure!(
+        receiver.spans().iter().any(|span| span.name == "commit offer_call"),
+        "{:#?}",
+        receiver.spans()
+    );
     Ok(())
 }
 

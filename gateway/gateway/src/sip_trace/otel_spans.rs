@@ -94,7 +94,9 @@ impl TraceSpanBuilder {
                     self.open.insert(transaction, self.spans.len());
                     let kind = if sent { DeedKind::Asking } else { DeedKind::Asked };
                     let (event, leg) = (info.method.to_owned(), info.leg.unwrap_or(1));
+                    let call_id = (info.method == "INVITE").then(|| sip::traceable_call_id(text));
                     self.spans.push(Deed {
+                        sip_call_id: call_id.flatten().unwrap_or_default().to_owned(),
                         what: event,
                         kind: kind.into(),
                         leg,
@@ -195,6 +197,7 @@ mod tests {
             ]
         );
         assert!(collected.deeds.iter().all(|span| span.call == 7 && span.leg == 2));
+        assert_eq!(collected.deeds[0].sip_call_id, "c7");
         assert_eq!(collected.deeds[2].until_us - collected.deeds[2].from_us, 5_000);
         assert!(!format!("{collected:?}").contains("anna"));
         assert_eq!(buffer.spans(&[7, 8], &keys).deeds.len(), 4);

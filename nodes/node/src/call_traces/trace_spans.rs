@@ -5,52 +5,74 @@ use std::collections::{BTreeMap, BTreeSet};
 use proto::v1::{CallOutcome, Deed, DeedKind};
 use telemetry::{ServiceInstance, SpanAttributeValue, TraceSpan, TraceSpanKind};
 
-use super::PendingCallTrace;
+use super::{PendingCallTrace, call_phases::phase_spans};
+use crate::shard_tenants::tenant_display_name;
 
 /// The error text of a placeholder span whose data no gateway could supply.
 const MISSING: &str = "trace data from this gateway is not available";
+/// The number of the caller's leg.
+const CALLER_LEG: u32 = 1;
 
-/// Converts the spans that gateways and nodes reported into OpenTelemetry spans, and adds a root
-/// span for each ended call. The result lists each process's spans with the ID of the call that
-/// they belong to.
+/// What the reported spans of one call contribute to its root span.
+struct ReportedCall {
+    from_us: u64,
+    until_us: u64,
+    sip_call_id: String,
+}
+
+/// Converts the spans that gateways and nodes reported into OpenTelemetry spans, and adds the root
+/// span and the phases of each ended call. The result lists each process's spans with the ID of the
+/// call that they belong to.
 pub(super) fn build_spans(
+    local_process: &ServiceInstance,
     ended: &[PendingCallTrace],
     reported: Vec<(ServiceInstance, Vec<Deed>)>,
 ) -> BTreeMap<ServiceInstance, Vec<(u64, TraceSpan)>> {
     let mut all: BTreeMap<ServiceInstance, Vec<(u64, TraceSpan)>> = BTreeMap::new();
     let mut known = BTreeSet::new();
-    let mut time_ranges: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
-    for (process, process_spans) in reported {
+    let mut calls: BTreeMap<u64, ReportedCall> = BTreeMap::new();
+    for (process, mut process_spans) in reported {
         let spans = all.entry(process).or_default();
         // Skip a second report from the same gateway: if it has just reconnected to another node,
         // both nodes may report its spans.
         if !spans.is_empty() {
             continue;
         }
+        extend_orders(&mut process_spans);
         for source in process_spans {
             known.insert((source.call, source.id));
-            let time_range =
-                time_ranges.entry(source.call).or_insert((source.from_us, source.until_us));
-            *time_range = (time_range.0.min(source.from_us), time_range.1.max(source.until_us));
+            let call = calls.entry(source.call).or_insert(ReportedCall {
+                from_us: source.from_us,
+                until_us: source.until_us,
+                sip_call_id: String::new(),
+            });
+            call.from_us = call.from_us.min(source.from_us);
+            call.until_us = call.until_us.max(source.until_us);
+            if source.leg == CALLER_LEG && call.sip_call_id.is_empty() {
+                call.sip_call_id.clone_from(&source.sip_call_id);
+            }
             spans.push((source.call, to_trace_span(source)));
         }
     }
     for ended in ended {
-        let process = ServiceInstance::gateway(&ended.call.gateway);
-        all.entry(process)
-            .or_default()
-            .push((ended.call.call, root_span(ended, time_ranges.get(&ended.call.call))));
-        known.insert((ended.call.call, ended.call.call));
+        let id = ended.call.call;
+        // The gateway's version is known only if the gateway has replied.
+        let gateway = ServiceInstance::gateway(&ended.call.gateway).with_version("");
+        let replied = all.keys().rfind(|process| process.is_same_process(&gateway)).cloned();
+        let root = root_span(ended, calls.get(&id));
+        all.entry(replied.unwrap_or(gateway)).or_default().push((id, root));
+        let phases = phase_spans(&ended.call, &ended.events).into_iter().map(|span| (id, span));
+        all.entry(local_process.clone()).or_default().extend(phases);
+        known.insert((id, id));
     }
     let mut missing = Vec::new();
     for (call, span) in
         all.values().flatten().filter(|(call, span)| !known.contains(&(*call, span.parent)))
     {
         if span.parent != 0 {
-            let (name, error) = ("submit".to_owned(), MISSING.to_owned());
             let placeholder = TraceSpan {
-                name,
-                error,
+                name: span.name.replacen("commit", "submit", 1),
+                error: MISSING.to_owned(),
                 id: span.parent,
                 parent: *call,
                 kind: TraceSpanKind::Client,
@@ -60,12 +82,39 @@ pub(super) fn build_spans(
         }
     }
     if !missing.is_empty() {
-        all.entry(ServiceInstance::gateway("missing")).or_default().extend(missing);
+        let process = ServiceInstance::gateway("missing").with_version("");
+        all.entry(process).or_default().extend(missing);
     }
     all
 }
 
+/// Returns whether a span stands for a leg order that a gateway received.
+fn is_order(span: &Deed) -> bool {
+    span.kind() == DeedKind::Own && span.leg != 0
+}
+
+/// Makes each order in one gateway's spans last until the leg's next order. The last order lasts
+/// until the leg's last activity.
+fn extend_orders(spans: &mut [Deed]) {
+    let mut ends_us: BTreeMap<(u64, u32), u64> = BTreeMap::new();
+    for span in spans.iter() {
+        let end_us = ends_us.entry((span.call, span.leg)).or_default();
+        *end_us = span.until_us.max(*end_us);
+    }
+    for order in spans.iter_mut().rev().filter(|span| is_order(span)) {
+        let end_us = ends_us.insert((order.call, order.leg), order.from_us);
+        order.until_us = end_us.unwrap_or(order.until_us);
+    }
+}
+
 fn to_trace_span(source: Deed) -> TraceSpan {
+    let name = if is_order(&source) {
+        format!("order {}", source.what)
+    } else if source.command.is_empty() {
+        source.what.clone()
+    } else {
+        format!("{} {}", source.what, source.command)
+    };
     let kind = match source.kind() {
         DeedKind::Own => TraceSpanKind::Internal,
         DeedKind::Asked => TraceSpanKind::Server,
@@ -82,8 +131,11 @@ fn to_trace_span(source: Deed) -> TraceSpan {
     if !source.command.is_empty() {
         attributes.push(("cordboard.command", SpanAttributeValue::Text(source.command)));
     }
+    if !source.sip_call_id.is_empty() {
+        attributes.push(("sip.call_id", SpanAttributeValue::Text(source.sip_call_id)));
+    }
     TraceSpan {
-        name: source.what,
+        name,
         kind,
         id: source.id,
         parent: if source.parent == 0 { source.call } else { source.parent },
@@ -95,18 +147,20 @@ fn to_trace_span(source: Deed) -> TraceSpan {
 }
 
 /// Returns a call's root span, which covers all of its known activity.
-fn root_span(ended: &PendingCallTrace, time_range: Option<&(u64, u64)>) -> TraceSpan {
+fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> TraceSpan {
     let call = &ended.call;
     let (from_us, until_us) = (call.offered_ms * 1_000, call.ended_ms * 1_000);
-    let (from_us, until_us) = time_range
-        .map_or((from_us, until_us), |time_range| (time_range.0, time_range.1.max(until_us)));
+    let (from_us, until_us) = reported.map_or((from_us, until_us), |reported| {
+        (reported.from_us.min(from_us), reported.until_us.max(until_us))
+    });
     let outcome =
         call.outcome().as_str_name().trim_start_matches("CALL_OUTCOME_").to_ascii_lowercase();
     // `ended_by` can be `admin:NAME`. Leave out the name, so that traces contain no personal data.
     let by = call.ended_by.split(':').next().unwrap_or_default();
     let texts = [
         ("cordboard.call", format!("{:016x}", call.call)),
-        ("cordboard.tenant", ended.tenant.clone()),
+        ("sip.call_id", reported.map(|reported| reported.sip_call_id.clone()).unwrap_or_default()),
+        ("cordboard.tenant", tenant_display_name(&ended.tenant).to_owned()),
         ("cordboard.queue", call.queue.clone()),
         ("cordboard.outcome", outcome.clone()),
         ("cordboard.ended_by", by.to_owned()),
@@ -156,11 +210,12 @@ mod tests {
             gateway: "g1".to_owned(),
             caller: "0041441234567".to_owned(),
             ended_by: "admin:vera".to_owned(),
+            offered_ms: 1,
             ended_ms: 1,
             outcome: CallOutcome::Failed.into(),
             ..CallRecord::default()
         };
-        PendingCallTrace { at_us: 0, tenant: String::new(), call }
+        PendingCallTrace { at_us: 0, shard: 1, tenant: String::new(), call, events: Vec::new() }
     }
 
     #[test]
@@ -179,7 +234,7 @@ mod tests {
                 vec![reported_span("commit", 0, 3, 102), reported_span("decide", 0, 0, 1_200)],
             ),
         ];
-        let spans = build_spans(&[ended()], all.to_vec());
+        let spans = build_spans(&ServiceInstance::node("n1"), &[ended()], all.to_vec());
         let seen: Vec<_> = spans
             .iter()
             .flat_map(|(process, spans)| {
@@ -207,11 +262,13 @@ mod tests {
 
     #[test]
     fn spans_of_lost_gateway_are_marked_missing() {
+        let commit = Deed { command: "end_leg".into(), ..reported_span("commit", 0, 3, 102) };
         let spans = build_spans(
+            &ServiceInstance::node("n1"),
             &[ended()],
-            vec![(ServiceInstance::node("n1"), vec![reported_span("commit", 0, 3, 102)])],
+            vec![(ServiceInstance::node("n1"), vec![commit])],
         );
-        let (_, placeholder) = &spans[&ServiceInstance::gateway("missing")][0];
+        let (_, placeholder) = &spans[&ServiceInstance::gateway("missing").with_version("")][0];
         assert_eq!(
             (
                 placeholder.id,
@@ -219,7 +276,51 @@ mod tests {
                 placeholder.name.as_str(),
                 placeholder.error.as_str()
             ),
-            (3, 7, "submit", MISSING)
+            (3, 7, "submit end_leg", MISSING)
         );
+    }
+
+    #[test]
+    fn orders_last_until_the_next_order_of_their_leg() {
+        let order =
+            |name, leg, at_us| Deed { leg, until_us: at_us, ..reported_span(name, 0, 0, at_us) };
+        let bye = Deed { leg: 2, kind: DeedKind::Asking.into(), ..reported_span("BYE", 0, 0, 41) };
+        let reported = vec![order("ring", 2, 10), order("hear", 1, 20), order("gone", 2, 40), bye];
+        let gateway = ServiceInstance::gateway("g1");
+        let spans = build_spans(&gateway, &[], vec![(gateway.clone(), reported)]);
+        let seen: Vec<_> = spans[&gateway]
+            .iter()
+            .map(|(_, span)| (span.name.as_str(), span.start_us, span.end_us))
+            .collect();
+        assert_eq!(
+            seen,
+            [
+                ("order ring", 10, 40),
+                ("order hear", 20, 20),
+                ("order gone", 40, 46),
+                ("BYE", 41, 46)
+            ]
+        );
+    }
+
+    #[test]
+    fn root_span_starts_at_arrival_even_if_the_first_gateway_is_lost() {
+        let reinvite = Deed {
+            leg: CALLER_LEG,
+            kind: DeedKind::Asking.into(),
+            sip_call_id: "a84b4c".into(),
+            ..reported_span("INVITE", 0, 0, 5_000)
+        };
+        let gateway = ServiceInstance::gateway("g1").with_version("9.9.9");
+        let reported = vec![(gateway.clone(), vec![reinvite])];
+        let spans = build_spans(&ServiceInstance::node("n1"), &[ended()], reported);
+        let (_, root) = &spans[&gateway][1];
+        assert_eq!((root.start_us, root.end_us), (1_000, 5_005));
+        for (key, text) in [("sip.call_id", "a84b4c"), ("cordboard.tenant", "main")] {
+            assert!(
+                root.attributes.contains(&(key, SpanAttributeValue::Text(text.into()))),
+                "{key}"
+            );
+        }
     }
 }

@@ -70,6 +70,7 @@ impl query_server::Query for InternalQueryService {
         Ok(Response::new(RecallReply {
             gateways: self.trace_relay.query_gateways(request).await,
             deeds: spans,
+            version: env!("CARGO_PKG_VERSION").to_owned(),
         }))
     }
 
