@@ -19,6 +19,7 @@ use tokio_rustls::rustls::{
 };
 
 use crate::{
+    certificate_expiry::{bundle_expiry, chain_expiry},
     certificate_identity::{AccessRole, CertificateIdentity, CertificateIdentityError},
     certificate_verifiers::{ClusterClientVerifier, ClusterServerVerifier},
 };
@@ -134,6 +135,8 @@ pub struct GrpcListenerCounters {
 pub(crate) struct RustlsConfigs {
     pub(crate) server: Arc<ServerConfig>,
     pub(crate) client: Arc<ClientConfig>,
+    certificate_expiry: Option<u64>,
+    ca_expiry: Option<u64>,
 }
 
 impl ClusterTls {
@@ -185,6 +188,17 @@ impl ClusterTls {
     #[must_use]
     pub fn counters(&self) -> Arc<GrpcListenerCounters> {
         self.inner.as_ref().map(|inner| Arc::clone(&inner.counters)).unwrap_or_default()
+    }
+
+    /// Returns when the loaded certificate and the CA expire, in Unix seconds, each with its label
+    /// for the metrics. The times are `None` if mTLS is off.
+    #[must_use]
+    pub fn expiry_times(&self) -> [(&'static str, Option<u64>); 2] {
+        let loaded = self.loaded();
+        [
+            ("cluster", loaded.as_ref().and_then(|loaded| loaded.certificate_expiry)),
+            ("cluster_ca", loaded.as_ref().and_then(|loaded| loaded.ca_expiry)),
+        ]
     }
 
     pub(crate) fn loaded(&self) -> Option<Arc<RustlsConfigs>> {
@@ -245,11 +259,14 @@ fn load(
     files: &CertificateFiles,
 ) -> Result<(CertificateIdentity, RustlsConfigs), CertificateLoadError> {
     let mut roots = RootCertStore::empty();
-    for root in certificates("CA certificate", &files.ca)? {
+    let bundle = certificates("CA certificate", &files.ca)?;
+    let ca_expiry = bundle_expiry(&bundle);
+    for root in bundle {
         roots.add(root).map_err(|why| file_error("CA certificate", &files.ca, &why))?;
     }
     let roots = Arc::new(roots);
     let chain = certificates("certificate", &files.certificate)?;
+    let certificate_expiry = chain_expiry(&chain);
     let key = || {
         PrivateKeyDer::from_pem_file(&files.key).map_err(|why| file_error("key", &files.key, &why))
     };
@@ -301,7 +318,8 @@ fn load(
     client.alpn_protocols = vec![HTTP_2.to_vec()];
     client.enable_sni = false;
     client.resumption = rustls::client::Resumption::disabled();
-    Ok((own, RustlsConfigs { server: Arc::new(server), client: Arc::new(client) }))
+    let (server, client) = (Arc::new(server), Arc::new(client));
+    Ok((own, RustlsConfigs { server, client, certificate_expiry, ca_expiry }))
 }
 
 fn certificates(

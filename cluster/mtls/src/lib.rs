@@ -8,6 +8,7 @@
 
 pub mod audit_hash;
 pub mod certificate_authority;
+mod certificate_expiry;
 mod certificate_files;
 mod certificate_identity;
 pub mod certificate_signer;
@@ -22,6 +23,7 @@ mod tls_client;
 mod tls_flags;
 mod transport_errors;
 
+pub use certificate_expiry::chain_expiry;
 pub use certificate_files::{
     CertificateFiles, CertificateLoadError, ClusterTls, GrpcListenerCounters,
 };

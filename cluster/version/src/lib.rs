@@ -180,6 +180,8 @@ features! {
     EgressHostNames = 14,
     /// External routing services can be reached over TLS.
     ExternalRoutingTls = 14,
+    /// The directory stores the time of the latest backup.
+    BackupStatus = 14,
     /// Each cluster writes to a folder of its own in the voicemail store.
     VoicemailStoreFolder = 14,
     /// A phone whose ringing call is picked up by a colleague is told that the call was answered

@@ -5,7 +5,8 @@ use std::sync::{
     atomic::{AtomicBool, AtomicUsize, Ordering},
 };
 
-use media::{MediaCounter, MediaPlane};
+use media::MediaPlane;
+use mtls::ClusterTls;
 
 use crate::{
     cluster_config::SharedDirectory,
@@ -14,6 +15,7 @@ use crate::{
     shard_connection::ShardConnection,
     shard_connector::{DIRECTORY_SHARD, ShardConnections},
     sip_listener_probe::SipListenerProbe,
+    sip_tls::SipTls,
     trunks::{SharedTrunks, lock_trunks},
 };
 
@@ -27,6 +29,8 @@ pub(crate) struct GatewayStatus {
     pub(crate) probe: Arc<SipListenerProbe>,
     pub(crate) trunks: SharedTrunks,
     pub(crate) clock: MonotonicClock,
+    pub(crate) cluster_tls: ClusterTls,
+    pub(crate) sip_tls: Option<SipTls>,
     /// True once the first attempt to load the prompts has finished. Before that, callers would
     /// hear fallback tones.
     pub(crate) prompts_loaded: Arc<AtomicBool>,
@@ -62,7 +66,7 @@ impl GatewayStatus {
     }
 
     /// Updates the gauges that are not maintained continuously: the configuration version, pending
-    /// commands, trunk status and media counters.
+    /// commands, trunk status, media counters and certificate expiry times.
     pub(crate) fn update_gauges(&self) {
         self.metrics
             .directory_version
@@ -70,9 +74,8 @@ impl GatewayStatus {
         let pending: usize = self.shards.load().values().map(ShardConnection::pending).sum();
         self.metrics.commands_pending.set(i64::try_from(pending).unwrap_or(i64::MAX));
         self.metrics.trunks(&lock_trunks(&self.trunks).statuses(self.clock.now_ms()));
-        self.metrics.media("open_legs", u64::try_from(self.media.open_legs()).unwrap_or(u64::MAX));
-        MediaCounter::ALL
-            .iter()
-            .for_each(|count| self.metrics.media(count.name(), self.media.count(*count)));
+        self.metrics.media(&self.media);
+        self.metrics.certificates.set(self.cluster_tls.expiry_times());
+        self.metrics.certificates.set([("sip", self.sip_tls.as_ref().and_then(SipTls::expiry))]);
     }
 }

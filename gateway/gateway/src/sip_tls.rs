@@ -47,6 +47,7 @@ struct LoadedTlsConfigs {
     /// Server configuration for browsers, which have no client certificate.
     browsers: Arc<ServerConfig>,
     outbound: Arc<ClientConfig>,
+    expiry: Option<u64>,
 }
 
 /// The modification time and size of each certificate, key and CA file, for detecting changes.
@@ -125,6 +126,11 @@ impl SipTls {
         TlsConnector::from(config).connect(name, stream).await
     }
 
+    /// Returns when the loaded certificate expires, in Unix seconds.
+    pub(crate) fn expiry(&self) -> Option<u64> {
+        self.inner.loaded.load().expiry
+    }
+
     /// Returns true if SIP TLS clients must present a certificate.
     pub(crate) fn requires_client_certificate(&self) -> bool {
         self.inner.files.client_ca.is_some()
@@ -153,6 +159,7 @@ fn file_versions(files: &TlsFilePaths) -> TlsFileVersions {
 
 fn load(files: &TlsFilePaths) -> anyhow::Result<LoadedTlsConfigs> {
     let chain = read_certificates(&files.certificate)?;
+    let expiry = mtls::chain_expiry(&chain);
     let key = || {
         PrivateKeyDer::from_pem_file(&files.key)
             .with_context(|| format!("cannot read the TLS key {}", files.key.display()))
@@ -187,6 +194,7 @@ fn load(files: &TlsFilePaths) -> anyhow::Result<LoadedTlsConfigs> {
         phones: Arc::new(phones),
         browsers: Arc::new(browsers),
         outbound: Arc::new(outbound),
+        expiry,
     })
 }
 

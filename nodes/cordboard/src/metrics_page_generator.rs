@@ -22,7 +22,8 @@ See [monitoring](monitoring.md) for scraping and dashboards, [alerts](alerts.md)
 
 /// Metric labels whose values `docs/metrics.md` does not list, because they differ between
 /// deployments.
-const OPEN_LABELS: [&str; 6] = ["id", "version", "shard", "tenant", "queue", "trunk"];
+const OPEN_LABELS: [&str; 8] =
+    ["id", "version", "shard", "tenant", "tenant_name", "queue", "trunk", "certificate"];
 
 /// The type, description and labels of one metric.
 #[derive(Debug, Default)]
@@ -120,6 +121,12 @@ fn page() -> String {
              lookups and e-mails for all workers.",
             &worker,
             "cordboard_worker_",
+        ),
+        (
+            "Certificate",
+            "Every process that uses TLS reports this metric.",
+            &node,
+            "cordboard_certificate_",
         ),
         (
             "Process",

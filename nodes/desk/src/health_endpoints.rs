@@ -8,6 +8,10 @@ use crate::WebServerState;
 
 impl HealthEndpointSource for WebServerState {
     async fn metrics(&self) -> Result<String, String> {
+        self.metrics.certificates.set(self.cluster_tls.expiry_times());
+        self.metrics
+            .certificates
+            .set([("https", self.https.as_ref().and_then(|tls| tls.expiry()))]);
         Ok(self.metrics.text())
     }
 

@@ -56,6 +56,8 @@ struct WebServerState {
     limits: ClientLimits,
     metrics: DeskMetrics,
     turn: Option<TurnCredentialIssuer>,
+    cluster_tls: mtls::ClusterTls,
+    https: Option<Arc<ReloadingTlsAcceptor>>,
     /// The JSON served at `/settings`, which holds the credentials for the public click-to-call web
     /// page.
     settings: String,
@@ -86,9 +88,12 @@ pub async fn run(config: DeskConfig, stop: impl Future<Output = ()>) -> anyhow::
         limits: ClientLimits::default(),
         metrics: DeskMetrics::new(&config.id),
         turn: TurnCredentialIssuer::from_config(&config)?,
+        cluster_tls: config.trust.clone(),
+        https: tls.clone(),
         settings: config.settings(),
         is_draining: AtomicBool::new(false),
     });
+    tokio::spawn(config.trust.clone().watch());
     let web = TcpListener::bind(config.web)
         .await
         .with_context(|| format!("cannot listen on {}", config.web))?;

@@ -7,6 +7,7 @@ use prometheus_client::{
     metrics::{counter::Counter, family::Family, gauge::Gauge},
     registry::Registry,
 };
+use telemetry::CertificateMetrics;
 
 use crate::client_limits::ClientLimitKind;
 
@@ -41,6 +42,7 @@ pub(crate) struct DeskMetrics {
     pub(crate) open_tabs: Gauge<i64, AtomicI64>,
     pub(crate) updates: Counter,
     pub(crate) streams_lost: Counter,
+    pub(crate) certificates: CertificateMetrics,
     requests: Family<CounterLabels, Counter>,
     log_ins: Family<CounterLabels, Counter>,
     limits: Family<CounterLabels, Counter>,
@@ -51,6 +53,7 @@ impl DeskMetrics {
     pub(crate) fn new(id: &str) -> Self {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(telemetry::ProcessMetrics::start()));
+        let certificates = CertificateMetrics::register(&mut registry);
         let desk_registry = registry.sub_registry_with_prefix("cordboard_desk");
         let build: Family<BuildLabels, Gauge> = Family::default();
         build
@@ -106,6 +109,7 @@ impl DeskMetrics {
             open_tabs: pages,
             updates,
             streams_lost: watches_lost,
+            certificates,
             requests,
             log_ins,
             limits,

@@ -29,7 +29,12 @@ const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 /// A TLS acceptor that reloads its certificate and key when their files change.
 pub(crate) struct ReloadingTlsAcceptor {
     files: [PathBuf; 2],
-    loaded: ArcSwap<ServerConfig>,
+    loaded: ArcSwap<LoadedCertificate>,
+}
+
+struct LoadedCertificate {
+    config: Arc<ServerConfig>,
+    expiry: Option<u64>,
 }
 
 impl ReloadingTlsAcceptor {
@@ -48,7 +53,13 @@ impl ReloadingTlsAcceptor {
 
     /// Performs the server side of a TLS handshake.
     pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
-        TlsAcceptor::from(self.loaded.load_full()).accept(stream).await
+        let config = Arc::clone(&self.loaded.load().config);
+        TlsAcceptor::from(config).accept(stream).await
+    }
+
+    /// Returns when the loaded certificate expires, in Unix seconds.
+    pub(crate) fn expiry(&self) -> Option<u64> {
+        self.loaded.load().expiry
     }
 
     async fn watch(self: Arc<Self>) {
@@ -83,10 +94,11 @@ fn modification_times(files: &[PathBuf; 2]) -> [Option<SystemTime>; 2] {
         .map(|path| std::fs::metadata(path).and_then(|metadata| metadata.modified()).ok())
 }
 
-fn load([certificate, key]: &[PathBuf; 2]) -> anyhow::Result<ServerConfig> {
+fn load([certificate, key]: &[PathBuf; 2]) -> anyhow::Result<LoadedCertificate> {
     let chain = CertificateDer::pem_file_iter(certificate)
         .and_then(Iterator::collect::<Result<Vec<_>, _>>)
         .with_context(|| format!("cannot read the TLS certificate {}", certificate.display()))?;
+    let expiry = mtls::chain_expiry(&chain);
     let private_key = PrivateKeyDer::from_pem_file(key)
         .with_context(|| format!("cannot read the TLS private key {}", key.display()))?;
     let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
@@ -101,5 +113,5 @@ fn load([certificate, key]: &[PathBuf; 2]) -> anyhow::Result<ServerConfig> {
             )
         })?;
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
-    Ok(config)
+    Ok(LoadedCertificate { config: Arc::new(config), expiry })
 }

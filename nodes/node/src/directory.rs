@@ -3,6 +3,7 @@
 //! and parses no YAML.
 
 pub mod audit_log;
+mod backup_status;
 mod config_history;
 mod config_version_cache;
 mod directory_snapshot;
@@ -73,6 +74,7 @@ pub struct Directory {
     /// The periods whose call statistics are missing because a restore from a backup could not
     /// bring them back.
     statistics_gaps: Vec<TimeSpan>,
+    last_backup_ms: u64,
     at_ms: u64,
 }
 
@@ -170,6 +172,7 @@ impl Directory {
             Some(Kind::NoteReport(note)) => self.record_report_attempt(&note),
             Some(Kind::ResendReport(resend)) => self.resend_report(&resend),
             Some(Kind::BindSso(binding)) => self.bind_sso(binding),
+            Some(Kind::ConfirmBackupMs(taken_ms)) => self.confirm_backup(taken_ms),
             Some(Kind::Audit(audit)) => self.write_audit(audit),
             Some(Kind::Restore(restore)) => self.restore_backup(&restore),
             None => Err(reject(

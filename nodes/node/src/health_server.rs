@@ -10,12 +10,17 @@ use std::{
 
 use anyhow::Context as _;
 use cluster::DiskSpace;
+use mtls::ClusterTls;
 use telemetry::{HealthEndpointSource, serve_health};
 use tokio::{net::TcpListener, sync::Mutex, task::JoinSet, time::sleep};
 
 use crate::{
+    directory::Directory,
     local_queries::{LocalReplicaQueries, TenantSummary},
-    metrics::{NodeMetrics, QUEUES_MAX, ShardLabel, TenantGauges, TenantLabel, gauge_value},
+    metrics::{
+        NodeMetrics, QUEUES_MAX, ShardLabel, TenantGauges, TenantInfoLabel, TenantLabel,
+        gauge_value,
+    },
     readiness_check::ReadinessCheck,
 };
 
@@ -34,6 +39,7 @@ pub(crate) struct MonitoredNode {
     pub(crate) readiness: ReadinessCheck,
     /// The data directory, whose free space is reported.
     pub(crate) dir: PathBuf,
+    pub(crate) tls: ClusterTls,
 }
 
 #[derive(Default)]
@@ -121,6 +127,10 @@ async fn scrape(node: &MonitoredNode) -> String {
         description.replicas.iter().filter(|replica| replica.asleep).count() as u64,
     ));
     metrics.record_gaps.set(gauge_value(node.queries.record_gaps() as u64));
+    metrics.certificates.set(node.tls.expiry_times());
+    if let Some(at_ms) = node.queries.read_local_directory(Directory::last_backup_ms).await {
+        metrics.last_backup.set(gauge_value(at_ms / 1_000));
+    }
     if let Ok(DiskSpace { size, free }) = DiskSpace::of(&node.dir) {
         let [size_bytes, free_bytes] = &metrics.disk;
         size_bytes.set(gauge_value(size));
@@ -129,10 +139,13 @@ async fn scrape(node: &MonitoredNode) -> String {
     let shards = description.shards;
     // Clear the gauges, so that a tenant that has moved appears only on its current shard.
     metrics.queues.clear();
+    metrics.tenant_info.clear();
     [&metrics.calls_waiting, &metrics.calls_talking, &metrics.agents_ready]
         .into_iter()
         .for_each(TenantGauges::clear);
-    for TenantSummary { shard, tenant, totals, queues } in tenants {
+    for TenantSummary { shard, tenant, name, totals, queues } in tenants {
+        let info = TenantInfoLabel { shard, tenant, tenant_name: name };
+        metrics.tenant_info.get_or_create_owned(&info).set(1);
         queues.into_iter().for_each(|queue| metrics.queues.set(shard, tenant, queue));
         let label = TenantLabel { shard, tenant };
         let set = |family: &TenantGauges, value: u32| {

@@ -42,6 +42,7 @@ use crate::{
     monotonic_clock::now_us,
     resource_limits::{self, ResourceLimit},
     shard_actor_map::ShardActorMap,
+    shard_tenants::tenant_display_name,
     state_machine::ShardStateMachine,
 };
 
@@ -439,6 +440,7 @@ impl LocalReplicaQueries {
                     Some(TenantSummary {
                         shard,
                         tenant,
+                        name: tenant_display_name(tenants.name(tenant)).to_owned(),
                         totals: state.totals(),
                         queues: state
                             .view_at(now_ms)
@@ -462,6 +464,8 @@ pub struct TenantSummary {
     pub shard: u32,
     /// The tenant number.
     pub tenant: u32,
+    /// The tenant's name.
+    pub name: String,
     /// The tenant's call and agent totals.
     pub totals: Totals,
     /// The tenant's queues.

@@ -11,6 +11,7 @@ use prometheus_client::{
     registry::{Registry, Unit},
 };
 use proto::v1::{MailState, QueueInfo};
+use telemetry::{CertificateMetrics, raise_counter};
 
 use crate::resource_limits;
 
@@ -36,6 +37,43 @@ pub struct TenantLabel {
     pub shard: u32,
     /// The tenant number.
     pub tenant: u32,
+}
+
+/// The labels of `tenant_info`, which maps a tenant's number to its name.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub struct TenantInfoLabel {
+    /// The shard that hosts the tenant.
+    pub shard: u32,
+    /// The tenant number.
+    pub tenant: u32,
+    /// The configured name of the tenant.
+    pub tenant_name: String,
+}
+
+/// A counter that earlier releases exported as a gauge. The gauge keeps its name, so that existing
+/// queries work.
+#[derive(Debug, Default)]
+pub struct CounterWithGaugeAlias(Counter, Gauge);
+
+impl CounterWithGaugeAlias {
+    fn register(registry: &mut Registry, name: &str, alias: &str, help: &str) -> Self {
+        let metric = Self::default();
+        registry.register(name, help, metric.0.clone());
+        registry.register(alias, deprecation_help(name), metric.1.clone());
+        metric
+    }
+
+    /// Sets the total since the node started.
+    pub fn set(&self, total: u64) {
+        raise_counter(&self.0, total);
+        self.1.set(gauge_value(total));
+    }
+}
+
+fn deprecation_help(counter: &str) -> String {
+    format!(
+        "Deprecated: use the counter `cordboard_node_{counter}_total`, which has the same value"
+    )
 }
 
 /// A family of per-tenant gauges.
@@ -68,6 +106,8 @@ pub struct QueueMetrics {
     ready: QueueGauges,
     answered: QueueGauges,
     abandoned: QueueGauges,
+    answered_total: Family<QueueLabel, Counter>,
+    abandoned_total: Family<QueueLabel, Counter>,
     longest_wait: QueueFloatGauges,
     service_level: QueueFloatGauges,
     speed_of_answer: QueueFloatGauges,
@@ -89,16 +129,21 @@ impl QueueMetrics {
             "Agents of the queue who are available to take a call (reported for at most 200 queues per shard)",
             &self.ready,
         );
-        family(
-            "queue_calls_answered",
-            "Calls answered since the queue was created (reported for at most 200 queues per shard)",
-            &self.answered,
-        );
-        family(
-            "queue_calls_abandoned",
-            "Calls abandoned since the queue was created (reported for at most 200 queues per shard)",
-            &self.abandoned,
-        );
+        for (outcome, counter, gauge) in [
+            ("answered", &self.answered_total, &self.answered),
+            ("abandoned", &self.abandoned_total, &self.abandoned),
+        ] {
+            let name = format!("queue_{outcome}_calls");
+            registry.register(
+                format!("queue_calls_{outcome}"),
+                deprecation_help(&name),
+                gauge.clone(),
+            );
+            let help = format!(
+                "Calls {outcome} since the queue was created (reported for at most 200 queues per shard)"
+            );
+            registry.register(name, help, counter.clone());
+        }
         let help =
             "Wait time of the oldest call in the queue (reported for at most 200 queues per shard)";
         registry.register_with_unit(
@@ -125,6 +170,8 @@ impl QueueMetrics {
         for family in [&self.waiting, &self.ready, &self.answered, &self.abandoned] {
             family.clear();
         }
+        self.answered_total.clear();
+        self.abandoned_total.clear();
         for family in [&self.longest_wait, &self.service_level, &self.speed_of_answer] {
             family.clear();
         }
@@ -140,6 +187,8 @@ impl QueueMetrics {
         set(&self.ready, queue.agents_ready.into());
         set(&self.answered, queue.calls_answered);
         set(&self.abandoned, queue.calls_abandoned);
+        raise_counter(&self.answered_total.get_or_create_owned(&label), queue.calls_answered);
+        raise_counter(&self.abandoned_total.get_or_create_owned(&label), queue.calls_abandoned);
         let set = |family: &QueueFloatGauges, value: f64| {
             family.get_or_create_owned(&label).set(value);
         };
@@ -176,12 +225,18 @@ pub struct NodeMetrics {
     pub calls_talking: TenantGauges,
     /// Agents who are ready for a call.
     pub agents_ready: TenantGauges,
+    /// The name of each tenant.
+    pub tenant_info: Family<TenantInfoLabel, Gauge>,
+    /// When the latest backup was taken, in Unix seconds.
+    pub last_backup: Gauge,
+    /// When the node's certificates expire.
+    pub certificates: CertificateMetrics,
     /// The per-queue gauges.
     pub queues: QueueMetrics,
     /// Flushes of the Raft log to disk.
-    pub log_flushes: Gauge<i64, AtomicI64>,
+    pub log_flushes: CounterWithGaugeAlias,
     /// Batches of Raft log entries written to disk.
-    pub log_batches: Gauge<i64, AtomicI64>,
+    pub log_batches: CounterWithGaugeAlias,
     /// CDRs and events that are waiting to be written to disk.
     pub records_buffered: Gauge<i64, AtomicI64>,
     /// The number of gaps in this node's stored CDRs and events that other nodes may be able to
@@ -203,13 +258,14 @@ pub struct NodeMetrics {
     /// The metrics about voicemail and report e-mails.
     pub emails: EmailMetrics,
     /// Connections refused because of an untrusted certificate or a connection limit.
-    pub connections_refused: Gauge<i64, AtomicI64>,
+    pub connections_refused: CounterWithGaugeAlias,
 }
 
 impl Default for NodeMetrics {
     fn default() -> Self {
         let mut all = Registry::default();
         all.register_collector(Box::new(telemetry::ProcessMetrics::start()));
+        let certificates = CertificateMetrics::register(&mut all);
         let registry = all.sub_registry_with_prefix("cordboard_node");
         resource_limits::register(registry);
         let build = Family::default();
@@ -254,6 +310,13 @@ impl Default for NodeMetrics {
             "agents_ready",
             "Number of the tenant's agents who are ready for a call, as seen by this node",
         );
+        let tenant_info = Family::default();
+        registry.register(
+            "tenant_info",
+            "Always 1. The `tenant_name` label gives the name of the tenant whose number is in the `tenant` label of \
+             other metrics",
+            tenant_info.clone(),
+        );
         let queues = QueueMetrics::default();
         queues.register(registry);
         let cluster = ClusterMetrics::default();
@@ -262,16 +325,34 @@ impl Default for NodeMetrics {
         lookups.register(registry);
         let mails = EmailMetrics::default();
         mails.register(registry);
+        let log_flushes = CounterWithGaugeAlias::register(
+            registry,
+            "raft_log_flushes",
+            "log_flushes",
+            "Flushes of the Raft log to disk",
+        );
+        let log_batches = CounterWithGaugeAlias::register(
+            registry,
+            "raft_log_batches",
+            "log_batches",
+            "Batches of Raft log entries written to disk",
+        );
+        let connections_refused = CounterWithGaugeAlias::register(
+            registry,
+            "grpc_connections_refused",
+            "connections_refused",
+            "gRPC connections refused because of an untrusted certificate, a TLS handshake timeout or a connection \
+             limit",
+        );
         let mut gauge = |name: &str, help: &str| {
             let gauge = Gauge::default();
             registry.register(name, help, gauge.clone());
             gauge
         };
-        let log_flushes =
-            gauge("log_flushes", "Flushes of the Raft log to disk since the node started");
-        let log_batches = gauge(
-            "log_batches",
-            "Batches of Raft log entries written to disk since the node started",
+        let last_backup = gauge(
+            "last_backup_timestamp_seconds",
+            "When the latest backup that `cordctl backup save` stored successfully was taken, in seconds since the \
+             Unix epoch, or 0 if none is known. Backups are recorded from cluster version 14",
         );
         let records_buffered = gauge(
             "records_buffered",
@@ -303,11 +384,6 @@ impl Default for NodeMetrics {
             ("disk_free", "Free space on the file system that holds `--dir`"),
         ]
         .map(|(name, help)| gauge(&format!("{name}_bytes"), help));
-        let connections_refused = gauge(
-            "connections_refused",
-            "gRPC connections refused since the node started, because of an untrusted certificate, a TLS handshake \
-             timeout or a connection limit",
-        );
         Self {
             registry: all,
             build,
@@ -318,6 +394,9 @@ impl Default for NodeMetrics {
             calls_waiting,
             calls_talking,
             agents_ready,
+            tenant_info,
+            last_backup,
+            certificates,
             queues,
             log_flushes,
             log_batches,
@@ -364,6 +443,9 @@ pub fn metrics_sample() -> String {
     for family in [&metrics.calls_waiting, &metrics.calls_talking, &metrics.agents_ready] {
         family.get_or_create_owned(&TenantLabel { shard: 1, tenant: 1 }).set(0);
     }
+    let tenant = TenantInfoLabel { shard: 1, tenant: 1, tenant_name: "main".to_owned() };
+    metrics.tenant_info.get_or_create_owned(&tenant).set(1);
+    metrics.certificates.set([("cluster", Some(0))]);
     let queue = QueueLabel { shard: 1, tenant: 1, queue: "support".to_owned() };
     // `QueueMetrics::set` omits the service level and the speed of answer for a queue without
     // calls. Create both gauges here, so that they appear in the generated documentation.
@@ -431,5 +513,35 @@ mod tests {
         metrics.queues.set(1, 1, queue("support"));
         let text = metrics.text();
         assert!(text.contains("support") && !text.contains("sales"), "{text}");
+    }
+
+    #[test]
+    fn totals_are_counters_and_keep_their_old_gauges() {
+        let metrics = NodeMetrics::default();
+        for total in [3, 5] {
+            metrics.log_flushes.set(total);
+            metrics.log_batches.set(total);
+            metrics.connections_refused.set(total);
+            let queue =
+                QueueInfo { calls_answered: total, calls_abandoned: total, ..Default::default() };
+            metrics.queues.set(1, 1, queue);
+        }
+        let text = metrics.text();
+        let queue = r#"{shard="1",tenant="1",queue=""}"#;
+        for (counter, gauge, labels) in [
+            ("raft_log_flushes", "log_flushes", ""),
+            ("raft_log_batches", "log_batches", ""),
+            ("grpc_connections_refused", "connections_refused", ""),
+            ("queue_answered_calls", "queue_calls_answered", queue),
+            ("queue_abandoned_calls", "queue_calls_abandoned", queue),
+        ] {
+            for line in [
+                format!("# TYPE cordboard_node_{counter} counter"),
+                format!("cordboard_node_{counter}_total{labels} 5"),
+                format!("cordboard_node_{gauge}{labels} 5"),
+            ] {
+                assert!(text.lines().any(|other| other == line), "{line} is missing from {text}");
+            }
+        }
     }
 }

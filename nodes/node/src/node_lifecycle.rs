@@ -185,6 +185,7 @@ pub async fn run(
             Arc::clone(&joined),
         ),
         dir: config.dir.clone(),
+        tls: config.trust.clone(),
     });
     let (mut tasks, mut rejections) =
         background_tasks::spawn(&config, &context, events, join_client, counters, flush_us, joined);

@@ -7,12 +7,14 @@ use prometheus_client::{
     registry::Registry,
 };
 use proto::v1::task::Kind;
+use telemetry::CertificateMetrics;
 
 /// All metrics of the worker process.
 pub(crate) struct WorkerMetrics {
     registry: Registry,
     pub(crate) nodes_connected: Gauge,
     pub(crate) tasks: TaskMetrics,
+    pub(crate) certificates: CertificateMetrics,
 }
 
 /// The number of started tasks by kind. Clones share the counters.
@@ -29,6 +31,7 @@ impl WorkerMetrics {
     pub(crate) fn new(id: &str) -> Self {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(telemetry::ProcessMetrics::start()));
+        let certificates = CertificateMetrics::register(&mut registry);
         let worker = registry.sub_registry_with_prefix("cordboard_worker");
         let build: Family<[(&'static str, String); 2], Gauge> = Family::default();
         let labels = [("id", id.to_owned()), ("version", env!("CARGO_PKG_VERSION").to_owned())];
@@ -39,7 +42,7 @@ impl WorkerMetrics {
         let help = "Number of nodes from which this worker accepts tasks";
         worker.register("nodes_connected", help, nodes_connected.clone());
         worker.register("tasks", "Tasks that this worker has started", tasks.0.clone());
-        Self { registry, nodes_connected, tasks }
+        Self { registry, nodes_connected, tasks, certificates }
     }
 
     /// Returns example metrics that contain every label value, for generating the documentation.

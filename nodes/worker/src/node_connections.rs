@@ -236,6 +236,7 @@ impl HealthEndpointSource for NodeConnections {
     async fn metrics(&self) -> Result<String, String> {
         let connected = i64::try_from(self.nodes_connected()).unwrap_or(i64::MAX);
         self.metrics.nodes_connected.set(connected);
+        self.metrics.certificates.set(self.tls.expiry_times());
         Ok(self.metrics.text())
     }
 

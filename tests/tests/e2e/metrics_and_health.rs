@@ -104,6 +104,10 @@ fn every_process_exposes_metrics_and_health() -> anyhow::Result<()> {
             ["4711", "5000", "SIPp"].iter().any(|secret| labels.contains(secret))
         };
         ensure!(!text.lines().any(has_personal_data), "{}: {text}", process.id);
+        for certificate in ["cluster", "cluster_ca"] {
+            let series = format!("_expiry_timestamp_seconds{{certificate=\"{certificate}\"}} ");
+            ensure!(text.contains(&series), "{}: {series} is missing from {text}", process.id);
+        }
         promtool(&text).with_context(|| process.id.clone())?;
         let (health_head, _) = get(process.http, "/health")?;
         let (ready_head, _) = get(process.http, "/ready")?;

@@ -12,15 +12,18 @@ use prometheus_client::{
 
 use proto::v1::command::Kind;
 use sip::StartLine;
+use telemetry::CertificateMetrics;
 
 use crate::{admission_control::AdmissionStats, shard_messages::ShardCommand, trunks::TrunkStatus};
 
 use super::call_tracing::CallTraceSampler;
 
+mod media_plane_metrics;
 mod media_quality_metrics;
 mod trunk_metrics;
 mod voice_bot_metrics;
 
+use media_plane_metrics::MediaPlaneMetrics;
 use media_quality_metrics::MediaQualityMetrics;
 use trunk_metrics::TrunkMetrics;
 pub(crate) use voice_bot_metrics::VoiceBotMetrics;
@@ -149,13 +152,15 @@ pub(crate) struct GatewayMetrics {
     media_quality: MediaQualityMetrics,
     pub(crate) bots: VoiceBotMetrics,
     admission: [Counter; AdmissionStats::NAMES.len()],
-    media: Family<Labels, Gauge<i64, AtomicI64>>,
+    media: MediaPlaneMetrics,
+    pub(crate) certificates: CertificateMetrics,
 }
 
 impl GatewayMetrics {
     pub(crate) fn new() -> Self {
         let mut all = Registry::default();
         all.register_collector(Box::new(telemetry::ProcessMetrics::start()));
+        let certificates = CertificateMetrics::register(&mut all);
         let registry = all.sub_registry_with_prefix("cordboard_gateway");
         let mut counter = |name: &str, help: &str| {
             let counter = Counter::default();
@@ -262,18 +267,10 @@ impl GatewayMetrics {
                     decision, after which the caller hears ringback or audio. The histogram buckets include \
                     exemplars that link to OpenTelemetry traces";
         registry.register_with_unit("call_setup", help, Unit::Seconds, setup.clone());
-        let media = Family::default();
+        let media = MediaPlaneMetrics::new(registry);
         let media_quality = MediaQualityMetrics::new(registry);
         let bots = VoiceBotMetrics::new(registry);
         let trunks = TrunkMetrics::new(registry);
-        let help = "RTP and media statistics, selected by the `count` label. The series with `count=open_legs` is the \
-                    current number of call legs with media; all other series of this metric are totals since startup. \
-                    The series with `count=strangers` counts RTP packets from unexpected source addresses. The series \
-                    with `count=signs_of_life` counts RTP keep-alive packets. The series with `count=early` counts \
-                    RTP packets for a call leg whose remote address is not known yet. The series with \
-                    `count=swallowed` counts RTP packets of a type that the receiving party does not support. The \
-                    series with `count=mix_cut` counts conference audio that was dropped after a burst of RTP packets";
-        registry.register("media", help, media.clone());
         Self {
             calls_offered,
             calls_refused,
@@ -367,6 +364,7 @@ impl GatewayMetrics {
                 &AdmissionStats::NAMES,
             ),
             media,
+            certificates,
             registry: all,
         }
     }
@@ -450,9 +448,9 @@ impl GatewayMetrics {
         self.sip_out[kind_index(start)].inc();
     }
 
-    /// Sets one media plane statistic to its current value.
-    pub(crate) fn media(&self, name: &'static str, value: u64) {
-        self.media.get_or_create(&[("count", name)]).set(i64::try_from(value).unwrap_or(i64::MAX));
+    /// Sets the media plane metrics to their current values.
+    pub(crate) fn media(&self, plane: &media::MediaPlane) {
+        self.media.set(plane.open_legs(), |counter| plane.count(counter));
     }
 
     /// Returns all metrics as OpenMetrics text.
@@ -487,10 +485,7 @@ pub fn metrics_sample() -> String {
         remote_jitter_ms: Some(0),
         ..media::QualityReport::default()
     });
-    metrics.media("open_legs", 0);
-    for count in media::MediaCounter::ALL {
-        metrics.media(count.name(), 0);
-    }
+    metrics.media.set(0, |_| 0);
     metrics.encode_text()
 }
 

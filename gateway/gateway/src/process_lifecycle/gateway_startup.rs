@@ -403,6 +403,8 @@ fn new_status(
         probe: SipListenerProbe::new(probe_settings, probe_targets(config, bound, tls)),
         trunks: Arc::default(),
         clock: MonotonicClock::start(),
+        cluster_tls: config.trust.clone(),
+        sip_tls: tls.cloned(),
         prompts_loaded: Arc::default(),
     })
 }

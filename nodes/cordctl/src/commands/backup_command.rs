@@ -10,13 +10,13 @@ use std::{
 use clap::Subcommand;
 use prost::Message as _;
 use proto::v1::{
-    BackupHeader, BackupPart, BackupPiece, SaveRequest, backup_client::BackupClient,
-    backup_piece::Kind,
+    BackupHeader, BackupPart, BackupPiece, ConfirmBackupRequest, SaveRequest,
+    backup_client::BackupClient, backup_piece::Kind,
 };
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 use tempfile::TempDir;
-use tonic::{Request, transport::Channel};
+use tonic::{Code, Request, Response, transport::Channel};
 
 use crate::{
     backup_store::BackupLocation,
@@ -113,16 +113,21 @@ pub(super) async fn run(
 ) -> Result<String, CliError> {
     match command {
         BackupCommand::Save { file, keep } => {
-            let Some(location) = BackupLocation::parse(&file)? else {
-                save(&file, &mut cluster()?).await?;
-                return show(&inspect(&file)?, output);
+            let location = BackupLocation::parse(&file)?;
+            let mut cluster = cluster()?;
+            let Some(location) = location else {
+                save(&file, &mut cluster).await?;
+                let view = inspect(&file)?;
+                confirm(view.at_ms, &mut cluster).await;
+                return show(&view, output);
             };
             let local_backup = LocalBackup::temporary()?;
-            save(&local_backup.path, &mut cluster()?).await?;
+            save(&local_backup.path, &mut cluster).await?;
             // Verify the backup first, so that a damaged one is never uploaded.
             let view = inspect(&local_backup.path)?;
             let name = location.upload(&local_backup.path, &view.cluster, keep).await?;
             eprintln!("backup saved as {name}");
+            confirm(view.at_ms, &mut cluster).await;
             show(&view, output)
         }
         BackupCommand::Inspect { file } => {
@@ -207,6 +212,28 @@ async fn save(file: &Path, cluster: &mut ClusterConnection) -> Result<(), CliErr
     let done = written.into_inner().map_err(|error| local(error.into_error()))?;
     done.sync_all().map_err(local)?;
     fs::rename(partial_path, file).map_err(local)
+}
+
+/// Tells the cluster that the backup taken at `at_ms` is stored. A failure is only a warning,
+/// because the backup is usable anyway.
+async fn confirm(at_ms: u64, cluster: &mut ClusterConnection) {
+    let rpc = async |channel: &mut Channel, request: Request<ConfirmBackupRequest>| {
+        match BackupClient::new(channel.clone()).confirm(request).await {
+            // An earlier release does not record backups. With mTLS, it denies unknown methods.
+            Err(status)
+                if [Code::Unimplemented, Code::PermissionDenied].contains(&status.code()) =>
+            {
+                Ok(Response::new(()))
+            }
+            reply => reply.map(|_| Response::new(())),
+        }
+    };
+    let request = ConfirmBackupRequest { at_ms };
+    if let Err(error) = cluster.send_to_service("backup save", request, rpc).await {
+        eprintln!(
+            "warning: the backup is saved, but the cluster's metrics do not show it: {error}"
+        );
+    }
 }
 
 async fn restore(file: &Path, cluster: &mut ClusterConnection) -> Result<(), CliError> {

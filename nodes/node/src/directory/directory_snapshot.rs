@@ -106,6 +106,10 @@ impl Directory {
             self.revoked_sessions.save(),
             self.desk_displays.save(),
             self.report_deliveries.save(),
+            DirectorySnapshot {
+                last_backup_ms: self.last_backup_ms,
+                ..DirectorySnapshot::default()
+            },
         ] {
             section.encode(&mut writer.bytes).expect("encoding into a Vec cannot fail");
         }
@@ -221,6 +225,7 @@ impl Directory {
             report_deliveries,
             sso,
             statistics_gaps: snapshot.statistics_gaps,
+            last_backup_ms: snapshot.last_backup_ms,
             at_ms: snapshot.at_ms,
         };
         directory.ensure_main_tenant();

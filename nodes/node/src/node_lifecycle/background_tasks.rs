@@ -198,7 +198,7 @@ async fn export_counters(
     records: RecordStore,
     metrics: Arc<NodeMetrics>,
 ) {
-    let value = |count: &AtomicU64| gauge_value(count.load(Ordering::Relaxed));
+    let value = |count: &AtomicU64| count.load(Ordering::Relaxed);
     loop {
         metrics.log_flushes.set(value(&counters.flushes));
         metrics.log_batches.set(value(&counters.batches));

@@ -11,10 +11,11 @@ use auth::wallboard_token;
 use cluster_version::Feature;
 use futures::Stream;
 use proto::v1::{
-    BackupEnd, BackupHeader, BackupPart, BackupPiece, DropTenant, FetchTenantRequest,
-    GetDocumentsRequest, InstallTenant, RestoreDirectory, RestoreReply, SaveRequest, SealTenant,
-    TenancyReply, TenancyRequest, TenantPiece, TenantRow, TenantStanding, TimeSpan,
-    backup_piece::Kind, backup_server, directory_entry, tenancy_request::Change,
+    BackupEnd, BackupHeader, BackupPart, BackupPiece, ConfirmBackupReply, ConfirmBackupRequest,
+    DropTenant, FetchTenantRequest, GetDocumentsRequest, InstallTenant, RestoreDirectory,
+    RestoreReply, SaveRequest, SealTenant, TenancyReply, TenancyRequest, TenantPiece, TenantRow,
+    TenantStanding, TimeSpan, backup_piece::Kind, backup_server, directory_entry,
+    tenancy_request::Change,
 };
 use sha2::{Digest as _, Sha256};
 use tokio::{sync::mpsc, time::sleep};
@@ -160,6 +161,21 @@ impl backup_server::Backup for BackupService {
             }
         });
         Ok(Response::new(Box::pin(ReceiverStream::new(receiver))))
+    }
+
+    async fn confirm(
+        &self,
+        request: Request<ConfirmBackupRequest>,
+    ) -> Result<Response<ConfirmBackupReply>, Status> {
+        let cluster_version = self.read_directory(Directory::cluster_version).await?;
+        if Feature::BackupStatus.is_enabled(cluster_version) {
+            let entry = directory_entry::Kind::ConfirmBackupMs(request.into_inner().at_ms);
+            let outcome = self.audio_store.shards.propose(entry, REQUEST_TIMEOUT).await;
+            outcome
+                .map_err(|error| unavailable_status(&error))?
+                .map_err(|rejection| rejection_status(&rejection))?;
+        }
+        Ok(Response::new(ConfirmBackupReply {}))
     }
 
     async fn restore(

@@ -245,7 +245,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 16] = [
     ),
     ("Download prompt", &["Sounds/Fetch"]),
     ("Set, list and remove secrets", &["Secrets/Set", "Secrets/List", "Secrets/Remove"]),
-    ("Back up and restore", &["Backup/Save", "Backup/Restore"]),
+    ("Back up and restore", &["Backup/Save", "Backup/Confirm", "Backup/Restore"]),
     ("Reset a user's SSO binding", &["Desk/ResetSso"]),
     ("Read the audit log", &["AuditTrail/List"]),
 ];
