@@ -245,7 +245,7 @@ fn read_wav(path: &Path, samples_left: u32) -> Result<Vec<i16>, MediaError> {
     File::open(path)
         .and_then(|file| file.take(FILE_BYTES_MAX).read_to_end(&mut bytes))
         .map_err(|source| unreadable(&source.to_string()))?;
-    let WavFile { format, data } =
+    let WavFile { format, data, appended } =
         WavFile::parse(&bytes).ok_or_else(|| unreadable("the header is missing or incomplete"))?;
     let WavFormat { rate, channels, bits, .. } = format;
     if (rate, channels, bits) != (SAMPLE_RATE_HZ, 1, 16) || !format.is_integer_pcm() {
@@ -256,6 +256,9 @@ fn read_wav(path: &Path, samples_left: u32) -> Result<Vec<i16>, MediaError> {
     }
     if bytes.len() as u64 == FILE_BYTES_MAX {
         return Err(too_long());
+    }
+    if !appended.is_empty() {
+        return Err(unreadable("it consists of several files; join them with sox instead of cat"));
     }
     let (samples, _) = data.ok_or_else(|| unreadable("the file is truncated"))?.as_chunks::<2>();
     match samples.len() as u32 {

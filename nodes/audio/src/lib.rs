@@ -2,10 +2,12 @@
 //! of files that are named by their SHA-256 hash. This crate contains no codecs.
 
 mod audio_clip;
+mod headerless_formats;
 mod local_audio_files;
 mod wav;
 
 pub use audio_clip::{AudioClip, SAMPLE_RATE_HZ};
+pub use headerless_formats::{add_missing_header, has_file_signature};
 pub use local_audio_files::{
     LocalAudioFiles, UNREFERENCED_GRACE_PERIOD, audio_hash, is_audio_hash,
 };

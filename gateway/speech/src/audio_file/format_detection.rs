@@ -1,56 +1,71 @@
 //! Detects a file's type from its first bytes.
 
-use super::AudioFileError;
+use oxideav_gsm::{GSM_BYTE_FRAME_LEN, GSM_BYTE_FRAME_MAGIC};
+
+use super::{AudioFileError, mp3_frames, wav};
+
+/// The start of a WebM or Matroska file.
+pub(super) const EBML_SIGNATURE: &[u8] = b"\x1A\x45\xDF\xA3";
+/// How many frames must start with GSM's four-bit signature for a file to count as GSM.
+const GSM_FRAMES_CHECKED: usize = 4;
 
 /// A supported audio file format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AudioFormat {
     Wav,
+    /// GSM 06.10 frames without a header.
+    Gsm,
+    Compressed(Container),
+}
+
+/// A file format that divides compressed audio into packets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Container {
     Mp3,
     Flac,
     Ogg,
+    /// MP4, including M4A.
+    Mp4,
+    /// WebM or Matroska.
+    WebM,
+}
+
+impl Container {
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Container::Mp3 => "MP3",
+            Container::Flac => "FLAC",
+            Container::Ogg => "Ogg",
+            Container::Mp4 => "MP4",
+            Container::WebM => "WebM",
+        }
+    }
 }
 
 impl AudioFormat {
-    pub(super) const fn name(self) -> &'static str {
-        match self {
-            AudioFormat::Wav => "WAV",
-            AudioFormat::Mp3 => "MP3",
-            AudioFormat::Flac => "FLAC",
-            AudioFormat::Ogg => "Ogg",
-        }
-    }
-
-    /// Detects the format of a file whose ID3 tags have been removed.
+    /// Detects the format of a file whose tags have been skipped.
     pub(super) fn detect(bytes: &[u8]) -> Option<AudioFormat> {
-        match bytes {
-            [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'A', b'V', b'E', ..] => {
-                Some(AudioFormat::Wav)
-            }
-            [b'f', b'L', b'a', b'C', ..] => Some(AudioFormat::Flac),
-            [b'O', b'g', b'g', b'S', ..] => Some(AudioFormat::Ogg),
-            // An MP3 frame header: the sync word, layer 3, and a valid bit rate and sample rate.
-            [0xFF, second, third, _, ..]
-                if second & 0xE6 == 0xE2 && third >> 4 != 15 && third & 12 != 12 =>
-            {
-                Some(AudioFormat::Mp3)
-            }
-            _ => None,
-        }
+        let container = match bytes {
+            _ if wav::is_wav(bytes) => return Some(AudioFormat::Wav),
+            [b'f', b'L', b'a', b'C', ..] => Container::Flac,
+            [b'O', b'g', b'g', b'S', ..] => Container::Ogg,
+            [_, _, _, _, b'f', b't', b'y', b'p', ..] => Container::Mp4,
+            _ if bytes.starts_with(EBML_SIGNATURE) => Container::WebM,
+            _ if mp3_frames::starts_with_frame(bytes) => Container::Mp3,
+            _ => return is_gsm(bytes).then_some(AudioFormat::Gsm),
+        };
+        Some(AudioFormat::Compressed(container))
     }
 }
 
-/// Skips leading ID3 tags and the zero padding after them.
-pub(super) fn without_tags(mut bytes: &[u8]) -> &[u8] {
-    while let [b'I', b'D', b'3', _, _, _, a, b, c, d, rest @ ..] = bytes {
-        let length = [a, b, c, d]
-            .into_iter()
-            .fold(0, |length, octet| length << 7 | usize::from(octet & 0x7F));
-        let rest = rest.get(length..).unwrap_or_default();
-        let zeros = rest.iter().take_while(|octet| **octet == 0).count();
-        bytes = &rest[zeros..];
-    }
-    bytes
+/// Returns true if the first frames start with GSM's signature. So does quiet A-law audio, in which
+/// far more of the other bytes do too.
+fn is_gsm(bytes: &[u8]) -> bool {
+    let has_signature = |octet: &u8| octet >> 4 == GSM_BYTE_FRAME_MAGIC;
+    bytes.get(..GSM_FRAMES_CHECKED * GSM_BYTE_FRAME_LEN).is_some_and(|start| {
+        start.iter().step_by(GSM_BYTE_FRAME_LEN).all(has_signature)
+            && start.iter().filter(|octet| has_signature(octet)).count() < start.len() / 3
+    })
 }
 
 /// Signatures of common files that are not audio, with their descriptions.
@@ -72,10 +87,16 @@ const NON_AUDIO_SIGNATURES: [(&[u8], &str); 14] = [
 ];
 
 /// Signatures of unsupported audio formats, with their descriptions.
-const UNSUPPORTED_SIGNATURES: [(&[u8], &str); 5] = [
+const UNSUPPORTED_SIGNATURES: [(&[u8], &str); 11] = [
     (b"#!AMR", "an AMR"),
     (b"\x30\x26\xB2\x75", "a WMA"),
-    (b"\x1A\x45\xDF\xA3", "a WebM"),
+    (b"\xFF\xF1", "a raw AAC"),
+    (b"\xFF\xF9", "a raw AAC"),
+    (b"caff", "a CAF"),
+    (b".snd", "a Sun AU"),
+    (b"RF64", "an RF64"),
+    (b"RIFX", "a big-endian WAV"),
+    (b"riff", "a Wave64"),
     (b"FORM", "an AIFF"),
     (b"RIFF", "a RIFF"),
 ];
@@ -86,9 +107,6 @@ fn match_signature(table: &[(&[u8], &'static str)], bytes: &[u8]) -> Option<&'st
 
 /// Returns the error that best describes a file in no supported format.
 pub(super) fn describe_unsupported(bytes: &[u8]) -> AudioFileError {
-    if bytes.get(4..8) == Some(b"ftyp") {
-        return AudioFileError::UnsupportedFormat("an M4A or MP4");
-    }
     if let Some(name) = match_signature(&UNSUPPORTED_SIGNATURES, bytes) {
         return AudioFileError::UnsupportedFormat(name);
     }
