@@ -8,6 +8,8 @@ import { w } from './i18n.js';
 
 /** The polling interval while audio is being generated. */
 const POLL_MS = 2000;
+/** The files that the file picker offers. Browsers do not know that Asterisk's formats are audio. */
+const AUDIO_FILE_TYPES = 'audio/*,.wav,.mp3,.flac,.ogg,.opus,.m4a,.webm,.gsm,.ulaw,.alaw,.g722,.sln,.sln16,.sln32,.sln48';
 
 /** Lists a prompt's audio by language, and polls for pending audio while the list is on the page. @param {string} name */
 export function promptAudio(name) {
@@ -32,7 +34,7 @@ export function promptAudio(name) {
  * @param {() => unknown} changed
  */
 export function recording(editor, changed) {
-  const file = el('input', { type: 'file', accept: 'audio/*,.wav,.mp3,.flac,.ogg', hidden: true });
+  const file = el('input', { type: 'file', accept: AUDIO_FILE_TYPES, hidden: true });
   const press = button(w.useRecording, () => file.click(), { icon: 'sound' });
   file.addEventListener('change', async () => {
     const [chosen] = file.files ?? [];
@@ -44,8 +46,9 @@ export function recording(editor, changed) {
     const before = editor.value;
     press.disabled = editor.readOnly = true;
     setText(press.lastElementChild ?? press, w.beingSent);
+    const extension = encodeURIComponent(chosen.name.split('.').pop() ?? '');
     /** @type {import('../types').SoundKept | undefined} */
-    const uploaded = await withErrorToast(() => rpc('Sounds/Keep', chosen), chosen.name);
+    const uploaded = await withErrorToast(() => rpc(`Sounds/Keep?extension=${extension}`, chosen), chosen.name);
     press.disabled = editor.readOnly = false;
     setText(press.lastElementChild ?? press, w.useRecording);
     if (!uploaded || editor.value !== before) return;

@@ -23,10 +23,12 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(600);
 /// Maximum number of chunks buffered between the browser and the node.
 const BUFFERED_CHUNKS_MAX: usize = 8;
 
-/// Streams the file to a node and returns the node's response.
+/// Streams the file to a node and returns the node's response. The URL's `query` may give the
+/// extension of the file's name, as in `extension=ulaw`.
 pub(crate) async fn upload(
     nodes: &NodeConnectionPool,
     grpc_request: &GrpcRequest,
+    query: &str,
     file: Body,
 ) -> Result<GrpcResponse, Status> {
     if file.size_hint().lower() > SOUND_FILE_BYTES_MAX as u64 {
@@ -38,7 +40,9 @@ pub(crate) async fn upload(
     let (sender, mut receiver) = mpsc::channel(BUFFERED_CHUNKS_MAX);
     let response = nodes
         .send_stream(grpc_request, stream::poll_fn(move |context| receiver.poll_recv(context)));
-    let both = async { tokio::try_join!(response, send_chunks(file, sender)) };
+    let extension = query.split('&').find_map(|parameter| parameter.strip_prefix("extension="));
+    let extension = extension.unwrap_or_default().to_owned();
+    let both = async { tokio::try_join!(response, send_chunks(file, extension, sender)) };
     let result = timeout(UPLOAD_TIMEOUT, both)
         .await
         .map_err(|_| Status::invalid_argument("the upload timed out"))?;
@@ -46,13 +50,18 @@ pub(crate) async fn upload(
 }
 
 /// Sends the file as protobuf chunks until it ends or the node stops reading.
-async fn send_chunks(file: Body, chunks: mpsc::Sender<Bytes>) -> Result<(), Status> {
+async fn send_chunks(
+    file: Body,
+    mut extension: String,
+    chunks: mpsc::Sender<Bytes>,
+) -> Result<(), Status> {
     let mut file = file.into_data_stream();
     while let Some(data) = file.next().await {
         let data = data
             .map_err(|_| Status::invalid_argument("the upload was interrupted; try again"))?
             .into();
-        if chunks.send(SoundPiece { data }.encode_to_vec().into()).await.is_err() {
+        let chunk = SoundPiece { data, extension: std::mem::take(&mut extension) };
+        if chunks.send(chunk.encode_to_vec().into()).await.is_err() {
             break;
         }
     }

@@ -114,7 +114,8 @@ async fn proxy(
         browser: Some(address),
     };
     let (mut grpc_response, cleared_cookie) = if is_upload {
-        (audio_upload::upload(&desk.nodes, &grpc_request, body).await?, None)
+        let query = parts.uri.query().unwrap_or_default();
+        (audio_upload::upload(&desk.nodes, &grpc_request, query, body).await?, None)
     } else {
         let (message, cleared_cookie) = login::prepare_request(
             desk,

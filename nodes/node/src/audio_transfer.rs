@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use audio::audio_hash;
-use futures::stream;
+use futures::{Stream, stream};
 use proto::v1::{FetchSoundRequest, SoundPiece, sounds_client::SoundsClient};
 use tokio::time::timeout;
 use tokio_stream::StreamExt as _;
-use tonic::{Code, Status, Streaming, transport::Channel};
+use tonic::{Code, Status, transport::Channel};
 
 /// Maximum size of a stored audio file in bytes, which is ten minutes of audio.
 pub(crate) const STORED_BYTES_MAX: usize = 600 * 8_000 * 2 + 1_024;
@@ -17,7 +17,7 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Reads a whole audio file of at most `bytes_max` bytes from a stream.
 pub(crate) async fn collect_chunks(
-    mut chunks: Streaming<SoundPiece>,
+    mut chunks: impl Stream<Item = Result<SoundPiece, Status>> + Unpin,
     bytes_max: usize,
 ) -> Result<Vec<u8>, Status> {
     let mut bytes = Vec::new();
@@ -35,7 +35,10 @@ pub(crate) async fn collect_chunks(
 
 /// Splits an audio file into the messages of a stream.
 pub(crate) fn split_chunks(bytes: &[u8]) -> Vec<SoundPiece> {
-    bytes.chunks(CHUNK_BYTES).map(|data| SoundPiece { data: data.to_vec() }).collect()
+    bytes
+        .chunks(CHUNK_BYTES)
+        .map(|data| SoundPiece { data: data.to_vec(), ..SoundPiece::default() })
+        .collect()
 }
 
 /// Fetches an audio file from another node. `None` means that the node answered and does not have

@@ -138,7 +138,32 @@ fn dtmf_digit_routes_caller_to_chosen_queue() -> anyhow::Result<()> {
         Duration::from_secs(40),
         |call| matches!(call.state, TestCallState::Ended(_)),
     );
-    ended.map(drop)
+    ended?;
+    check_prompt_commands(&cluster)
+}
+
+/// Checks that `cordctl prompt` creates a prompt from one of Asterisk's headerless files, lists its
+/// length and refuses a damaged file.
+fn check_prompt_commands(cluster: &DevCluster) -> anyhow::Result<()> {
+    let add = |file: &str, bytes: &[u8]| {
+        let path = cluster.dir().join(file);
+        fs::write(&path, bytes)?;
+        cluster.cordctl(&["prompt", "add", "jingle", &path.to_string_lossy()])
+    };
+    let added = add("jingle.ulaw", &test_tones::sine_second(HELLO_HZ, 8_000.0, G711Law::Mu))?;
+    ensure!(added.status.success(), "{}", String::from_utf8_lossy(&added.stderr));
+    cluster.query_until(&["prompt", "list"], |prompts| {
+        let mut prompts = prompts.as_array().into_iter().flatten();
+        prompts.any(|prompt| prompt["name"] == "jingle" && prompt["length_ms"] == 1_000)
+    })?;
+    let csv = cluster.cordctl(&["-o", "csv", "prompt", "list", "--sort-by", "name"])?;
+    ensure!(csv.status.success(), "{}", String::from_utf8_lossy(&csv.stderr));
+    ensure!(String::from_utf8_lossy(&csv.stdout).contains("\nhello,"));
+    let whole = fs::read(cluster.dir().join("centre/hello.wav"))?;
+    let refused = add("jingle.wav", &whole[..whole.len() / 2])?;
+    let error = String::from_utf8_lossy(&refused.stderr);
+    ensure!(!refused.status.success() && error.contains("is truncated"), "{error}");
+    Ok(())
 }
 
 #[test]

@@ -24,8 +24,12 @@ pub(super) async fn upload(
 ) -> Result<SoundKept, CliError> {
     let (name, bytes) =
         config_files::read_bytes(what, path, api_types::SOUND_FILE_BYTES_MAX as u64)?;
-    let chunks: Vec<SoundPiece> =
-        bytes.chunks(CHUNK_BYTES).map(|data| SoundPiece { data: data.to_vec() }).collect();
+    let mut extension = path.extension().unwrap_or_default().to_string_lossy().into_owned();
+    let chunks: Vec<SoundPiece> = bytes
+        .chunks(CHUNK_BYTES)
+        .map(|data| SoundPiece { data: data.to_vec(), extension: std::mem::take(&mut extension) })
+        .collect();
+    drop(bytes);
     let rpc = async |channel: &mut Channel, request: Request<Vec<SoundPiece>>| {
         SoundsClient::new(channel.clone()).keep(request.map(stream::iter)).await
     };

@@ -46,7 +46,9 @@ pub(crate) enum PromptCommand {
     Add {
         /// Prompt name, which IVR flows use to refer to the prompt.
         name: String,
-        /// Audio file in WAV, MP3, FLAC or Ogg format.
+        /// Audio file: WAV (PCM, G.711, G.722, ADPCM or GSM), MP3, M4A (AAC-LC or ALAC), FLAC, Ogg
+        /// or WebM (Vorbis or Opus), or one of Asterisk's .gsm, .ulaw, .alaw, .g722, .sln and .sln12
+        /// to .sln192.
         file: PathBuf,
         /// Language code of the recording, such as `de` for German. The prompt's audio in other
         /// languages stays unchanged.
@@ -150,7 +152,11 @@ async fn updated_prompt(
 ) -> Result<proto::v1::Document, CliError> {
     let rpc = async |admin: &mut AdminGrpcClient, request| admin.get_documents(request).await;
     let request = GetDocumentsRequest { kind: "Prompt".to_owned(), name: name.to_owned() };
-    let known = cluster.send("prompt add", request, rpc).await?.documents.pop();
+    let known = match cluster.send("prompt add", request, rpc).await {
+        Ok(mut reply) => reply.documents.pop(),
+        Err(CliError::NotFound { .. }) => None,
+        Err(error) => return Err(error),
+    };
     let mut document = known.unwrap_or_else(|| proto::v1::Document {
         kind: Some(document::Kind::Prompt(proto::v1::Prompt {
             name: name.to_owned(),

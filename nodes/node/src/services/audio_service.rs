@@ -4,12 +4,12 @@
 use std::{pin::Pin, sync::Arc, time::Duration};
 
 use auth::AuthenticatedUser;
-use futures::{Stream, stream};
+use futures::{Stream, StreamExt as _, stream};
 use proto::v1::{
-    FetchSoundRequest, ListPromptsReply, ListPromptsRequest, SoundKept, SoundPiece,
+    FetchSoundRequest, ListPromptsReply, ListPromptsRequest, PromptRow, SoundKept, SoundPiece,
     SpeakNameRequest, SpeechTask, TaskPriority, WorkerCapability, sounds_server, task,
 };
-use tokio::sync::Semaphore;
+use tokio::{sync::Semaphore, time::timeout};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{tenant_scope::TenantScope, voicemail_service::VoicemailService};
@@ -25,6 +25,10 @@ const DECODE_TIMEOUT: Duration = Duration::from_secs(300);
 /// Maximum number of concurrent text-to-speech requests for caller names. Further requests are
 /// queued until a slot is free or the requesting gateway times out.
 const CONCURRENT_NAMES_MAX: usize = 8;
+/// How long a listing of prompts waits for the durations of recordings that other nodes hold.
+const LENGTHS_TIMEOUT: Duration = Duration::from_secs(2);
+/// Maximum number of recordings whose duration a listing looks up concurrently.
+const CONCURRENT_LENGTHS_MAX: usize = 8;
 
 /// The implementation of the `Sounds` (audio) gRPC service.
 #[derive(Clone)]
@@ -43,7 +47,12 @@ impl sounds_server::Sounds for AudioService {
         &self,
         request: Request<Streaming<SoundPiece>>,
     ) -> Result<Response<SoundKept>, Status> {
-        let bytes = collect_chunks(request.into_inner(), api_types::SOUND_FILE_BYTES_MAX).await?;
+        let mut chunks = request.into_inner();
+        let first = chunks.message().await?.unwrap_or_default();
+        let extension = first.extension.clone();
+        let chunks = stream::iter([Ok(first)]).chain(chunks);
+        let mut bytes = collect_chunks(chunks, api_types::SOUND_FILE_BYTES_MAX).await?;
+        audio::add_missing_header(&mut bytes, &extension);
         let task = task::Kind::DecodeAudio(bytes.into());
         let decoded = self.dispatcher.run_for_audio(task, TaskPriority::Background, DECODE_TIMEOUT);
         let sound = decoded.await.map_err(|error| match error {
@@ -140,9 +149,10 @@ impl sounds_server::Sounds for AudioService {
             .queries()
             .read_local_directory(move |directory| directory.prompt_rows(&tenant))
             .await;
-        let prompts = rows.ok_or_else(|| {
+        let mut prompts = rows.ok_or_else(|| {
             Status::unavailable("this node has not loaded the cluster configuration yet; try again")
         })?;
+        self.add_recording_lengths(&mut prompts).await;
         Ok(Response::new(ListPromptsReply { prompts }))
     }
 }
@@ -153,6 +163,21 @@ impl AudioService {
             audio_store,
             dispatcher,
             name_permits: Arc::new(Semaphore::new(CONCURRENT_NAMES_MAX)),
+        }
+    }
+
+    /// Fills in the duration of uploaded recordings. The directory stores it only for TTS audio.
+    async fn add_recording_lengths(&self, prompts: &mut [PromptRow]) {
+        let lookups: Vec<_> =
+            prompts.iter_mut().map(|row| self.add_recording_length(row)).collect();
+        let lookups = stream::iter(lookups).buffer_unordered(CONCURRENT_LENGTHS_MAX).count();
+        // A duration that is not known in time is left out.
+        let _ = timeout(LENGTHS_TIMEOUT, lookups).await;
+    }
+
+    async fn add_recording_length(&self, row: &mut PromptRow) {
+        if row.length_ms == 0 && !row.sound.is_empty() {
+            row.length_ms = self.audio_store.length_ms(&row.sound).await.unwrap_or_default();
         }
     }
 

@@ -301,8 +301,9 @@ pub(super) fn centre(page: &mut ConfigReferencePage, kind: DocumentKind) {
 pub(super) fn prompt(page: &mut ConfigReferencePage, kind: DocumentKind) {
     let by_language =
         |value: &str| format!("{value}; or one per language, as in `{{ en: ..., de: ... }}`");
-    let file = "The path of a WAV, MP3, FLAC or Ogg recording, relative to the YAML file. `cordctl apply` uploads the \
-                recording, and replaces the `file` field with a `sound` field that holds the recording's hash.";
+    let file = "The path of a recording in a [supported format](ivr.md#prompts), relative to the YAML file. `cordctl \
+                apply` uploads the recording, and replaces the `file` field with a `sound` field that \
+                holds the recording's hash.";
     page.kind(
         kind,
         &[
