@@ -64,7 +64,9 @@ impl LocalAudioFiles {
     pub fn write(&self, bytes: &[u8]) -> io::Result<String> {
         let sound = audio_hash(bytes);
         let path = self.folder.join(&sound);
-        if path.is_file() {
+        // Storing a file again restarts its grace period, because a new reference is about to be
+        // committed.
+        if File::open(&path).and_then(|file| file.set_modified(SystemTime::now())).is_ok() {
             return Ok(sound);
         }
         let mut number = [0; 8];
@@ -150,5 +152,23 @@ mod tests {
         let other = audio_files.write(b"other").expect("the write succeeds");
         audio_files.remove_unreferenced(&BTreeSet::new());
         assert!(audio_files.has(&other), "a new unreferenced file is kept during the grace period");
+    }
+
+    #[test]
+    fn storing_audio_again_restarts_its_grace_period() {
+        let dir = tempfile::tempdir().expect("a temporary directory can be created");
+        let audio_files = LocalAudioFiles::open(dir.path()).expect("the audio store opens");
+        let [again, once] = [&b"again"[..], b"once"].map(|bytes| {
+            let name = audio_files.write(bytes).expect("the write succeeds");
+            File::open(dir.path().join(FOLDER).join(&name))
+                .and_then(|file| {
+                    file.set_modified(SystemTime::now() - 2 * UNREFERENCED_GRACE_PERIOD)
+                })
+                .expect("the modification time can be set");
+            name
+        });
+        audio_files.write(b"again").expect("the write succeeds");
+        audio_files.remove_unreferenced(&BTreeSet::new());
+        assert!(audio_files.has(&again) && !audio_files.has(&once));
     }
 }
