@@ -432,9 +432,12 @@ fn otlp_arguments(args: &DevArgs) -> Vec<String> {
 }
 
 /// Returns true for an environment variable that children must not inherit, because their command
-/// lines set the same options.
+/// lines set the same options, or because it could connect them to a production system. The log
+/// filter and the TTS engine are inherited.
 fn is_not_inherited(name: &OsStr) -> bool {
-    name.to_str().is_some_and(|name| name.starts_with("CORDBOARD_") && name != "CORDBOARD_LOG")
+    name.to_str().and_then(|name| name.strip_prefix("CORDBOARD_")).is_some_and(|setting| {
+        setting != "LOG" && !setting.starts_with("TTS_") && !setting.starts_with("SPEECH_")
+    })
 }
 
 /// Starts a child process in its own process group, so that it does not receive Ctrl-C from the
@@ -500,12 +503,13 @@ mod tests {
     }
 
     #[test]
-    fn children_do_not_inherit_flag_variables() {
+    fn children_inherit_only_the_tts_flag_variables() {
         let command = Args::command();
         let flags = ["node", "gateway", "desk", "worker"]
             .map(|role| command.find_subcommand(role).expect("the subcommand exists"));
         for flag in flags.iter().flat_map(|role| role.get_arguments()) {
-            assert!(flag.get_env().is_some_and(is_not_inherited), "{flag}");
+            let is_tts = flag.get_long().is_some_and(|name| name.starts_with("tts-"));
+            assert_eq!(flag.get_env().map(is_not_inherited), Some(!is_tts), "{flag}");
         }
         assert!(
             !is_not_inherited(OsStr::new("CORDBOARD_LOG")) && !is_not_inherited(OsStr::new("HOME"))
