@@ -190,6 +190,8 @@ pub(crate) struct LegReconciler {
     unconfirmed_ends: HashMap<MediaLegId, LegEndReport>,
     /// Voicemail recordings in progress.
     recordings: HashMap<MediaLegId, ActiveVoicemailRecording>,
+    /// The downloads of the legs that play voicemail.
+    voicemail_downloads: HashMap<MediaLegId, voicemail::VoicemailDownloads>,
     /// Voice bot sessions by leg.
     bots: HashMap<MediaLegId, AttachedVoiceBot>,
     /// Time of the latest event in Unix milliseconds.
@@ -243,6 +245,7 @@ impl LegReconciler {
             queued_ends: VecDeque::new(),
             unconfirmed_ends: HashMap::new(),
             recordings: HashMap::new(),
+            voicemail_downloads: HashMap::new(),
             bots: HashMap::new(),
             now_ms: 0,
             gateways: Arc::default(),
@@ -478,6 +481,7 @@ impl LegReconciler {
         self.pending_invites.remove(&key);
         self.webrtc_deadlines.remove(key);
         self.recordings.remove(&key);
+        self.voicemail_downloads.remove(&key);
         if let Some(leg) = self.legs.remove(&key) {
             if leg.port.is_some() {
                 self.media.close(key);

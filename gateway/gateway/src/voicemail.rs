@@ -1,7 +1,10 @@
 //! Streams voicemail recordings to the nodes while the caller speaks, and fetches voicemails for
 //! playback. It never blocks a SIP worker or a media thread.
 
+mod speech_detector;
+
 use std::{
+    ops::Range,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
@@ -18,6 +21,7 @@ use tokio::{
     time::{Instant, sleep, timeout, timeout_at},
 };
 
+use self::speech_detector::SpeechDetector;
 use crate::{
     audio_download::download_audio,
     cluster_config::SharedDirectory,
@@ -36,10 +40,8 @@ const BYTES_PER_MS: usize = 16;
 /// Milliseconds of voicemail audio per uploaded chunk. If the gateway crashes during a recording,
 /// at most this much audio is lost.
 const UPLOAD_CHUNK_MS: usize = 500;
-/// Mean amplitude above which audio counts as speech instead of line noise.
-const SPEECH_LEVEL: u64 = 150;
-/// Silence that is retained after the last speech, in milliseconds.
-const TRAILING_SILENCE_MS: usize = 300;
+/// Audio that is retained before the first and after the last speech, in samples (300 ms).
+const MARGIN_SAMPLES: usize = 300 * BYTES_PER_MS / 2;
 /// Time that the nodes have to store a recording after it has ended.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(20);
 /// Delay before an upload is retried on the next node.
@@ -126,11 +128,10 @@ impl VoicemailRecorder {
                     break;
                 }
             }
-            // If no node returned the voicemail, cache empty audio for it, so that it plays as
-            // silence.
-            recorder
-                .prompts
-                .cache_voicemail(&audio_id, found.as_ref().map_or(&[], speech::AudioClip::samples));
+            match found {
+                Some(audio) => recorder.prompts.cache_voicemail(&audio_id, audio.samples()),
+                None => tracing::warn!("cannot play a voicemail: no node returned its audio"),
+            }
             recorder.router.send(worker, SipWorkerMessage::VoicemailFetched(key));
         });
     }
@@ -153,18 +154,13 @@ impl VoicemailRecorder {
         let (reason, stored) =
             tokio::join!(listen, self.upload_two_copies(&input, &buffer, &audio_added));
         let buffer = buffer.lock().unwrap_or_else(PoisonError::into_inner);
-        let length_ms = (buffer.speech_end / BYTES_PER_MS) as u64;
         let Some(stored) = stored else {
-            let reason = if buffer.speech_end == 0 { reason } else { RecordingEnd::Failed };
+            let reason = if buffer.retained().is_empty() { reason } else { RecordingEnd::Failed };
             return EndRecording { why: reason.into(), ..end_template };
         };
-        let samples: Vec<i16> = buffer
-            .trimmed()
-            .as_chunks()
-            .0
-            .iter()
-            .map(|octets| i16::from_le_bytes(*octets))
-            .collect();
+        let length_ms = buffer.length_ms();
+        let retained = &buffer.bytes.as_chunks::<2>().0[buffer.retained()];
+        let samples: Vec<i16> = retained.iter().map(|octets| i16::from_le_bytes(*octets)).collect();
         self.prompts.cache_voicemail(&stored.sound, &samples);
         EndRecording { sound: stored.sound, length_ms, why: reason.into(), ..end_template }
     }
@@ -271,8 +267,7 @@ type VoicemailUploadSlot<'a> = (usize, &'a Mutex<[String; 2]>);
 #[derive(Default)]
 struct VoicemailAudioBuffer {
     bytes: Vec<u8>,
-    /// Length in bytes of the recorded audio up to the end of the last chunk that contained speech.
-    speech_end: usize,
+    detector: SpeechDetector,
     ended: Option<Instant>,
 }
 
@@ -281,22 +276,21 @@ impl VoicemailAudioBuffer {
     /// the recording's total length in bytes.
     fn append(&mut self, samples: &[i16]) -> (bool, usize) {
         self.bytes.extend(samples.iter().flat_map(|sample| sample.to_le_bytes()));
-        let level: u64 = samples.iter().map(|sample| u64::from(sample.unsigned_abs())).sum();
-        let has_speech = level > SPEECH_LEVEL * samples.len() as u64;
-        if has_speech {
-            self.speech_end = self.bytes.len();
-        }
-        (has_speech, self.bytes.len())
+        (self.detector.push(samples), self.bytes.len())
     }
 
-    /// Returns the audio without its trailing silence.
-    fn trimmed(&self) -> &[u8] {
-        match self.speech_end {
-            0 => &[],
-            speech_end => {
-                &self.bytes[..self.bytes.len().min(speech_end + TRAILING_SILENCE_MS * BYTES_PER_MS)]
-            }
-        }
+    /// Returns the range of samples to store, which is empty if the caller has not spoken.
+    fn retained(&self) -> Range<usize> {
+        self.detector.speech().map_or(0..0, |speech| {
+            let end = (speech.end + MARGIN_SAMPLES).min(self.bytes.len() / 2);
+            speech.start.saturating_sub(MARGIN_SAMPLES)..end
+        })
+    }
+
+    /// Returns the duration from the start of the stored audio to the end of the last speech.
+    fn length_ms(&self) -> u64 {
+        let end = self.detector.speech().map_or(0, |speech| speech.end);
+        ((end - self.retained().start) * 2 / BYTES_PER_MS) as u64
     }
 }
 
@@ -346,7 +340,7 @@ async fn upload_deadline(buffer: &SharedVoicemailAudio, mut audio_added: watch::
 }
 
 /// Returns the gRPC request stream that uploads a voicemail while it is being recorded. It sends a
-/// header, then the audio chunks, and finally the length of the audio without its trailing silence.
+/// header, then the audio chunks, and finally the range of the audio that contains speech.
 fn upload_stream(
     first: RecordedPiece,
     buffer: SharedVoicemailAudio,
@@ -364,11 +358,12 @@ fn upload_stream(
                 let left = &buffer.bytes[sent..];
                 match buffer.ended {
                     Some(_) if left.len() <= UPLOAD_CHUNK_MS * BYTES_PER_MS => {
-                        let stored = (buffer.trimmed().len() / 2) as u64;
+                        let retained = buffer.retained();
                         let last = RecordedPiece {
                             samples: left.to_vec(),
                             last: true,
-                            kept: stored,
+                            kept: retained.end as u64,
+                            skipped: retained.start as u64,
                             ..Default::default()
                         };
                         (Some(last), None)
@@ -398,7 +393,7 @@ mod tests {
     use super::*;
 
     /// Runs a voicemail recording with `input` as the caller's audio. Returns why the recording
-    /// ended, the uploaded bytes, and the number of samples left after trimming trailing silence.
+    /// ended, the uploaded bytes, and the number of samples left after trimming silence.
     async fn record_chunks(input: Vec<Vec<i16>>, hangs_up: bool) -> (RecordingEnd, Vec<u8>, u64) {
         let (to, from) = mpsc::channel(1_000);
         let (buffer, audio_added) = (SharedVoicemailAudio::default(), watch::channel(()).0);
@@ -413,7 +408,11 @@ mod tests {
         drop(keep);
         let last = sent.last().expect("the upload stream has a last chunk");
         assert!(last.last && sent[0].samples.is_empty());
-        (reason, sent.iter().flat_map(|chunk| chunk.samples.clone()).collect(), last.kept)
+        (
+            reason,
+            sent.iter().flat_map(|chunk| chunk.samples.clone()).collect(),
+            last.kept - last.skipped,
+        )
     }
 
     #[tokio::test(start_paused = true)]
@@ -428,8 +427,11 @@ mod tests {
         );
         let (reason, sent, stored) = record_chunks(vec![loud.clone(); 200], false).await;
         assert_eq!((reason, sent.len(), stored), (RecordingEnd::Full, 150 * 320, 150 * 160));
-        let (reason, _, stored) = record_chunks(vec![loud; 60], true).await;
+        let (reason, _, stored) = record_chunks(vec![loud.clone(); 60], true).await;
         assert_eq!((reason, stored), (RecordingEnd::Ordered, 60 * 160));
+        let (_, _, stored) =
+            record_chunks([vec![quiet.clone(); 45], vec![loud; 60]].concat(), true).await;
+        assert_eq!(stored, (15 + 60) * 160, "a long leading silence is removed");
         let (reason, _, stored) = record_chunks(vec![Vec::new(), quiet], false).await;
         assert_eq!(
             (reason, stored),

@@ -238,15 +238,13 @@ impl LegReconciler {
             Some(DesiredLegState::Hear(sources, leg_announcement)) => {
                 if self.ensure_answered(now_ms, key) {
                     self.apply_audio_sources(key, &sources);
-                    if let Some(leg_announcement) =
-                        leg_announcement.as_ref().filter(|leg_announcement| {
-                            !self.fetch_missing_voicemail(key, &leg_announcement.parts)
-                        })
+                    if let Some(leg_announcement) = &leg_announcement
+                        && let Some(parts) = self.playable_parts(key, leg_announcement)
                     {
                         self.media.announce(
                             key,
                             leg_announcement.number,
-                            &leg_announcement.parts,
+                            &parts,
                             leg_announcement.report_end,
                         );
                     }

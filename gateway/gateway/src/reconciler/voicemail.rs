@@ -1,11 +1,13 @@
 //! Starts and stops voicemail recordings as the cluster instructs, and fetches voicemails for
 //! playback.
 
+use std::borrow::Cow;
+
 use media::MediaLegId;
 use proto::v1::{self, command::Kind};
 use tokio::sync::mpsc;
 
-use super::LegReconciler;
+use super::{LegReconciler, call_leg::LegAnnouncement};
 use crate::{
     shard_messages::CommandUrgency,
     voicemail::{AUDIO_QUEUE_MAX, VoicemailRecordingRequest},
@@ -16,6 +18,32 @@ use crate::{
 pub(super) struct ActiveVoicemailRecording {
     number: u32,
     sender: media::RecordedAudioSender,
+}
+
+/// The voicemail downloads of one leg. Each is attempted once per announcement, so a failure
+/// neither loops nor affects a later playback.
+#[derive(Default)]
+pub(super) struct VoicemailDownloads {
+    /// The number of the announcement that `attempted` belongs to.
+    announcement: u32,
+    /// The IDs of the audio files whose download has been started.
+    attempted: Vec<String>,
+    in_progress: usize,
+}
+
+impl VoicemailDownloads {
+    /// Returns true, and counts the download as started, unless it has been attempted already.
+    fn start(&mut self, announcement: u32, audio_id: &str) -> bool {
+        if std::mem::replace(&mut self.announcement, announcement) != announcement {
+            self.attempted.clear();
+        }
+        let is_new = !self.attempted.iter().any(|attempted| attempted == audio_id);
+        if is_new {
+            self.attempted.push(audio_id.to_owned());
+            self.in_progress += 1;
+        }
+        is_new
+    }
 }
 
 impl LegReconciler {
@@ -71,16 +99,47 @@ impl LegReconciler {
         self.submit(tenant, Kind::EndRecording(end), CommandUrgency::Urgent, None);
     }
 
-    /// Resumes a leg's announcement after its voicemail audio has been fetched.
+    /// Resumes a leg's announcement after a voicemail download has succeeded or failed.
     pub(crate) fn on_voicemail_fetched(&mut self, now_ms: u64, key: MediaLegId) {
+        if let Some(downloads) = self.voicemail_downloads.get_mut(&key) {
+            downloads.in_progress = downloads.in_progress.saturating_sub(1);
+        }
         self.reconcile(now_ms, key);
         self.process_effects(now_ms);
     }
 
-    /// Starts downloading the first voicemail that an announcement needs and that is not cached
-    /// yet. `parts` lists what the announcement plays. Returns true if a download was requested.
-    pub(super) fn fetch_missing_voicemail(&mut self, key: MediaLegId, parts: &[String]) -> bool {
-        let missing = parts.iter().find_map(|part| self.config.prompts.missing_voicemail(part));
-        missing.map(|audio_id| self.io.fetch_voicemail(key, audio_id.to_owned())).is_some()
+    /// Returns the parts of an announcement to play, or `None` while its voicemails are being
+    /// downloaded. The error tone replaces a voicemail that is unavailable, so that the listener
+    /// does not take it for an empty one.
+    pub(super) fn playable_parts<'a>(
+        &mut self,
+        key: MediaLegId,
+        announcement: &'a LegAnnouncement,
+    ) -> Option<Cow<'a, [String]>> {
+        let mut parts = Cow::from(&announcement.parts[..]);
+        let mut is_waiting = false;
+        for (index, part) in announcement.parts.iter().enumerate() {
+            let Some(audio_id) = self.config.prompts.missing_voicemail(part) else { continue };
+            let downloads = self.voicemail_downloads.entry(key).or_default();
+            if downloads.start(announcement.number, audio_id) {
+                self.io.fetch_voicemail(key, audio_id.to_owned());
+            }
+            is_waiting = downloads.in_progress > 0;
+            media::ERROR_TONE.clone_into(&mut parts.to_mut()[index]);
+        }
+        (!is_waiting).then_some(parts)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn download_is_attempted_once_per_announcement() {
+        let mut downloads = VoicemailDownloads::default();
+        let attempts = [(1, "a"), (1, "b"), (1, "a"), (2, "a")];
+        let started = attempts.map(|(number, audio_id)| downloads.start(number, audio_id));
+        assert_eq!((started, downloads.in_progress), ([true, true, false, true], 3));
     }
 }

@@ -50,7 +50,7 @@ impl MediaEventLoop {
     pub(super) fn distribute(&mut self, now_ms: u64, index: u32, received: ReceivedPacket<'_>) {
         self.decoded.lengths = [None; 2];
         if let ReceivedPacket::Audio { header, codec, payload } = received {
-            self.record(index, header, codec, payload);
+            self.record(now_ms, index, header, codec, payload);
         }
         let mut number = 0;
         while let Some(subscriber) = self.leg_table.subscriber(index, number) {
@@ -96,7 +96,7 @@ impl MediaEventLoop {
     }
 
     /// Passes received audio to the leg's recorder, if there is one.
-    fn record(&mut self, index: u32, header: RtpHeader, codec: Codec, payload: &[u8]) {
+    fn record(&mut self, now_ms: u64, index: u32, header: RtpHeader, codec: Codec, payload: &[u8]) {
         let Some(leg) = self.leg_table.get_mut(index).map(|open_leg| &mut open_leg.leg) else {
             return;
         };
@@ -108,7 +108,7 @@ impl MediaEventLoop {
             return self.count(MediaCounter::NotTranscoded);
         };
         let is_recording =
-            leg.recorder.as_mut().is_some_and(|to| to.record_packet(header, samples));
+            leg.recorder.as_mut().is_some_and(|to| to.record_packet(now_ms, header, samples));
         if !is_recording {
             leg.recorder = None;
         }

@@ -243,7 +243,7 @@ impl VoicemailService {
         mut incoming: Streaming<RecordedPiece>,
     ) -> Result<SoundKept, Status> {
         let mut bytes: Vec<u8> = Vec::new();
-        let final_length = loop {
+        let retained = loop {
             let Some(Ok(chunk)) = incoming.next().await else { break None };
             bytes.extend_from_slice(&chunk.samples);
             if bytes.len() > SAMPLES_MAX * 2 {
@@ -252,19 +252,23 @@ impl VoicemailService {
                 ));
             }
             if chunk.last {
-                break Some(usize::try_from(chunk.kept).unwrap_or(usize::MAX));
+                let count = |samples: u64| usize::try_from(samples).unwrap_or(usize::MAX);
+                break Some(count(chunk.skipped)..count(chunk.kept));
             }
         };
         let mut samples: Vec<i16> =
             bytes.as_chunks().0.iter().map(|octets| i16::from_le_bytes(*octets)).collect();
-        samples.truncate(final_length.unwrap_or(usize::MAX));
+        if let Some(retained) = &retained {
+            samples.truncate(retained.end);
+            samples.drain(..retained.start.min(samples.len()));
+        }
         if samples.is_empty() {
             return Ok(SoundKept::default());
         }
         let length_ms = samples.len() as u64 * 1_000 / u64::from(audio::SAMPLE_RATE_HZ);
         let file = audio::encode_wav(&AudioClip::from(samples));
         let audio_hash = self.audio_store.save(file).await.map_err(Status::unavailable)?;
-        if final_length.is_none() {
+        if retained.is_none() {
             let end = EndRecording {
                 sound: audio_hash,
                 length_ms,
