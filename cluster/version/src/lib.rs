@@ -156,6 +156,8 @@ features! {
     /// Sensitive DTMF input, such as a PIN, is replaced with placeholders before it is written to
     /// the Raft log.
     SecretDigits = 14,
+    /// An IVR step takes its fallback if it would read aloud a value that is invalid or ambiguous.
+    StrictSpokenValues = 14,
     /// A call keeps using the version of the IVR flow that it entered, even if the flow is changed.
     PinnedFlowVersions = 14,
     /// The caller is told that their voicemail was saved only if at least part of the recording has

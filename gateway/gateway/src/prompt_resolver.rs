@@ -10,7 +10,10 @@ use std::{
 };
 
 use media::MediaPlane;
-use speech::{Language, builtin_voice, spoken_values, spoken_values::SpokenValue};
+use speech::{
+    Language, builtin_voice,
+    spoken_values::{self, Locale, SpokenValue},
+};
 
 use crate::{caller_name_tts::CallerNameTts, cluster_config::ClusterConfigView};
 
@@ -45,9 +48,7 @@ impl PromptResolver {
         let name = format!("{VOICEMAIL_PREFIX}{audio_id}");
         if !self.media.put_prompt(&name, samples) {
             tracing::error!("cannot play a voicemail: the gateway's audio cache is full");
-            // Store empty audio in place of the voicemail that did not fit. Otherwise it would
-            // count as missing and be downloaded again and again.
-            self.media.put_prompt(&name, &[]);
+            return;
         }
         let mut voicemails = self.voicemails.lock().unwrap_or_else(PoisonError::into_inner);
         voicemails.retain(|resolved| *resolved != name);
@@ -98,14 +99,24 @@ impl PromptResolver {
             if let Some(name) = part.strip_prefix(CALLER_NAME_PREFIX) {
                 resolved.push(self.caller_names.prompt_name(name, tag));
             } else if let Some(input) = part.strip_prefix('=') {
-                resolved.extend(self.resolve_value(&parse_value(input), voice_language));
+                let (format, text) = input.split_once(':').unwrap_or(("digits", input));
+                // The shard has usually checked the value already. It cannot check secret DTMF
+                // digits, and checks nothing before cluster version 14.
+                let locale = Locale::of_languages([tenant_language, tag]);
+                match SpokenValue::parse(format, text, &locale) {
+                    Ok(value) => resolved.extend(self.resolve_value(&value, voice_language)),
+                    Err(error) => {
+                        tracing::warn!(tenant, %error, "cannot read a value aloud; leaving it out");
+                    }
+                }
             } else if let Some(audio_id) = part.strip_prefix('@') {
                 resolved.push(format!("{VOICEMAIL_PREFIX}{audio_id}"));
             } else if let Some(number) = part.strip_prefix('#') {
                 // Recordings of numbers in the `--prompts` directory take precedence over the
-                // built-in voice.
+                // built-in voice, but only if they cover the whole number.
+                let has_digit = |digit: char| self.media.has_prompt(&format!("digit-{digit}"));
                 let has_own = self.media.has_prompt(&format!("number-{number}"))
-                    || self.media.has_prompt("digit-0");
+                    || (self.media.has_prompt("digit-0") && number.chars().all(has_digit));
                 match number.parse() {
                     Ok(number) if !has_own => resolved
                         .extend(self.resolve_value(&SpokenValue::Number(number), voice_language)),
@@ -146,11 +157,16 @@ impl PromptResolver {
             .unwrap_or_else(|| prompt.to_owned())
     }
 
+    /// Returns the clips that speak a value. If any of them is unavailable, it returns none,
+    /// because the rest would be a different value.
     fn resolve_value(&self, value: &SpokenValue, language: Language) -> Vec<String> {
-        spoken_values::to_clip_names(value, language)
-            .iter()
-            .filter_map(|clip| self.builtin_clip(language, clip))
-            .collect()
+        let names = spoken_values::to_clip_names(value, language);
+        let clips: Option<Vec<String>> =
+            names.iter().map(|clip| self.builtin_clip(language, clip)).collect();
+        clips.unwrap_or_else(|| {
+            tracing::error!("cannot read a value aloud: the gateway's audio cache is full");
+            Vec::new()
+        })
     }
 
     /// Returns the audio cache key of one of the built-in voice's recordings, and loads the
@@ -163,81 +179,37 @@ impl PromptResolver {
     }
 }
 
-/// Parses a value that an announcement should speak, written as `kind:value`. Examples are
-/// `money:12.50 EUR`, `time:17:30` and `date:2027-01-31`. An invalid value is read out character by
-/// character.
-fn parse_value(input: &str) -> SpokenValue {
-    let (kind, text) = input.split_once(':').unwrap_or(("digits", input));
-    let text = text.trim();
-    let resolved = match kind {
-        "number" => text.parse().ok().map(SpokenValue::Number),
-        "minutes" => text.parse().ok().map(SpokenValue::Minutes),
-        "time" => text.split_once(':').and_then(|(hour, minute)| {
-            Some(SpokenValue::Time {
-                hour: hour.parse().ok()?,
-                minute: minute.get(..2)?.parse().ok()?,
-            })
-        }),
-        "date" => parse_date(text),
-        "money" => parse_money(text),
-        _ => None,
-    };
-    resolved.unwrap_or_else(|| SpokenValue::Digits(text.to_owned()))
-}
-
-fn parse_date(text: &str) -> Option<SpokenValue> {
-    let mut parts = text.split(['-', 'T', ' ']);
-    let (year, month, day) =
-        (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-    Some(SpokenValue::Date { year: Some(year), month, day })
-}
-
-/// Parses an amount such as `12.50 EUR`, `12,5` or `-3 USD`.
-fn parse_money(text: &str) -> Option<SpokenValue> {
-    let (amount, currency) = text.split_once(' ').unwrap_or((text, "EUR"));
-    let (whole, part) = amount.split_once(['.', ',']).unwrap_or((amount, "0"));
-    let cents: i64 = format!("{part:0<2}").get(..2)?.parse().ok()?;
-    let units: i64 = whole.parse::<i64>().ok()?.checked_mul(100)?;
-    let minor = if whole.starts_with('-') {
-        units.checked_sub(cents)?
-    } else {
-        units.checked_add(cents)?
-    };
-    Some(SpokenValue::Money { minor, currency: currency.trim().to_owned() })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn flow_values_are_parsed_by_type() {
-        let money = |minor, currency: &str| SpokenValue::Money { minor, currency: currency.into() };
-        for (input, value) in [
-            ("number:12", SpokenValue::Number(12)),
-            ("money:12.50 EUR", money(1_250, "EUR")),
-            ("money:-0,5 USD", money(-50, "USD")),
-            ("time:17:30", SpokenValue::Time { hour: 17, minute: 30 }),
-            ("time:7:05:00", SpokenValue::Time { hour: 7, minute: 5 }),
-            ("date:2027-01-31", SpokenValue::Date { year: Some(2027), month: 1, day: 31 }),
-            ("minutes:90", SpokenValue::Minutes(90)),
-            ("digits:0815", SpokenValue::Digits("0815".into())),
-            ("time:soon", SpokenValue::Digits("soon".into())),
-            ("money:99999999999999999999", SpokenValue::Digits("99999999999999999999".into())),
-        ] {
-            assert_eq!(parse_value(input), value, "{input}");
-        }
+    /// Returns a resolver whose audio cache holds `prompts_seconds_max` seconds.
+    fn resolver(prompts_seconds_max: u32) -> PromptResolver {
+        let config = media::MediaConfig { prompts_seconds_max, ..media::MediaConfig::default() };
+        let (media, _events) = MediaPlane::start(config).expect("the media plane starts");
+        let nodes = crate::grpc_channels::node_channels(mtls::ClusterTls::off());
+        PromptResolver::new(media.clone(), CallerNameTts::new(media, &[], Arc::default(), nodes))
     }
 
     #[tokio::test]
-    async fn oversized_voicemail_is_silent_and_not_fetched_again() {
-        let config = media::MediaConfig { prompts_seconds_max: 1, ..media::MediaConfig::default() };
-        let (media, _events) = MediaPlane::start(config).expect("the media plane starts");
-        let nodes = crate::grpc_channels::node_channels(mtls::ClusterTls::off());
-        let prompts = PromptResolver::new(
-            media.clone(),
-            CallerNameTts::new(media, &[], Arc::default(), nodes),
-        );
+    async fn value_is_spoken_completely_or_not_at_all() {
+        let update = proto::v1::DirectoryView { secret: vec![0; 32], ..Default::default() };
+        let view = ClusterConfigView::updated(None, update);
+        let view = view.unwrap().expect("the first update is applied");
+        let clips = |prompts: &PromptResolver, part: &str| {
+            prompts.resolve_parts(&view, 1, "en", &[part.to_owned()])
+        };
+        let prompts = resolver(60);
+        assert_eq!(clips(&prompts, "=money:$12"), ["voice/en/number-12", "voice/en/dollars"]);
+        for part in ["=time:soon", "=money:1.500 EUR", "=date:01/02/2027", "=digits:12.5"] {
+            assert_eq!(clips(&prompts, part), [""; 0], "{part}");
+        }
+        assert_eq!(clips(&resolver(1), "=number:123456"), [""; 0], "the cache is too small");
+    }
+
+    #[tokio::test]
+    async fn oversized_voicemail_is_not_cached_as_silence() {
+        let prompts = resolver(1);
         assert!(
             prompts.load_audio("hello", &[1_000; 8_000]),
             "one second of audio fits into the cache"
@@ -251,8 +223,8 @@ mod tests {
         prompts.cache_voicemail("said", &[1_000; 16_000]);
         assert_eq!(
             prompts.missing_voicemail("message/said"),
-            None,
-            "an oversized voicemail is not fetched again"
+            Some("said"),
+            "the next playback tries again"
         );
     }
 }

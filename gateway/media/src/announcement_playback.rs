@@ -6,8 +6,8 @@ use crate::prompt_store::{PromptAudioCell, PromptStore, ready_slot};
 use crate::timer_wheel::FRAME_MS;
 
 /// Maximum number of parts (prompt names or spoken numbers) in an announcement. Further parts are
-/// dropped.
-pub const PARTS_MAX: usize = 32;
+/// dropped, so the limit must hold the 16 values of an IVR step with one clip for each character.
+pub const PARTS_MAX: usize = 32 * speech::spoken_values::VALUE_CHARS_MAX;
 /// Maximum number of digits in a spoken number.
 pub const DIGITS_MAX: usize = 9;
 

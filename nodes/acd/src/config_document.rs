@@ -181,18 +181,15 @@ fn actions(document: &mut Document) -> Vec<&mut Option<api_types::v1::Action>> {
                 .collect()
         }
         Document::Number(number) => number.first.iter_mut().map(|case| &mut case.action).collect(),
-        Document::Flow(flow) => flow
-            .steps
-            .iter_mut()
-            .filter_map(|step| step.kind.as_mut())
-            .flat_map(step_actions)
-            .collect(),
+        Document::Flow(flow) => flow.steps.iter_mut().flat_map(step_actions).collect(),
         _ => Vec::new(),
     }
 }
 
-fn step_actions(step: &mut flow_step::Kind) -> Vec<&mut Option<api_types::v1::Action>> {
-    match step {
+fn step_actions(step: &mut api_types::v1::FlowStep) -> Vec<&mut Option<api_types::v1::Action>> {
+    let Some(kind) = &mut step.kind else { return Vec::new() };
+    match kind {
+        flow_step::Kind::Say(_) => vec![&mut step.otherwise],
         flow_step::Kind::Ask(ask) => {
             ask.keys.iter_mut().map(|key| &mut key.action).chain([&mut ask.otherwise]).collect()
         }

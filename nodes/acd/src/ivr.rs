@@ -14,6 +14,7 @@ pub(crate) mod ivr_snapshot_format;
 mod ivr_store;
 mod prompt_playback;
 pub(crate) mod secret_dtmf_input;
+mod spoken_variables;
 mod type_ahead;
 mod voice_bots;
 
@@ -147,7 +148,7 @@ impl Tenant {
         self.continue_flow(key, out);
     }
 
-    /// Handles a failed IVR step: runs the `otherwise` action of a DTMF question or voice bot step
+    /// Handles a failed IVR step: runs the `otherwise` action of a `say`, `ask` or voice bot step
     /// once, or else advances to the next step.
     fn take_fallback(&mut self, key: CallKey, out: &mut StateMachineOutput) {
         match self.fallback_action(key) {
@@ -165,7 +166,9 @@ impl Tenant {
             .execution
             .as_deref()
             .is_none_or(|execution| execution.tries == TRIES_EXHAUSTED);
-        let otherwise = match self.calls.current_step(&flow, key)?.kind.as_ref()? {
+        let step = self.calls.current_step(&flow, key)?;
+        let otherwise = match step.kind.as_ref()? {
+            ActionKind::Say(_) if !was_tried => &step.otherwise,
             ActionKind::Ask(question) if !was_tried => &question.otherwise,
             ActionKind::Robot(bot) if !was_tried => &bot.otherwise,
             _ => return None,
@@ -247,6 +250,9 @@ impl Tenant {
         out: &mut StateMachineOutput,
     ) -> bool {
         self.discard_unwanted_type_ahead(key, step);
+        if self.fall_back_if_unspeakable(key, step, out) {
+            return false;
+        }
         if let Some(ActionKind::Ask(question)) = &step.kind {
             self.unmask_type_ahead(key, question);
         }
@@ -585,7 +591,7 @@ impl Tenant {
         let steps = &mut self.calls.attributes_mut(key).steps;
         let is_repeated = steps.last().is_some_and(|last| last.flow == flow && last.step == step);
         if !is_repeated && steps.len() < RECORDED_STEPS_MAX {
-            steps.push(StepRecord { flow, step, from_ms: now, pressed: String::new() });
+            steps.push(StepRecord { flow, step, from_ms: now, ..StepRecord::default() });
         }
     }
 

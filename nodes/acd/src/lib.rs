@@ -101,8 +101,8 @@ pub use ivr::dtmf_masking::SecretDtmfStore;
 pub use snapshot::TenantRestoreError;
 pub use state_machine_output::{
     AgentRecord, Ask, CallOutcome, CallPart, CallRecord, Candidate, DecisionRecord, Exclusion,
-    IntervalRecord, Order, Record, RecordKind, SoundRecord, StateMachineOutput, TransferRecord,
-    Want,
+    IntervalRecord, Order, Record, RecordKind, SoundRecord, SpeechError, StateMachineOutput,
+    TransferRecord, Want,
 };
 pub use tenant_limits::TenantLimits;
 pub use tenant_state_machine::Tenant;

@@ -6,7 +6,7 @@ pub use api_types::v1::{
     Order, Record, SoundRecord, TransferRecord, order::Want, record::Kind as RecordKind,
 };
 
-use crate::Name;
+use crate::{CallId, Name};
 
 /// The accumulated outputs of one or more calls to [`crate::Tenant::apply`], in order.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -19,6 +19,21 @@ pub struct StateMachineOutput {
     /// The routing requests, HTTP lookups and e-mails for the Raft leader's node to send. Except
     /// for e-mails, they stay in [`crate::Tenant::pending_requests`] until answered.
     pub requests: Vec<Ask>,
+    /// The IVR steps that could not read a variable aloud, for the Raft leader's node to log.
+    pub speech_errors: Vec<SpeechError>,
+}
+
+/// An IVR step that took its fallback because it could not read a variable aloud.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SpeechError {
+    /// The affected call.
+    pub call: CallId,
+    /// The name of the IVR flow.
+    pub flow: Name,
+    /// The step's position in the flow, starting at 1.
+    pub step: u32,
+    /// The variable's name and the cause. It never contains the variable's value.
+    pub reason: String,
 }
 
 /// The final outcome of a call. The values match `log.proto`.

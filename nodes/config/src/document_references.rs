@@ -210,7 +210,10 @@ impl<'a> ReferenceCollector<'a> {
     fn step(&mut self, path: &str, step: &'a FlowStep) {
         self.conditions(&format!("{path}.when"), step.when.as_ref());
         match &step.kind {
-            Some(flow_step::Kind::Say(speech)) => self.speech(&format!("{path}.say"), Some(speech)),
+            Some(flow_step::Kind::Say(speech)) => {
+                self.speech(&format!("{path}.say"), Some(speech));
+                self.action(&format!("{path}.otherwise"), step.otherwise.as_ref(), false);
+            }
             Some(flow_step::Kind::Ask(question)) => {
                 self.speech(&format!("{path}.ask"), question.prompt.as_ref());
                 for key in &question.keys {

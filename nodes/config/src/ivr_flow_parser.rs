@@ -74,6 +74,9 @@ fn parse_step(
     let path_of = |field: &str| format!("{path}.{field}");
     if let Some(node) = fields.take("say", diagnostics) {
         step.kind = Some(ActionKind::Say(parse_speech(node, &path_of("say"), diagnostics)));
+        step.otherwise = fields.take("otherwise", diagnostics).and_then(|node| {
+            routing_rules::parse_action(node, &path_of("otherwise"), &FLOW_ACTIONS, diagnostics)
+        });
     } else if fields.has("ask") {
         step.kind =
             Some(ActionKind::Ask(dtmf_input_step::parse_ask_step(&mut fields, diagnostics)));

@@ -148,6 +148,9 @@ pub(crate) struct IvrStepView {
     pub(crate) from_ms: u64,
     /// The DTMF digits that the caller pressed, if any.
     pub(crate) pressed: Option<String>,
+    /// Why the step could not read a variable aloud.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) speech_error: Option<String>,
 }
 
 /// The period that one agent spent on a call.
@@ -423,8 +426,14 @@ impl From<CallRecord> for CallDetailRecord {
 
 impl From<StepRecord> for IvrStepView {
     fn from(row: StepRecord) -> Self {
-        let StepRecord { flow, step, from_ms, pressed } = row;
-        Self { flow, step, from_ms, pressed: non_empty(pressed) }
+        let StepRecord { flow, step, from_ms, pressed, speech_error } = row;
+        Self {
+            flow,
+            step,
+            from_ms,
+            pressed: non_empty(pressed),
+            speech_error: non_empty(speech_error),
+        }
     }
 }
 

@@ -258,6 +258,16 @@ impl ShardActor {
             tracing::info!(shard, "this node is now the shard leader");
             let _ = self.resources.leadership_gained.send(shard);
         }
+        for (tenant, error) in effects.speech_errors {
+            tracing::warn!(
+                tenant,
+                call = format!("{:016x}", error.call),
+                flow = &*error.flow,
+                step = error.step,
+                reason = error.reason,
+                "an IVR step cannot read a variable aloud; taking its fallback"
+            );
+        }
         for request in effects.external_requests {
             // If the queue of external requests (routing, HTTP lookups and e-mails) is full, drop
             // the request. The state machine then handles it as a timeout.

@@ -1,5 +1,7 @@
 //! Converts numbers, alone or with a noun as in "two minutes", into sequences of voice clips.
 
+use ::spoken_values::Decimal;
+
 use crate::{Language, clip_catalogue};
 
 /// The singular and plural clip names of a countable noun.
@@ -44,6 +46,19 @@ impl PhraseBuilder {
             self.add("minus");
         }
         self.number(number.unsigned_abs(), None);
+    }
+
+    /// Adds a number and then the digits of its fraction, as in "three point one four".
+    pub(super) fn decimal(&mut self, number: Decimal) {
+        let (whole, fraction) = number.split();
+        if number.scaled < 0 {
+            self.add("minus");
+        }
+        self.number(whole, None);
+        if !fraction.is_empty() {
+            self.add("point");
+            self.spell(&fraction);
+        }
     }
 
     /// Adds a number in the grammatical gender of `noun`.

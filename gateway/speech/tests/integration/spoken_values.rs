@@ -2,7 +2,7 @@
 
 use speech::Language::{self, English, French, German, Russian};
 use speech::clip_catalogue;
-use speech::spoken_values::{SpokenValue, to_clip_names, to_text};
+use speech::spoken_values::{Locale, SpokenValue, to_clip_names, to_text};
 
 fn number(number: i64) -> SpokenValue {
     SpokenValue::Number(number)
@@ -49,7 +49,7 @@ fn values_are_verbalised_in_english() {
             (money(101, "GBP"), "one pound and one penny"),
             (money(99, "usd"), "ninety-nine cents"),
             (money(0, "CHF"), "zero Swiss francs"),
-            (money(1_205, "SEK"), "twelve S E K zero five"),
+            (money(1_205, "SEK"), "twelve point zero five S E K"),
             (money(500, "JPY"), "five hundred J P Y"),
             (SpokenValue::Digits("+49 30-1 #B".to_owned()), "plus four nine three zero one hash B"),
         ],
@@ -134,6 +134,65 @@ fn values_are_verbalised_in_russian() {
             (money(500, "EUR"), "пять евро"),
         ],
     );
+}
+
+#[test]
+fn parsed_text_is_spoken_as_the_same_value() {
+    for (language, format, text, expected) in [
+        (English, "money", "$12.50", "twelve dollars and fifty cents"),
+        (English, "money", "500 JPY", "five hundred J P Y"),
+        (English, "money", "-1.5 KWD", "minus one point five zero zero K W D"),
+        (English, "money", "-7 SEK", "minus seven S E K"),
+        (English, "number", "42.0", "forty-two"),
+        (English, "number", "-0.05", "minus zero point zero five"),
+        (English, "time", "5:30 PM", "five thirty p.m."),
+        (German, "money", "1.200,05 EUR", "eintausendzweihundert Euro und fünf Cent"),
+        (German, "number", "12.5", "zwölf Komma fünf"),
+        (French, "number", "-3,5", "moins trois virgule cinq"),
+        (Russian, "number", "12,5", "двенадцать запятая пять"),
+    ] {
+        let value = SpokenValue::parse(format, text, &Locale::of_languages([language.code(), ""]));
+        assert_eq!(value.map(|value| to_text(&value, language)).as_deref(), Ok(expected));
+    }
+}
+
+/// Returns the number that English clips add up to, in the way that a listener does.
+fn heard_number(clips: &[String]) -> i64 {
+    let (mut total, mut group) = (0, 0);
+    for clip in clips {
+        match clip.as_str() {
+            "and" | "minus" => {}
+            "thousand" => (total, group) = (total + group * 1_000, 0),
+            "million" => (total, group) = (total + group * 1_000_000, 0),
+            name => {
+                match name.split_once('-').map(|(kind, digits)| (kind, digits.parse::<i64>())) {
+                    Some(("number", Ok(number))) => group += number,
+                    Some(("digit", Ok(digit))) => group = group * 10 + digit,
+                    _ => panic!("{name} is not part of a number"),
+                }
+            }
+        }
+    }
+    total + group
+}
+
+#[test]
+fn caller_hears_the_amount_that_was_written() {
+    let rng = &mut fastrand::Rng::with_seed(3);
+    for _ in 0..2_000 {
+        let limit = 10_i64.pow(rng.u32(1..12));
+        let (sign, euros, cents) = (["", "-"][rng.usize(..2)], rng.i64(1..limit), rng.i64(0..100));
+        let text = format!("{sign}{euros}{}{cents:02} EUR", [',', '.'][rng.usize(..2)]);
+        let value = SpokenValue::parse("money", &text, &Locale::of_languages(["en", ""]));
+        let clips = to_clip_names(&value.expect("the amount is valid"), English);
+        let mut amounts = clips.split(|clip| clip.starts_with("euro") || clip.starts_with("cent"));
+        let heard = [(); 2].map(|()| amounts.next().map(heard_number));
+        assert_eq!(
+            (clips[0] == "minus", heard),
+            (sign == "-", [Some(euros), Some(cents)]),
+            "{text}"
+        );
+    }
 }
 
 #[test]

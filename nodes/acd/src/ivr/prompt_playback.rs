@@ -1,8 +1,6 @@
 //! Plays prompts and text-to-speech values in IVR flows, and selects their language.
 
-use api_types::v1::{
-    Speech, SpeechPart, SpokenAs, flow_step::Kind as ActionKind, listen::Announcement,
-};
+use api_types::v1::{Speech, SpeechPart, flow_step::Kind as ActionKind, listen::Announcement};
 use cluster_version::Feature;
 
 use crate::calls::{Call, CallState, DesiredLegState, PromptKind};
@@ -112,15 +110,12 @@ impl Tenant {
     /// Converts one part of an IVR announcement to the string that the gateway plays: a prompt
     /// name, or `=style:value` for a variable that is read aloud.
     ///
-    /// Returns `None` if the variable is unset or holds a name that cannot be read aloud.
+    /// Returns `None` if the variable is unset or cannot be read aloud.
     fn announcement_part(&self, key: CallKey, part: &SpeechPart) -> Option<String> {
         if !part.prompt.is_empty() {
             return Some(part.prompt.clone());
         }
-        let value = self.variable_value(&self.calls[key], &part.value)?;
-        let style = SpokenAs::WORDS.iter().find(|word| word.value == part.spoken)?;
-        let is_speakable = part.spoken() != SpokenAs::Name || api_types::is_speakable_name(value);
-        is_speakable.then(|| format!("={}:{value}", style.word))
+        self.spoken_variable(key, part).ok()
     }
 
     /// Returns the language of the caller's prompts. An empty string means the tenant's default

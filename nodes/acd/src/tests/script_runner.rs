@@ -455,6 +455,9 @@ impl GoldenScriptRunner {
         for record in out.records {
             self.lines.push(self.format_record(&record));
         }
+        for error in out.speech_errors {
+            self.lines.push(format!("flow {} step {}: {}", error.flow, error.step, error.reason));
+        }
         out.requests.retain_mut(|request| self.secret_digits.unmask_request(request));
         self.lines.extend(out.requests.iter().map(describe_request));
         for (gateway, mut order) in out.orders {

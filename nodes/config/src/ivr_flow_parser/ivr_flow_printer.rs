@@ -23,7 +23,13 @@ fn print_step(step: &FlowStep) -> YamlOutput {
         mapping = mapping.with("when", routing_yaml::print_condition(when));
     }
     match &step.kind {
-        Some(ActionKind::Say(speech)) => mapping.with("say", print_speech(speech)).build(),
+        Some(ActionKind::Say(speech)) => {
+            mapping = mapping.with("say", print_speech(speech));
+            if let Some(action) = &step.otherwise {
+                mapping = mapping.with("otherwise", routing_yaml::print_action(action));
+            }
+            mapping.build()
+        }
         Some(ActionKind::Ask(question)) => print_ask_step(mapping, question).build(),
         Some(ActionKind::WaitSeconds(seconds)) => {
             mapping.with("wait", print_duration(*seconds)).build()

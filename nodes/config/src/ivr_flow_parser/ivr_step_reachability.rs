@@ -84,6 +84,7 @@ fn index_labels<'a>(
 fn jump_labels(step: &FlowStep) -> Vec<&str> {
     match &step.kind {
         Some(ActionKind::Act(act)) => jump_label(Some(act)).into_iter().collect(),
+        Some(ActionKind::Say(_)) => jump_label(step.otherwise.as_ref()).into_iter().collect(),
         Some(ActionKind::Ask(ask)) => ask
             .keys
             .iter()

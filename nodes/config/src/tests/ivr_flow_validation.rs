@@ -43,6 +43,11 @@ fn infinite_loops_and_invalid_steps_are_rejected() {
             "- { set: { language: de } }\n- say: hello",
             "steps[1].say: prompt \"hello\" has no text or recording for the language de",
         ),
+        ("- { say: { money: due }, otherwise: { jump: b } }", "no step has the label \"b\""),
+        (
+            "- { say: { money: due }, otherwise: { queue: nobody } }",
+            "steps[0].otherwise.queue: queue \"nobody\" does not exist",
+        ),
         ("- hang-up: adieu", "prompt \"adieu\" does not exist"),
         (
             "- message: { greeting: hello }",

@@ -348,6 +348,7 @@ fn tree(flow: &Steps) -> Vec<FlowTreeLine> {
             act.as_ref().map(|act| format!("otherwise {}", describe_action(act)))
         };
         let branches = match &step.kind {
+            Some(flow_step::Kind::Say(_)) => otherwise(&step.otherwise).into_iter().collect(),
             Some(flow_step::Kind::Ask(ask)) => describe_inputs(ask),
             Some(flow_step::Kind::LookUp(request)) => {
                 otherwise(&request.otherwise).into_iter().collect()

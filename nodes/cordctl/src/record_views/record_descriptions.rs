@@ -256,7 +256,13 @@ impl IvrStepView {
     fn describe(&self) -> String {
         let pressed =
             self.pressed.as_ref().map(|keys| format!(", pressed {keys}")).unwrap_or_default();
-        format!("flow {}, step {}: {}{pressed}", self.flow, self.step, time_of_day(self.from_ms))
+        let error = self.speech_error.as_ref().map(|why| format!(", {why}")).unwrap_or_default();
+        format!(
+            "flow {}, step {}: {}{pressed}{error}",
+            self.flow,
+            self.step,
+            time_of_day(self.from_ms)
+        )
     }
 }
 

@@ -42,6 +42,8 @@ pub struct ShardIoEffects {
     /// Routing requests, HTTP lookups and e-mails to send for the tenants that this node leads,
     /// each with its tenant number.
     pub external_requests: Vec<(u32, Ask)>,
+    /// IVR steps to log because they could not read a variable aloud, each with its tenant number.
+    pub speech_errors: Vec<(u32, acd::SpeechError)>,
     /// The IDs and results of the proposals that were applied to the cluster directory (shard 0).
     pub directory_outcomes: Vec<(u64, Result<(), Rejection>)>,
     /// Whether the replicated cluster directory (shard 0) has changed.

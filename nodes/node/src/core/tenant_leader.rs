@@ -551,6 +551,8 @@ impl TenantLeaderState {
         self.batches.on_batch_finished();
         effects.changed_tenants.push(self.tenant);
         self.send_external_requests(output.external_requests, effects);
+        let speech_errors = output.speech_errors.into_iter();
+        effects.speech_errors.extend(speech_errors.map(|error| (self.tenant, error)));
         let all_accepted = output.outcomes.iter().all(|(_, result)| result.is_ok());
         if let Some(state) = state {
             output

@@ -26,6 +26,8 @@ pub struct TenantBatchOutput {
     /// The requests to send to outside services, such as HTTP lookups and external routing
     /// services.
     pub external_requests: Vec<Ask>,
+    /// The IVR steps that could not read a variable aloud.
+    pub speech_errors: Vec<acd::SpeechError>,
 }
 
 /// Applies the commands of one entry to a tenant.
@@ -73,6 +75,7 @@ pub(super) fn apply_batch(tenant: &mut acd::Tenant, batch: Batch) -> TenantBatch
             .collect(),
         records: out.records,
         external_requests: out.requests,
+        speech_errors: out.speech_errors,
     }
 }
 

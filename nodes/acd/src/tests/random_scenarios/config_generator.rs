@@ -521,7 +521,10 @@ impl RandomScenario {
             kept: vec![KeptIs { name: "k0".into(), values: vec![self.text(&["1", "2*"])] }],
             ..Condition::default()
         });
+        let has_fallback = matches!(kind, ActionKind::Say(_))
+            && cluster_version::Feature::StrictSpokenValues.is_enabled(self.tenant.cluster_version);
         FlowStep {
+            otherwise: if has_fallback { self.action(queues, agents) } else { None },
             label: self.text(&["", "a", "b"]),
             when,
             kind: Some(kind),

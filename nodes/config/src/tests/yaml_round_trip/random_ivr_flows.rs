@@ -58,7 +58,10 @@ impl RandomConfigGenerator {
         let when = self.0.bool().then(|| Condition { queue: self.name(), ..self.condition() });
         let mut step = FlowStep { when, ..FlowStep::default() };
         step.kind = Some(match self.0.u8(0..7) {
-            0 => ActionKind::Say(self.speech()),
+            0 => {
+                step.otherwise = self.0.bool().then(|| self.exit_step_action());
+                ActionKind::Say(self.speech())
+            }
             1 => ActionKind::WaitSeconds(self.within(&limits::POSITIVE_DURATION_SECONDS)),
             2 => ActionKind::Set(FlowSet {
                 priority: self.within(&limits::PRIORITY),

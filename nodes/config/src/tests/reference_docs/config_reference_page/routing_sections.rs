@@ -32,6 +32,7 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             row("label", "FlowStep.label", "name"),
             row("when", "FlowStep.when", "[condition](#conditions)"),
             row("say", "FlowStep.say", &speech).with_values("SpokenAs"),
+            otherwise("FlowStep"),
             row("ask", "FlowStep.ask", "see [Ask step](#ask-step)"),
             duration("wait", "FlowStep.wait_seconds", &limits::POSITIVE_DURATION_SECONDS),
             row("set", "FlowStep.set", "see [Set step](#set-step)"),
