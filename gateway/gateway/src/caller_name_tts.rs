@@ -16,7 +16,11 @@ use std::{
 use media::MediaPlane;
 use mtls::GrpcChannelPool;
 use proto::v1::{SpeakNameRequest, sounds_client::SoundsClient};
-use tokio::{runtime::Handle, sync::Semaphore, time::timeout};
+use tokio::{
+    runtime::Handle,
+    sync::Semaphore,
+    time::{Instant, timeout},
+};
 
 use crate::{
     audio_download::collect_audio, cluster_config::SharedDirectory,
@@ -85,7 +89,17 @@ impl CallerNameTts {
         let (names, reserved_name) = (self.clone(), prompt_name.clone());
         let request = SpeakNameRequest { name: name.to_owned(), language: language.to_owned() };
         self.runtime.spawn(async move {
-            match names.synthesize(&request).await {
+            let started = Instant::now();
+            let audio = names.synthesize(&request).await;
+            let took_ms = started.elapsed().as_millis() as u64;
+            if audio.is_some() && took_ms > media::LATE_MS_MAX {
+                tracing::warn!(
+                    took_ms,
+                    "text-to-speech for a caller's name is slow, so the greeting may omit the name; \
+                     use --tts-url with a service that keeps its model loaded"
+                );
+            }
+            match audio {
                 Some(audio) if names.media.put_prompt(&reserved_name, audio.samples()) => {
                     names.cache(reserved_name)
                 }
