@@ -63,6 +63,8 @@ export function inbox(context) {
         returning?.connected();
         returning = undefined;
       }
+      // The attempt ends with its call. Otherwise a later call to the same number would mark the voicemail as called back.
+      if (phone?.state === 'ready') returning = undefined;
       free = CAN_PICK_UP.includes(agent?.state ?? '');
       const wait = [...centre.calls.values()].filter((call) => call.callback && call.state === 'waiting' && agent?.queues.includes(call.queue));
       updateCallbacks(wait.sort((one, other) => one.since_ms - other.since_ms));
