@@ -38,11 +38,8 @@ impl Args {
     /// accepts. Subcommands named `list` or `show` are recognised by their name.
     fn output_kind(&self) -> CommandOutputKind {
         match (&self.command, self.subcommand_name.as_str()) {
-            // Treat `flow show` and `report list` as actions despite their names,
-            // because they do not support `--watch`, `--sort-by`, `-o csv` or `-o name`.
-            (CliCommand::Flow(_), "show") | (CliCommand::Report(_), "list") => {
-                CommandOutputKind::Action
-            }
+            // `flow show` prints a tree, which has no CSV form.
+            (CliCommand::Flow(_), "show") => CommandOutputKind::Report,
             (CliCommand::Get(get), _) if get.name.is_none() => CommandOutputKind::List,
             (CliCommand::Audit(audit), _) if !audit.verify => CommandOutputKind::List,
             (_, "list") | (CliCommand::Explain(_) | CliCommand::Stats(_), _) => {

@@ -39,7 +39,8 @@ fn object_kind(path: &[String], id: &str, values: &ArgValues) -> Option<NamedObj
         (["stats"], "name") => match value("subject")?.trim_end_matches('s') {
             "queue" => NamedObjectKind::Queue,
             "agent" => NamedObjectKind::Agent,
-            _ => NamedObjectKind::NUMBER,
+            "number" => NamedObjectKind::NUMBER,
+            subject => NamedObjectKind::Document(document_kind(subject)?),
         },
         _ => return None,
     })
@@ -161,6 +162,9 @@ mod tests {
             ("cordctl get number ", Some(NamedObjectKind::NUMBER), ""),
             ("cordctl delete queues old ", Some(NamedObjectKind::Document("Queue")), ""),
             ("cordctl stats agents ", Some(NamedObjectKind::Agent), ""),
+            ("cordctl stats number ", Some(NamedObjectKind::NUMBER), ""),
+            ("cordctl stats team ", Some(NamedObjectKind::Document("Team")), ""),
+            ("cordctl stats regions ", Some(NamedObjectKind::Document("Region")), ""),
             ("cordctl -o json --context ", Some(NamedObjectKind::Context), ""),
             ("cordctl explain queue.r", Some(NamedObjectKind::Field), "queue.r"),
             ("cordctl queue ", None, ""),

@@ -92,6 +92,21 @@ fn lists_are_sorted_by_a_column_or_a_field() {
 }
 
 #[test]
+fn report_list_has_the_options_of_other_lists() {
+    let cluster = start_cluster();
+    let csv = cluster.text("report list --sort-by to -o csv");
+    let rows: Vec<&str> = csv.lines().collect();
+    assert!(rows.len() == 4 && rows[1].contains("daily,gone@example.com,"), "{csv}");
+    // With nothing to connect to, a command that accepts --watch fails as unreachable.
+    for command in ["report list", "prompt list", "flow show front"] {
+        let mut cordctl = super::cordctl();
+        cordctl.args(command.split(' ')).args(["--watch", "--endpoint", &super::unused_endpoint()]);
+        let output = cordctl.output().expect("cordctl runs");
+        assert_eq!(output.status.code(), Some(3), "{command}: {}", stderr(&output));
+    }
+}
+
+#[test]
 fn filters_select_matching_rows() {
     let cluster = start_cluster_with(FakeNode { has_second_tenant: true, ..FakeNode::default() });
     let count = |command: &str| cluster.json(command).as_array().map(Vec::len);
