@@ -43,7 +43,11 @@ use cli_error::CliError;
 /// Runs the command given on the command line and returns its exit code.
 pub fn run() -> ExitCode {
     let (args, names) = cli_args::read();
-    let result = tokio::runtime::Builder::new_current_thread()
+    // The command runs on this thread, and blocks it while it waits for a confirmation or converts a
+    // large file. The worker thread meanwhile answers the nodes' keep-alive pings, without which they
+    // close the connection.
+    let result = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(1)
         .enable_all()
         .build()
         .map_err(|error| CliError::Local(format!("cannot start the async runtime: {error}")))

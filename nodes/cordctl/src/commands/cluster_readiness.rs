@@ -32,23 +32,27 @@ pub(super) async fn wait(
                 }),
             Err(failure) => Err(failure),
         };
-        let why = match result {
+        // While the cluster starts, connection errors are expected and are not shown as errors.
+        let (progress, why) = match result {
             Ok(status) => match not_ready_reason(&status) {
                 None => return Ok(()),
-                Some(why) => why,
+                Some(why) => (why.clone(), why),
             },
-            Err(CliError::Unreachable { tried, .. }) => {
-                format!("no node is responding:\n{}", tried.join("\n"))
+            Err(CliError::Unreachable { tried, .. }) => (
+                "no node has responded yet".to_owned(),
+                format!("no node is responding:\n{}", tried.join("\n")),
+            ),
+            Err(CliError::NoDevCluster(why)) => {
+                ("the development cluster has not started yet".to_owned(), why)
             }
-            Err(CliError::NoDevCluster(why)) => why,
             Err(failure) => return Err(failure),
         };
         if Instant::now() + POLL_INTERVAL >= until {
             return Err(CliError::NotReady { seconds: timeout.as_secs_f64(), why });
         }
-        if reported != why {
-            eprintln!("cordctl: status: {why}");
-            reported = why;
+        if reported != progress {
+            eprintln!("waiting for the cluster: {progress}");
+            reported = progress;
         }
         sleep(POLL_INTERVAL).await;
     }

@@ -2,7 +2,8 @@
 //! recover when the cluster returns.
 
 use std::{
-    io::{BufRead as _, BufReader, Read as _, Write as _},
+    io::{self, BufRead as _, BufReader, Read as _, Write as _},
+    net::{Shutdown, TcpListener, TcpStream},
     process::{Child, Command, Stdio},
     sync::mpsc,
     thread,
@@ -11,7 +12,9 @@ use std::{
 
 use tokio::runtime::Runtime;
 
-use super::{FakeNode, cordctl, start_cluster_with, stderr, stdout, unused_endpoint};
+use super::{
+    FakeNode, cordctl, start_cluster, start_cluster_with, stderr, stdout, unused_endpoint,
+};
 
 /// Maximum time to wait for a running cordctl process to print the expected output.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -56,29 +59,32 @@ fn nodes_at_their_stream_limit_are_skipped_or_reported() {
     }
 }
 
-/// A pseudo-terminal that runs `cordctl top`.
-struct TopTerminal {
-    top: Child,
+/// A pseudo-terminal that runs cordctl.
+struct Terminal {
+    script: Child,
     output: mpsc::Receiver<String>,
     text: String,
 }
 
-impl TopTerminal {
-    fn start(arguments: &str, lines: usize) -> Self {
+impl Terminal {
+    fn top(arguments: &str, lines: usize) -> Self {
+        Self::run(&format!("top {arguments}"), lines)
+    }
+
+    fn run(arguments: &str, lines: usize) -> Self {
         let line = format!(
-            "stty rows {lines} cols 130; exec {} top {arguments}",
+            "stty rows {lines} cols 130; exec {} {arguments}",
             env!("CARGO_BIN_EXE_cordctl")
         );
-        // `cordctl top` needs a terminal, so it runs under the `script` utility, which provides a
-        // pseudo-terminal.
-        let mut top = Command::new("script")
+        // The `script` utility provides a pseudo-terminal.
+        let mut script = Command::new("script")
             .args(["-qfec", &line, "/dev/null"])
             .env("TERM", "xterm")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
             .expect("the script utility runs");
-        let mut screen = top.stdout.take().expect("the child process has a pipe");
+        let mut screen = script.stdout.take().expect("the child process has a pipe");
         let (sender, output) = mpsc::channel();
         thread::spawn(move || {
             let mut bytes = [0; 4096];
@@ -86,7 +92,7 @@ impl TopTerminal {
                 let _ = sender.send(String::from_utf8_lossy(&bytes[..count]).into_owned());
             }
         });
-        Self { top, output, text: String::new() }
+        Self { script, output, text: String::new() }
     }
 
     fn wait_for(&mut self, expected: &str) {
@@ -98,14 +104,19 @@ impl TopTerminal {
         self.text.clear();
     }
 
-    fn quit(mut self) {
-        self.top
+    fn quit(self) {
+        self.finish_with("q");
+    }
+
+    /// Types the keys and waits until the command has succeeded.
+    fn finish_with(mut self, keys: &str) {
+        self.script
             .stdin
             .take()
             .expect("the child process has a pipe")
-            .write_all(b"q")
+            .write_all(keys.as_bytes())
             .expect("the keystroke is written");
-        assert!(self.top.wait().expect("the process exits").success());
+        assert!(self.script.wait().expect("the process exits").success());
     }
 }
 
@@ -113,7 +124,7 @@ impl TopTerminal {
 fn top_reconnects_when_the_cluster_returns() {
     let before = start_cluster_with(FakeNode { streams_status: true, ..FakeNode::default() });
     let endpoint = before.endpoint.clone();
-    let mut screen = TopTerminal::start(&format!("--endpoint {endpoint}"), 40);
+    let mut screen = Terminal::top(&format!("--endpoint {endpoint}"), 40);
     screen.wait_for("support");
     drop(before);
     // Wait for the "data is stale" warning. Match only one word, because the terminal output has
@@ -138,7 +149,7 @@ fn top_follows_a_dev_cluster_to_new_addresses() {
     };
     let before = start_cluster_with(FakeNode { streams_status: true, ..FakeNode::default() });
     write_dev_file(&before.endpoint);
-    let mut screen = TopTerminal::start(&format!("--dev {}", folder.path().display()), 40);
+    let mut screen = Terminal::top(&format!("--dev {}", folder.path().display()), 40);
     screen.wait_for("support");
     let after = start_cluster_with(FakeNode {
         streams_status: true,
@@ -154,7 +165,7 @@ fn top_follows_a_dev_cluster_to_new_addresses() {
 #[test]
 fn top_shows_keyboard_help() {
     let cluster = start_cluster_with(FakeNode { streams_status: true, ..FakeNode::default() });
-    let mut screen = TopTerminal::start(&format!("--endpoint {}", cluster.endpoint), 40);
+    let mut screen = Terminal::top(&format!("--endpoint {}", cluster.endpoint), 40);
     screen.wait_for("PgUp/PgDn");
     screen.quit();
     assert!(
@@ -230,10 +241,56 @@ fn status_wait_blocks_until_ready_or_reports_the_reason() {
     let mut message = String::new();
     let mut reader = BufReader::new(waiting.stderr.take().expect("the child process has a pipe"));
     reader.read_line(&mut message).expect("cordctl prints a line to stderr");
-    assert!(message.contains("no node is responding"), "{message}");
+    assert_eq!(message, "waiting for the cluster: no node has responded yet\n");
     let runtime = Runtime::new().expect("the tokio runtime starts");
     runtime.block_on(FakeNode::default().serve_at(&endpoint));
     let output = waiting.wait_with_output().expect("cordctl exits");
     assert_eq!(output.status.code(), Some(0));
     assert!(stdout(&output).contains("2 of 2 have a leader"), "{}", stdout(&output));
+}
+
+#[test]
+fn status_wait_shows_a_missing_dev_cluster_as_an_error_only_at_the_end() {
+    let folder = tempfile::tempdir().expect("the temporary directory is created");
+    let mut command = cordctl();
+    command.args(["status", "--wait", "--timeout", "1", "--dev"]).arg(folder.path());
+    let message = stderr(&command.output().expect("cordctl runs"));
+    let (progress, error) = message.trim_end().rsplit_once('\n').unwrap_or(("", &message));
+    assert!(progress.lines().all(|line| line.starts_with("waiting for the cluster")), "{message}");
+    assert!(!progress.contains("dev.json") && error.contains("dev.json"), "{message}");
+}
+
+/// A node closes a connection on which its keep-alive pings go unanswered, so cordctl must go on
+/// serving its connection while it waits for the user.
+#[test]
+fn connection_that_closes_during_a_confirmation_is_opened_again() {
+    let cluster = start_cluster();
+    let proxy = TcpListener::bind("127.0.0.1:0").expect("a local port is free");
+    let address = proxy.local_addr().expect("the listener has an address");
+    let (endpoint, (sender, connections)) = (cluster.endpoint.clone(), mpsc::channel());
+    thread::spawn(move || -> io::Result<()> {
+        for client in proxy.incoming().take(2) {
+            let (client, node) = (client?, TcpStream::connect(&endpoint)?);
+            let (closed, is_closed) = mpsc::channel();
+            let (mut from_client, mut to_node) = (client.try_clone()?, node.try_clone()?);
+            let _ = sender.send((client.try_clone()?, is_closed));
+            thread::spawn(move || closed.send(io::copy(&mut from_client, &mut to_node).is_ok()));
+            thread::spawn(move || io::copy(&mut &node, &mut &client));
+        }
+        Ok(())
+    });
+    let mut file = tempfile::NamedTempFile::new().expect("the temporary file is created");
+    file.write_all(b"region,prefix\nberlin,030\n").expect("the write succeeds");
+    let arguments = format!("import regions {} --endpoint {address}", file.path().display());
+    let mut terminal = Terminal::run(&arguments, 40);
+    terminal.wait_for("[y/N]");
+    let (client, is_closed) = connections.recv_timeout(TIMEOUT).expect("cordctl has connected");
+    client.shutdown(Shutdown::Write).expect("the connection is open");
+    is_closed.recv_timeout(TIMEOUT).expect("cordctl closes its side while it waits");
+    terminal.finish_with("y\n");
+    let received = cluster.received.blocking_lock();
+    assert_eq!(
+        received.applies.iter().map(|apply| apply.dry_run).collect::<Vec<_>>(),
+        [true, false]
+    );
 }
