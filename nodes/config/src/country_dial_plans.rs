@@ -36,7 +36,8 @@ pub(super) fn parse_country(
 }
 
 /// Returns the dialling rules for a country code, if the code is known.
-pub(super) fn find_country(name: &str) -> Option<Country> {
+#[must_use]
+pub fn find_country(name: &str) -> Option<Country> {
     let row =
         TABLE.lines().find(|row| row.split(' ').next() == Some(name) && !name.starts_with('#'))?;
     let mut columns = row.split(' ').skip(1);

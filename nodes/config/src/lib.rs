@@ -70,6 +70,7 @@ pub use audio_prompt_yaml::BUILT_IN_PROMPTS;
 pub use config_diff::compare;
 pub use config_pruning::{PrunableDocuments, prune};
 pub use config_submitter::ConfigSubmitter;
+pub use country_dial_plans::find_country;
 pub use document_deletion::{draining_queues, plan_queue_drain, plan_removal};
 pub use document_kinds::{DocumentKind, DocumentKindInfo, DocumentScope};
 pub use document_store::DocumentStore;

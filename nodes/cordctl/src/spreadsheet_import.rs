@@ -1,39 +1,55 @@
 //! Converts spreadsheets and calendars into YAML configuration resources (documents) for `cordctl
 //! import`, without any I/O.
 //!
-//! `csv_reader`, `workbook_reader` and `icalendar_reader` parse files. `column_headers` and
-//! `column_mapping` identify the columns, and `cell_parsing` repairs values that spreadsheet
-//! programs have altered. `import_drafts` and `import_builder` create the resources.
+//! - `csv_reader`, `workbook_reader` and `icalendar_reader` parse files into a `spreadsheet_table`.
+//! - `column_headers`, `known_exports` and `column_mapping` identify the columns.
+//! - `cell_parsing` repairs values that spreadsheet programs have altered, and `caller_id_checks`
+//!   finds phone numbers that cannot match a call.
+//! - `import_builder` creates the resources, using `row_names` and `existing_documents`.
+//!   `import_drafts` collects them with their errors and warnings.
 
+mod caller_id_checks;
 mod cell_parsing;
 mod column_headers;
 mod column_mapping;
 mod csv_reader;
+mod document_drafts;
+mod document_names;
+mod existing_documents;
 mod icalendar_reader;
 mod import_builder;
 mod import_drafts;
-mod login_name_generation;
+mod known_exports;
+mod row_names;
+mod spreadsheet_table;
 #[cfg(test)]
 mod tests;
 mod workbook_reader;
-mod zip_bomb_limits;
+
+use std::fmt::Display;
 
 use encoding_rs::Encoding;
 
-pub(crate) use import_builder::document_kind;
-pub(crate) use import_drafts::{ExistingDocuments, ImportDrafts, ImportError, drafts};
+use crate::{text_encoding, time_zone::TimeZone};
+pub(crate) use existing_documents::ExistingDocuments;
+pub(crate) use import_drafts::{ImportDrafts, drafts};
+use spreadsheet_table::SpreadsheetTable;
 
 /// The type of data that an imported file contains.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum ImportKind {
-    /// Import agents from a spreadsheet that has one row for each agent.
+    /// Import agents from a spreadsheet that has one row for each agent. The extensions that
+    /// FreePBX's Bulk Handler exports, Amazon Connect's user CSV and Outlook contacts are
+    /// recognised.
     #[value(alias = "agent")]
     Agents,
     /// Import known callers, such as customers, and their phone numbers. Spreadsheet rows with the
-    /// same caller name are merged into one caller.
+    /// same caller name are merged into one caller. The CSV exports of Google Contacts and Outlook
+    /// are recognised.
     #[value(alias = "caller")]
     Callers,
-    /// Import inbound phone numbers (DIDs) and the destination of each number.
+    /// Import inbound phone numbers (DIDs) and the destination of each number. The DIDs that
+    /// FreePBX's Bulk Handler exports are recognised.
     #[value(alias = "number")]
     Numbers,
     /// Import caller regions, which are named groups of caller ID prefixes. Spreadsheet rows with
@@ -41,44 +57,17 @@ pub(crate) enum ImportKind {
     #[value(alias = "region")]
     Regions,
     /// Import the contact centre's holidays (closed days) from an iCalendar file or a list of
-    /// dates.
+    /// dates. An event counts if it lasts from midnight to midnight in its own time zone or in the
+    /// contact centre's. Recurrence rules, exceptions and revisions follow RFC 5545. Cancelled
+    /// events and observances, such as Valentine's Day in Google's holiday calendars, are skipped.
     #[value(alias = "calendar")]
     Calendars,
 }
 
 /// Maximum size of an import file, enough for 100,000 rows of 50 columns.
 pub(crate) const BYTES_MAX: u64 = 128 * 1024 * 1024;
-/// Maximum number of non-empty rows in one import file.
-const ROWS_MAX: usize = 1_000_000;
-const CELLS_MAX: usize = 10_000_000;
-/// Maximum length of a cell, the same as in spreadsheet programs.
-const CELL_CHARS_MAX: usize = 32_767;
-
-/// One worksheet, or the contents of a CSV or calendar file.
-#[derive(Debug)]
-pub(crate) struct SpreadsheetTable {
-    /// The file name, followed by the sheet name if the file has several sheets.
-    pub(crate) location: String,
-    rows: Vec<SpreadsheetRow>,
-}
-
-/// A row with at least one non-empty cell.
-#[derive(Debug)]
-struct SpreadsheetRow {
-    /// The row number that spreadsheet programs show, starting at 1.
-    number: u32,
-    /// The non-empty cells with their zero-based column indices.
-    cells: Vec<(usize, SpreadsheetCell)>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum SpreadsheetCell {
-    Text(String),
-    /// A cell that the spreadsheet stores as a date, such as 2026-12-25.
-    Date(String),
-    /// A cell whose original value cannot be recovered.
-    Invalid(CellError),
-}
+/// Maximum number of items that one warning names.
+const EXAMPLES_MAX: usize = 10;
 
 /// An error in a cell's value, with a description of the allowed values.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,74 +76,119 @@ struct CellError {
     allowed: &'static str,
 }
 
+/// An import file whose format and encoding are known.
+#[derive(Debug)]
+pub(crate) struct ImportFile {
+    name: String,
+    content: FileContent,
+    /// The name of the file's encoding, such as `windows-1252`, if it is a non-Unicode encoding
+    /// that was detected automatically.
+    pub(crate) code_page: Option<&'static str>,
+}
+
+#[derive(Debug)]
+enum FileContent {
+    Tables(ImportTables),
+    /// The text of an iCalendar file, whose days depend on the contact centre's time zone.
+    Calendar(String),
+}
+
+/// The tables read from an import file, with notices for the user.
+#[derive(Debug, Default)]
+pub(crate) struct ImportTables {
+    pub(crate) tables: Vec<SpreadsheetTable>,
+    /// Warnings about parts of the file that were skipped or may not mean what the user expects.
+    pub(crate) warnings: Vec<String>,
+    /// Lines that name the imported events of a calendar.
+    pub(crate) summary: Vec<String>,
+}
+
+impl ImportKind {
+    /// Returns the YAML `kind` of the configuration resources that the import creates.
+    pub(crate) fn document_kind(self) -> &'static str {
+        match self {
+            Self::Agents => "Agent",
+            Self::Callers => "Caller",
+            Self::Numbers => "Number",
+            Self::Regions => "Region",
+            Self::Calendars => "Calendar",
+        }
+    }
+
+    /// Returns the other kinds of configuration resource that [`ExistingDocuments`] needs.
+    pub(crate) fn related_kinds(self) -> &'static [&'static str] {
+        match self {
+            Self::Agents => &["Queue", "Skill", "Team"],
+            Self::Callers => &["Agent", "Centre"],
+            Self::Numbers => &["Queue", "Agent"],
+            Self::Regions | Self::Calendars => &["Centre"],
+        }
+    }
+
+    /// Returns true if rows with the same name are merged into one configuration resource.
+    fn merges_rows(self) -> bool {
+        matches!(self, Self::Callers | Self::Regions | Self::Calendars)
+    }
+}
+
 impl CellError {
     fn new(message: impl Into<String>, allowed: &'static str) -> Self {
         Self { message: message.into(), allowed }
     }
 }
 
-/// The tables read from an import file, with notices for the user.
-#[derive(Debug)]
-pub(crate) struct ImportFile {
-    pub(crate) tables: Vec<SpreadsheetTable>,
-    /// The name of the file's encoding, such as `windows-1252`, if it is a non-Unicode encoding
-    /// that was detected automatically.
-    pub(crate) code_page: Option<&'static str>,
-    /// Warnings about parts of the file that were skipped.
-    pub(crate) warnings: Vec<String>,
-}
-
-/// Parses an import file, detecting its format from the contents instead of the file name.
-pub(crate) fn read(
-    file: &str,
-    bytes: &[u8],
-    encoding: Option<&'static Encoding>,
-) -> Result<ImportFile, String> {
-    if let Some(tables) = workbook_reader::read(file, bytes)? {
-        return Ok(ImportFile { tables, code_page: None, warnings: Vec::new() });
+impl ImportFile {
+    /// Parses a file, detecting its format from the contents instead of the file name.
+    pub(crate) fn read(
+        name: &str,
+        bytes: &[u8],
+        encoding: Option<&'static Encoding>,
+    ) -> Result<Self, String> {
+        Self::parse(name, bytes, encoding).map_err(|why| format!("{name}: {why}"))
     }
-    let text = crate::text_encoding::decode(bytes, encoding)?;
-    let code_page = text.code_page;
-    let (table, warnings) = match icalendar_reader::is_icalendar(&text.text) {
-        true => icalendar_reader::read(file, &text.text, crate::local_time_parsing::this_year())?,
-        false => (csv_reader::read(file, text.text)?, Vec::new()),
-    };
-    Ok(ImportFile { tables: vec![table], code_page, warnings })
+
+    fn parse(
+        name: &str,
+        bytes: &[u8],
+        encoding: Option<&'static Encoding>,
+    ) -> Result<Self, String> {
+        let file = |content, code_page| Self { name: name.to_owned(), content, code_page };
+        if let Some(tables) = workbook_reader::read(name, bytes)? {
+            return Ok(file(FileContent::Tables(tables), None));
+        }
+        if icalendar_reader::is_icalendar(bytes) {
+            let decoded = icalendar_reader::decode(bytes, encoding)?;
+            return Ok(file(FileContent::Calendar(decoded.text), decoded.code_page));
+        }
+        let decoded = text_encoding::decode(bytes, encoding)?;
+        if icalendar_reader::is_icalendar(decoded.text.as_bytes()) {
+            // The calendar is in UTF-16, so it could not be recognised before it was decoded.
+            let unfolded = icalendar_reader::decode(decoded.text.as_bytes(), None)?;
+            return Ok(file(FileContent::Calendar(unfolded.text), decoded.code_page));
+        }
+        let tables = csv_reader::read(name, &decoded.text)?;
+        let tables = ImportTables { tables, ..ImportTables::default() };
+        Ok(file(FileContent::Tables(tables), decoded.code_page))
+    }
+
+    /// Returns the file's tables. The events of a calendar are read in the contact centre's time
+    /// zone `zone`, from the start of `year` onwards.
+    pub(crate) fn into_tables(self, zone: TimeZone, year: u32) -> Result<ImportTables, String> {
+        match self.content {
+            FileContent::Tables(tables) => Ok(tables),
+            FileContent::Calendar(text) => icalendar_reader::read(&self.name, &text, zone, year)
+                .map_err(|why| format!("{}: {why}", self.name)),
+        }
+    }
 }
 
-/// Collects rows and cells while enforcing the size limits.
-#[derive(Debug, Default)]
-struct SpreadsheetRowCollector {
-    rows: Vec<SpreadsheetRow>,
-    cells: usize,
-}
-
-impl SpreadsheetRowCollector {
-    /// Adds a cell. Cells must be added row by row.
-    fn add_cell(
-        &mut self,
-        number: u32,
-        column: usize,
-        cell: SpreadsheetCell,
-    ) -> Result<(), String> {
-        if matches!(&cell, SpreadsheetCell::Text(text) if text.trim().is_empty()) {
-            return Ok(());
-        }
-        if matches!(&cell, SpreadsheetCell::Text(text) if text.len() > CELL_CHARS_MAX) {
-            return Err(format!(
-                "row {number}: a cell has more than {CELL_CHARS_MAX} characters; shorten the cell's text"
-            ));
-        }
-        self.cells += 1;
-        match self.rows.last_mut().filter(|row| row.number == number) {
-            Some(row) => row.cells.push((column, cell)),
-            None => self.rows.push(SpreadsheetRow { number, cells: vec![(column, cell)] }),
-        }
-        if self.rows.len() > ROWS_MAX || self.cells > CELLS_MAX {
-            return Err(format!(
-                "the file has more than {ROWS_MAX} rows or {CELLS_MAX} cells; split it into smaller files"
-            ));
-        }
-        Ok(())
+/// Lists the first few items for a warning, followed by the number of the others.
+fn list_examples(items: impl IntoIterator<Item = impl Display>) -> String {
+    let mut items = items.into_iter();
+    let shown: Vec<String> =
+        items.by_ref().take(EXAMPLES_MAX).map(|item| item.to_string()).collect();
+    match items.count() {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
     }
 }

@@ -8,6 +8,9 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 pub(crate) use typographic_punctuation::normalize_punctuation;
 
+/// Number of bytes from which a legacy code page is detected. Detection is far slower than decoding.
+const SAMPLE_BYTES_MAX: usize = 64 * 1024;
+
 /// Decoded text with LF line endings.
 #[derive(Debug)]
 pub(crate) struct DecodedText {
@@ -46,7 +49,19 @@ pub(crate) fn decode(
                 .to_owned(),
         );
     }
-    Ok(DecodedText { text: text.replace("\r\n", "\n").replace('\r', "\n"), code_page })
+    Ok(DecodedText { text: with_lf_line_endings(&text), code_page })
+}
+
+/// Replaces CRLF and CR with LF.
+fn with_lf_line_endings(text: &str) -> String {
+    let mut parts = text.split('\r');
+    let mut converted = String::with_capacity(text.len());
+    converted.extend(parts.next());
+    for part in parts {
+        converted.push('\n');
+        converted.push_str(part.strip_prefix('\n').unwrap_or(part));
+    }
+    converted
 }
 
 /// Returns an error message if the bytes are a known binary format, such as a workbook or PDF.
@@ -69,8 +84,9 @@ fn detect_encoding(bytes: &[u8]) -> Result<&'static Encoding, String> {
             .ok_or_else(|| "the file is not text: it contains NUL bytes".to_owned());
     }
     let Err(broken) = str::from_utf8(bytes) else { return Ok(UTF_8) };
+    let sample = non_ascii_sample(bytes);
     let (valid_count, invalid_count) =
-        bytes.utf8_chunks().fold((0, 0), |(valid_count, invalid_count), chunk| {
+        sample.utf8_chunks().fold((0, 0), |(valid_count, invalid_count), chunk| {
             let letters = chunk.valid().chars().filter(|letter| !letter.is_ascii()).count();
             (valid_count + letters, invalid_count + usize::from(!chunk.invalid().is_empty()))
         });
@@ -80,7 +96,23 @@ fn detect_encoding(bytes: &[u8]) -> Result<&'static Encoding, String> {
             "invalid UTF-8 in line {line}; correct that line or save the file as UTF-8 again"
         ));
     }
-    code_page_detection::detect(bytes)
+    code_page_detection::detect(&sample)
+}
+
+/// Returns a small file whole, and of a large file the first lines that are not plain ASCII.
+fn non_ascii_sample(bytes: &[u8]) -> Vec<u8> {
+    if bytes.len() <= SAMPLE_BYTES_MAX {
+        return bytes.to_vec();
+    }
+    let lines = bytes.split_inclusive(|byte| matches!(byte, b'\n' | b'\r'));
+    let mut sample = Vec::new();
+    for line in lines.filter(|line| !line.is_ascii()) {
+        sample.extend_from_slice(&line[..line.len().min(SAMPLE_BYTES_MAX)]);
+        if sample.len() >= SAMPLE_BYTES_MAX {
+            break;
+        }
+    }
+    sample
 }
 
 /// Detects whether UTF-16 text without a byte-order mark is little-endian or big-endian. It

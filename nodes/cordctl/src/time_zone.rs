@@ -98,8 +98,15 @@ impl TimeZone {
         })
     }
 
+    /// Creates a time zone from transitions in ascending order, given as (Unix seconds, new offset).
+    /// Returns `None` if there are none.
+    pub(crate) fn from_transitions(name: &str, transitions: Vec<(i64, i64)>) -> Option<Self> {
+        let initial_offset = transitions.first()?.1;
+        Some(Self { name: name.to_owned(), initial_offset, transitions })
+    }
+
     /// Returns the offset in seconds east of UTC at the given Unix time.
-    fn offset(&self, at: i64) -> i64 {
+    pub(crate) fn offset(&self, at: i64) -> i64 {
         let known = self.transitions.partition_point(|(from, _)| *from <= at);
         known.checked_sub(1).map_or(self.initial_offset, |last| self.transitions[last].1)
     }

@@ -5,17 +5,16 @@ use std::path::PathBuf;
 
 use clap::Args;
 use encoding_rs::Encoding;
-use proto::v1::{ApplyReply, DocumentError, GetDocumentsRequest};
+use proto::v1::{ApplyReply, GetDocumentsRequest};
 
 use super::{apply_command, config_files, confirmation_prompt};
 use crate::{
     cli_args::DisplayOptions,
     cli_error::CliError,
     cluster_connection::{AdminGrpcClient, ClusterConnection},
+    local_time_parsing::this_year,
     output_rendering::{OutputFormat, OutputRenderer, sanitize, sanitize_lines},
-    spreadsheet_import::{
-        self, ExistingDocuments, ImportDrafts, ImportError, ImportKind, SpreadsheetTable,
-    },
+    spreadsheet_import::{self, ExistingDocuments, ImportDrafts, ImportFile, ImportKind},
     text_encoding::parse_encoding,
 };
 
@@ -26,7 +25,8 @@ use crate::{
 /// confirmation. An empty spreadsheet cell leaves the existing value of that configuration
 /// field unchanged. A non-empty spreadsheet cell replaces the entire value of that
 /// configuration field. If the imported file has errors, cordctl lists them all by row and
-/// column and imports nothing. JSON output is the same as for `cordctl apply`.
+/// column and imports nothing. cordctl warns about phone numbers that cannot match a caller. A cell
+/// can refer to a queue, skill, team or agent by its name or title, in any case. JSON output is the same as for `cordctl apply`.
 #[derive(Debug, Args)]
 pub(crate) struct ImportArgs {
     /// Type of data to import from the file, such as `agents` or `numbers`.
@@ -59,9 +59,6 @@ cordctl import agents staff.xlsx
 cordctl import callers customers.csv --dry-run
 ";
 
-/// Maximum number of validation errors that `cordctl import` prints.
-const ERRORS_SHOWN_MAX: usize = 1_000;
-
 pub(super) async fn run(
     args: ImportArgs,
     cluster: impl Fn() -> Result<ClusterConnection, CliError>,
@@ -79,19 +76,14 @@ pub(super) async fn run(
             --dry-run to preview them";
         return Err(CliError::Usage(why.to_owned()));
     }
-    let tables = read_tables(&args)?;
+    let file = read_file(&args)?;
     let cluster = &mut cluster()?;
-    let file = args.file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    let existing = fetch_existing(args.listed, cluster).await?.with_names(args.name, file);
-    let drafts = spreadsheet_import::drafts(args.listed, &tables, &existing).map_err(|lines| {
-        let lines: Vec<String> = lines.iter().map(|line| sanitize(line)).collect();
-        CliError::Usage(format!("import: {}", lines.join("\n")))
-    })?;
-    drafts.notes.iter().for_each(|note| eprintln!("warning: {}", sanitize(note)));
+    let drafts = create_drafts(&args, file, cluster).await?;
     let changes_now = args.yes && !args.dry_run && drafts.is_valid();
     let mut reply = apply_command::send_files(drafts.files(), !changes_now, cluster).await?;
+    reply.warnings = drafts.warnings(reply.warnings);
     if !drafts.is_valid() || !reply.errors.is_empty() {
-        reply.errors = locate_errors(drafts.errors(reply.errors));
+        reply.errors = drafts.errors(reply.errors);
         return apply_command::show(reply, !changes_now, output);
     }
     if changes_now {
@@ -103,12 +95,15 @@ pub(super) async fn run(
         return if output.format == OutputFormat::Yaml { yaml(&drafts) } else { Ok(shown) };
     }
     confirm_changes(reply)?;
-    let reply = apply_command::send_files(drafts.files(), false, cluster).await?;
+    let mut reply = apply_command::send_files(drafts.files(), false, cluster).await?;
+    // The warnings and the table of changes were printed before the confirmation prompt, so they
+    // are repeated only as structured output.
+    let is_table = output.format == OutputFormat::Table;
+    reply.warnings = if is_table { Vec::new() } else { drafts.warnings(reply.warnings) };
+    reply.errors = drafts.errors(reply.errors);
     print_calendar_hints(&reply);
     let shown = apply_command::show(reply, false, output)?;
-    // The table of changes was already printed before the confirmation prompt, so it is not printed
-    // again.
-    Ok(if output.format == OutputFormat::Table { String::new() } else { shown })
+    Ok(if is_table { String::new() } else { shown })
 }
 
 /// Prints a reminder that a newly imported holiday calendar has no effect until a business-hours
@@ -126,27 +121,41 @@ fn print_calendar_hints(reply: &ApplyReply) {
     }
 }
 
-fn read_tables(args: &ImportArgs) -> Result<Vec<SpreadsheetTable>, CliError> {
+fn read_file(args: &ImportArgs) -> Result<ImportFile, CliError> {
     let (name, bytes) =
         config_files::read_bytes("import", &args.file, spreadsheet_import::BYTES_MAX)?;
-    let read = spreadsheet_import::read(&name, &bytes, args.encoding);
-    let read = read.map_err(|why| {
-        CliError::Usage(format!("import: {}", sanitize(&format!("{name}: {why}"))))
-    })?;
-    config_files::report_code_page(&name, read.code_page);
-    read.warnings.iter().for_each(|warning| eprintln!("warning: {}", sanitize(warning)));
-    Ok(read.tables)
+    let file = ImportFile::read(&name, &bytes, args.encoding).map_err(|why| usage_error(&[why]))?;
+    config_files::report_code_page(&name, file.code_page);
+    Ok(file)
 }
 
-async fn fetch_existing(
-    import_kind: ImportKind,
+/// Converts the file into configuration resources, and prints the notices about the whole file.
+async fn create_drafts(
+    args: &ImportArgs,
+    file: ImportFile,
     cluster: &mut ClusterConnection,
-) -> Result<ExistingDocuments, CliError> {
-    let kind = spreadsheet_import::document_kind(import_kind).to_owned();
-    let rpc = async |admin: &mut AdminGrpcClient, request| admin.get_documents(request).await;
-    let response =
-        cluster.send("import", GetDocumentsRequest { kind, name: String::new() }, rpc).await?;
-    Ok(ExistingDocuments::new(import_kind, response.documents, cluster.tenant()))
+) -> Result<ImportDrafts, CliError> {
+    let mut documents = Vec::new();
+    for kind in [args.listed.document_kind()].iter().chain(args.listed.related_kinds()) {
+        let request = GetDocumentsRequest { kind: (*kind).to_owned(), name: String::new() };
+        let rpc = async |admin: &mut AdminGrpcClient, request| admin.get_documents(request).await;
+        documents.extend(cluster.send("import", request, rpc).await?.documents);
+    }
+    let file_stem = args.file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let existing = ExistingDocuments::new(args.listed, documents, cluster.tenant())
+        .with_names(args.name.clone(), file_stem);
+    let read = file.into_tables(existing.zone(), this_year()).map_err(|why| usage_error(&[why]))?;
+    read.summary.iter().for_each(|line| eprintln!("{}", sanitize(line)));
+    read.warnings.iter().for_each(|warning| eprintln!("warning: {}", sanitize(warning)));
+    let drafts = spreadsheet_import::drafts(args.listed, &read.tables, &existing)
+        .map_err(|lines| usage_error(&lines))?;
+    drafts.notes.iter().for_each(|note| eprintln!("warning: {}", sanitize(note)));
+    Ok(drafts)
+}
+
+fn usage_error(lines: &[String]) -> CliError {
+    let lines: Vec<String> = lines.iter().map(|line| sanitize(line)).collect();
+    CliError::Usage(format!("import: {}", lines.join("\n")))
 }
 
 /// Shows the pending changes and fails unless the user confirms them.
@@ -163,32 +172,6 @@ fn confirm_changes(reply: ApplyReply) -> Result<(), CliError> {
         return Ok(());
     }
     Err(CliError::Local("import: cancelled; nothing was applied".to_owned()))
-}
-
-/// Converts import errors for display, so that each one names the spreadsheet row and column where
-/// it occurred.
-fn locate_errors(errors: Vec<ImportError>) -> Vec<DocumentError> {
-    let more = errors.len().saturating_sub(ERRORS_SHOWN_MAX);
-    let located =
-        errors.into_iter().take(ERRORS_SHOWN_MAX).map(|ImportError { mut error, title }| {
-            if error.line > 0 {
-                error.file = format!("{}, row {}", error.file, error.line);
-                error.line = 0;
-            }
-            if let Some(title) = title {
-                error.file = format!("{}, column {title}", error.file);
-                error.field = String::new();
-            }
-            error
-        });
-    let mut located: Vec<DocumentError> = located.collect();
-    if more > 0 {
-        located.push(DocumentError {
-            message: format!("and {more} more"),
-            ..DocumentError::default()
-        });
-    }
-    located
 }
 
 fn yaml(drafts: &ImportDrafts) -> Result<String, CliError> {

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use any_ascii::any_ascii;
 
 use super::ImportKind;
+use ImportColumnKind::*;
 
 /// The meaning of a spreadsheet column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -13,9 +14,13 @@ pub(super) enum ImportColumnKind {
     /// A column headed "name". For agents, its values determine whether it holds login names or
     /// full names.
     Name,
+    /// A person's full name, or the title of a phone number.
     Title,
     GivenName,
+    MiddleName,
     FamilyName,
+    /// A caller's company.
+    Company,
     Password,
     Extension,
     Queues,
@@ -26,16 +31,60 @@ pub(super) enum ImportColumnKind {
     Number,
     /// A caller's phone numbers.
     Numbers,
+    /// A caller's mobile numbers, which are added to the other phone numbers.
+    MobileNumbers,
     /// A region's phone number prefixes.
     Prefixes,
+    /// A region's country calling codes, with or without a plus sign.
+    CountryCodes,
     Contact,
     Agent,
     Priority,
     Team,
+    /// A column that names an agent's team only if such a team exists.
+    OptionalTeam,
     /// An agent's external phone number.
     Mobile,
+    /// The e-mail addresses that receive an agent's voicemails.
+    Emails,
+    WrapUpSeconds,
     /// A calendar's holiday dates.
     Dates,
+    /// The target of a FreePBX inbound route, such as `ext-queues,400,1`.
+    Destination,
+    /// The caller ID to which a FreePBX inbound route is restricted.
+    CallerFilter,
+    /// Whether an Amazon Connect user has a softphone or a desk phone.
+    PhoneType,
+    /// A column of a known export whose header has another meaning in other files.
+    Ignored,
+}
+
+impl ImportColumnKind {
+    /// Returns true if the column sets a list, which may be spread over several columns.
+    pub(super) fn is_list(self) -> bool {
+        self.holds_caller_ids()
+            || matches!(self, Self::Queues | Self::Skills | Self::Emails | Self::Dates)
+    }
+
+    /// Returns true if the column holds caller IDs or their prefixes.
+    pub(super) fn holds_caller_ids(self) -> bool {
+        matches!(self, Self::Numbers | Self::MobileNumbers | Self::Prefixes | Self::CountryCodes)
+    }
+
+    /// Returns true if the column can supply the name of the resource that a row describes.
+    pub(super) fn holds_names(self) -> bool {
+        matches!(
+            self,
+            Self::Login
+                | Self::Name
+                | Self::Title
+                | Self::Number
+                | Self::FamilyName
+                | Self::GivenName
+                | Self::Company
+        )
+    }
 }
 
 /// A spreadsheet column that imports recognise: its meaning, the configuration field that it sets
@@ -43,21 +92,37 @@ pub(super) enum ImportColumnKind {
 pub(super) struct ImportColumnDefinition {
     pub(super) column: ImportColumnKind,
     pub(super) field: &'static str,
+    /// True if the headers also have another common meaning, as "title" and "number" do. Such a
+    /// column is used only if the table has no better one.
+    pub(super) is_ambiguous: bool,
     headers: &'static str,
 }
 
-const fn define(
+pub(super) const fn define(
     column: ImportColumnKind,
     field: &'static str,
     headers: &'static str,
 ) -> ImportColumnDefinition {
-    ImportColumnDefinition { column, field, headers }
+    ImportColumnDefinition { column, field, is_ambiguous: false, headers }
 }
 
-const PHONE: &str = "number, numbers, phone, phone number, telephone, telephone number, tel, tel no, nummer, nummern, \
-    rufnummer, rufnummern, telefon, telefonnummer, telefonnummern, tel nr, numéro, numéros, téléphone, \
-    numéro de téléphone, номер, номера, телефон, телефоны, номер телефона, número, números, teléfono, teléfonos, \
-    número de teléfono, e164";
+const fn ambiguous(
+    column: ImportColumnKind,
+    field: &'static str,
+    headers: &'static str,
+) -> ImportColumnDefinition {
+    ImportColumnDefinition { column, field, is_ambiguous: true, headers }
+}
+
+/// Maximum length of a header that is recognised, in bytes.
+const HEADER_BYTES_MAX: usize = 256;
+
+const PHONE: &str = "phone, phone number, numbers, telephone, telephone number, tel, tel no, rufnummer, rufnummern, \
+    telefon, telefonnummer, telefonnummern, tel nr, téléphone, numéro de téléphone, телефон, телефоны, \
+    номер телефона, teléfono, teléfonos, número de teléfono, e164";
+
+/// These headers can also mean a customer, employee or row number.
+const NUMBER: &str = "number, nummer, nummern, numéro, numéros, номер, номера, número, números";
 
 const QUEUE: &str = "queue, queues, queue name, warteschlange, warteschlangen, file d'attente, files d'attente, очередь, \
     очереди, cola, colas, cola de espera";
@@ -69,120 +134,144 @@ const PRIORITY: &str = "priority, prio, priorität, priorité, приорите�
 const MOBILE: &str = "mobile, mobile phone, cell, cell phone, handy, mobil, mobiltelefon, mobilnummer, portable, мобильный, \
     мобильный телефон, móvil";
 
-static AGENTS: [ImportColumnDefinition; 13] = [
+const FULL_NAME: &str = "full name, display name, vollständiger name, voller name, anzeigename, nom complet, nom et prénom, \
+    фио, полное имя, nombre completo, nombre y apellidos";
+
+const GIVEN_NAME: &str = "first name, given name, forename, vorname, prénom, nombre de pila";
+
+const FAMILY_NAME: &str = "last name, surname, family name, nachname, familienname, zuname, nom de famille, фамилия, \
+    apellido, apellidos";
+
+static AGENTS: &[ImportColumnDefinition] = &[
     define(
-        ImportColumnKind::Login,
+        Login,
         "name",
-        "login, login name, user, username, user id, sip user, benutzer, benutzername, anmeldename, kennung, identifiant, \
-         utilisateur, nom d'utilisateur, логин, пользователь, имя пользователя, usuario, nombre de usuario",
+        "login, login name, user login, username, sip user, benutzername, anmeldename, nom d'utilisateur, логин, \
+         имя пользователя, nombre de usuario",
     ),
-    define(
-        ImportColumnKind::Name,
+    ambiguous(
+        Login,
         "name",
-        "name, agent, agent name, employee, employee name, mitarbeiter, mitarbeitername, nom, employé, collaborateur, имя, \
-         агент, оператор, сотрудник, nombre, agente, empleado",
+        "user, user id, benutzer, kennung, identifiant, utilisateur, пользователь, usuario",
     ),
-    define(
-        ImportColumnKind::Title,
-        "title",
-        "title, full name, display name, vollständiger name, voller name, anzeigename, nom complet, nom et prénom, фио, \
-         полное имя, nombre completo, nombre y apellidos",
+    define(Name, "name", "name, agent name, employee name, mitarbeitername, nom, имя, nombre"),
+    ambiguous(
+        Name,
+        "name",
+        "agent, employee, mitarbeiter, employé, collaborateur, агент, оператор, сотрудник, agente, empleado",
     ),
+    define(Title, "title", FULL_NAME),
+    ambiguous(Title, "title", "title"),
+    define(GivenName, "title", GIVEN_NAME),
+    define(FamilyName, "title", FAMILY_NAME),
     define(
-        ImportColumnKind::GivenName,
-        "title",
-        "first name, given name, forename, vorname, prénom, nombre de pila",
-    ),
-    define(
-        ImportColumnKind::FamilyName,
-        "title",
-        "last name, surname, family name, nachname, familienname, zuname, nom de famille, фамилия, apellido, apellidos",
-    ),
-    define(
-        ImportColumnKind::Password,
+        Password,
         "password",
-        "password, secret, passwort, kennwort, mot de passe, пароль, contraseña, clave",
+        "password, secret, passwort, kennwort, mot de passe, пароль, contraseña",
     ),
+    ambiguous(Password, "password", "clave"),
     define(
-        ImportColumnKind::Extension,
+        Extension,
         "extension",
-        "extension, ext, short number, durchwahl, nebenstelle, poste, numéro interne, добавочный, добавочный номер, \
+        "extension, ext, short number, durchwahl, nebenstelle, numéro interne, добавочный, добавочный номер, \
          внутренний номер, extensión, anexo, número interno",
     ),
-    define(ImportColumnKind::Queues, "queues", QUEUE),
+    ambiguous(Extension, "extension", "poste"),
+    define(Queues, "queues", QUEUE),
     define(
-        ImportColumnKind::Skills,
+        Skills,
         "skills",
         "skill, skills, skill level, fähigkeit, fähigkeiten, kenntnisse, kompetenz, kompetenzen, compétence, compétences, \
          навык, навыки, habilidad, habilidades, competencia, competencias",
     ),
-    define(ImportColumnKind::Number, "number", PHONE),
-    define(ImportColumnKind::Mobile, "phone", MOBILE),
-    define(
-        ImportColumnKind::Team,
+    define(Number, "number", PHONE),
+    ambiguous(Number, "number", NUMBER),
+    define(Mobile, "phone", MOBILE),
+    define(Team, "team", "team, équipe, команда, equipo"),
+    ambiguous(
+        Team,
         "team",
-        "team, group, department, gruppe, abteilung, service, отдел, departamento, équipe, groupe, команда, группа, equipo, grupo",
+        "group, department, gruppe, abteilung, service, отдел, departamento, groupe, группа, grupo",
     ),
     define(
-        ImportColumnKind::Contact,
+        Contact,
         "contact",
-        "contact, sip, sip address, sip uri, kontakt, sip adresse, adresse sip, контакт, sip адрес, contacto, dirección sip",
+        "sip uri, sip address, sip adresse, adresse sip, sip адрес, dirección sip",
     ),
+    ambiguous(Contact, "contact", "contact, sip, kontakt, контакт, contacto"),
 ];
 
-static CALLERS: [ImportColumnDefinition; 5] = [
+static CALLERS: &[ImportColumnDefinition] = &[
     define(
-        ImportColumnKind::Name,
+        Name,
         "name",
-        "name, caller, caller name, customer, customer name, client, company, company name, firm, kunde, kunden, kundenname, \
-         firma, firmenname, unternehmen, anrufer, nom, appelant, société, entreprise, raison sociale, имя, клиент, компания, \
-         фирма, организация, название, наименование, nombre, cliente, empresa, compañía, razón social",
+        "name, caller name, customer name, kundenname, nom, имя, название, наименование, nombre",
     ),
-    define(ImportColumnKind::Numbers, "numbers", PHONE),
-    define(ImportColumnKind::Numbers, "numbers", MOBILE),
-    define(ImportColumnKind::Priority, "priority", PRIORITY),
-    define(ImportColumnKind::Agent, "agent", AGENT),
-];
-
-static NUMBERS: [ImportColumnDefinition; 6] = [
-    define(ImportColumnKind::Number, "name", PHONE),
-    define(ImportColumnKind::Number, "name", "dialled number, ddi, did, dnis, durchwahl"),
-    define(ImportColumnKind::Name, "name", "name"),
-    define(ImportColumnKind::Queue, "route.queue", QUEUE),
-    define(ImportColumnKind::Agent, "route.agent", AGENT),
-    define(ImportColumnKind::Priority, "priority", PRIORITY),
-];
-
-static REGIONS: [ImportColumnDefinition; 2] = [
-    define(
-        ImportColumnKind::Name,
+    ambiguous(
+        Name,
         "name",
-        "region, name, area, country, state, gebiet, land, bundesland, région, pays, регион, страна, область, región, país",
+        "caller, customer, client, kunde, kunden, anrufer, appelant, клиент, cliente",
     ),
     define(
-        ImportColumnKind::Prefixes,
+        Company,
+        "name",
+        "company, company name, firm, firma, firmenname, unternehmen, société, entreprise, raison sociale, компания, \
+         фирма, организация, empresa, compañía, razón social",
+    ),
+    define(Title, "name", FULL_NAME),
+    define(GivenName, "name", GIVEN_NAME),
+    define(MiddleName, "name", "middle name, additional name, weitere vornamen, отчество"),
+    define(FamilyName, "name", FAMILY_NAME),
+    define(Numbers, "numbers", PHONE),
+    define(
+        Numbers,
         "numbers",
-        "prefix, prefixes, area code, code, dialling code, country code, vorwahl, vorwahlen, ortsvorwahl, ländervorwahl, \
-         indicatif, préfixe, код, префикс, prefijo, indicativo",
+        "business phone, work phone, office phone, home phone, other phone, primary phone, telefon geschäftlich, \
+         telefon privat, weiteres telefon, haupttelefon",
     ),
+    ambiguous(Numbers, "numbers", NUMBER),
+    define(MobileNumbers, "numbers", MOBILE),
+    define(Priority, "priority", PRIORITY),
+    define(Agent, "agent", AGENT),
 ];
 
-static CALENDARS: [ImportColumnDefinition; 2] = [
+static NUMBERS: &[ImportColumnDefinition] = &[
+    ambiguous(Number, "name", NUMBER),
+    ambiguous(Number, "name", "durchwahl"),
+    define(Number, "name", PHONE),
+    define(Number, "name", "dialled number, ddi, did, dnis"),
+    define(Name, "name", "name"),
+    define(Queue, "route.queue", QUEUE),
+    define(Agent, "route.agent", AGENT),
+    define(Priority, "priority", PRIORITY),
+];
+
+static REGIONS: &[ImportColumnDefinition] = &[
+    define(Name, "name", "region, name, gebiet, région, регион, región"),
+    ambiguous(Name, "name", "area, country, state, land, bundesland, pays, страна, область, país"),
     define(
-        ImportColumnKind::Dates,
-        "dates",
-        "date, dates, day, datum, tag, jour, дата, день, fecha, día",
+        Prefixes,
+        "numbers",
+        "prefix, prefixes, area code, dialling code, vorwahl, vorwahlen, ortsvorwahl, indicatif, préfixe, префикс, \
+         prefijo, indicativo",
     ),
-    define(ImportColumnKind::Name, "name", "calendar, kalender, calendrier, календарь, calendario"),
+    ambiguous(Prefixes, "numbers", "code, код"),
+    define(CountryCodes, "numbers", "country code, ländervorwahl"),
+];
+
+static CALENDARS: &[ImportColumnDefinition] = &[
+    define(Dates, "dates", "date, dates, datum, дата, fecha"),
+    ambiguous(Dates, "dates", "day, tag, jour, день, día"),
+    define(Name, "name", "calendar, kalender, calendrier, календарь, calendario"),
 ];
 
 fn definitions(import_kind: ImportKind) -> &'static [ImportColumnDefinition] {
     match import_kind {
-        ImportKind::Agents => &AGENTS,
-        ImportKind::Callers => &CALLERS,
-        ImportKind::Numbers => &NUMBERS,
-        ImportKind::Regions => &REGIONS,
-        ImportKind::Calendars => &CALENDARS,
+        ImportKind::Agents => AGENTS,
+        ImportKind::Callers => CALLERS,
+        ImportKind::Numbers => NUMBERS,
+        ImportKind::Regions => REGIONS,
+        ImportKind::Calendars => CALENDARS,
     }
 }
 
@@ -190,40 +279,44 @@ fn definitions(import_kind: ImportKind) -> &'static [ImportColumnDefinition] {
 pub(super) struct ColumnHeaderIndex(HashMap<String, &'static ImportColumnDefinition>);
 
 impl ColumnHeaderIndex {
+    /// Indexes the headers that are recognised in every file of this kind.
     pub(super) fn new(import_kind: ImportKind) -> Self {
-        let headers = definitions(import_kind).iter().flat_map(|definition| {
+        Self::of(definitions(import_kind))
+    }
+
+    pub(super) fn of(definitions: &'static [ImportColumnDefinition]) -> Self {
+        let headers = definitions.iter().flat_map(|definition| {
             definition.headers.split(", ").map(move |header| (normalize_header(header), definition))
         });
         Self(headers.collect())
     }
 
-    /// Returns the definition of the column with this header.
+    /// Returns the definition of the column with this normalised header.
     pub(super) fn column(&self, header: &str) -> Option<&'static ImportColumnDefinition> {
-        self.0.get(&normalize_header(header)).copied()
+        self.0.get(header).copied()
     }
 }
 
 /// Lists the main English header of each column that an import recognises, for error messages.
 pub(super) fn primary_headers(import_kind: ImportKind) -> String {
-    let mut headers: Vec<&str> = definitions(import_kind)
-        .iter()
-        .filter_map(|definition| definition.headers.split(", ").next())
-        .collect();
-    headers.dedup();
-    headers.join(", ")
+    let mut definitions: Vec<_> = definitions(import_kind).iter().collect();
+    definitions.dedup_by_key(|definition| definition.column);
+    let headers = definitions.iter().filter_map(|definition| definition.headers.split(", ").next());
+    headers.collect::<Vec<_>>().join(", ")
 }
 
 /// Normalises a column header so that different spellings compare equal. For example, `Phone`,
 /// `Phone 2` and `Phone (office)` all become `phone`, and `ü` and `ue` both become `u`.
-fn normalize_header(header: &str) -> String {
+pub(super) fn normalize_header(header: &str) -> String {
     let header = header.split_once('(').map_or(header, |(header, _)| header);
+    if header.len() > HEADER_BYTES_MAX {
+        return String::new();
+    }
     let mut normalized = any_ascii(header).to_ascii_lowercase();
     normalized.retain(|letter| letter.is_ascii_alphanumeric());
-    let normalized = if normalized == "e164" {
-        normalized.as_str()
-    } else {
-        normalized.trim_end_matches(|last: char| last.is_ascii_digit())
-    };
+    if normalized != "e164" {
+        normalized.retain(|letter| letter.is_ascii_alphabetic());
+    }
     normalized.replace("ae", "a").replace("oe", "o").replace("ue", "u")
 }
 
@@ -244,8 +337,10 @@ mod tests {
             for definition in definitions(import_kind) {
                 for header in definition.headers.split(", ") {
                     assert_eq!(
-                        headers.column(header).map(|found| found.column),
-                        Some(definition.column),
+                        headers
+                            .column(&normalize_header(header))
+                            .map(|found| (found.column, found.is_ambiguous)),
+                        Some((definition.column, definition.is_ambiguous)),
                         "{header}"
                     );
                 }
@@ -266,11 +361,11 @@ mod tests {
             ("Extension (short)*", ImportColumnKind::Extension),
         ] {
             assert_eq!(
-                headers.column(header).map(|definition| definition.column),
+                headers.column(&normalize_header(header)).map(|definition| definition.column),
                 Some(column),
                 "{header}"
             );
         }
-        assert!(headers.column("Birthday").is_none() && headers.column("").is_none());
+        assert!(headers.column("birthday").is_none() && headers.column("").is_none());
     }
 }

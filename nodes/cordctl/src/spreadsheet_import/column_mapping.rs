@@ -1,12 +1,18 @@
 //! Finds a worksheet's header row and maps its columns to configuration fields.
 
-use std::collections::BTreeSet;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
+
+use config::limits::is_name;
 
 use super::{
-    ImportKind, SpreadsheetCell, SpreadsheetRow, SpreadsheetTable, cell_parsing,
-    column_headers::{
-        ColumnHeaderIndex, ImportColumnDefinition, ImportColumnKind, primary_headers,
-    },
+    ImportKind, cell_parsing,
+    column_headers::{ColumnHeaderIndex, ImportColumnKind, normalize_header},
+    known_exports::{self, KnownExport},
+    list_examples,
+    spreadsheet_table::{CellKind, SpreadsheetCell, SpreadsheetRow, SpreadsheetTable},
 };
 
 /// Number of rows searched for the header, because a title or notes may precede it.
@@ -16,161 +22,236 @@ const HEADER_SEARCH_ROWS: usize = 30;
 const TOTALS: [&str; 9] =
     ["total", "totals", "sum", "grand total", "summe", "gesamt", "somme", "итого", "suma"];
 
-/// A recognised spreadsheet column, with its position, the configuration field that it sets and its
-/// header text.
-pub(super) struct MappedWorksheetColumn {
-    index: usize,
+/// A recognised spreadsheet column, with the configuration field that it sets and its header text.
+#[derive(Clone, Copy)]
+pub(super) struct MappedColumn<'a> {
     pub(super) column: ImportColumnKind,
     pub(super) field: &'static str,
-    pub(super) title: String,
+    pub(super) title: &'a str,
+    is_ambiguous: bool,
 }
 
 /// A worksheet whose columns have been mapped to configuration fields.
 pub(super) struct MappedWorksheet<'a> {
-    pub(super) columns: Vec<MappedWorksheetColumn>,
-    /// Descriptions of the ignored columns and rows, for a warning.
-    pub(super) ignored: Vec<String>,
-    rows: &'a [SpreadsheetRow],
+    table: &'a SpreadsheetTable,
+    header: SpreadsheetRow<'a>,
+    /// The indices of the table's rows that hold data.
+    body: Range<usize>,
+    /// The recognised columns by their zero-based index.
+    pub(super) columns: BTreeMap<usize, MappedColumn<'a>>,
+    pub(super) export: Option<&'static KnownExport>,
+    /// Warnings about the columns and rows that are ignored.
+    pub(super) notes: Vec<String>,
 }
+
+/// The text of a non-empty cell in a recognised column.
+pub(super) struct CellText<'a> {
+    pub(super) column: ImportColumnKind,
+    pub(super) field: &'static str,
+    pub(super) title: &'a str,
+    pub(super) text: String,
+}
+
+/// The non-empty cells of one row.
+#[derive(Default)]
+pub(super) struct RowTexts<'a>(pub(super) Vec<CellText<'a>>);
 
 impl<'a> MappedWorksheet<'a> {
     /// Maps a table's columns. Returns `None` if the table has no recognised header.
     pub(super) fn from_table(
         table: &'a SpreadsheetTable,
         import_kind: ImportKind,
+        headers: &ColumnHeaderIndex,
     ) -> Result<Option<Self>, String> {
-        let headers = ColumnHeaderIndex::new(import_kind);
-        let known = |row: &SpreadsheetRow| {
-            row.cells.iter().filter(|(_, cell)| column(&headers, cell).is_some()).count()
-        };
-        let rows = table.rows.iter().take(HEADER_SEARCH_ROWS).enumerate().rev();
-        let Some((at, header_row)) =
-            rows.max_by_key(|(_, row)| known(row)).filter(|(_, row)| known(row) > 0)
-        else {
+        let rows = (0..table.row_count().min(HEADER_SEARCH_ROWS)).rev();
+        let candidates = rows.map(|index| Self::with_header(table, index, import_kind, headers));
+        let best = candidates.max_by_key(|sheet| sheet.columns.len());
+        let Some(mut sheet) = best.filter(|sheet| !sheet.columns.is_empty()) else {
             return Ok(None);
         };
-        let mapped = header_row.cells.iter().filter_map(|(at, cell)| {
-            let (title, known) = column(&headers, cell)?;
-            Some(MappedWorksheetColumn {
-                index: *at,
-                column: known.column,
-                field: known.field,
-                title: title.to_owned(),
-            })
-        });
-        let mut columns: Vec<MappedWorksheetColumn> = mapped.collect();
-        if import_kind == ImportKind::Numbers
-            && columns.iter().all(|mapped| mapped.column != ImportColumnKind::Number)
-        {
-            // When phone numbers are imported from a worksheet that has no `number` column, read
-            // them from the `name` column.
-            columns
-                .iter_mut()
-                .filter(|mapped| mapped.column == ImportColumnKind::Name)
-                .for_each(|name| name.column = ImportColumnKind::Number);
+        if import_kind == ImportKind::Numbers && !sheet.has(ImportColumnKind::Number) {
+            // Without a `number` column, the phone numbers are in the `name` column.
+            let names = sheet.columns.values_mut().filter(|it| it.column == ImportColumnKind::Name);
+            names.for_each(|name| name.column = ImportColumnKind::Number);
         }
-        let rows = &table.rows[at + 1..];
-        let total = rows.last().filter(|row| is_total(row));
-        let rows = &rows[..rows.len() - usize::from(total.is_some())];
-        let mut ignored = ignored_columns(header_row, &columns, rows);
+        let total = sheet.body.clone().next_back().map(|last| table.row(last));
+        let total = total.filter(|row| is_total(*row));
+        sheet.body.end -= usize::from(total.is_some());
+        let outranked = sheet.remove_outranked();
+        sheet.remove_duplicates()?;
+        let mut ignored = sheet.ignored_columns(&outranked);
         ignored.extend(total.map(|row| format!("row {} (totals)", row.number)));
-        let list = Self { columns, ignored, rows };
-        list.check_duplicates()?;
-        Ok(Some(list))
+        if !ignored.is_empty() {
+            let export = sheet.export.map(|export| format!("read as {}; ", export.name));
+            let (export, ignored) = (export.unwrap_or_default(), list_examples(&ignored));
+            sheet.notes.push(format!("{export}ignored unrecognised data: {ignored}"));
+        }
+        Ok(Some(sheet))
     }
 
-    /// Returns an error if two columns set the same field. List fields (queues, skills, caller
-    /// numbers and prefixes) may be spread over several columns.
-    fn check_duplicates(&self) -> Result<(), String> {
-        for (at, one) in self.columns.iter().enumerate() {
-            let may_repeat = matches!(
-                one.column,
-                ImportColumnKind::Queues
-                    | ImportColumnKind::Skills
-                    | ImportColumnKind::Numbers
-                    | ImportColumnKind::Prefixes
-            );
-            let other =
-                self.columns[..at].iter().find(|other| other.column == one.column && !may_repeat);
-            if let Some(other) = other {
-                let (first, second) = (&other.title, &one.title);
-                return Err(format!(
-                    "the columns \"{first}\" and \"{second}\" map to the same field; remove or rename one of them"
-                ));
+    /// Returns the file name, followed by the sheet name if the file has several sheets.
+    pub(super) fn location(&self) -> &'a str {
+        &self.table.location
+    }
+
+    pub(super) fn has(&self, column: ImportColumnKind) -> bool {
+        self.columns.values().any(|mapped| mapped.column == column)
+    }
+
+    /// Returns the rows below the header. Where exports were joined, the header is repeated; those
+    /// rows are left out.
+    pub(super) fn rows(&self) -> impl Iterator<Item = SpreadsheetRow<'a>> {
+        let rows = self.body.clone().map(|index| self.table.row(index));
+        rows.filter(|row| !row.cells().eq(self.header.cells()))
+    }
+
+    /// Returns a row's cells in the recognised columns.
+    pub(super) fn cells(
+        &self,
+        row: SpreadsheetRow<'a>,
+    ) -> impl Iterator<Item = (MappedColumn<'a>, SpreadsheetCell<'a>)> {
+        row.cells().filter_map(|(index, cell)| Some((*self.columns.get(&index)?, cell)))
+    }
+
+    /// Returns the text of every valid, non-empty cell in the first column of one kind.
+    pub(super) fn texts(&self, column: ImportColumnKind) -> impl Iterator<Item = String> {
+        let found = self.columns.iter().find(|(_, mapped)| mapped.column == column);
+        found.into_iter().flat_map(move |(wanted, _)| {
+            self.rows().filter_map(move |row| {
+                let (_, cell) = row.cells().find(|(index, _)| index == wanted)?;
+                cell_parsing::text(column, cell).ok()?
+            })
+        })
+    }
+
+    /// Maps the columns on the assumption that the row at `index` is the header.
+    fn with_header(
+        table: &'a SpreadsheetTable,
+        index: usize,
+        import_kind: ImportKind,
+        headers: &ColumnHeaderIndex,
+    ) -> Self {
+        let header = table.row(index);
+        let normalized: Vec<_> =
+            header.cells().map(|(_, cell)| normalize_header(cell.text)).collect();
+        let export = known_exports::recognize(import_kind, &normalized);
+        let own_headers = ColumnHeaderIndex::of(export.map_or(&[], |export| export.columns));
+        let columns = header.cells().zip(&normalized).filter_map(|((index, cell), normalized)| {
+            let known = own_headers.column(normalized).or_else(|| headers.column(normalized))?;
+            let (column, field, is_ambiguous) = (known.column, known.field, known.is_ambiguous);
+            (cell.kind == CellKind::Text && column != ImportColumnKind::Ignored).then(|| {
+                (index, MappedColumn { column, field, title: cell.text.trim(), is_ambiguous })
+            })
+        });
+        let (columns, body) = (columns.collect(), index + 1..table.row_count());
+        Self { table, header, body, columns, export, notes: Vec::new() }
+    }
+
+    /// Removes the columns for which the table has a better one, such as "Title" beside "Last
+    /// name". Returns their indices.
+    fn remove_outranked(&mut self) -> BTreeSet<usize> {
+        use ImportColumnKind::{CountryCodes, FamilyName, GivenName, Name, Prefixes, Title};
+
+        let clear = self.columns.values().filter(|mapped| !mapped.is_ambiguous);
+        let mut better: BTreeMap<_, _> = clear.map(|it| (it.column, it.title)).collect();
+        let has_full_names = self.columns.values().any(|it| it.column == Title && it.is_ambiguous)
+            && (self.has(ImportColumnKind::Login) || self.texts(Name).any(|name| !is_name(&name)));
+        let name = self.columns.values().find(|it| it.column == Name && has_full_names);
+        let names = [FamilyName, GivenName].iter().find_map(|column| better.get(column).copied());
+        if let Some(title) = names.or(name.map(|name| name.title)) {
+            better.entry(Title).or_insert(title);
+        }
+        let mut outranked = BTreeSet::new();
+        for (index, mapped) in &self.columns {
+            let winner = match mapped.column {
+                // Beside an area code, a country code is only the first part of a prefix.
+                CountryCodes => better.get(&Prefixes),
+                Prefixes if mapped.is_ambiguous => {
+                    better.get(&Prefixes).or(better.get(&CountryCodes))
+                }
+                column => better.get(&column).filter(|_| mapped.is_ambiguous),
+            };
+            if let Some(winner) = winner {
+                let title = mapped.title;
+                self.notes
+                    .push(format!("ignored the column \"{title}\" in favour of \"{winner}\""));
+                outranked.insert(*index);
             }
+        }
+        self.columns.retain(|index, _| !outranked.contains(index));
+        outranked
+    }
+
+    /// Returns an error if two columns set the same field, unless it is a list. Of a known export's
+    /// numbered columns, such as "Business Phone" and "Business Phone 2", the first is used.
+    fn remove_duplicates(&mut self) -> Result<(), String> {
+        let (mut titles, mut duplicates) = (BTreeMap::new(), Vec::new());
+        for (index, MappedColumn { column, title, .. }) in &self.columns {
+            match titles.get(column) {
+                Some(_) if column.is_list() && *column != ImportColumnKind::Dates => {}
+                Some(_) if self.export.is_some() => duplicates.push(*index),
+                Some(first) => {
+                    return Err(format!(
+                        "the columns \"{first}\" and \"{title}\" map to the same field; remove or rename one of them"
+                    ));
+                }
+                None => _ = titles.insert(*column, *title),
+            }
+        }
+        for index in duplicates {
+            self.columns.remove(&index);
         }
         Ok(())
     }
 
-    pub(super) fn has(&self, column: ImportColumnKind) -> bool {
-        self.columns.iter().any(|mapped| mapped.column == column)
-    }
-
-    /// Returns the text of every valid, non-empty cell in columns of one kind.
-    pub(super) fn texts(&self, column: ImportColumnKind) -> impl Iterator<Item = String> {
-        let columns = self.columns.iter().filter(move |mapped| mapped.column == column);
-        let cells = columns.flat_map(move |mapped| {
-            self.rows
-                .iter()
-                .filter_map(move |row| row.cells.iter().find(|(at, _)| *at == mapped.index))
-                .map(|(_, cell)| cell)
+    /// Lists the non-empty columns that are ignored, by header or by column letter, except those
+    /// that have been `reported`.
+    fn ignored_columns(&self, reported: &BTreeSet<usize>) -> Vec<String> {
+        let mut is_filled = Vec::new();
+        for (index, _) in self.rows().flat_map(SpreadsheetRow::cells) {
+            if index >= is_filled.len() {
+                is_filled.resize(index + 1, false);
+            }
+            is_filled[index] = true;
+        }
+        let titles: BTreeMap<_, _> = self.header.cells().collect();
+        let unread = (0..is_filled.len()).filter(|index| {
+            is_filled[*index] && !self.columns.contains_key(index) && !reported.contains(index)
         });
-        cells.filter_map(|cell| cell_parsing::text(cell).ok()?)
-    }
-
-    /// Returns each row's row number and its cells in the recognised columns. Rows that have no
-    /// such cells are skipped.
-    pub(super) fn rows(
-        &self,
-    ) -> impl Iterator<Item = (u32, Vec<(&MappedWorksheetColumn, &'a SpreadsheetCell)>)> {
-        self.rows.iter().filter_map(move |row| {
-            let row_cells = self.columns.iter().filter_map(|mapped| {
-                let (_, cell) = row.cells.iter().find(|(at, _)| *at == mapped.index)?;
-                Some((mapped, cell))
-            });
-            Some((row.number, row_cells.collect::<Vec<_>>()))
-                .filter(|(_, row_cells)| !row_cells.is_empty())
-        })
+        let named = unread.map(|index| match titles.get(&index) {
+            Some(title) => format!("\"{}\"", title.text.trim()),
+            None => column_letters(index),
+        });
+        named.collect()
     }
 }
 
-fn column<'a>(
-    headers: &ColumnHeaderIndex,
-    cell: &'a SpreadsheetCell,
-) -> Option<(&'a str, &'static ImportColumnDefinition)> {
-    let SpreadsheetCell::Text(title) = cell else { return None };
-    Some((title.trim(), headers.column(title)?))
+impl<'a> RowTexts<'a> {
+    /// Returns the text of the first cell in a column of this kind.
+    pub(super) fn text(&self, column: ImportColumnKind) -> Option<&str> {
+        self.0.iter().find(|cell| cell.column == column).map(|cell| cell.text.as_str())
+    }
+
+    pub(super) fn get_mut(&mut self, column: ImportColumnKind) -> Option<&mut CellText<'a>> {
+        self.0.iter_mut().find(|cell| cell.column == column)
+    }
+
+    /// Removes the first cell in a column of this kind and returns its text.
+    pub(super) fn take(&mut self, column: ImportColumnKind) -> Option<String> {
+        let index = self.0.iter().position(|cell| cell.column == column)?;
+        Some(self.0.remove(index).text)
+    }
 }
 
 /// Returns true if the row is a totals row, which spreadsheets often have at the bottom.
-fn is_total(row: &SpreadsheetRow) -> bool {
-    let first = row.cells.iter().find_map(|(_, cell)| cell_parsing::text(cell).ok()?);
+fn is_total(row: SpreadsheetRow<'_>) -> bool {
+    let first =
+        row.cells().find_map(|(_, cell)| cell_parsing::text(ImportColumnKind::Name, cell).ok()?);
     first.is_some_and(|first| TOTALS.contains(&first.trim_end_matches(':').to_lowercase().as_str()))
-}
-
-/// Lists the non-empty columns that are ignored, by header or by column letter.
-fn ignored_columns(
-    header_row: &SpreadsheetRow,
-    columns: &[MappedWorksheetColumn],
-    rows: &[SpreadsheetRow],
-) -> Vec<String> {
-    let filled: BTreeSet<usize> =
-        rows.iter().flat_map(|row| row.cells.iter().map(|(at, _)| *at)).collect();
-    let unread = filled.into_iter().filter(|at| columns.iter().all(|mapped| mapped.index != *at));
-    let named = unread.map(|at| match header_row.cells.iter().find(|(head, _)| *head == at) {
-        Some((_, SpreadsheetCell::Text(title))) => format!("\"{}\"", title.trim()),
-        _ => column_letters(at),
-    });
-    named.collect()
 }
 
 /// Converts a zero-based column index to letters, so that 0 is A and 26 is AA.
 fn column_letters(at: usize) -> String {
     let last = char::from(b'A' + u8::try_from(at % 26).unwrap_or_default());
     if at < 26 { last.to_string() } else { column_letters(at / 26 - 1) + &last.to_string() }
-}
-
-/// Returns the message for a table without a recognised header row.
-pub(super) fn missing_header_message(import_kind: ImportKind) -> String {
-    format!("no header row was found; recognised column headers: {}", primary_headers(import_kind))
 }

@@ -1,60 +1,90 @@
 //! Parses text tables whose cells are separated by commas, semicolons, tabs or vertical bars.
 
-use csv::{ReaderBuilder, StringRecord};
+use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 
-use super::{SpreadsheetCell, SpreadsheetRowCollector, SpreadsheetTable};
+use super::spreadsheet_table::{
+    CELL_CHARS_MAX, COLUMNS_MAX, SpreadsheetCell, SpreadsheetTable, TableCollector,
+    long_cell_message, wide_row_message,
+};
 
 const DELIMITERS: &[u8] = b",;\t|";
 
 /// Number of lines that are examined to detect the delimiter.
 const DETECTION_LINES: usize = 50;
+/// Number of bytes that are examined to detect the delimiter.
+const DETECTION_BYTES: usize = 256 * 1024;
 
 /// Parses a table from text with LF line endings.
-pub(super) fn read(file: &str, mut text: String) -> Result<SpreadsheetTable, String> {
-    text.push('\n');
-    let declared =
-        text.lines().next().and_then(|line| line.trim().trim_matches('"').strip_prefix("sep="));
+pub(super) fn read(file: &str, text: &str) -> Result<Vec<SpreadsheetTable>, String> {
+    let (first_line, rest) = text.split_once('\n').unwrap_or((text, ""));
+    let declared = first_line.trim_start().trim_start_matches('"').strip_prefix("sep=");
     let declared = declared.and_then(|declared| declared.bytes().next());
-    let delimiter = declared.unwrap_or_else(|| detect_delimiter(&text));
-    let mut reader = ReaderBuilder::new()
-        .delimiter(delimiter)
-        .has_headers(false)
-        .flexible(true)
-        .from_reader(text.as_bytes());
-    let (mut rows, mut record, mut breaks) =
-        (SpreadsheetRowCollector::default(), StringRecord::new(), 0);
-    while reader
-        .read_record(&mut record)
-        .map_err(|error| format!("cannot parse the file as CSV: {error}"))?
-    {
-        // Calculate the row number that a spreadsheet would show. It is the line number in the
-        // file, minus the line breaks inside quoted cells.
-        let embedded_breaks: u64 =
-            record.iter().map(|cell| cell.matches('\n').count() as u64).sum();
-        let number = reader.position().line().saturating_sub(1 + embedded_breaks + breaks);
-        let number = u32::try_from(number).unwrap_or(u32::MAX);
-        breaks += embedded_breaks;
-        if embedded_breaks > 0
-            && reader.position().byte() >= text.len() as u64
-            && text.matches('"').count() % 2 == 1
-        {
-            return Err(format!(
-                "row {}: a quote (\") is opened and never closed; add the closing quote",
-                number + 1
-            ));
-        }
-        if number == 1 && declared.is_some() {
-            continue;
-        }
-        for (column, cell) in record.iter().enumerate() {
-            rows.add_cell(number, column, SpreadsheetCell::Text(cell.to_owned()))?;
+    let delimiter = declared.unwrap_or_else(|| detect_delimiter(text));
+    let mut reader = ReaderBuilder::new().delimiter(delimiter).build();
+    let (mut input, mut number) = match declared {
+        Some(_) => (rest.as_bytes(), 1),
+        None => (text.as_bytes(), 0),
+    };
+    let mut table = TableCollector::default();
+    table.begin_sheet("")?;
+    // A character takes up to four bytes.
+    let mut cell = vec![0; 4 * CELL_CHARS_MAX + 1];
+    while let Some(empty_rows) = input.iter().position(|byte| *byte != b'\n') {
+        // The reader skips empty lines, but a spreadsheet shows them as rows.
+        input = &input[empty_rows..];
+        number += u32::try_from(empty_rows + 1).unwrap_or_default();
+        for column in 0.. {
+            let (length, is_last) = read_cell(&mut reader, &mut input, &mut cell, number)?;
+            if length > 0 {
+                let text = String::from_utf8_lossy(&cell[..length]);
+                table.add_cell(number, column, SpreadsheetCell::text(&text))?;
+            } else if column >= COLUMNS_MAX {
+                return Err(wide_row_message(number));
+            }
+            if is_last {
+                break;
+            }
         }
     }
-    Ok(SpreadsheetTable { location: file.to_owned(), rows: rows.rows })
+    Ok(table.finish(file))
+}
+
+/// Moves the next cell of row `number` from `input` to `cell`. Returns the cell's length and whether
+/// it ends the row.
+fn read_cell(
+    reader: &mut Reader,
+    input: &mut &[u8],
+    cell: &mut [u8],
+    number: u32,
+) -> Result<(usize, bool), String> {
+    if input.is_empty() {
+        return Ok((0, true));
+    }
+    let is_quoted = input.starts_with(b"\"");
+    let (result, read, length) = reader.read_field(input, cell);
+    *input = &input[read..];
+    match result {
+        ReadFieldResult::Field { record_end } => Ok((length, record_end)),
+        ReadFieldResult::OutputFull if !is_quoted => Err(long_cell_message(number)),
+        ReadFieldResult::OutputFull => {
+            Err(format!("{}, or add its closing quote (\")", long_cell_message(number)))
+        }
+        // The file ends in this cell. A line break ends the cell too, unless a quote is still open.
+        ReadFieldResult::InputEmpty | ReadFieldResult::End => {
+            match reader.read_field(b"\n", &mut [0]).0 {
+                ReadFieldResult::Field { .. } => Ok((length, true)),
+                _ => Err(format!(
+                    "row {number}: a quote (\") is opened and never closed; add the closing quote"
+                )),
+            }
+        }
+    }
 }
 
 /// Returns the delimiter that occurs in the most lines, breaking ties by its total count.
 fn detect_delimiter(text: &str) -> u8 {
+    let text = (0..=DETECTION_BYTES.min(text.len())).rev().find_map(|end| text.get(..end));
+    let text = text.unwrap_or_default();
     let lines = || text.lines().filter(|line| !line.trim().is_empty()).take(DETECTION_LINES);
     let score = |delimiter: u8| {
         let counts = lines().map(|line| count_outside_quotes(line, delimiter));

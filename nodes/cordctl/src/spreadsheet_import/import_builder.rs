@@ -1,357 +1,314 @@
 //! Builds the configuration of agents, callers, phone numbers, regions and holiday calendars from
-//! imported spreadsheet rows.
+//! imported spreadsheet rows. A row that updates an existing resource changes only the fields that
+//! it sets.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use config::limits::is_name;
-use serde_json::{Map, Value};
+use config::DocumentKind;
+use serde_json::Value;
 
 use super::{
-    CellError, ImportKind, SpreadsheetCell, cell_parsing,
+    CellError, ImportKind,
+    caller_id_checks::CallerIdChecks,
+    cell_parsing::{self, is_digits},
     column_headers::ImportColumnKind,
-    column_mapping::{MappedWorksheet, MappedWorksheetColumn},
-    import_drafts::{DraftConfigDocument, ExistingDocuments, ImportRowError},
-    login_name_generation::{self, LoginNameGenerator},
+    column_mapping::{CellText, MappedWorksheet, RowTexts},
+    document_drafts::DocumentDraft,
+    document_names::document_name,
+    existing_documents::ExistingDocuments,
+    import_drafts::{CellLocation, ImportDrafts},
+    list_examples,
+    row_names::{RowName, RowNames},
+    spreadsheet_table::{SpreadsheetRow, too_large_message},
 };
 
-/// The kinds of import in which several rows with the same name are merged into one configuration
-/// resource.
-const MULTI_ROW_KINDS: [ImportKind; 3] =
-    [ImportKind::Callers, ImportKind::Regions, ImportKind::Calendars];
-
-type DocumentFields = Map<String, Value>;
-/// The parsed values of one row, keyed by column.
-type RowValues<'a> = BTreeMap<ImportColumnKind, (&'a MappedWorksheetColumn, Vec<Value>)>;
-
-/// Tracks a configuration resource, such as a holiday calendar, that is merged from several
-/// spreadsheet rows.
-///
-/// `index` is its position in the builder's `drafts`. `first_values` holds the row number and value
-/// first seen in each column, to detect later rows that conflict.
-struct MultiRowDocument {
-    index: usize,
-    first_values: BTreeMap<ImportColumnKind, (u32, Value)>,
-}
+/// Maximum number of phone numbers, dates, queue memberships and skills in one import.
+const LIST_VALUES_MAX: usize = 2_000_000;
 
 /// Builds configuration resources of one kind, such as agents, from spreadsheet rows.
-pub(super) struct ImportDocumentBuilder<'a> {
+struct DocumentBuilder<'a> {
     import_kind: ImportKind,
     existing: &'a ExistingDocuments,
-    logins: LoginNameGenerator,
-    /// True if the `name` column contains logins instead of full names.
-    has_logins: bool,
-    drafts: Vec<DraftConfigDocument>,
-    multi_row_documents: HashMap<String, MultiRowDocument>,
-    pub(super) errors: Vec<ImportRowError>,
+    names: RowNames<'a>,
+    caller_ids: CallerIdChecks<'a>,
+    result: &'a mut ImportDrafts,
+    documents_max: usize,
+    document_count: usize,
+    list_value_count: usize,
+    sheet: SheetState,
 }
 
-impl<'a> ImportDocumentBuilder<'a> {
-    /// Creates a builder for a spreadsheet import. Login names that appear in the worksheets are
-    /// reserved, so that a login generated from a person's name never collides with them.
-    pub(super) fn new<'b>(
-        import_kind: ImportKind,
-        existing: &'a ExistingDocuments,
-        tables: impl Iterator<Item = &'b MappedWorksheet<'b>>,
-    ) -> Self {
-        let mut logins = LoginNameGenerator::default();
-        tables
-            .flat_map(|table| table.texts(ImportColumnKind::Login))
-            .for_each(|login| logins.reserve(&login));
-        let (drafts, multi_row_documents, errors) = (Vec::new(), HashMap::new(), Vec::new());
-        Self {
-            import_kind,
-            existing,
-            logins,
-            has_logins: false,
-            drafts,
-            multi_row_documents,
-            errors,
+/// What has been read from the current worksheet.
+#[derive(Default)]
+struct SheetState {
+    /// The resources that later rows may add to, and the index of each by name.
+    open: Vec<DocumentDraft>,
+    by_name: HashMap<String, usize>,
+    /// The name of the contact that has each phone number of an address book.
+    number_owners: HashMap<String, String>,
+    /// The numbers of the skipped rows, by reason.
+    skipped: BTreeMap<&'static str, Vec<u32>>,
+    /// The departments or routing profiles for which no team exists.
+    unknown_teams: BTreeSet<String>,
+}
+
+/// Adds the resources in the worksheets to `result`. Fails only if a limit is exceeded.
+pub(super) fn build(
+    import_kind: ImportKind,
+    existing: &ExistingDocuments,
+    sheets: &[MappedWorksheet<'_>],
+    result: &mut ImportDrafts,
+) -> Result<(), String> {
+    let kind = DocumentKind::from_name(import_kind.document_kind());
+    let mut builder = DocumentBuilder {
+        import_kind,
+        existing,
+        names: RowNames::new(import_kind, existing),
+        caller_ids: CallerIdChecks::new(existing.country.as_ref()),
+        result,
+        documents_max: kind.map_or(usize::MAX, |kind| kind.max_count),
+        document_count: 0,
+        list_value_count: 0,
+        sheet: SheetState::default(),
+    };
+    let mut count = 0;
+    for sheet in sheets {
+        count += builder.names.reserve(sheet, builder.documents_max);
+        builder.check_count(count).map_err(|why| format!("{}: {why}", sheet.location()))?;
+    }
+    for sheet in sheets {
+        builder.read_sheet(sheet).map_err(|why| format!("{}: {why}", sheet.location()))?;
+    }
+    builder.result.notes.extend(builder.caller_ids.mixed_formats_warning());
+    Ok(())
+}
+
+impl DocumentBuilder<'_> {
+    fn check_count(&self, count: usize) -> Result<(), String> {
+        if count <= self.documents_max {
+            return Ok(());
         }
+        let (max, kind) = (self.documents_max, self.import_kind.document_kind());
+        Err(format!(
+            "the file has more than {max} {kind} documents, which is the limit for one tenant; remove some rows"
+        ))
     }
 
-    /// Prepares the builder for the next worksheet, and detects whether its `name` column holds
-    /// logins or full names.
-    pub(super) fn begin_table(&mut self, table: &MappedWorksheet<'_>) {
-        let others =
-            [ImportColumnKind::Login, ImportColumnKind::GivenName, ImportColumnKind::FamilyName];
-        self.has_logins = !others.iter().any(|column| table.has(*column))
-            && table.texts(ImportColumnKind::Name).all(|name| is_name(&name));
-        self.multi_row_documents.clear();
+    fn read_sheet(&mut self, sheet: &MappedWorksheet<'_>) -> Result<(), String> {
+        self.names.begin_sheet(sheet);
+        self.result.begin_sheet(sheet);
+        for row in sheet.rows() {
+            self.read_row(sheet, row)?;
+        }
+        let SheetState { open, skipped, unknown_teams, .. } = std::mem::take(&mut self.sheet);
+        for draft in open {
+            self.finish(draft)?;
+        }
+        let skipped = skipped
+            .iter()
+            .map(|(reason, rows)| format!("skipped rows {}: {reason}", list_examples(rows)));
+        let teams = (!unknown_teams.is_empty()).then(|| {
+            let names = list_examples(&unknown_teams);
+            format!("no team was set for {names}; create Team documents with these names and import the file again")
+        });
+        let notes = sheet.notes.iter().cloned().chain(skipped).chain(teams);
+        self.result.notes.extend(notes.map(|note| format!("{}: {note}", sheet.location())));
+        Ok(())
     }
 
-    /// Removes and returns the configuration resources built from the current worksheet.
-    pub(super) fn take_drafts(&mut self) -> Vec<DraftConfigDocument> {
-        std::mem::take(&mut self.drafts)
-    }
-
-    pub(super) fn read_row(
+    fn read_row<'s>(
         &mut self,
-        table: &MappedWorksheet<'_>,
-        row: u32,
-        cells: &[(&MappedWorksheetColumn, &SpreadsheetCell)],
-    ) {
-        let mut cell_errors = Vec::new();
-        let mut row_values = RowValues::new();
-        for &(mapped, cell) in cells {
-            let text = match cell {
-                SpreadsheetCell::Date(day) if mapped.column == ImportColumnKind::Dates => {
-                    Ok(Some(day.clone()))
+        sheet: &MappedWorksheet<'s>,
+        row: SpreadsheetRow<'s>,
+    ) -> Result<(), String> {
+        let (mut texts, mut errors) = (RowTexts::default(), Vec::new());
+        for (mapped, cell) in sheet.cells(row) {
+            let (column, field, title) = (mapped.column, mapped.field, mapped.title);
+            match cell_parsing::text(column, cell) {
+                Ok(text) => {
+                    texts.0.extend(text.map(|text| CellText { column, field, title, text }))
                 }
-                _ => cell_parsing::text(cell),
-            };
-            match text.and_then(|text| {
-                text.map_or(Ok(Vec::new()), |text| cell_parsing::values(mapped.column, &text))
-            }) {
-                Ok(values) if values.is_empty() => {}
-                Ok(values) => {
-                    row_values.entry(mapped.column).or_insert((mapped, Vec::new())).1.extend(values)
-                }
-                Err(error) => cell_errors.push((mapped, error)),
+                Err(error) => errors.push((field, title, error)),
             }
         }
-        let is_empty = row_values.is_empty();
-        let (name, full_name) = self.take_names(&mut row_values);
-        if name.is_empty() && cell_errors.is_empty() && !is_empty {
-            let error = CellError::new(
-                "the cell is empty, but every row needs a name",
-                "a name, or an empty row",
-            );
-            cell_errors.extend(
-                table
-                    .columns
-                    .iter()
-                    .find(|mapped| is_name_column(mapped.column))
-                    .map(|mapped| (mapped, error)),
-            );
+        if texts.0.is_empty() && errors.is_empty() {
+            return Ok(());
         }
-        let document = if name.is_empty() {
-            String::new()
-        } else {
-            format!("{} {name}", document_kind(self.import_kind))
+        if let Err(reason) = translate(sheet, &mut texts)
+            && errors.is_empty()
+        {
+            self.sheet.skipped.entry(reason).or_default().push(row.number);
+            return Ok(());
+        }
+        let name_column = |kind: fn(ImportColumnKind) -> bool| {
+            let found = sheet.columns.values().find(|mapped| kind(mapped.column));
+            found.map_or(("name", ""), |mapped| (mapped.field, mapped.title))
         };
-        self.errors.extend(
-            cell_errors
-                .into_iter()
-                .map(|(mapped, error)| ImportRowError::new(row, &document, mapped, error)),
-        );
-        if !name.is_empty() {
-            self.merge_row(row, name, full_name, row_values);
-        }
-    }
-
-    /// Returns the name and display name of the configuration resource that a row describes. The
-    /// cells used for them are removed from `row_values`.
-    fn take_names(&mut self, row_values: &mut RowValues<'_>) -> (String, Option<String>) {
-        let mut take = |column| {
-            let (_, values) = row_values.remove(&column)?;
-            values.first().and_then(Value::as_str).map(str::to_owned)
-        };
-        let (login, name, title) = (
-            take(ImportColumnKind::Login),
-            take(ImportColumnKind::Name),
-            take(ImportColumnKind::Title),
-        );
-        let (given, family) =
-            (take(ImportColumnKind::GivenName), take(ImportColumnKind::FamilyName));
-        match self.import_kind {
-            ImportKind::Numbers => {
-                (take(ImportColumnKind::Number).unwrap_or_default(), title.or(name))
-            }
-            ImportKind::Callers | ImportKind::Regions => {
-                let name = name.unwrap_or_default();
-                let slug = login_name_generation::document_name(&name);
-                let full_name = Some(name).filter(|name| *name != slug);
-                (slug, full_name)
-            }
-            ImportKind::Calendars => {
-                let name = Some(self.existing.explicit_name.clone())
-                    .filter(|name| !name.is_empty())
-                    .or(name);
-                let name = name.unwrap_or_else(|| self.existing.file.clone());
-                let slug = login_name_generation::document_name(&name);
-                let full_name = Some(name).filter(|name| *name != slug);
-                (slug, full_name)
-            }
-            ImportKind::Agents if self.has_logins && name.is_some() => {
-                (name.unwrap_or_default(), title)
-            }
-            ImportKind::Agents => {
-                // If the row has only a given name or only a family name, the `name` column
-                // supplies the other part.
-                let parts = match (given, family) {
-                    (given, Some(family)) => [given.or(name), Some(family)],
-                    (Some(given), None) => [Some(given), name],
-                    (None, None) => [name, None],
-                };
-                let parts: Vec<String> = parts.into_iter().flatten().collect();
-                let full_name = title
-                    .or_else(|| Some(parts.join(" ")).filter(|full_name| !full_name.is_empty()));
-                let login = login.unwrap_or_else(|| {
-                    full_name
-                        .as_deref()
-                        .map(|full_name| self.logins.generate(full_name))
-                        .unwrap_or_default()
-                });
-                (login, full_name)
-            }
-        }
-    }
-
-    fn merge_row(
-        &mut self,
-        row: u32,
-        name: String,
-        full_name: Option<String>,
-        row_values: RowValues<'_>,
-    ) {
-        let earlier = self
-            .multi_row_documents
-            .get_mut(&name)
-            .filter(|_| MULTI_ROW_KINDS.contains(&self.import_kind));
-        let Some(earlier) = earlier else {
-            let mut document = self.existing.draft(document_kind(self.import_kind), &name);
-            if let Some(full_name) = full_name {
-                document.insert("title".to_owned(), full_name.into());
-            }
-            let first = |(column, (_, values)): (
-                &ImportColumnKind,
-                &(&MappedWorksheetColumn, Vec<Value>),
-            )| { Some((*column, (row, values.first()?.clone()))) };
-            let earlier = MultiRowDocument {
-                index: self.drafts.len(),
-                first_values: row_values.iter().filter_map(first).collect(),
-            };
-            row_values.into_iter().for_each(|(column, (mapped, values))| {
-                set_field(&mut document, column, mapped.field, values)
+        let RowName { name, title, instead_of } =
+            self.names.take(&mut texts).unwrap_or_else(|error| {
+                let (field, title) = name_column(|column| column == ImportColumnKind::Number);
+                errors.push((field, title, error));
+                RowName::default()
             });
-            self.drafts.push(DraftConfigDocument { row, document });
-            if MULTI_ROW_KINDS.contains(&self.import_kind) {
-                self.multi_row_documents.insert(name, earlier);
-            }
-            return;
-        };
-        let document = &mut self.drafts[earlier.index].document;
-        for (column, (mapped, mut values)) in row_values {
-            let before = earlier
-                .first_values
-                .entry(column)
-                .or_insert_with(|| (row, values.first().cloned().unwrap_or_default()));
-            let accumulates = matches!(
-                column,
-                ImportColumnKind::Numbers | ImportColumnKind::Prefixes | ImportColumnKind::Dates
+        if name.is_empty() && errors.is_empty() {
+            let message = match &title {
+                Some(title) => format!("the name \"{title}\" has no letters or digits"),
+                None => "the cell is empty, but every row needs a name".to_owned(),
+            };
+            let (field, title) = name_column(ImportColumnKind::holds_names);
+            errors.push((field, title, CellError::new(message, "a name, or an empty row")));
+        }
+        let kind = self.import_kind.document_kind();
+        let at = |field, title| CellLocation { row: row.number, kind, name: &name, field, title };
+        for (field, title, error) in errors {
+            self.result.add_error(&at(field, title), error);
+        }
+        if let Some(usual) = instead_of {
+            let message = format!(
+                "{kind} {usual} is a different {}, so this one was named {name}",
+                kind.to_lowercase()
             );
-            if accumulates && before.0 != row {
-                let known = match document.get(mapped.field) {
-                    Some(Value::Array(known)) => known.clone(),
-                    known => known.into_iter().cloned().collect(),
-                };
-                values = known.into_iter().chain(values).collect();
-            } else if !accumulates && values.first() != Some(&before.1) {
-                let message = format!(
-                    "conflicting values: {} in this row and {} in row {}",
-                    display_value(values.first()),
-                    display_value(Some(&before.1)),
-                    before.0
-                );
-                let error = CellError::new(
-                    message,
-                    "the same value, or an empty cell, in all rows with this name",
-                );
-                self.errors.push(ImportRowError::new(
-                    row,
-                    &format!("{} {name}", document_kind(self.import_kind)),
-                    mapped,
-                    error,
-                ));
-                continue;
+            let (field, title) = name_column(ImportColumnKind::holds_names);
+            self.result.add_warning(&at(field, title), CellError::new(message, ""));
+        }
+        let is_address_book = sheet.export.is_some_and(|export| export.is_address_book);
+        let mut values = Vec::new();
+        for cell in &texts.0 {
+            let location = at(cell.field, cell.title);
+            let parsed = self.parse_cell(cell, &location, is_address_book);
+            values.extend(parsed.into_iter().map(|value| (cell, value)));
+        }
+        if self.list_value_count > LIST_VALUES_MAX {
+            let limit = format!("{LIST_VALUES_MAX} phone numbers, dates, queues and skills");
+            return Err(too_large_message(&limit));
+        }
+        if name.is_empty() || (is_address_book && values.is_empty()) {
+            return Ok(());
+        }
+        let index = self.draft_for(row.number, &name, title)?;
+        let draft = &mut self.sheet.open[index];
+        for (cell, value) in values {
+            if let Err(error) = draft.add(row.number, cell.column, cell.field, value) {
+                self.result.add_error(&at(cell.field, cell.title), error);
             }
-            set_field(document, column, mapped.field, values);
+        }
+        draft.check_size(self.import_kind)?;
+        match self.sheet.open.pop_if(|_| !self.import_kind.merges_rows()) {
+            Some(complete) => self.finish(complete),
+            None => Ok(()),
         }
     }
-}
 
-/// Returns the YAML `kind` of the configuration resources that an import creates.
-pub(crate) fn document_kind(import_kind: ImportKind) -> &'static str {
-    match import_kind {
-        ImportKind::Agents => "Agent",
-        ImportKind::Callers => "Caller",
-        ImportKind::Numbers => "Number",
-        ImportKind::Regions => "Region",
-        ImportKind::Calendars => "Calendar",
-    }
-}
-
-/// Returns true if the worksheet has a column from which each imported resource can take its name.
-/// Always true for holiday calendars, which can be named after the file instead.
-pub(super) fn has_name_column(import_kind: ImportKind, table: &MappedWorksheet<'_>) -> bool {
-    import_kind == ImportKind::Calendars
-        || table.columns.iter().any(|mapped| is_name_column(mapped.column))
-}
-
-/// Returns true if the column can supply the name of the configuration resource that a row
-/// describes.
-fn is_name_column(column: ImportColumnKind) -> bool {
-    matches!(
-        column,
-        ImportColumnKind::Login
-            | ImportColumnKind::Name
-            | ImportColumnKind::Title
-            | ImportColumnKind::Number
-            | ImportColumnKind::FamilyName
-            | ImportColumnKind::GivenName
-    )
-}
-
-fn display_value(value: Option<&Value>) -> String {
-    value
-        .map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned))
-        .unwrap_or_default()
-}
-
-/// Sets a field of an imported configuration resource. The field may be nested one level deep, as
-/// in `route.queue`.
-fn set_field(
-    document: &mut DocumentFields,
-    column: ImportColumnKind,
-    field: &str,
-    values: Vec<Value>,
-) {
-    let value = match column {
-        ImportColumnKind::Queues => memberships(document.get(field), values),
-        ImportColumnKind::Skills | ImportColumnKind::Dates => Value::Object(
-            values.into_iter().filter_map(|value| value.as_object().cloned()).flatten().collect(),
-        ),
-        ImportColumnKind::Numbers | ImportColumnKind::Prefixes => {
-            let mut numbers: Vec<Value> = Vec::new();
-            let mut known = HashSet::new();
-            numbers.extend(values.into_iter().filter(|number| known.insert(number.to_string())));
-            Value::Array(numbers)
+    /// Returns a cell's values, and reports its errors and warnings.
+    fn parse_cell(
+        &mut self,
+        cell: &CellText<'_>,
+        at: &CellLocation<'_>,
+        is_address_book: bool,
+    ) -> Vec<Value> {
+        let (column, existing) = (cell.column, self.existing);
+        let find = |kind: &str, text: &str| existing.find_reference(at.name, kind, text);
+        let resolve = |kind: &'static str, text: &str| {
+            find(kind, text).map_or_else(|| document_name(text), str::to_owned)
+        };
+        if column == ImportColumnKind::OptionalTeam && find("Team", &cell.text).is_none() {
+            self.sheet.unknown_teams.insert(format!("\"{}\"", cell.text));
+            return Vec::new();
         }
-        _ => values.into_iter().next().unwrap_or_default(),
-    };
-    if column == ImportColumnKind::Password {
-        // The agent's existing `ha1_*` digest hashes belong to the old password and cannot be
-        // combined with a new one, so they are removed.
-        document.retain(|field, _| !field.starts_with("ha1_"));
+        let items = cell_parsing::items(column, &cell.text).unwrap_or_else(|error| {
+            self.result.add_error(at, error);
+            Vec::new()
+        });
+        self.list_value_count += if column.is_list() { items.len() } else { 0 };
+        let mut values = Vec::new();
+        for item in items {
+            match cell_parsing::value(column, item, &resolve) {
+                Ok(Value::String(text)) => {
+                    let text = self.check_text(column, item, text, at);
+                    if !(is_address_book && column.holds_caller_ids()) || self.claim(&text, at) {
+                        values.push(text.into());
+                    }
+                }
+                Ok(value) => values.push(value),
+                Err(error) => self.result.add_error(at, error),
+            }
+        }
+        values
     }
-    let Some((outer, inner)) = field.split_once('.') else {
-        return drop(document.insert(field.to_owned(), value));
-    };
-    let outer = document.entry(outer).or_insert_with(|| Value::Object(Map::new()));
-    if let Some(outer) = outer.as_object_mut() {
-        outer.insert(inner.to_owned(), value);
+
+    /// Completes a text value that was parsed from `written`, and warns if it is doubtful.
+    fn check_text(
+        &mut self,
+        column: ImportColumnKind,
+        written: &str,
+        mut text: String,
+        at: &CellLocation<'_>,
+    ) -> String {
+        let is_bare_code = column == ImportColumnKind::CountryCodes
+            && text.starts_with(|first| matches!(first, '1'..='9'));
+        // Without a country, caller IDs are compared as the carrier sends them.
+        if is_bare_code && self.existing.country.is_some() {
+            text.insert(0, '+');
+        }
+        let warning = match column {
+            _ if column.holds_caller_ids() => self.caller_ids.check(written, &text),
+            ImportColumnKind::Password if text.strip_prefix('\'').is_some_and(is_digits) => {
+                Some(CellError::new("the apostrophe was imported as part of the password", ""))
+            }
+            ImportColumnKind::Dates if text.get(10..11) == Some("T") && text.contains(':') => {
+                text.truncate(10);
+                Some(CellError::new(
+                    format!("the time is ignored, so {text} is closed all day"),
+                    "",
+                ))
+            }
+            _ => None,
+        };
+        if let Some(warning) = warning {
+            self.result.add_warning(at, warning);
+        }
+        text
+    }
+
+    /// Gives a phone number to a contact of an address book. Returns false, with a warning, if
+    /// another contact has it, because a number can identify only one caller.
+    fn claim(&mut self, number: &str, at: &CellLocation<'_>) -> bool {
+        let owner =
+            self.sheet.number_owners.entry(number.to_owned()).or_insert_with(|| at.name.to_owned());
+        if owner != at.name {
+            let message = format!("skipped {number}, which Caller {owner} has too");
+            self.result.add_warning(at, CellError::new(message, ""));
+        }
+        owner == at.name
+    }
+
+    /// Returns the index of the draft that a row adds to.
+    fn draft_for(&mut self, row: u32, name: &str, title: Option<String>) -> Result<usize, String> {
+        if let Some(index) = self.sheet.by_name.get(name) {
+            return Ok(*index);
+        }
+        self.document_count += 1;
+        self.check_count(self.document_count)?;
+        if self.import_kind.merges_rows() {
+            self.sheet.by_name.insert(name.to_owned(), self.sheet.open.len());
+        }
+        self.sheet.open.push(DocumentDraft::new(row, name.to_owned(), title));
+        Ok(self.sheet.open.len() - 1)
+    }
+
+    fn finish(&mut self, draft: DocumentDraft) -> Result<(), String> {
+        let mut document = self.existing.draft(self.import_kind.document_kind(), &draft.name);
+        let row = draft.row;
+        draft.write_into(&mut document);
+        self.result.add_document(row, document)
     }
 }
 
-/// Returns an agent's queue memberships as listed in a spreadsheet cell. If the agent is already in
-/// one of those queues, settings that the cell omits, such as the tier, keep their values.
-fn memberships(existing: Option<&Value>, values: Vec<Value>) -> Value {
-    let existing = existing.and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
-    let joined = values.into_iter().map(|value| {
-        let known = existing.iter().find(|known| known.get("name") == value.get("name"));
-        let mut membership = known.and_then(Value::as_object).cloned().unwrap_or_default();
-        membership.extend(value.as_object().cloned().unwrap_or_default());
-        Value::Object(membership)
-    });
-    joined.collect()
+/// Translates the values of a known export, or returns the reason for skipping the row.
+fn translate(sheet: &MappedWorksheet<'_>, row: &mut RowTexts<'_>) -> Result<(), &'static str> {
+    let Some(export) = sheet.export else { return Ok(()) };
+    if export.is_address_book && !row.0.iter().any(|cell| cell.column.holds_caller_ids()) {
+        return Err("the contact has no phone number");
+    }
+    (export.translate)(row)
 }

@@ -1,274 +1,230 @@
-//! Converts spreadsheet rows into drafts, which are configuration resources that have not been
-//! applied yet, and collects the errors. A row that updates an existing resource changes only the
-//! fields that it sets.
+//! Collects the drafts of an import, which are configuration resources that have not been applied
+//! yet, with the errors and warnings about their rows.
 
 use std::collections::HashMap;
 
-use config::DocumentScope;
-use proto::v1::{Document, DocumentError, SourceFile};
+use config::limits::{ERRORS_MAX, TEXT_BYTES_MAX};
+use proto::v1::{DocumentError, SourceFile};
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::{
-    CellError, ImportKind, SpreadsheetTable,
-    column_headers::primary_headers,
-    column_mapping::{MappedWorksheet, MappedWorksheetColumn, missing_header_message},
-    import_builder::{ImportDocumentBuilder, document_kind, has_name_column},
+    CellError, ImportKind,
+    column_headers::{ColumnHeaderIndex, primary_headers},
+    column_mapping::MappedWorksheet,
+    existing_documents::ExistingDocuments,
+    import_builder,
+    spreadsheet_table::{SpreadsheetTable, too_large_message},
 };
 
-/// The cluster's existing configuration resources that an import may update.
-#[derive(Debug, Default)]
-pub(crate) struct ExistingDocuments {
-    by_name: HashMap<String, Document>,
-    /// The tenant in which the import creates new resources. It is empty for the default tenant.
-    tenant: String,
-    /// The value of `--name`, which names the holiday calendar that all rows are imported into.
-    /// Empty if the flag was not given.
-    pub(super) explicit_name: String,
-    pub(super) file: String,
-}
+/// What precedes each resource in the YAML for the server.
+const DOCUMENT_START: &str = "--- ";
 
-impl ExistingDocuments {
-    /// Indexes the existing configuration resources by name. `tenant` is the selected tenant, or
-    /// empty if none was selected.
-    pub(crate) fn new(import_kind: ImportKind, documents: Vec<Document>, tenant: String) -> Self {
-        let tenant = if tenant == config::MAIN_TENANT { String::new() } else { tenant };
-        let named = documents.into_iter().filter_map(|document| {
-            let key = config::key(&document)?;
-            // Names of per-tenant resources, such as callers, can repeat across tenants, so only
-            // those of the selected tenant are used.
-            let is_in_tenant = key.kind.scope != DocumentScope::Tenant || key.tenant == tenant;
-            (key.kind.name == document_kind(import_kind) && is_in_tenant)
-                .then_some((key.name, document))
-        });
-        Self { by_name: named.collect(), tenant, ..Self::default() }
-    }
-
-    /// Sets the calendar name from `--name`, and the file name to use if no name is given.
-    pub(crate) fn with_names(self, explicit_name: Option<String>, file: String) -> Self {
-        Self { explicit_name: explicit_name.unwrap_or_default(), file, ..self }
-    }
-
-    /// Returns the fields of the named configuration resource, for a spreadsheet row to update. If
-    /// the resource does not exist yet, only `kind`, `name` and `tenant` are filled in.
-    pub(super) fn draft(&self, kind: &str, name: &str) -> Map<String, Value> {
-        let written =
-            self.by_name.get(name).map(|document| config::to_yaml(std::slice::from_ref(document)));
-        let read =
-            written.and_then(|yaml| serde_saphyr::from_str::<Map<String, Value>>(&yaml).ok());
-        read.unwrap_or_else(|| {
-            let fields =
-                [("kind", kind), ("name", name), ("tenant", self.tenant.as_str())].into_iter();
-            let entries = fields.filter(|(_, value)| !value.is_empty());
-            entries.map(|(field, value)| (field.to_owned(), value.into())).collect()
-        })
-    }
-}
-
-/// An error in an imported row, with the header of its column if known.
-#[derive(Debug)]
-pub(crate) struct ImportError {
-    pub(crate) error: DocumentError,
-    pub(crate) title: Option<String>,
-}
-
-/// An imported configuration resource that has not been applied yet, with the first spreadsheet row
-/// that contributed to it.
-#[derive(Debug)]
-pub(super) struct DraftConfigDocument {
-    pub(super) row: u32,
-    pub(super) document: Map<String, Value>,
+/// The configuration resources, errors and warnings from all worksheets of an import file.
+#[derive(Default)]
+pub(crate) struct ImportDrafts {
+    sheets: Vec<WorksheetDrafts>,
+    /// The total size of the worksheets' YAML.
+    text_bytes: usize,
+    errors: RowMessages,
+    warnings: RowMessages,
+    /// Warnings about ignored sheets, columns and rows.
+    pub(crate) notes: Vec<String>,
 }
 
 /// The configuration resources imported from one worksheet or CSV file.
 struct WorksheetDrafts {
-    location: String,
-    drafts: Vec<DraftConfigDocument>,
+    /// The resources as YAML, each in JSON syntax on the line that matches its spreadsheet row
+    /// number, so that the server's errors identify the row.
+    file: SourceFile,
+    /// The number of the file's last line.
+    line: u32,
     /// The spreadsheet column header for each configuration field, used to point errors at the
     /// right column.
     headers: Vec<(&'static str, String)>,
 }
 
-/// The configuration resources, errors and warnings from all worksheets of an import file.
-pub(crate) struct ImportDrafts {
-    table_drafts: Vec<WorksheetDrafts>,
-    errors: Vec<ImportError>,
-    /// Warnings about ignored sheets, columns and rows.
-    pub(crate) notes: Vec<String>,
+/// The first errors or warnings, each with the header of its column, and the number of the others.
+#[derive(Default)]
+struct RowMessages {
+    messages: Vec<(DocumentError, Option<String>)>,
+    omitted: usize,
+}
+
+/// The cell that an error or warning is about, and the resource and field that it belongs to.
+pub(super) struct CellLocation<'a> {
+    pub(super) row: u32,
+    pub(super) kind: &'static str,
+    pub(super) name: &'a str,
+    pub(super) field: &'static str,
+    /// The column's header.
+    pub(super) title: &'a str,
 }
 
 /// Converts every spreadsheet row into a configuration resource. Fails only if a whole worksheet is
-/// unusable.
+/// unusable or a limit is exceeded.
 pub(crate) fn drafts(
     import_kind: ImportKind,
     tables: &[SpreadsheetTable],
     existing: &ExistingDocuments,
 ) -> Result<ImportDrafts, Vec<String>> {
-    let mut drafts =
-        ImportDrafts { table_drafts: Vec::new(), errors: Vec::new(), notes: Vec::new() };
-    let (mut lists, mut table_errors, mut skipped) = (Vec::new(), Vec::new(), Vec::new());
+    let headers = ColumnHeaderIndex::new(import_kind);
+    let (mut sheets, mut errors, mut skipped) = (Vec::new(), Vec::new(), Vec::new());
     for table in tables {
-        match MappedWorksheet::from_table(table, import_kind) {
-            Ok(Some(list)) if !has_name_column(import_kind, &list) => {
-                let fault = "the table has no name column to identify each row";
-                table_errors.push(format!(
-                    "{}: {fault}; recognised column headers: {}",
-                    table.location,
-                    primary_headers(import_kind)
-                ));
+        let describe = |fault: &str| {
+            let headers = primary_headers(import_kind);
+            format!("{}: {fault}; recognised column headers: {headers}", table.location)
+        };
+        // A holiday calendar can be named after the file.
+        let has_names = |sheet: &MappedWorksheet<'_>| {
+            import_kind == ImportKind::Calendars
+                || sheet.columns.values().any(|mapped| mapped.column.holds_names())
+        };
+        match MappedWorksheet::from_table(table, import_kind, &headers) {
+            Ok(Some(sheet)) if has_names(&sheet) => sheets.push(sheet),
+            Ok(Some(_)) => {
+                errors.push(describe("the table has no name column to identify each row"))
             }
-            Ok(Some(list)) => lists.push((&table.location, list)),
-            Ok(None) => {
-                skipped.push(format!("{}: {}", table.location, missing_header_message(import_kind)))
-            }
-            Err(fault) => table_errors.push(format!("{}: {fault}", table.location)),
+            Ok(None) => skipped.push(describe("no header row was found")),
+            Err(fault) => errors.push(format!("{}: {fault}", table.location)),
         }
     }
-    if lists.is_empty() || !table_errors.is_empty() {
-        table_errors.extend(if lists.is_empty() { skipped } else { Vec::new() });
-        return Err(table_errors);
-    }
-    drafts.notes.extend(skipped);
-    let mut builder =
-        ImportDocumentBuilder::new(import_kind, existing, lists.iter().map(|(_, list)| list));
-    for (location, list) in &lists {
-        if !list.ignored.is_empty() {
-            drafts.notes.push(format!(
-                "{location}: ignored unrecognised data: {}",
-                list.ignored.join(", ")
-            ));
+    if sheets.is_empty() {
+        errors.append(&mut skipped);
+        if errors.is_empty() {
+            errors.push("the workbook has no visible sheet; unhide the sheet to import".to_owned());
         }
-        builder.begin_table(list);
-        for (row, entries) in list.rows() {
-            builder.read_row(list, row, &entries);
-        }
-        let row_errors =
-            builder.errors.drain(..).map(|row_errors| row_errors.with_location(location));
-        drafts.errors.extend(row_errors);
-        let titles =
-            list.columns.iter().map(|mapped| (mapped.field, mapped.title.clone())).collect();
-        drafts.table_drafts.push(WorksheetDrafts {
-            location: (*location).clone(),
-            drafts: builder.take_drafts(),
-            headers: titles,
-        });
     }
+    if !errors.is_empty() {
+        return Err(errors);
+    }
+    let mut drafts = ImportDrafts { notes: skipped, ..ImportDrafts::default() };
+    import_builder::build(import_kind, existing, &sheets, &mut drafts).map_err(|why| vec![why])?;
     Ok(drafts)
 }
 
-/// An error in one spreadsheet cell, before the file and worksheet names are added.
-pub(super) struct ImportRowError {
-    pub(super) row: u32,
-    pub(super) document: String,
-    pub(super) field: &'static str,
-    pub(super) title: Option<String>,
-    pub(super) fault: CellError,
-}
-
-impl ImportRowError {
-    pub(super) fn new(
-        row: u32,
-        document: &str,
-        mapped: &MappedWorksheetColumn,
-        fault: CellError,
-    ) -> Self {
-        Self {
-            row,
-            document: document.to_owned(),
-            field: mapped.field,
-            title: Some(mapped.title.clone()),
-            fault,
-        }
-    }
-
-    fn with_location(self, location: &str) -> ImportError {
-        let error = DocumentError {
-            file: location.to_owned(),
-            line: self.row,
-            document: self.document,
-            field: self.field.to_owned(),
-            message: self.fault.message,
-            allowed: self.fault.allowed.to_owned(),
-        };
-        ImportError { error, title: self.title }
-    }
-}
-
 impl ImportDrafts {
-    /// Returns the imported resources as YAML files for the server. Each resource is on the line
-    /// that matches its spreadsheet row number, so that the server's errors identify the row.
+    /// Returns the imported resources as YAML files for the server.
     pub(crate) fn files(&self) -> Vec<SourceFile> {
-        let file = |table_drafts: &WorksheetDrafts| SourceFile {
-            name: table_drafts.location.clone(),
-            text: table_drafts.text(),
-        };
-        self.table_drafts.iter().map(file).collect()
+        self.sheets.iter().map(|sheet| sheet.file.clone()).collect()
     }
 
     pub(crate) fn documents(&self) -> impl Iterator<Item = impl Serialize> {
-        self.table_drafts.iter().flat_map(|table_drafts| {
-            table_drafts.drafts.iter().map(|draft| KindFirstDocument(&draft.document))
+        let lines = self.sheets.iter().flat_map(|sheet| sheet.file.text.lines());
+        lines.filter_map(|line| {
+            serde_json::from_str(line.strip_prefix(DOCUMENT_START)?).ok().map(KindFirstDocument)
         })
     }
 
     /// Returns true if every cell could be parsed.
     pub(crate) fn is_valid(&self) -> bool {
-        self.errors.is_empty()
+        self.errors.messages.is_empty()
     }
 
-    /// Combines the local parse errors with the server's validation errors (`entries`), sorted by
-    /// file and row. If both report the same cell, only the local error is kept.
-    pub(crate) fn errors(self, entries: Vec<DocumentError>) -> Vec<ImportError> {
-        let Self { table_drafts, mut errors, .. } = self;
-        let known = |error: &DocumentError| {
-            let same = |other: &ImportError| {
-                other.error.file == error.file && other.error.line == error.line
-            };
-            errors.iter().any(|other| same(other) && is_within(&error.field, &other.error.field))
+    /// Combines the local parse errors with the server's validation errors.
+    pub(crate) fn errors(&self, from_server: Vec<DocumentError>) -> Vec<DocumentError> {
+        self.combine(&self.errors, from_server)
+    }
+
+    /// Combines the local warnings about cells with the server's warnings.
+    pub(crate) fn warnings(&self, from_server: Vec<DocumentError>) -> Vec<DocumentError> {
+        self.combine(&self.warnings, from_server)
+    }
+
+    /// Starts the worksheet that the following resources, errors and warnings belong to.
+    pub(super) fn begin_sheet(&mut self, sheet: &MappedWorksheet<'_>) {
+        let file = SourceFile { name: sheet.location().to_owned(), text: String::new() };
+        let headers = sheet.columns.values().map(|it| (it.field, it.title.to_owned())).collect();
+        self.sheets.push(WorksheetDrafts { file, line: 1, headers });
+    }
+
+    /// Adds a resource. Fails if the server would refuse the YAML for its size.
+    pub(super) fn add_document(
+        &mut self,
+        row: u32,
+        document: Map<String, Value>,
+    ) -> Result<(), String> {
+        let Some(WorksheetDrafts { file, line, .. }) = self.sheets.last_mut() else {
+            return Ok(());
         };
-        let server_errors = entries.into_iter().filter(|error| !known(error)).map(|error| {
-            let table_drafts =
-                table_drafts.iter().find(|table_drafts| table_drafts.location == error.file);
-            let mut titles =
-                table_drafts.into_iter().flat_map(|table_drafts| &table_drafts.headers);
-            let title = titles
-                .find(|(field, _)| is_within(&error.field, field))
-                .map(|(_, title)| title.clone());
-            ImportError { error, title }
+        let (json, breaks) =
+            (Value::Object(document).to_string(), row.saturating_sub(*line).max(1));
+        self.text_bytes += breaks as usize + DOCUMENT_START.len() + json.len();
+        if self.text_bytes > TEXT_BYTES_MAX {
+            return Err(too_large_message(&format!(
+                "{} MiB of configuration",
+                TEXT_BYTES_MAX >> 20
+            )));
+        }
+        *line += breaks;
+        file.text.extend(["\n".repeat(breaks as usize).as_str(), DOCUMENT_START, &json]);
+        Ok(())
+    }
+
+    pub(super) fn add_error(&mut self, at: &CellLocation<'_>, error: CellError) {
+        self.errors.add(self.sheets.last(), at, error);
+    }
+
+    pub(super) fn add_warning(&mut self, at: &CellLocation<'_>, warning: CellError) {
+        self.warnings.add(self.sheets.last(), at, warning);
+    }
+
+    /// Sorts local and server messages by worksheet and row, and makes each name its row and
+    /// column. If both report the same cell, only the local message is kept.
+    fn combine(&self, local: &RowMessages, from_server: Vec<DocumentError>) -> Vec<DocumentError> {
+        let sheets: HashMap<&str, usize> =
+            self.sheets.iter().enumerate().map(|(at, sheet)| (&*sheet.file.name, at)).collect();
+        let sheet_of = |error: &DocumentError| sheets.get(error.file.as_str()).copied();
+        let mut reported: HashMap<_, Vec<&str>> = HashMap::new();
+        for (error, _) in &local.messages {
+            reported.entry((sheet_of(error), error.line)).or_default().push(&error.field);
+        }
+        let mut messages = local.messages.clone();
+        for error in from_server {
+            let fields = reported.get(&(sheet_of(&error), error.line));
+            if fields.into_iter().flatten().all(|field| !is_within(&error.field, field)) {
+                let mut headers =
+                    sheet_of(&error).into_iter().flat_map(|at| &self.sheets[at].headers);
+                let title = headers.find(|(field, _)| is_within(&error.field, field));
+                messages.push((error, title.map(|(_, title)| title.clone())));
+            }
+        }
+        messages.sort_by_key(|(error, _)| (sheet_of(error), error.line));
+        let omitted = local.omitted + messages.len().saturating_sub(ERRORS_MAX);
+        let more = (omitted > 0).then(|| DocumentError {
+            message: format!("and {omitted} more"),
+            ..Default::default()
         });
-        let server_errors: Vec<ImportError> = server_errors.collect();
-        errors.extend(server_errors);
-        let location = |errors: &ImportError| {
-            (
-                table_drafts
-                    .iter()
-                    .position(|table_drafts| table_drafts.location == errors.error.file),
-                errors.error.line,
-            )
-        };
-        errors.sort_by_key(location);
-        errors
+        messages.into_iter().take(ERRORS_MAX).map(locate).chain(more).collect()
     }
 }
 
-impl WorksheetDrafts {
-    fn text(&self) -> String {
-        let mut text = String::new();
-        let mut line = 1;
-        for DraftConfigDocument { row, document } in &self.drafts {
-            text.extend(std::iter::repeat_n('\n', row.saturating_sub(line) as usize));
-            line = *row;
-            text.push_str("--- ");
-            text.push_str(&Value::Object(document.clone()).to_string());
+impl RowMessages {
+    fn add(&mut self, sheet: Option<&WorksheetDrafts>, at: &CellLocation<'_>, fault: CellError) {
+        if self.messages.len() == ERRORS_MAX {
+            self.omitted += 1;
+            return;
         }
-        text
+        let error = DocumentError {
+            file: sheet.map(|sheet| sheet.file.name.clone()).unwrap_or_default(),
+            line: at.row,
+            document: if at.name.is_empty() {
+                String::new()
+            } else {
+                format!("{} {}", at.kind, at.name)
+            },
+            field: at.field.to_owned(),
+            message: fault.message,
+            allowed: fault.allowed.to_owned(),
+        };
+        self.messages.push((error, Some(at.title.to_owned()).filter(|title| !title.is_empty())));
     }
 }
 
 /// Serializes a configuration resource with its `kind` and `name` fields first.
-struct KindFirstDocument<'a>(&'a Map<String, Value>);
+struct KindFirstDocument(Map<String, Value>);
 
-impl Serialize for KindFirstDocument<'_> {
+impl Serialize for KindFirstDocument {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         const FIRST: [&str; 2] = ["kind", "name"];
         let first = FIRST.iter().filter_map(|field| self.0.get_key_value(*field));
@@ -278,7 +234,21 @@ impl Serialize for KindFirstDocument<'_> {
     }
 }
 
+/// Replaces a message's line and field with its spreadsheet row and the header of its column.
+fn locate((mut error, title): (DocumentError, Option<String>)) -> DocumentError {
+    if error.line > 0 {
+        error.file = format!("{}, row {}", error.file, error.line);
+        error.line = 0;
+    }
+    if let Some(title) = title {
+        error.file = format!("{}, column {title}", error.file);
+        error.field = String::new();
+    }
+    error
+}
+
 /// Returns true if `path` is `field` or is nested in it, as `queues[0].name` is in `queues`.
 fn is_within(path: &str, field: &str) -> bool {
-    path.strip_prefix(field).is_some_and(|rest| rest.is_empty() || rest.starts_with(['[', '.']))
+    let rest = path.strip_prefix(field).filter(|_| !field.is_empty());
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(['[', '.']))
 }

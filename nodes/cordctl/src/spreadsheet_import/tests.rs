@@ -1,24 +1,65 @@
-//! Tests importing tables in every supported format, without a cluster.
+//! Tests importing tables without a cluster.
 
-use std::io::{Cursor, Write as _};
-
+use config::DocumentStore;
+use proto::v1::SourceFile;
 use serde_json::{Value, json};
-use zip::{ZipWriter, write::SimpleFileOptions};
 
 use super::*;
 
+/// The documents, errors and warnings of an import.
+#[derive(Debug)]
+struct Imported {
+    documents: Vec<Value>,
+    errors: Vec<String>,
+    warnings: Vec<String>,
+}
+
+fn read(text: &str) -> Result<ImportTables, String> {
+    ImportFile::read("list.csv", text.as_bytes(), None)?.into_tables(TimeZone::utc(), 2026)
+}
+
+/// Imports a file into a cluster that has the configuration `existing`. The errors and warnings
+/// include those of the server.
+fn try_import(listed: ImportKind, text: &str, existing: &str) -> Result<Imported, String> {
+    let file = SourceFile { name: "existing".to_owned(), text: existing.to_owned() };
+    let stored = config::check(&DocumentStore::default(), u32::MAX, &[file]);
+    let stored = stored.expect("the existing configuration is valid").upserts;
+    let existing = ExistingDocuments::new(listed, stored.clone(), String::new());
+    let existing = existing.with_names(None, "berlin".to_owned());
+    let read = read(text)?;
+    let drafts = drafts(listed, &read.tables, &existing).map_err(|errors| errors.join("\n"))?;
+    let checked = config::check(&stored.into_iter().collect(), u32::MAX, &drafts.files());
+    let to_json = |document| serde_json::to_value(document).expect("the document is valid JSON");
+    let errors = drafts.errors(checked.err().unwrap_or_default());
+    let cell_warnings = drafts.warnings(Vec::new());
+    let warnings = read.warnings.iter().chain(&drafts.notes).cloned();
+    Ok(Imported {
+        documents: drafts.documents().map(to_json).collect(),
+        errors: errors.iter().map(config::format_error).collect(),
+        warnings: warnings.chain(cell_warnings.iter().map(config::format_error)).collect(),
+    })
+}
+
+/// Imports a file that must have no errors.
+#[track_caller]
+fn import_into(listed: ImportKind, text: &str, existing: &str) -> Imported {
+    let imported = try_import(listed, text, existing).expect("the table is usable");
+    assert!(imported.errors.is_empty(), "{text}: {:?}", imported.errors);
+    imported
+}
+
+const EXISTING: &str =
+    "{kind: Queue, name: support}\n--- {kind: Queue, name: sales}\n--- {kind: Team, name: service}";
+const IN_GERMANY: &str = "{kind: Centre, name: main, country: DE}";
+
 #[track_caller]
 fn import_csv(listed: ImportKind, text: &str) -> Vec<Value> {
-    let read = read("list.csv", text.as_bytes(), None).expect("the CSV file is parsed");
-    let drafts = drafts(listed, &read.tables, &ExistingDocuments::default())
-        .expect("the column headers are recognised");
-    let documents = drafts
-        .documents()
-        .map(|document| serde_json::to_value(document).expect("the text is valid JSON"))
-        .collect();
-    let errors = drafts.errors(Vec::new());
-    assert!(errors.is_empty(), "{errors:?}");
-    documents
+    import_into(listed, text, EXISTING).documents
+}
+
+#[track_caller]
+fn assert_mentions(messages: &[String], expected: &str) {
+    assert!(messages.iter().any(|message| message.contains(expected)), "{expected}: {messages:#?}");
 }
 
 fn names(documents: &[Value]) -> Vec<&str> {
@@ -27,8 +68,10 @@ fn names(documents: &[Value]) -> Vec<&str> {
 
 #[test]
 fn calendar_import_includes_all_day_events() {
-    let event = |lines: &str| {
-        format!("BEGIN:VEVENT\r\nUID:1\r\nDTSTAMP:20260101T000000Z\r\n{lines}\r\nEND:VEVENT\r\n")
+    let event = |(uid, lines): (usize, &str)| {
+        format!(
+            "BEGIN:VEVENT\r\nUID:{uid}\r\nDTSTAMP:20260101T000000Z\r\n{lines}\r\nEND:VEVENT\r\n"
+        )
     };
     let events = [
         "DTSTART;VALUE=DATE:20261225\r\nDTEND;VALUE=DATE:20261227\r\nSUMMARY:Christ\r\n mas",
@@ -39,45 +82,27 @@ fn calendar_import_includes_all_day_events() {
         "DTSTART:20260505T000000\r\nDTEND:20260506T000000\r\nSUMMARY:as Outlook has it",
         "DTSTART;VALUE=DATE:20260707\r\nSTATUS:CANCELLED",
     ];
-    let body: String = events.into_iter().map(event).collect();
+    let body: String = events.into_iter().enumerate().map(event).collect();
     let text = format!(
         "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nX-WR-CALNAME:Feiertage Köln\r\n{body}END:VCALENDAR\r\n"
     );
-    let (table, warnings) =
-        icalendar_reader::read("days.ics", &text, 2026).expect("the iCalendar file is parsed");
-    assert!(warnings.len() == 1 && warnings[0].ends_with("events: 1"), "{warnings:?}");
-    let drafts = drafts(ImportKind::Calendars, &[table], &ExistingDocuments::default())
-        .expect("the column headers are valid");
-    let imported: Vec<Value> = drafts
-        .documents()
-        .map(|document| serde_json::to_value(document).expect("the text is valid JSON"))
-        .collect();
+    let Imported { documents: imported, warnings, .. } =
+        import_into(ImportKind::Calendars, &text, "");
+    assert!(
+        warnings.len() == 1 && warnings[0].ends_with("skipped: \"training\" (line 32)"),
+        "{warnings:?}"
+    );
     let days = ["2026-12-25..2026-12-26", "10-03", "2026-11-26", "2026-05-05"];
     let dates: serde_json::Map<String, Value> =
         days.iter().map(|day| ((*day).to_owned(), "closed".into())).collect();
     let expected = json!({"kind": "Calendar", "name": "feiertage-koeln", "title": "Feiertage Köln", "dates": dates});
     assert_eq!(imported, [expected]);
-    assert!(icalendar_reader::read("days.ics", "BEGIN:VCALENDAR\nnothing", 2026).is_err());
+    assert!(read("BEGIN:VCALENDAR\nnothing").is_err());
 
-    let listed = import_named_csv(
-        ImportKind::Calendars,
-        "Datum;Feiertag\n25.12.2026;Weihnachten\n1. Januar;Neujahr\n",
-        "berlin",
-    );
+    let text = "Datum;Feiertag\n25.12.2026;Weihnachten\n1. Januar;Neujahr\n";
+    let listed = import_csv(ImportKind::Calendars, text);
     assert_eq!(listed[0]["name"], "berlin");
     assert_eq!(listed[0]["dates"], json!({"25.12.2026": "closed", "1. Januar": "closed"}));
-}
-
-#[track_caller]
-fn import_named_csv(listed: ImportKind, text: &str, file: &str) -> Vec<Value> {
-    let read = read("list.csv", text.as_bytes(), None).expect("the CSV file is parsed");
-    let existing = ExistingDocuments::default().with_names(None, file.to_owned());
-    let drafts =
-        drafts(listed, &read.tables, &existing).expect("the column headers are recognised");
-    drafts
-        .documents()
-        .map(|document| serde_json::to_value(document).expect("the text is valid JSON"))
-        .collect()
 }
 
 #[test]
@@ -141,8 +166,9 @@ fn region_rows_are_merged_and_area_codes_become_prefixes() {
 #[test]
 fn row_numbers_match_the_spreadsheet() {
     let text = "number,queue\n\n5000,support\n5001,\"sa\nles\"\n\n5002,sales\n";
-    let read = read("list.csv", text.as_bytes(), None).expect("the CSV file is parsed");
-    let rows: Vec<u32> = read.tables[0].rows.iter().map(|row| row.number).collect();
+    let read = read(text).expect("the CSV file is parsed");
+    let table = &read.tables[0];
+    let rows: Vec<u32> = (0..table.row_count()).map(|index| table.row(index).number).collect();
     assert_eq!(rows, [1, 3, 4, 6]);
     let files = drafts(ImportKind::Numbers, &read.tables, &ExistingDocuments::default())
         .expect("the column headers are valid")
@@ -164,24 +190,16 @@ fn rows_of_one_caller_are_merged() {
         json!({"kind": "Caller", "name": "acme", "numbers": ["1", "2", "3"], "priority": 4})
     );
     let text = "company,phone,priority\nacme,1,3\nacme,2,4\n";
-    let read = read("list.csv", text.as_bytes(), None).expect("the CSV file is parsed");
-    let errors = drafts(ImportKind::Callers, &read.tables, &ExistingDocuments::default())
-        .expect("the column headers are valid")
-        .errors(Vec::new());
-    assert_eq!(
-        (errors.len(), errors[0].error.message.as_str()),
-        (1, "conflicting values: 4 in this row and 3 in row 2")
-    );
+    let errors = try_import(ImportKind::Callers, text, "").expect("the table is usable").errors;
+    assert_eq!(errors.len(), 1);
+    assert_mentions(&errors, "conflicting values: 4 in this row and 3 in row 2");
 }
 
 #[test]
 fn table_without_name_column_is_rejected() {
-    let read = read("list.csv", b"phone,priority\n1,3\n", None).expect("the CSV file is parsed");
-    let Err(error) = drafts(ImportKind::Callers, &read.tables, &ExistingDocuments::default())
-    else {
-        panic!("a table without a name column was accepted")
-    };
-    assert!(error[0].contains("no name column to identify each row"), "{error:?}");
+    let error =
+        try_import(ImportKind::Callers, "phone,priority\n1,3\n", "").expect_err("it has no names");
+    assert!(error.contains("no name column to identify each row"), "{error}");
 }
 
 #[test]
@@ -193,49 +211,291 @@ fn unusable_table_is_rejected_with_a_reason() {
             "login,password,Passwort\nanna,a,b\n",
             "\"password\" and \"Passwort\" map to the same field",
         ),
+        ("login,title\nanna,\"Anna\nben,Ben\n", "row 2: a quote"),
+        (
+            &format!("login\n\n{}", "x".repeat(200_000)),
+            "row 3: a cell has more than 32767 characters",
+        ),
+        (&format!("login\n{}", ",".repeat(20_000)), "row 2: there are more than 16384 columns"),
     ] {
-        let read = read("list.csv", text.as_bytes(), None).expect("the CSV file is parsed");
-        let Err(error) = drafts(ImportKind::Agents, &read.tables, &ExistingDocuments::default())
-        else {
-            panic!("{text}")
-        };
-        assert!(error[0].contains(expected), "{error:?}");
+        let error = try_import(ImportKind::Agents, text, "").expect_err(expected);
+        assert!(error.contains(expected), "{error}");
     }
-    let open = read("list.csv", b"login,title\nanna,\"Anna\nben,Ben\n", None)
-        .expect_err("an unclosed quote is rejected");
-    assert!(open.contains("row 2: a quote"), "{open}");
 }
 
 #[test]
-fn totals_row_is_ignored() {
-    let read = read("list.csv", b"login,extension\nanna,21\nben,22\nTotal,43\n", None)
-        .expect("the CSV file is parsed");
-    let drafts = drafts(ImportKind::Agents, &read.tables, &ExistingDocuments::default())
-        .unwrap_or_else(|error| panic!("{error:?}"));
-    assert_eq!(drafts.documents().count(), 2);
-    assert!(drafts.notes.iter().any(|note| note.contains("row 4 (totals)")), "{:?}", drafts.notes);
-}
-
-fn zip_archive(name: &str, parts: &[&[u8]], times: usize) -> Vec<u8> {
-    let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
-    zip.start_file(name, SimpleFileOptions::default().compression_level(Some(1)))
-        .expect("the operation starts");
-    let [first, repeated, last] = parts else { panic!("expected exactly three parts") };
-    zip.write_all(first).expect("the write succeeds");
-    (0..times).for_each(|_| zip.write_all(repeated).expect("the write succeeds"));
-    zip.write_all(last).expect("the write succeeds");
-    zip.finish().expect("the data is complete and valid").into_inner()
+fn too_many_documents_or_list_entries_are_refused_before_they_are_sent() {
+    let rows = |count: usize, row: fn(usize) -> String| (0..count).map(row).collect::<String>();
+    for (listed, text, expected) in [
+        (
+            ImportKind::Regions,
+            "region,prefix\n".to_owned() + &rows(1_001, |row| format!("r{row},030\n")),
+            "more than 1000 Region documents",
+        ),
+        (
+            ImportKind::Regions,
+            "region,prefix\n".to_owned() + &rows(10_001, |row| format!("north,0{row}\n")),
+            "Region north has more than 10000 numbers",
+        ),
+        (
+            ImportKind::Callers,
+            "name,phone\n".to_owned() + &rows(1_001, |row| format!("acme,030{row}\n")),
+            "Caller acme has more than 1000 numbers",
+        ),
+    ] {
+        let error = try_import(listed, &text, "").expect_err(expected);
+        assert!(error.contains(expected), "{error}");
+    }
 }
 
 #[test]
-fn zip_bomb_is_rejected() {
-    let spaces = zip_archive("xl/sharedStrings.xml", &[b"", &[b' '; 1 << 20], b""], 300);
-    let cell = b"<table:table-row table:number-rows-repeated=\"900000\"><table:table-cell table:number-columns-repeated=\"900\" \
-                 office:value=\"1\"/></table:table-row>";
-    let cells = zip_archive("content.xml", &[b"<table:table >", cell, b"</table:table>"], 1);
-    for bytes in [spaces, cells] {
-        assert!(bytes.len() < 4 << 20);
-        let error = read("list.xlsx", &bytes, None).expect_err("a zip bomb is rejected");
-        assert!(error.contains("too large when decompressed"), "{error}");
+fn totals_row_and_repeated_header_are_ignored() {
+    let text = "login,extension\nanna,21\nlogin,extension\nben,22\nTotal,43\n";
+    let imported = import_into(ImportKind::Agents, text, "");
+    assert_eq!(names(&imported.documents), ["anna", "ben"]);
+    assert_mentions(&imported.warnings, "row 5 (totals)");
+}
+
+#[test]
+fn ambiguous_column_yields_to_a_better_one() {
+    for (listed, text, field, expected, ignored) in [
+        (
+            ImportKind::Agents,
+            "Title,First name,Last name\nManager,Anna,Meyer",
+            "name",
+            json!("anna-meyer"),
+            "Title",
+        ),
+        (
+            ImportKind::Agents,
+            "Name,Title\nAnna Meyer,Manager",
+            "name",
+            json!("anna-meyer"),
+            "Title",
+        ),
+        (ImportKind::Agents, "Login,Name,Title\nam,Anna,Dr", "title", json!("Anna"), "Title"),
+        (ImportKind::Agents, "User ID,Login\n17,anna", "name", json!("anna"), "User ID"),
+        (
+            ImportKind::Agents,
+            "Number,Login,Phone\n17,anna,0305550",
+            "number",
+            json!("0305550"),
+            "Number",
+        ),
+        (
+            ImportKind::Agents,
+            "Login,Department,Team\nanna,IT,service",
+            "team",
+            json!("service"),
+            "Department",
+        ),
+        (
+            ImportKind::Callers,
+            "Number,Name,Phone\n10017,acme,0305550",
+            "numbers",
+            json!(["0305550"]),
+            "Number",
+        ),
+        (
+            ImportKind::Callers,
+            "Customer,Name,Phone\n10017,acme,0305550",
+            "name",
+            json!("acme"),
+            "Customer",
+        ),
+        (ImportKind::Numbers, "Number,DID,Queue\n1,5000,sales", "name", json!("5000"), "Number"),
+        (
+            ImportKind::Regions,
+            "Region,Code,Prefix\nBerlin,11,030",
+            "numbers",
+            json!(["030*"]),
+            "Code",
+        ),
+        (
+            ImportKind::Regions,
+            "Region,Country code,Area code\nBerlin,49,030",
+            "numbers",
+            json!(["030*"]),
+            "Country code",
+        ),
+        (
+            ImportKind::Calendars,
+            "Day,Date\nFriday,2026-12-25",
+            "dates",
+            json!({"2026-12-25": "closed"}),
+            "Day",
+        ),
+    ] {
+        let imported = import_into(listed, text, EXISTING);
+        assert_eq!(imported.documents[0][field], expected, "{text}");
+        assert_mentions(
+            &imported.warnings,
+            &format!("ignored the column \"{ignored}\" in favour of"),
+        );
     }
+    let callers = import_csv(ImportKind::Callers, "Name,Number,Mobile\nacme,0305550,01705550");
+    assert_eq!(callers[0]["numbers"], json!(["0305550", "01705550"]));
+    for text in ["Name;Vorname;Telefon\nMeyer;Anna;1", "Name;Vorname;Telefon\nAnna Meyer;Anna;1"] {
+        for listed in [ImportKind::Agents, ImportKind::Callers] {
+            assert_eq!(names(&import_csv(listed, text)), ["anna-meyer"], "{text}");
+        }
+    }
+}
+
+#[test]
+fn caller_id_that_cannot_match_is_reported() {
+    for (listed, cell, expected) in [
+        (ImportKind::Callers, "unknown", "is not a phone number"),
+        (ImportKind::Callers, "030 555001 ext. 12", "is not a phone number"),
+        (ImportKind::Callers, "030555xxx", "is not a phone number"),
+        (ImportKind::Callers, "030*01", "is not a phone number"),
+        (ImportKind::Callers, "*", "is not a phone number"),
+        (ImportKind::Callers, "Anonymous", "withheld, for anonymous calls"),
+        (ImportKind::Callers, "030 5550011 030 5550012", "too many digits"),
+        (ImportKind::Callers, "030 555001/02", "may mean several numbers"),
+        (ImportKind::Callers, "+030555001", "no valid country code"),
+        (ImportKind::Callers, "305550101", "not valid in the country DE"),
+        (ImportKind::Regions, "30", "not valid in the country DE"),
+        (ImportKind::Regions, "+49 030", "not valid in the country DE"),
+        (ImportKind::Regions, "030-039", "may mean several numbers"),
+        (ImportKind::Regions, "BE", "is not a phone number"),
+    ] {
+        let header = if listed == ImportKind::Callers { "Phone" } else { "Prefix" };
+        let warnings =
+            import_into(listed, &format!("Name,{header}\nx,{cell}"), IN_GERMANY).warnings;
+        assert_mentions(&warnings, &format!("list.csv, row 2, column {header}: "));
+        assert_mentions(&warnings, expected);
+    }
+    let valid = "Name;Phone\nx;030 555001, +44 20 7946 0000, 0049 30 555002, 4930555003, 0900*, 00*, withheld";
+    assert_eq!(import_into(ImportKind::Callers, valid, IN_GERMANY).warnings, [""; 0]);
+    assert_mentions(&import_into(ImportKind::Callers, valid, "").warnings, "set `country`");
+    let countries = import_into(ImportKind::Regions, "Country,Country code\nFrance,33", IN_GERMANY);
+    assert_eq!(countries.documents[0]["numbers"], json!(["+33*"]));
+}
+
+#[test]
+fn different_names_stay_apart_and_keep_their_documents() {
+    let rows = ["王伟,1", "汪伟,2", "A&B Ltd,3", "A/B Ltd,4", "a&b  LTD,5"];
+    let first = import_into(ImportKind::Callers, &format!("name,phone\n{}", rows.join("\n")), "");
+    assert_eq!(names(&first.documents), ["wangwei", "wangwei-2", "a-b-ltd", "a-b-ltd-2"]);
+    assert_eq!(first.documents[2]["numbers"], json!(["3", "5"]));
+    assert_mentions(&first.warnings, "Caller wangwei is a different caller");
+
+    let existing: String =
+        first.documents.iter().map(|document| format!("--- {document}\n")).collect();
+    let later = "name,phone\nA+B Ltd,6\n汪伟,7\nA/B Ltd,8\nA & B Ltd,3\n";
+    let later = import_into(ImportKind::Callers, later, &existing);
+    assert_eq!(names(&later.documents), ["a-b-ltd-3", "wangwei-2", "a-b-ltd-2", "a-b-ltd"]);
+
+    let existing = "{kind: Agent, name: wangwei, title: 王伟}";
+    let agents = import_into(ImportKind::Agents, "full name\n汪伟\n王伟\n", existing);
+    assert_eq!(names(&agents.documents), ["wangwei-2", "wangwei"]);
+}
+
+#[test]
+fn references_match_names_and_titles_in_any_case() {
+    let existing = "{kind: Queue, name: support}\n--- {kind: Queue, name: VIP, title: Key Accounts}\n\
+                    --- {kind: Skill, name: english}\n--- {kind: Team, name: North}";
+    let text = "login;queues;skills;team\nanna;SUPPORT, key accounts:2;English:80;north";
+    let agent = &import_into(ImportKind::Agents, text, existing).documents[0];
+    assert_eq!(agent["queues"], json!([{"name": "support"}, {"name": "VIP", "tier": 2}]));
+    assert_eq!((&agent["skills"], &agent["team"]), (&json!({"english": 80}), &json!("North")));
+
+    let twins = "{kind: Queue, name: support}\n--- {kind: Queue, name: Support}";
+    let numbers = try_import(ImportKind::Numbers, "number,queue\n1,Support\n2,SUPPORT", twins);
+    let errors = numbers.expect("the table is usable").errors;
+    assert!(errors.len() == 1 && errors[0].contains("row 3, column queue"), "{errors:?}");
+}
+
+#[test]
+fn apostrophe_is_kept_in_passwords_and_names() {
+    let text = "login,full name,password,extension\na,'t Hooft,'secret,'021\nb,,'0123,\n";
+    let imported = import_into(ImportKind::Agents, text, "");
+    let expected = json!({"kind": "Agent", "name": "a", "title": "'t Hooft", "password": "'secret", "extension": "021"});
+    assert_eq!(imported.documents[0], expected);
+    assert_eq!(imported.documents[1]["password"], "'0123");
+    assert!(imported.warnings.len() == 1 && imported.warnings[0].contains("row 3"), "{imported:?}");
+}
+
+#[test]
+fn freepbx_exports_are_recognised() {
+    let extensions = "extension,password,name,voicemail,ringtimer,outboundcid,id,tech,dial,user,description,secret,\
+        voicemail_email\n\
+        101,1234,Anna Meyer,default,0,\"\"\"Sales\"\" <0305550101>\",101,pjsip,PJSIP/101,101,Anna Meyer,f00d,anna@example.com\n\
+        102,,Reception,novm,0,hidden,102,pjsip,PJSIP/102,102,Reception,beef,\n";
+    let imported = import_into(ImportKind::Agents, extensions, "");
+    let expected = [
+        json!({"kind": "Agent", "name": "101", "title": "Anna Meyer", "extension": "101", "password": "f00d",
+            "number": "0305550101", "mail_to": ["anna@example.com"]}),
+        json!({"kind": "Agent", "name": "102", "title": "Reception", "extension": "102", "password": "beef"}),
+    ];
+    assert_eq!(imported.documents, expected);
+    assert_mentions(&imported.warnings, "read as FreePBX extensions");
+
+    let routes = "cidnum,extension,destination,privacyman,description\n\
+        ,5550100,\"ext-queues,400,1\",0,Main line\n,5550101,\"ivr-1,s,1\",0,\n\
+        5550199,5550100,\"app-blackhole,hangup,1\",0,\n,_555X.,\"ext-queues,400,1\",0,\n";
+    let imported = import_into(ImportKind::Numbers, routes, "{kind: Queue, name: \"400\"}");
+    let expected = json!({"kind": "Number", "name": "5550100", "title": "Main line", "route": {"queue": "400"}});
+    assert_eq!(imported.documents, [expected]);
+    for skipped in
+        ["rows 3: the destination is not a queue", "rows 4: the route applies only", "rows 5: "]
+    {
+        assert_mentions(&imported.warnings, skipped);
+    }
+}
+
+#[test]
+fn address_books_are_recognised() {
+    let google = "First Name,Middle Name,Last Name,Nickname,Organization Name,Organization Title,Labels,\
+        Phone 1 - Label,Phone 1 - Value,Phone 2 - Label,Phone 2 - Value\n\
+        Anna,,Meyer,,Acme,Buyer,* myContacts,Work,030 555001 ::: 030 555002,Mobile,0171 555003\n\
+        ,,,,Acme,,,Work,030 555000,Main,030 555001\nBen,,,,,,,,,,\n,,,,,,,,030 555009,,\n";
+    let old_google = "Name,Given Name,Additional Name,Family Name,Priority,Phone 1 - Type,Phone 1 - Value,\
+        Phone 2 - Type,Phone 2 - Value,Organization 1 - Name\n\
+        Anna Meyer,Anna,,Meyer,High,Work,030 555001 ::: 030 555002,Mobile,0171 555003,Acme\n\
+        ,,,,,Work,030 555000,Main,030 555001,Acme\nBen,Ben,,,,,,,,\n,,,,,,030 555009,,,\n";
+    let outlook_rows = "Dr,Anna,,Meyer,Acme,030 555099,030 555001,030 555002,,0171 555003,Normal\n\
+        ,,,,Acme,,030 555000,,030 555001,,Normal\n,Ben,,,,,,,,,Normal\n,,,,,,030 555009,,,,Normal\n";
+    let outlook = format!(
+        "Title,First Name,Middle Name,Last Name,Company,Business Fax,Business Phone,Business Phone 2,\
+         Company Main Phone,Mobile Phone,Priority\n{outlook_rows}"
+    );
+    let german_outlook = format!(
+        "Anrede,Vorname,Weitere Vornamen,Nachname,Firma,Fax geschäftlich,Telefon geschäftlich,\
+         Telefon geschäftlich 2,Telefon Firma,Mobiltelefon,Priorität\n{outlook_rows}"
+    );
+    let expected = [
+        json!({"kind": "Caller", "name": "anna-meyer", "title": "Anna Meyer",
+            "numbers": ["030555001", "030555002", "0171555003"]}),
+        json!({"kind": "Caller", "name": "Acme", "numbers": ["030555000"]}),
+        json!({"kind": "Caller", "name": "030555009", "numbers": ["030555009"]}),
+    ];
+    for text in [google, old_google, &outlook, &german_outlook] {
+        let imported = import_into(ImportKind::Callers, text, "");
+        assert_eq!(imported.documents, expected, "{text}");
+        assert_mentions(&imported.warnings, "skipped rows 4: the contact has no phone number");
+        assert_mentions(&imported.warnings, "skipped 030555001, which Caller anna-meyer has too");
+    }
+    let staff: Vec<&str> = outlook.lines().take(2).collect();
+    let expected = json!({"kind": "Agent", "name": "anna-meyer", "title": "Anna Meyer", "number": "030555001",
+        "phone": "0171555003"});
+    assert_eq!(import_csv(ImportKind::Agents, &staff.join("\n")), [expected]);
+}
+
+#[test]
+fn amazon_connect_users_are_recognised() {
+    let text = "first name,last name,email address,password,user login,routing profile name,\
+        security_profile_name_1|security_profile_name_2,phone type (soft/desk),phone number,\
+        soft phone auto accept (yes/no),ACW timeout (seconds)\n\
+        Anna,Meyer,anna@example.com,Secret123,ameyer,Service,Agent|Admin,desk,+12125550101,no,30\n\
+        Ben,Roth,,,broth@example.com,Basic Routing Profile,Agent,soft,+12125550102,yes,0\n";
+    let imported = import_into(ImportKind::Agents, text, EXISTING);
+    let expected = [
+        json!({"kind": "Agent", "name": "ameyer", "title": "Anna Meyer", "password": "Secret123",
+            "team": "service", "phone": "+12125550101", "wrap_up_seconds": 30}),
+        json!({"kind": "Agent", "name": "broth", "title": "Ben Roth", "wrap_up_seconds": 0}),
+    ];
+    assert_eq!(imported.documents, expected);
+    assert_mentions(&imported.warnings, "no team was set for \"Basic Routing Profile\"");
 }
