@@ -46,6 +46,12 @@ impl StandaloneNode {
         Ok(Self { child, endpoint, _disk: disk, _ports: ports })
     }
 
+    /// Returns the node's gRPC address.
+    #[must_use]
+    pub fn endpoint(&self) -> &str {
+        &self.endpoint
+    }
+
     /// Runs `cordctl -o json` with the given arguments.
     pub fn cordctl(&self, arguments: &[&str]) -> anyhow::Result<Output> {
         let mut command = Command::new(binary("cordctl")?);

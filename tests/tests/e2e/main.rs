@@ -10,6 +10,7 @@ mod call_forwarding;
 mod call_signalling;
 mod call_tracing;
 mod call_transfers;
+mod cli_commands;
 mod cluster_bootstrap;
 mod config_changes;
 mod desk_web_app;

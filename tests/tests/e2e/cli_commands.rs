@@ -1,0 +1,410 @@
+//! Runs every `cordctl` command against one cluster and checks its result. The test fails if a
+//! command of the CLI has not succeeded by the end, so a new command needs a line here.
+
+use std::{
+    cell::RefCell,
+    collections::BTreeSet,
+    fs,
+    process::{Command, Stdio},
+    sync::Arc,
+    time::Duration,
+};
+
+use anyhow::{Context as _, ensure};
+use serde_json::{Value, json};
+use tests::{
+    call_fixture::CallParticipant,
+    cli_runner::combined_output,
+    condition_polling::{hold_for, wait_for},
+    dev_cluster::{DevCluster, DevClusterOptions, binary},
+    fake_clock::FakeClock,
+    port_reservation::ReservedPortRange,
+    sip_test_phone::{CallAnswerPolicy, TestCallState},
+    standalone_node::StandaloneNode,
+    test_caller::TestCaller,
+    test_tones::{self, G711Law},
+    third_party_servers::SmtpTestServer,
+};
+
+/// The test's SMTP server refuses the recipient `gone`. `ANNA`, `BORIS` and `CALLER` stand for the
+/// ports of the phones.
+const CONFIG: &str = "\
+--- { kind: Centre, name: main, country: DE, dispositions: [sold] }
+--- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CALLER }] }
+--- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true, mail_to: gone@example.com }
+--- { kind: Queue, name: sales, wrap_up_seconds: 0 }
+--- { kind: Agent, name: anna, contact: 'sip:anna@127.0.0.1:ANNA', queues: [support, sales] }
+--- { kind: Agent, name: boris, contact: 'sip:boris@127.0.0.1:BORIS', start: ready }
+--- { kind: Number, name: '5000', route: { queue: support } }
+--- { kind: Number, name: '5001', route: { flow: mailbox } }
+--- { kind: Flow, name: mailbox, steps: [{ voicemail: { queue: support } }] }
+--- { kind: Schedule, name: office, hours: [Mon-Sun 0:00-24:00] }
+--- { kind: Report, name: daily, mail_to: gone@example.com }
+--- { kind: Tenant, name: acme }
+";
+
+const BEEP_HZ: f64 = 1_000.0;
+
+/// Runs `cordctl` in the cluster's directory, and tracks which commands have succeeded.
+struct Cli {
+    cluster: DevCluster,
+    /// Every command that can be run, such as `agent ready`.
+    commands: BTreeSet<String>,
+    succeeded: RefCell<BTreeSet<String>>,
+}
+
+/// The phones of a caller and of the two agents.
+struct Phones {
+    caller: TestCaller,
+    anna: CallParticipant,
+    boris: CallParticipant,
+}
+
+#[test]
+fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
+    let (smtp, folder) = (SmtpTestServer::start()?, tempfile::tempdir()?);
+    let clock = FakeClock::new(folder.path().join("clock"))?;
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let agent = |hz| CallParticipant::new(&ports, hz, CallAnswerPolicy::Answer);
+    let phones =
+        Phones { caller: TestCaller::open(&ports)?, anna: agent(700)?, boris: agent(900)? };
+    let config = CONFIG
+        .replace("ANNA", &phones.anna.port().to_string())
+        .replace("BORIS", &phones.boris.port().to_string())
+        .replace("CALLER", &phones.caller.phone.address.port().to_string());
+    let options = DevClusterOptions {
+        nodes: 1,
+        environment: clock.environment().to_vec(),
+        node_flags: smtp.node_flags(),
+        ..DevClusterOptions::with_config(&config)
+    };
+    let cli = Cli::new(DevCluster::start_on(ports, options)?)?;
+
+    use_contexts(&cli)?;
+    change_configuration(&cli)?;
+    manage_prompts_and_secrets(&cli)?;
+    open_and_close(&cli)?;
+    let call = handle_waiting_calls(&cli, &phones)?;
+    control_calls(&cli, &phones, &call)?;
+    handle_voicemail(&cli, &phones.caller)?;
+    read_history(&cli, &call)?;
+    manage_cluster(&cli)?;
+    resend_report(&cli, &clock)?;
+
+    let succeeded = cli.succeeded.borrow();
+    let missing: Vec<_> = cli.commands.difference(&succeeded).collect();
+    ensure!(missing.is_empty(), "this test must also run these commands: {missing:?}");
+    Ok(())
+}
+
+/// Saves the context that all later commands use.
+fn use_contexts(cli: &Cli) -> anyhow::Result<()> {
+    cli.expect("context set spare --dev elsewhere", json!([{ "name": "spare" }]))?;
+    cli.run("context set test --dev .")?;
+    cli.expect("context use test", json!([{ "name": "test", "current": true }]))?;
+    cli.run("context delete spare")?;
+    ensure!(cli.expect("context list", json!([{ "name": "test" }]))?[1].is_null());
+    cli.expect("status --wait", json!({ "nodes_up": 1, "gateways_up": 1 }))?;
+    ensure!(cli.text("completion bash")?.contains("cancel-callback"));
+    Ok(())
+}
+
+fn change_configuration(cli: &Cli) -> anyhow::Result<()> {
+    let change =
+        |name: &str, action: &str| json!({ "changes": [{ "name": name, "action": action }] });
+    cli.write("spare.yaml", "{ kind: Queue, name: spare, ring_seconds: 7 }")?;
+    cli.expect("diff -f spare.yaml", change("spare", "created"))?;
+    let version = cli.expect("apply -f spare.yaml", change("spare", "created"))?["version"].clone();
+    cli.expect("get queue spare", json!({ "ring_seconds": 7 }))?;
+    cli.write("numbers.csv", "Number;Queue\n5002;SPARE\n")?;
+    cli.expect("import numbers numbers.csv --yes", change("5002", "created"))?;
+    cli.expect("history", json!([{ "version": version }]))?;
+    cli.expect(&format!("history diff {version}"), change("5002", "created"))?;
+    cli.expect(&format!("history restore {version} --yes"), change("5002", "removed"))?;
+    cli.expect("delete queue spare --yes", change("spare", "removed"))?;
+    cli.expect("explain queue.ring_seconds", json!({ "field": "queue.ring_seconds" }))?;
+    Ok(())
+}
+
+fn manage_prompts_and_secrets(cli: &Cli) -> anyhow::Result<()> {
+    test_tones::write_wav(&cli.cluster.dir().join("tone.wav"), 440, 500)?;
+    cli.text("prompt add hello tone.wav")?;
+    cli.expect("prompt list", json!([{ "name": "hello", "state": "recorded", "length_ms": 500 }]))?;
+    cli.text("prompt save hello hello.wav")?;
+    cli.check_wav("hello.wav")?;
+
+    cli.write("crm.key", "hush")?;
+    cli.expect("secret set crm --from-file crm.key", json!({ "done": "set" }))?;
+    cli.expect("secret list", json!([{ "name": "crm" }]))?;
+    cli.expect("secret remove crm", json!({ "done": "removed" }))?;
+    ensure!(cli.run("secret list")? == json!([]));
+    Ok(())
+}
+
+fn open_and_close(cli: &Cli) -> anyhow::Result<()> {
+    cli.expect("schedule close office", json!({ "open": false }))?;
+    cli.expect("schedule list", json!([{ "name": "office", "open": false }]))?;
+    cli.run("schedule open office")?;
+    cli.expect("schedule show office", json!([{ "open": true }]))?;
+    cli.run("queue close sales")?;
+    cli.expect("queue list", json!([{ "name": "sales", "open": false }]))?;
+    cli.expect("queue open sales", json!({ "open": true }))?;
+    Ok(())
+}
+
+/// Returns the ID of a call that Anna has answered.
+fn handle_waiting_calls(cli: &Cli, phones: &Phones) -> anyhow::Result<String> {
+    cli.run("agent login anna")?;
+    cli.expect(
+        "agent not-ready anna --reason lunch",
+        json!({ "state": "not-ready", "reason": "lunch" }),
+    )?;
+    let (sip_call, call) = cli.queue_call(&phones.caller)?;
+    cli.run(&format!("call callback {call}"))?;
+    phones.caller.phone.wait(&sip_call, "the caller is disconnected", |call| {
+        matches!(call.state, TestCallState::Ended(_))
+    })?;
+    cli.wait("queue show support", json!({ "callbacks": 1 }))?;
+    cli.run(&format!("call cancel-callback {call}"))?;
+    cli.wait("queue show support", json!({ "callbacks": 0 }))?;
+
+    let (_, call) = cli.queue_call(&phones.caller)?;
+    cli.run(&format!("call change {call} --priority 1"))?;
+    cli.expect("queue show support", json!({ "waiting": [{ "call": call, "priority": 1 }] }))?;
+    cli.run("agent next anna")?;
+    cli.wait(&format!("call show {call}"), json!({ "state": "talking", "agent": "anna" }))?;
+    Ok(call)
+}
+
+fn control_calls(cli: &Cli, phones: &Phones, call: &str) -> anyhow::Result<()> {
+    let Phones { caller, anna, boris } = phones;
+    let act = |action: &str, rest: &str| cli.run(&format!("call {action} {call} {rest}"));
+    let anna_call = anna.wait_for_new_call(0)?.id;
+    anna.send_tone(&anna_call)?;
+    caller.wait_for_tone("Anna's tone", anna.hz.into())?;
+    act("hold", "anna")?;
+    caller.wait_for_tone_end("Anna's tone", anna.hz.into())?;
+    act("resume", "anna")?;
+    caller.wait_for_tone("Anna's tone", anna.hz.into())?;
+
+    // Returns the SIP Call-ID of Boris's call once Anna hears him.
+    let consult = || {
+        let before = boris.phone.calls().len();
+        act("consult", "anna agent:boris")?;
+        let boris_call = boris.wait_for_new_call(before)?.id;
+        boris.send_tone(&boris_call)?;
+        anna.rtp.clear();
+        anna.wait_to_hear(&[boris], &[]).map(|()| boris_call)
+    };
+    let boris_call = consult()?;
+    act("swap", "anna")?;
+    anna.wait_to_hear(&[], &[boris])?;
+    act("take-back", "anna")?;
+    boris.wait_for_hangup(&boris_call)?;
+    cli.wait("agent list", json!([{ "name": "boris", "state": "ready" }]))?;
+    consult()?;
+    act("conference", "anna")?;
+    caller.wait_for_tone("Boris's tone", boris.hz.into())?;
+    act("leave", "anna")?;
+    anna.wait_for_hangup(&anna_call)?;
+
+    cli.wait("agent show anna", json!({ "state": "wrap-up" }))?;
+    cli.expect("agent extend-wrap-up anna 8m", json!({ "state": "wrap-up" }))?;
+    cli.run("agent disposition anna sold")?;
+    cli.expect("agent ready anna", json!({ "state": "ready" }))?;
+    let is_with = |agent: &str| {
+        cli.wait(&format!("call show {call}"), json!({ "state": "talking", "agent": agent }))
+    };
+    let before = anna.phone.calls().len();
+    act("consult", "boris agent:anna")?;
+    anna.send_tone(&anna.wait_for_new_call(before)?.id)?;
+    boris.rtp.clear();
+    boris.wait_to_hear(&[anna], &[])?;
+    act("complete", "boris")?;
+    is_with("anna")?;
+
+    cli.run("agent not-ready anna")?;
+    act("transfer", "anna queue:sales")?;
+    cli.wait("queue show sales", json!({ "waiting": [{ "call": call }] }))?;
+    cli.run("agent ready boris")?;
+    act("pull", "boris")?;
+    is_with("boris")?;
+    ensure!(cli.text("top --once")?.contains("support"));
+    act("hangup", "")?;
+    cli.wait("call list --ended", json!([{ "call": call }]))?;
+    cli.expect("agent logout anna", json!({ "state": "logged-out" }))?;
+    cli.run("agent reset-sso anna")?;
+    Ok(())
+}
+
+fn handle_voicemail(cli: &Cli, caller: &TestCaller) -> anyhow::Result<()> {
+    let (call, media) = caller.call(cli.cluster.sip(1), "5001")?;
+    caller.wait_for_tone("the voicemail beep", BEEP_HZ)?;
+    caller.rtp.play(media, G711Law::Mu, test_tones::sine_second(500, 8_000.0, G711Law::Mu));
+    hold_for("the call stays connected", Duration::from_secs(3), || {
+        caller.phone.get_call(&call).is_some_and(|call| call.state == TestCallState::Up)
+    })?;
+    caller.phone.hang_up(&call);
+    cli.wait("voicemail list", json!([{ "id": 1, "mails": [{ "state": "refused" }] }]))?;
+    cli.expect("voicemail resend 1", json!([{ "id": 1 }]))?;
+    cli.text("voicemail save 1 voicemail.wav")?;
+    cli.check_wav("voicemail.wav")?;
+    cli.expect("voicemail take 1 anna", json!([{ "state": "taken", "taken_by": "anna" }]))?;
+    cli.expect("voicemail called-back 1 anna", json!([{ "state": "called-back" }]))?;
+    cli.expect("voicemail reopen 1", json!([{ "state": "new" }]))?;
+    cli.expect("voicemail done 1", json!([{ "state": "done" }]))?;
+    cli.expect("voicemail delete 1", json!([{ "state": "deleted" }]))?;
+
+    ensure!(cli.text("flow show mailbox")?.contains("support"));
+    ensure!(cli.text("flow try mailbox")?.contains("beep"));
+    cli.wait("flow stats mailbox --from=-1h", json!([{ "came": 1 }]))?;
+    Ok(())
+}
+
+fn read_history(cli: &Cli, call: &str) -> anyhow::Result<()> {
+    cli.expect(&format!("call explain {call}"), json!({ "records": [{ "type": "transfer" }] }))?;
+    ensure!(cli.text(&format!("call trace {call}"))?.contains("INVITE"));
+    ensure!(cli.text("records --kind disposition")?.contains("sold"));
+    cli.expect(
+        "stats queue --from=-1h",
+        json!({ "rows": [{ "name": "support", "answered": 1 }] }),
+    )?;
+    ensure!(cli.text("audit --limit 200")?.contains("ResetSso"));
+    cli.write("policy.yaml", "{ kind: Queue, name: sales, ring_seconds: 9 }")?;
+    let simulated = cli.run("simulate --policy policy.yaml --live --tenant main")?;
+    ensure!(simulated["recorded_calls"].as_u64() > Some(0), "{simulated}");
+    Ok(())
+}
+
+fn manage_cluster(cli: &Cli) -> anyhow::Result<()> {
+    let version = cli.expect("upgrade status", json!({ "can_finish": false }))?["rules"].clone();
+    cli.expect("upgrade finish", json!({ "rules": version }))?;
+    cli.run("gateway drain g1")?;
+    cli.wait("gateway list", json!([{ "id": "g1", "draining": true }]))?;
+    cli.run("shard add --wait")?;
+    cli.run("shard lead 2 --to n1 --wait")?;
+    cli.wait("shard list", json!([{ "id": 2, "leader": "n1" }]))?;
+    cli.run("tenant move acme --to 2 --wait")?;
+    cli.expect("tenant list", json!([{ "name": "acme", "shard": 2 }]))?;
+
+    let saved = cli.run("backup save all.backup")?;
+    cli.expect(
+        "backup inspect all.backup",
+        json!({ "cluster": saved["cluster"], "at_ms": saved["at_ms"] }),
+    )?;
+    let empty = StandaloneNode::start()?;
+    empty.query_with_retry(&["get"])?;
+    cli.run(&format!("backup restore all.backup --endpoint {}", empty.endpoint()))?;
+    ensure!(empty.query_with_retry(&["get", "flow", "mailbox"])?["name"] == "mailbox");
+    drop(empty);
+
+    // These nodes never start. Other tests move replicas between running nodes.
+    for (node, action) in [("n2", "drain"), ("n3", "replace")] {
+        cli.run(&format!("node add {node} --zone west"))?;
+        cli.expect("node list", json!([{ "id": node, "zone": "west", "up": false }]))?;
+        cli.expect(&format!("node {action} {node} --force --wait"), json!({ "state": "drained" }))?;
+        cli.run(&format!("node remove {node} --wait"))?;
+    }
+    ensure!(cli.run("node list")?[1].is_null());
+    Ok(())
+}
+
+/// Moves the cluster's clock a day ahead, so that the daily report is due.
+fn resend_report(cli: &Cli, clock: &FakeClock) -> anyhow::Result<()> {
+    clock.set_offset(24 * 3_600)?;
+    cli.wait("report list", json!([{ "report": "daily", "state": "refused" }]))?;
+    cli.expect("report resend daily", json!([{ "to": "gone@example.com" }])).map(drop)
+}
+
+impl Cli {
+    /// Reads the commands from the man pages, which cordctl generates from its clap definitions.
+    fn new(cluster: DevCluster) -> anyhow::Result<Self> {
+        let mut cli = Self { cluster, commands: BTreeSet::new(), succeeded: RefCell::default() };
+        let pages = tempfile::tempdir()?;
+        cli.text(&format!("man {}", pages.path().display()))?;
+        for page in fs::read_dir(pages.path())? {
+            let page = fs::read_to_string(page?.path())?;
+            let synopsis = page.lines().skip_while(|line| *line != ".SH SYNOPSIS").nth(1);
+            let synopsis = synopsis.context("a man page has no synopsis")?;
+            let (name, arguments) =
+                synopsis.split_once("\\fR").context("a synopsis has no name")?;
+            if !arguments.contains("<\\fIsubcommands\\fR>") {
+                cli.commands.insert(name.trim_start_matches("\\fBcordctl ").replace("\\-", "-"));
+            }
+        }
+        for known in ["status", "history", "history diff", "agent not-ready"] {
+            ensure!(cli.commands.contains(known), "{known} is not in {:?}", cli.commands);
+        }
+        Ok(cli)
+    }
+
+    /// Runs a command that must succeed, and returns its output.
+    fn text(&self, line: &str) -> anyhow::Result<String> {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let mut command = Command::new(binary("cordctl")?);
+        command.args(&words).args(["--timeout", "60"]).current_dir(self.cluster.dir());
+        for variable in ["ENDPOINT", "CLUSTER_CA", "CLUSTER_CERTIFICATE", "CLUSTER_KEY"] {
+            command.env_remove(format!("CORDCTL_{variable}"));
+        }
+        let output =
+            command.env("CORDCTL_CONFIG", "contexts.yaml").stdin(Stdio::null()).output()?;
+        ensure!(output.status.success(), "cordctl {line}: {}", combined_output(&output));
+        let mut names = (1..=words.len()).rev().map(|count| words[..count].join(" "));
+        self.succeeded.borrow_mut().extend(names.find(|name| self.commands.contains(name)));
+        Ok(String::from_utf8(output.stdout)?)
+    }
+
+    /// Runs a command that must succeed, and returns its JSON output.
+    fn run(&self, line: &str) -> anyhow::Result<Value> {
+        let text = self.text(&format!("{line} -o json"))?;
+        serde_json::from_str(&text).with_context(|| format!("cordctl {line} printed {text:?}"))
+    }
+
+    /// Runs a command whose JSON output must include `expected`.
+    fn expect(&self, line: &str, expected: impl Into<Value>) -> anyhow::Result<Value> {
+        let (output, expected) = (self.run(line)?, expected.into());
+        ensure!(includes(&output, &expected), "cordctl {line}: {output} lacks {expected}");
+        Ok(output)
+    }
+
+    /// Repeats a command until its JSON output includes `expected`.
+    fn wait(&self, line: &str, expected: impl Into<Value>) -> anyhow::Result<Value> {
+        let (expected, mut last) = (expected.into(), String::new());
+        let output = wait_for(&format!("cordctl {line}"), || {
+            self.expect(line, expected.clone()).map_err(|error| last = format!("{error:#}")).ok()
+        });
+        output.context(last)
+    }
+
+    /// Calls the queue `support`, and returns the SIP Call-ID and the ID of the waiting call.
+    fn queue_call(&self, caller: &TestCaller) -> anyhow::Result<(String, String)> {
+        let (sip_call, _) = caller.call(self.cluster.sip(1), "5000")?;
+        let queue = self.wait("queue show support", json!({ "calls_waiting": 1 }))?;
+        let call = queue["waiting"][0]["call"].as_str().context("the waiting call has no ID")?;
+        Ok((sip_call, call.to_owned()))
+    }
+
+    fn write(&self, name: &str, text: &str) -> anyhow::Result<()> {
+        Ok(fs::write(self.cluster.dir().join(name), text)?)
+    }
+
+    /// Checks that a file is a WAV file with at least half a second of audio.
+    fn check_wav(&self, name: &str) -> anyhow::Result<()> {
+        let bytes = fs::read(self.cluster.dir().join(name))?;
+        ensure!(bytes.starts_with(b"RIFF") && bytes.len() > 8_000, "{name}: {} bytes", bytes.len());
+        Ok(())
+    }
+}
+
+/// Returns true if `actual` has every field of `expected`, and a match for every item of its arrays.
+fn includes(actual: &Value, expected: &Value) -> bool {
+    match (actual, expected) {
+        (Value::Object(_), Value::Object(fields)) => {
+            fields.iter().all(|(name, expected)| includes(&actual[name], expected))
+        }
+        (Value::Array(items), Value::Array(expected)) => {
+            expected.iter().all(|expected| items.iter().any(|item| includes(item, expected)))
+        }
+        _ => actual == expected,
+    }
+}
