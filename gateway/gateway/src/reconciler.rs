@@ -11,6 +11,7 @@
 mod call_leg;
 mod command_replies;
 mod desired_leg_state;
+mod dtmf;
 mod early_media;
 mod failover;
 mod inbound_sip_message;
@@ -41,6 +42,7 @@ use sip::{
 
 use self::{
     call_leg::{CallLeg, LegAcceptanceStatus},
+    dtmf::DtmfBatch,
     failover::FailoverQueue,
     inbound_sip_message::InboundSipMessage,
     leg_end_reports::LegEndReport,
@@ -66,21 +68,9 @@ use crate::{
     worker_router::StraySipMessage,
 };
 
-/// The time in milliseconds for which a leg's DTMF digits are collected before they are sent to the
-/// cluster as one command. The first digit of a burst is sent immediately.
-const DTMF_BATCH_MS: u64 = 40;
-/// Maximum number of buffered DTMF digits per leg.
-const DTMF_BATCH_DIGITS_MAX: usize = 32;
 /// Time for which an ended leg is remembered after the cluster acknowledged its end, because
 /// earlier instructions for the leg may still arrive.
 const TOMBSTONE_MS: u64 = 2_000;
-
-/// The buffered DTMF digits of one leg and their send deadline.
-struct DtmfBatch {
-    key: MediaLegId,
-    digits: String,
-    until_ms: u64,
-}
 
 /// The I/O operations that the leg reconciler needs.
 pub(crate) trait ReconcilerIo: Send {
@@ -351,7 +341,10 @@ impl LegReconciler {
                 self.start_silence_timer(key);
                 self.on_announcement_ended(key, number);
             }
-            MediaEvent::Digit { key, digit } => self.on_dtmf(now_ms, key, &[digit]),
+            MediaEvent::Digit { key, digit } => self.on_dtmf(now_ms, key, digit),
+            MediaEvent::SendInfoDigit { key, digit, duration_ms } => {
+                self.send_info_digit(now_ms, key, digit, duration_ms);
+            }
             // An RTP timeout alone does not end the call, because the party may be muted. Check
             // with an in-dialog OPTIONS whether it is still there.
             MediaEvent::RtpTimeout { key, for_ms } => {
@@ -530,12 +523,7 @@ impl LegReconciler {
     fn on_leg_ended(&mut self, key: MediaLegId, cause: v1::EndCause, status: u16) {
         self.stop_early_media(key);
         self.stop_bot(key);
-        if let Some(batch) =
-            self.dtmf_batches.iter_mut().find(|batch| batch.key == key && !batch.digits.is_empty())
-        {
-            let digits = std::mem::take(&mut batch.digits);
-            self.submit_dtmf(key, digits);
-        }
+        self.flush_dtmf_batch(key);
         let Some(leg) = self.legs.get_mut(&key).filter(|leg| leg.is_active()) else { return };
         let (tenant, generation, owner_epoch) = (leg.tenant, leg.generation, leg.owner_epoch);
         // The media plane may report no quality statistics for a leg that was answered less than
@@ -596,56 +584,5 @@ impl LegReconciler {
         leg.tombstoned = true;
         self.release_held_leg();
         self.tombstones.push_back((now_ms + TOMBSTONE_MS, key, generation));
-    }
-
-    fn on_dtmf(&mut self, now_ms: u64, key: MediaLegId, digits: &[char]) {
-        if !self.legs.get(&key).is_some_and(CallLeg::is_active)
-            || self.send_dtmf_to_bot(key, digits)
-        {
-            return;
-        }
-        if let Some(batch) = self.dtmf_batches.iter_mut().find(|batch| batch.key == key) {
-            let room = DTMF_BATCH_DIGITS_MAX.saturating_sub(batch.digits.len());
-            return batch.digits.extend(digits.iter().take(room));
-        }
-        self.dtmf_batches.push(DtmfBatch {
-            key,
-            digits: String::new(),
-            until_ms: now_ms + DTMF_BATCH_MS,
-        });
-        self.submit_dtmf(key, digits.iter().take(DTMF_BATCH_DIGITS_MAX).collect());
-    }
-
-    /// Submits the DTMF digits whose batching window has ended.
-    fn flush_dtmf_batches(&mut self, now_ms: u64) {
-        let batch = std::mem::take(&mut self.dtmf_batches).into_iter();
-        let (due, rest): (Vec<_>, _) = batch.partition(|batch| batch.until_ms <= now_ms);
-        self.dtmf_batches = rest;
-        for DtmfBatch { key, digits, .. } in
-            due.into_iter().filter(|batch| !batch.digits.is_empty())
-        {
-            self.dtmf_batches.push(DtmfBatch {
-                key,
-                digits: String::new(),
-                until_ms: now_ms + DTMF_BATCH_MS,
-            });
-            self.submit_dtmf(key, digits);
-        }
-    }
-
-    fn submit_dtmf(&mut self, key: MediaLegId, digits: String) {
-        let Some(leg) = self.legs.get(&key).filter(|leg| leg.is_active()) else { return };
-        let (tenant, owner_epoch) = (leg.tenant, leg.owner_epoch);
-        // DTMF digits are dropped when the command queue to the cluster is full, so that they
-        // cannot displace commands that established calls need.
-        if self.io.has_capacity(tenant) {
-            let command = Kind::PressDigits(v1::PressDigits {
-                call: key.call,
-                leg: key.leg,
-                digits,
-                tenure: owner_epoch,
-            });
-            self.submit(tenant, command, CommandUrgency::Urgent, None);
-        }
     }
 }

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use media::DtmfMode;
 use proto::v1;
 use sip::{ClientCredentials, Codec, SrtpPolicy, Transport};
 
@@ -53,6 +54,7 @@ pub(crate) struct TrunkConfig {
     /// Codecs in order of preference. The list is never empty.
     pub(crate) codecs: Vec<Codec>,
     pub(crate) srtp: SrtpPolicy,
+    pub(crate) dtmf_mode: DtmfMode,
 }
 
 /// One of the carrier's SIP servers for outbound calls on a trunk, with its priority and weight.
@@ -109,6 +111,7 @@ impl TrunkConfig {
             domain: from.domain.clone(),
             codecs,
             srtp: srtp_mode(from.srtp()),
+            dtmf_mode: dtmf_mode(from.dtmf_mode()),
         }
     }
 
@@ -208,6 +211,16 @@ pub(crate) fn srtp_mode(mode: v1::Srtp) -> SrtpPolicy {
         v1::Srtp::No => SrtpPolicy::Disabled,
         v1::Srtp::Offered => SrtpPolicy::Optional,
         v1::Srtp::Required => SrtpPolicy::Required,
+    }
+}
+
+fn dtmf_mode(mode: v1::DtmfMode) -> DtmfMode {
+    match mode {
+        v1::DtmfMode::Unspecified | v1::DtmfMode::Auto => DtmfMode::Auto,
+        v1::DtmfMode::Rfc4733 => DtmfMode::Rfc4733,
+        v1::DtmfMode::Inband => DtmfMode::Inband,
+        v1::DtmfMode::Info => DtmfMode::Info,
+        v1::DtmfMode::AutoInfo => DtmfMode::AutoInfo,
     }
 }
 

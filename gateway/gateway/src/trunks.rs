@@ -204,6 +204,14 @@ impl TrunkTable {
         self.view.as_ref()?.trunk_of(source).map(Arc::clone)
     }
 
+    /// Returns the first trunk that sends its outbound calls to the address of `destination`.
+    pub(crate) fn trunk_with_host(&self, destination: TransportFlow) -> Option<Arc<TrunkConfig>> {
+        let has_host = |trunk: &&Arc<TrunkConfig>| {
+            self.trunk_flows(trunk).any(|host| host.remote == destination.remote)
+        };
+        self.trunks.iter().find(has_host).cloned()
+    }
+
     /// Reserves capacity on a trunk for a new inbound or outbound call. Fails if the call would
     /// exceed the trunk's limit on concurrent calls or on calls per second.
     pub(crate) fn reserve_slot(

@@ -18,7 +18,7 @@ use self::rtp_relay::DecodedAudioCache;
 use crate::announcement_playback::AnnouncementPlayback;
 use crate::leg_table::{LegTable, LegWithSocket, MediaCommandIgnored};
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
-use crate::media_interface::{EgressFilter, MediaEvent, MediaLegId, RtpEndpoint};
+use crate::media_interface::{EgressFilter, InfoDigit, MediaEvent, MediaLegId, RtpEndpoint};
 use crate::media_leg::{ReceivedPacket, SAMPLES_PER_MS};
 use crate::prompt_store::EncodedPrompt;
 use crate::rtp_ports::RtpPortPool;
@@ -27,6 +27,7 @@ use crate::voicemail_recorder::RecordedAudioSender;
 use crate::webrtc::DtlsIdentity;
 
 mod audio_playback;
+mod dtmf_relay;
 mod ice_dtls;
 mod leg_socket;
 mod periodic_leg_checks;
@@ -85,6 +86,10 @@ pub(crate) enum MediaCommand {
         key: MediaLegId,
         bot: Option<Box<BotMediaPort>>,
     },
+    InfoDigit {
+        key: MediaLegId,
+        info: InfoDigit,
+    },
     Close {
         key: MediaLegId,
     },
@@ -116,8 +121,8 @@ pub(crate) struct MediaEventLoop {
     /// The indices of the legs whose sockets must be read again, because the last event loop
     /// iteration stopped after [`READS_MAX`] datagrams. Each leg appears at most once.
     unread: VecDeque<u32>,
-    /// The legs whose announcement has just ended. Each entry holds the leg's index in the leg
-    /// table and, if the gateway asked to be notified, the announcement's ID.
+    /// The legs whose announcement or DTMF has just ended. Each entry holds the leg's index in the
+    /// leg table and, if the gateway asked to be notified, the announcement's ID.
     finished_announcements: Vec<(u32, Option<u32>)>,
     next_housekeeping_ms: u64,
     /// DTLS datagrams from browsers that are waiting to be processed.
@@ -234,7 +239,7 @@ impl MediaEventLoop {
         self.incoming = incoming;
     }
 
-    /// Decrypts and classifies a datagram, and handles DTMF and RTCP. Returns `None` if SRTP
+    /// Decrypts and classifies a datagram, and handles RTCP. Returns `None` if SRTP
     /// rejects the datagram.
     fn classify<'a>(
         &mut self,
@@ -258,9 +263,6 @@ impl MediaEventLoop {
             leg.receive_rtcp(clock, from, compound);
         }
         let (key, has_resumed) = (leg.key, had_rtp_timeout && !leg.has_rtp_timeout());
-        if let ReceivedPacket::Dtmf { press: Some(digit), .. } = received {
-            self.emit_event(MediaEvent::Digit { key, digit });
-        }
         if has_resumed {
             self.emit_event(MediaEvent::RtpResumed { key });
         }
@@ -324,6 +326,7 @@ impl MediaEventLoop {
                 self.leg_table.find_open_mut(key).map(|(_, open_leg)| open_leg.leg.record(to))
             }
             MediaCommand::SetBot { key, bot } => self.leg_table.set_bot(key, bot),
+            MediaCommand::InfoDigit { key, info } => self.receive_info_digit(now_ms, key, info),
             MediaCommand::Close { key } => {
                 self.leg_table.close(key).map(|open_leg| self.close_leg(now_ms, open_leg))
             }

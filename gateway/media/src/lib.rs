@@ -7,13 +7,15 @@
 //! the packet path.
 //!
 //! An incoming packet passes through `event_loop` (socket), `media_leg` (source check in
-//! `rtp_latching`, parsing in `rtp` and `dtmf_events`) and `event_loop/rtp_relay`. For a receiver
+//! `rtp_latching`, parsing in `rtp`) and `event_loop/rtp_relay`. For a receiver
 //! with a single source, `outgoing_stream` rewrites the header and `g711` converts the payload;
 //! `packetizer` and `transcoding` handle other packet times and codecs. A receiver with several
 //! sources buffers each in `jitter_buffer` and sums them in `mixer`. Generated audio is driven by
 //! `timer_wheel` and comes from `announcement_playback`, `prompt_store` or `mixer`. `rtcp_session`
 //! combines `reception_stats` and `rtcp` into quality reports. Only `event_loop`, `rtp_ports`,
 //! `media_plane` and the file loading in `prompt_store` do IO.
+//!
+//! `dtmf` detects and generates key presses, and `event_loop/dtmf_relay` carries them between legs.
 //!
 //! A voice bot (`voice_bot`) is an additional source and receiver of a leg. A browser runs ICE and
 //! DTLS on its RTP port (`webrtc`) and is then an ordinary SRTP leg. `voicemail_recorder` captures
@@ -24,7 +26,7 @@
 //! re-INVITE) and its music resumes at about the same position (`prompt_loop`).
 
 mod announcement_playback;
-pub mod dtmf_events;
+mod dtmf;
 mod event_loop;
 pub mod g711;
 pub mod jitter_buffer;
@@ -62,8 +64,9 @@ pub use media_config::MediaConfig;
 pub use media_counters::MediaCounter;
 pub use media_error::MediaError;
 pub use media_interface::{
-    AudioSources, Codec, EgressFilter, MediaBackend, MediaDirection, MediaEvent,
-    MediaEventReceiver, MediaLegId, QualityReport, RtpEndpoint, SdesKeys, WebrtcParameters,
+    AudioSources, Codec, DtmfMode, EgressFilter, InfoDigit, MediaBackend, MediaDirection,
+    MediaEvent, MediaEventReceiver, MediaLegId, QualityReport, RtpEndpoint, SdesKeys,
+    WebrtcParameters,
 };
 pub use media_leg::SHORT_LEG_MS;
 pub use media_plane::{MediaPlane, THREADS_MAX};

@@ -57,7 +57,7 @@ counts! {
     /// Packets that arrived too late to be relayed.
     PacketsLate = "packets_late",
     /// DTMF and comfort noise packets that were not relayed because the receiving call leg does not
-    /// support them.
+    /// support them, and key presses that did not fit in its queue.
     UnsupportedDropped = "swallowed",
     /// Audio that was dropped because its codec (G.729) can be relayed but not transcoded.
     NotTranscoded = "not_transcoded",

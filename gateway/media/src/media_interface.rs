@@ -118,6 +118,34 @@ impl MediaDirection {
     }
 }
 
+/// How DTMF is sent to a remote party, and whether its audio is searched for in-band tones. RFC 4733
+/// packets and SIP INFO are accepted in every mode.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DtmfMode {
+    /// Like `Rfc4733` if telephone-event was negotiated, and otherwise like `Inband`.
+    #[default]
+    Auto,
+    /// Sends RFC 4733 packets, or nothing if telephone-event was not negotiated.
+    Rfc4733,
+    /// Sends and detects in-band tones.
+    Inband,
+    /// Sends SIP INFO requests.
+    Info,
+    /// Like `Rfc4733` if telephone-event was negotiated, and otherwise like `Info`.
+    AutoInfo,
+}
+
+/// A DTMF digit from a SIP INFO request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct InfoDigit {
+    /// The digit: `0`-`9`, `*`, `#` or `A`-`D`.
+    pub digit: char,
+    /// The duration of the key press so far, or 0 if it is unknown.
+    pub duration_ms: u16,
+    /// False if further requests for the same key press may follow.
+    pub has_ended: bool,
+}
+
 /// The RTP parameters of a leg's remote party, taken from its SDP.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RtpEndpoint {
@@ -133,6 +161,8 @@ pub struct RtpEndpoint {
     pub ptime_ms: u16,
     /// The payload type of telephone-event (RFC 4733) if it was negotiated.
     pub dtmf_payload: Option<u8>,
+    /// How DTMF is sent and detected.
+    pub dtmf_mode: DtmfMode,
     /// The media direction from the remote party's point of view.
     pub direction: MediaDirection,
     /// The SDES keys, if SRTP was negotiated. `None` means plain RTP, except for browsers.
@@ -157,6 +187,7 @@ impl RtpEndpoint {
             payload_type: codec.payload_type(),
             ptime_ms: 20,
             dtmf_payload: None,
+            dtmf_mode: DtmfMode::Auto,
             direction: MediaDirection::SendRecv,
             srtp: None,
             webrtc: None,
@@ -232,12 +263,22 @@ pub struct QualityReport {
 /// An event that the media plane reports to the gateway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MediaEvent {
-    /// The remote party has started to send a DTMF digit. The event occurs once per key press.
+    /// The remote party has started to send a DTMF digit. The event occurs once per key press,
+    /// even if that arrives in several ways.
     Digit {
         /// The leg that received the digit.
         key: MediaLegId,
         /// The DTMF digit: `0`-`9`, `*`, `#` or `A`-`D`.
         digit: char,
+    },
+    /// The gateway must send a bridged leg's key press to this leg's remote party by SIP INFO.
+    SendInfoDigit {
+        /// The leg on which to send the request.
+        key: MediaLegId,
+        /// The DTMF digit.
+        digit: char,
+        /// The duration of the key press.
+        duration_ms: u16,
     },
     /// A remote party that should be sending RTP has sent none for
     /// [`crate::MediaConfig::rtp_timeout_ms`]. Until RTP resumes, the event repeats at an interval
@@ -283,6 +324,7 @@ impl MediaEvent {
     pub const fn key(&self) -> MediaLegId {
         match self {
             MediaEvent::Digit { key, .. }
+            | MediaEvent::SendInfoDigit { key, .. }
             | MediaEvent::RtpTimeout { key, .. }
             | MediaEvent::RtpResumed { key }
             | MediaEvent::WebrtcConnection { key, .. }
@@ -322,6 +364,9 @@ pub trait MediaBackend: Send + Sync {
     /// Connects a voice bot to the leg in addition to its other sources; `None` disconnects the
     /// bot.
     fn set_bot(&self, key: MediaLegId, bot: Option<BotMediaPort>);
+    /// Passes a digit from the remote party's SIP INFO request to the leg's DTMF detector, which
+    /// emits [`MediaEvent::Digit`] unless the key press has already arrived in another way.
+    fn receive_info_digit(&self, key: MediaLegId, info: InfoDigit);
     /// Closes the leg and frees its port.
     fn close(&self, key: MediaLegId);
 }

@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 
 use crate::announcement_playback::AnnouncementPlayback;
-use crate::dtmf_events::{self, DtmfDetector};
+use crate::dtmf::{DtmfMethod, DtmfReceiver, DtmfSender};
 use crate::media_counters::MediaCounter;
 use crate::media_interface::{Codec, MediaLegId, QualityReport, RtpEndpoint};
 use crate::mixer::{AudioOutputMode, LegMixer};
@@ -65,8 +65,10 @@ pub(crate) struct MediaLeg {
     /// The ID of the most recent announcement, and whether to emit `AnnouncementFinished` when it
     /// ends.
     last_announcement: Option<(u32, bool)>,
-    digits: DtmfDetector,
-    digits_ssrc: u32,
+    /// The detector of the remote party's key presses, which is created when it is first needed.
+    dtmf_receiver: Option<Box<DtmfReceiver>>,
+    /// The key presses that are being sent to the remote party in place of its audio.
+    pub(crate) dtmf_sender: Option<Box<DtmfSender>>,
     /// How many milliseconds RTP had been missing when the last `RtpTimeout` event was emitted. It
     /// is reset to 0 when a packet arrives.
     reported_silence_ms: u64,
@@ -90,8 +92,8 @@ struct RtpSendActivity {
 pub(crate) enum ReceivedPacket<'a> {
     /// An audio packet.
     Audio { header: RtpHeader, codec: Codec, payload: &'a [u8] },
-    /// A DTMF event packet, with the digit if the packet starts a key press.
-    Dtmf { header: RtpHeader, payload: &'a [u8], press: Option<char> },
+    /// A telephone event packet (RFC 4733).
+    Dtmf { header: RtpHeader, payload: &'a [u8] },
     /// A comfort noise packet: the sender is suppressing silence.
     ComfortNoise { header: RtpHeader, payload: &'a [u8] },
     /// An audio packet with an empty payload.
@@ -142,8 +144,8 @@ impl MediaLeg {
             reported_connected: false,
             recorder: None,
             last_announcement: None,
-            digits: DtmfDetector::default(),
-            digits_ssrc: 0,
+            dtmf_receiver: None,
+            dtmf_sender: None,
             reported_silence_ms: 0,
             send_activity: RtpSendActivity::default(),
             last_comfort_noise: None,
@@ -194,9 +196,10 @@ impl MediaLeg {
     }
 
     /// Returns whether the media thread must generate a frame for this leg every 20 ms: an
-    /// announcement, a prompt, a mix or silence.
+    /// announcement, DTMF, a prompt, a mix or silence.
     pub(crate) fn needs_frames(&self) -> bool {
         self.announcement.is_some()
+            || self.dtmf_sender.is_some()
             || self.last_comfort_noise.is_some()
             || self.sources.mode == AudioOutputMode::Generated
     }
@@ -294,13 +297,7 @@ impl MediaLeg {
         let Some(party) = &mut self.remote_party else { return ReceivedPacket::Early };
         let Some(packet) = rtp::parse(datagram) else { return ReceivedPacket::Invalid };
         let header = packet.header;
-        // Accept DTMF under the telephone-event payload type of either side's SDP. RFC 3264 (5.1,
-        // 6.1) says to use the one in the gateway's offer, but some endpoints use the one in their
-        // own answer.
-        let events = party.remote.dtmf_payload;
-        let is_event = events.is_some_and(|remote_type| {
-            [remote_type, dtmf_events::OFFERED_PAYLOAD_TYPE].contains(&header.payload_type)
-        });
+        let is_event = party.is_telephone_event(header.payload_type, packet.payload.len());
         let codec = party.codec_of(header.payload_type);
         if !is_event && codec.is_none() && header.payload_type != COMFORT_NOISE {
             return ReceivedPacket::Invalid;
@@ -324,11 +321,7 @@ impl MediaLeg {
             return ReceivedPacket::WrongDirection;
         }
         match codec {
-            _ if is_event => ReceivedPacket::Dtmf {
-                header,
-                payload: packet.payload,
-                press: self.receive_dtmf(header, packet.payload),
-            },
+            _ if is_event => ReceivedPacket::Dtmf { header, payload: packet.payload },
             Some(codec) if !packet.payload.is_empty() => {
                 ReceivedPacket::Audio { header, codec, payload: packet.payload }
             }
@@ -476,13 +469,29 @@ impl MediaLeg {
         Some(self.rtcp.quality(units, units))
     }
 
-    fn receive_dtmf(&mut self, header: RtpHeader, payload: &[u8]) -> Option<char> {
-        let report = dtmf_events::parse(payload)?;
-        if header.ssrc != self.digits_ssrc {
-            // RTP timestamps from different SSRCs cannot be compared, so a new SSRC resets the DTMF
-            // detector.
-            (self.digits_ssrc, self.digits) = (header.ssrc, DtmfDetector::default());
+    /// Returns the detector of the remote party's key presses.
+    pub(crate) fn dtmf_receiver(&mut self) -> &mut DtmfReceiver {
+        self.dtmf_receiver.get_or_insert_with(|| Box::new(DtmfReceiver::new(self.connected_ms)))
+    }
+
+    /// Returns whether the remote party's audio is searched for in-band DTMF.
+    pub(crate) fn detects_tones(&self) -> bool {
+        self.remote_party.as_ref().and_then(RemoteParty::dtmf_method) == Some(DtmfMethod::Tones)
+    }
+
+    /// Records that a packet from the source leg is not relayed to this leg, so that the outgoing
+    /// sequence numbers have no gap. Repacketized audio has sequence numbers of its own.
+    pub(crate) fn skip_relayed(&mut self, header: RtpHeader) {
+        if !self.packetizer.as_ref().is_some_and(|packetizer| packetizer.has_source(header.ssrc)) {
+            self.outgoing.skip(header);
         }
-        self.digits.receive(header.marker, header.timestamp, report)
+    }
+
+    /// Makes the next outgoing audio start a new talk spurt, after DTMF has interrupted it.
+    pub(crate) fn restart_audio(&mut self) {
+        self.outgoing.pause();
+        if let Some(packetizer) = &mut self.packetizer {
+            packetizer.forget_source();
+        }
     }
 }

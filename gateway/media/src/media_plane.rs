@@ -17,7 +17,7 @@ use crate::media_config::MediaConfig;
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
 use crate::media_error::MediaError;
 use crate::media_interface::{
-    AudioSources, EgressFilter, MediaBackend, MediaEventReceiver, MediaLegId, RtpEndpoint,
+    AudioSources, EgressFilter, InfoDigit, MediaBackend, MediaEventReceiver, MediaLegId, RtpEndpoint,
 };
 use crate::media_leg::MediaLeg;
 use crate::mixer::{LEGS_MAX, distinct_other_legs};
@@ -218,9 +218,9 @@ impl MediaPlane {
     /// that the leg already hears continue without a gap, and other legs are not affected.
     ///
     /// Only the first [`LEGS_MAX`] source legs are used, not counting the leg itself. A single
-    /// source leg is relayed unchanged, including DTMF and comfort noise. Multiple sources are
-    /// mixed every 20 ms, and their DTMF is reported as events but not relayed. A closed source leg
-    /// is silent.
+    /// source leg is relayed unchanged, and its key presses are sent on in the leg's own DTMF mode.
+    /// Multiple sources are mixed every 20 ms, and their key presses are only reported as events. A
+    /// closed source leg is silent.
     ///
     /// A new prompt starts at a position derived from Unix time, so that it resumes near the same
     /// point after a failover. A prompt that the leg heard before continues where it stopped. An
@@ -309,6 +309,11 @@ impl MediaPlane {
         self.shared.send(key, MediaCommand::SetBot { key, bot: bot.map(Box::new) });
     }
 
+    /// Passes a digit from the remote party's SIP INFO request to the leg's DTMF detector.
+    pub fn receive_info_digit(&self, key: MediaLegId, info: InfoDigit) {
+        self.shared.send(key, MediaCommand::InfoDigit { key, info });
+    }
+
     /// Closes the leg, if it is open. Its port is released shortly afterwards.
     pub fn close(&self, key: MediaLegId) {
         if self.shared.ports.remove_leg(key) {
@@ -340,6 +345,10 @@ impl MediaBackend for MediaPlane {
 
     fn set_bot(&self, key: MediaLegId, bot: Option<BotMediaPort>) {
         self.set_bot(key, bot);
+    }
+
+    fn receive_info_digit(&self, key: MediaLegId, info: InfoDigit) {
+        self.receive_info_digit(key, info);
     }
 
     fn close(&self, key: MediaLegId) {

@@ -122,6 +122,11 @@ impl Packetizer {
         self.source == Some(source)
     }
 
+    /// Forgets the relayed source, so that its partly filled packet is discarded when it resumes.
+    pub(crate) fn forget_source(&mut self) {
+        self.source = None;
+    }
+
     /// Adds audio that starts at timestamp `at` and emits each completed packet. `received` is the
     /// header of the source packet, or `None` for generated audio. Returns false if the audio is
     /// too late.

@@ -4,9 +4,11 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::media_interface::{Codec, EgressFilter, RtpEndpoint};
+use crate::dtmf::{DtmfMethod, OFFERED_PAYLOAD_TYPE};
+use crate::media_interface::{Codec, DtmfMode, EgressFilter, RtpEndpoint};
 use crate::rtp::RtpHeader;
 use crate::rtp_latching::RtpLatch;
+use crate::transcoding::SampleRate;
 
 /// A leg's remote party, as declared in SDP and as observed from its packets.
 #[derive(Debug)]
@@ -45,6 +47,7 @@ pub(crate) struct RtpDestination {
     pub(crate) payload_type: u8,
     pub(crate) packet_ms: u16,
     pub(crate) dtmf_payload: Option<u8>,
+    pub(crate) dtmf_method: Option<DtmfMethod>,
     pub(crate) comfort_noise: bool,
 }
 
@@ -137,8 +140,37 @@ impl RemoteParty {
             payload_type,
             packet_ms,
             dtmf_payload,
+            dtmf_method: self.dtmf_method(),
             comfort_noise,
         })
+    }
+
+    /// Returns how key presses are sent to this remote party, or `None` if they cannot be sent.
+    pub(crate) fn dtmf_method(&self) -> Option<DtmfMethod> {
+        match (self.remote.dtmf_mode, self.remote.dtmf_payload) {
+            (DtmfMode::Auto | DtmfMode::Rfc4733 | DtmfMode::AutoInfo, Some(payload_type)) => {
+                Some(DtmfMethod::TelephoneEvents(payload_type))
+            }
+            (DtmfMode::Auto, None) | (DtmfMode::Inband, _) => {
+                SampleRate::of(self.remote.codec).map(|_| DtmfMethod::Tones)
+            }
+            (DtmfMode::AutoInfo, None) | (DtmfMode::Info, _) => Some(DtmfMethod::Info),
+            (DtmfMode::Rfc4733, None) => None,
+        }
+    }
+
+    /// Returns whether a packet from this remote party holds telephone events.
+    ///
+    /// The payload type of either side's SDP is accepted. RFC 3264 (5.1, 6.1) says to use the one
+    /// in the gateway's offer, but some endpoints use the one in their own answer, and some send
+    /// telephone events although their answer omits them.
+    pub(crate) fn is_telephone_event(&self, payload_type: u8, payload_bytes: usize) -> bool {
+        let is_offered =
+            payload_type == OFFERED_PAYLOAD_TYPE && payload_type != self.remote.payload_type;
+        match self.remote.dtmf_payload {
+            Some(answered) => payload_type == answered || is_offered,
+            None => is_offered && payload_bytes == 4,
+        }
     }
 
     /// Returns the codec of a payload type received from this remote party.

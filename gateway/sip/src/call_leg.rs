@@ -1,6 +1,8 @@
 //! Data types of a call leg: its dialog, media, timers and state. The `endpoint` module implements
 //! the transitions.
 
+use std::collections::VecDeque;
+
 use bytes::Bytes;
 
 use crate::dialog::Dialog;
@@ -195,6 +197,9 @@ pub(crate) struct EstablishedLeg {
     pub(crate) reconnect_deadline: TimestampMs,
     /// The incoming REFER that is in progress.
     pub(crate) refer: Option<Box<PendingRefer>>,
+    /// The DTMF digits to send by INFO, with their durations in milliseconds. The first one has been
+    /// sent and waits for its response.
+    pub(crate) info_digits: VecDeque<(char, u16)>,
 }
 
 impl EstablishedLeg {

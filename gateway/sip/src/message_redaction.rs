@@ -125,7 +125,13 @@ pub fn redact(bytes: &[u8], masked: bool) -> Vec<u8> {
     }
     let body = head_end..text.len();
     if bytes.starts_with(b"INFO ") {
-        mask(&mut text, body, |byte| byte.is_ascii_alphanumeric() || matches!(byte, b'*' | b'#'));
+        // Every byte of the content is masked, because in a binary telephone event even a tab or a
+        // line feed is a digit.
+        let empty_line = [&b"\r\n\r\n"[..], b"\n\n"]
+            .into_iter()
+            .filter_map(|ending| find(bytes, ending).map(|at| at + ending.len()))
+            .min();
+        mask(&mut text, empty_line.unwrap_or(body.start)..body.end, |_| true);
         return text;
     }
     for line in bytes[body].split(|byte| *byte == b'\n') {
@@ -326,6 +332,11 @@ mod tests {
     fn dtmf_digits_are_redacted() {
         let info = "INFO sip:a@b SIP/2.0\r\nCSeq: 2 INFO\r\n\r\nSignal= 5\r\nDuration=160\r\n";
         assert!(!text(info, false).contains('5'), "{}", text(info, false));
+        let head = "INFO sip:a@b SIP/2.0\r\nContent-Type: audio/telephone-event\r\n\r\n";
+        for event in 0..16 {
+            let info = [head.as_bytes(), &[event, 0x8a, 3, b':']].concat();
+            assert_eq!(redact(&info, false), [head.as_bytes(), b"xxxx"].concat());
+        }
     }
 
     #[test]

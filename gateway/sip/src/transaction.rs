@@ -147,6 +147,8 @@ pub(crate) enum OutgoingRequestPurpose {
     Options(OptionsPingId),
     /// An in-dialog OPTIONS that checks whether a silent remote party is still present.
     LivenessProbe,
+    /// An INFO that carries a DTMF digit.
+    DtmfInfo,
 }
 
 /// The transaction of an outgoing request.

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use media::AudioSources;
+use media::{AudioSources, DtmfMode};
 use proto::v1;
 
 use super::{outbound_calls::OutboundCallAttempt, webrtc_connection::WebrtcState};
@@ -102,6 +102,8 @@ pub(super) struct CallLeg {
     pub(super) outbound: Option<Box<OutboundCallAttempt>>,
     /// The leg's slot in its trunk's concurrent call limit.
     pub(super) trunk_slot: Option<TrunkCallSlot>,
+    /// The DTMF mode of the leg's trunk, or the default if the leg uses no trunk.
+    pub(super) dtmf_mode: DtmfMode,
 }
 
 impl CallLeg {
@@ -138,6 +140,7 @@ impl CallLeg {
             redirect_contacts: None,
             outbound: None,
             trunk_slot: None,
+            dtmf_mode: DtmfMode::Auto,
         }
     }
 

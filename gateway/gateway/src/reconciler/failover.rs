@@ -162,6 +162,7 @@ impl LegReconciler {
         let adopted = self.endpoint.adopt(TimestampMs(now_ms), id, &takeover.passport);
         if adopted.is_ok() {
             self.count_on_trunk(key, id);
+            self.apply_trunk_dtmf_mode(id);
         }
         match adopted {
             Ok(FailoverLegState::Incoming) => self.set_phase(key, CallLegPhase::Offered),

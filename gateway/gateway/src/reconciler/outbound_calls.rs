@@ -125,6 +125,7 @@ impl LegReconciler {
                 }
             }
             route.apply_to(&mut invite);
+            leg.dtmf_mode = route.trunk.dtmf_mode;
             let id = LegId { tenant: leg.tenant, call: key.call, leg: key.leg };
             let attempt = OutboundCallAttempt {
                 invite: invite.clone(),

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use cluster_version::Feature;
-use media::{MediaLegId, RtpEndpoint, SdesKeys, WebrtcParameters};
+use media::{InfoDigit, MediaLegId, RtpEndpoint, SdesKeys, WebrtcParameters};
 use proto::v1::{self, command::Kind};
 use sip::{
     DidAndAuthLookup as _, EndpointEffect, LegEndCause, LegId, LocalMedia, PendingRegisterId,
@@ -167,9 +167,12 @@ impl LegReconciler {
                 EndpointEffect::ByeFinished { leg, delivered } => {
                     self.on_hangup_completed(key(leg), delivered)
                 }
-                EndpointEffect::Digits { leg, digits } => {
-                    let digits: Vec<char> = digits.chars().collect();
-                    self.on_dtmf(now_ms, key(leg), &digits);
+                EndpointEffect::Digit { leg, digit, duration_ms, has_ended } => {
+                    self.on_info_digit(
+                        now_ms,
+                        key(leg),
+                        InfoDigit { digit, duration_ms, has_ended },
+                    );
                 }
                 EndpointEffect::Ended { leg, cause, status } => {
                     if self.inbound.as_ref().is_some_and(|inbound| inbound.is_completed_elsewhere)
@@ -244,6 +247,7 @@ impl LegReconciler {
         leg.trunk_slot = slot.ok().flatten();
         leg.is_agent_phone = !agent.is_empty();
         let generation = leg.generation;
+        self.apply_trunk_dtmf_mode(id);
         let trunk_flow = self.inbound.as_ref().filter(|_| agent.is_empty()).map(|it| it.flow);
         let (number, caller_e164, dialled_e164) = if agent.is_empty() {
             let trunk = trunk_flow.and_then(|flow| self.view.trunk_of(flow.remote.ip()));
@@ -383,7 +387,7 @@ impl LegReconciler {
     }
 
     /// Builds the media plane's description of a leg's remote party, including its WebRTC
-    /// parameters.
+    /// parameters and its DTMF mode.
     fn remote_with_webrtc(&self, id: LegId, media: &RemoteMedia) -> RtpEndpoint {
         let webrtc =
             media.webrtc.zip(self.endpoint.ice(id)).map(|(theirs, ours)| WebrtcParameters {
@@ -392,7 +396,8 @@ impl LegReconciler {
                 fingerprint: theirs.fingerprint,
                 is_dtls_client: theirs.is_passive,
             });
-        RtpEndpoint { webrtc, ..remote(media, self.endpoint.local_media(id)) }
+        let dtmf_mode = self.legs.get(&key(id)).map(|leg| leg.dtmf_mode).unwrap_or_default();
+        RtpEndpoint { webrtc, dtmf_mode, ..remote(media, self.endpoint.local_media(id)) }
     }
 
     /// Handles the answer of an outbound leg.

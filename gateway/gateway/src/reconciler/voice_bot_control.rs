@@ -70,16 +70,14 @@ impl LegReconciler {
         }
     }
 
-    /// Sends DTMF digits to the leg's voice bot instead of to the cluster. Returns false if the leg
+    /// Sends a DTMF digit to the leg's voice bot instead of to the cluster. Returns false if the leg
     /// has no bot.
-    pub(super) fn send_dtmf_to_bot(&self, key: MediaLegId, digits: &[char]) -> bool {
+    pub(super) fn send_dtmf_to_bot(&self, key: MediaLegId, digit: char) -> bool {
         let Some(bot) = self.bots.get(&key).and_then(|bot| bot.digits.as_ref()) else {
             return false;
         };
-        for digit in digits {
-            // Digits are dropped if the bot's queue is full.
-            let _ = bot.try_send(*digit);
-        }
+        // The digit is dropped if the bot's queue is full.
+        let _ = bot.try_send(digit);
         true
     }
 

@@ -1,6 +1,7 @@
 //! Sends the audio that the gateway generates itself, in 20 ms frames on a timer. This covers music
-//! on hold, announcements and mixed conference audio.
+//! on hold, announcements, DTMF and mixed conference audio.
 
+use super::dtmf_relay::send_dtmf_frame;
 use super::leg_socket::{LegSocket, send};
 use super::repacketization::packetize_and_send;
 use super::{MediaEventLoop, SAMPLES_PER_MS};
@@ -31,6 +32,17 @@ impl MediaEventLoop {
                     .get_mut(*leg as usize)
                     .and_then(|slot| slot.open_leg.as_mut())
                 {
+                    if open_leg.leg.dtmf_sender.is_some() {
+                        // Discard the mixed audio, so that the jitter buffers do not fill up.
+                        open_leg.leg.sources.mix(number, false);
+                        let event = send_dtmf_frame(open_leg, tick_ms, &self.context.counters);
+                        let finished = open_leg.leg.dtmf_sender.is_none();
+                        self.finished_announcements.extend(finished.then_some((*leg, None)));
+                        if let Some(event) = event {
+                            self.emit_event(event);
+                        }
+                        continue;
+                    }
                     let finished = play_frame(open_leg, tick_ms, number, &self.context.counters);
                     self.finished_announcements
                         .extend(finished.then(|| (*leg, open_leg.leg.end_announcement())));
@@ -107,7 +119,7 @@ fn play_frame(
 
 /// Sends a 20 ms G.711 frame, transcoding or repacketizing it if the remote party needs that.
 /// `packet` holds space for the RTP header, followed by the frame.
-fn send_frame(
+pub(super) fn send_frame(
     open_leg: &mut LegWithSocket<LegSocket>,
     target: RtpDestination,
     clock: u64,

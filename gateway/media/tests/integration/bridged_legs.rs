@@ -6,7 +6,8 @@ use crate::test_helpers::{
 };
 use media::rtp::RtpHeader;
 use media::{
-    AudioSources, Codec, MediaCounter, MediaDirection, MediaEvent, MediaPlane, RtpEndpoint, g711,
+    AudioSources, Codec, DtmfMode, MediaCounter, MediaDirection, MediaEvent, MediaPlane,
+    RtpEndpoint, g711,
 };
 
 fn speech(seed: u64) -> Vec<Vec<u8>> {
@@ -173,7 +174,7 @@ fn unsupported_dtmf_is_reported_and_leaves_no_gap() {
     let (port_a, _) = bridge_phones(&plane, &mut a, &mut b);
     let before = update_endpoint(
         &plane,
-        RtpEndpoint { dtmf_payload: None, ..b.remote() },
+        RtpEndpoint { dtmf_payload: None, dtmf_mode: DtmfMode::Rfc4733, ..b.remote() },
         (&mut a, port_a),
         &b,
     );

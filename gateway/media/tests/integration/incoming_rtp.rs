@@ -133,11 +133,10 @@ fn garbage_is_counted_and_harmless() {
     wait_until("audio is still relayed after the garbage", || {
         phone.next.sequence = phone.next.sequence.wrapping_add(5_000);
         phone.send_audio(port, &[42; 160]);
-        (0..50).any(|_| {
-            other
-                .try_receive(crate::test_helpers::QUIET_PERIOD)
-                .is_some_and(|packet| packet.payload == [42; 160])
-        })
+        // Some of the garbage is valid DTMF, which replaces the audio for a few seconds.
+        let mut received =
+            (0..50).map_while(|_| other.try_receive(crate::test_helpers::QUIET_PERIOD));
+        received.any(|packet| packet.payload == [42; 160])
     });
 }
 

@@ -7,6 +7,7 @@ mod bridged_legs;
 mod codecs;
 mod conference;
 mod cross_call_audio;
+mod dtmf_translation;
 mod incoming_rtp;
 mod music_on_hold;
 mod rtcp_reports;

@@ -42,6 +42,7 @@ impl Endpoint {
             | OutgoingRequestPurpose::Prack
             | OutgoingRequestPurpose::Register(_)
             | OutgoingRequestPurpose::Options(_)
+            | OutgoingRequestPurpose::DtmfInfo
             | OutgoingRequestPurpose::LivenessProbe => {
                 self.on_non_invite_response(now, flow, key, tx, response)
             }
@@ -225,6 +226,10 @@ impl Endpoint {
             }
             OutgoingRequestPurpose::Options(id) => {
                 self.on_ping_result(id, 0);
+                LegEventOutcome::Continues
+            }
+            OutgoingRequestPurpose::DtmfInfo => {
+                self.discard_info_digits(tx.leg);
                 LegEventOutcome::Continues
             }
             OutgoingRequestPurpose::LivenessProbe => {

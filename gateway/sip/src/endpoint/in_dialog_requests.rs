@@ -5,7 +5,7 @@ use super::message_dispatch::ACCEPT;
 use super::outgoing_call::set_early_media;
 use super::request_validation::{RequestRejection, has_content_type, validate_in_dialog};
 use super::shared_endpoint_state::SharedEndpointState;
-use super::{Endpoint, prack, refer_transfer, session_timer};
+use super::{Endpoint, dtmf_info, prack, refer_transfer, session_timer};
 use crate::call_leg::{CallLeg, LegEventOutcome, LegState};
 use crate::message_parser::{Method, Request};
 use crate::public_types::{EndpointEffect, LegEndCause, LegId, TimestampMs, TransportFlow};
@@ -56,7 +56,7 @@ impl Endpoint {
             }
             Method::Invite => on_reinvite(core, now, flow, key, request, leg),
             Method::Update => on_update(core, now, flow, key, request, leg),
-            Method::Info => on_info(core, now, key, request, leg),
+            Method::Info => dtmf_info::on_info(core, now, key, request, leg),
             Method::Options => {
                 let mut out = request.template.response(200, &leg.token);
                 write_capabilities(core, &mut out);
@@ -407,49 +407,4 @@ fn on_2xx_ack(
         super::reinvite::send_reinvite_or_refresh(core, now, leg);
     }
     LegEventOutcome::Continues
-}
-
-fn on_info(
-    core: &mut SharedEndpointState,
-    now: TimestampMs,
-    key: u64,
-    request: &Request,
-    leg: &CallLeg,
-) -> Result<(), RequestRejection> {
-    let body = String::from_utf8_lossy(&request.body);
-    let digits = if request.body.is_empty() {
-        String::new()
-    } else if has_content_type(request, "application/dtmf-relay") {
-        let signal = body.lines().find_map(|line| {
-            let (name, value) = line.split_once('=')?;
-            name.trim().eq_ignore_ascii_case("signal").then(|| value.trim())
-        });
-        parse_dtmf_digit(signal.ok_or(400)?).ok_or(400)?
-    } else if has_content_type(request, "application/dtmf") {
-        parse_dtmf_digit(body.trim()).ok_or(400)?
-    } else {
-        return Err(415.into());
-    };
-    let mut out = request.template.response(200, &leg.token);
-    message_writer::field(&mut out, "Server", &core.config.user_agent);
-    core.reply(now, key, request.template.flow, message_writer::finish(out));
-    if !digits.is_empty() {
-        core.emit(EndpointEffect::Digits { leg: leg.id, digits });
-    }
-    Ok(())
-}
-
-/// Parses one DTMF digit from an INFO body. Some phones send 10 for `*` and 11 for `#`.
-fn parse_dtmf_digit(text: &str) -> Option<String> {
-    match text {
-        // A hook flash (16 on Cisco devices) is accepted but is not a digit.
-        "16" | "flash" | "hf" => Some(String::new()),
-        "10" => Some("*".to_owned()),
-        "11" => Some("#".to_owned()),
-        _ => {
-            let mut chars = text.chars();
-            let key = chars.next().filter(|_| chars.next().is_none())?.to_ascii_uppercase();
-            "0123456789*#ABCD".contains(key).then(|| key.to_string())
-        }
-    }
 }

@@ -120,4 +120,5 @@ impl Endpoint {
 }
 
 /// Supported body types, for the Accept header.
-pub(super) const ACCEPT: &str = "application/sdp, application/dtmf-relay, application/dtmf";
+pub(super) const ACCEPT: &str =
+    "application/sdp, application/dtmf-relay, application/dtmf, audio/telephone-event";

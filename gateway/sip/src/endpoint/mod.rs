@@ -9,6 +9,7 @@ mod blf_mwi_subscriptions;
 mod client_transactions;
 mod connection_recovery;
 mod dns_lookup;
+mod dtmf_info;
 mod failover;
 mod failover_cancel;
 mod failover_fencing;

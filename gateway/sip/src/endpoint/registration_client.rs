@@ -344,6 +344,7 @@ impl Endpoint {
                 self.on_liveness_result(now, tx.leg, response.status)
             }
             OutgoingRequestPurpose::Bye => self.on_bye_result(key, tx.leg, true),
+            OutgoingRequestPurpose::DtmfInfo => self.on_info_response(now, tx.leg),
             _ => {}
         }
     }

@@ -70,7 +70,9 @@ impl Endpoint {
             }
             OutgoingRequestPurpose::Bye => true,
             OutgoingRequestPurpose::Register(id) => self.is_pending_register(id, key),
-            OutgoingRequestPurpose::ReferNotify | OutgoingRequestPurpose::Prack => state.is_some(),
+            OutgoingRequestPurpose::ReferNotify
+            | OutgoingRequestPurpose::Prack
+            | OutgoingRequestPurpose::DtmfInfo => state.is_some(),
             // These requests are never retried: CANCEL cannot be resubmitted (RFC 3261 22.1), and
             // any response to OPTIONS already proves reachability.
             OutgoingRequestPurpose::Cancel

@@ -130,12 +130,16 @@ pub enum EndpointEffect {
         /// The new remote media.
         media: RemoteMedia,
     },
-    /// DTMF digits have arrived by SIP INFO.
-    Digits {
-        /// The leg that received the digits.
+    /// A DTMF digit has arrived by SIP INFO.
+    Digit {
+        /// The leg that received the digit.
         leg: LegId,
-        /// The digits, from 0-9, *, # and A-D.
-        digits: String,
+        /// The digit: 0-9, *, # or A-D.
+        digit: char,
+        /// The duration of the key press so far, or 0 if the request gives none.
+        duration_ms: u16,
+        /// False for an RFC 4733 event without the end bit, which further requests may continue.
+        has_ended: bool,
     },
     /// A leg has ended. This is emitted exactly once per leg.
     Ended {

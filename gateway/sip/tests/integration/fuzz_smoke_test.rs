@@ -24,7 +24,7 @@ fn fuzzed_input_never_breaks_the_endpoint() {
         "Answered",
         "Confirmed",
         "MediaChanged",
-        "Digits",
+        "Digit",
         "Referred",
         "Redirected",
         "Bound",

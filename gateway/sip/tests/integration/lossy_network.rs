@@ -103,7 +103,7 @@ impl NetworkSimulation {
                 EndpointEffect::Stray { flow, bytes, .. } => {
                     self.sides[side].reject_stray(TimestampMs(now), flow, &bytes)
                 }
-                EndpointEffect::Digits { .. }
+                EndpointEffect::Digit { .. }
                 | EndpointEffect::Register { .. }
                 | EndpointEffect::Referred { .. }
                 | EndpointEffect::Redirected { .. }

@@ -265,7 +265,7 @@ impl DemoPhones {
                 }
                 EndpointEffect::Ringing { .. }
                 | EndpointEffect::Confirmed { .. }
-                | EndpointEffect::Digits { .. }
+                | EndpointEffect::Digit { .. }
                 | EndpointEffect::Redirected { .. }
                 | EndpointEffect::Bound { .. }
                 | EndpointEffect::Pinged { .. }

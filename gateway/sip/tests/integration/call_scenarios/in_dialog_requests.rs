@@ -121,23 +121,29 @@ fn dtmf_digits_are_received_by_info() {
     let mut harness = new_harness();
     let (leg, ok) = harness.establish_incoming();
     let cases = [
-        ("application/dtmf-relay", "Signal=5\nDuration=160\n", Some("5")),
-        ("application/dtmf-relay", "Signal = *\n", Some("*")),
-        ("application/dtmf", "11", Some("#")),
-        ("application/dtmf", "d", Some("D")),
+        ("application/dtmf-relay", "Signal=5\nDuration=160\n", Some(('5', 160))),
+        ("application/dtmf-relay", "Signal = *\n", Some(('*', 0))),
+        ("application/dtmf", "11", Some(('#', 0))),
+        ("application/dtmf", "d", Some(('D', 0))),
+        ("application/dtmf-relay", "signal=12\nduration=long\n", Some(('A', 0))),
+        ("application/dtmf-relay", "7\n", Some(('7', 0))),
+        ("application/dtmf", "Signal=0\n", Some(('0', 0))),
+        ("audio/telephone-event", "Signal=#\nDuration=80\n", Some(('#', 80))),
+        ("audio/telephone-event", "3", Some(('3', 0))),
+        ("audio/telephone-event", "x", None),
         ("application/dtmf", "55", None),
         ("application/dtmf-relay", "Duration=1\n", None),
         ("text/plain", "5", None),
     ];
-    for (index, (kind, text, digits)) in cases.into_iter().enumerate() {
+    for (index, (kind, text, digit)) in cases.into_iter().enumerate() {
         let info = in_dialog_with("INFO", 2 + index as u32, &ok, "", kind, text);
         harness.receive(&info);
-        match digits {
-            Some(digits) => {
+        match digit {
+            Some((digit, duration_ms)) => {
                 harness.expect_sent("SIP/2.0 200");
                 assert_eq!(
                     harness.next_effect(),
-                    EndpointEffect::Digits { leg, digits: digits.to_owned() }
+                    EndpointEffect::Digit { leg, digit, duration_ms, has_ended: true }
                 );
                 harness.receive(&info);
                 harness.expect_sent("SIP/2.0 200");
@@ -148,6 +154,53 @@ fn dtmf_digits_are_received_by_info() {
         }
         harness.expect_no_effect();
     }
+}
+
+#[test]
+fn binary_telephone_events_are_received_by_info() {
+    let mut harness = new_harness();
+    let (leg, ok) = harness.establish_incoming();
+    for event in 0..=16u8 {
+        let cseq = 2 + u32::from(event);
+        let info = in_dialog_with("INFO", cseq, &ok, "", "audio/telephone-event", "four");
+        let head = crlf(info.strip_suffix("four").expect("the body is last"));
+        let has_ended = event % 3 != 0;
+        let payload = [event, if has_ended { 0x8a } else { 0x0a }, 0x03, 0x20];
+        harness.receive_bytes(&[head.as_bytes(), &payload].concat());
+        harness.expect_sent("SIP/2.0 200");
+        if let Some(digit) = "0123456789*#ABCD".chars().nth(event.into()) {
+            let expected = EndpointEffect::Digit { leg, digit, duration_ms: 100, has_ended };
+            assert_eq!(harness.next_effect(), expected);
+        }
+        harness.expect_no_effect();
+    }
+}
+
+#[test]
+fn info_digits_are_sent_one_at_a_time() {
+    let mut harness = new_harness();
+    let (leg, _) = harness.establish_incoming();
+    let send = |harness: &mut EndpointHarness, digits: &str| {
+        for digit in digits.chars() {
+            harness.endpoint.send_info_digit(harness.now, leg, digit, 120);
+        }
+        harness.drain();
+    };
+    send(&mut harness, "1#23");
+    // A rejected digit does not hold up the next one.
+    for (digit, status) in [('1', "200 OK"), ('#', "415 Unsupported Media Type")] {
+        let info = harness.expect_sent("INFO ");
+        assert_eq!(field(&info, "Content-Type"), "application/dtmf-relay");
+        assert_eq!(body(&info), format!("Signal={digit}\r\nDuration=120\r\n"));
+        harness.expect_nothing_sent();
+        harness.receive(&response(&info, status, "", ""));
+    }
+    // After a timeout, the waiting digit is discarded and the call continues.
+    harness.advance(33_000);
+    assert!(harness.sent.drain(..).all(|(_, text)| text.contains("Signal=2")));
+    harness.expect_no_effect();
+    send(&mut harness, "4");
+    assert!(harness.expect_sent("INFO ").contains("Signal=4"));
 }
 
 #[test]

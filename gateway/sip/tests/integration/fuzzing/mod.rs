@@ -529,7 +529,7 @@ impl Fuzzer {
                 self.endpoint.resolved(self.now, leg, &addresses[..self.rng.usize(0..3)]);
                 self.drain(0);
             }
-            EndpointEffect::Digits { digits, .. } => clean(&digits),
+            EndpointEffect::Digit { digit, .. } => clean(&digit.to_string()),
             EndpointEffect::Answered { leg, dialog_state, .. }
             | EndpointEffect::Confirmed { leg, dialog_state } => {
                 self.dialog_state = Some((leg, dialog_state));

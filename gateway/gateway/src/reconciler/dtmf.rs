@@ -1,0 +1,127 @@
+//! Connects each leg's DTMF detector in the media plane to SIP INFO, to voice bots and to the
+//! cluster.
+
+use media::{InfoDigit, MediaLegId};
+use proto::v1::{self, command::Kind};
+use sip::{LegId, TimestampMs};
+
+use super::{LegReconciler, call_leg::CallLeg, desired_leg_state::CALLER_LEG};
+use crate::{shard_messages::CommandUrgency, trunks::lock_trunks};
+
+/// The time in milliseconds for which a leg's DTMF digits are collected before they are sent to the
+/// cluster as one command. The first digit of a burst is sent immediately.
+const DTMF_BATCH_MS: u64 = 40;
+/// Maximum number of buffered DTMF digits per leg.
+const DTMF_BATCH_DIGITS_MAX: usize = 32;
+
+/// The buffered DTMF digits of one leg and their send deadline.
+pub(super) struct DtmfBatch {
+    key: MediaLegId,
+    digits: String,
+    pub(super) until_ms: u64,
+}
+
+impl LegReconciler {
+    /// Gives an inbound leg, or a leg that has failed over, the DTMF mode of the trunk to which its
+    /// remote address belongs.
+    pub(super) fn apply_trunk_dtmf_mode(&mut self, id: LegId) {
+        let leg = self.legs.get_mut(&MediaLegId { call: id.call, leg: id.leg });
+        let Some(leg) = leg.filter(|leg| !leg.is_agent_phone) else { return };
+        // The source of an INVITE identifies its trunk, even if the dialog's requests go elsewhere.
+        let source = self.inbound.as_ref().map(|inbound| inbound.flow);
+        let Some(flow) = source.or_else(|| self.endpoint.flow(id)) else { return };
+        let called = (id.leg != CALLER_LEG)
+            .then(|| lock_trunks(&self.config.trunks).trunk_with_host(flow))
+            .flatten();
+        if let Some(trunk) = called.as_ref().or_else(|| self.view.trunk_of(flow.remote.ip())) {
+            leg.dtmf_mode = trunk.dtmf_mode;
+        }
+    }
+
+    /// Passes a digit from a SIP INFO request to the leg's DTMF detector. A leg without an RTP port
+    /// has no detector and needs none, because it can receive digits in no other way.
+    pub(super) fn on_info_digit(&mut self, now_ms: u64, key: MediaLegId, info: InfoDigit) {
+        if self.legs.get(&key).is_some_and(|leg| leg.port.is_some()) {
+            self.media.receive_info_digit(key, info);
+        } else {
+            self.on_dtmf(now_ms, key, info.digit);
+        }
+    }
+
+    /// Sends a bridged leg's key press to this leg's remote party by SIP INFO.
+    pub(super) fn send_info_digit(
+        &mut self,
+        now_ms: u64,
+        key: MediaLegId,
+        digit: char,
+        duration_ms: u16,
+    ) {
+        let Some(leg) = self.legs.get(&key).filter(|leg| leg.is_active()) else { return };
+        let id = LegId { tenant: leg.tenant, call: key.call, leg: key.leg };
+        self.endpoint.send_info_digit(TimestampMs(now_ms), id, digit, duration_ms);
+        self.process_effects(now_ms);
+    }
+
+    /// Passes a key press to the leg's voice bot, or otherwise to the cluster.
+    pub(super) fn on_dtmf(&mut self, now_ms: u64, key: MediaLegId, digit: char) {
+        if !self.legs.get(&key).is_some_and(CallLeg::is_active) || self.send_dtmf_to_bot(key, digit)
+        {
+            return;
+        }
+        if let Some(batch) = self.dtmf_batches.iter_mut().find(|batch| batch.key == key) {
+            if batch.digits.len() < DTMF_BATCH_DIGITS_MAX {
+                batch.digits.push(digit);
+            }
+            return;
+        }
+        self.dtmf_batches.push(DtmfBatch {
+            key,
+            digits: String::new(),
+            until_ms: now_ms + DTMF_BATCH_MS,
+        });
+        self.submit_dtmf(key, digit.into());
+    }
+
+    /// Submits a leg's buffered DTMF digits at once, because the leg is ending.
+    pub(super) fn flush_dtmf_batch(&mut self, key: MediaLegId) {
+        if let Some(batch) =
+            self.dtmf_batches.iter_mut().find(|batch| batch.key == key && !batch.digits.is_empty())
+        {
+            let digits = std::mem::take(&mut batch.digits);
+            self.submit_dtmf(key, digits);
+        }
+    }
+
+    /// Submits the DTMF digits whose batching window has ended.
+    pub(super) fn flush_dtmf_batches(&mut self, now_ms: u64) {
+        let batch = std::mem::take(&mut self.dtmf_batches).into_iter();
+        let (due, rest): (Vec<_>, _) = batch.partition(|batch| batch.until_ms <= now_ms);
+        self.dtmf_batches = rest;
+        for DtmfBatch { key, digits, .. } in
+            due.into_iter().filter(|batch| !batch.digits.is_empty())
+        {
+            self.dtmf_batches.push(DtmfBatch {
+                key,
+                digits: String::new(),
+                until_ms: now_ms + DTMF_BATCH_MS,
+            });
+            self.submit_dtmf(key, digits);
+        }
+    }
+
+    fn submit_dtmf(&mut self, key: MediaLegId, digits: String) {
+        let Some(leg) = self.legs.get(&key).filter(|leg| leg.is_active()) else { return };
+        let (tenant, owner_epoch) = (leg.tenant, leg.owner_epoch);
+        // DTMF digits are dropped when the command queue to the cluster is full, so that they
+        // cannot displace commands that established calls need.
+        if self.io.has_capacity(tenant) {
+            let command = Kind::PressDigits(v1::PressDigits {
+                call: key.call,
+                leg: key.leg,
+                digits,
+                tenure: owner_epoch,
+            });
+            self.submit(tenant, command, CommandUrgency::Urgent, None);
+        }
+    }
+}
