@@ -5,7 +5,7 @@ DIR ?= dev
 SEED ?=
 CARGO ?= cargo
 
-.PHONY: help build dev test quick check fix sim sim-long faults former nightly load load-acd load-cluster advisories k8s manifests bundle image package packages
+.PHONY: help build dev test quick check fix sim sim-long faults former nightly load load-dtmf load-acd load-cluster advisories k8s manifests bundle image package packages
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -68,6 +68,9 @@ load: packages build ## Run the benchmarks for docs/performance.md
 load-cluster: build ## Benchmark replication against etcd: writes per CPU-second, failover, idle shards and node catch-up
 	tests/packages.sh etcd
 	$(CARGO) run --release --locked -p tests --bin load-cluster -- $(LOAD)
+
+load-dtmf: ## Benchmark the CPU that in-band DTMF detection adds to a relayed call leg
+	$(CARGO) run -q --release --locked -p media --example talk_cost -- 480 10 InbandDtmf
 
 load-acd: ## Benchmark the ACD routing core: throughput, scaling, memory and snapshot cost; the last line is JSON
 	$(CARGO) run -q --release --locked -p acd --example load

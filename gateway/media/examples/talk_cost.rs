@@ -2,7 +2,8 @@
 //! conversation.
 //!
 //! Usage: `talk_cost [LEGS] [SECONDS] [SHAPE]`, where `SHAPE` names a `BenchmarkCallTopology`
-//! variant.
+//! variant. The shape `InbandDtmf` instead compares calls with and without in-band DTMF detection in
+//! five alternating pairs of runs, and prints the median ratio.
 //!
 //! A load generator sends each leg an RTP packet every 20 ms and never reads the audio that comes
 //! back. The result excludes the generator's thread but includes the kernel's cost of delivering
@@ -15,15 +16,19 @@ use media::rtcp::{COMPOUND_BYTES_MAX, RtcpCompoundPacket, RtcpReportBlock};
 use media::rtp::RtpHeader;
 use media::{
     AudioSources, Codec, MediaConfig, MediaCounter, MediaLegId, MediaPlane, RtpEndpoint, SdesKeys,
+    g711,
 };
 use opus_rs::{Application, OpusEncoder};
 use sipx_rtp::srtp::{Context, Profile};
+use speech::{Language, builtin_voice, clip_catalogue};
 
 /// The way in which the legs of a benchmark call are connected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum BenchmarkCallTopology {
     /// Two legs, both A-law.
     Bridged,
+    /// Two A-law legs without telephone-event, whose audio is therefore searched for DTMF tones.
+    BridgedInband,
     /// Two legs, A-law and mu-law.
     BridgedBetweenLaws,
     /// Two legs, both with SRTP.
@@ -42,8 +47,9 @@ enum BenchmarkCallTopology {
     Conference8,
 }
 
-const SHAPES: [BenchmarkCallTopology; 9] = [
+const SHAPES: [BenchmarkCallTopology; 10] = [
     BenchmarkCallTopology::Bridged,
+    BenchmarkCallTopology::BridgedInband,
     BenchmarkCallTopology::BridgedBetweenLaws,
     BenchmarkCallTopology::BridgedSrtp,
     BenchmarkCallTopology::BridgedReports,
@@ -63,6 +69,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let legs: u32 = arguments.next().map_or(Ok(480), |text| text.parse())?;
     let seconds: u64 = arguments.next().map_or(Ok(10), |text| text.parse())?;
     let named = arguments.next();
+    if named.as_deref() == Some("InbandDtmf") {
+        return compare_inband_dtmf(legs, seconds);
+    }
     for shape in SHAPES {
         if named.as_ref().is_none_or(|named| *named == format!("{shape:?}")) {
             measure(shape, legs, seconds)?;
@@ -71,11 +80,26 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     Ok(())
 }
 
+fn compare_inband_dtmf(legs: u32, seconds: u64) -> Result<(), Box<dyn std::error::Error>> {
+    let mut ratios = [0.0; 5];
+    for ratio in &mut ratios {
+        let without = measure(BenchmarkCallTopology::Bridged, legs, seconds)?;
+        *ratio = measure(BenchmarkCallTopology::BridgedInband, legs, seconds)? / without;
+    }
+    ratios.sort_by(f64::total_cmp);
+    print_line(&format!(
+        "CPU with in-band DTMF detection: {:.3} times, of {ratios:.3?}",
+        ratios[2]
+    ));
+    Ok(())
+}
+
+/// Runs one benchmark and returns the CPU time of the media thread in milliseconds.
 fn measure(
     shape: BenchmarkCallTopology,
     legs: u32,
     seconds: u64,
-) -> Result<(), Box<dyn std::error::Error>> {
+) -> Result<f64, Box<dyn std::error::Error>> {
     let per_call = match shape {
         BenchmarkCallTopology::Conference3 => 3,
         BenchmarkCallTopology::Conference8 => 8,
@@ -102,7 +126,7 @@ fn measure(
     let mut contexts =
         ports.iter().map(|_| Context::new(profile, &KEYS.remote[..16], &KEYS.remote[16..]));
     let mut contexts = contexts.by_ref().collect::<Result<Vec<_>, _>>()?;
-    let opus = opus_packet()?;
+    let (opus, speech) = (opus_packet()?, speech_packets());
     // Exclude the first second from the measurement. During it, the legs learn their RTP source
     // addresses and the buffers fill.
     let (mut cpu_ms, mut received, mut sent) = (0.0, 0, 0);
@@ -128,7 +152,8 @@ fn measure(
                     ssrc: n as u32,
                 };
                 let mut packet = header.to_bytes().to_vec();
-                packet.extend_from_slice(if codec == Codec::Opus { &opus } else { &[0x2A; 160] });
+                let spoken = &speech[(frame as usize + n * 37) % speech.len()];
+                packet.extend_from_slice(if codec == Codec::Opus { &opus } else { spoken });
                 if shape == BenchmarkCallTopology::BridgedReports && frame % 250 == n as u64 % 250 {
                     socket.send_to(&report(n as u32), ("127.0.0.1", *port))?;
                 }
@@ -142,16 +167,17 @@ fn measure(
             std::thread::sleep(next.saturating_duration_since(Instant::now()));
         }
     }
+    let used_ms = thread_ms()? - cpu_ms;
     let leg_seconds = ports.len() as f64 * seconds as f64;
     print_line(&format!(
         "{shape:?}: {:.3} CPU-ms per leg-second ({:.0} % of one core for {} legs); {:.1} packets in and {:.1} out per leg-second",
-        (thread_ms()? - cpu_ms) / leg_seconds,
-        (thread_ms()? - cpu_ms) / seconds as f64 / 10.0,
+        used_ms / leg_seconds,
+        used_ms / seconds as f64 / 10.0,
         ports.len(),
         (plane.count(MediaCounter::PacketsReceived) - received) as f64 / leg_seconds,
         (plane.count(MediaCounter::PacketsSent) - sent) as f64 / leg_seconds,
     ));
-    Ok(())
+    Ok(used_ms)
 }
 
 /// Returns the RTP parameters of a leg's remote party.
@@ -163,11 +189,23 @@ fn remote(shape: BenchmarkCallTopology, leg: u32, address: SocketAddr) -> RtpEnd
         _ => Codec::Pcma,
     };
     RtpEndpoint {
+        dtmf_payload: (shape != BenchmarkCallTopology::BridgedInband).then_some(101),
         srtp: (shape == BenchmarkCallTopology::BridgedSrtp).then_some(KEYS),
         rtcp: (shape == BenchmarkCallTopology::BridgedReports).then_some(address),
         ptime_ms: if shape == BenchmarkCallTopology::BridgedCut && leg == 2 { 30 } else { 20 },
         ..RtpEndpoint::new(address, codec)
     }
+}
+
+/// Returns continuous A-law speech in packets of 20 ms. Silence would be cheaper to search for DTMF.
+fn speech_packets() -> Vec<Vec<u8>> {
+    let mut names = clip_catalogue::names(Language::English);
+    names.sort_unstable();
+    let mut audio = Vec::new();
+    for clip in names.iter().take(40).filter_map(|it| builtin_voice::find(Language::English, it)) {
+        audio.extend(clip.samples().iter().map(|sample| g711::encode(Codec::Pcma, *sample)));
+    }
+    audio.chunks_exact(160).map(<[u8]>::to_vec).collect()
 }
 
 /// Returns an Opus packet with 20 ms of a voiced sound.
