@@ -3,6 +3,8 @@
 //! duplicates, gaps and unexpected senders.
 
 use std::{
+    collections::VecDeque,
+    f64::consts::TAU,
     io::ErrorKind,
     net::{SocketAddr, UdpSocket},
     sync::{
@@ -55,6 +57,8 @@ struct RtpPeerState {
     /// The DTMF event packets (RFC 4733) that are waiting to be sent. Each is sent with RTP payload
     /// type 101 and replaces one audio packet.
     events: Vec<[u8; 4]>,
+    /// The mu-law packets of in-band DTMF that are waiting to be sent in place of the looped audio.
+    tones: VecDeque<Vec<u8>>,
     received: Vec<RtpPacket>,
 }
 
@@ -97,6 +101,17 @@ impl RtpPeer {
             (1..=5u16).map(|n| dtmf_payload(event, false, n * 160)).collect();
         events.extend([dtmf_payload(event, true, 800); 3]);
         lock(&self.state).events = events;
+    }
+
+    /// Sends an in-band DTMF digit in mu-law: 100 ms of two tones, and 100 ms of silence.
+    pub fn send_dtmf_tones(&self, hz: [u32; 2]) {
+        let sample = |n: u32| {
+            let waves = hz.map(|hz| (TAU * f64::from(hz * n) / 8_000.0).sin());
+            G711Law::Mu.encode((6_000.0 * (waves[0] + waves[1])) as i16)
+        };
+        let mut audio: Vec<u8> = (0..800).map(sample).collect();
+        audio.resize(1_600, 0xFF);
+        lock(&self.state).tones.extend(audio.chunks(PACKET_SAMPLES).map(<[u8]>::to_vec));
     }
 
     /// Returns whether the last DTMF digit has been sent completely.
@@ -183,10 +198,12 @@ fn run(socket: &UdpSocket, state: &Mutex<RtpPeerState>, done: &AtomicBool) {
             due += PACKET_INTERVAL;
             let mut state = lock(state);
             let event = (!state.events.is_empty()).then(|| state.events.remove(0));
+            let tones = state.tones.pop_front();
             let Some(outgoing) = &state.outgoing else { continue };
             let at = timestamp as usize % outgoing.audio.len().max(1);
-            let audio: Vec<u8> =
-                outgoing.audio.iter().cycle().skip(at).take(PACKET_SAMPLES).copied().collect();
+            let audio: Vec<u8> = tones.unwrap_or_else(|| {
+                outgoing.audio.iter().cycle().skip(at).take(PACKET_SAMPLES).copied().collect()
+            });
             let law = outgoing.law.payload_type();
             let first = event.is_some_and(|event| event[2..] == 160u16.to_be_bytes());
             if first {

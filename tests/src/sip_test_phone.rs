@@ -113,6 +113,8 @@ pub struct TestPhoneCall {
     pub requests: Vec<String>,
     /// The bodies of the NOTIFY requests received.
     pub notifications: Vec<String>,
+    /// The bodies of the INFO requests received.
+    pub infos: Vec<String>,
     /// Number of this phone's SIP INFO requests in this call that received 200 OK.
     pub acknowledged_infos: u32,
     /// The raw SIP message of the last final response that this phone received in the call. For an
@@ -172,6 +174,11 @@ impl SipTestPhone {
     /// Sets the policy for future incoming calls.
     pub fn set_policy(&self, policy: CallAnswerPolicy) {
         self.agent().policy = policy;
+    }
+
+    /// Sets whether the phone's future SDP includes telephone-event (RFC 4733).
+    pub fn set_telephone_events(&self, enabled: bool) {
+        self.agent().telephone_events = enabled;
     }
 
     /// Calls a number and returns the Call-ID.

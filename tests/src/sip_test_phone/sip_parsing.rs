@@ -88,18 +88,28 @@ pub(super) fn message(start: &str, lines: &str, content_type: &str, body: &str) 
     format!("{start}\r\n{lines}{content_type}Content-Length: {}\r\n\r\n{body}", body.len())
 }
 
-/// Returns an SDP body with one audio stream that offers these codecs and DTMF events.
-pub(super) fn sdp(media: SocketAddr, laws: &[G711Law], direction: &str, version: u32) -> String {
+/// Returns an SDP body with one audio stream that offers these codecs, and DTMF events if
+/// `has_events` is set.
+pub(super) fn sdp(
+    media: SocketAddr,
+    laws: &[G711Law],
+    has_events: bool,
+    direction: &str,
+    version: u32,
+) -> String {
     let (ip, port) = (media.ip(), media.port());
-    let formats: String = laws.iter().map(|law| format!("{} ", law.payload_type())).collect();
-    let maps: String = laws
+    let mut formats: String = laws.iter().map(|law| format!(" {}", law.payload_type())).collect();
+    let mut maps: String = laws
         .iter()
         .map(|law| format!("a=rtpmap:{} {}/8000\r\n", law.payload_type(), law.name()))
         .collect();
+    if has_events {
+        formats += " 101";
+        maps += "a=rtpmap:101 telephone-event/8000\r\na=fmtp:101 0-15\r\n";
+    }
     format!(
         "v=0\r\no=phone 1 {version} IN IP4 {ip}\r\ns=-\r\nc=IN IP4 {ip}\r\nt=0 0\r\n\
-         m=audio {port} RTP/AVP {formats}101\r\n{maps}a=rtpmap:101 telephone-event/8000\r\na=fmtp:101 0-15\r\n\
-         a=ptime:20\r\na={direction}\r\n"
+         m=audio {port} RTP/AVP{formats}\r\n{maps}a=ptime:20\r\na={direction}\r\n"
     )
 }
 

@@ -14,6 +14,8 @@ use crate::test_tones::G711Law;
 #[derive(Debug)]
 pub(super) struct SipUserAgent {
     pub(super) policy: CallAnswerPolicy,
+    /// Whether the phone's SDP includes telephone-event.
+    pub(super) telephone_events: bool,
     /// The status code for responses to OPTIONS.
     pub(super) options_status: u16,
     /// Number of OPTIONS requests received.
@@ -79,6 +81,7 @@ impl SipUserAgent {
             (200, 0, None, 0, 0);
         Self {
             policy,
+            telephone_events: true,
             options_status,
             options_received,
             registrar,
@@ -172,6 +175,7 @@ impl SipUserAgent {
                 responses: Vec::new(),
                 requests: Vec::new(),
                 notifications: Vec::new(),
+                infos: Vec::new(),
                 acknowledged_infos: 0,
                 text: String::new(),
                 target: gateway,
@@ -208,7 +212,13 @@ impl SipUserAgent {
         let Some(message) = ParsedSipMessage::parse(&invite) else { return };
         dialog.call.state = TestCallState::Up;
         dialog.sdp_version += 1;
-        let sdp = sip_parsing::sdp(dialog.media, &laws, "sendrecv", dialog.sdp_version);
+        let sdp = sip_parsing::sdp(
+            dialog.media,
+            &laws,
+            self.telephone_events,
+            "sendrecv",
+            dialog.sdp_version,
+        );
         let header_lines = message.response_headers(&format!("u{}", dialog.call.order))
             + &contact(&dialog.call.local_user, local);
         let text = sip_parsing::message("SIP/2.0 200 OK", &header_lines, "application/sdp", &sdp);
@@ -292,7 +302,13 @@ impl SipUserAgent {
         dialog.cseq += 1;
         dialog.sdp_version += 1;
         (dialog.invite, dialog.invite_cseq) = (branch, dialog.cseq);
-        let sdp = sip_parsing::sdp(dialog.media, &self.laws, &dialog.direction, dialog.sdp_version);
+        let sdp = sip_parsing::sdp(
+            dialog.media,
+            &self.laws,
+            self.telephone_events,
+            &dialog.direction,
+            dialog.sdp_version,
+        );
         let extra_headers = std::mem::take(&mut dialog.authorization) + &dialog.extra_headers;
         let header_lines =
             dialog.headers(self.local_address, &dialog.invite, dialog.cseq, "INVITE")
@@ -378,6 +394,7 @@ impl SipUserAgent {
                 responses: Vec::new(),
                 requests: vec!["INVITE".to_owned()],
                 notifications: Vec::new(),
+                infos: Vec::new(),
                 acknowledged_infos: 0,
                 text: text.to_owned(),
                 target: sip_parsing::host(&contact_uri).unwrap_or(from),
@@ -472,6 +489,8 @@ impl SipUserAgent {
             dialog.call.requests.push(method.to_owned());
             if method == "NOTIFY" {
                 dialog.call.notifications.push(message.body.trim().to_owned());
+            } else if method == "INFO" {
+                dialog.call.infos.push(message.body.trim().to_owned());
             }
         }
         let header_lines = message.response_headers(&format!("u{}", dialog.call.order));
@@ -498,8 +517,13 @@ impl SipUserAgent {
                 dialog.call.sdp = message.body.to_owned();
                 dialog.call.media = sip_parsing::rtp_address(message.body).or(dialog.call.media);
                 dialog.sdp_version += 1;
-                let sdp =
-                    sip_parsing::sdp(dialog.media, &self.laws, "sendrecv", dialog.sdp_version);
+                let sdp = sip_parsing::sdp(
+                    dialog.media,
+                    &self.laws,
+                    self.telephone_events,
+                    "sendrecv",
+                    dialog.sdp_version,
+                );
                 let header_lines =
                     header_lines + &contact(&dialog.call.local_user, self.local_address);
                 let text =

@@ -15,6 +15,7 @@ mod cluster_bootstrap;
 mod config_changes;
 mod desk_web_app;
 mod documentation_checks;
+mod dtmf_transports;
 mod email_reports;
 mod failover_by_call_state;
 mod faults;
