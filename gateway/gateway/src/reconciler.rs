@@ -342,6 +342,7 @@ impl LegReconciler {
                 self.on_announcement_ended(key, number);
             }
             MediaEvent::Digit { key, digit } => self.on_dtmf(now_ms, key, digit),
+            MediaEvent::KeyHeld { key } => self.on_key_held(now_ms, key),
             MediaEvent::SendInfoDigit { key, digit, duration_ms } => {
                 self.send_info_digit(now_ms, key, digit, duration_ms);
             }

@@ -271,6 +271,12 @@ pub enum MediaEvent {
         /// The DTMF digit: `0`-`9`, `*`, `#` or `A`-`D`.
         digit: char,
     },
+    /// The remote party is still holding the key of its last digit, or has just released it. The
+    /// event occurs only for long key presses, about twice a second.
+    KeyHeld {
+        /// The leg that receives the key press.
+        key: MediaLegId,
+    },
     /// The gateway must send a bridged leg's key press to this leg's remote party by SIP INFO.
     SendInfoDigit {
         /// The leg on which to send the request.
@@ -324,6 +330,7 @@ impl MediaEvent {
     pub const fn key(&self) -> MediaLegId {
         match self {
             MediaEvent::Digit { key, .. }
+            | MediaEvent::KeyHeld { key }
             | MediaEvent::SendInfoDigit { key, .. }
             | MediaEvent::RtpTimeout { key, .. }
             | MediaEvent::RtpResumed { key }

@@ -5,7 +5,7 @@
 //!    the inter-digit timeout. `*` clears an entry. See [`key_effect`] and [`read_entry`].
 //! 2. **Terminators.** A `#` that directly follows a complete answer belongs to that answer, like
 //!    VoiceXML's `termtimeout`, but the flow does not wait for it. See [`PreviousAnswer`].
-//! 3. **The inter-digit timeout** runs from the caller's last key press, even if a step reads that
+//! 3. **The inter-digit timeout** runs from the release of the last key, even if a step reads that
 //!    key later. A pause between buffered keys is buffered too, as [`PAUSE`].
 //! 4. **Type-ahead.** A key skips `say` and `wait` steps only on the way to a question that
 //!    [`accepts`] it, as with Asterisk's `Background(m)`. Otherwise the key is discarded and the
@@ -186,6 +186,13 @@ impl StarCodeEntry {
             self.typed.clear();
         }
         None
+    }
+
+    /// Restarts the inter-digit timer because the last key is still held.
+    pub(crate) fn hold(&mut self, now: Timestamp) {
+        if self.last_key_at != 0 {
+            self.last_key_at = now;
+        }
     }
 }
 

@@ -74,12 +74,22 @@ impl LegReconciler {
             }
             return;
         }
-        self.dtmf_batches.push(DtmfBatch {
-            key,
-            digits: String::new(),
-            until_ms: now_ms + DTMF_BATCH_MS,
-        });
-        self.submit_dtmf(key, digit.into());
+        self.begin_dtmf_batch(now_ms, key, digit.into());
+    }
+
+    /// Tells the cluster that a key is still held, so that the inter-digit timeout runs from its
+    /// release. The report is a command without digits.
+    pub(super) fn on_key_held(&mut self, now_ms: u64, key: MediaLegId) {
+        if !self.dtmf_batches.iter().any(|batch| batch.key == key) {
+            self.begin_dtmf_batch(now_ms, key, String::new());
+        }
+    }
+
+    /// Submits digits, and buffers the leg's next digits for the length of a batching window.
+    fn begin_dtmf_batch(&mut self, now_ms: u64, key: MediaLegId, digits: String) {
+        let until_ms = now_ms + DTMF_BATCH_MS;
+        self.dtmf_batches.push(DtmfBatch { key, digits: String::new(), until_ms });
+        self.submit_dtmf(key, digits);
     }
 
     /// Submits a leg's buffered DTMF digits at once, because the leg is ending.
@@ -100,12 +110,7 @@ impl LegReconciler {
         for DtmfBatch { key, digits, .. } in
             due.into_iter().filter(|batch| !batch.digits.is_empty())
         {
-            self.dtmf_batches.push(DtmfBatch {
-                key,
-                digits: String::new(),
-                until_ms: now_ms + DTMF_BATCH_MS,
-            });
-            self.submit_dtmf(key, digits);
+            self.begin_dtmf_batch(now_ms, key, digits);
         }
     }
 

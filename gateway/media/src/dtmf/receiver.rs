@@ -21,6 +21,12 @@ const KNOWN_COPY_DELAY_MS: u64 = 2_000;
 const ECHO_DELAY_MS: u64 = 200;
 /// How much later than its duration suggests a SIP INFO update of a held key may arrive.
 const INFO_UPDATE_DELAY_MS: u64 = 40;
+/// The interval at which a held key is reported: half a second, in 8 kHz samples.
+const HOLD_INTERVAL_SAMPLES: u32 = 4_000;
+/// The release of a key is reported if it comes this long after the previous report: 250 ms.
+const RELEASE_SAMPLES_MIN: u32 = 2_000;
+/// A key that is held for longer than this is stuck, and is no longer reported: 30 seconds.
+const HOLD_SAMPLES_MAX: u32 = 240_000;
 
 /// The DTMF detector of one leg.
 #[derive(Debug)]
@@ -35,6 +41,8 @@ pub(crate) struct DtmfReceiver {
     sends_copies: bool,
     /// For each digit, the time until which its tones count as an echo.
     echo_until_ms: [u64; 16],
+    /// The duration that the latest key press had when it was last reported.
+    reported_samples: u32,
 }
 
 /// The DTMF tone in a packet of audio.
@@ -76,6 +84,7 @@ impl DtmfReceiver {
             last_id: 0,
             sends_copies: false,
             echo_until_ms: [0; 16],
+            reported_samples: 0,
         }
     }
 
@@ -130,6 +139,18 @@ impl DtmfReceiver {
             !is_echo && self.merge(now_ms, Transport::Tones, press)
         });
         (presses, audible.map(|digit| self.classify_tone(now_ms, digit, is_undecided)))
+    }
+
+    /// Returns true if the gateway should be told that a key is still held, or was until now.
+    pub(crate) fn reports_hold(&mut self, press: KeyPress) -> bool {
+        let interval = if press.has_ended { RELEASE_SAMPLES_MIN } else { HOLD_INTERVAL_SAMPLES };
+        let is_due = !press.is_new
+            && press.samples <= HOLD_SAMPLES_MAX
+            && press.samples.saturating_sub(self.reported_samples) >= interval;
+        if press.is_new || is_due {
+            self.reported_samples = press.samples;
+        }
+        is_due
     }
 
     /// Records that a digit is being sent to the remote party. An analogue line reflects the tones,
@@ -192,5 +213,28 @@ impl DtmfReceiver {
             latest.max_by_key(tone_id).is_some_and(|known| known.first != Transport::Tones)
         };
         if is_copy { InbandTone::Copy } else { InbandTone::Original }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the times at which a key that is held for `ms` is reported as held.
+    fn hold_reports(ms: u32) -> Vec<u32> {
+        let mut receiver = DtmfReceiver::new(0);
+        let is_reported = |at: &u32| {
+            let (is_new, has_ended) = (*at == 20, *at == ms);
+            let press = KeyPress { id: 1, digit: Digit(5), is_new, samples: at * 8, has_ended };
+            receiver.reports_hold(press)
+        };
+        (20..=ms).step_by(20).filter(is_reported).collect()
+    }
+
+    #[test]
+    fn only_a_long_key_press_is_reported_as_held() {
+        assert!(hold_reports(200).is_empty());
+        assert_eq!(hold_reports(1_400), [520, 1_020, 1_400]);
+        assert_eq!(hold_reports(60_000).last(), Some(&29_520));
     }
 }

@@ -73,6 +73,10 @@ impl MediaEventLoop {
         if press.is_new {
             self.emit_event(MediaEvent::Digit { key, digit: press.digit.to_char() });
         }
+        let open_leg = self.leg_table.get_mut(index);
+        if open_leg.is_some_and(|open_leg| open_leg.leg.dtmf_receiver().reports_hold(press)) {
+            self.emit_event(MediaEvent::KeyHeld { key });
+        }
         let mut number = 0;
         while let Some(subscriber) = self.leg_table.subscriber(index, number) {
             number += 1;

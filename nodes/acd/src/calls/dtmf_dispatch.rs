@@ -12,7 +12,8 @@ use crate::state_machine_output::StateMachineOutput;
 use crate::tenant_state_machine::Tenant;
 
 impl Tenant {
-    /// Handles DTMF digits from a caller or an agent.
+    /// Handles DTMF digits from a caller or an agent. A report without digits means that the
+    /// previous key is still held.
     pub(crate) fn press_digits(
         &mut self,
         id: CallId,
@@ -23,6 +24,15 @@ impl Tenant {
     ) -> Result<CommandAccepted, CommandRejection> {
         let (key, leg) = self.calls.resolve_leg(id, leg, owner_epoch)?;
         self.check_digits(digits)?;
+        if digits.is_empty() && self.has_dtmf_rules() {
+            if leg == self.calls[key].caller_leg {
+                self.note_key_held(key);
+            } else if let Some(conversation) =
+                self.calls.conversation_mut(key).filter(|conversation| conversation.leg == leg)
+            {
+                conversation.star_code.hold(self.now);
+            }
+        }
         for digit in digits.chars() {
             let is_caller = leg == self.calls[key].caller_leg;
             if is_caller {

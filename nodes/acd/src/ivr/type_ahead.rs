@@ -56,6 +56,18 @@ impl Tenant {
         }
     }
 
+    /// Restarts the inter-digit timer because the caller is still holding their last key.
+    pub(crate) fn note_key_held(&mut self, key: CallKey) {
+        let Some(attributes) = self.calls[key].attributes.as_deref_mut() else { return };
+        attributes.last_key_at = self.now;
+        if self.is_at_question(key)
+            && !self.is_in_voicemail(key)
+            && !self.calls.execution_mut(key).typed.is_empty()
+        {
+            self.await_next_digit(key);
+        }
+    }
+
     /// Counts an HTTP lookup that starts after a key press.
     pub(super) fn note_lookup(&mut self, key: CallKey) {
         let attributes = self.calls.attributes_mut(key);

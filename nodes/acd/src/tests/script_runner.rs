@@ -2,6 +2,7 @@
 //! below.
 //!
 //! - `offer c1`, `answer c1.2`, `said c1.1` and `end c1.1 hangup` are gateway reports.
+//! - `press c1.1 12` reports DTMF digits, and `press c1.1` that the last key is still held.
 //! - `hold c1 a1` and `transfer c1 a1 agent:a2` are agent commands.
 //! - `wait 20s` fires each deadline on time, `jump 20s` fires them late, and `outage 20s` simulates
 //!   a period without a Raft leader.
@@ -178,11 +179,11 @@ impl GoldenScriptRunner {
                     sound: media_quality,
                 }));
             }
-            ["press", leg, digits] => {
+            ["press", leg, digits @ ..] => {
                 let (call, leg) = parse_leg(leg);
                 let owner_epoch = self.owner_epoch(&settings);
                 let mut press =
-                    PressDigits { call, leg, digits: (*digits).to_owned(), tenure: owner_epoch };
+                    PressDigits { call, leg, digits: digits.concat(), tenure: owner_epoch };
                 self.secret_digits.mask(&self.tenant, &mut press);
                 self.send(Kind::PressDigits(press));
             }
