@@ -106,84 +106,84 @@ tests:
       - alertname: CordboardShardWithoutLeader
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: critical, shard: "1" }, exp_annotations: { summary: "Shard 1 has no Raft leader: tenants on this shard cannot receive new calls" } }
+          - { exp_labels: { severity: critical, shard: "1" }, exp_annotations: { summary: "Shard 1 has no Raft leader: tenants on this shard cannot receive new calls", runbook_url: "docs/alerts.md#cordboardshardwithoutleader" } }
       - alertname: CordboardNodeGone
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Prometheus cannot reach 1 of the cluster's nodes: another failure can cause a loss of quorum" } }
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Prometheus cannot reach 1 of the cluster's nodes: another failure can cause a loss of quorum", runbook_url: "docs/alerts.md#cordboardnodegone" } }
       - alertname: CordboardReplicaBehind
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: warning, shard: "1" }, exp_annotations: { summary: "A replica of shard 1 is lagging: check the node's network and disk latency" } }
+          - { exp_labels: { severity: warning, shard: "1" }, exp_annotations: { summary: "A replica of shard 1 is lagging: check the node's network and disk latency", runbook_url: "docs/alerts.md#cordboardreplicabehind" } }
       - alertname: CordboardElections
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: warning, shard: "1" }, exp_annotations: { summary: "Shard 1 had 15 leader elections in 15 minutes: check CPU and disk latency" } }
+          - { exp_labels: { severity: warning, shard: "1" }, exp_annotations: { summary: "Shard 1 had 15 leader elections in 15 minutes: check CPU and disk latency", runbook_url: "docs/alerts.md#cordboardelections" } }
       - alertname: CordboardDiskFills
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { instance: a, severity: warning }, exp_annotations: { summary: "Node a has only 10% of its disk space free" } }
+          - { exp_labels: { instance: a, severity: warning }, exp_annotations: { summary: "Node a has only 10% of its disk space free", runbook_url: "docs/alerts.md#cordboarddiskfills" } }
       - alertname: CordboardRecordsWait
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { instance: a, severity: warning }, exp_annotations: { summary: "The disk of node a is too slow: call detail records (CDRs) are waiting to be written" } }
+          - { exp_labels: { instance: a, severity: warning }, exp_annotations: { summary: "The disk of node a is too slow: call detail records (CDRs) are waiting to be written", runbook_url: "docs/alerts.md#cordboardrecordswait" } }
       - alertname: CordboardRecordsMissing
         eval_time: 200m
         exp_alerts:
-          - { exp_labels: { instance: a, severity: info }, exp_annotations: { summary: "Node a is missing call detail records (CDRs) that no other node can supply" } }
+          - { exp_labels: { instance: a, severity: info }, exp_annotations: { summary: "Node a is missing call detail records (CDRs) that no other node can supply", runbook_url: "docs/alerts.md#cordboardrecordsmissing" } }
       - alertname: CordboardAudioMissing
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { instance: a, severity: warning }, exp_annotations: { summary: "Node a is missing the audio of some prompts or voicemails" } }
+          - { exp_labels: { instance: a, severity: warning }, exp_annotations: { summary: "Node a is missing the audio of some prompts or voicemails", runbook_url: "docs/alerts.md#cordboardaudiomissing" } }
       - alertname: CordboardReportsUnsent
         eval_time: 90m
         exp_alerts:
-          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Scheduled reports could not be e-mailed to 2 recipients: run cordctl report list for the reason" } }
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Scheduled reports could not be e-mailed to 2 recipients: run cordctl report list for the reason", runbook_url: "docs/alerts.md#cordboardreportsunsent" } }
       - alertname: CordboardGatewayBehind
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { instance: g, severity: warning }, exp_annotations: { summary: "Gateway g is not receiving configuration changes: check its log" } }
+          - { exp_labels: { instance: g, severity: warning }, exp_annotations: { summary: "Gateway g is not receiving configuration changes: check its log", runbook_url: "docs/alerts.md#cordboardgatewaybehind" } }
       - alertname: CordboardCallsRefused
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: critical }, exp_annotations: { summary: "Gateways are rejecting new calls because they cannot reach a shard leader" } }
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "Gateways are rejecting new calls because they cannot reach a shard leader", runbook_url: "docs/alerts.md#cordboardcallsrefused" } }
       - alertname: CordboardPagesOld
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { instance: d, severity: critical }, exp_annotations: { summary: "Desk d receives no live updates from the nodes: browsers show stale data" } }
+          - { exp_labels: { instance: d, severity: critical }, exp_annotations: { summary: "Desk d receives no live updates from the nodes: browsers show stale data", runbook_url: "docs/alerts.md#cordboardpagesold" } }
       - alertname: CordboardSetupSlow
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Call setup is slow: the 99th percentile is 1.962s" } }
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Call setup is slow: the 99th percentile is 1.962s", runbook_url: "docs/alerts.md#cordboardsetupslow" } }
       - alertname: CordboardCarrierDown
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: critical, trunk: carrier }, exp_annotations: { summary: "SIP trunk carrier is down: none of its hosts responds" } }
+          - { exp_labels: { severity: critical, trunk: carrier }, exp_annotations: { summary: "SIP trunk carrier is down: none of its hosts responds", runbook_url: "docs/alerts.md#cordboardcarrierdown" } }
       - alertname: CordboardSoundBad
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: warning, way: received }, exp_annotations: { summary: "RTP packet loss is high: 5% of call legs lose at least 9.462% of received audio" } }
+          - { exp_labels: { severity: warning, way: received }, exp_annotations: { summary: "RTP packet loss is high: 5% of call legs lose at least 9.462% of received audio", runbook_url: "docs/alerts.md#cordboardsoundbad" } }
       - alertname: CordboardPortsMissing
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { instance: g, severity: critical }, exp_annotations: { summary: "Gateway g has run out of RTP ports and is dropping calls: widen its RTP port range" } }
+          - { exp_labels: { instance: g, severity: critical }, exp_annotations: { summary: "Gateway g has run out of RTP ports and is dropping calls: widen its RTP port range", runbook_url: "docs/alerts.md#cordboardportsmissing" } }
       - alertname: CordboardCallsOutRefused
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: warning }, exp_annotations: { summary: "15 outbound calls were rejected because an agent exceeded a call limit: check for toll fraud" } }
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "15 outbound calls were rejected because an agent exceeded a call limit: check for toll fraud", runbook_url: "docs/alerts.md#cordboardcallsoutrefused" } }
       - alertname: CordboardLimitReached
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { limit: log_ins, severity: info }, exp_annotations: { summary: "The resource limit log_ins was reached 10 times in 5 minutes: see docs/limits.md" } }
-          - { exp_labels: { limit: mailbox, severity: info }, exp_annotations: { summary: "The resource limit mailbox was reached 5 times in 5 minutes: see docs/limits.md" } }
+          - { exp_labels: { limit: log_ins, severity: info }, exp_annotations: { summary: "The resource limit log_ins was reached 10 times in 5 minutes: see docs/limits.md", runbook_url: "docs/alerts.md#cordboardlimitreached" } }
+          - { exp_labels: { limit: mailbox, severity: info }, exp_annotations: { summary: "The resource limit mailbox was reached 5 times in 5 minutes: see docs/limits.md", runbook_url: "docs/alerts.md#cordboardlimitreached" } }
       - alertname: CordboardMoveFailed
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { severity: info }, exp_annotations: { summary: "Moving a tenant to another shard failed: the tenant remains on its original shard" } }
+          - { exp_labels: { severity: info }, exp_annotations: { summary: "Moving a tenant to another shard failed: the tenant remains on its original shard", runbook_url: "docs/alerts.md#cordboardmovefailed" } }
       - alertname: CordboardCertificateRefused
         eval_time: 55m
         exp_alerts:
-          - { exp_labels: { instance: g, severity: warning }, exp_annotations: { summary: "Gateway g cannot load its new TLS certificate and still uses the old one: check its log" } }
+          - { exp_labels: { instance: g, severity: warning }, exp_annotations: { summary: "Gateway g cannot load its new TLS certificate and still uses the old one: check its log", runbook_url: "docs/alerts.md#cordboardcertificaterefused" } }
   # Every process of one cluster dies after 5 minutes. A healthy second cluster must not hide that.
   - interval: 15s
     input_series:
@@ -200,27 +200,27 @@ tests:
       - alertname: CordboardNoNodes
         eval_time: 7m
         exp_alerts:
-          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No node is running: new calls are refused" } }
+          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No node is running: new calls are refused", runbook_url: "docs/alerts.md#cordboardnonodes" } }
       - alertname: CordboardNoGateways
         eval_time: 7m
         exp_alerts:
-          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No gateway is running: no call can be made or received" } }
+          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No gateway is running: no call can be made or received", runbook_url: "docs/alerts.md#cordboardnogateways" } }
       - alertname: CordboardNoDesks
         eval_time: 7m
         exp_alerts:
-          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No desk is running: the web application is unavailable" } }
+          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No desk is running: the web application is unavailable", runbook_url: "docs/alerts.md#cordboardnodesks" } }
       - alertname: CordboardNoNodes
         eval_time: 59m
         exp_alerts:
-          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No node is running: new calls are refused" } }
+          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No node is running: new calls are refused", runbook_url: "docs/alerts.md#cordboardnonodes" } }
       - alertname: CordboardNoGateways
         eval_time: 59m
         exp_alerts:
-          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No gateway is running: no call can be made or received" } }
+          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No gateway is running: no call can be made or received", runbook_url: "docs/alerts.md#cordboardnogateways" } }
       - alertname: CordboardNoDesks
         eval_time: 59m
         exp_alerts:
-          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No desk is running: the web application is unavailable" } }
+          - { exp_labels: { severity: critical, cordboard_cluster: east }, exp_annotations: { summary: "No desk is running: the web application is unavailable", runbook_url: "docs/alerts.md#cordboardnodesks" } }
   # The only worker of the cluster east dies after 5 minutes. West loses one of two, and north has embedded workers.
   - interval: 15s
     input_series:
@@ -234,7 +234,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: { severity: critical, cordboard_cluster: east }
-            exp_annotations: { summary: "No separate worker is running: without embedded workers, HTTP lookups, SSO and e-mail are unavailable" }
+            exp_annotations: { summary: "No separate worker is running: without embedded workers, HTTP lookups, SSO and e-mail are unavailable", runbook_url: "docs/alerts.md#cordboardnoworkers" }
   # Prometheus has never seen a Cordboard process.
   - interval: 15s
     input_series:
@@ -243,11 +243,11 @@ tests:
       - alertname: CordboardNoNodes
         eval_time: 2m
         exp_alerts:
-          - { exp_labels: { severity: critical }, exp_annotations: { summary: "No node is running: new calls are refused" } }
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "No node is running: new calls are refused", runbook_url: "docs/alerts.md#cordboardnonodes" } }
       - alertname: CordboardNoGateways
         eval_time: 2m
         exp_alerts:
-          - { exp_labels: { severity: critical }, exp_annotations: { summary: "No gateway is running: no call can be made or received" } }
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "No gateway is running: no call can be made or received", runbook_url: "docs/alerts.md#cordboardnogateways" } }
       - { alertname: CordboardNoDesks, eval_time: 2m }
       - { alertname: CordboardGatewayDown, eval_time: 2m }
   # After 5 minutes, gateway g1 crashes and g2 is scaled away, which removes its target.
@@ -263,11 +263,11 @@ tests:
       - alertname: CordboardGatewayDown
         eval_time: 7m
         exp_alerts:
-          - { exp_labels: { severity: warning, instance: a }, exp_annotations: { summary: "Prometheus cannot scrape gateway a: the gateway is down or unreachable" } }
+          - { exp_labels: { severity: warning, instance: a }, exp_annotations: { summary: "Prometheus cannot scrape gateway a: the gateway is down or unreachable", runbook_url: "docs/alerts.md#cordboardgatewaydown" } }
       - alertname: CordboardGatewayDown
         eval_time: 59m
         exp_alerts:
-          - { exp_labels: { severity: warning, instance: a }, exp_annotations: { summary: "Prometheus cannot scrape gateway a: the gateway is down or unreachable" } }
+          - { exp_labels: { severity: warning, instance: a }, exp_annotations: { summary: "Prometheus cannot scrape gateway a: the gateway is down or unreachable", runbook_url: "docs/alerts.md#cordboardgatewaydown" } }
       - { alertname: CordboardNoGateways, eval_time: 7m }
   # After 5 minutes, one cluster loses a node and its leader for good. The other removes a node on purpose.
   - interval: 15s
@@ -285,12 +285,41 @@ tests:
       - alertname: CordboardNodeGone
         eval_time: 7m
         exp_alerts:
-          - { exp_labels: { severity: warning, cordboard_cluster: east }, exp_annotations: { summary: "Prometheus cannot reach 1 of the cluster's nodes: another failure can cause a loss of quorum" } }
+          - { exp_labels: { severity: warning, cordboard_cluster: east }, exp_annotations: { summary: "Prometheus cannot reach 1 of the cluster's nodes: another failure can cause a loss of quorum", runbook_url: "docs/alerts.md#cordboardnodegone" } }
       - alertname: CordboardNodeGone
         eval_time: 59m
         exp_alerts:
-          - { exp_labels: { severity: warning, cordboard_cluster: east }, exp_annotations: { summary: "Prometheus cannot reach 1 of the cluster's nodes: another failure can cause a loss of quorum" } }
+          - { exp_labels: { severity: warning, cordboard_cluster: east }, exp_annotations: { summary: "Prometheus cannot reach 1 of the cluster's nodes: another failure can cause a loss of quorum", runbook_url: "docs/alerts.md#cordboardnodegone" } }
       - alertname: CordboardShardWithoutLeader
         eval_time: 7m
         exp_alerts:
-          - { exp_labels: { severity: critical, cordboard_cluster: east, shard: "1" }, exp_annotations: { summary: "Shard 1 has no Raft leader: tenants on this shard cannot receive new calls" } }
+          - { exp_labels: { severity: critical, cordboard_cluster: east, shard: "1" }, exp_annotations: { summary: "Shard 1 has no Raft leader: tenants on this shard cannot receive new calls", runbook_url: "docs/alerts.md#cordboardshardwithoutleader" } }
+  # Two tenants each have a queue named support, and only that of acme is overloaded. The queue night has too few calls for
+  # its service level to count.
+  - interval: 1m
+    input_series:
+      - { series: 'cordboard_node_tenant_info{tenant="1",tenant_name="main",instance="a"}', values: '1+0x60' }
+      - { series: 'cordboard_node_tenant_info{tenant="65536",tenant_name="acme",instance="a"}', values: '1+0x60' }
+      - { series: 'cordboard_node_tenant_info{tenant="65536",tenant_name="acme",instance="b"}', values: '1+0x60' }
+      - { series: 'cordboard_node_queue_longest_wait_seconds{tenant="1",queue="support",instance="a"}', values: '20+0x60' }
+      - { series: 'cordboard_node_queue_longest_wait_seconds{tenant="65536",queue="support",instance="a"}', values: '0+60x60' }
+      - { series: 'cordboard_node_queue_longest_wait_seconds{tenant="65536",queue="support",instance="b"}', values: '0+60x60' }
+      - { series: 'cordboard_node_queue_service_level_ratio{tenant="1",queue="support",instance="a"}', values: '1+0x44 0 1+0x14' }
+      - { series: 'cordboard_node_queue_answered_calls_total{tenant="1",queue="support",instance="a"}', values: '0+2x60' }
+      - { series: 'cordboard_node_queue_abandoned_calls_total{tenant="1",queue="support",instance="a"}', values: '0+0x60' }
+      - { series: 'cordboard_node_queue_service_level_ratio{tenant="65536",queue="support",instance="a"}', values: '0.5+0x44 stale 0.5+0x14' }
+      - { series: 'cordboard_node_queue_answered_calls_total{tenant="65536",queue="support",instance="a"}', values: '0+1x60' }
+      - { series: 'cordboard_node_queue_abandoned_calls_total{tenant="65536",queue="support",instance="a"}', values: '0+1x60' }
+      - { series: 'cordboard_node_queue_service_level_ratio{tenant="1",queue="night",instance="a"}', values: '0+0x60' }
+      - { series: 'cordboard_node_queue_answered_calls_total{tenant="1",queue="night",instance="a"}', values: '0+0x30 1+0x30' }
+      - { series: 'cordboard_node_queue_abandoned_calls_total{tenant="1",queue="night",instance="a"}', values: '0+0x60' }
+    alert_rule_test:
+      - { alertname: CordboardQueueWaitLong, eval_time: 5m }
+      - alertname: CordboardQueueWaitLong
+        eval_time: 10m
+        exp_alerts:
+          - { exp_labels: { severity: warning, tenant: "65536", tenant_name: acme, queue: support }, exp_annotations: { summary: "A caller has waited 10m 0s in queue support of tenant acme", runbook_url: "docs/alerts.md#cordboardqueuewaitlong" } }
+      - alertname: CordboardServiceLevelLow
+        eval_time: 46m
+        exp_alerts:
+          - { exp_labels: { severity: warning, tenant: "65536", tenant_name: acme, queue: support }, exp_annotations: { summary: "The service level of queue support of tenant acme is 50%", runbook_url: "docs/alerts.md#cordboardservicelevellow" } }

@@ -4,13 +4,20 @@
 """
 
 import json
+import re
 from pathlib import Path
 from typing import Any, NamedTuple
 
 FOLDER = Path(__file__).parent / "dashboards"
 WIDTH, HEIGHT, COLUMNS = 8, 8, 3
+STAT_HEIGHT = 4
 PROMETHEUS = {"type": "prometheus", "uid": "${datasource}"}
-QUEUE = 'queue=~"$queue"'
+# If the targets have no `cordboard_cluster` label, the variable is empty and matches them all.
+CLUSTER_MATCHER = 'cordboard_cluster="$cluster"'
+# A metric name with its label matchers, if it has any.
+SELECTOR = re.compile(r"\b(?!cordboard_cluster\b)((?:cordboard|process)_\w+)(?:\{([^}]*)\})?")
+TENANT_NAMES = 'group by (tenant, tenant_name) (cordboard_node_tenant_info{tenant_name=~"$tenant"})'
+QUEUE_LEGEND = "{{tenant_name}}/{{queue}}"
 
 
 class Panel(NamedTuple):
@@ -22,9 +29,38 @@ class Panel(NamedTuple):
     queries: dict[str, str]
 
 
+class Stat(NamedTuple):
+    """A single figure in a dashboard's top row."""
+
+    title: str
+    description: str
+    unit: str
+    query: str
+
+
+def in_cluster(query: str) -> str:
+    """Restrict every metric in a query to the selected cluster."""
+    return SELECTOR.sub(lambda match: f"{match[1]}{{{', '.join(filter(None, [CLUSTER_MATCHER, match[2]]))}}}", query)
+
+
+def by_tenant(series: str, labels: str = "tenant") -> str:
+    """Return the selected tenants' series with their `tenant_name`, regardless of which replica reports them."""
+    return f"max by ({labels}) ({series}) * on (tenant) group_left (tenant_name) {TENANT_NAMES}"
+
+
 def queue_metric(metric: str) -> str:
-    """Return a query for a per-queue metric, regardless of which replica reports it."""
-    return f"max by (queue) (cordboard_node_queue_{metric}{{{QUEUE}}})"
+    """Return a query for a gauge of the selected queues."""
+    return by_tenant(f'cordboard_node_queue_{metric}{{queue=~"$queue"}}', "tenant, queue")
+
+
+def queue_calls_per_minute(outcome: str) -> str:
+    """Return a query for the rate of answered or abandoned calls in the selected queues."""
+    return by_tenant(f'60 * rate(cordboard_node_queue_{outcome}_calls_total{{queue=~"$queue"}}[5m])', "tenant, queue")
+
+
+def processes_up(role: str) -> str:
+    """Return a query for the number of running processes of a role."""
+    return f"count(cordboard_{role}_build_info) or vector(0)"
 
 
 def quantile(fraction: float, metric: str, by: str = "le") -> str:
@@ -32,43 +68,95 @@ def quantile(fraction: float, metric: str, by: str = "le") -> str:
     return f"histogram_quantile({fraction}, sum by ({by}) (rate(cordboard_gateway_{metric}_bucket[5m])))"
 
 
+CALLERS_STATS = [
+    Stat("Calls waiting", "Calls in the selected queues.", "short", f"sum({queue_metric('calls_waiting')})"),
+    Stat(
+        "Calls talking",
+        "Calls that are connected to an agent, in all queues of the selected tenants.",
+        "short",
+        f"sum({by_tenant('cordboard_node_calls_talking')})",
+    ),
+    Stat(
+        "Agents ready",
+        "Agents of the selected tenants who are available to take a call.",
+        "short",
+        f"sum({by_tenant('cordboard_node_agents_ready')})",
+    ),
+    Stat(
+        "Longest wait",
+        "Waiting time of the oldest call in the selected queues.",
+        "s",
+        f"max({queue_metric('longest_wait_seconds')})",
+    ),
+    Stat(
+        "Lowest service level",
+        "Service level of the worst selected queue in the current 15-minute interval.",
+        "percentunit",
+        f"min({queue_metric('service_level_ratio')})",
+    ),
+]
 CALLERS = [
     Panel(
         "Calls in queue",
         "Calls waiting in each queue, including calls that are ringing an agent.",
         "short",
-        {"{{queue}}": queue_metric("calls_waiting")},
+        {QUEUE_LEGEND: queue_metric("calls_waiting")},
     ),
     Panel(
         "Longest wait",
         "Waiting time of the oldest call in each queue.",
         "s",
-        {"{{queue}}": queue_metric("longest_wait_seconds")},
+        {QUEUE_LEGEND: queue_metric("longest_wait_seconds")},
     ),
     Panel(
-        "Agents ready", "Agents who are available to take a call.", "short", {"{{queue}}": queue_metric("agents_ready")}
+        "Agents ready",
+        "Agents who are available to take a call.",
+        "short",
+        {QUEUE_LEGEND: queue_metric("agents_ready")},
     ),
     Panel(
         "Service level",
         "Share of calls answered within the queue's service level threshold, in the current 15-minute interval.",
         "percentunit",
-        {"{{queue}}": queue_metric("service_level_ratio")},
+        {QUEUE_LEGEND: queue_metric("service_level_ratio")},
     ),
     Panel(
         "Average speed of answer (ASA)",
         "Average wait of answered calls in the current 15-minute interval.",
         "s",
-        {"{{queue}}": queue_metric("answer_seconds")},
+        {QUEUE_LEGEND: queue_metric("answer_seconds")},
     ),
     Panel(
         "Answered and abandoned",
         "Answered and abandoned calls per minute.",
         "short",
         {
-            "{{queue}} answered": f"60 * max by (queue) (rate(cordboard_node_queue_calls_answered{{{QUEUE}}}[5m]))",
-            "{{queue}} abandoned": f"60 * max by (queue) (rate(cordboard_node_queue_calls_abandoned{{{QUEUE}}}[5m]))",
+            f"{QUEUE_LEGEND} answered": queue_calls_per_minute("answered"),
+            f"{QUEUE_LEGEND} abandoned": queue_calls_per_minute("abandoned"),
         },
     ),
+    Panel(
+        "Calls talking",
+        "Calls that are connected to an agent, by tenant.",
+        "short",
+        {"{{tenant_name}}": by_tenant("cordboard_node_calls_talking")},
+    ),
+]
+CALLS_STATS = [
+    Stat("Call legs", "Current call legs with media.", "short", "sum(cordboard_gateway_media_legs)"),
+    Stat(
+        "New calls",
+        "Calls per minute that gateways offered for routing.",
+        "short",
+        "60 * sum(rate(cordboard_gateway_calls_offered_total[5m]))",
+    ),
+    Stat(
+        "Refused calls",
+        "Calls per minute that gateways refused.",
+        "short",
+        "60 * sum(rate(cordboard_gateway_calls_refused_total[5m]))",
+    ),
+    Stat("Call setup time", "99th percentile over the last 5 minutes.", "s", quantile(0.99, "call_setup_seconds")),
 ]
 CALLS = [
     Panel(
@@ -133,8 +221,27 @@ CALLS = [
     ),
 ]
 # These joins label the standard process metrics with the ID of each Cordboard process.
-BUILD_INFO = " or ".join(f"cordboard_{role}_build_info" for role in ("node", "gateway", "desk"))
+ROLES = ("node", "gateway", "desk", "worker")
+BUILD_INFO = " or ".join(f"cordboard_{role}_build_info" for role in ROLES)
 JOIN_PROCESS_ID = f" * on (instance) group_left (id) ({BUILD_INFO})"
+CLUSTER_STATS = [
+    *(
+        Stat(f"{role.capitalize()}s up", f"{role.capitalize()} processes that are up.", "short", processes_up(role))
+        for role in ROLES
+    ),
+    Stat(
+        "Certificate expiry",
+        "Time until the first certificate of any process expires.",
+        "s",
+        "min(cordboard_certificate_expiry_timestamp_seconds) - time()",
+    ),
+    Stat(
+        "Backup age",
+        "Time since the latest backup. The panel is empty if no backup is recorded.",
+        "s",
+        "time() - max(cordboard_node_last_backup_timestamp_seconds > 0)",
+    ),
+]
 CLUSTER = [
     Panel(
         "Shard leaders",
@@ -170,7 +277,7 @@ CLUSTER = [
         "Log flushes",
         "Flushes of the Raft log to disk per second.",
         "ops",
-        {"{{instance}}": "rate(cordboard_node_log_flushes[5m])"},
+        {"{{instance}}": "rate(cordboard_node_raft_log_flushes_total[5m])"},
     ),
     Panel(
         "Free disk space",
@@ -220,9 +327,25 @@ CLUSTER = [
 ]
 
 
+def stat_model(number: int, count: int, stat: Stat) -> dict[str, Any]:
+    """Return the JSON model of one of the `count` figures in the top row."""
+    left, right = (edge * WIDTH * COLUMNS // count for edge in (number, number + 1))
+    return {
+        "id": 101 + number,
+        "type": "stat",
+        "title": stat.title,
+        "description": stat.description,
+        "datasource": PROMETHEUS,
+        "gridPos": {"x": left, "y": 0, "w": right - left, "h": STAT_HEIGHT},
+        "fieldConfig": {"defaults": {"unit": stat.unit}, "overrides": []},
+        "options": {"colorMode": "none", "graphMode": "none", "reduceOptions": {"calcs": ["lastNotNull"]}},
+        "targets": [{"refId": "A", "datasource": PROMETHEUS, "expr": in_cluster(stat.query), "instant": True}],
+    }
+
+
 def panel_model(number: int, panel: Panel) -> dict[str, Any]:
-    """Return the JSON model of one panel, positioned in the grid by its number."""
-    position = {"x": number % COLUMNS * WIDTH, "y": number // COLUMNS * HEIGHT, "w": WIDTH, "h": HEIGHT}
+    """Return the JSON model of one panel, positioned below the top row by its number."""
+    position = {"x": number % COLUMNS * WIDTH, "y": STAT_HEIGHT + number // COLUMNS * HEIGHT, "w": WIDTH, "h": HEIGHT}
     queries = enumerate(panel.queries.items())
     return {
         "id": number + 1,
@@ -236,7 +359,7 @@ def panel_model(number: int, panel: Panel) -> dict[str, Any]:
             {
                 "refId": chr(ord("A") + index),
                 "datasource": PROMETHEUS,
-                "expr": query,
+                "expr": in_cluster(query),
                 "legendFormat": name,
                 "exemplar": "_bucket" in query,
             }
@@ -265,21 +388,43 @@ def datasource_variable(name: str, kind: str) -> dict[str, Any]:
     return {"name": name, "label": kind.capitalize(), "type": "datasource", "query": kind}
 
 
-def all_dashboards() -> dict[str, dict[str, Any]]:
-    """Return all dashboards by file name, without the extension."""
-    metrics = datasource_variable("datasource", "prometheus")
-    queues = {
-        "name": "queue",
-        "label": "Queue",
+def label_variable(name: str, selector: str, label: str) -> dict[str, Any]:
+    """Return a dashboard variable that selects one value of a label."""
+    return {
+        "name": name,
+        "label": name.capitalize(),
         "type": "query",
         "datasource": PROMETHEUS,
-        "query": "label_values(cordboard_node_queue_calls_waiting, queue)",
+        "query": f"label_values({selector}, {label})",
         "refresh": 2,
+        "sort": 1,
+    }
+
+
+def multi_variable(name: str, metric: str, label: str) -> dict[str, Any]:
+    """Return a dashboard variable that selects any values of a label in the selected cluster, by default all."""
+    return label_variable(name, in_cluster(metric), label) | {
         "multi": True,
         "includeAll": True,
         "allValue": ".*",
         "current": {"text": "All", "value": "$__all"},
     }
+
+
+def grid(stats: list[Stat], panels: list[Panel]) -> list[dict[str, Any]]:
+    """Return the JSON models of a dashboard's top row and of the panels below it."""
+    top_row = [stat_model(number, len(stats), stat) for number, stat in enumerate(stats)]
+    return top_row + [panel_model(number, panel) for number, panel in enumerate(panels)]
+
+
+def all_dashboards() -> dict[str, dict[str, Any]]:
+    """Return all dashboards by file name, without the extension."""
+    common = [
+        datasource_variable("datasource", "prometheus"),
+        label_variable("cluster", "cordboard_node_build_info", "cordboard_cluster"),
+    ]
+    tenants = multi_variable("tenant", "cordboard_node_tenant_info", "tenant_name")
+    queues = multi_variable("queue", "cordboard_node_queue_calls_waiting", "queue")
     traces = {"type": "tempo", "uid": "${traces}"}
     call = {"name": "call", "label": "Call ID (from cordctl call list)", "type": "textbox", "query": ""}
     trace_query = {
@@ -297,13 +442,10 @@ def all_dashboards() -> dict[str, dict[str, Any]]:
         "gridPos": full_width,
         "targets": [trace_query],
     }
-    tables = {"callers": (CALLERS, [metrics, queues]), "calls": (CALLS, [metrics]), "cluster": (CLUSTER, [metrics])}
-    dashboards = {
-        name: dashboard(name, [panel_model(number, panel) for number, panel in enumerate(panels)], variables)
-        for name, (panels, variables) in tables.items()
-    }
     return {
-        **dashboards,
+        "callers": dashboard("callers", grid(CALLERS_STATS, CALLERS), [*common, tenants, queues]),
+        "calls": dashboard("calls", grid(CALLS_STATS, CALLS), common),
+        "cluster": dashboard("cluster", grid(CLUSTER_STATS, CLUSTER), common),
         "one-call": dashboard("one call", [trace_panel], [datasource_variable("traces", "tempo"), call]),
     }
 

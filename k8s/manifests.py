@@ -256,6 +256,8 @@ def check(chart: helm.Chart, write: bool) -> Iterator[str]:
     for rule in yaml.safe_load((HERE / "alerts.yaml").read_text())["groups"][0]["rules"]:
         if f"## {rule['alert']}\n" not in manual:
             yield f"{rule['alert']} has no section in docs/alerts.md"
+        if rule["annotations"].get("runbook_url") != f"docs/alerts.md#{rule['alert'].lower()}":
+            yield f"the runbook_url of {rule['alert']} does not link to its section in docs/alerts.md"
     for values, fragment in INVALID_VALUES:
         try:
             chart.validate_schema(values)

@@ -42,7 +42,7 @@ check_python() {
 
 check_chart() {
     k8s/python.sh k8s/manifests.py
-    promtool test rules k8s/alerts.test.yaml
+    promtool test rules k8s/alerts*.test.yaml
 }
 
 check_javascript() {

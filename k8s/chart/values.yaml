@@ -307,6 +307,8 @@ monitoring:
   operator: false
   # Labels for the PodMonitors and the PrometheusRule, by which your Prometheus selects them.
   labels: {}
+  # URL of your copy of docs/alerts.md. Each alert's runbook_url links to its section there.
+  runbookUrl: ""
 
 networkPolicy:
   enabled: true

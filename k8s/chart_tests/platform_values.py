@@ -48,7 +48,12 @@ EVERYTHING: Values = {
     "configuration": {"documents": DOCUMENTS, "configMaps": ["centre"], "secrets": ["centre"]},
     "mail": {"server": "smtp:587", "from": "a@example.com", "user": "a", "passwordSecret": {"name": "smtp"}},
     "tts": {"url": "http://tts", "voices": {"en": "alloy", "de": "nova"}, "apiKeySecret": {"name": "tts"}},
-    "monitoring": {"operator": True, "dashboards": True, "labels": {"release": "prometheus"}},
+    "monitoring": {
+        "operator": True,
+        "dashboards": True,
+        "labels": {"release": "prometheus"},
+        "runbookUrl": "https://wiki.example.com/alerts",
+    },
 }
 SERVICES = ("node", "gateway", "desk", "worker")
 JOBS = ("certificates", "configuration", "volumes", "backups", "test")
@@ -99,6 +104,9 @@ def object_problems(objects: list[Object]) -> Iterator[str]:
             yield f"{kind} {name} has the labels {labels}"
         if kind in ("PodMonitor", "PrometheusRule") and labels.get("release") != "prometheus":
             yield f"{kind} {name} lacks monitoring.labels"
+        for rule in obj["spec"]["groups"][0]["rules"] if kind == "PrometheusRule" else []:
+            if not rule["annotations"]["runbook_url"].startswith("https://wiki.example.com/alerts#cordboard"):
+                yield f"{rule['alert']} ignores monitoring.runbookUrl"
         if any((subject["namespace"], subject["name"]) not in accounts for subject in obj.get("subjects", [])):
             yield f"{kind} {name} names a service account that does not exist"
     services = of_kind(objects, "Service")

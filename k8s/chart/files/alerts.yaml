@@ -1,7 +1,10 @@
-# Prometheus alerting rules. docs/alerts.md explains each one, and alerts.test.yaml tests them.
+# Prometheus alerting rules. docs/alerts.md explains each one, and alerts*.test.yaml test them.
 #
 # Every aggregation keeps the target label `cordboard_cluster`, so that a healthy cluster cannot hide an outage of another.
 # A Prometheus that watches one cluster does not need the label.
+#
+# Each `runbook_url` is relative to the source tree. Replace `docs/alerts.md` with the address of your copy of that page,
+# which the chart value `monitoring.runbookUrl` does.
 groups:
   - name: cordboard
     # With `for: 1m` and a scrape every 15 seconds, an outage fires within two minutes.
@@ -17,6 +20,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No node is running: new calls are refused"
+          runbook_url: docs/alerts.md#cordboardnonodes
       - alert: CordboardNoGateways
         expr: >-
           group by (cordboard_cluster) (last_over_time({__name__=~"cordboard_(node|gateway|desk)_build_info"}[1d]))
@@ -26,6 +30,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No gateway is running: no call can be made or received"
+          runbook_url: docs/alerts.md#cordboardnogateways
       - alert: CordboardNoDesks
         # Desks are optional, so this alert fires only if a desk was scraped during the last day.
         expr: >-
@@ -35,6 +40,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No desk is running: the web application is unavailable"
+          runbook_url: docs/alerts.md#cordboardnodesks
       - alert: CordboardNoWorkers
         # Separate workers are optional, so this alert fires only if one was scraped during the last day.
         expr: >-
@@ -44,18 +50,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No separate worker is running: without embedded workers, HTTP lookups, SSO and e-mail are unavailable"
+          runbook_url: docs/alerts.md#cordboardnoworkers
       - alert: CordboardGatewayDown
         expr: up == 0 and on (job, instance) last_over_time(cordboard_gateway_build_info[1d])
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "Prometheus cannot scrape gateway {{ $labels.instance }}: the gateway is down or unreachable"
+          runbook_url: docs/alerts.md#cordboardgatewaydown
       - alert: CordboardShardWithoutLeader
         expr: sum by (cordboard_cluster, shard) (cordboard_node_shard_leads) == 0
         for: 10s
         labels: { severity: critical }
         annotations:
           summary: "Shard {{ $labels.shard }} has no Raft leader: tenants on this shard cannot receive new calls"
+          runbook_url: docs/alerts.md#cordboardshardwithoutleader
       - alert: CordboardNodeGone
         # Nodes of earlier releases do not report the number of members.
         expr: >-
@@ -67,6 +76,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Prometheus cannot reach {{ $value }} of the cluster's nodes: another failure can cause a loss of quorum"
+          runbook_url: docs/alerts.md#cordboardnodegone
       - alert: CordboardReplicaBehind
         expr: >-
           max by (cordboard_cluster, shard) (cordboard_node_shard_applied_index)
@@ -75,40 +85,47 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A replica of shard {{ $labels.shard }} is lagging: check the node's network and disk latency"
+          runbook_url: docs/alerts.md#cordboardreplicabehind
       - alert: CordboardElections
         expr: max by (cordboard_cluster, shard) (changes(cordboard_node_shard_term[15m])) > 5
         labels: { severity: warning }
         annotations:
           summary: "Shard {{ $labels.shard }} had {{ $value }} leader elections in 15 minutes: check CPU and disk latency"
+          runbook_url: docs/alerts.md#cordboardelections
       - alert: CordboardDiskFills
         expr: cordboard_node_disk_free_bytes / cordboard_node_disk_size_bytes < 0.15
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Node {{ $labels.instance }} has only {{ $value | humanizePercentage }} of its disk space free"
+          runbook_url: docs/alerts.md#cordboarddiskfills
       - alert: CordboardRecordsWait
         expr: min_over_time(cordboard_node_records_buffered[5m]) > 1000
         labels: { severity: warning }
         annotations:
           summary: "The disk of node {{ $labels.instance }} is too slow: call detail records (CDRs) are waiting to be written"
+          runbook_url: docs/alerts.md#cordboardrecordswait
       - alert: CordboardRecordsMissing
         expr: cordboard_node_record_gaps > 0
         for: 3h
         labels: { severity: info }
         annotations:
           summary: "Node {{ $labels.instance }} is missing call detail records (CDRs) that no other node can supply"
+          runbook_url: docs/alerts.md#cordboardrecordsmissing
       - alert: CordboardAudioMissing
         expr: cordboard_node_sounds_missing > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Node {{ $labels.instance }} is missing the audio of some prompts or voicemails"
+          runbook_url: docs/alerts.md#cordboardaudiomissing
       - alert: CordboardReportsUnsent
         expr: max by (cordboard_cluster) (cordboard_node_reports_unsent) > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "Scheduled reports could not be e-mailed to {{ $value }} recipients: run cordctl report list for the reason"
+          runbook_url: docs/alerts.md#cordboardreportsunsent
       - alert: CordboardGatewayBehind
         expr: >-
           cordboard_gateway_directory_version
@@ -117,18 +134,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Gateway {{ $labels.instance }} is not receiving configuration changes: check its log"
+          runbook_url: docs/alerts.md#cordboardgatewaybehind
       - alert: CordboardCallsRefused
         expr: sum by (cordboard_cluster) (rate(cordboard_gateway_calls_refused_total[5m])) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Gateways are rejecting new calls because they cannot reach a shard leader"
+          runbook_url: docs/alerts.md#cordboardcallsrefused
       - alert: CordboardPagesOld
         expr: rate(cordboard_desk_watches_lost_total[2m]) > 0.1 * avg_over_time(cordboard_desk_pages[2m])
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Desk {{ $labels.instance }} receives no live updates from the nodes: browsers show stale data"
+          runbook_url: docs/alerts.md#cordboardpagesold
       - alert: CordboardSetupSlow
         expr: >-
           histogram_quantile(0.99,
@@ -137,6 +157,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Call setup is slow: the 99th percentile is {{ $value | humanizeDuration }}"
+          runbook_url: docs/alerts.md#cordboardsetupslow
       - alert: CordboardCarrierDown
         expr: >-
           sum by (cordboard_cluster, trunk) (cordboard_gateway_trunk_addresses{state="up"}) == 0
@@ -145,6 +166,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "SIP trunk {{ $labels.trunk }} is down: none of its hosts responds"
+          runbook_url: docs/alerts.md#cordboardcarrierdown
       - alert: CordboardSoundBad
         expr: >-
           histogram_quantile(0.95,
@@ -154,16 +176,19 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "RTP packet loss is high: 5% of call legs lose at least {{ $value | humanizePercentage }} of {{ $labels.way }} audio"
+          runbook_url: docs/alerts.md#cordboardsoundbad
       - alert: CordboardPortsMissing
         expr: increase(cordboard_gateway_media_ports_missing_total[5m]) > 0
         labels: { severity: critical }
         annotations:
           summary: "Gateway {{ $labels.instance }} has run out of RTP ports and is dropping calls: widen its RTP port range"
+          runbook_url: docs/alerts.md#cordboardportsmissing
       - alert: CordboardCallsOutRefused
         expr: sum by (cordboard_cluster) (increase(cordboard_gateway_calls_out_refused_total[15m])) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanize }} outbound calls were rejected because an agent exceeded a call limit: check for toll fraud"
+          runbook_url: docs/alerts.md#cordboardcallsoutrefused
       - alert: CordboardLimitReached
         expr: >-
           sum by (cordboard_cluster, limit) (
@@ -172,13 +197,69 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "The resource limit {{ $labels.limit }} was reached {{ $value | humanize }} times in 5 minutes: see docs/limits.md"
+          runbook_url: docs/alerts.md#cordboardlimitreached
       - alert: CordboardMoveFailed
         expr: sum by (cordboard_cluster) (increase(cordboard_node_tenant_moves_total{outcome="failed"}[15m])) > 0
         labels: { severity: info }
         annotations:
           summary: "Moving a tenant to another shard failed: the tenant remains on its original shard"
+          runbook_url: docs/alerts.md#cordboardmovefailed
       - alert: CordboardCertificateRefused
         expr: increase(cordboard_gateway_certificate_failures_total[15m]) > 0
         labels: { severity: warning }
         annotations:
           summary: "Gateway {{ $labels.instance }} cannot load its new TLS certificate and still uses the old one: check its log"
+          runbook_url: docs/alerts.md#cordboardcertificaterefused
+      - alert: CordboardCertificateExpiring
+        expr: cordboard_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 14 days: renew it"
+          runbook_url: docs/alerts.md#cordboardcertificateexpiring
+      - alert: CordboardCertificateExpiring
+        expr: cordboard_certificate_expiry_timestamp_seconds - time() < 2 * 86400
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 2 days or has expired: renew it"
+          runbook_url: docs/alerts.md#cordboardcertificateexpiring
+      - alert: CordboardBackupOld
+        # A nightly backup may be two hours late.
+        expr: time() - max by (cordboard_cluster) (cordboard_node_last_backup_timestamp_seconds > 0) > 26 * 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The latest backup is {{ $value | humanizeDuration }} old"
+          runbook_url: docs/alerts.md#cordboardbackupold
+      - alert: CordboardBackupMissing
+        expr: max by (cordboard_cluster) (cordboard_node_last_backup_timestamp_seconds) == 0
+        for: 26h
+        labels: { severity: info }
+        annotations:
+          summary: "The cluster has no recorded backup: run cordctl backup save"
+          runbook_url: docs/alerts.md#cordboardbackupmissing
+      - alert: CordboardQueueWaitLong
+        expr: >-
+          max by (cordboard_cluster, tenant, queue) (cordboard_node_queue_longest_wait_seconds)
+          * on (cordboard_cluster, tenant) group_left (tenant_name)
+          group by (cordboard_cluster, tenant, tenant_name) (cordboard_node_tenant_info) > 300
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A caller has waited {{ $value | humanizeDuration }} in queue {{ $labels.queue }} of tenant {{ $labels.tenant_name }}"
+          runbook_url: docs/alerts.md#cordboardqueuewaitlong
+      - alert: CordboardServiceLevelLow
+        # The metric restarts every 15 minutes, so it is averaged. The service level of a few calls means little.
+        expr: >-
+          max by (cordboard_cluster, tenant, queue) (avg_over_time(cordboard_node_queue_service_level_ratio[30m]))
+          * on (cordboard_cluster, tenant) group_left (tenant_name)
+          group by (cordboard_cluster, tenant, tenant_name) (cordboard_node_tenant_info) < 0.8
+          and on (cordboard_cluster, tenant, queue) max by (cordboard_cluster, tenant, queue) (
+          increase(cordboard_node_queue_answered_calls_total[30m])
+          + increase(cordboard_node_queue_abandoned_calls_total[30m])) >= 20
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The service level of queue {{ $labels.queue }} of tenant {{ $labels.tenant_name }} is {{ $value | humanizePercentage }}"
+          runbook_url: docs/alerts.md#cordboardservicelevellow

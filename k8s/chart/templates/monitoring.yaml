@@ -24,7 +24,8 @@ metadata:
   name: {{ $fullname }}
   namespace: {{ .Release.Namespace }}
   labels: {{- $labels | nindent 4 }}
-spec: {{- .Files.Get "files/alerts.yaml" | fromYaml | toYaml | nindent 2 }}
+{{- $runbook := printf "%s#" (.Values.monitoring.runbookUrl | default "docs/alerts.md") }}
+spec: {{- .Files.Get "files/alerts.yaml" | replace "docs/alerts.md#" $runbook | fromYaml | toYaml | nindent 2 }}
 {{- $namespaces := dict "node" .Release.Namespace "desk" .Release.Namespace "gateway" (include "cordboard.gateways.namespace" .) }}
 {{- if include "cordboard.workers.enabled" . }}
 {{- $_ := set $namespaces "worker" .Release.Namespace }}
