@@ -110,6 +110,7 @@ INVALID_VALUES: list[tuple[dict[str, Any], str]] = [
     ({"desk": {"turn": {"urls": ["turn:turn.example.com"]}}}, "desk.turn.secret.name"),
     ({"mail": {"server": "smtp:587"}}, "mail.from"),
     ({"mail": {"server": "smtp:587", "from": "a@example.com", "user": "a"}}, "mail.passwordSecret.name"),
+    ({"mail": {"server": "smtp:587", "from": "a@example.com", "oauth": {"clientId": "a"}}}, "mail.oauth.tokenUrl"),
     ({"tts": {"model": "tts-1"}}, "tts.url"),
 ]
 

@@ -196,8 +196,8 @@ workers:
   nodeSelector: {}
   tolerations: []
   serviceAccount: { create: false, name: "", annotations: {} }
-  # Workers inherit the HTTP, SMTP, TTS and --voicemail-store flags in nodes.flags, all of nodes.env, and nodes.volumes with
-  # their mounts. An entry here overrides an inherited one of the same name or mount path.
+  # Workers inherit the HTTP, SMTP, TTS and --voicemail-store flags in nodes.flags, all of nodes.env, and nodes.volumes
+  # with their mounts. An entry here overrides an inherited one of the same name or mount path.
   flags: []
   env: []
   volumes: []
@@ -210,10 +210,18 @@ mail:
   from: ""
   # starttls, tls (implicit TLS) or none. Defaults to starttls.
   tls: ""
-  # If empty, the workers do not authenticate.
+  # User name for a password. With OAuth, it is the mailbox and defaults to `from`.
   user: ""
   # The Secret and key that hold the user's password.
   passwordSecret: { name: "", key: password }
+  # OAuth 2.0 (XOAUTH2) instead of a password, for Microsoft 365 and Gmail; see --smtp-oauth-* in docs/processes.md.
+  oauth:
+    tokenUrl: ""
+    clientId: ""
+    clientSecret: { name: "", key: client-secret }
+    # Only Gmail needs a refresh token.
+    refreshTokenSecret: { name: "", key: refresh-token }
+    scope: ""
 
 # OpenAI-compatible text-to-speech (TTS) service. The image has no TTS engine, so prompts with `text` need one.
 # A flag in nodes.flags or workers.flags overrides these values.

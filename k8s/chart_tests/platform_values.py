@@ -159,6 +159,18 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
         yield "configuration.prune=false must turn pruning off"
 
 
+def oauth_problems() -> Iterator[str]:
+    """Check the flags and files for SMTP authentication with OAuth."""
+    secrets = {"clientSecret": {"name": "smtp"}, "refreshTokenSecret": {"name": "smtp"}}
+    oauth = {"tokenUrl": "https://login/token", "clientId": "id", "scope": "mail", **secrets}
+    node = pods(render({"mail": {"server": "smtp:587", "from": "a@example.com", "oauth": oauth}}))["node"]
+    yield from file_problems("node", node)
+    flags = [flag.removeprefix("--smtp-oauth-") for flag in arguments(node) if flag.startswith("--smtp-oauth-")]
+    files = [f"{name}-file=/smtp-oauth-{name}/value" for name in ("client-secret", "refresh-token")]
+    if flags != ["client-id=id", *files, "scope=mail", "token-url=https://login/token"]:
+        yield f"mail.oauth becomes the flags {flags}"
+
+
 def certificate_problems(objects: list[Object]) -> Iterator[str]:
     """Check that the Job and cert-manager put every address of the nodes into the certificates."""
     job, node = (pods(objects)[name]["spec"]["containers"][0]["env"] for name in ("certificates", "node"))
@@ -210,5 +222,6 @@ def problems() -> Iterator[str]:
     yield from pod_problems(objects)
     yield from object_problems(objects)
     yield from flag_problems(objects)
+    yield from oauth_problems()
     yield from certificate_problems(objects)
     yield from subchart_problems()

@@ -40,28 +40,41 @@
 {{- toJson (concat $kept (.overrides | default list) | default list) }}
 {{- end }}
 
+{{/*
+JSON list of the Secret files for the `mail` and `tts` values, in the format of "cordboard.secretFile". Each is named
+after the flag that reads it.
+*/}}
+{{- define "cordboard.workers.secretFiles" -}}
+{{- $oauth := (.Values.mail).oauth | default dict }}
+{{- $files := list }}
+{{- range list
+  (dict "name" "mail-password" "secret" (.Values.mail).passwordSecret "defaultKey" "password")
+  (dict "name" "smtp-oauth-client-secret" "secret" $oauth.clientSecret "defaultKey" "client-secret")
+  (dict "name" "smtp-oauth-refresh-token" "secret" $oauth.refreshTokenSecret "defaultKey" "refresh-token")
+  (dict "name" "tts-key" "secret" (.Values.tts).apiKeySecret "defaultKey" "api-key")
+}}
+{{- if (.secret).name }}
+{{- $files = append $files (include "cordboard.secretFile" . | fromJson) }}
+{{- end }}
+{{- end }}
+{{- toJson $files }}
+{{- end }}
+
 {{/* JSON list of nodes.flags, plus the flags for the `mail` and `tts` values that they do not override. */}}
 {{- define "cordboard.nodes.flags" -}}
-{{- $values := dict }}
-{{- with .Values.mail }}
-{{- if .server }}
-{{- $values = dict "smtp-server" .server "mail-from" .from "mail-tls" .tls "mail-user" .user }}
-{{- if (.passwordSecret).name }}
-{{- $_ := set $values "mail-password-file" "/mail-password/value" }}
-{{- end }}
-{{- end }}
-{{- end }}
-{{- with .Values.tts }}
-{{- if .url }}
+{{- $mail := .Values.mail | default dict }}
+{{- $tts := .Values.tts | default dict }}
 {{- $voices := list }}
-{{- range $language, $voice := .voices }}
+{{- range $language, $voice := $tts.voices }}
 {{- $voices = append $voices (printf "%s=%s" $language $voice) }}
 {{- end }}
-{{- $values = merge $values (dict "tts-url" .url "tts-model" .model "tts-voices" (join "," $voices)) }}
-{{- if (.apiKeySecret).name }}
-{{- $_ := set $values "tts-key-file" "/tts-key/value" }}
-{{- end }}
-{{- end }}
+{{- $values := dict
+  "smtp-server" $mail.server "mail-from" $mail.from "mail-tls" $mail.tls "mail-user" $mail.user
+  "smtp-oauth-token-url" ($mail.oauth).tokenUrl "smtp-oauth-client-id" ($mail.oauth).clientId "smtp-oauth-scope" ($mail.oauth).scope
+  "tts-url" $tts.url "tts-model" $tts.model "tts-voices" (join "," $voices)
+}}
+{{- range include "cordboard.workers.secretFiles" . | fromJsonArray }}
+{{- $_ := set $values (printf "%s-file" .mount.name) (printf "%s/value" .mount.mountPath) }}
 {{- end }}
 {{- $flags := list }}
 {{- range $name, $value := $values }}
@@ -70,19 +83,6 @@
 {{- end }}
 {{- end }}
 {{- include "cordboard.mergeFlags" (dict "inherited" $flags "overrides" .Values.nodes.flags) }}
-{{- end }}
-
-{{/* JSON list of the Secret files for the `mail` and `tts` values, in the format of "cordboard.secretFile". */}}
-{{- define "cordboard.workers.secretFiles" -}}
-{{- $files := list }}
-{{- $mail := dict "name" "mail-password" "secret" (.Values.mail).passwordSecret "defaultKey" "password" }}
-{{- $tts := dict "name" "tts-key" "secret" (.Values.tts).apiKeySecret "defaultKey" "api-key" }}
-{{- range list $mail $tts }}
-{{- if (.secret).name }}
-{{- $files = append $files (include "cordboard.secretFile" . | fromJson) }}
-{{- end }}
-{{- end }}
-{{- toJson $files }}
 {{- end }}
 
 {{/* JSON list of workers.flags, plus the nodes' HTTP, SMTP, TTS and object store flags that they do not override. */}}

@@ -51,10 +51,16 @@
 {{- fail "image.tag and image.digest both contain a digest. Remove one of them." }}
 {{- end }}
 {{- with .mail }}
-{{- if and (or .server .from .tls .user (.passwordSecret).name) (not (and .server .from)) }}
+{{- $oauth := .oauth | default dict }}
+{{- $usesOauth := or $oauth.tokenUrl $oauth.clientId $oauth.scope ($oauth.clientSecret).name ($oauth.refreshTokenSecret).name }}
+{{- if and (or .server .from .tls .user (.passwordSecret).name $usesOauth) (not (and .server .from)) }}
 {{- fail "e-mail needs an SMTP server and a sender address. Set mail.server and mail.from." }}
 {{- end }}
-{{- if ne (empty .user) (empty (.passwordSecret).name) }}
+{{- if $usesOauth }}
+{{- if or (.passwordSecret).name (not (and $oauth.tokenUrl $oauth.clientId ($oauth.clientSecret).name)) }}
+{{- fail "OAuth for SMTP needs mail.oauth.tokenUrl, mail.oauth.clientId and mail.oauth.clientSecret.name, and no mail.passwordSecret." }}
+{{- end }}
+{{- else if ne (empty .user) (empty (.passwordSecret).name) }}
 {{- fail "SMTP authentication needs a user name and a password. Set mail.user and mail.passwordSecret.name." }}
 {{- end }}
 {{- end }}
