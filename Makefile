@@ -4,8 +4,10 @@ SHELL := /bin/bash
 DIR ?= dev
 SEED ?=
 CARGO ?= cargo
+TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
+IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
-.PHONY: help build dev test quick check fix sim sim-long faults former nightly load load-dtmf load-acd load-cluster advisories k8s manifests bundle image package packages
+.PHONY: help build dev test quick check fix sim sim-long faults former nightly load load-dtmf load-acd load-cluster advisories k8s manifests bundle image package release packages
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -56,6 +58,8 @@ nightly: packages build former ## Run the slow tests: long simulations, every in
 	tests/cargo.sh test --workspace --doc --locked
 	$(CARGO) nextest run -p media --locked --features media/g729
 	$(MAKE) k8s
+	target/kubernetes/bin/buf lint proto
+	k8s/python.sh k8s/release_test.py $(TARGET_DIR)/release
 	$(CARGO) run -q --release --locked -p sim -- --long --seeds $(or $(SEEDS),150)
 	$(CARGO) run --release --locked -p tests --bin faults
 	$(CARGO) run --release --locked -p tests --bin faults -- --former target/former/$(FORMER)/target/release/cordboard
@@ -94,10 +98,21 @@ bundle: packages ## Rebuild the desk's JavaScript bundle in nodes/desk/bundle
 	npm --prefix tests/browser run --silent bundle -- --write
 
 image: build ## Build an OCI image with cordboard and cordctl: target/image/cordboard.tar
-	$(CARGO) run -q --release --locked -p image
+	$(IMAGE_BUILDER)
 
 package: build ## Build a Debian package with systemd units, man pages and completions in target/package (see docs/install.md)
 	nodes/cordboard/package/build.sh
+
+# These are set with =, so only the command line changes them: an unrelated REGISTRY in the environment causes no push.
+REGISTRY =
+VERSION =
+BINARIES =
+PLAIN_HTTP =
+DIST = $(TARGET_DIR)/dist
+release: $(if $(BINARIES),,build) ## Build the image, chart and Debian package with checksums in target/dist: make release [REGISTRY=HOST/PATH] [PLAIN_HTTP=1] [VERSION=0.1.0-rc.1] [BINARIES=DIR]
+	@tests/packages.sh release
+	@k8s/python.sh k8s/release.py --binaries '$(or $(BINARIES),$(TARGET_DIR)/release)' --image-builder '$(IMAGE_BUILDER)' \
+		--output '$(DIST)' --version '$(VERSION)' --registry '$(REGISTRY)' $(if $(filter 1,$(PLAIN_HTTP)),--plain-http)
 
 packages:
 	@tests/packages.sh

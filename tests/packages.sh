@@ -12,6 +12,8 @@ wanted=(sipp:sip-tester baresip:baresip-core promtool:prometheus gcc:gcc ip:ipro
 # The Kubernetes test needs a container runtime, an image registry and related tools.
 [ "${1:-}" = kubernetes ] && wanted+=(containerd:containerd docker-registry:docker-registry iptables:iptables
     openssl:openssl skopeo:skopeo)
+# `make release` needs none of the test tools.
+[ "${1:-}" = release ] && wanted=(dpkg-shlibdeps:dpkg-dev skopeo:skopeo)
 for pair in "${wanted[@]}"; do
     command -v "${pair%%:*}" >/dev/null || missing+=("${pair##*:}")
 done
@@ -25,6 +27,7 @@ if [ ${#missing[@]} -gt 0 ]; then
     $sudo apt-get update -qq
     $sudo apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 fi
+[ "${1:-}" != release ] || exit 0
 if [ -n "${need_nextest:-}" ]; then
     cargo install --locked cargo-nextest
 fi

@@ -4,7 +4,7 @@ set -euo pipefail
 out=${1:?usage: programs.sh INSTALL_FOLDER}
 # Debian's Prometheus lacks Kubernetes service discovery.
 forge=(kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 kubernetes-helm=4 cni-plugins coredns etcd
-    minio-server prometheus)
+    minio-server prometheus buf)
 if [ "$(cat "$out/asked" 2>/dev/null)" != "${forge[*]}" ]; then
     if ! command -v micromamba >/dev/null; then
         echo "micromamba was not found: install it on your PATH; see https://mamba.readthedocs.io" >&2

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Builds a Debian package in target/package from the output of `make build`, with systemd units, man pages and completions.
+# Builds a Debian package with systemd units, man pages and completions. Usage: build.sh [BINARIES [OUTPUT [VERSION]]]
+# The defaults are target/release, target/package and the binaries' version. Paths are relative to the repository.
 set -euo pipefail
 umask 022
 cd "$(dirname "$0")/../../.."
 from=nodes/cordboard/package
-built=${CARGO_TARGET_DIR:-target}
-out=$built/package
+binaries=${1:-${CARGO_TARGET_DIR:-target}/release}
+out=${2:-${CARGO_TARGET_DIR:-target}/package}
 programs=(cordboard cordctl)
 export SOURCE_DATE_EPOCH
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || date +%s)
@@ -18,20 +19,20 @@ if ! command -v dpkg-shlibdeps >/dev/null; then
     DEBIAN_FRONTEND=noninteractive $sudo apt-get install -y -qq --no-install-recommends dpkg-dev >/dev/null
 fi
 
-rm -rf "$out"
+rm -rf "$out"/{root,debian} "$out"/cordboard_*.deb
 root=$out/root
 docs=$root/usr/share/doc/cordboard
 mkdir -p "$root"/{DEBIAN,usr/bin,usr/share/man/man1} "$docs"
 
 for program in "${programs[@]}"; do
     # Remove debug information, but keep function names for backtraces.
-    strip --strip-debug -o "$root/usr/bin/$program" "$built/release/$program"
+    strip --strip-debug -o "$root/usr/bin/$program" "$binaries/$program"
     chmod 755 "$root/usr/bin/$program"
-    "$built/release/$program" man "$root/usr/share/man/man1"
+    "$binaries/$program" man "$root/usr/share/man/man1"
     for place in bash:bash-completion/completions/$program zsh:zsh/vendor-completions/_$program \
         fish:fish/vendor_completions.d/$program.fish; do
         mkdir -p "$root/usr/share/$(dirname "${place#*:}")"
-        "$built/release/$program" completion "${place%%:*}" >"$root/usr/share/${place#*:}"
+        "$binaries/$program" completion "${place%%:*}" >"$root/usr/share/${place#*:}"
     done
 done
 gzip -9n "$root"/usr/share/man/man1/*
@@ -57,7 +58,7 @@ install -m644 gateway/speech/voices/NOTICE.md "$docs/voices.md"
 mkdir -p "$out/debian"
 printf 'Source: cordboard\n\nPackage: cordboard\nArchitecture: any\n' >"$out/debian/control"
 needs=$(cd "$out" && dpkg-shlibdeps -O root/usr/bin/* 2>/dev/null | sed 's/^shlibs:Depends=//')
-version=$("$built/release/cordboard" --version | cut -d' ' -f2)
+version=${3:-$("$binaries/cordboard" --version | cut -d' ' -f2)}
 architecture=$(dpkg --print-architecture)
 cat >"$root/DEBIAN/control" <<CONTROL
 Package: cordboard
