@@ -1,4 +1,4 @@
-"""Simulates a cloud load balancer for LoadBalancer Services: one address that routes to a machine with a gateway."""
+"""Simulates a cloud load balancer for a LoadBalancer Service: one address that routes to a machine with a gateway."""
 
 import json
 import urllib.request
@@ -8,20 +8,19 @@ from kubernetes import Kubernetes
 from lan import Machine, run, wait_for
 
 ADDRESS = "203.0.113.10"
-SERVICES = ("cordboard-sip-udp", "cordboard-sip-tcp")
+SERVICE = "cordboard-sip"
 
 
 def assign_address(cluster: Kubernetes) -> None:
-    """Assign the load balancer's address to the Services."""
+    """Assign the load balancer's address to the Service."""
     status = json.dumps({"status": {"loadBalancer": {"ingress": [{"ip": ADDRESS}]}}})
     flags = ("--subresource=status", "--type=merge", "--patch", status)
-    for service in SERVICES:
-        cluster.kubectl("-n", GATEWAYS, "patch", "service", service, *flags)
+    cluster.kubectl("-n", GATEWAYS, "patch", "service", SERVICE, *flags)
 
 
 def route(cluster: Kubernetes) -> Machine:
     """Route the address to a machine whose health check reports a gateway, and return that machine."""
-    port = cluster.get("-n", GATEWAYS, "service", SERVICES[0])["spec"]["healthCheckNodePort"]
+    port = cluster.get("-n", GATEWAYS, "service", SERVICE)["spec"]["healthCheckNodePort"]
 
     def healthy_machine() -> Machine | None:
         for machine in cluster.machines:

@@ -15,6 +15,8 @@ STORAGE_CLASS: dict[str, Any] = {
     "provisioner": "kubernetes.io/no-provisioner",
     # The pod is scheduled first, and then a volume on its machine is bound.
     "volumeBindingMode": "WaitForFirstConsumer",
+    # Kubernetes then accepts larger claims, although nothing resizes a local volume.
+    "allowVolumeExpansion": True,
 }
 
 

@@ -90,6 +90,17 @@ def test_helm_lifecycle(workstation: Workstation, previous_release: Path, genera
     generator.stop()
 
 
+def test_platform_values(workstation: Workstation) -> None:
+    """Apply the configuration with a Job, issue a user's certificate and grow the disks."""
+    for section in ("Keep the configuration in Git", "Connect programs", "Grow the disks"):
+        workstation.page.run_section(section)
+    for number in (1, 2, 3):
+        claim = workstation.cluster.get("-n", NODES, "pvc", f"data-cordboard-node-{number}")
+        if claim["spec"]["resources"]["requests"]["storage"] != "50Gi":
+            raise RuntimeError(f"the claim of node {number} was not expanded")
+    print("the configuration, certificate and volume Jobs succeeded", flush=True)
+
+
 def check_monitoring(workstation: Workstation) -> None:
     """Check that Prometheus scrapes all pods and that no critical alert fired."""
     pods = workstation.cluster.get("pods", "--all-namespaces", "--field-selector=status.phase=Running")["items"]
@@ -117,7 +128,9 @@ def test_restore_and_load_balancer(workstation: Workstation, generator: CallGene
     workstation.cluster.kubectl("delete", "namespace", NODES, GATEWAYS)
     workstation.page.run_section("Disaster recovery")
     print("the cluster was deleted and restored from a backup", flush=True)
-    values = f"gateways.loadBalancer.enabled=true,gateways.advertise={balancer.ADDRESS}"
+    values = (
+        f"gateways.loadBalancer.enabled=true,gateways.loadBalancer.layout=single,gateways.advertise={balancer.ADDRESS}"
+    )
     chart = ("cordboard", ROOT / "k8s" / "chart", "--namespace", NODES)
     run("helm", "upgrade", *chart, "--reuse-values", "--set", values, "--wait")
     balancer.assign_address(workstation.cluster)
@@ -181,6 +194,7 @@ def main() -> None:
     try:
         watch.start_prometheus(folder, cluster.config, ROOT / "k8s" / "alerts.yaml")
         test_helm_lifecycle(workstation, previous_release, generator)
+        test_platform_values(workstation)
         test_restore_and_load_balancer(workstation, generator)
         test_kustomize_install(workstation, generator)
         if workstation.page.remaining_blocks:
