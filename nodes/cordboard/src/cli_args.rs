@@ -240,8 +240,8 @@ pub(crate) struct KubernetesSecretsArgs {
     #[arg(long, default_value_t = 1, value_name = "N")]
     pub(crate) desks: u32,
     /// Number of worker certificates to issue (w1, w2, ...). Several workers can share one
-    /// certificate.
-    #[arg(long, default_value_t = 1, value_name = "N")]
+    /// certificate. With 0, the workers' Secret is neither read nor written.
+    #[arg(long, default_value_t = 0, value_name = "N")]
     pub(crate) workers: u32,
     /// Namespace for the gateways' Secret. Defaults to the namespace of this pod.
     #[arg(long, value_name = "NAMESPACE")]

@@ -99,8 +99,12 @@ fn wanted_secrets<'a>(
         secret(own_namespace, "nodes", nodes),
         secret(gateway_namespace, "gateways", gateways),
         secret(own_namespace, "desks", numbered('d', args.desks, AccessRole::Desk, &[])?),
-        secret(own_namespace, "workers", numbered('w', args.workers, AccessRole::Worker, &[])?),
     ];
+    // The previous release's manifests have no workers, and their RBAC role denies this Secret.
+    if args.workers > 0 {
+        let workers = numbered('w', args.workers, AccessRole::Worker, &[])?;
+        secrets.push(secret(own_namespace, "workers", workers));
+    }
     for (user, role) in &args.users {
         // These are cert-manager's file names, so that a client works with either issuer.
         let certificate = WantedCertificate {
@@ -227,6 +231,8 @@ mod tests {
     async fn missing_desk_secret_is_created_without_changing_the_others() {
         let kubernetes = MockKubernetes::start().await;
         run_job(&kubernetes, "").await;
+        assert!(!kubernetes.objects().contains_key(&format!("{SECRETS}/cordboard-workers")));
+        run_job(&kubernetes, "--workers 1").await;
         let desks = format!("{SECRETS}/cordboard-desks");
         kubernetes.objects().remove(&desks).expect("the desks' Secret exists");
         let before = kubernetes.objects().clone();
