@@ -1,12 +1,13 @@
 //! Checks the decompressed size of a zipped workbook before it is parsed, to guard against zip
 //! bombs.
 
-use std::io::{self, BufReader, Cursor, Read};
+use std::io::{self, BufReader, Cursor, Read, Write};
 
 use quick_xml::{Reader, events::Event};
 use zip::ZipArchive;
 
 use super::ods_reader::CONTENT_PART;
+use crate::spreadsheet_import::spreadsheet_table::TableSize;
 
 /// Maximum total size of the decompressed parts, in bytes.
 const DECOMPRESSED_BYTES_MAX: u64 = 256 * 1024 * 1024;
@@ -29,6 +30,15 @@ pub(super) enum WorkbookFormat {
     Xlsx,
 }
 
+/// Counts the cell values in the XML of .xlsx sheets by their end tags, `</v>` and `</is>`. This is
+/// many times faster than parsing the XML.
+#[derive(Default)]
+struct CellCounter {
+    /// The last four bytes that were written.
+    recent: u32,
+    cells: usize,
+}
+
 /// Returns the workbook's format, or an error if the workbook is damaged or too large.
 pub(super) fn check(bytes: &[u8]) -> Result<WorkbookFormat, String> {
     let mut parts = ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
@@ -39,7 +49,7 @@ pub(super) fn check(bytes: &[u8]) -> Result<WorkbookFormat, String> {
         Some(_) => WorkbookFormat::Ods,
         None => WorkbookFormat::Xlsx,
     };
-    let mut remaining = DECOMPRESSED_BYTES_MAX;
+    let (mut remaining, mut counter) = (DECOMPRESSED_BYTES_MAX, CellCounter::default());
     for index in 0..parts.len() {
         let part = parts.by_index(index).map_err(damaged)?;
         let name = part.name().map_err(damaged)?.to_ascii_lowercase();
@@ -53,7 +63,8 @@ pub(super) fn check(bytes: &[u8]) -> Result<WorkbookFormat, String> {
         if format == WorkbookFormat::Xlsx && name.ends_with("styles.xml") {
             check_styles(&mut part)?;
         }
-        io::copy(&mut part, &mut io::sink()).map_err(damaged)?;
+        io::copy(&mut part, &mut counter).map_err(damaged)?;
+        TableSize { cells: counter.cells, ..TableSize::default() }.check()?;
         if part.limit() == 0 {
             return Err(too_large());
         }
@@ -82,6 +93,24 @@ fn check_styles(part: impl Read) -> Result<(), String> {
     }
 }
 
+impl Write for CellCounter {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        const VALUE_END: u32 = u32::from_be_bytes(*b"</v>");
+        const TEXT_END: u32 = u32::from_be_bytes(*b"/is>");
+        for byte in bytes {
+            self.recent = (self.recent << 8) | u32::from(*byte);
+            if self.recent == VALUE_END || self.recent == TEXT_END {
+                self.cells += 1;
+            }
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 fn damaged(error: impl std::fmt::Display) -> String {
     format!("the spreadsheet is damaged ({error}); save it again")
 }
@@ -89,4 +118,19 @@ fn damaged(error: impl std::fmt::Display) -> String {
 fn too_large() -> String {
     "the spreadsheet is too large when decompressed; export the sheet that you need as .csv"
         .to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cells_are_counted_across_writes() {
+        let xml = b"<c><v>1</v></c><c s=\"1\"/><c t=\"inlineStr\"><is><t>v</t></is></c>";
+        let mut counter = CellCounter::default();
+        for chunk in xml.chunks(3) {
+            counter.write_all(chunk).expect("the write succeeds");
+        }
+        assert_eq!(counter.cells, 2);
+    }
 }
