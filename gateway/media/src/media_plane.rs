@@ -17,7 +17,8 @@ use crate::media_config::MediaConfig;
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
 use crate::media_error::MediaError;
 use crate::media_interface::{
-    AudioSources, EgressFilter, InfoDigit, MediaBackend, MediaEventReceiver, MediaLegId, RtpEndpoint,
+    AudioSources, EgressFilter, InfoDigit, MediaBackend, MediaEventReceiver, MediaLegId,
+    RtpEndpoint,
 };
 use crate::media_leg::MediaLeg;
 use crate::mixer::{LEGS_MAX, distinct_other_legs};
