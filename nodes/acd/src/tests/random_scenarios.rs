@@ -445,12 +445,21 @@ impl RandomScenario {
                 // Remove harmless differences before comparing the sent instruction with the
                 // current one. Older cluster versions encode audio sources differently, and only
                 // some gateways receive the `ways` field (the routes to a phone).
+                let has_early_media =
+                    cluster_version::Feature::EarlyMedia.is_enabled(self.tenant.cluster_version);
                 let canonical = |want: &Want| {
                     want.audio_sources()
                         .map_or_else(|| want.clone(), |hearing| hearing.into_order(LATEST_VERSION))
                 };
                 let comparable = |order: &Order| {
-                    let want = order.want.as_ref().map(canonical);
+                    let mut want = order.want.as_ref().map(canonical);
+                    // Cluster versions without early media send no new order when its listener
+                    // changes.
+                    if let Some(Want::Dial(dial)) = &mut want
+                        && !has_early_media
+                    {
+                        dial.heard_by = 0;
+                    }
                     Order { takeover: None, ways: Vec::new(), want, ..order.clone() }
                 };
                 assert_eq!(
