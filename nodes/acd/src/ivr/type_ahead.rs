@@ -104,12 +104,14 @@ impl Tenant {
     }
 
     /// Returns true if the caller's next key is the terminator of their previous answer, in which
-    /// case it must be discarded.
+    /// case it must be discarded. While a voicemail is being recorded, `#` ends the recording instead.
     pub(crate) fn take_terminator(&mut self, key: CallKey, digit: char) -> bool {
         let Some(attributes) = self.calls[key].attributes.as_deref_mut() else { return false };
-        std::mem::take(&mut attributes.previous_answer).is_terminated_by(digit, || {
-            self.queue_option(key, digit).is_some() || self.is_accepted_ahead(key, digit)
-        })
+        let previous_answer = std::mem::take(&mut attributes.previous_answer);
+        !self.voicemail.is_recording(&self.calls[key])
+            && previous_answer.is_terminated_by(digit, || {
+                self.queue_option(key, digit).is_some() || self.is_accepted_ahead(key, digit)
+            })
     }
 
     /// Prepares the type-ahead for a step that is about to run. Keys that remain afterwards skip a

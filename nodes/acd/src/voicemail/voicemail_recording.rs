@@ -383,4 +383,10 @@ impl VoicemailStore {
             silence_seconds: SILENCE_SECONDS,
         })
     }
+
+    /// Returns true if the caller has heard the beep and is recording a voicemail.
+    pub(crate) fn is_recording(&self, call: &Call) -> bool {
+        self.active_draft(call.id())
+            .is_some_and(|draft| matches!(draft.stage, VoicemailDraftStage::Recording))
+    }
 }
