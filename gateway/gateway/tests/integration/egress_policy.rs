@@ -14,15 +14,11 @@ use crate::{
     test_sip_peer::SipPeer,
 };
 
-/// Returns the gRPC port of the first node.
-fn node_port(cluster: &MockCluster) -> String {
-    cluster.endpoints()[0].rsplit(':').next().unwrap().to_owned()
-}
-
-/// Returns the SDP with its audio port replaced.
-fn with_audio_port(sdp: &str, port: &str) -> String {
+/// Returns the SDP with its audio address replaced by `address`, which is `IP:PORT`.
+fn with_audio_address(sdp: &str, address: &str) -> String {
+    let (ip, port) = address.rsplit_once(':').unwrap();
     let audio = sdp.split("m=audio ").nth(1).unwrap().split(' ').next().unwrap();
-    sdp.replace(&format!("m=audio {audio} "), &format!("m=audio {port} "))
+    sdp.replace(&format!("m=audio {audio} "), &format!("m=audio {port} ")).replace("127.0.0.1", ip)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -89,19 +85,20 @@ async fn registration_cannot_direct_calls_to_a_forbidden_address() {
 async fn rtp_and_sip_requests_to_a_node_are_blocked() {
     let cluster = MockCluster::start(1).await;
     let gateway = gateway(&cluster).await;
-    let port = node_port(&cluster);
+    let endpoints = cluster.endpoints();
+    let node = endpoints[0].as_str();
     let mut caller = SipPeer::udp(gateway.sip()).await;
     let invite = caller.invite("sound", "5000");
     let (head, sdp) = invite.split_once("\r\n\r\n").unwrap();
-    let other = with_audio_port(sdp, &port);
+    let other = with_audio_address(sdp, node);
     let length = |sdp: &str| format!("Content-Length: {}", sdp.len());
     caller.send(&format!("{}\r\n\r\n{other}", head.replace(&length(sdp), &length(&other)))).await;
     caller.expect("SIP/2.0 488").await;
     assert!(cluster.submissions().is_empty(), "no command is submitted to the cluster");
 
     // In this call, both the caller's Contact and the agent's SDP answer point at a node's gRPC
-    // port.
-    let mut caller = SipPeer::udp(gateway.sip()).await;
+    // port. The caller sends from the node's IP address, so that it does not appear to be behind NAT.
+    let mut caller = SipPeer::udp_from(crate::INTERNAL_ADDRESS, gateway.sip()).await;
     let misdirected = caller.invite("contact", "5000").replace(
         &format!("Contact: <sip:ann@{};", caller.address),
         &format!("Contact: <sip:ann@{};", cluster.endpoints()[0]),
@@ -115,7 +112,7 @@ async fn rtp_and_sip_requests_to_a_node_are_blocked() {
     cluster.order(call, 2, ring(&agent));
     let invite = agent.expect("INVITE").await;
     let contact = format!("Contact: <sip:agent@{}>\r\n", agent.address);
-    agent.send(&invite.response("200 OK", &contact, &with_audio_port(&agent.sdp(), &port))).await;
+    agent.send(&invite.response("200 OK", &contact, &with_audio_address(&agent.sdp(), node))).await;
     agent.expect("ACK").await;
     agent.expect("BYE").await;
     assert_eq!(cluster.wait_for_end(call, 2).await.cause(), EndCause::Media);

@@ -29,6 +29,9 @@ use mock_cluster::MockCluster;
 
 /// Timeout that is long enough for any step on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// Where the mock nodes and the gateway's HTTP server listen. The egress policy blocks their ports
+/// for UDP too, so on the phones' address a phone could be given a blocked RTP port by chance.
+const INTERNAL_ADDRESS: &str = "127.0.0.3:0";
 
 /// Polls `condition` until it returns a value, and panics on timeout.
 async fn wait_until<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
@@ -45,7 +48,9 @@ async fn wait_until<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> 
 
 fn config(cluster: &MockCluster) -> GatewayConfig {
     let mut config = GatewayConfig::new("g1", "127.0.0.1:0".parse().unwrap(), cluster.endpoints());
-    config.http = Some("127.0.0.1:0".parse().unwrap());
+    config.http = Some(INTERNAL_ADDRESS.parse().unwrap());
+    // A busy machine must not look like an overloaded gateway.
+    config.limits.admission.delay_us_max = TIMEOUT.as_micros().try_into().unwrap();
     config.drain_ms = 100;
     config.setup_wait_ms = 10_000;
     config.lanes = 0;

@@ -119,7 +119,7 @@ impl MockCluster {
     }
 
     async fn add_node(&self) {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = TcpListener::bind(crate::INTERNAL_ADDRESS).await.unwrap();
         let address = listener.local_addr().unwrap();
         let service = MockShardService { node: self.lock().nodes.len(), cluster: self.clone() };
         let server = tonic::transport::Server::builder()

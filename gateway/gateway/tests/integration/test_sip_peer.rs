@@ -87,7 +87,11 @@ impl<T: AsyncRead + AsyncWrite + Unpin + Send> DuplexStream for T {}
 
 impl SipPeer {
     pub async fn udp(gateway: SocketAddr) -> Self {
-        let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
+        Self::udp_from("127.0.0.1:0", gateway).await
+    }
+
+    pub async fn udp_from(local: &str, gateway: SocketAddr) -> Self {
+        let socket = UdpSocket::bind(local).await.unwrap();
         let address = socket.local_addr().unwrap();
         Self::new(SipPeerSocket::Udp(socket), address, gateway).await
     }
