@@ -161,6 +161,8 @@ pub struct RtpEndpoint {
     pub ptime_ms: u16,
     /// The payload type of telephone-event (RFC 4733) if it was negotiated.
     pub dtmf_payload: Option<u8>,
+    /// The clock rate of telephone-event as a multiple of 8 kHz.
+    pub dtmf_clock_factor: u16,
     /// How DTMF is sent and detected.
     pub dtmf_mode: DtmfMode,
     /// The media direction from the remote party's point of view.
@@ -187,6 +189,7 @@ impl RtpEndpoint {
             payload_type: codec.payload_type(),
             ptime_ms: 20,
             dtmf_payload: None,
+            dtmf_clock_factor: 1,
             dtmf_mode: DtmfMode::Auto,
             direction: MediaDirection::SendRecv,
             srtp: None,

@@ -474,6 +474,11 @@ impl MediaLeg {
         self.dtmf_receiver.get_or_insert_with(|| Box::new(DtmfReceiver::new(self.connected_ms)))
     }
 
+    /// Returns the clock rate of the remote party's telephone events as a multiple of 8 kHz.
+    pub(crate) fn dtmf_clock_factor(&self) -> u16 {
+        self.remote_party.as_ref().map_or(1, |party| party.remote.dtmf_clock_factor.max(1))
+    }
+
     /// Returns whether the remote party's audio is searched for in-band DTMF.
     pub(crate) fn detects_tones(&self) -> bool {
         self.remote_party.as_ref().and_then(RemoteParty::dtmf_method) == Some(DtmfMethod::Tones)

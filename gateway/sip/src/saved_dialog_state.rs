@@ -362,6 +362,7 @@ pub(crate) fn deserialize(bytes: &[u8]) -> Result<RestoredDialog, DialogStateErr
         payload: static_payload_type(codec).unwrap_or_default(),
         rtcp: None,
         comfort_noise: false,
+        dtmf_is_48khz: false,
         dtmf_payload: u8::try_from(saved.dtmf).ok().filter(|payload| *payload != 0),
         direction: match saved.direction {
             1 => MediaDirection::SendOnly,

@@ -81,7 +81,8 @@ impl RemoteSdp {
         };
         let streams: Vec<MediaLine> = streams.iter().map(stream).collect::<Option<_>>()?;
         let opus = Some(media.payload).filter(|_| media.codec == Codec::Opus);
-        let mut payload_types = DynamicPayloadTypes { events: media.dtmf_payload, opus, used: 0 };
+        let (events, events_48khz) = media.dtmf_payloads();
+        let mut payload_types = DynamicPayloadTypes { events, events_48khz, opus, used: 0 };
         let formats = streams.get(chosen)?.formats.split(' ');
         formats
             .filter_map(|format| format.parse().ok())
@@ -215,11 +216,14 @@ fn parse_audio(
     let comfort_noise = accepted.extended_media
         && codec != Codec::Opus
         && payloads(media).any(|it| it == codecs::COMFORT_NOISE);
+    let payload_types = dynamic_payload_types(media);
+    let events_48khz = payload_types.events_48khz.filter(|_| codec == Codec::Opus);
     let audio = RemoteMedia {
         address,
         codec,
         payload,
-        dtmf_payload: dynamic_payload_types(media).events,
+        dtmf_payload: payload_types.events.or(events_48khz),
+        dtmf_is_48khz: events_48khz.is_some(),
         comfort_noise,
         direction: direction(sdp, media, ip.is_unspecified() && webrtc.is_none()),
         ptime_ms: ptime_ms(media),
@@ -244,12 +248,19 @@ fn dynamic_payload_types(media: &MediaDescription) -> DynamicPayloadTypes {
     for payload in payloads(media) {
         payload_types.mark_used(payload);
         let map = media.rtpmap(&payload.to_string());
-        if payload_types.events.is_none() && codecs::is_telephone_event(payload, map) {
+        if payload_types.events.is_none() && codecs::is_telephone_event(payload, map, "8000") {
             payload_types.events = Some(payload);
+        }
+        if payload_types.events_48khz.is_none() && codecs::is_telephone_event(payload, map, "48000")
+        {
+            payload_types.events_48khz = Some(payload);
         }
         if payload_types.opus.is_none() && codecs::codec_of(payload, map) == Some(Codec::Opus) {
             payload_types.opus = Some(payload);
         }
+    }
+    if payload_types.events.is_some() {
+        payload_types.events_48khz = None;
     }
     payload_types
 }

@@ -606,6 +606,7 @@ fn remote(media: &RemoteMedia, local: Option<&LocalMedia>) -> RtpEndpoint {
     };
     RtpEndpoint {
         dtmf_payload: media.dtmf_payload,
+        dtmf_clock_factor: if media.dtmf_is_48khz { 6 } else { 1 },
         srtp: media.crypto.zip(local.and_then(|local| local.crypto)).map(|(theirs, ours)| {
             SdesKeys { local: ours, remote: theirs, mki_bytes: media.mki_bytes }
         }),

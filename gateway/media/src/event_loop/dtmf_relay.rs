@@ -28,7 +28,8 @@ impl MediaEventLoop {
         let leg = &mut self.leg_table.get_mut(index)?.leg;
         let (presses, tone) = match received {
             ReceivedPacket::Dtmf { header, payload } => {
-                (leg.dtmf_receiver().receive_events(now_ms, header, payload), None)
+                let payload = with_8khz_durations(payload, leg.dtmf_clock_factor());
+                (leg.dtmf_receiver().receive_events(now_ms, header, &payload), None)
             }
             ReceivedPacket::Audio { header, codec, payload } if leg.detects_tones() => {
                 let samples =
@@ -103,6 +104,15 @@ impl MediaEventLoop {
     }
 }
 
+/// Converts the durations in a payload of telephone events to the internal 8 kHz clock.
+fn with_8khz_durations(payload: &[u8], clock_factor: u16) -> Vec<u8> {
+    let convert = |&[event, flags, high, low]: &[u8; 4]| {
+        let [high, low] = (u16::from_be_bytes([high, low]) / clock_factor).to_be_bytes();
+        [event, flags, high, low]
+    };
+    payload.as_chunks().0.iter().flat_map(convert).collect()
+}
+
 /// Sends the next 20 ms of the leg's queued key presses in place of its audio. Returns the event
 /// for the gateway if a key press must now be sent by SIP INFO.
 pub(super) fn send_dtmf_frame(
@@ -117,7 +127,8 @@ pub(super) fn send_dtmf_frame(
     let clock = tick_ms * SAMPLES_PER_MS;
     match method {
         DtmfMethod::TelephoneEvents(payload_type) => {
-            if let Some(event) = frame.event() {
+            if let Some(mut event) = frame.event() {
+                event.duration = event.duration.saturating_mul(open_leg.leg.dtmf_clock_factor());
                 let header = open_leg.leg.outgoing.frame(clock, payload_type);
                 let marker = frame.starts_key_press();
                 if marker {

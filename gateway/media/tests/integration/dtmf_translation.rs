@@ -207,3 +207,32 @@ fn key_press_that_began_before_the_bridge_is_not_sent() {
     bridge.sender.send_dtmf(bridge.port, 11, |n| n == 0);
     assert!(event_digits(&bridge.wait_for_audio()).is_empty());
 }
+
+#[test]
+fn events_at_48_khz_keep_their_digits_and_durations() {
+    let (plane, mut events) = start(22_980..=22_989);
+    let phones = [TestPhone::new(Codec::Opus), TestPhone::new(Codec::Opus)];
+    let ports = [1, 2].map(|leg| plane.open(key(leg)).expect("an RTP port is free"));
+    for (leg, phone) in (1..).zip(&phones) {
+        plane.connect(key(leg), RtpEndpoint { dtmf_clock_factor: 6, ..phone.remote() });
+    }
+    connect_legs(&plane, &[key(1), key(2)]);
+    // Each key is pressed twice for 100 ms, and each press is sent as its end packet only.
+    for (sequence, event) in (0u16..).zip([1, 1, 11, 11]) {
+        let (timestamp, [high, low]) = (u32::from(sequence) * 9_600, 4_800u16.to_be_bytes());
+        let header = RtpHeader { marker: true, payload_type: DTMF, sequence, timestamp, ssrc: 7 };
+        let mut ends = Vec::new();
+        wait_until("the key press is relayed", || {
+            if ends.is_empty() {
+                phones[0].send(ports[0], header, &[event, 0x8A, high, low]);
+            }
+            let packets = std::iter::from_fn(|| phones[1].poll_packet());
+            let events = packets.filter(|it| it.header.payload_type == DTMF);
+            ends.extend(events.map(|it| it.payload).filter(|payload| payload[1] & 0x80 != 0));
+            ends.len() >= 3
+        });
+        assert_eq!(ends, [[event, 0x8A, high, low]; 3]);
+        let digit = if event == 1 { '1' } else { '#' };
+        assert_eq!(next_event(&mut events), MediaEvent::Digit { key: key(1), digit });
+    }
+}

@@ -151,6 +151,8 @@ pub struct RemoteMedia {
     pub payload: u8,
     /// The payload type of RFC 4733 DTMF events, if the remote party supports them.
     pub dtmf_payload: Option<u8>,
+    /// True if the DTMF events use the 48 kHz clock of Opus instead of 8 kHz.
+    pub dtmf_is_48khz: bool,
     /// The direction in the remote SDP. `SendOnly` means that the remote party has put the call on
     /// hold.
     pub direction: MediaDirection,
@@ -174,6 +176,13 @@ pub struct RemoteMedia {
     pub webrtc: Option<WebrtcParams>,
 }
 
+impl RemoteMedia {
+    /// Returns the payload types of DTMF events at 8 kHz and at 48 kHz. At most one of them is set.
+    pub(crate) const fn dtmf_payloads(&self) -> (Option<u8>, Option<u8>) {
+        if self.dtmf_is_48khz { (None, self.dtmf_payload) } else { (self.dtmf_payload, None) }
+    }
+}
+
 impl std::fmt::Debug for RemoteMedia {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { address, codec, payload, dtmf_payload, direction, ptime_ms, .. } = self;
@@ -183,6 +192,7 @@ impl std::fmt::Debug for RemoteMedia {
             .field("codec", codec)
             .field("payload", payload)
             .field("dtmf_payload", dtmf_payload)
+            .field("dtmf_is_48khz", &self.dtmf_is_48khz)
             .field("direction", direction)
             .field("ptime_ms", ptime_ms)
             .field("rtcp", rtcp)

@@ -34,6 +34,10 @@ pub(super) struct SavedMediaOptions {
     /// Length in bytes of the master key identifier (MKI) in the remote party's SRTP packets.
     #[prost(uint32, tag = "8")]
     mki_bytes: u32,
+    #[prost(uint32, tag = "9")]
+    events_48khz: u32,
+    #[prost(bool, tag = "10")]
+    dtmf_is_48khz: bool,
 }
 
 /// Encodes a codec as its static payload type, or as a reserved number for Opus.
@@ -58,7 +62,7 @@ impl SavedMediaOptions {
         let remote = audio.remote.as_ref();
         let fixed =
             remote.is_none_or(|remote| static_payload_type(remote.codec) == Some(remote.payload));
-        let DynamicPayloadTypes { used: named, events, opus } = audio.payload_types;
+        let DynamicPayloadTypes { used: named, events, events_48khz, opus } = audio.payload_types;
         Self {
             payload: remote.filter(|_| !fixed).map_or(0, |remote| u32::from(remote.payload)),
             rtcp: remote.map(rtcp_text).unwrap_or_default(),
@@ -67,12 +71,14 @@ impl SavedMediaOptions {
             used_payload_types: named,
             events: events.map_or(0, u32::from),
             opus: opus.map_or(0, u32::from),
+            events_48khz: events_48khz.map_or(0, u32::from),
+            dtmf_is_48khz: remote.is_some_and(|remote| remote.dtmf_is_48khz),
             mki_bytes: remote.map_or(0, |remote| u32::from(remote.mki_bytes)),
         }
     }
 
-    /// Returns `media` with the saved payload type, RTCP address, comfort noise setting and MKI
-    /// length filled in.
+    /// Returns `media` with the saved payload type, RTCP address, comfort noise setting, DTMF
+    /// clock rate and MKI length filled in.
     pub(super) fn apply_to(&self, media: RemoteMedia) -> RemoteMedia {
         let next = || {
             media
@@ -89,6 +95,7 @@ impl SavedMediaOptions {
                 other => other.parse().ok(),
             },
             comfort_noise: self.comfort_noise,
+            dtmf_is_48khz: self.dtmf_is_48khz,
             mki_bytes: u8::try_from(self.mki_bytes).unwrap_or(0),
             ..media
         }
@@ -102,6 +109,7 @@ impl SavedMediaOptions {
         DynamicPayloadTypes {
             used: self.used_payload_types,
             events: payload(self.events),
+            events_48khz: payload(self.events_48khz),
             opus: payload(self.opus),
         }
     }

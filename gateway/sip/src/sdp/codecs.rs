@@ -37,10 +37,11 @@ pub(super) fn codec_of(payload: u8, rtpmap: Option<&str>) -> Option<Codec> {
     (opus && DYNAMIC.contains(&payload)).then_some(Codec::Opus)
 }
 
-pub(super) fn is_telephone_event(payload: u8, rtpmap: Option<&str>) -> bool {
+/// Returns true if a payload type stands for DTMF telephone events with this RTP clock rate.
+pub(super) fn is_telephone_event(payload: u8, rtpmap: Option<&str>, rate: &str) -> bool {
     let map = rtpmap.unwrap_or_default();
     let event = map.get(..16).is_some_and(|name| name.eq_ignore_ascii_case("telephone-event/"));
-    event && map[16..].starts_with("8000") && DYNAMIC.contains(&payload)
+    event && map[16..].starts_with(rate) && DYNAMIC.contains(&payload)
 }
 
 /// Writes the SDP attributes of a codec.
@@ -59,10 +60,12 @@ pub(super) fn write_attributes(out: &mut Vec<u8>, codec: Codec, payload: u8) {
 }
 
 /// Writes the SDP attributes for DTMF telephone events (RFC 4733).
-pub(super) fn write_dtmf_attributes(out: &mut Vec<u8>, payload: u8) {
+pub(super) fn write_dtmf_attributes(out: &mut Vec<u8>, payload: u8, rate: u64) {
     out.extend_from_slice(b"a=rtpmap:");
     number(out, u64::from(payload));
-    out.extend_from_slice(b" telephone-event/8000\r\na=fmtp:");
+    out.extend_from_slice(b" telephone-event/");
+    number(out, rate);
+    out.extend_from_slice(b"\r\na=fmtp:");
     number(out, u64::from(payload));
     out.extend_from_slice(b" 0-15\r\n");
 }
@@ -74,6 +77,9 @@ pub(crate) struct DynamicPayloadTypes {
     /// Bitmap of the payload types that either side has used. Bit 0 stands for 96.
     pub(crate) used: u32,
     pub(crate) events: Option<u8>,
+    /// Telephone events with the clock rate of Opus. They are used only with a remote party that
+    /// has none at 8 kHz.
+    pub(crate) events_48khz: Option<u8>,
     pub(crate) opus: Option<u8>,
 }
 
@@ -89,6 +95,7 @@ impl DynamicPayloadTypes {
     pub(crate) fn merge(&mut self, remote: Self) {
         self.used |= remote.used;
         self.events = self.events.or(remote.events);
+        self.events_48khz = self.events_48khz.or(remote.events_48khz);
         self.opus = self.opus.or(remote.opus);
     }
 

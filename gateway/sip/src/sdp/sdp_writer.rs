@@ -74,6 +74,9 @@ fn write_offer_stream(out: &mut Vec<u8>, offer: &OfferParams<'_>) {
         codecs: &codecs,
         comfort_noise: *comfort_noise,
         events: payload_types.events,
+        events_48khz: payload_types
+            .events_48khz
+            .filter(|_| codecs.iter().any(|(codec, _)| *codec == Codec::Opus)),
     };
     write_media_line(out, "audio", local.port, protocol, &formats);
     if let Some(local_webrtc) = &offer.webrtc {
@@ -119,10 +122,12 @@ pub(crate) fn answer(
             continue;
         }
         let codecs = [(media.codec, media.payload)];
+        let (events, events_48khz) = media.dtmf_payloads();
         let formats = SdpPayloadFormats {
             codecs: &codecs,
             comfort_noise: media.comfort_noise,
-            events: media.dtmf_payload,
+            events,
+            events_48khz,
         };
         write_media_line(&mut out, &stream.kind, local.port, &stream.protocol, &formats);
         if let Some((local_webrtc, remote_webrtc)) = browser {
@@ -150,6 +155,7 @@ struct SdpPayloadFormats<'a> {
     codecs: &'a [(Codec, u8)],
     comfort_noise: bool,
     events: Option<u8>,
+    events_48khz: Option<u8>,
 }
 
 impl SdpPayloadFormats<'_> {
@@ -161,7 +167,10 @@ impl SdpPayloadFormats<'_> {
             out.extend_from_slice(b"a=rtpmap:13 CN/8000\r\n");
         }
         if let Some(events) = self.events {
-            codecs::write_dtmf_attributes(out, events);
+            codecs::write_dtmf_attributes(out, events, 8_000);
+        }
+        if let Some(events) = self.events_48khz {
+            codecs::write_dtmf_attributes(out, events, 48_000);
         }
     }
 }
@@ -175,9 +184,8 @@ fn write_media_line(
 ) {
     out.extend_from_slice(format!("m={kind} {port} {protocol}").as_bytes());
     let noise = formats.comfort_noise.then_some(COMFORT_NOISE);
-    for payload in
-        formats.codecs.iter().map(|(_, payload)| *payload).chain(noise).chain(formats.events)
-    {
+    let others = [noise, formats.events, formats.events_48khz].into_iter().flatten();
+    for payload in formats.codecs.iter().map(|(_, payload)| *payload).chain(others) {
         out.push(b' ');
         number(out, u64::from(payload));
     }

@@ -123,6 +123,33 @@ fn answer_may_use_different_opus_payload_type() {
 }
 
 #[test]
+fn dtmf_uses_the_opus_clock_only_if_the_peer_has_no_other() {
+    let maps = "a=rtpmap:111 opus/48000/2\na=rtpmap:110 telephone-event/48000\n\
+        a=rtpmap:97 telephone-event/8000\n";
+    for (formats, answered, dtmf, reoffered) in [
+        ("111 110", "111 110", (Some(110), true), "111 9 8 0 18 101 110"),
+        ("111 110 97", "111 97", (Some(97), false), "111 9 8 0 18 97"),
+        ("8 110", "8", (None, false), "111 9 8 0 18 101 110"),
+    ] {
+        let mut harness = harness_with_codecs(&ALL_CODECS);
+        let offer = sdp(&format!("m=audio 6000 RTP/AVP {formats}"), maps);
+        let (leg, media, ok) = answer_call(&mut harness, &offer);
+        assert_eq!((media.dtmf_payload, media.dtmf_is_48khz), dtmf);
+        assert_eq!(line(&ok, "m="), format!("m=audio 20000 RTP/AVP {answered}"));
+        assert_eq!(body(&ok).contains("a=rtpmap:110 telephone-event/48000\r\n"), dtmf.1);
+
+        let mut successor = new_harness();
+        let dialog_state = harness.endpoint.dialog_state(leg).unwrap();
+        successor.endpoint.adopt(successor.now, leg, &dialog_state).unwrap();
+        assert_eq!(successor.endpoint.remote_media(leg), Some(&media));
+        successor.endpoint.reoffer(successor.now, leg, MEDIA).unwrap();
+        successor.drain();
+        let invite = successor.expect_sent("INVITE ");
+        assert_eq!(line(&invite, "m="), format!("m=audio 20000 RTP/AVP {reoffered}"));
+    }
+}
+
+#[test]
 fn rtcp_address_follows_remote_sdp() {
     let at = |address: &str| Some(address.parse().unwrap());
     for (lines, rtcp, mux) in [
