@@ -13,8 +13,9 @@ const VALUE_CHARS_MAX: usize = 256;
 /// Maximum size in bytes of a JSON response that is parsed on the async thread. Larger responses
 /// are parsed on a blocking thread, and only one at a time to limit memory use.
 const SMALL_BYTES_MAX: usize = 64 << 10;
-/// The magnitude from which a floating-point number no longer holds every digit (2^53).
-const EXACT_FLOAT_MAX: f64 = 9_007_199_254_740_992.0;
+/// The magnitude from which a floating-point number may lose a digit of an amount of money, which
+/// has up to three decimals.
+const EXACT_FLOAT_MAX: f64 = 1e12;
 
 static LARGE_PARSE_PERMIT: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(1));
 
@@ -34,7 +35,12 @@ pub(super) async fn extract_values(
 fn parse_values(response: &HttpResponse, keep: &[NamedPath]) -> Result<Vec<Kept>, HttpError> {
     let body = response.json()?;
     let value = |named: &NamedPath| {
-        Some(Kept { name: named.name.clone(), value: text_at(&body, &named.path)? })
+        let value = scalar_at(&body, &named.path)?;
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let is_usable = !text.is_empty()
+            && text.chars().count() <= VALUE_CHARS_MAX
+            && !may_be_rounded(value, &response.body);
+        is_usable.then(|| Kept { name: named.name.clone(), value: text })
     };
     let found: Vec<Kept> = keep.iter().filter_map(value).collect();
     if found.is_empty() {
@@ -46,31 +52,32 @@ fn parse_values(response: &HttpResponse, keep: &[NamedPath]) -> Result<Vec<Kept>
     Ok(found)
 }
 
-/// Returns the text at a dotted path such as `orders.0.agent`.
+/// Returns the string, number or boolean at a dotted path such as `orders.0.agent`.
 ///
 /// A key may itself contain dots, so every dot is tried as the end of the first key, from left to
 /// right. The search visits each JSON value at most once.
-fn text_at(value: &Value, path: &str) -> Option<String> {
+fn scalar_at<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
     let child = |key: &str| match value {
         Value::Array(items) => items.get(key.parse::<usize>().ok()?),
         other => other.get(key),
     };
     let mut dots = path.match_indices('.');
-    dots.find_map(|(dot, _)| text_at(child(&path[..dot])?, &path[dot + 1..]))
-        .or_else(|| scalar_text(child(path)?))
+    dots.find_map(|(dot, _)| scalar_at(child(&path[..dot])?, &path[dot + 1..]))
+        .or_else(|| child(path).filter(|it| it.is_string() || it.is_number() || it.is_boolean()))
 }
 
-fn scalar_text(value: &Value) -> Option<String> {
-    let text = match value {
-        Value::String(text) => text.clone(),
-        // The parser has rounded this number, so it may differ from what the server sent.
-        Value::Number(number) if number.is_f64() && number.as_f64()?.abs() >= EXACT_FLOAT_MAX => {
-            return None;
-        }
-        Value::Number(_) | Value::Bool(_) => value.to_string(),
-        Value::Null | Value::Array(_) | Value::Object(_) => return None,
+/// Returns true for a large floating-point number whose digits are not in the response, which means
+/// that the parser may have rounded it.
+fn may_be_rounded(value: &Value, body: &[u8]) -> bool {
+    if !value.is_f64() || value.as_f64().is_some_and(|number| number.abs() < EXACT_FLOAT_MAX) {
+        return false;
+    }
+    let printed = value.to_string();
+    let mut numbers = body.split(|byte| !byte.is_ascii_digit() && !b"-+.eE".contains(byte));
+    let is_same = |sent: &[u8]| {
+        sent.strip_prefix(printed.as_bytes()).is_some_and(|rest| rest.iter().all(|it| *it == b'0'))
     };
-    (!text.is_empty() && text.chars().count() <= VALUE_CHARS_MAX).then_some(text)
+    !numbers.any(is_same)
 }
 
 #[cfg(test)]
@@ -106,6 +113,9 @@ mod tests {
     fn number_is_exact_or_not_extracted() {
         let body = "[18446744073709551615, 123456789012345678901234]";
         assert_eq!(extracted(body, &["0", "1"]), Ok(vec![u64::MAX.to_string()]));
+        let body = "[99999999999999.99, 1234567890123456.78, 1700000000000.50, 999999999999.999]";
+        let exact = ["1700000000000.5", "999999999999.999"].map(str::to_owned).to_vec();
+        assert_eq!(extracted(body, &["0", "1", "2", "3"]), Ok(exact));
     }
 
     #[test]
