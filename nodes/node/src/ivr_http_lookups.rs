@@ -87,11 +87,27 @@ impl HttpLookupClient {
         let failure = found.as_ref().err().map(outcome_of);
         self.metrics.count(failure, started.elapsed());
         if let (Err(error), Some(failure)) = (&found, failure)
-            && !matches!(failure, LookupError::NotFound | LookupError::Incomplete)
+            && failure != LookupError::Incomplete
         {
             self.contexts.log_throttled(&format!("{host}: {error}"), || {
                 let (why, error) = (failure.label(), error.to_string());
-                tracing::warn!(host, why, error, "an HTTP lookup in an IVR flow failed");
+                // An unknown customer is normal, but a mistyped URL or path looks the same.
+                if failure == LookupError::NotFound {
+                    tracing::info!(
+                        tenant,
+                        host,
+                        error,
+                        "an HTTP lookup in an IVR flow found nothing"
+                    );
+                } else {
+                    tracing::warn!(
+                        tenant,
+                        host,
+                        why,
+                        error,
+                        "an HTTP lookup in an IVR flow failed"
+                    );
+                }
             });
         }
         if failure == Some(LookupError::TimedOut) {
