@@ -17,11 +17,15 @@ const CALLER_ID_READERS: AccessRoleSet = AccessRoleSet::of(&[
 ]);
 
 /// The roles for the standard gRPC services, whose `.proto` files have no `policy` option.
-const STANDARD_METHODS: [(&str, AccessRoleSet); 3] = [
+const STANDARD_METHODS: [(&str, AccessRoleSet); 4] = [
     ("/grpc.health.v1.Health/Check", AccessRoleSet::of(&AccessRole::ALL)),
     ("/grpc.health.v1.Health/Watch", AccessRoleSet::of(&AccessRole::ALL)),
     (
         "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+        AccessRoleSet::of(&AccessRole::USER_ROLES),
+    ),
+    (
+        "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
         AccessRoleSet::of(&AccessRole::USER_ROLES),
     ),
 ];

@@ -116,10 +116,11 @@ pub(super) async fn open(
     // health has been checked.
     reporter.set_service_status("", ServingStatus::NotServing).await;
     tasks.spawn(report_health(reporter, queries.clone()));
-    let reflection = tonic_reflection::server::Builder::configure()
-        .register_encoded_file_descriptor_set(proto::DESCRIPTORS)
-        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
-        .build_v1()?;
+    let reflection = || {
+        tonic_reflection::server::Builder::configure()
+            .register_encoded_file_descriptor_set(proto::DESCRIPTORS)
+            .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
+    };
     let peers = PeerService::new(config.cluster.clone(), *own_node, deliver_to(owners.clone()), {
         let members = members.clone();
         move |node| members.get(node).map(|member| member.disk_id)
@@ -182,7 +183,9 @@ pub(super) async fn open(
         )
         .layer(AuditLayer::new(shards.clone(), MESSAGE_BYTES_MAX))
         .add_service(health)
-        .add_service(reflection)
+        .add_service(reflection().build_v1()?)
+        // Python's client and older versions of grpcurl know only this version.
+        .add_service(reflection().build_v1alpha()?)
         .add_service(peers.into_server())
         .add_service(
             ShardServer::new(shard)

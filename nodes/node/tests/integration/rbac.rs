@@ -129,10 +129,14 @@ fn methods() -> Vec<String> {
         .expect("Cordboard's protobuf descriptors are valid");
     let health = FileDescriptorSet::decode(tonic_health::pb::FILE_DESCRIPTOR_SET)
         .expect("the protobuf descriptors decode");
-    let reflection = FileDescriptorSet::decode(tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET)
-        .expect("the protobuf descriptors decode");
+    let reflection = [
+        tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET,
+        tonic_reflection::pb::v1alpha::FILE_DESCRIPTOR_SET,
+    ]
+    .into_iter()
+    .flat_map(|set| FileDescriptorSet::decode(set).expect("the protobuf descriptors decode").file);
     let mut methods = Vec::new();
-    for file in ours.file.into_iter().chain(health.file).chain(reflection.file) {
+    for file in ours.file.into_iter().chain(health.file).chain(reflection) {
         for service in &file.service {
             let paths =
                 service.method.iter().map(|method| (file.package(), service.name(), method.name()));
