@@ -26,6 +26,7 @@ mod grpc_errors;
 pub mod internal_query_service;
 pub(crate) mod join_identity_guard;
 mod presence_stream;
+mod prompt_audio_ownership;
 mod prompt_audio_quota;
 mod queue_deletion;
 mod remote_record_reader;

@@ -146,7 +146,7 @@ fn methods() -> anyhow::Result<BTreeSet<String>> {
 }
 
 /// Logs in to the tenant `acme` and returns the session cookie.
-fn log_in(desk: SocketAddr, name: &str) -> anyhow::Result<String> {
+pub(crate) fn log_in(desk: SocketAddr, name: &str) -> anyhow::Result<String> {
     let request = json!({ "name": format!("{name}@acme"), "password": "a-secret" }).to_string();
     let (head, body) = http_client::post(desk, "/api/Desk/LogIn", "", &request)?;
     let cookie = head.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());

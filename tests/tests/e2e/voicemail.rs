@@ -100,9 +100,33 @@ fn windows_with_tone(audio: &[i16], hz: u32) -> usize {
         .count()
 }
 
+/// Checks that another tenant's admin, who knows the hash of the only voicemail's audio, cannot turn
+/// it into a prompt.
+fn check_other_tenant_cannot_use_the_audio(cluster: &mut DevCluster) -> anyhow::Result<()> {
+    let hash = wait_for("a node has the audio", || {
+        let folders = (1..=3).map(|node| cluster.dir().join(format!("n{node}/sounds")));
+        let files = folders.flat_map(fs::read_dir).flatten().flatten();
+        files.filter_map(|file| file.file_name().into_string().ok()).find(|name| name.len() == 64)
+    })?;
+    cluster.apply(
+        "kind: Tenant\nname: acme\n---\nkind: Agent\nname: boss\ntenant: acme\npassword: a-secret\nrole: admin\n",
+    )?;
+    let desk = cluster.desk()?;
+    let cookie =
+        wait_for("the admin can log in", || crate::tenant_isolation::log_in(desk, "boss").ok())?;
+    let text = format!("kind: Prompt\nname: copy\nsound: '{hash}'\n");
+    let request =
+        serde_json::json!({ "files": [{ "name": "copy.yaml", "text": text }] }).to_string();
+    wait_for("the prompt is refused", || {
+        let (_, body) =
+            tests::http_client::post(desk, "/api/Admin/Apply", &cookie, &request).ok()?;
+        body.contains("is not audio of this tenant").then_some(())
+    })
+}
+
 #[test]
 fn hangup_during_recording_saves_voicemail() -> anyhow::Result<()> {
-    let (cluster, caller) = start_cluster(1)?;
+    let (mut cluster, caller) = start_cluster(1)?;
     let (call, _) = record_voicemail(&caller, cluster.sip(1), FIRST_HZ)?;
     caller.phone.hang_up(&call);
     let audio = saved_audio(&cluster)?;
@@ -115,6 +139,7 @@ fn hangup_during_recording_saves_voicemail() -> anyhow::Result<()> {
         windows_with_tone(&audio, BEEP_HZ as u32) == 0,
         "the voicemail must not contain the beep"
     );
+    check_other_tenant_cannot_use_the_audio(&mut cluster)?;
     let result = cluster.cordctl(&["message", "delete", "1"])?;
     ensure!(result.status.success(), "{}", String::from_utf8_lossy(&result.stderr));
     ensure!(list_voicemails(&cluster).is_some_and(|all| all.is_empty()));

@@ -144,7 +144,8 @@ impl AdminService {
                 return Ok(ApplyReply { version, errors, ..ApplyReply::default() });
             }
         };
-        let errors = Box::pin(self.check_prompt_budgets(&mut plan)).await?;
+        let mut errors = Box::pin(self.check_prompt_budgets(&mut plan)).await?;
+        errors.extend(Box::pin(self.check_prompt_ownership(&options.editor.author, &plan)).await?);
         if !errors.is_empty() {
             return Ok(ApplyReply { version, errors, ..ApplyReply::default() });
         }

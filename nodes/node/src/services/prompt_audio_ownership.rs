@@ -1,0 +1,52 @@
+//! Stops a logged-in user from reading another tenant's voicemail by naming its audio in a prompt.
+//!
+//! Other tenants' prompts are not checked, because two tenants that upload the same file get the
+//! same hash.
+
+use std::collections::BTreeSet;
+
+use config::{ConfigChangePlan, ConfigSubmitter};
+use proto::v1::{DocumentError, document::Kind};
+use tonic::Status;
+
+use super::{
+    admin_service::AdminService, tenant_scope::TenantScope, voicemail_service::VoicemailService,
+};
+
+impl AdminService {
+    /// Returns an error for each changed prompt whose audio is a voicemail of another tenant.
+    pub(super) async fn check_prompt_ownership(
+        &self,
+        author: &ConfigSubmitter,
+        plan: &ConfigChangePlan,
+    ) -> Result<Vec<DocumentError>, Status> {
+        let ConfigSubmitter::Tenant(tenant) = author else { return Ok(Vec::new()) };
+        let mut recordings = Vec::new();
+        for document in &plan.upserts {
+            if let Some(Kind::Prompt(prompt)) = &document.kind {
+                let hashes = prompt.wordings.iter().map(|wording| &wording.sound);
+                recordings
+                    .extend(hashes.filter(|hash| !hash.is_empty()).map(|hash| (prompt, hash)));
+            }
+        }
+        if recordings.is_empty() {
+            return Ok(Vec::new());
+        }
+        let voicemails =
+            VoicemailService::new(self.audio_store.clone()).in_scope(&TenantScope::CLUSTER).await?;
+        let foreign: BTreeSet<&String> = voicemails
+            .iter()
+            .filter(|(_, voicemail)| voicemail.tenant != *tenant)
+            .flat_map(|(_, voicemail)| &voicemail.sounds)
+            .collect();
+        let refused = recordings.into_iter().filter(|(_, hash)| foreign.contains(hash));
+        let errors = refused.map(|(prompt, _)| DocumentError {
+            document: format!("Prompt {}", prompt.name),
+            field: "sound".to_owned(),
+            message: "is not audio of this tenant".to_owned(),
+            allowed: "the hash of a file that you have uploaded".to_owned(),
+            ..DocumentError::default()
+        });
+        Ok(errors.collect())
+    }
+}
