@@ -332,6 +332,27 @@ fn lookup_sends_only_its_own_tenants_secret() -> anyhow::Result<()> {
 }
 
 #[test]
+fn flow_try_simulates_only_the_tenant_of_the_flow() -> anyhow::Result<()> {
+    let centre = |tenant: &str, flow: &str| {
+        format!(
+            "---\nkind: Centre\nname: centre\ntenant: {tenant}\n---\nkind: Queue\nname: {tenant}-queue\ntenant: {tenant}\n\
+             ---\nkind: Flow\nname: {flow}\ntenant: {tenant}\nsteps: [queue: {tenant}-queue]\n"
+        )
+    };
+    let config =
+        format!("kind: Tenant\nname: acme\n{}{}", centre("main", "front"), centre("acme", "back"));
+    let cluster = DevCluster::start(DevClusterOptions {
+        nodes: 1,
+        ..DevClusterOptions::with_config(&config)
+    })?;
+    for (flow, queue) in [("front", "main-queue"), ("back", "acme-queue")] {
+        let events = cluster.query(&["flow", "try", flow])?.to_string();
+        ensure!(events.contains(queue), "{events}");
+    }
+    Ok(())
+}
+
+#[test]
 fn prompt_audio_quota_is_per_tenant() -> anyhow::Result<()> {
     let cluster = DevCluster::start(DevClusterOptions {
         nodes: 1,

@@ -133,12 +133,13 @@ pub(super) async fn run(
                     &config_files::read("flow try", &file)?,
                 )?;
             }
+            let (number, tenant) = number_to_dial(&name, &mut documents)?;
+            documents.retain(|document| document.tenant == tenant);
             let zone = zone(&documents);
             let at = at
                 .map(|at| config::parse_local_time(&at, &zone, now_ms()))
                 .transpose()
                 .map_err(CliError::Usage)?;
-            let number = number_to_dial(&name, &mut documents)?;
             let test_call = IvrTestCall {
                 number,
                 caller_normal: if caller.starts_with('+') { caller.clone() } else { String::new() },
@@ -166,28 +167,23 @@ pub(super) async fn run(
 
 fn zone(documents: &[Document]) -> String {
     let centre = |document: &Document| match &document.kind {
-        Some(document::Kind::Centre(centre)) if document.tenant.is_empty() => {
-            Some(Centre::clone(centre))
-        }
+        Some(document::Kind::Centre(centre)) => Some(Centre::clone(centre)),
         _ => None,
     };
     documents.iter().find_map(centre).map(|centre| centre.zone).unwrap_or_default()
 }
 
-/// Returns the phone number to dial in a simulated call. `name` is either a phone number or an IVR
-/// flow. For a flow, a placeholder number that routes to the flow is added to `documents` and
-/// returned.
-fn number_to_dial(name: &str, documents: &mut Vec<Document>) -> Result<String, CliError> {
-    let is = |kind: &document::Kind| match kind {
-        document::Kind::Number(number) => number.name == name,
-        _ => false,
-    };
-    if documents.iter().filter_map(|document| document.kind.as_ref()).any(is) {
-        return Ok(name.to_owned());
+/// Returns the phone number to dial in a simulated call, and its tenant. `name` is either a phone
+/// number or an IVR flow. For a flow, a placeholder number that routes to the flow is added to
+/// `documents` and returned. If several tenants have the flow, the default tenant's is used.
+fn number_to_dial(name: &str, documents: &mut Vec<Document>) -> Result<(String, String), CliError> {
+    let is_number = |document: &&Document| matches!(&document.kind, Some(document::Kind::Number(number)) if number.name == name);
+    if let Some(document) = documents.iter().find(is_number) {
+        return Ok((name.to_owned(), document.tenant.clone()));
     }
-    let is = |document: &Document| matches!(&document.kind, Some(document::Kind::Flow(flow)) if flow.name == name);
+    let is_flow = |document: &&Document| matches!(&document.kind, Some(document::Kind::Flow(flow)) if flow.name == name);
     let Some(tenant) =
-        documents.iter().find(|document| is(document)).map(|document| document.tenant.clone())
+        documents.iter().filter(is_flow).map(|document| document.tenant.clone()).min()
     else {
         let what = format!("flow try {name}");
         return Err(CliError::NotFound {
@@ -200,10 +196,10 @@ fn number_to_dial(name: &str, documents: &mut Vec<Document>) -> Result<String, C
         Number { name: PLACEHOLDER_NUMBER.to_owned(), flow: name.to_owned(), ..Number::default() };
     documents.push(Document {
         kind: Some(document::Kind::Number(number)),
-        tenant,
+        tenant: tenant.clone(),
         ..Document::default()
     });
-    Ok(PLACEHOLDER_NUMBER.to_owned())
+    Ok((PLACEHOLDER_NUMBER.to_owned(), tenant))
 }
 
 impl FlowEventView {

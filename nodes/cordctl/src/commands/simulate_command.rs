@@ -171,6 +171,16 @@ pub(super) async fn run(
             &config_files::read("simulate", &args.base)?,
         )?
     };
+    if base
+        .iter()
+        .filter(|it| matches!(it.kind, Some(proto::v1::document::Kind::Centre(_))))
+        .count()
+        > 1
+    {
+        return Err(CliError::Usage(
+            "simulate: the configuration has several tenants; choose one with --tenant".to_owned(),
+        ));
+    }
     let changes = config_files::read("simulate", &args.policy)?;
     let staff = config_files::read("simulate", &args.agents_from)?;
     let policies = simulation_config::baseline_and_proposed(&base, &changes, &staff)?;
