@@ -132,7 +132,7 @@ const AGENT: &str = "agent, agent name, preferred agent, berater, betreuer, cons
 const PRIORITY: &str = "priority, prio, priorität, priorité, приоритет, prioridad";
 
 const MOBILE: &str = "mobile, mobile phone, cell, cell phone, handy, mobil, mobiltelefon, mobilnummer, portable, мобильный, \
-    мобильный телефон, móvil";
+    мобильный телефон, телефон переносной, móvil";
 
 const FULL_NAME: &str = "full name, display name, vollständiger name, voller name, anzeigename, nom complet, nom et prénom, \
     фио, полное имя, nombre completo, nombre y apellidos";
@@ -227,7 +227,8 @@ static CALLERS: &[ImportColumnDefinition] = &[
         Numbers,
         "numbers",
         "business phone, work phone, office phone, home phone, other phone, primary phone, telefon geschäftlich, \
-         telefon privat, weiteres telefon, haupttelefon",
+         telefon privat, weiteres telefon, haupttelefon, рабочий телефон, домашний телефон, другой телефон, \
+         основной телефон",
     ),
     ambiguous(Numbers, "numbers", NUMBER),
     define(MobileNumbers, "numbers", MOBILE),

@@ -23,8 +23,10 @@ pub(super) struct KnownExport {
     pub(super) translate: fn(&mut RowTexts<'_>) -> Result<(), &'static str>,
 }
 
-const OUTLOOK_SIGNATURE: &[&[&str]] =
-    &[&["business phone", "telefon geschäftlich"], &["business fax", "fax geschäftlich"]];
+const OUTLOOK_SIGNATURE: &[&[&str]] = &[
+    &["business phone", "telefon geschäftlich", "рабочий телефон"],
+    &["business fax", "fax geschäftlich", "рабочий факс"],
+];
 
 static EXPORTS: [KnownExport; 6] = [
     KnownExport {
@@ -92,9 +94,10 @@ static EXPORTS: [KnownExport; 6] = [
             define(
                 Numbers,
                 "numbers",
-                "company main phone, car phone, callback, radio phone, isdn, telefon firma, autotelefon, rückmeldung",
+                "company main phone, car phone, callback, radio phone, isdn, telefon firma, autotelefon, rückmeldung, \
+                 основной телефон организации, телефон в машине, обратный вызов, радиотелефон",
             ),
-            define(Ignored, "", "priority, priorität"),
+            define(Ignored, "", "priority, priorität, важность"),
         ],
         is_address_book: true,
         translate: |_| Ok(()),
@@ -104,10 +107,10 @@ static EXPORTS: [KnownExport; 6] = [
         import_kind: ImportKind::Agents,
         signature: OUTLOOK_SIGNATURE,
         columns: &[
-            define(Number, "number", "business phone, telefon geschäftlich"),
-            define(OptionalTeam, "team", "department, abteilung"),
+            define(Number, "number", "business phone, telefon geschäftlich, рабочий телефон"),
+            define(OptionalTeam, "team", "department, abteilung, отдел"),
             // "User 1" is a custom field, and "Telefon (privat)" must not become the caller ID.
-            define(Ignored, "", "title, user, benutzer, telefon"),
+            define(Ignored, "", "title, user, benutzer, пользователь, telefon"),
         ],
         is_address_book: false,
         translate: |_| Ok(()),

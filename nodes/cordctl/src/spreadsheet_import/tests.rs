@@ -465,13 +465,17 @@ fn address_books_are_recognised() {
         "Anrede,Vorname,Weitere Vornamen,Nachname,Firma,Fax geschäftlich,Telefon geschäftlich,\
          Telefon geschäftlich 2,Telefon Firma,Mobiltelefon,Priorität\n{outlook_rows}"
     );
+    let russian_outlook = format!(
+        "Обращение,Имя,Отчество,Фамилия,Организация,Рабочий факс,Рабочий телефон,Домашний телефон,\
+         Основной телефон организации,Телефон переносной,Важность\n{outlook_rows}"
+    );
     let expected = [
         json!({"kind": "Caller", "name": "anna-meyer", "title": "Anna Meyer",
             "numbers": ["030555001", "030555002", "0171555003"]}),
         json!({"kind": "Caller", "name": "Acme", "numbers": ["030555000"]}),
         json!({"kind": "Caller", "name": "030555009", "numbers": ["030555009"]}),
     ];
-    for text in [google, old_google, &outlook, &german_outlook] {
+    for text in [google, old_google, &outlook, &german_outlook, &russian_outlook] {
         let imported = import_into(ImportKind::Callers, text, "");
         assert_eq!(imported.documents, expected, "{text}");
         assert_mentions(&imported.warnings, "skipped rows 4: the contact has no phone number");
