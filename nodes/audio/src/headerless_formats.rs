@@ -11,7 +11,7 @@ const G722: u32 = 0x28F;
 /// header despite its name is not changed.
 pub fn add_missing_header(file: &mut Vec<u8>, extension: &str) {
     let (format_tag, rate, bits) = match extension.to_ascii_lowercase().as_str() {
-        _ if has_file_signature(file) => return,
+        _ if crate::file_signatures::has_known_format(file) => return,
         "ulaw" | "ul" | "ulw" | "mu" => (MU_LAW, 8_000, 8),
         "alaw" | "al" | "alw" => (A_LAW, 8_000, 8),
         "g722" => (G722, 16_000, 4),
@@ -28,12 +28,4 @@ pub fn add_missing_header(file: &mut Vec<u8>, extension: &str) {
     };
     let header = mono_header(format_tag, rate, bits, file.len().try_into().unwrap_or(u32::MAX));
     file.splice(..0, header);
-}
-
-/// Returns true if the bytes start like a WAV, Ogg, FLAC, AU, WebM, MP4 or tagged MP3 file.
-pub fn has_file_signature(bytes: &[u8]) -> bool {
-    const SIGNATURES: [&[u8]; 7] =
-        [b"RIFF", b"OggS", b"fLaC", b".snd", b"\x1A\x45\xDF\xA3", b"ID3\x03\0", b"ID3\x04\0"];
-    SIGNATURES.iter().any(|signature| bytes.starts_with(signature))
-        || bytes.get(4..8) == Some(b"ftyp")
 }

@@ -2,12 +2,14 @@
 //! of files that are named by their SHA-256 hash. This crate contains no codecs.
 
 mod audio_clip;
+mod file_signatures;
 mod headerless_formats;
 mod local_audio_files;
 mod wav;
 
 pub use audio_clip::{AudioClip, SAMPLE_RATE_HZ};
-pub use headerless_formats::{add_missing_header, has_file_signature};
+pub use file_signatures::{NON_AUDIO_SIGNATURES, UNSUPPORTED_SIGNATURES, has_file_signature};
+pub use headerless_formats::add_missing_header;
 pub use local_audio_files::{
     LocalAudioFiles, UNREFERENCED_GRACE_PERIOD, audio_hash, is_audio_hash,
 };

@@ -1,5 +1,6 @@
 //! Detects a file's type from its first bytes.
 
+use audio::{NON_AUDIO_SIGNATURES, UNSUPPORTED_SIGNATURES};
 use oxideav_gsm::{GSM_BYTE_FRAME_LEN, GSM_BYTE_FRAME_MAGIC};
 
 use super::{AudioFileError, mp3_frames, wav};
@@ -67,39 +68,6 @@ fn is_gsm(bytes: &[u8]) -> bool {
             && start.iter().filter(|octet| has_signature(octet)).count() < start.len() / 3
     })
 }
-
-/// Signatures of common files that are not audio, with their descriptions.
-const NON_AUDIO_SIGNATURES: [(&[u8], &str); 14] = [
-    (b"%PDF", "a PDF"),
-    (b"PK\x03\x04", "a ZIP archive or an Office document"),
-    (b"\xD0\xCF\x11\xE0", "an old Office document"),
-    (b"\x89PNG", "an image"),
-    (b"\xFF\xD8\xFF", "an image"),
-    (b"GIF8", "an image"),
-    (b"<!DOCTYPE", "a web page"),
-    (b"<!doctype", "a web page"),
-    (b"<html", "a web page"),
-    (b"\x1F\x8B", "a compressed archive"),
-    (b"Rar!", "a compressed archive"),
-    (b"7z\xBC\xAF", "a compressed archive"),
-    (b"\x7FELF", "a program"),
-    (b"MThd", "a MIDI file"),
-];
-
-/// Signatures of unsupported audio formats, with their descriptions.
-const UNSUPPORTED_SIGNATURES: [(&[u8], &str); 11] = [
-    (b"#!AMR", "an AMR"),
-    (b"\x30\x26\xB2\x75", "a WMA"),
-    (b"\xFF\xF1", "a raw AAC"),
-    (b"\xFF\xF9", "a raw AAC"),
-    (b"caff", "a CAF"),
-    (b".snd", "a Sun AU"),
-    (b"RF64", "an RF64"),
-    (b"RIFX", "a big-endian WAV"),
-    (b"riff", "a Wave64"),
-    (b"FORM", "an AIFF"),
-    (b"RIFF", "a RIFF"),
-];
 
 fn match_signature(table: &[(&[u8], &'static str)], bytes: &[u8]) -> Option<&'static str> {
     table.iter().find(|(start, _)| bytes.starts_with(start)).map(|(_, name)| *name)

@@ -296,6 +296,21 @@ fn a_law_and_mu_law_are_decoded() {
 }
 
 #[test]
+fn other_file_with_the_name_of_a_headerless_format_is_refused() {
+    for (start, error) in [
+        (&b"<!DOCTYPE html>"[..], AudioFileError::NotAudio("a web page")),
+        (b"%PDF-1.7", AudioFileError::NotAudio("a PDF")),
+        (b"\x30\x26\xB2\x75", AudioFileError::UnsupportedFormat("a WMA")),
+    ] {
+        for extension in ["ulaw", "alaw", "sln", "g722"] {
+            let mut file = start.repeat(2_000);
+            audio::add_missing_header(&mut file, extension);
+            assert_eq!(audio_file::decode(&file).as_ref().err(), Some(&error), "{extension}");
+        }
+    }
+}
+
+#[test]
 fn encoded_wav_round_trips() {
     let clip = audio_file::decode(TONES[1].1).expect("the FLAC file should decode");
     let again = audio_file::decode(&audio_file::encode_wav(&clip))
