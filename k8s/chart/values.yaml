@@ -18,6 +18,7 @@ image:
   # Pins the image, such as sha256:9f86d0... The tag is then only a label, so an upgrade must change the digest.
   digest: ""
   pullPolicy: IfNotPresent
+  # For example: [{ name: registry-login }]
   pullSecrets: []
 
 # Cordboard nodes store queues, agents and calls. They run in the release's namespace, each with a persistent volume.
@@ -55,7 +56,8 @@ nodes:
   # Extra command-line flags, each written as --name=value; see docs/processes.md.
   flags: []
   env: []
-  # Extra volumes, and their mounts in the container. For example, to provide the API keys of HTTP lookups:
+  # Extra volumes, and their mounts in the container. The names data and certificates are taken.
+  # For example, to provide the API keys of HTTP lookups:
   #   volumes: [{ name: lookups, secret: { secretName: lookups } }]
   #   volumeMounts: [{ name: lookups, mountPath: /lookups, readOnly: true }]
   #   flags: [--secrets=/lookups]

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from fnmatch import fnmatch
 from pathlib import Path
 
+import helm_python as helm
 import yaml
 
 from .rendering import CHART, Object, Values, arguments, of_kind, pods, render, render_chart
@@ -216,6 +217,20 @@ def subchart_problems() -> Iterator[str]:
         yield "as a subchart with fullnameOverride, the chart must render the same objects as a release of that name"
 
 
+def name_problems() -> Iterator[str]:
+    """Check that a name is either refused or short enough for every Job and CronJob."""
+    for length in (33, 39, 40, 53):
+        try:
+            objects = render(EVERYTHING | {"fullnameOverride": "a" * length})
+        except helm.HelmError as error:
+            if length == 33 or "fullnameOverride" not in str(error):
+                yield f"a name of {length} characters is refused for the wrong reason: {error}"
+            continue
+        for kind, limit in (("CronJob", 52), ("Job", 63)):
+            if any(len(name) > limit for name in of_kind(objects, kind)):
+                yield f"a name of {length} characters gives a {kind} name that Kubernetes rejects"
+
+
 def problems() -> Iterator[str]:
     """Describe each value that does not have its effect."""
     objects = render(EVERYTHING)
@@ -225,3 +240,4 @@ def problems() -> Iterator[str]:
     yield from oauth_problems()
     yield from certificate_problems(objects)
     yield from subchart_problems()
+    yield from name_problems()

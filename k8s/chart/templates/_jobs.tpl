@@ -10,6 +10,9 @@ A Job that runs now, and a CronJob that repeats it. Takes a dict with "root", "n
 pod template).
 */}}
 {{- define "cordboard.repeatedJob" -}}
+{{- if gt (len .name) 52 }}
+{{- fail (printf "the CronJob name %s is longer than the 52 characters that Kubernetes allows. Set a shorter fullnameOverride." .name) }}
+{{- end }}
 {{- $deleted := .root.Values.certificates.deleteFinishedJob | default false -}}
 apiVersion: batch/v1
 kind: Job
