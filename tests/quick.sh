@@ -37,7 +37,7 @@ for file in "${changed[@]}"; do
         k8s/image/*) select_package_of "$file" ;;
         k8s/*.md | tests/README.md | tests/*.sh | tests/sipp/* | tests/load/* | tests/fixtures/*) unchecked+=("$file") ;;
         k8s/*) checks[python]=1 checks[chart]=1 ;;
-        tests/robot/* | tests/servers/*) checks[python]=1 ;;
+        tests/openapi/* | tests/robot/* | tests/servers/*) checks[python]=1 ;;
         tests/browser/*) checks[javascript]=1 ;;
         nodes/desk/pages/* | nodes/desk/bundle/* | nodes/desk/types.d.ts) checks[javascript]=1 packages[desk]=1 ;;
         proto/*.proto) packages[proto]=1 packages[api-types]=1 ;;
@@ -49,7 +49,7 @@ for file in "${changed[@]}"; do
     esac
 done
 
-[ ${#unchecked[@]} = 0 ] || printf 'Not checked by make quick: %s\n' "${unchecked[@]}"
+[ ${#unchecked[@]} = 0 ] || printf 'Only make test checks %s\n' "${unchecked[@]}"
 [ $((${#packages[@]} + ${#checks[@]})) -gt 0 ] || exit 0
 
 source tests/steps.sh

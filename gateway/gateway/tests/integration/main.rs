@@ -62,7 +62,13 @@ fn config(cluster: &MockCluster) -> GatewayConfig {
 /// Starts a gateway and waits until it is ready.
 async fn ready_gateway(config: GatewayConfig) -> Gateway {
     let gateway = Gateway::start(config).await.unwrap();
-    wait_until("readiness", || gateway.is_ready().then_some(())).await;
+    let ready = async {
+        while !gateway.is_ready() {
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+    };
+    // Loading the largest configuration takes seconds of CPU time.
+    tokio::time::timeout(TIMEOUT * 6, ready).await.expect("the gateway becomes ready");
     gateway
 }
 
