@@ -11,7 +11,7 @@ use std::{collections::VecDeque, f32::consts::TAU, ops::Range};
 const FRAME_SAMPLES: usize = 160;
 /// The mean amplitude that a frame must exceed to be loud. Within this range, the threshold is
 /// twice the noise floor.
-const THRESHOLD_MIN: u32 = 150;
+const THRESHOLD_MIN: u32 = 50;
 const THRESHOLD_MAX: u32 = 600;
 /// The noise floor is the quietest of this many recent frames (1.5 s).
 const NOISE_FLOOR_FRAMES: usize = 75;
@@ -203,7 +203,7 @@ mod tests {
         let (silence, busy) = (vec![0; 16_000], tone(&[425.0], &[480, 480], 5_000.0));
         for language in Language::ALL {
             let phrase = builtin_voice::find(language, "goodbye").expect("the phrase is built in");
-            for (attenuation, noise) in [(1, 400), (6, 8)] {
+            for (attenuation, noise) in [(1, 400), (6, 8), (20, 8)] {
                 let voice: Vec<i16> = phrase.samples().iter().map(|s| s / attenuation).collect();
                 let found = detect(&[&silence, &voice, &busy], noise).expect("speech is found");
                 // The phrase ends with a pause of 200 ms.
