@@ -7,7 +7,7 @@ CARGO ?= cargo
 TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
 IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
-.PHONY: help build dev test quick check fix sim sim-long faults former nightly load load-dtmf load-acd load-cluster advisories k8s manifests bundle image package release packages
+.PHONY: help build dev test quick check fix sim sim-long faults former nightly load load-dtmf load-acd load-history load-cluster advisories k8s manifests bundle image package release packages
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -17,7 +17,7 @@ build: ## Build target/release/cordboard and target/release/cordctl
 
 dev: ## Run a local cluster with simulated callers and agents: make dev [DIR=dev]
 	tests/cargo.sh build --locked -p dev-features -p cordboard -p cordctl
-	tests/robot/robot.sh & trap "kill $$! 2> /dev/null" EXIT INT TERM; target/debug/cordboard dev --dir $(DIR) --demo
+	tests/robot/robot.sh > >(sed -u 's/^listens /The demo voice bot listens on /') & trap "kill $$! 2> /dev/null" EXIT INT TERM; target/debug/cordboard dev --dir $(DIR) --demo
 
 test: ## Run all lints and tests, including the end-to-end tests, and print the time of each step
 	tests/run.sh
@@ -78,6 +78,11 @@ load-dtmf: ## Benchmark the CPU that in-band DTMF detection adds to a relayed ca
 
 load-acd: ## Benchmark the ACD routing core: throughput, scaling, memory and snapshot cost; the last line is JSON
 	$(CARGO) run -q --release --locked -p acd --example load
+
+LOAD_HISTORY := $(CARGO) run -q --release --locked -p history-db --example load_history --
+load-history: packages ## Benchmark searches, reports and ingest in the history database: make load-history [LOAD="postgres 1000000"]
+	$(LOAD_HISTORY) $(or $(LOAD),sqlite 1000000)
+	$(if $(LOAD),,$(LOAD_HISTORY) postgres 10000000)
 
 advisories: packages ## Check the dependencies for security advisories (downloads the advisory database)
 	cargo deny --config .config/deny.toml check advisories

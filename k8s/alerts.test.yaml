@@ -19,6 +19,7 @@ tests:
       - { series: 'cordboard_node_record_gaps{instance="a"}', values: '0+0x10 1+0x20 0+0x30' }
       - { series: 'cordboard_node_sounds_missing{instance="a"}', values: '0+0x40 9+0x5 0+0x15' }
       - { series: 'cordboard_node_reports_unsent{instance="a"}', values: '0+0x10 2+0x20 0+0x30' }
+      - { series: 'cordboard_node_webhook_delay_seconds{instance="a",tenant_name="main",webhook="crm"}', values: '0+0x33 0+60x12 0+0x15' }
       - { series: 'cordboard_node_directory_version{instance="a"}', values: '7+0x60' }
       - { series: 'cordboard_gateway_directory_version{instance="g"}', values: '7+0x60' }
       - { series: 'cordboard_gateway_calls_refused_total{instance="g"}', values: '4+0x60' }
@@ -52,6 +53,7 @@ tests:
       - { alertname: CordboardRecordsMissing, eval_time: 45m }
       - { alertname: CordboardAudioMissing, eval_time: 45m }
       - { alertname: CordboardReportsUnsent, eval_time: 45m }
+      - { alertname: CordboardWebhookDelayed, eval_time: 45m }
       - { alertname: CordboardGatewayBehind, eval_time: 45m }
       - { alertname: CordboardCallsRefused, eval_time: 45m }
       - { alertname: CordboardPagesOld, eval_time: 45m }
@@ -79,6 +81,7 @@ tests:
       - { series: 'cordboard_node_record_gaps{instance="a"}', values: '1+0x240' }
       - { series: 'cordboard_node_sounds_missing{instance="a"}', values: '3+0x60' }
       - { series: 'cordboard_node_reports_unsent{instance="a"}', values: '2+0x120' }
+      - { series: 'cordboard_node_webhook_delay_seconds{instance="a",tenant_name="main",webhook="crm"}', values: '0+60x60' }
       - { series: 'cordboard_node_directory_version{instance="a"}', values: '7+0x60' }
       - { series: 'cordboard_gateway_directory_version{instance="g"}', values: '6+0x60' }
       - { series: 'cordboard_gateway_calls_refused_total{instance="g"}', values: '0+60x120' }
@@ -139,6 +142,10 @@ tests:
         eval_time: 90m
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "Scheduled reports could not be e-mailed to 2 recipients: run cordctl report list for the reason", runbook_url: "docs/alerts.md#cordboardreportsunsent" } }
+      - alertname: CordboardWebhookDelayed
+        eval_time: 20m
+        exp_alerts:
+          - { exp_labels: { tenant_name: main, webhook: crm, severity: warning }, exp_annotations: { summary: "Webhook crm of tenant main is not receiving its events: run cordctl webhook list for the reason", runbook_url: "docs/alerts.md#cordboardwebhookdelayed" } }
       - alertname: CordboardGatewayBehind
         eval_time: 55m
         exp_alerts:
@@ -323,3 +330,59 @@ tests:
         eval_time: 46m
         exp_alerts:
           - { exp_labels: { severity: warning, tenant: "65536", tenant_name: acme, queue: support }, exp_annotations: { summary: "The service level of queue support of tenant acme is 50%", runbook_url: "docs/alerts.md#cordboardservicelevellow" } }
+  # The history database of the cluster "down" fails after 10 minutes, and the buffer then fills by 2% a minute. The cluster
+  # "slow" falls behind and has other problems, and the cluster "none" has no database.
+  - interval: 1m
+    input_series:
+      - { series: 'cordboard_node_history_database_configured{cordboard_cluster="down",instance="a"}', values: '1+0x70' }
+      - { series: 'cordboard_node_history_database_up{cordboard_cluster="down",instance="a"}', values: '1+0x9 0+0x60' }
+      - { series: 'cordboard_node_history_lag_seconds{cordboard_cluster="down",instance="a"}', values: '0+0x9 0+60x60' }
+      - { series: 'cordboard_node_history_buffer_ratio{cordboard_cluster="down",instance="a"}', values: '0+0x9 0+0.02x49 1+0x10' }
+      - { series: 'cordboard_node_history_database_configured{cordboard_cluster="slow",instance="b"}', values: '1+0x70' }
+      - { series: 'cordboard_node_history_database_up{cordboard_cluster="slow",instance="b"}', values: '1+0x70' }
+      - { series: 'cordboard_node_history_lag_seconds{cordboard_cluster="slow",instance="b"}', values: '0+0x9 120+0x60' }
+      - { series: 'cordboard_node_history_gaps_total{cordboard_cluster="slow",instance="b"}', values: '0+0x2 1+0x67' }
+      - { series: 'cordboard_node_history_refused_workers{cordboard_cluster="slow",instance="b"}', values: '0+0x9 1+0x60' }
+      - { series: 'cordboard_node_history_retention_failures_total{cordboard_cluster="slow",instance="b"}', values: '0+1x70' }
+      - { series: 'cordboard_node_history_database_configured{cordboard_cluster="none",instance="c"}', values: '0+0x70' }
+      - { series: 'cordboard_node_history_database_up{cordboard_cluster="none",instance="c"}', values: '0+0x70' }
+    alert_rule_test:
+      - { alertname: CordboardHistoryDatabaseDown, eval_time: 9m }
+      - alertname: CordboardHistoryDatabaseDown
+        eval_time: 12m
+        exp_alerts:
+          - { exp_labels: { severity: warning, cordboard_cluster: down }, exp_annotations: { summary: "Records cannot be written to the history database: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardhistorydatabasedown" } }
+      - { alertname: CordboardHistoryLag, eval_time: 14m }
+      - alertname: CordboardHistoryLag
+        eval_time: 20m
+        exp_alerts:
+          - { exp_labels: { severity: warning, cordboard_cluster: slow }, exp_annotations: { summary: "The history database is 2m 0s behind", runbook_url: "docs/alerts.md#cordboardhistorylag" } }
+      - { alertname: CordboardHistoryBufferFilling, eval_time: 22m }
+      - alertname: CordboardHistoryBufferFilling
+        eval_time: 25m
+        exp_alerts:
+          - { exp_labels: { severity: warning, cordboard_cluster: down }, exp_annotations: { summary: "The records that wait for the history database fill 30% of the nodes' buffer", runbook_url: "docs/alerts.md#cordboardhistorybufferfilling" } }
+      - alertname: CordboardHistoryBufferFilling
+        eval_time: 40m
+        exp_alerts:
+          - { exp_labels: { severity: warning, cordboard_cluster: down }, exp_annotations: { summary: "The records that wait for the history database fill 60% of the nodes' buffer", runbook_url: "docs/alerts.md#cordboardhistorybufferfilling" } }
+          - { exp_labels: { severity: critical, cordboard_cluster: down }, exp_annotations: { summary: "The records that wait for the history database fill 60% of the nodes' buffer", runbook_url: "docs/alerts.md#cordboardhistorybufferfilling" } }
+      - { alertname: CordboardHistoryRecordsDropped, eval_time: 2m }
+      - alertname: CordboardHistoryRecordsDropped
+        eval_time: 5m
+        exp_alerts:
+          - { exp_labels: { severity: critical, cordboard_cluster: slow }, exp_annotations: { summary: "Records were lost before they reached the history database", runbook_url: "docs/alerts.md#cordboardhistoryrecordsdropped" } }
+      - alertname: CordboardHistoryRecordsDropped
+        eval_time: 68m
+        exp_alerts:
+          - { exp_labels: { severity: critical, cordboard_cluster: down }, exp_annotations: { summary: "Records were lost before they reached the history database", runbook_url: "docs/alerts.md#cordboardhistoryrecordsdropped" } }
+      - { alertname: CordboardHistoryWorkerRefused, eval_time: 14m }
+      - alertname: CordboardHistoryWorkerRefused
+        eval_time: 16m
+        exp_alerts:
+          - { exp_labels: { severity: warning, cordboard_cluster: slow }, exp_annotations: { summary: "A worker has another --database than the cluster, so it is not used for history", runbook_url: "docs/alerts.md#cordboardhistoryworkerrefused" } }
+      - { alertname: CordboardHistoryRetentionFailing, eval_time: 50m }
+      - alertname: CordboardHistoryRetentionFailing
+        eval_time: 65m
+        exp_alerts:
+          - { exp_labels: { severity: warning, cordboard_cluster: slow }, exp_annotations: { summary: "Expired rows cannot be deleted from the history database", runbook_url: "docs/alerts.md#cordboardhistoryretentionfailing" } }

@@ -324,6 +324,18 @@ CLUSTER = [
         "short",
         {"{{id}}": f"process_open_fds{JOIN_PROCESS_ID}"},
     ),
+    Panel(
+        "History lag",
+        "Age of the oldest record that is not in the history database yet.",
+        "s",
+        {"lag": "max(cordboard_node_history_lag_seconds)"},
+    ),
+    Panel(
+        "History buffer",
+        "Share of the nodes' record buffer that waits for the history database. At 100%, records are dropped.",
+        "percentunit",
+        {"waiting": "max(cordboard_node_history_buffer_ratio)"},
+    ),
 ]
 
 

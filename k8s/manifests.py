@@ -13,7 +13,7 @@ import dashboards
 import helm_python as helm
 import kubernetes_validate as schemas  # type: ignore[import-untyped]
 import yaml
-from chart_tests import platform_values, upgrades
+from chart_tests import history_database, platform_values, upgrades
 
 HERE = Path(__file__).parent
 CHART = HERE / "chart"
@@ -72,6 +72,8 @@ EXTRA_VALUES: list[dict[str, Any]] = [
     {"desk": {"replicas": 0, "host": "desk.example.com"}},
     {"desk": {"host": "desk.example.com", "ingress": {"enabled": False}}},
     WITH_WORKERS,
+    history_database.SQLITE,
+    history_database.POSTGRES,
     platform_values.EVERYTHING,
 ]
 # API groups of operators, which the Kubernetes schemas do not cover.
@@ -112,6 +114,9 @@ INVALID_VALUES: list[tuple[dict[str, Any], str]] = [
     ({"mail": {"server": "smtp:587", "from": "a@example.com", "user": "a"}}, "mail.passwordSecret.name"),
     ({"mail": {"server": "smtp:587", "from": "a@example.com", "oauth": {"clientId": "a"}}}, "mail.oauth.tokenUrl"),
     ({"tts": {"model": "tts-1"}}, "tts.url"),
+    (history_database.SQLITE | {"workers": {"replicas": 2}}, "SQLite allows only one worker"),
+    ({"database": history_database.SQLITE["database"] | history_database.POSTGRES["database"]}, "one history database"),
+    ({"database": {"postgres": {"caSecret": {"name": "ca"}}}}, "database.postgres.urlSecret.name"),
 ]
 
 
@@ -239,6 +244,7 @@ def check(chart: helm.Chart, write: bool) -> Iterator[str]:
     yield from worker_problems(chart)
     yield from upgrades.problems()
     yield from platform_values.problems()
+    yield from history_database.problems()
     expected_files = dashboards.files()
     for folder in FOLDERS:
         values = yaml.safe_load((folder / "values.yaml").read_text())

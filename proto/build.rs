@@ -4,7 +4,10 @@ use std::error::Error;
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-changed=cordboard");
-    let files = ["shard", "peer", "admin", "cluster", "sounds", "messages", "desk", "worker"];
+    let files = [
+        "shard", "peer", "admin", "cluster", "sounds", "messages", "desk", "worker", "erasure",
+        "webhooks", "history", "tokens",
+    ];
     let files = files.map(|name| format!("cordboard/v1/{name}.proto"));
     tonic_prost_build::configure()
         .extern_path(".cordboard.v1", "::api_types::v1")

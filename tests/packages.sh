@@ -4,7 +4,7 @@ set -euo pipefail
 missing=()
 # In addition to SIP peers, the tests need a TTS engine and tools that inject network, disk and clock faults.
 wanted=(sipp:sip-tester baresip:baresip-core promtool:prometheus gcc:gcc ip:iproute2 nft:nftables fiu-run:fiu-utils
-    faketime:faketime espeak-ng:espeak-ng chromium:chromium node:nodejs npm:npm turnserver:coturn)
+    faketime:faketime espeak-ng:espeak-ng chromium:chromium node:nodejs npm:npm turnserver:coturn curl:curl jq:jq sqlite3:sqlite3)
 # The replication benchmark compares Cordboard with etcd.
 [ "${1:-}" = etcd ] && wanted+=(etcd:etcd-server etcdctl:etcd-client)
 # Linphone is a second softphone. It is optional because it has many desktop dependencies.
@@ -19,11 +19,20 @@ for pair in "${wanted[@]}"; do
 done
 # k8s/python.sh needs venv to create its virtual environment.
 python3 -c "import ensurepip, venv" 2>/dev/null || missing+=(python3-venv)
+# The history tests start private PostgreSQL servers. Debian keeps the server's programs outside PATH.
+if [ "${1:-}" != release ] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; then
+    missing+=(postgresql)
+fi
 command -v cargo-nextest >/dev/null || need_nextest=1
 if [ ${#missing[@]} -gt 0 ]; then
     sudo=""
     [ "$(id -u)" = 0 ] || sudo=sudo
     export DEBIAN_FRONTEND=noninteractive
+    if [[ " ${missing[*]} " = *" postgresql "* ]]; then
+        # Without this setting, the package would create a system-wide server and start it.
+        $sudo mkdir -p /etc/postgresql-common/createcluster.d
+        echo 'create_main_cluster = false' | $sudo tee /etc/postgresql-common/createcluster.d/cordboard-tests.conf >/dev/null
+    fi
     $sudo apt-get update -qq
     $sudo apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 fi

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # python.sh FOLDER [SCRIPT ARGS...]: runs tests/FOLDER/SCRIPT in a virtual environment with that folder's requirements.txt.
+# SCRIPT may also be an absolute path.
 # The environment is rebuilt when the requirements change. Without a script, this only prepares the environment.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -17,4 +18,5 @@ if ! cmp -s "$folder/requirements.txt" "$home/requirements.txt"; then
 fi
 exec 9>&-
 [ $# -gt 1 ] || exit 0
-exec "$home/bin/python" "$folder/$2" "${@:3}"
+[[ $2 = /* ]] && script=$2 || script=$folder/$2
+exec "$home/bin/python" "$script" "${@:3}"

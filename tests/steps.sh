@@ -35,8 +35,8 @@ print_timings() {
 trap print_timings EXIT
 
 check_python() {
-    k8s/python.sh -m ruff check --config k8s/ruff.toml k8s tests/robot tests/servers
-    k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s tests/robot tests/servers
+    k8s/python.sh -m ruff check --config k8s/ruff.toml k8s tests/openapi tests/robot tests/servers
+    k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s tests/openapi tests/robot tests/servers
     k8s/python.sh -m mypy --strict --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" k8s
 }
 

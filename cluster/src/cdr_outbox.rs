@@ -14,6 +14,10 @@ use crate::raft_store::RaftStoreError;
 /// Old records are deleted only when a shard exceeds its record limit by `limit /
 /// PRUNE_SLACK_DIVISOR`. The margin lets deletions run in batches instead of after every insert.
 const PRUNE_SLACK_DIVISOR: u64 = 16;
+/// Maximum of that margin. A deletion holds its rows in memory and delays the next insert.
+const PRUNE_SLACK_MAX: u64 = 62_500;
+/// Number of records that each insert deletes from a shard whose limit has been lowered by much.
+const SHRINK_STEP: u64 = 100;
 /// Minimum number of records pruned at once when disk space is low, to avoid frequent scans.
 const PRUNE_BATCH_MIN: u64 = 1_000;
 /// When disk space becomes low, the number of stored records is divided by this value to decide how
@@ -55,6 +59,21 @@ impl Default for CdrOutboxLimits {
             records_per_shard_max: 1_000_000,
             compaction_interval_ms: 500,
             disk_space: DiskSpace::of,
+        }
+    }
+}
+
+impl CdrOutboxLimits {
+    fn slack(&self) -> u64 {
+        (self.records_per_shard_max / PRUNE_SLACK_DIVISOR).min(PRUNE_SLACK_MAX)
+    }
+
+    /// Returns how many old records to delete from a shard that has `count` after `added` new ones.
+    fn records_to_delete(&self, count: u64, added: u64) -> u64 {
+        match count.saturating_sub(self.records_per_shard_max) {
+            excess if excess <= self.slack() => 0,
+            excess if excess <= PRUNE_SLACK_MAX + SHRINK_STEP + added => excess,
+            _ => SHRINK_STEP + added,
         }
     }
 }
@@ -241,10 +260,7 @@ impl CdrOutbox {
         let mut tags = BTreeSet::new();
         for TaggedOutboxRecord { tag, record } in records {
             let tag = &tag[..tag.len().min(TAG_BYTES_MAX)];
-            row.push(tag.len() as u8);
-            row.extend_from_slice(tag);
-            row.extend_from_slice(&(record.len() as u32).to_be_bytes());
-            row.extend_from_slice(record);
+            append_to_row(&mut row, tag, record);
             tags.insert(tag);
         }
         for tag in tags.into_iter().filter(|tag| !tag.is_empty()) {
@@ -262,9 +278,9 @@ impl CdrOutbox {
             if fills_gap {
                 self.store_total(shard)?;
             }
-            let slack = self.limits.records_per_shard_max / PRUNE_SLACK_DIVISOR;
-            if shard < PSEUDO_SHARD_MIN && count > self.limits.records_per_shard_max + slack {
-                self.prune(shard, count - self.limits.records_per_shard_max)?;
+            let excess = self.limits.records_to_delete(count, records.len() as u64);
+            if shard < PSEUDO_SHARD_MIN && excess > 0 {
+                self.prune(shard, excess)?;
             }
         }
         Ok(new)
@@ -505,16 +521,77 @@ impl CdrOutbox {
         Ok(found)
     }
 
+    /// Replaces each of a shard's records with this tag for which `rewrite` returns new bytes. No
+    /// other thread may write to the shard meanwhile.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the database fails.
+    pub fn rewrite_tagged(
+        &self,
+        shard: u32,
+        tag: &[u8],
+        rewrite: &dyn Fn(&[u8]) -> Option<Vec<u8>>,
+    ) -> Result<(), RaftStoreError> {
+        let tag = &tag[..tag.len().min(TAG_BYTES_MAX)];
+        let bound = |index, records| tag_key(OutboxRowKey { shard, index, records }, tag);
+        for item in self.tags.range(&bound(0, 0), &bound(u64::MAX, u32::MAX)) {
+            let (tagged, _) = item?;
+            let key = &tagged[tagged.len() - KEY_BYTES..];
+            let Some(row) = self.records.get(key)? else { continue };
+            let mut rewritten = Vec::with_capacity(row.len());
+            for (other, record) in RowRecordIter(&row) {
+                let new = if other == tag { rewrite(record) } else { None };
+                append_to_row(&mut rewritten, other, new.as_deref().unwrap_or(record));
+            }
+            if rewritten != row {
+                self.records.put(key, &rewritten)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the shards that have records, without the pseudo-shards.
+    pub fn shards(&self) -> Vec<u32> {
+        self.counts().range(..PSEUDO_SHARD_MIN).map(|(shard, _)| *shard).collect()
+    }
+
     /// Returns whether a shard is at its record limit, so that its oldest records may have been
     /// pruned.
     pub fn is_full(&self, shard: u32) -> bool {
         let max = self.limits.records_per_shard_max;
-        shard < PSEUDO_SHARD_MIN && self.len(shard) > max - max / PRUNE_SLACK_DIVISOR
+        shard < PSEUDO_SHARD_MIN && self.len(shard) > max - self.limits.slack()
     }
 
     /// Returns the number of records stored for a shard.
     pub fn len(&self, shard: u32) -> u64 {
         self.counts().get(&shard).map_or(0, |total| total.records)
+    }
+
+    /// Returns the number of records that each shard keeps before the oldest are pruned.
+    pub const fn capacity(&self) -> u64 {
+        self.limits.records_per_shard_max
+    }
+
+    /// Returns the highest log index for which a shard has stored records, or 0 if there is none.
+    pub fn last_index(&self, shard: u32) -> u64 {
+        self.counts().get(&shard).map_or(0, |total| total.last)
+    }
+
+    /// Counts a shard's records for the Raft log indexes in `(after, until]`.
+    ///
+    /// # Errors
+    /// Fails if the database fails.
+    pub fn count(&self, shard: u32, after: u64, until: u64) -> Result<u64, RaftStoreError> {
+        let (low, high) = OutboxRowKey::key_range(shard, after.saturating_add(1));
+        let mut count = 0;
+        for item in self.records.range(&low, &high) {
+            match OutboxRowKey::decode(&item?.0) {
+                Some(key) if key.index <= until => count += u64::from(key.records),
+                _ => break,
+            }
+        }
+        Ok(count)
     }
 
     /// Blocks until all earlier writes are durable.
@@ -557,6 +634,13 @@ fn count_records(
         from = OutboxRowKey::key_range(first.shard, u64::MAX).1;
     }
     Ok(counts)
+}
+
+fn append_to_row(row: &mut Vec<u8>, tag: &[u8], record: &[u8]) {
+    row.push(tag.len() as u8);
+    row.extend_from_slice(tag);
+    row.extend_from_slice(&(record.len() as u32).to_be_bytes());
+    row.extend_from_slice(record);
 }
 
 /// An iterator over the tags and records of a row. It ends early if the row is corrupt.
@@ -604,6 +688,17 @@ mod tests {
     /// Returns the number of rows in a table.
     fn rows(table: &KvTable) -> usize {
         table.keys().inspect(|key| assert!(key.is_ok(), "readable")).count()
+    }
+
+    #[test]
+    fn one_insert_deletes_a_bounded_number_of_records() {
+        let limits =
+            |records_per_shard_max| CdrOutboxLimits { records_per_shard_max, ..Default::default() };
+        for limit in [1_000_000, 100_000_000] {
+            assert_eq!(limits(limit).records_to_delete(limit + 62_500, 3), 0);
+            assert_eq!(limits(limit).records_to_delete(limit + 62_503, 3), 62_503);
+        }
+        assert_eq!(limits(10_000).records_to_delete(50_000_000, 3), 103, "the limit was lowered");
     }
 
     #[test]

@@ -182,8 +182,8 @@ desk:
   volumes: []
   volumeMounts: []
 
-# Workers do slow and external work: HTTP lookups, SSO requests, e-mail, text-to-speech (TTS) and object storage.
-# They are stateless and run in the release's namespace.
+# Workers do slow and external work: HTTP lookups, SSO requests, e-mail, text-to-speech (TTS), object storage and the
+# history database. They run in the release's namespace.
 workers:
   # Number of worker pods. With 0, each node runs an embedded worker. Any other number turns the embedded workers off,
   # so use at least 2 for high availability.
@@ -204,6 +204,24 @@ workers:
   env: []
   volumes: []
   volumeMounts: []
+
+# SQL database for contact history, searches and webhooks; see docs/history.md. Choose one of the two, or neither.
+database:
+  # A SQLite file on the volume RELEASE-history, which `helm uninstall` keeps. It runs one worker pod, even if
+  # workers.replicas is 0, and allows no second one.
+  sqlite:
+    enabled: false
+    # Size of the volume. Increasing it needs a StorageClass with allowVolumeExpansion.
+    size: 20Gi
+    # StorageClass of the volume. It must be a block device, not NFS. If empty, the default StorageClass is used.
+    class: ""
+  # Your own PostgreSQL server, for embedded or any number of separate workers.
+  postgres:
+    # The Secret and key that hold the URL, such as postgres://cordboard:PASSWORD@db.example.com/cordboard.
+    urlSecret: { name: "", key: url }
+    # The Secret and key that hold the server's CA. Workers then require TLS and verify the server's name, unless the
+    # URL sets another sslmode.
+    caSecret: { name: "", key: ca.crt }
 
 # SMTP server for voicemail and reports by e-mail. A flag in nodes.flags or workers.flags overrides these values.
 mail:

@@ -49,6 +49,8 @@ pub struct DevClusterOptions {
     pub otlp: Option<String>,
     /// Environment variables for all cluster processes.
     pub environment: Vec<(&'static str, String)>,
+    /// Extra flags for `cordboard dev` itself, such as `--no-database`.
+    pub dev_flags: Vec<String>,
     /// Extra flags for the nodes.
     pub node_flags: Vec<String>,
     /// Extra flags for the gateways.
@@ -73,6 +75,7 @@ impl DevClusterOptions {
             config: config.to_owned(),
             otlp: None,
             environment: Vec::new(),
+            dev_flags: Vec::new(),
             node_flags: Vec::new(),
             gateway_flags: Vec::new(),
             desk_flags: Vec::new(),
@@ -233,6 +236,7 @@ impl DevCluster {
         ] {
             command.arg(name).arg(value.to_string());
         }
+        command.args(&self.options.dev_flags);
         command.args(self.options.node_flags.iter().map(|flag| format!("--node-flag={flag}")));
         command
             .args(self.options.gateway_flags.iter().map(|flag| format!("--gateway-flag={flag}")));

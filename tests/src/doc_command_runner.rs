@@ -47,6 +47,14 @@ pub struct DocumentedCommand {
     pub expected: Vec<String>,
 }
 
+/// Returns the first code block in the given language from the text of a Markdown file.
+pub fn first_block<'a>(page: &'a str, language: &str) -> anyhow::Result<&'a str> {
+    let (_, rest) = page
+        .split_once(&format!("```{language}\n"))
+        .with_context(|| format!("the page has no {language} block"))?;
+    Ok(rest.split_once("```").context("the code block is not closed")?.0)
+}
+
 /// Parses the commands in the `console` blocks of a Markdown file. Fails if a block has output
 /// before its first command.
 pub fn steps(markdown: &str) -> anyhow::Result<Vec<DocumentedCommand>> {

@@ -34,6 +34,36 @@ pub fn post(
     exchange(address, &request, crate::condition_polling::DEFAULT_TIMEOUT)
 }
 
+/// Sends a request such as `DELETE /path` with these header lines, and returns the head and the
+/// bytes of the response.
+pub fn send(
+    address: SocketAddr,
+    line: &str,
+    headers: &str,
+    body: &str,
+) -> anyhow::Result<(String, Vec<u8>)> {
+    let timeout = crate::condition_polling::DEFAULT_TIMEOUT;
+    let mut stream = TcpStream::connect_timeout(&address, timeout)?;
+    stream.set_read_timeout(Some(timeout))?;
+    let length = body.len();
+    let request = format!(
+        "{line} HTTP/1.0\r\nHost: {address}\r\n{headers}\r\nContent-Length: {length}\r\n\r\n{body}"
+    );
+    stream.write_all(request.as_bytes())?;
+    let (mut stream, mut body) = (BufReader::new(stream), Vec::new());
+    let head = read_head(&mut stream)?;
+    stream.read_to_end(&mut body)?;
+    Ok((head, body))
+}
+
+fn read_head(stream: &mut BufReader<TcpStream>) -> anyhow::Result<String> {
+    let mut head = String::new();
+    while !head.ends_with("\r\n\r\n") {
+        ensure!(stream.read_line(&mut head)? > 0, "not an HTTP response: {head:?}");
+    }
+    Ok(head.trim_end().to_owned())
+}
+
 fn exchange(
     address: SocketAddr,
     request: &str,
@@ -42,10 +72,8 @@ fn exchange(
     let mut stream = TcpStream::connect_timeout(&address, timeout)?;
     stream.set_read_timeout(Some(timeout))?;
     stream.write_all(request.as_bytes())?;
-    let (mut stream, mut head, mut body) = (BufReader::new(stream), String::new(), String::new());
-    while !head.ends_with("\r\n\r\n") {
-        ensure!(stream.read_line(&mut head)? > 0, "not an HTTP response: {head:?}");
-    }
+    let (mut stream, mut body) = (BufReader::new(stream), String::new());
+    let head = read_head(&mut stream)?;
     if head.contains("application/x-ndjson") {
         // A streaming NDJSON response may never end. Wait for its first line, then read until no
         // more data arrives for `STREAM_PAUSE`.
@@ -57,5 +85,5 @@ fn exchange(
     } else {
         stream.read_to_string(&mut body)?;
     }
-    Ok((head.trim_end().to_owned(), body))
+    Ok((head, body))
 }

@@ -26,6 +26,8 @@ pub type PermissionTable = fn(&str) -> Option<AccessRoleSet>;
 
 /// gRPC metadata key for the session token of the user on whose behalf a request is made.
 pub const SESSION_HEADER: &str = "cordboard-session";
+/// The prefix of every API token, by which desks, nodes and secret scanners recognise it.
+pub const API_TOKEN_PREFIX: &str = "cbt_";
 /// The gRPC metadata key in which the server of the desk web application passes the address of the
 /// user's browser.
 pub const BROWSER_ADDRESS_HEADER: &str = "cordboard-browser";

@@ -32,8 +32,8 @@ pub use certificate_identity::{
 };
 pub use channel_pool::{CHANNELS_MAX, GrpcChannelPool};
 pub use grpc_authorization::{
-    AuthorizationLayer, AuthorizedService, BROWSER_ADDRESS_HEADER, PermissionTable, SESSION_HEADER,
-    SessionAuthenticator,
+    API_TOKEN_PREFIX, AuthorizationLayer, AuthorizedService, BROWSER_ADDRESS_HEADER,
+    PermissionTable, SESSION_HEADER, SessionAuthenticator,
 };
 pub use grpc_listener::{AcceptedConnection, GrpcCaller, IncomingConnections};
 pub use host_names::{HostName, InvalidHostName, host_names_in};

@@ -184,6 +184,13 @@ features! {
     ExternalRoutingTls = 14,
     /// The directory stores the time of the latest backup.
     BackupStatus = 14,
+    /// The directory stores API tokens.
+    ApiTokens = 14,
+    /// The directory stores the tombstones with which `cordctl forget` erases personal data.
+    Erasure = 14,
+    /// The directory stores the ID of the history database, and shard leaders export their records
+    /// to it.
+    HistoryDatabase = 14,
     /// Each cluster writes to a folder of its own in the voicemail store.
     VoicemailStoreFolder = 14,
     /// A phone whose ringing call is picked up by a colleague is told that the call was answered
@@ -192,6 +199,9 @@ features! {
     /// A WebRTC phone has answered only when its media has connected. An agent whose media fails
     /// becomes not ready, and the call returns to its queue.
     MediaConnectCheck = 14,
+    /// A CDR lists the call's segments, direction, SIP Call-ID and CSAT scores, and calls write
+    /// events when they arrive, ring and are answered.
+    CallTimelines = 14,
 }
 
 impl Feature {

@@ -126,6 +126,13 @@ groups:
         annotations:
           summary: "Scheduled reports could not be e-mailed to {{ $value }} recipients: run cordctl report list for the reason"
           runbook_url: docs/alerts.md#cordboardreportsunsent
+      - alert: CordboardWebhookDelayed
+        expr: max by (cordboard_cluster, tenant_name, webhook) (cordboard_node_webhook_delay_seconds) > 600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Webhook {{ $labels.webhook }} of tenant {{ $labels.tenant_name }} is not receiving its events: run cordctl webhook list for the reason"
+          runbook_url: docs/alerts.md#cordboardwebhookdelayed
       - alert: CordboardGatewayBehind
         expr: >-
           cordboard_gateway_directory_version
@@ -239,6 +246,58 @@ groups:
         annotations:
           summary: "The cluster has no recorded backup: run cordctl backup save"
           runbook_url: docs/alerts.md#cordboardbackupmissing
+      - alert: CordboardHistoryDatabaseDown
+        # Calls continue and the nodes buffer the records, so this is critical only once the buffer fills.
+        expr: max by (cordboard_cluster) (cordboard_node_history_database_configured - cordboard_node_history_database_up) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Records cannot be written to the history database: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardhistorydatabasedown
+      - alert: CordboardHistoryLag
+        expr: max by (cordboard_cluster) (cordboard_node_history_lag_seconds and cordboard_node_history_database_up == 1) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The history database is {{ $value | humanizeDuration }} behind"
+          runbook_url: docs/alerts.md#cordboardhistorylag
+      - alert: CordboardHistoryBufferFilling
+        expr: max by (cordboard_cluster) (cordboard_node_history_buffer_ratio) >= 0.25
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The records that wait for the history database fill {{ $value | humanizePercentage }} of the nodes' buffer"
+          runbook_url: docs/alerts.md#cordboardhistorybufferfilling
+      - alert: CordboardHistoryBufferFilling
+        expr: max by (cordboard_cluster) (cordboard_node_history_buffer_ratio) >= 0.5
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The records that wait for the history database fill {{ $value | humanizePercentage }} of the nodes' buffer"
+          runbook_url: docs/alerts.md#cordboardhistorybufferfilling
+      - alert: CordboardHistoryRecordsDropped
+        # A gap is counted only when the export resumes, so a full buffer fires the alert too.
+        expr: >-
+          sum by (cordboard_cluster) (increase(cordboard_node_history_gaps_total[1h])) > 0
+          or max by (cordboard_cluster) (cordboard_node_history_buffer_ratio) >= 1
+        labels: { severity: critical }
+        annotations:
+          summary: "Records were lost before they reached the history database"
+          runbook_url: docs/alerts.md#cordboardhistoryrecordsdropped
+      - alert: CordboardHistoryWorkerRefused
+        expr: max by (cordboard_cluster) (cordboard_node_history_refused_workers) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A worker has another --database than the cluster, so it is not used for history"
+          runbook_url: docs/alerts.md#cordboardhistoryworkerrefused
+      - alert: CordboardHistoryRetentionFailing
+        expr: sum by (cordboard_cluster) (increase(cordboard_node_history_retention_failures_total[10m])) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "Expired rows cannot be deleted from the history database"
+          runbook_url: docs/alerts.md#cordboardhistoryretentionfailing
       - alert: CordboardQueueWaitLong
         expr: >-
           max by (cordboard_cluster, tenant, queue) (cordboard_node_queue_longest_wait_seconds)

@@ -2,7 +2,12 @@
 
 {{/* "true" if separate workers run, and empty otherwise. */}}
 {{- define "cordboard.workers.enabled" -}}
-{{ if (.Values.workers).replicas }}true{{ end }}
+{{ if or (.Values.workers).replicas (include "cordboard.database.isSqlite" .) }}true{{ end }}
+{{- end }}
+
+{{/* "true" if the nodes run embedded workers, and empty otherwise. They stand in while the one SQLite worker restarts. */}}
+{{- define "cordboard.workers.embedded" -}}
+{{ if not (.Values.workers).replicas }}true{{ end }}
 {{- end }}
 
 {{/* The current name of a flag, without its value. See nodes/cordboard/src/renamed_flags.rs. */}}
@@ -93,17 +98,17 @@ after the flag that reads it.
 {{- $inherited = append $inherited . }}
 {{- end }}
 {{- end }}
-{{- include "cordboard.mergeFlags" (dict "inherited" $inherited "overrides" .Values.workers.flags) }}
+{{- include "cordboard.mergeFlags" (dict "inherited" $inherited "overrides" (.Values.workers).flags) }}
 {{- end }}
 
 {{/* JSON list of nodes.env and workers.env, which overrides it. Any variable may hold an object store's credentials. */}}
 {{- define "cordboard.workers.env" -}}
-{{ include "cordboard.mergeObjects" (dict "inherited" .Values.nodes.env "overrides" .Values.workers.env "key" "name") }}
+{{ include "cordboard.mergeObjects" (dict "inherited" .Values.nodes.env "overrides" (.Values.workers).env "key" "name") }}
 {{- end }}
 
 {{/* JSON list of nodes.volumes and workers.volumes. An inherited flag may name a file in any of the nodes' volumes. */}}
 {{- define "cordboard.workers.volumes" -}}
-{{ include "cordboard.mergeObjects" (dict "inherited" .Values.nodes.volumes "overrides" .Values.workers.volumes "key" "name") }}
+{{ include "cordboard.mergeObjects" (dict "inherited" .Values.nodes.volumes "overrides" (.Values.workers).volumes "key" "name") }}
 {{- end }}
 
 {{/* JSON list of workers.volumeMounts and the mounts of nodes.volumes. Workers do not have the nodes' built-in volumes. */}}
@@ -116,5 +121,5 @@ after the flag that reads it.
 {{- end }}
 {{- end }}
 {{- end }}
-{{- include "cordboard.mergeObjects" (dict "inherited" $inherited "overrides" .Values.workers.volumeMounts "key" "mountPath") }}
+{{- include "cordboard.mergeObjects" (dict "inherited" $inherited "overrides" (.Values.workers).volumeMounts "key" "mountPath") }}
 {{- end }}

@@ -69,6 +69,16 @@
 {{- fail "the tts values need a text-to-speech service. Set tts.url." }}
 {{- end }}
 {{- end }}
+{{- $postgres := (.database).postgres | default dict }}
+{{- if and ((.database).sqlite).enabled ($postgres.urlSecret).name }}
+{{- fail "a cluster has one history database. Remove database.sqlite.enabled or database.postgres.urlSecret.name." }}
+{{- end }}
+{{- if and ((.database).sqlite).enabled (gt (int (.workers).replicas) 1) }}
+{{- fail "SQLite allows only one worker. Set workers.replicas to 0 or 1, or use database.postgres." }}
+{{- end }}
+{{- if and ($postgres.caSecret).name (not ($postgres.urlSecret).name) }}
+{{- fail "database.postgres.caSecret needs a PostgreSQL URL. Set database.postgres.urlSecret.name." }}
+{{- end }}
 {{- $users := list }}
 {{- range .certificates.users }}
 {{- if has .name $users }}

@@ -1,8 +1,10 @@
 {{- $fullname := include "cordboard.fullname" . }}
 {{- $pod := dict "root" . "part" "node" "settings" .Values.nodes "metricsPort" 7001 }}
 {{- $secretFiles := list }}
-{{- if not (include "cordboard.workers.enabled" .) }}
-{{- $secretFiles = include "cordboard.workers.secretFiles" . | fromJsonArray }}
+{{- $databaseEnv := list }}
+{{- if include "cordboard.workers.embedded" . }}
+{{- $secretFiles = concat (include "cordboard.workers.secretFiles" . | fromJsonArray) (include "cordboard.database.secretFiles" . | fromJsonArray) }}
+{{- $databaseEnv = include "cordboard.database.env" . | fromJsonArray }}
 {{- end }}
 apiVersion: v1
 kind: Service
@@ -86,7 +88,7 @@ spec:
             {{- with .Values.traces }}
             - --otlp={{ . }}
             {{- end }}
-            {{- if include "cordboard.workers.enabled" . }}
+            {{- if not (include "cordboard.workers.embedded" .) }}
             # The node then ignores its SMTP and TTS settings, which the workers inherit.
             - --embedded-worker=false
             {{- end }}
@@ -101,6 +103,9 @@ spec:
             - { name: CORDBOARD_LOG, value: {{ .Values.log.filter | quote }} }
             # These variables configure `kubectl exec ... -- cordctl`.
             {{- include "cordboard.cordctl.env" . | nindent 12 }}
+            {{- with $databaseEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
             {{- with .Values.nodes.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -1,8 +1,9 @@
 {{- if include "cordboard.workers.enabled" . }}
-{{- $workers := .Values.workers }}
+{{- $workers := .Values.workers | default dict }}
+{{- $isSqlite := include "cordboard.database.isSqlite" . }}
 {{- $fullname := include "cordboard.fullname" . }}
 {{- $pod := dict "root" . "part" "worker" "settings" $workers "metricsPort" 7091 }}
-{{- $secretFiles := include "cordboard.workers.secretFiles" . | fromJsonArray }}
+{{- $secretFiles := concat (include "cordboard.workers.secretFiles" . | fromJsonArray) (include "cordboard.database.secretFiles" . | fromJsonArray) }}
 {{- $name := printf "%s-workers" $fullname }}
 apiVersion: apps/v1
 kind: Deployment
@@ -11,9 +12,15 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "cordboard.labels" . | nindent 4 }}
 spec:
+  {{- if $isSqlite }}
+  # SQLite allows only one worker at a time. The nodes buffer the records while it restarts.
+  replicas: 1
+  strategy: { type: Recreate }
+  {{- else }}
   replicas: {{ $workers.replicas }}
   # Start each new pod before stopping an old one, so that HTTP lookups always find a worker.
   strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
+  {{- end }}
   minReadySeconds: 5
   selector:
     matchLabels: {{- include "cordboard.workloadSelector" $pod | nindent 6 }}
@@ -46,6 +53,9 @@ spec:
             - --cluster-ca=/certificates/ca.pem
             - --cluster-certificate=/certificates/w1.pem
             - --cluster-key=/certificates/w1.key
+            {{- if $isSqlite }}
+            - --database=/history/history.db
+            {{- end }}
             - --log-format={{ .Values.log.format }}
             {{- with include "cordboard.workers.flags" . | fromJsonArray }}
             {{- toYaml . | nindent 12 }}
@@ -53,6 +63,9 @@ spec:
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: CORDBOARD_LOG, value: {{ .Values.log.filter | quote }} }
+            {{- with include "cordboard.database.env" . | fromJsonArray }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
             {{- with include "cordboard.workers.env" . | fromJsonArray }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -75,8 +88,11 @@ spec:
           resources: {{- toYaml ($workers.resources | default dict) | nindent 12 }}
           volumeMounts:
             - { name: certificates, mountPath: /certificates, readOnly: true }
-            # Temporary space for a --tts-command.
+            # Temporary space for a --tts-command and for SQLite.
             - { name: tmp, mountPath: /tmp }
+            {{- if $isSqlite }}
+            - { name: history, mountPath: /history }
+            {{- end }}
             {{- range $secretFiles }}
             - {{ toJson .mount }}
             {{- end }}
@@ -85,6 +101,9 @@ spec:
             {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
+        {{- if $isSqlite }}
+        - { name: history, persistentVolumeClaim: { claimName: {{ $fullname }}-history } }
+        {{- end }}
         - name: certificates
           {{- include "cordboard.certificates.volume" (dict "root" . "part" "worker" "letter" "w" "count" 1) | nindent 10 }}
         {{- range $secretFiles }}

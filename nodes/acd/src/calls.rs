@@ -14,6 +14,7 @@ mod call_forwarding;
 mod call_merging;
 mod call_state;
 mod call_store;
+pub(crate) mod call_timeline;
 mod call_timeouts;
 mod connected_calls;
 mod consultations;
@@ -24,6 +25,7 @@ mod media_connection;
 pub(crate) mod phone_requests;
 mod release_reason;
 mod static_contact_calls;
+mod timeline_updates;
 mod transfer_targets;
 mod transfers;
 
@@ -39,6 +41,7 @@ pub(crate) use call_store::queue_entry::{
     AgentPreference, CallbackRequest, PreferredAgent, QueueEntry,
 };
 pub(crate) use call_store::{CallStore, call_snapshot_format};
+pub(crate) use call_timeline::SegmentResult;
 pub(crate) use release_reason::ReleaseReason;
 
 use std::sync::Arc;
@@ -55,7 +58,7 @@ use crate::state_machine_output::{
 };
 use crate::tenant_state_machine::Tenant;
 use crate::{CallId, Name};
-use api_types::v1::EndLeg;
+use api_types::v1::{EndLeg, SegmentKind};
 use cluster_version::Feature;
 
 /// The dialled number, caller ID and trace context of a new call.
@@ -93,7 +96,7 @@ impl Tenant {
         id: CallId,
         (gateway, incarnation): (&str, u64),
         identity: NewCallDetails,
-        dialog_state: Vec<u8>,
+        (dialog_state, sip_call_id): (Vec<u8>, String),
         origin: CallOrigin,
         out: &mut StateMachineOutput,
     ) -> Result<CommandAccepted, CommandRejection> {
@@ -149,6 +152,7 @@ impl Tenant {
         self.check_dialog_state(&dialog_state)?;
         let identity = agent.map_or(identity.clone(), |agent| self.agent_identity(agent, identity));
         let key = self.calls.insert(Call::new(id, gateway, identity, self.now));
+        let event = self.begin_timeline(key, sip_call_id, agent.zip(agent_call.as_ref()), out);
         if let (Some(agent), Some(agent_call)) = (agent, agent_call) {
             let leg =
                 self.add_leg(key, Some(self.agents[agent].name().clone()), DesiredLegState::Alert);
@@ -158,6 +162,7 @@ impl Tenant {
                 Some((call, leg)) => self.pick_up_by_replaces(key, agent, call, leg, out),
                 None => self.place_call(key, agent, &agent_call.dialled_e164, emergency, out),
             }
+            self.add_queue_to_event(key, event, out);
             return Ok(CommandAccepted);
         }
         if let Some(title) = self.caller_title(&self.calls[key]).map(str::to_owned) {
@@ -165,6 +170,7 @@ impl Tenant {
         }
         self.occupy_static_contact_agent(key, &source, out);
         self.route_new_call(key, out);
+        self.add_queue_to_event(key, event, out);
         let caller = self.calls.get_mut(key).and_then(|call| call.leg_mut(CALLER_LEG));
         if let Some(leg) = caller {
             leg.dialog_state = dialog_state.into_boxed_slice();
@@ -199,8 +205,7 @@ impl Tenant {
             self.queues[queue].counts.refused += 1;
         }
         self.count_unqueued_end(key, CallOutcome::Refused);
-        let record = self.call_record(key, queue, CallOutcome::Refused, "system");
-        self.write_record(RecordKind::Call(CallRecord::clone(&record)), out);
+        let record = self.write_call_record(key, queue, CallOutcome::Refused, "system", out);
         self.calls[key].state = CallState::Ended { record };
         if self.calls[key].caller_leg().is_none() {
             self.add_leg(key, None, DesiredLegState::Released { release, status });
@@ -209,6 +214,21 @@ impl Tenant {
         }
         self.free_calling_agent(key, out);
         self.set_call_timer(key);
+    }
+
+    /// Writes the CDR. Returns it without the timeline, which the ended call still holds.
+    fn write_call_record(
+        &mut self,
+        key: CallKey,
+        queue: Option<QueueKey>,
+        outcome: CallOutcome,
+        ended_by: &str,
+        out: &mut StateMachineOutput,
+    ) -> Arc<CallRecord> {
+        self.end_timeline(key, outcome);
+        let record = self.call_record(key, queue, outcome, ended_by);
+        self.write_record(RecordKind::Call(self.calls[key].with_timeline(&record)), out);
+        record
     }
 
     fn call_record(
@@ -420,7 +440,10 @@ impl Tenant {
             }
             CallState::Offered(_) if leg == caller => self.caller_left(key, cause, out),
             CallState::Offered(_) => self.ring_failed(key, leg, cause, moved_to, out),
-            CallState::CallingBack { .. } => self.callback_missed(key, out),
+            CallState::CallingBack { .. } => {
+                self.end_segments(key, SegmentKind::Ring, cause.into());
+                self.callback_missed(key, out);
+            }
             CallState::Transferring(_) if leg == caller => self.caller_left(key, cause, out),
             CallState::Transferring(_) => self.target_failed(key, leg, cause, moved_to, out),
             CallState::Talking(_) if leg == caller => {
@@ -552,8 +575,7 @@ impl Tenant {
         } else {
             self.count_unqueued_end(key, outcome);
         }
-        let record = self.call_record(key, queue, outcome, ended_by);
-        self.write_record(RecordKind::Call(CallRecord::clone(&record)), out);
+        let record = self.write_call_record(key, queue, outcome, ended_by, out);
         self.queues.unindex_callback(key, &self.calls[key]);
         self.calls[key].state = CallState::Ended { record };
         self.free_calling_agent(key, out);

@@ -149,7 +149,7 @@ impl Tenant {
                     request.call,
                     (&request.gateway, request.incarnation),
                     identity,
-                    request.passport,
+                    (request.passport, request.sip_call_id),
                     origin,
                     out,
                 )
@@ -172,6 +172,7 @@ impl Tenant {
             Kind::EndRecording(request) => self.end_recording(&request, out),
             Kind::ChangeMessage(request) => self.change_voicemail(request, out),
             Kind::ResendMail(request) => self.resend_emails(request.message, out),
+            Kind::ForgetCaller(request) => Ok(self.forget_caller(&request, out)),
             Kind::EndMail(request) => self.handle_email_result(&request, out),
             Kind::EndRobot(request) => self.end_bot_session(&request, out),
             Kind::ReferLeg(request) => {

@@ -31,7 +31,8 @@ use cluster_version::Feature;
 
 use crate::CallId;
 use crate::calls::{
-    Call, CallState, CallStore, DesiredLegState, PromptKind, ReleaseReason, TransferKind,
+    Call, CallState, CallStore, DesiredLegState, PromptKind, ReleaseReason, SegmentResult,
+    TransferKind,
 };
 use crate::command_dispatch::{CommandAccepted, CommandRejection};
 use crate::config_document::{Action, Document, Target, action, key_of};
@@ -48,6 +49,8 @@ pub(crate) use voice_bots::bot_for_leg;
 const INSTANT_JUMPS_MAX: u16 = 20;
 /// The maximum number of IVR steps that are listed in a call's CDR.
 const RECORDED_STEPS_MAX: usize = 100;
+/// The maximum number of CSAT scores that are listed in a call's CDR.
+const RECORDED_SURVEYS_MAX: usize = 16;
 /// An IVR step index beyond the end of any flow. Jumping to it ends the flow.
 const STEP_END: u16 = u16::MAX - 1;
 /// A special IVR step index for a flow that has not started its first step yet. Advancing from it
@@ -86,6 +89,7 @@ impl Tenant {
         }
         let call = &mut self.calls[key];
         (call.state, call.execution) = (CallState::InFlow, Some(Box::new(execution)));
+        self.begin_ivr_segment(key);
         if let Some(first) = first {
             self.execute_flow_action(key, first, out);
         }
@@ -135,7 +139,7 @@ impl Tenant {
         {
             return false;
         }
-        self.end_call_part(key, out);
+        self.end_call_part(key, SegmentResult::AgentLeft, out);
         self.begin_flow(key, &flow, out);
         true
     }
@@ -143,6 +147,7 @@ impl Tenant {
     /// Resumes the flow after a transfer that no target accepted.
     pub(crate) fn return_to_flow(&mut self, key: CallKey, out: &mut StateMachineOutput) {
         self.calls[key].state = CallState::InFlow;
+        self.begin_ivr_segment(key);
         self.set_caller_leg_state(key, DesiredLegState::play(PromptKind::Announcement));
         self.take_fallback(key, out);
         self.continue_flow(key, out);

@@ -58,6 +58,7 @@ mod snapshot;
 
 mod agents;
 mod business_hours;
+mod caller_erasure;
 mod calls;
 mod command_deduplication;
 mod command_dispatch;

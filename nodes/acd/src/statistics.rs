@@ -7,11 +7,12 @@ pub(crate) use statistics_store::StatisticsStore;
 
 use crate::agents::WorkloadStats;
 use crate::call_statistics::Counts;
-use crate::calls::ConnectedParty;
+use crate::calls::{ConnectedParty, SegmentResult};
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
 use crate::state_machine_output::{CallOutcome, IntervalRecord, RecordKind, StateMachineOutput};
 use crate::tenant_limits::INTERVAL_MS;
 use crate::tenant_state_machine::Tenant;
+use api_types::v1::SegmentKind;
 use cluster_version::Feature;
 
 /// Returns the statistics counter for a call that ended with `outcome` without being answered. The
@@ -91,8 +92,9 @@ impl Tenant {
         }
     }
 
-    /// Counts a call that arrived at a queue.
+    /// Counts a call that arrived at a queue, and begins the queue segment of its timeline.
     pub(crate) fn count_offered(&mut self, key: CallKey, queue: QueueKey) {
+        self.begin_queue_segment(key, queue, false);
         let row = &mut self.queues[queue];
         row.totals.offered += 1;
         row.counts.offered += 1;
@@ -106,8 +108,8 @@ impl Tenant {
         }
     }
 
-    /// Counts a queued call that a member of `queue` answered.
-    pub(crate) fn count_answer(&mut self, key: CallKey, queue: QueueKey) {
+    /// Counts a queued call that a member of `queue` answered, and ends its queue segment.
+    pub(crate) fn count_answer(&mut self, key: CallKey, queue: QueueKey, agent: AgentKey) {
         let entry = self.calls.queue_entry(key);
         let waited = self.now - entry.joined_at;
         let primary = entry.queue;
@@ -123,6 +125,11 @@ impl Tenant {
         if queue != primary {
             row.counts.overflowed += 1;
         }
+        let name = self.agents[agent].name().clone();
+        if let Some(segment) = self.current_segment(key, SegmentKind::Queue) {
+            (segment.agent, segment.within_threshold) = (Some(name), within);
+        }
+        self.end_segments(key, SegmentKind::Queue, SegmentResult::Answered);
         self.count_day(primary, |counts| {
             counts.answered += 1;
             counts.within_threshold += u64::from(within);
@@ -156,6 +163,9 @@ impl Tenant {
         count(&mut row.counts);
         row.totals.abandoned += u64::from(outcome == CallOutcome::Abandoned);
         if outcome == CallOutcome::Abandoned {
+            if let Some(segment) = self.current_segment(key, SegmentKind::Queue) {
+                segment.short_abandon = waited <= short_ms;
+            }
             self.count_day(queue, |counts| {
                 counts.abandoned += 1;
                 counts.abandoned_short += u64::from(waited <= short_ms);

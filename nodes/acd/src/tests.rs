@@ -9,6 +9,7 @@ mod live_update_checker;
 pub(crate) mod random_scenarios;
 mod routing_reference_model;
 mod script_runner;
+mod timeline_checker;
 
 /// Wraps a target in the protobuf message that commands use.
 fn proto_target(target: crate::Target) -> Option<api_types::v1::Target> {

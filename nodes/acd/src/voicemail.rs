@@ -17,11 +17,11 @@ pub(crate) use voicemail_store::{
 
 use api_types::v1::{ChangeMessage, MessageInfo, MessageRecord, MessageState};
 
-use crate::CallId;
 use crate::command_dispatch::{CommandAccepted, CommandRejection};
 use crate::slab_table::CallKey;
 use crate::state_machine_output::{RecordKind, StateMachineOutput};
 use crate::tenant_state_machine::Tenant;
+use crate::{CallId, Timestamp};
 use voicemail_recording::VOICEMAIL_MS_MIN;
 
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -36,6 +36,16 @@ impl Tenant {
         stored
             .chain(self.voicemail.drafts().values().flat_map(VoicemailDraft::audio_files))
             .map(String::as_str)
+    }
+
+    /// Returns the same files, each with the time at which its voicemail was left. The time is
+    /// `Timestamp::MAX` while the voicemail is being recorded.
+    pub fn voicemail_audio_times(&self) -> impl Iterator<Item = (&str, Timestamp)> {
+        let stored = self.voicemail.rows().values().flat_map(|voicemail| {
+            voicemail.audio_files.iter().map(|name| (name.as_str(), voicemail.left_at))
+        });
+        let drafts = self.voicemail.drafts().values().flat_map(VoicemailDraft::audio_files);
+        stored.chain(drafts.map(|name| (name.as_str(), Timestamp::MAX)))
     }
 
     /// Returns the voicemail with this ID, or all voicemails, newest first, if the ID is 0.
@@ -157,7 +167,7 @@ impl Tenant {
         self.send_emails(out);
     }
 
-    fn write_voicemail_record(
+    pub(crate) fn write_voicemail_record(
         &self,
         id: u64,
         voicemail: &Voicemail,

@@ -105,6 +105,25 @@ impl LocalAudioFiles {
         local_names.filter(|name| audio_files.contains(name)).for_each(|name| self.remove(&name));
     }
 
+    /// Durably deletes an audio file, unless it is absent or was written after `time`.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be deleted.
+    pub fn remove_older(&self, sound: &str, time: SystemTime) -> io::Result<()> {
+        let Some(path) = self.path(sound) else { return Ok(()) };
+        let removed = fs::metadata(&path).and_then(|file| {
+            if file.modified()? > time {
+                return Ok(());
+            }
+            fs::remove_file(&path)?;
+            File::open(&self.folder)?.sync_all()
+        });
+        removed.or_else(|error| match error.kind() {
+            io::ErrorKind::NotFound => Ok(()),
+            _ => Err(error),
+        })
+    }
+
     fn remove(&self, sound: &str) {
         if let Some(path) = self.path(sound) {
             let _ = fs::remove_file(path);

@@ -1,15 +1,18 @@
 //! Authenticates users and resolves their roles: passwords, session tokens, login rate limits, SSO
-//! state and wallboard links.
+//! state, wallboard links and API tokens.
 //!
 //! The [`Authenticator`] works on an [`AuthConfigSnapshot`] of the node's replica of the directory,
 //! the Raft group that stores the cluster's configuration. It contacts no other node, so it works
 //! while shards have no leader. Every request is checked again, so a role change takes effect
 //! immediately. The result is an [`AuthenticatedUser`].
 //!
-//! [`RevokedSessions`], [`SsoBindings`] and [`DeskDisplays`] are replicated tables. The directory
-//! in the crate `node` owns them and changes them when it applies a log entry, so their methods
-//! must be deterministic.
+//! [`RevokedSessions`], [`SsoBindings`], [`NoticesAndWallboards`] and [`ApiTokenStore`] are
+//! replicated tables. The directory in the crate `node` owns them and changes them when it applies
+//! a log entry, so their methods must be deterministic.
 
+mod api_token_rate_limit;
+mod api_token_store;
+mod api_tokens;
 mod login_rate_limit;
 mod notices_and_wallboards;
 mod revoked_sessions;
@@ -29,9 +32,12 @@ use std::{
 use cluster_version::Feature;
 use config::{ConfigKey, DocumentKind, DocumentStore, tenant_name};
 use mtls::AccessRole;
-use proto::v1::{Agent, Centre, Document, PersonRole, Provider, Queue, Team, document};
+use proto::v1::{Agent, ApiToken, Centre, Document, PersonRole, Provider, Queue, Team, document};
 use tonic::Status;
 
+use api_token_rate_limit::ApiTokenRateLimiter;
+pub use api_token_store::ApiTokenStore;
+pub use api_tokens::{generate_api_token, is_api_token_name};
 use login_rate_limit::{LoginError, LoginRateLimiter};
 pub use notices_and_wallboards::NoticesAndWallboards;
 pub use revoked_sessions::{
@@ -50,6 +56,7 @@ pub use wallboards::wallboard_token;
 pub struct Authenticator {
     snapshot: Arc<RwLock<Option<Arc<AuthConfigSnapshot>>>>,
     rate_limiter: LoginRateLimiter,
+    api_token_rate_limiter: ApiTokenRateLimiter,
     on_rate_limited: fn(),
 }
 
@@ -66,6 +73,8 @@ pub struct AuthConfigSnapshot {
     pub desk_displays: NoticesAndWallboards,
     /// The SSO accounts that are bound to agents.
     pub sso: SsoBindings,
+    /// The API tokens.
+    pub api_tokens: ApiTokenStore,
     /// The keys that are derived from the cluster secret.
     pub keys: TokenSigningKeys,
     /// The cluster version.
@@ -77,7 +86,7 @@ pub struct AuthConfigSnapshot {
 
 /// A logged-in user, with the role and settings from the current configuration.
 pub struct AuthenticatedUser {
-    /// The user's agent name.
+    /// The user's agent name, or `token:NAME` for an API token.
     pub name: String,
     /// The user's tenant. It is empty for the default tenant, `main`.
     pub tenant: String,
@@ -85,6 +94,8 @@ pub struct AuthenticatedUser {
     pub role: AccessRole,
     /// The session with which the user logged in.
     pub session: SessionClaims,
+    /// The API token that acts as this user, if it is not a person.
+    api_token: Option<Arc<ApiToken>>,
     document: Arc<Document>,
     documents: Arc<DocumentStore>,
     queues: OnceLock<BTreeSet<String>>,
@@ -110,6 +121,7 @@ impl Authenticator {
         Self {
             snapshot: Arc::default(),
             rate_limiter: LoginRateLimiter::default(),
+            api_token_rate_limiter: ApiTokenRateLimiter::default(),
             on_rate_limited,
         }
     }
@@ -209,13 +221,16 @@ impl Authenticator {
         self.rate_limiter.refund(from);
     }
 
-    /// Returns the user that a session token belongs to.
+    /// Returns the user that a session token, a wallboard token or an API token belongs to.
     ///
     /// # Errors
     ///
     /// Fails if the token is invalid, expired or revoked.
     pub fn authenticate(&self, token: &str, now_ms: u64) -> Result<AuthenticatedUser, Status> {
         let snapshot = self.current()?;
+        if api_tokens::is_api_token(token) {
+            return snapshot.authenticate_api_token(token, now_ms);
+        }
         if let Some(id) = wallboards::link_id(token) {
             let is_signed = snapshot
                 .desk_displays
@@ -246,6 +261,9 @@ impl Authenticator {
         user: &AuthenticatedUser,
         now_ms: u64,
     ) -> Result<Option<(SessionClaims, String)>, Status> {
+        if user.is_api_token() {
+            return Ok(None);
+        }
         let Some(claims) = user.session.renewed(now_ms) else { return Ok(None) };
         let token = self.current()?.keys.sign(&claims, &user.document);
         Ok(Some((claims, token)))
@@ -278,6 +296,9 @@ impl Authenticator {
         now_ms: u64,
     ) -> Result<AuthenticatedUser, Status> {
         let snapshot = self.current()?;
+        if let Some(token) = &user.api_token {
+            return snapshot.api_token_user(&token.sha256, now_ms);
+        }
         if user.is_wallboard() {
             return snapshot.wallboard_user(user.session.id).ok_or_else(session_ended);
         }
@@ -348,6 +369,7 @@ impl AuthConfigSnapshot {
             tenant: document.tenant.clone(),
             role: role_in(&document),
             session: claims,
+            api_token: None,
             document,
             documents: Arc::clone(&self.documents),
             queues: OnceLock::new(),
@@ -417,6 +439,17 @@ impl AuthenticatedUser {
         agent.is_some_and(|agent| {
             !agent.team.is_empty() && self.supervised_teams().contains(&agent.team)
         })
+    }
+
+    /// Returns the agents in the teams that this user supervises.
+    pub fn supervised_agents(&self) -> impl Iterator<Item = &str> {
+        let teams = self.supervised_teams();
+        let kind = DocumentKind::from_name("Agent").filter(|_| !teams.is_empty());
+        let all = kind.into_iter().flat_map(|kind| self.documents.of_kind(kind));
+        let own = all.filter(|document| document.tenant == self.tenant);
+        own.filter_map(|document| agent_in(document))
+            .filter(move |agent| teams.contains(&agent.team))
+            .map(|agent| agent.name.as_str())
     }
 
     /// Returns the role of another agent, or `None` if the user's tenant has no such agent.

@@ -77,6 +77,7 @@ impl AuthConfigSnapshot {
                 until_ms: 0,
                 epoch: 0,
             },
+            api_token: None,
             document: Arc::new(document),
             documents: Arc::clone(&self.documents),
             queues: OnceLock::new(),

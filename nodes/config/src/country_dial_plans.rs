@@ -54,6 +54,17 @@ pub fn find_country(name: &str) -> Option<Country> {
     })
 }
 
+/// Returns the dialling rules of a country whose calling code starts this E.164 number.
+#[must_use]
+pub fn country_of_number(e164: &str) -> Option<Country> {
+    let digits = e164.strip_prefix('+')?;
+    let rows = TABLE.lines().filter(|row| !row.starts_with('#'));
+    let (name, _) = rows.filter_map(|row| row.split_once(' ')).find(|(_, columns)| {
+        columns.split_once(' ').is_some_and(|(code, _)| digits.starts_with(code))
+    })?;
+    find_country(name)
+}
+
 /// Returns the `country` setting of a tenant's general settings (kind `Centre`) or of a trunk, if
 /// it is set.
 pub(super) fn country_of(document: &Document) -> Option<&str> {

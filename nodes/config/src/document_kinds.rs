@@ -11,7 +11,7 @@ use super::{
     business_hours, ivr_flow_parser,
     limits::{NAME_ALLOWED, TENANTS_MAX, TITLE_CHARS_MAX},
     phone_number_parser, queue_parser, routing_yaml, scheduled_report_yaml, tenant_settings_parser,
-    trunks,
+    trunks, webhooks,
     yaml_builder::{YamlMappingBuilder, YamlOutput},
     yaml_field_reader::{ParseDiagnostics, QuotedInput, YamlFieldReader},
     yaml_printer,
@@ -69,7 +69,7 @@ const PLACEMENTS: &[EnumValue] = &[
 
 /// All configuration document kinds. The order must match the fields of the protobuf message
 /// `Document`, because [`DocumentKind`] indexes both.
-static KINDS: [DocumentKindInfo; 18] = [
+static KINDS: [DocumentKindInfo; 19] = [
     DocumentKindInfo {
         name: "Number",
         cli_names: ["number", "numbers"],
@@ -246,6 +246,16 @@ static KINDS: [DocumentKindInfo; 18] = [
         max_count: 1_000,
         parser: Some(|name, fields, diagnostics| {
             document::Kind::Report(scheduled_report_yaml::parse_report(name, fields, diagnostics))
+        }),
+    },
+    DocumentKindInfo {
+        name: "Webhook",
+        cli_names: ["webhook", "webhooks"],
+        description: "An HTTP endpoint that receives call and agent events",
+        scope: DocumentScope::Tenant,
+        max_count: 20,
+        parser: Some(|name, fields, diagnostics| {
+            document::Kind::Webhook(webhooks::parse_webhook(name, fields, diagnostics))
         }),
     },
 ];
@@ -442,6 +452,7 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
         document::Kind::Prompt(prompt) => audio_prompt_yaml::print_prompt(prompt),
         document::Kind::Flow(flow) => ivr_flow_parser::print_flow(flow),
         document::Kind::Report(report) => scheduled_report_yaml::print_report(report),
+        document::Kind::Webhook(webhook) => webhooks::print_webhook(webhook),
         document::Kind::Zone(_) | document::Kind::Country(_) => return None,
     })
 }

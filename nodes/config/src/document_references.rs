@@ -150,6 +150,7 @@ pub(super) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
             | document::Kind::Region(_)
             | document::Kind::Country(_)
             | document::Kind::Prompt(_)
+            | document::Kind::Webhook(_)
             | document::Kind::TenantItself(_),
         )
         | None => {}

@@ -194,6 +194,13 @@ impl DocumentStore {
         tenant_settings(self, tenant).map_or_else(String::new, |centre| centre.language.clone())
     }
 
+    /// Returns the dialling rules of the country in a tenant's general settings, if it is set.
+    #[must_use]
+    pub fn country_of(&self, tenant: &str) -> Option<proto::v1::Country> {
+        let tenant = if tenant == MAIN_TENANT { "" } else { tenant };
+        crate::find_country(&tenant_settings(self, tenant)?.country)
+    }
+
     /// Returns the display title of a tenant's document, or an empty string if it is unset.
     #[must_use]
     pub fn title(&self, kind: &str, tenant: &str, name: &str) -> &str {

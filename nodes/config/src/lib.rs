@@ -41,12 +41,14 @@ mod scheduled_report_yaml;
 mod secret_references;
 mod sip_credentials;
 mod sso;
+mod tenant_calendar;
 mod tenant_settings_parser;
 mod time_syntax;
 mod time_zones;
 mod trunks;
 mod url_templates;
 mod voicemail;
+mod webhooks;
 mod yaml_builder;
 mod yaml_field_reader;
 mod yaml_key_aliases;
@@ -70,7 +72,7 @@ pub use audio_prompt_yaml::BUILT_IN_PROMPTS;
 pub use config_diff::compare;
 pub use config_pruning::{PrunableDocuments, prune};
 pub use config_submitter::ConfigSubmitter;
-pub use country_dial_plans::find_country;
+pub use country_dial_plans::{country_of_number, find_country};
 pub use document_deletion::{draining_queues, plan_queue_drain, plan_removal};
 pub use document_kinds::{DocumentKind, DocumentKindInfo, DocumentScope};
 pub use document_store::DocumentStore;
@@ -80,10 +82,12 @@ pub use local_time_parser::{format_local_minute, parse_local_time};
 pub use report_schedule::{ReportPeriod, ReportSchedule};
 pub use scheduled_report_yaml::report_subject_kind;
 pub use secret_references::{SecretReference, secrets_in_use};
+pub use tenant_calendar::TenantCalendar;
 pub use time_zones::{FROM_SECONDS, TO_SECONDS, time_zones, tzdb_version};
 pub use url_templates::{check_secure_url, expand_url};
+pub use webhooks::signing_keys;
 pub use yaml_key_aliases::standard_key;
-pub use yaml_printer::to_yaml;
+pub use yaml_printer::{to_json, to_yaml};
 
 /// The unique key of a configuration document. Keys sort in the order in which documents are
 /// listed.

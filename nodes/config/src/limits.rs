@@ -121,6 +121,10 @@ pub const CALL_VARIABLES_MAX: usize = 32;
 pub const HTTP_LOOKUP_MS: RangeInclusive<u32> = 100..=10_000;
 /// Maximum length of an HTTP URL, in characters.
 pub const URL_CHARS_MAX: usize = 2_000;
+/// The length of a webhook's signing key in bytes, as Standard Webhooks specifies it.
+pub const SIGNING_KEY_BYTES: RangeInclusive<usize> = 24..=64;
+/// Maximum number of signing keys in a webhook's secret.
+pub const SIGNING_KEYS_MAX: usize = 3;
 /// Maximum number of headers per HTTP lookup.
 pub const HEADERS_MAX: usize = 32;
 /// Maximum length of an HTTP lookup's JSON body before its placeholders are replaced, in characters.

@@ -1,11 +1,12 @@
 //! Finds the stored secrets, such as API keys, that the YAML configuration refers to in HTTP
-//! lookups and SSO settings.
+//! lookups, SSO settings and webhooks.
 
 use proto::v1::{Document, DocumentError, document, flow_step};
 
 use super::{
     DocumentKind, DocumentStore, ParsedDocument,
     apply_planner::field_error,
+    webhooks::signing_keys,
     yaml_field_reader::{QuotedInput, path_segment},
 };
 
@@ -17,12 +18,25 @@ pub struct SecretReference {
     /// The secret's name.
     pub name: String,
     /// The warning to give if the tenant has no such secret.
-    pub warning: DocumentError,
+    pub(crate) warning: DocumentError,
+    is_signing_key: bool,
+}
+
+impl SecretReference {
+    /// Returns the warning to give if the secret has this value, or `None` if the value is usable.
+    #[must_use]
+    pub fn warning_for(&self, value: Option<&str>) -> Option<DocumentError> {
+        let Some(value) = value else { return Some(self.warning.clone()) };
+        let problem = self.is_signing_key.then(|| signing_keys(value))?.err()?;
+        let message =
+            format!("no events will be sent, because secret {} {problem}", QuotedInput(&self.name));
+        Some(DocumentError { message, ..self.warning.clone() })
+    }
 }
 
 /// Returns the tenant and name of every secret that stored documents use.
 pub fn secrets_in_use(store: &DocumentStore) -> impl Iterator<Item = (&str, &str)> {
-    let documents = ["Flow", "Centre"]
+    let documents = ["Flow", "Centre", "Webhook"]
         .into_iter()
         .filter_map(DocumentKind::from_name)
         .flat_map(|kind| store.of_kind(kind));
@@ -36,10 +50,10 @@ pub(super) fn find_uses(incoming: &[ParsedDocument]) -> Vec<SecretReference> {
     for sourced in incoming {
         let tenant = &sourced.document.tenant;
         for (field, name) in secret_fields(&sourced.document) {
-            let effect = if sourced.key.kind.name == "Flow" {
-                "the HTTP lookup will fail"
-            } else {
-                "SSO logins will fail"
+            let effect = match sourced.key.kind.name {
+                "Flow" => "the HTTP lookup will fail",
+                "Webhook" => "no events will be sent",
+                _ => "SSO logins will fail",
             };
             let message = format!(
                 "secret {} does not exist, so {effect} unless every node has it in --secrets",
@@ -53,7 +67,12 @@ pub(super) fn find_uses(incoming: &[ParsedDocument]) -> Vec<SecretReference> {
                 message,
                 format!("a secret created with `cordctl {flag}secret set {name}`"),
             );
-            uses.push(SecretReference { tenant: tenant.clone(), name: name.to_owned(), warning });
+            uses.push(SecretReference {
+                tenant: tenant.clone(),
+                name: name.to_owned(),
+                warning,
+                is_signing_key: sourced.key.kind.name == "Webhook",
+            });
         }
     }
     uses
@@ -84,6 +103,9 @@ fn secret_fields(document: &Document) -> Vec<(String, &str)> {
                     .iter()
                     .map(|provider| ("sso.secret".to_owned(), provider.secret.as_str())),
             );
+        }
+        Some(document::Kind::Webhook(webhook)) => {
+            named.push(("secret".to_owned(), webhook.secret.as_str()));
         }
         _ => {}
     }

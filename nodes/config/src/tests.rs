@@ -18,6 +18,7 @@ mod single_document_errors;
 mod tenant_isolation;
 mod time_zones;
 mod trunk_validation;
+mod webhook_validation;
 mod yaml_round_trip;
 
 const EXAMPLE: &str = r#"kind: Number

@@ -24,6 +24,13 @@ pub fn to_yaml(documents: &[Document]) -> String {
     serde_saphyr::to_string_multiple(&printed).expect("text and numbers are always serializable")
 }
 
+/// Writes a document as a JSON object with the standard YAML keys, in the order of its YAML.
+/// Returns `None` for a generated document.
+#[must_use]
+pub fn to_json(document: &Document) -> Option<String> {
+    serde_json::to_string(&document_kinds::print_document(document, true)?).ok()
+}
+
 pub(super) fn print_number(number: &Number) -> YamlMappingBuilder {
     let routes = number.routes.iter().map(|route| {
         YamlMappingBuilder::default()

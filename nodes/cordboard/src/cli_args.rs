@@ -31,7 +31,7 @@ pub(crate) enum CordboardCommand {
     /// Run the desk, the web application for agents, supervisors and wallboards.
     Desk(Box<DeskConfig>),
     /// Run a worker, which performs HTTP lookups, SSO, text-to-speech, e-mail delivery and object
-    /// store access for the nodes and stores no data.
+    /// store access for the nodes, writes the history database and sends webhooks.
     Worker(Box<WorkerConfig>),
     /// Run a complete development cluster on this machine.
     Dev(DevArgs),
@@ -68,7 +68,7 @@ pub(crate) struct NodeArgs {
     pub(crate) config: NodeConfig,
     /// Whether the node runs a worker in its own process: true or false. The embedded worker takes
     /// the tasks that no separate worker can take, and is configured by the flags for the voicemail
-    /// store, TTS, SMTP and outbound HTTP.
+    /// store, the history database, TTS, SMTP and outbound HTTP.
     #[arg(
         long,
         env = "CORDBOARD_EMBEDDED_WORKER",
@@ -152,6 +152,13 @@ pub(crate) struct DevArgs {
     /// Extra flag for the desk, such as --desk-flag=--turn-url=turn:127.0.0.1:3478. Can be repeated.
     #[arg(long, value_name = "FLAG", allow_hyphen_values = true)]
     pub(crate) desk_flag: Vec<String>,
+    /// History database for the worker: the path of a SQLite file or a PostgreSQL URL. Defaults to
+    /// the SQLite file history.db in --dir.
+    #[arg(long, value_name = "URL")]
+    pub(crate) database: Option<String>,
+    /// Run without a history database.
+    #[arg(long, conflicts_with = "database")]
+    pub(crate) no_database: bool,
     /// Disable cluster mTLS. Any client that can reach a node then has full access.
     #[arg(long)]
     pub(crate) open: bool,

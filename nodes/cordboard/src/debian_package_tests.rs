@@ -91,6 +91,9 @@ fn packaged_worker_settings_form_a_valid_command_line() {
     };
     assert_eq!(worker.nodes, ["127.0.0.1:7000"]);
     assert!(worker.executor.voicemail_store.is_some(), "{worker:?}");
+    let folder = WORKER[0].lines().find_map(|line| line.strip_prefix("StateDirectory="));
+    let writable = format!("/var/lib/{}/", folder.expect("the unit has a state directory"));
+    assert!(worker.executor.database.is_some_and(|path| path.starts_with(&writable)));
 }
 
 #[test]

@@ -22,8 +22,18 @@ See [monitoring](monitoring.md) for scraping and dashboards, [alerts](alerts.md)
 
 /// Metric labels whose values `docs/metrics.md` does not list, because they differ between
 /// deployments.
-const OPEN_LABELS: [&str; 8] =
-    ["id", "version", "shard", "tenant", "tenant_name", "queue", "trunk", "certificate"];
+const OPEN_LABELS: [&str; 10] = [
+    "id",
+    "version",
+    "shard",
+    "tenant",
+    "tenant_name",
+    "queue",
+    "trunk",
+    "certificate",
+    "operation",
+    "code",
+];
 
 /// The type, description and labels of one metric.
 #[derive(Debug, Default)]

@@ -17,12 +17,12 @@ use crate::{
     cli_error::EXIT_CODES,
     commands::{
         agent_command, apply_command, audio_prompt_command, audit_command, backup_command,
-        call_command, config_history_command, context_command, delete_command,
-        explain_config_field, gateway_command, get_config_command, import_command,
-        ivr_flow_command, man_pages, node_command, queue_command, records_command, report_command,
-        schedule_command, secret_command, shard_command, shell_completion, simulate_command,
-        stats_command, status_command, tenant_command, top_dashboard, upgrade_command,
-        voicemail_command,
+        call_command, config_history_command, contact_command, context_command, database_command,
+        delete_command, explain_config_field, forget_command, gateway_command, get_config_command,
+        import_command, ivr_flow_command, man_pages, node_command, queue_command, records_command,
+        report_command, schedule_command, secret_command, shard_command, shell_completion,
+        simulate_command, stats_command, status_command, tenant_command, token_command,
+        top_dashboard, upgrade_command, voicemail_command, webhook_command,
     },
     object_name_lookup::NamedObjectKind,
     output_rendering::OutputFormat,
@@ -129,7 +129,8 @@ pub struct ConnectionOptions {
     #[arg(long, global = true, value_name = "FILE", conflicts_with = "dev")]
     pub cluster_key: Option<PathBuf>,
     /// Restrict the command to one tenant. Without --tenant, commands cover all tenants, except
-    /// that `cordctl delete` acts only on the default tenant, `main`.
+    /// that `delete`, `contact`, `agent activity` and `token create` act only on the default tenant,
+    /// `main`, and `forget` needs the flag if there are several tenants.
     #[arg(long, global = true, value_name = "NAME")]
     pub tenant: Option<String>,
     /// Total time in seconds to wait for a response, across all the nodes that cordctl tries. The
@@ -167,6 +168,8 @@ pub(crate) enum CliCommand {
     #[command(subcommand, alias = "snapshot")]
     Backup(backup_command::BackupCommand),
     #[command(subcommand)]
+    Database(database_command::DatabaseCommand),
+    #[command(subcommand)]
     Upgrade(upgrade_command::UpgradeCommand),
     #[command(subcommand)]
     Gateway(gateway_command::GatewayCommand),
@@ -177,6 +180,8 @@ pub(crate) enum CliCommand {
     #[command(subcommand)]
     Call(call_command::CallCommand),
     #[command(subcommand)]
+    Contact(contact_command::ContactCommand),
+    #[command(subcommand)]
     Schedule(schedule_command::ScheduleCommand),
     #[command(subcommand)]
     Flow(ivr_flow_command::FlowCommand),
@@ -184,15 +189,20 @@ pub(crate) enum CliCommand {
     Prompt(audio_prompt_command::PromptCommand),
     #[command(subcommand)]
     Secret(secret_command::SecretCommand),
+    #[command(subcommand)]
+    Token(token_command::TokenCommand),
     #[command(subcommand, alias = "message")]
     Voicemail(voicemail_command::VoicemailCommand),
     #[command(subcommand)]
     Report(report_command::ReportCommand),
+    #[command(subcommand)]
+    Webhook(webhook_command::WebhookCommand),
     Apply(apply_command::ApplyArgs),
     Diff(apply_command::DiffArgs),
     History(config_history_command::ConfigHistoryArgs),
     Import(import_command::ImportArgs),
     Delete(delete_command::DeleteArgs),
+    Forget(forget_command::ForgetArgs),
     Get(get_config_command::GetArgs),
     Explain(explain_config_field::ExplainArgs),
     Stats(stats_command::StatsArgs),
@@ -218,22 +228,27 @@ const EXAMPLES: &[&str] = &[
     shard_command::EXAMPLES,
     tenant_command::EXAMPLES,
     backup_command::EXAMPLES,
+    database_command::EXAMPLES,
     upgrade_command::EXAMPLES,
     gateway_command::EXAMPLES,
     queue_command::EXAMPLES,
     agent_command::EXAMPLES,
     call_command::EXAMPLES,
     call_command::call_control::EXAMPLES,
+    contact_command::EXAMPLES,
     schedule_command::EXAMPLES,
     ivr_flow_command::EXAMPLES,
     audio_prompt_command::EXAMPLES,
     secret_command::EXAMPLES,
+    token_command::EXAMPLES,
     voicemail_command::EXAMPLES,
     report_command::EXAMPLES,
+    webhook_command::EXAMPLES,
     apply_command::EXAMPLES,
     config_history_command::EXAMPLES,
     import_command::EXAMPLES,
     delete_command::EXAMPLES,
+    forget_command::EXAMPLES,
     get_config_command::EXAMPLES,
     explain_config_field::EXAMPLES,
     stats_command::EXAMPLES,

@@ -21,7 +21,6 @@ pub mod cluster_connection;
 mod commands;
 mod config_field_docs;
 pub mod connection_contexts;
-mod csv;
 pub mod list_rendering;
 pub mod local_time_parsing;
 pub mod object_name_lookup;

@@ -1,10 +1,10 @@
 //! Sorts lists and renders them as tables, JSON, YAML, CSV or names.
 
+use api_types::csv;
 use serde::Serialize;
 
 use crate::{
     cli_error::CliError,
-    csv,
     object_name_lookup::{NamedObjectKind, UnknownNameError},
     output_rendering::{
         MAIN, OutputFormat, OutputRenderer, TenantScope, TextOutputBuffer, sanitize, text_cell,

@@ -160,9 +160,9 @@ impl StateSeverity {
     /// Returns the severity of a state name.
     pub fn from_state(state: &str) -> Self {
         match state {
-            "up" | "ready" | "completed" | "created" => Self::Good,
+            "up" | "ready" | "completed" | "created" | "erased" => Self::Good,
             "reserved" | "talking" | "offered" | "wrap-up" | "changed" => Self::Busy,
-            "down" | "none" | "abandoned" | "refused" | "failed" => Self::Bad,
+            "down" | "none" | "abandoned" | "refused" | "failed" | "incomplete" => Self::Bad,
             _ => Self::Plain,
         }
     }
@@ -231,7 +231,7 @@ impl TextOutputBuffer {
     }
 
     /// Appends aligned `name: value` lines.
-    pub fn pairs<const N: usize>(&mut self, pairs: [(&str, TableCell); N]) {
+    pub fn pairs<'a>(&mut self, pairs: impl IntoIterator<Item = (&'a str, TableCell)>) {
         let rows = pairs.into_iter().map(|(name, cell)| {
             vec![text_cell(format!("{name}:")), TableCell { is_right_aligned: false, ..cell }]
         });

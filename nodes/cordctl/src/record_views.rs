@@ -3,6 +3,7 @@
 //! `cordctl simulate`.
 
 mod record_descriptions;
+mod timeline_views;
 
 use std::collections::BTreeMap;
 
@@ -14,6 +15,7 @@ use proto::v1::{
 use serde::{Deserialize, Serialize};
 
 use crate::{call_statistics::serialize_counts, output_rendering::non_empty};
+use timeline_views::{CallEventView, SegmentView, SurveyView};
 
 /// One CDR or event with its timestamp, as `cordctl records` prints it.
 #[derive(Debug, Serialize)]
@@ -29,6 +31,7 @@ pub(crate) enum RecordBody {
     Decision(RoutingDecision),
     Agent(AgentStateChange),
     Call(Box<CallDetailRecord>),
+    CallEvent(CallEventView),
     Transfer(TransferView),
     Sound(MediaQualityView),
     Result(DispositionView),
@@ -125,8 +128,8 @@ pub(crate) struct CallDetailRecord {
     region: Option<String>,
     /// The skills that the call required when it ended.
     skills: Option<String>,
-    /// One segment for each agent who handled the call, in chronological order. A transferred call
-    /// has several segments.
+    /// One part for each agent who handled the call, in chronological order. A transferred call has
+    /// several parts.
     #[serde(default)]
     parts: Vec<AgentCallSegment>,
     /// The IVR steps that the caller reached, in order.
@@ -137,6 +140,15 @@ pub(crate) struct CallDetailRecord {
     kept: BTreeMap<String, String>,
     /// The language of the prompts. `None` means the contact centre's default language.
     language: Option<String>,
+    sip_call_id: Option<String>,
+    /// `None` for a call that began before cluster version 14.
+    direction: Option<String>,
+    #[serde(skip_deserializing)]
+    segments: Vec<SegmentView>,
+    #[serde(default)]
+    segments_omitted: u32,
+    #[serde(skip_deserializing)]
+    surveys: Vec<SurveyView>,
 }
 
 /// An IVR step that the caller reached.
@@ -291,6 +303,7 @@ impl From<Record> for RecordView {
             Some(record::Kind::Decision(decision)) => RecordBody::Decision(decision.into()),
             Some(record::Kind::Agent(activity)) => RecordBody::Agent(activity.into()),
             Some(record::Kind::Call(ended)) => RecordBody::Call(Box::new(ended.into())),
+            Some(record::Kind::CallEvent(event)) => RecordBody::CallEvent(event.into()),
             Some(record::Kind::Transfer(transfer)) => RecordBody::Transfer(transfer.into()),
             Some(record::Kind::Sound(sound)) => RecordBody::Sound(sound.into()),
             Some(record::Kind::Result(ResultRecord { call, agent, result, team, note })) => {
@@ -396,6 +409,7 @@ impl From<CallRecord> for CallDetailRecord {
                 CallOutcome::Failed => CallOutcomeView::Failed,
                 CallOutcome::Unspecified => CallOutcomeView::Unknown,
             },
+            direction: non_empty(record.direction().word().to_owned()),
             call: (record.call != 0).then(|| format_call_id(record.call)),
             number: record.number,
             caller: record.caller,
@@ -420,6 +434,10 @@ impl From<CallRecord> for CallDetailRecord {
             steps: record.steps.into_iter().map(IvrStepView::from).collect(),
             kept: record.kept.into_iter().map(|kept| (kept.name, kept.value)).collect(),
             language: non_empty(record.language),
+            sip_call_id: non_empty(record.sip_call_id),
+            segments: record.segments.into_iter().map(SegmentView::from).collect(),
+            segments_omitted: record.segments_omitted,
+            surveys: record.surveys.into_iter().map(SurveyView::from).collect(),
         }
     }
 }

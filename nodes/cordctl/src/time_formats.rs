@@ -66,7 +66,7 @@ pub(crate) fn format_ms(ms: u64, pattern: &str) -> String {
     time.unwrap_or(Timestamp::MAX).strftime(pattern).to_string()
 }
 
-fn parse_duration_ms(text: &str) -> Option<u64> {
+pub(crate) fn parse_duration_ms(text: &str) -> Option<u64> {
     let (digits, unit) = match text.char_indices().next_back()? {
         (_, last) if last.is_ascii_digit() => (text, 1),
         (at, 's') => (&text[..at], 1),

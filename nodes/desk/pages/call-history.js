@@ -1,5 +1,6 @@
 // The call history page: it searches ended calls by number, agent or time, and shows each call's timeline.
 import { rpc } from './api.js';
+import { callTimeline } from './call-timeline.js';
 import { withErrorToast } from './dialogs.js';
 import * as clock from './clock.js';
 import * as days from './days.js';
@@ -8,15 +9,12 @@ import { table } from './table.js';
 import { translate, w } from './i18n.js';
 
 /** @typedef {import('../types').CallInfo} Info */
-/** @typedef {Record<string, any>} Record_ */
 
 /** The maximum number of results, newest first. Users find older calls by choosing a day. */
 const CALLS_MAX = 1000;
 const NUMBER = /^\+?[\d\s()/.-]{3,}$/;
 /** The debounce delay of the search field. */
 const DEBOUNCE_MS = 300;
-/** An offset in milliseconds that sorts a conversation or the end of a call after other events with the same timestamp. */
-const SORT_LAST_MS = 0.5;
 
 /**
  * @param {import('./app.js').PageContext} context
@@ -45,10 +43,10 @@ export function callHistory({ centre, session }) {
   async function showTimeline(call) {
     const response = await withErrorToast(() => rpc('Admin/ExplainCall', { call: call.call }));
     if (!response) return;
-    // Put the CDR first, so that the start of the call precedes other events with the same timestamp.
-    const lines = response.records.toSorted((/** @type {Record_} */ one, /** @type {Record_} */ other) => Number(!one['call']) - Number(!other['call']))
-      .flatMap((/** @type {Record_} */ record) => timelineEntries(record, centre)).sort((/** @type {[number, string]} */ one, /** @type {[number, string]} */ other) => one[0] - other[0]);
-    setChildren(timeline, el('h2', {}, call.caller || w.unknownCaller), el('ol', { className: 'story' }, ...lines.map((/** @type {[number, string]} */ [at, text]) => (
+    const agent = (/** @type {string} */ name) => centre.agents.get(name)?.title || name;
+    const queue = (/** @type {string} */ name) => centre.queues.get(name)?.title || name;
+    const lines = callTimeline(response.records, { w, agent, queue, duration: clock.duration });
+    setChildren(timeline, el('h2', {}, call.caller || w.unknownCaller), el('ol', { className: 'story' }, ...lines.map(([at, text]) => (
       el('li', {}, el('time', { className: 'quiet' }, clock.timeWithSeconds(at)), el('span', {}, text))))));
     timeline.scrollIntoView({ block: 'nearest' });
   }
@@ -103,27 +101,4 @@ export function callHistory({ centre, session }) {
       latestRequest += 1;
     },
   };
-}
-
-/**
- * Converts a record to timeline entries, each with a timestamp and a description.
- * @param {Record_} record
- * @param {import('./live-state.js').LiveState} centre
- * @returns {[number, string][]}
- */
-function timelineEntries(record, centre) {
-  const agent = (/** @type {string} */ name) => centre.agents.get(name)?.title || name;
-  const queue = (/** @type {string} */ name) => centre.queues.get(name)?.title || name;
-  const at = record['at_ms'];
-  const { decision, transfer, result, message, call } = record;
-  if (decision) return [[at, `${w.offeredTo} ${[decision.chosen, ...decision.also].map(agent).join(', ')} (${queue(decision.queue)})`]];
-  if (transfer) return [[at, `${w.transferTo} ${agent(transfer.target)}: ${translate(w.moves, transfer.result)}`]];
-  if (result) return [[at, `${w.result}: ${[result.result, result.note].filter(Boolean).join(', ')}`]];
-  if (message?.state === 'MESSAGE_STATE_NEW') return [[at, `${w.leavesMessage}, ${clock.duration(message.length_ms)}`]];
-  if (!call) return [];
-  const steps = call.steps.map((/** @type {Record_} */ step) => (
-    [step['from_ms'], `${w.inMenu} ${step['flow']}, ${w.step} ${step['step']}${step['pressed'] && `: ${step['pressed']}`}`]));
-  const variables = call.kept.map((/** @type {Record_} */ one) => [steps.at(-1)?.[0] ?? call.offered_ms, `${one['name']}: ${one['value']}`]);
-  const parts = call.parts.map((/** @type {Record_} */ part) => [part['from_ms'] + SORT_LAST_MS, `${w.talksTo} ${agent(part['agent'])}, ${clock.duration(part['until_ms'] - part['from_ms'])}`]);
-  return [[call.offered_ms, `${w.dials} ${call.number}`], ...steps, ...variables, ...parts, [call.ended_ms + SORT_LAST_MS, `${w.ends}: ${translate(w.outcomes, call.outcome.replace('CALL_OUTCOME_', '').toLowerCase())}`]];
 }

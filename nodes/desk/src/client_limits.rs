@@ -9,7 +9,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+use mtls::API_TOKEN_PREFIX;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tonic::{Code, Status};
 
 /// Maximum number of concurrent connections, including WebSockets.
 const CONNECTIONS_MAX: usize = 20_000;
@@ -30,8 +32,10 @@ const TABS_PER_SESSION_MAX: u32 = 20;
 const TRACKED_KEYS_MAX: usize = 100_000;
 /// Maximum size of an API request body.
 pub(crate) const REQUEST_BYTES_MAX: usize = 256 << 10;
+/// Maximum time to receive an API request body.
+pub(crate) const BODY_TIMEOUT: Duration = Duration::from_secs(15);
 
-const REQUEST_WINDOW: Duration = Duration::from_secs(10);
+pub(crate) const REQUEST_WINDOW: Duration = Duration::from_secs(10);
 const LOGIN_WINDOW: Duration = Duration::from_secs(60);
 
 /// The limit that a client exceeded.
@@ -103,17 +107,19 @@ impl ClientLimits {
     }
 
     /// Counts a request against the rate limit of its session or IP address. If the result is an
-    /// `UnknownToken`, pass it to `confirm_token` once a node has accepted the request.
+    /// `UnknownToken`, pass it to `confirm_token` once a node has accepted the request. A valid API
+    /// token is not counted, because the nodes enforce its own limit.
     pub(crate) fn check_rate(
         &self,
         token: Option<&str>,
         address: IpAddr,
     ) -> Result<Option<UnknownToken>, ClientLimitKind> {
         let address = self.address_key(address);
+        let is_api_token = token.is_some_and(|token| token.starts_with(API_TOKEN_PREFIX));
         let (is_allowed, unknown) = match token.map(|token| self.hasher.hash_one(token)) {
             None => (self.anonymous.allow(address), None),
             Some(token) if self.valid_tokens().contains(&token) => {
-                (self.sessions.allow(token), None)
+                (is_api_token || self.sessions.allow(token), None)
             }
             Some(token) => {
                 (self.unknown_tokens.allow(address), Some(UnknownToken { token, address }))
@@ -132,6 +138,26 @@ impl ClientLimits {
     /// Records a session token that a node has just issued.
     pub(crate) fn add_issued_token(&self, token: &str) {
         self.add_valid_token(self.hasher.hash_one(token));
+    }
+
+    /// Records how a node answered a request with this token. `unknown` is the result of
+    /// `check_rate`. The requests of a revoked token count against their IP address again.
+    pub(crate) fn note_token_result(
+        &self,
+        token: Option<&str>,
+        unknown: Option<UnknownToken>,
+        error: Option<&Status>,
+    ) {
+        match (token, unknown, error.map(Status::code)) {
+            (Some(token), _, Some(Code::Unauthenticated))
+                if token.starts_with(API_TOKEN_PREFIX) =>
+            {
+                self.valid_tokens().remove(&self.hasher.hash_one(token));
+            }
+            // A node looks a resource up only after it has accepted the token.
+            (_, Some(unknown), None | Some(Code::NotFound)) => self.confirm_token(unknown),
+            _ => {}
+        }
     }
 
     fn add_valid_token(&self, token: u64) {
@@ -288,6 +314,19 @@ mod tests {
             (0..1_000).filter(|_| limits.check_rate(Some("session0"), address).is_ok()).count();
         assert_eq!(u32::try_from(admitted), Ok(REQUESTS_PER_SESSION_MAX));
         assert!(limits.check_rate(Some("session1"), address).is_ok());
+    }
+
+    #[test]
+    fn api_token_is_exempt_only_while_the_nodes_accept_it() {
+        let limits = ClientLimits::default();
+        let (address, token) = (IpAddr::from(Ipv4Addr::LOCALHOST), format!("{API_TOKEN_PREFIX}1"));
+        let admitted =
+            || (0..1_000).filter(|_| limits.check_rate(Some(&token), address).is_ok()).count();
+        let unknown = limits.check_rate(Some(&token), address);
+        limits.confirm_token(unknown.ok().flatten().expect("a new token is admitted"));
+        assert_eq!(admitted(), 1_000);
+        limits.note_token_result(Some(&token), None, Some(&Status::unauthenticated("revoked")));
+        assert_eq!(u32::try_from(admitted()), Ok(REQUESTS_PER_SESSION_MAX));
     }
 
     #[test]

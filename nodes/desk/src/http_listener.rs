@@ -22,7 +22,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::{WebServerState, json_api_proxy, live_updates, tls::ReloadingTlsAcceptor};
+use crate::{WebServerState, json_api_proxy, live_updates, rest_api, tls::ReloadingTlsAcceptor};
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum time to wait for a request's headers. An idle HTTP keep-alive connection is also closed
@@ -131,6 +131,7 @@ async fn route(
     let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
     let mut response = match request.uri().path() {
         "/live" if is_get => live_updates::open(&desk, request, address, permit),
+        path if rest_api::serves(path) => rest_api::handle(&desk, request, address).await,
         path if path.starts_with(json_api_proxy::PATH_PREFIX) => {
             Box::pin(json_api_proxy::handle(&desk, request, address)).await
         }

@@ -1,7 +1,7 @@
 //! Handles `POST /api/SERVICE/METHOD` by translating JSON to and from the gRPC method of that name.
-//! Nodes authorize each request by its session token.
+//! Nodes authorize each request by its session token or API token.
 
-use std::{net::IpAddr, time::Duration};
+use std::net::IpAddr;
 
 use axum::{
     body::{Body, to_bytes},
@@ -17,10 +17,10 @@ use tonic::{Code, Status};
 
 use crate::{
     WebServerState, audio_upload,
-    client_limits::REQUEST_BYTES_MAX,
+    client_limits::{BODY_TIMEOUT, REQUEST_BYTES_MAX},
     login,
     metrics::ApiRequestOutcome,
-    node_client::{GrpcRequest, GrpcResponse},
+    node_client::{GrpcRequest, GrpcResponse, retry_after_seconds},
     protobuf_json::{self, PACKAGE},
     session_cookies,
 };
@@ -28,9 +28,8 @@ use crate::{
 /// Path prefix of all API requests.
 pub(crate) const PATH_PREFIX: &str = "/api/";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
-const PUBLIC_SERVICES: [&str; 4] = ["Admin", "Desk", "Messages", "Sounds"];
-/// Maximum time to receive a request body.
-const BODY_TIMEOUT: Duration = Duration::from_secs(15);
+const PUBLIC_SERVICES: [&str; 8] =
+    ["Admin", "Desk", "Erasure", "History", "Messages", "Sounds", "Tokens", "Webhooks"];
 
 /// Proxies a browser's API request to a cluster node and records the outcome in the metrics.
 pub(crate) async fn handle(
@@ -84,23 +83,25 @@ async fn proxy(
             "this API method requires a POST with Content-Type {content_type}"
         )));
     }
-    if !desk.origins.is_same_origin(&parts.headers) {
+    // Login requests need no session, and an old session token is ignored.
+    let is_anonymous = login::allows_anonymous(name);
+    let is_trusted = if is_anonymous {
+        desk.origins.is_same_origin(&parts.headers)
+    } else {
+        desk.origins.is_safe_from_forgery(&parts.headers)
+    };
+    if !is_trusted {
         return Err(Status::permission_denied(
             "the Origin header is missing or does not match the web application's URL; check --origin",
         ));
     }
-    // Login requests need no session, and an old session token is ignored.
-    let is_anonymous = login::allows_anonymous(name);
     let token = session_cookies::token(&parts.headers).filter(|_| !is_anonymous);
     if token.is_none() && !is_anonymous {
         return Err(Status::unauthenticated(
             "the request has no session cookie or token; log in first",
         ));
     }
-    let too_many = |limit| {
-        desk.metrics.record_limit_reached(limit);
-        Status::resource_exhausted("too many requests; try again in 10 seconds")
-    };
+    let too_many = |limit| desk.too_many_requests(limit);
     let unknown_token = desk.limits.check_rate(token, address).map_err(too_many)?;
     let _permit = desk.limits.acquire_request().map_err(too_many)?;
     let path = PathAndQuery::try_from(format!("/{PACKAGE}.{name}"))
@@ -113,9 +114,9 @@ async fn proxy(
         session,
         browser: Some(address),
     };
-    let (mut grpc_response, cleared_cookie) = if is_upload {
+    let (result, cleared_cookie) = if is_upload {
         let query = parts.uri.query().unwrap_or_default();
-        (audio_upload::upload(&desk.nodes, &grpc_request, query, body).await?, None)
+        (audio_upload::upload(&desk.nodes, &grpc_request, query, body).await, None)
     } else {
         let (message, cleared_cookie) = login::prepare_request(
             desk,
@@ -124,21 +125,14 @@ async fn proxy(
             &parts.headers,
             address,
         )?;
-        (desk.nodes.send(&GrpcRequest { message, ..grpc_request }).await?, cleared_cookie)
+        (desk.nodes.send(&GrpcRequest { message, ..grpc_request }).await, cleared_cookie)
     };
-    if let Some(token) = unknown_token {
-        desk.limits.confirm_token(token);
-    }
+    desk.limits.note_token_result(token, unknown_token, result.as_ref().err());
+    let grpc_response = result?;
     if method.is_server_streaming() {
         return Ok(ndjson_response(method.output(), grpc_response));
     }
-    let message = grpc_response
-        .first
-        .take()
-        .ok_or_else(|| Status::internal("the node returned an empty response"))?;
-    // Read the end of the response stream, so that the node does not treat the request as
-    // cancelled.
-    let _ = grpc_response.rest.message().await;
+    let message = grpc_response.into_single_message().await?;
     let (message, new_cookie) = login::prepare_response(desk, method.output().name(), message)?;
     let mut response = json_response(
         StatusCode::OK,
@@ -238,6 +232,9 @@ fn error_response(desk: &WebServerState, status: &Status, was_log_in: bool) -> R
         }
     };
     let mut response = json_response(code, error_json(status).into_bytes());
+    if code == StatusCode::TOO_MANY_REQUESTS && !was_log_in {
+        response.headers_mut().insert(header::RETRY_AFTER, retry_after_seconds(status).into());
+    }
     if code == StatusCode::UNAUTHORIZED
         && !was_log_in
         && let Some(cookie) = desk.origins.session_cookie("")

@@ -1,8 +1,8 @@
 //! The web server for the browser application that agents and supervisors use (the desk).
 //!
-//! It serves the web pages, proxies API requests to the cluster nodes and streams live updates to
-//! browsers. The nodes make all authorization decisions. The server is stateless, so instances can
-//! be added or stopped at any time.
+//! It serves the web pages and the REST API, proxies API requests to the cluster nodes and streams
+//! live updates to browsers. The nodes make all authorization decisions. The server is stateless,
+//! so instances can be added or stopped at any time.
 
 mod audio_upload;
 mod cli_options;
@@ -15,6 +15,7 @@ mod login;
 mod metrics;
 mod node_client;
 mod protobuf_json;
+mod rest_api;
 mod session_cookies;
 mod static_assets;
 mod tls;
@@ -33,7 +34,7 @@ use anyhow::Context as _;
 use tokio::net::TcpListener;
 
 pub use cli_options::DeskConfig;
-use client_limits::ClientLimits;
+use client_limits::{ClientLimitKind, ClientLimits};
 use metrics::DeskMetrics;
 use node_client::NodeConnectionPool;
 use protobuf_json::ProtoDescriptors;
@@ -63,6 +64,14 @@ struct WebServerState {
     settings: String,
     /// True after a shutdown request, while load balancers may still be sending traffic.
     is_draining: AtomicBool,
+}
+
+impl WebServerState {
+    /// Counts an API request that a limit rejected, and returns its error.
+    fn too_many_requests(&self, limit: ClientLimitKind) -> tonic::Status {
+        self.metrics.record_limit_reached(limit);
+        tonic::Status::resource_exhausted("too many requests; try again in 10 seconds")
+    }
 }
 
 /// Returns `OpenMetrics` text with at least one series of every metric. `docs/metrics.md` is

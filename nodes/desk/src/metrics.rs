@@ -2,6 +2,7 @@
 
 use std::sync::atomic::AtomicI64;
 
+use axum::http::StatusCode;
 use prometheus_client::{
     encoding::text::encode,
     metrics::{counter::Counter, family::Family, gauge::Gauge},
@@ -11,7 +12,11 @@ use telemetry::CertificateMetrics;
 
 use crate::client_limits::ClientLimitKind;
 
+/// The `operation` label of the REST requests that match no operation.
+pub(crate) const UNKNOWN_OPERATION: &str = "unknown";
+
 type CounterLabels = [(&'static str, &'static str); 1];
+type RestLabels = [(&'static str, String); 2];
 type BuildLabels = [(&'static str, String); 2];
 
 /// The outcome of an API request.
@@ -46,6 +51,7 @@ pub(crate) struct DeskMetrics {
     requests: Family<CounterLabels, Counter>,
     log_ins: Family<CounterLabels, Counter>,
     limits: Family<CounterLabels, Counter>,
+    rest_requests: Family<RestLabels, Counter>,
 }
 
 impl DeskMetrics {
@@ -86,6 +92,12 @@ impl DeskMetrics {
              retried on another node",
             watches_lost.clone(),
         );
+        let rest_requests = Family::<RestLabels, Counter>::default();
+        desk_registry.register(
+            "rest_requests",
+            "REST API requests, by OpenAPI operation ID and HTTP status code",
+            rest_requests.clone(),
+        );
         let mut family = |name: &str, help: &str| {
             let family = Family::<CounterLabels, Counter>::default();
             desk_registry.register(name, help, family.clone());
@@ -113,7 +125,9 @@ impl DeskMetrics {
             requests,
             log_ins,
             limits,
+            rest_requests,
         };
+        metrics.rest_counter(UNKNOWN_OPERATION, StatusCode::NOT_FOUND);
         for outcome in ApiRequestOutcome::ALL {
             increment(&metrics.requests, "outcome", outcome.name(), 0);
             increment(&metrics.log_ins, "outcome", outcome.name(), 0);
@@ -129,6 +143,22 @@ impl DeskMetrics {
         if was_log_in {
             increment(&self.log_ins, "outcome", outcome.name(), 1);
         }
+    }
+
+    /// Counts a REST request, also among all API requests.
+    pub(crate) fn record_rest_request(&self, operation: &'static str, status: StatusCode) {
+        self.rest_counter(operation, status).inc();
+        let outcome = match status.as_u16() {
+            500.. => ApiRequestOutcome::Failed,
+            400..500 => ApiRequestOutcome::Refused,
+            _ => ApiRequestOutcome::Done,
+        };
+        self.record_request(outcome, false);
+    }
+
+    fn rest_counter(&self, operation: &'static str, status: StatusCode) -> Counter {
+        let labels = [("operation", operation.to_owned()), ("code", status.as_str().to_owned())];
+        self.rest_requests.get_or_create_owned(&labels)
     }
 
     pub(crate) fn record_limit_reached(&self, limit: ClientLimitKind) {

@@ -20,6 +20,8 @@ use tonic::{
     transport::{Channel, Endpoint},
 };
 
+use crate::client_limits::REQUEST_WINDOW;
+
 /// Maximum wait for the first response message, across all nodes.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -71,6 +73,18 @@ pub(crate) struct GrpcResponse {
     pub(crate) rest: Streaming<Bytes>,
 }
 
+impl GrpcResponse {
+    /// Returns the response of a unary RPC.
+    pub(crate) async fn into_single_message(mut self) -> Result<Bytes, Status> {
+        let message =
+            self.first.ok_or_else(|| Status::internal("the node returned an empty response"))?;
+        // Read the end of the response stream, so that the node does not treat the request as
+        // cancelled.
+        let _ = self.rest.message().await;
+        Ok(message)
+    }
+}
+
 impl NodeConnectionPool {
     /// Creates the channels, which connect lazily.
     pub(crate) fn new(endpoints: &[String], trust: &ClusterTls) -> anyhow::Result<Self> {
@@ -94,8 +108,19 @@ impl NodeConnectionPool {
     /// Sends a gRPC request to the node that responded last, and fails over to the other nodes if
     /// the error is retryable.
     pub(crate) async fn send(&self, grpc_request: &GrpcRequest) -> Result<GrpcResponse, Status> {
+        self.send_within(grpc_request, None).await
+    }
+
+    /// Like `send`, but gives each node `node_timeout` to respond, if it is set.
+    pub(crate) async fn send_within(
+        &self,
+        grpc_request: &GrpcRequest,
+        node_timeout: Option<Duration>,
+    ) -> Result<GrpcResponse, Status> {
+        let nodes = u32::try_from(self.all.len()).unwrap_or(1);
+        let total = node_timeout.map_or(RESPONSE_TIMEOUT, |each| each.saturating_mul(nodes));
         let (index, response) = self
-            .try_nodes(self.preferred.load(Relaxed), |node| &node.requests, grpc_request)
+            .try_nodes(self.preferred.load(Relaxed), |node| &node.requests, grpc_request, total)
             .await?;
         self.preferred.store(index, Relaxed);
         Ok(response)
@@ -130,7 +155,8 @@ impl NodeConnectionPool {
     /// to spread the load, and the other nodes are tried if it is unavailable.
     pub(crate) async fn watch(&self, grpc_request: &GrpcRequest) -> Result<GrpcResponse, Status> {
         let turn = self.next_stream.fetch_add(1, Relaxed);
-        self.try_nodes(turn, |node| &node.streams, grpc_request).await.map(|(_, response)| response)
+        let opened = self.try_nodes(turn, |node| &node.streams, grpc_request, RESPONSE_TIMEOUT);
+        opened.await.map(|(_, response)| response)
     }
 
     /// Sends the request to each node in turn, starting at index `from`, and returns the first
@@ -143,8 +169,9 @@ impl NodeConnectionPool {
         from: usize,
         channel: fn(&NodeChannels) -> &Channel,
         grpc_request: &GrpcRequest,
+        total_timeout: Duration,
     ) -> Result<(usize, GrpcResponse), Status> {
-        let deadline = Instant::now() + RESPONSE_TIMEOUT;
+        let deadline = Instant::now() + total_timeout;
         let mut last_error = Status::unavailable(
             "no node is reachable; check that the nodes in --nodes are running",
         );
@@ -194,6 +221,13 @@ pub(crate) fn is_retryable(code: Code) -> bool {
             | Code::DeadlineExceeded
             | Code::Aborted
     )
+}
+
+/// Returns how long a client should wait before it repeats a request that failed with `status`.
+pub(crate) fn retry_after_seconds(status: &Status) -> u64 {
+    let given = status.metadata().get("retry-after").and_then(|it| it.to_str().ok()?.parse().ok());
+    let is_limit = status.code() == Code::ResourceExhausted;
+    given.unwrap_or(if is_limit { REQUEST_WINDOW.as_secs() } else { 1 })
 }
 
 /// Sends a gRPC request to one node and reads the first response message. Every method is called as

@@ -62,6 +62,12 @@ impl OriginPolicy {
         }
     }
 
+    /// Returns true if another site cannot have forged the request (CSRF). Browsers add cookies to
+    /// such requests, but never a bearer token.
+    pub(crate) fn is_safe_from_forgery(&self, headers: &HeaderMap) -> bool {
+        bearer_token(headers).is_some() || self.is_same_origin(headers)
+    }
+
     /// Returns true if the web server is behind a reverse proxy, which reports the client's address
     /// in `X-Forwarded-For`.
     pub(crate) const fn is_proxied(&self) -> bool {
@@ -94,19 +100,23 @@ impl OriginPolicy {
 /// section 1.9).
 pub(crate) const PROTOCOL: &str = "cordboard";
 
-/// Returns the request's session token. Wallboards send it as a bearer token or WebSocket
-/// subprotocol, and all other pages use the session cookie.
+/// Returns the request's session token or API token. Programs send a bearer token, wallboards a
+/// bearer token or a WebSocket subprotocol, and all other pages the session cookie.
 pub(crate) fn token(headers: &HeaderMap) -> Option<&str> {
-    let bearer =
-        header_text(headers, header::AUTHORIZATION).and_then(|value| value.strip_prefix("Bearer "));
     let protocols = header_text(headers, header::SEC_WEBSOCKET_PROTOCOL)
         .and_then(|value| value.split_once(','));
     let subprotocol_token =
         protocols.filter(|(name, _)| *name == PROTOCOL).map(|(_, token)| token.trim());
-    bearer
+    bearer_token(headers)
         .or(subprotocol_token)
         .filter(|token| !token.is_empty())
         .or_else(|| cookie_value(headers, SESSION_COOKIE))
+}
+
+/// Returns the token in the Authorization header (RFC 6750 section 2.1).
+fn bearer_token(headers: &HeaderMap) -> Option<&str> {
+    let (scheme, token) = header_text(headers, header::AUTHORIZATION)?.split_once(' ')?;
+    Some(token.trim()).filter(|token| scheme.eq_ignore_ascii_case("bearer") && !token.is_empty())
 }
 
 /// Builds the OIDC redirect URI from the request's Origin header. The caller must already have

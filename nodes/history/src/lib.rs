@@ -9,7 +9,9 @@
 //! | Store the records of a log entry | [`RecordStore::put`] |
 //! | Stream records from a position | [`RecordReader`], [`RecordCursor`] |
 //! | Find and fill missing ranges | [`RecordGap`], [`RecordChunk`] |
+//! | Resume the export to the history database | [`ExportCursor`] |
 //! | Search ended calls | [`RecordStore::search`] |
+//! | Erase a person's data | [`RecordStore::find_number`], [`RecordStore::apply_tombstones`] |
 //! | Sum statistics over a period | [`aggregate_stats`] |
 //! | Count dispositions, breaks or IVR steps | [`BreakdownCounter`] |
 
@@ -20,9 +22,9 @@ mod stats_breakdowns;
 
 pub use record_cursor::{RecordCursor, RecordCursorError};
 pub use record_store::{
-    CallSearchPage, EndedCallFilter, RecordChunk, RecordFilter, RecordFlushingStore, RecordGap,
-    RecordReader, RecordStore, StatisticsFilter, TIMESTAMP_SKEW_MS, pack_chunk, source_shard,
-    statistics_shard, unpack,
+    CallSearchPage, EndedCallFilter, ExportCursor, ExportCursorError, RecordChunk, RecordFilter,
+    RecordFlushingStore, RecordGap, RecordReader, RecordStore, StatisticsFilter, TIMESTAMP_SKEW_MS,
+    pack_chunk, source_shard, statistics_shard, unpack,
 };
 pub use stats_aggregation::{
     CurrentStatsInterval, STATS_ROWS_MAX, StatsAggregationError, aggregate_stats, stored_subject,

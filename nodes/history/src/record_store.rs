@@ -24,19 +24,23 @@ use proto::v1::{CallRecord, Record, record::Kind};
 use tokio::sync::watch;
 
 mod call_search;
+mod export_cursor;
 mod interval_statistics;
 mod record_chunks;
+mod record_erasure;
 mod record_gaps;
 mod record_reader;
 #[cfg(test)]
 mod tests;
 
 pub use call_search::{CallSearchPage, EndedCallFilter};
+pub use export_cursor::{ExportCursor, ExportCursorError};
 pub(crate) use interval_statistics::STATS_DAYS_MAX;
 pub use interval_statistics::{
     StatisticsFilter, pack_chunk, source_shard, statistics_shard, unpack,
 };
 pub use record_chunks::RecordChunk;
+use record_erasure::{AppliedTombstones, ErasureStep};
 pub use record_gaps::RecordGap;
 use record_gaps::RecordGapTracker;
 pub use record_reader::{RecordFilter, RecordReader};
@@ -47,7 +51,7 @@ pub const TIMESTAMP_SKEW_MS: u64 = 60_000;
 /// Capacity of the writer thread's queue. When it is full, applying entries blocks, which provides
 /// back-pressure.
 const WRITE_QUEUE_MAX: usize = 4_096;
-/// Maximum number of ended calls cached in memory for `call list --ended`.
+/// Maximum number of ended calls cached in memory for call lists that do not search the disk.
 const ENDED_CALLS_MAX: usize = 10_000;
 /// Maximum number of stored CDRs and events that are scanned at startup to rebuild the cache of
 /// ended calls.
@@ -83,6 +87,11 @@ enum RecordWriterTask {
         chunk: RecordChunk,
         done: SyncSender<()>,
     },
+    /// A step of an erasure of personal data.
+    Erase {
+        step: ErasureStep,
+        done: SyncSender<()>,
+    },
     /// A flush request, which is acknowledged once all earlier records are in the database.
     Barrier(SyncSender<()>),
     Stop,
@@ -95,6 +104,7 @@ pub struct RecordStore {
     outbox: CdrOutbox,
     ended_calls: Arc<Mutex<EndedCallCache>>,
     gaps: RecordGapTracker,
+    tombstones: AppliedTombstones,
     /// A write counter that record streams watch, so that they wake up when new CDRs or events are
     /// stored. It becomes `None` to end those streams when the node stops.
     written: Arc<watch::Sender<Option<u64>>>,
@@ -121,6 +131,7 @@ impl RecordStore {
         let (work, receiver) = sync_channel(WRITE_QUEUE_MAX);
         let records = Self {
             tasks: work,
+            tombstones: AppliedTombstones::load(&outbox)?,
             outbox,
             ended_calls: Arc::default(),
             gaps: RecordGapTracker::default(),
@@ -135,6 +146,7 @@ impl RecordStore {
         let writer = RecordWriter {
             outbox: records.outbox.clone(),
             gaps: records.gaps.clone(),
+            tombstones: records.tombstones.clone(),
             written: Arc::clone(&records.written),
             buffered: Arc::clone(&records.buffered),
             on_disk_full,
@@ -160,22 +172,25 @@ impl RecordStore {
         let found = self.outbox.read_last(shard, STARTUP_SCAN_MAX)?;
         let found: Vec<_> =
             found.iter().filter_map(|(_, bytes)| Record::decode(bytes.as_slice()).ok()).collect();
-        let mut ended = self.ended_calls.lock().unwrap_or_else(PoisonError::into_inner);
-        found.iter().for_each(|record| ended.insert(Some(record)));
+        self.cache_ended_calls(&found);
         Ok(())
     }
 
     /// Stores the CDRs and events that the Raft log entry at `index` produced. The operation is
     /// idempotent.
     pub fn put(&self, shard: u32, index: u64, records: Vec<Record>) {
-        {
-            let mut ended = self.ended_calls.lock().unwrap_or_else(PoisonError::into_inner);
-            records.iter().for_each(|record| ended.insert(Some(record)));
-        }
+        self.cache_ended_calls(&records);
         self.buffered.fetch_add(records.len() as u64, Ordering::Relaxed);
         // Sending fails only if the writer thread has ended, which means that the process is
         // stopping.
         let _ = self.tasks.send(RecordWriterTask::Put { shard, index, records });
+    }
+
+    fn cache_ended_calls(&self, records: &[Record]) {
+        let mut ended = self.ended_calls.lock().unwrap_or_else(PoisonError::into_inner);
+        for record in records.iter().filter(|record| matches!(record.kind, Some(Kind::Call(_)))) {
+            ended.insert(self.tombstones.redacted(record).as_ref().unwrap_or(record));
+        }
     }
 
     /// Marks the shard's CDRs and events up to log index `index` as missing. This node never
@@ -318,9 +333,11 @@ impl RecordStore {
 }
 
 impl EndedCallCache {
-    fn insert(&mut self, record: Option<&Record>) {
-        let Some(Record { kind: Some(Kind::Call(call)), tenant, .. }) = record else { return };
-        self.calls.insert((tenant.clone(), call.ended_ms, call.call), call.clone());
+    fn insert(&mut self, record: &Record) {
+        let Record { kind: Some(Kind::Call(call)), tenant, .. } = record else { return };
+        // Call lists do not show the timeline, which can be most of a CDR.
+        let summary = CallRecord { segments: Vec::new(), ..call.clone() };
+        self.calls.insert((tenant.clone(), call.ended_ms, call.call), summary);
         self.oldest.insert((call.ended_ms, call.call, tenant.clone()));
         while self.oldest.len() > ENDED_CALLS_MAX {
             let Some((ended_ms, call, tenant)) = self.oldest.pop_first() else { return };
@@ -333,6 +350,7 @@ impl EndedCallCache {
 struct RecordWriter {
     outbox: CdrOutbox,
     gaps: RecordGapTracker,
+    tombstones: AppliedTombstones,
     written: Arc<watch::Sender<Option<u64>>>,
     buffered: Arc<AtomicU64>,
     on_disk_full: fn(),
@@ -357,6 +375,10 @@ impl RecordWriter {
                 }
                 RecordWriterTask::Fill { shard, chunk, done } => {
                     self.fill(shard, &chunk)?;
+                    let _ = done.send(());
+                }
+                RecordWriterTask::Erase { step, done } => {
+                    self.erase(step)?;
                     let _ = done.send(());
                 }
                 RecordWriterTask::Barrier(done) => drop(done.send(())),
@@ -399,7 +421,11 @@ impl RecordWriter {
         let encoded: Vec<_> = match shard == statistics_shard(shard) {
             true => interval_statistics::pack(records),
             false => {
-                records.iter().map(|record| (tag_of(record), record.encode_to_vec())).collect()
+                let encode = |record: &Record| {
+                    let redacted = self.tombstones.redacted(record);
+                    (tag_of(record), redacted.as_ref().unwrap_or(record).encode_to_vec())
+                };
+                records.iter().map(encode).collect()
             }
         };
         let row: Vec<_> =
@@ -432,6 +458,7 @@ impl RecordWriter {
 fn tag_of(record: &Record) -> Vec<u8> {
     let call = match &record.kind {
         Some(Kind::Call(call)) => call.call,
+        Some(Kind::CallEvent(event)) => event.call,
         Some(Kind::Agent(agent)) => agent.call,
         Some(Kind::Decision(decision)) => decision.call,
         Some(Kind::Transfer(transfer)) => transfer.call,

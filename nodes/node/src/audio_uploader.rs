@@ -12,7 +12,7 @@ use tokio::{
 
 use crate::{
     audio_store::AudioStore,
-    directory::Directory,
+    directory::{Directory, ErasedAudio},
     monotonic_clock::now_us,
     services::voicemail_service::VoicemailService,
     task_dispatcher::WorkerTaskError,
@@ -68,9 +68,11 @@ impl AudioUploader {
         let queries = self.audio_store.shards.queries();
         let Some(voicemails) = queries.voicemail_audio_names().await else { return Ok(()) };
         let read_directory = |directory: &Directory| {
-            Some((ObjectStorePrefix::of(directory)?, directory.required_audio().files))
+            let erased = directory.tombstones().audio().clone();
+            Some((ObjectStorePrefix::of(directory)?, directory.required_audio().files, erased))
         };
-        let Some((area, prompts)) = queries.read_local_directory(read_directory).await.flatten()
+        let Some((area, prompts, erased)) =
+            queries.read_local_directory(read_directory).await.flatten()
         else {
             return Ok(());
         };
@@ -80,9 +82,15 @@ impl AudioUploader {
         {
             let listing = self.object_store.list(&area).await?;
             *cached = Some((area.clone(), Instant::now(), listing.names()));
-            self.remove_unreferenced(&area, &listing).await?;
+            self.remove_unreferenced(&area, &listing, &erased).await?;
         }
         let Some((_, _, stored)) = cached else { return Ok(()) };
+        // An erasure may have deleted a listed object. A new voicemail with the same audio needs it.
+        for name in voicemails.iter().filter(|name| erased.contains_key(*name)) {
+            if self.audio_store.local_files.has(name) {
+                stored.remove(name);
+            }
+        }
         for file_name in &voicemails - &*stored {
             // Audio that no node can supply now is retried at the next poll.
             let Some(bytes) = self.audio_store.find(&file_name).await else { continue };
@@ -101,6 +109,7 @@ impl AudioUploader {
         &self,
         area: &ObjectStorePrefix,
         listing: &VoicemailObjectListing,
+        erased: &ErasedAudio,
     ) -> Result<(), WorkerTaskError> {
         if self.audio_store.shards.queries().read_directory_as_leader(|_| ()).await.is_err() {
             return Ok(());
@@ -112,7 +121,14 @@ impl AudioUploader {
             voicemails.into_iter().flat_map(|(_, voicemail)| voicemail.sounds).collect();
         let grace_ms = i64::try_from(UNREFERENCED_GRACE_PERIOD.as_millis()).unwrap_or(i64::MAX);
         let now_ms = i64::try_from(now_us() / 1_000).unwrap_or(i64::MAX);
-        for file_name in listing.unreferenced(&referenced, now_ms.saturating_sub(grace_ms)) {
+        let mut unused = listing.unreferenced(&referenced, i64::MAX);
+        let old: BTreeSet<String> = listing
+            .unreferenced(&referenced, now_ms.saturating_sub(grace_ms))
+            .into_iter()
+            .collect();
+        // Erased audio has no grace period. It is here if its upload overlapped with the erasure.
+        unused.retain(|name| old.contains(name) || erased.contains_key(name));
+        for file_name in unused {
             self.object_store.remove(area, &file_name).await?;
         }
         Ok(())

@@ -2,6 +2,7 @@
 //! configuration, nodes, shards, tenant placement and audit log. It performs no IO, reads no clock
 //! and parses no YAML.
 
+mod api_tokens;
 pub mod audit_log;
 mod backup_status;
 mod config_history;
@@ -9,6 +10,7 @@ mod config_version_cache;
 mod directory_snapshot;
 mod directory_state_machine;
 mod gateway_config_view;
+mod history_database;
 mod node_registry;
 mod notices_and_wallboards;
 mod prompt_audio;
@@ -19,10 +21,12 @@ mod session_revocation;
 mod sso_bindings;
 mod staged_config_change;
 mod tenant_registry;
+mod tombstones;
+mod webhook_registry;
 
 use std::sync::Arc;
 
-use auth::{NoticesAndWallboards, RevokedSessions, SsoBindings};
+use auth::{ApiTokenStore, NoticesAndWallboards, RevokedSessions, SsoBindings};
 use cluster_version::Feature;
 use config::{DocumentStore, PrunableDocuments};
 pub use config_history::ConfigHistory;
@@ -44,6 +48,8 @@ use staged_config_change::ConfigChangeResult;
 pub use staged_config_change::StagedConfigChange;
 pub(crate) use tenant_registry::{RESTORE_MOVE_INCREMENT, name_in_records};
 pub use tenant_registry::{apply_move_step, document_tenant};
+pub(crate) use tombstones::{ErasedAudio, Tombstones};
+pub(crate) use webhook_registry::ConfiguredWebhook;
 
 /// The replicated state of shard 0: cluster configuration and membership.
 #[derive(Debug, Default, Clone, PartialEq)]
@@ -70,11 +76,16 @@ pub struct Directory {
     revoked_sessions: RevokedSessions,
     desk_displays: NoticesAndWallboards,
     report_deliveries: ReportDeliveries,
+    webhooks: webhook_registry::WebhookRegistry,
     sso: SsoBindings,
+    api_tokens: ApiTokenStore,
     /// The periods whose call statistics are missing because a restore from a backup could not
     /// bring them back.
     statistics_gaps: Vec<TimeSpan>,
     last_backup_ms: u64,
+    tombstones: Tombstones,
+    /// The ID of the history database, or empty if the cluster has none.
+    history_database: String,
     at_ms: u64,
 }
 
@@ -172,7 +183,12 @@ impl Directory {
             Some(Kind::NoteReport(note)) => self.record_report_attempt(&note),
             Some(Kind::ResendReport(resend)) => self.resend_report(&resend),
             Some(Kind::BindSso(binding)) => self.bind_sso(binding),
+            Some(Kind::CreateApiToken(token)) => self.create_api_token(token),
+            Some(Kind::RevokeApiToken(revoke)) => self.revoke_api_token(&revoke),
             Some(Kind::ConfirmBackupMs(taken_ms)) => self.confirm_backup(taken_ms),
+            Some(Kind::AttachDatabase(id)) => self.attach_database(id),
+            Some(Kind::DetachDatabase(id)) => self.detach_database(&id),
+            Some(Kind::AddTombstone(tombstone)) => self.add_tombstone(tombstone),
             Some(Kind::Audit(audit)) => self.write_audit(audit),
             Some(Kind::Restore(restore)) => self.restore_backup(&restore),
             None => Err(reject(
@@ -266,6 +282,7 @@ impl Directory {
         if touching.iter().any(|document| report_deliveries::is_report(document)) {
             self.sync_report_deliveries();
         }
+        touching.iter().for_each(|document| self.track_webhook(document));
         touching.iter().for_each(|document| self.mark_tenants_changed(document));
         self.recent_configs.remember(self.version, &self.documents, count);
         Ok(parts)

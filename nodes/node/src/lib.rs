@@ -22,9 +22,9 @@
 //!    `replica_manager` and [`local_queries`].
 //! 4. **Access to the whole cluster**: [`shard_router`], `voicemail_store` and `audio_store`.
 //! 5. **Background tasks** and their [`node_config`]: `config_distributor`, `placement_scheduler`,
-//!    [`tenant_moves`], `record_backfill` and `audio_sync`. The modules that prepare tasks for
+//!    [`tenant_moves`], `local_erasure`, `record_backfill` and `audio_sync`. The modules that prepare tasks for
 //!    workers are also here: [`external_requests`], `outbound_http_context`, `ivr_http_lookups`,
-//!    `sso_client`, `email_delivery` and `prompt_synthesis`.
+//!    `sso_client`, `webhook_delivery`, `email_delivery`, `history_export` and `prompt_synthesis`.
 //! 6. **The gRPC API**: [`services`], and `audio_uploader`, which lists voicemails through it.
 //! 7. **The process**: `readiness_check`, `health_server`, `cluster_join`, `membership_sync`,
 //!    `cluster_bootstrap`, `node_startup` and `node_lifecycle`.
@@ -47,7 +47,9 @@ mod email_delivery;
 pub mod external_requests;
 pub mod grpc_metadata;
 mod health_server;
+mod history_export;
 mod ivr_http_lookups;
+mod local_erasure;
 pub mod local_queries;
 mod membership_sync;
 pub mod membership_view;
@@ -77,6 +79,7 @@ pub mod tenant_move_protocol;
 pub mod tenant_moves;
 pub mod tenant_placement;
 mod voicemail_store;
+mod webhook_delivery;
 
 pub use cluster::{NodeIdentity, QuorumRecoveryReport, is_disk_panic, recover};
 pub use cluster_join::{EXIT_REFUSED, NodeRejected, is_refusal};

@@ -6,9 +6,11 @@
 
 mod audio_sync_status;
 mod ended_calls;
+mod erasure_queries;
 mod live_update_stream;
 mod stats_query;
 
+use api_types::erasure::PersonNumber;
 use audio_sync_status::AudioSyncStatus;
 use ended_calls::ended_call_info;
 use history::{RecordChunk, RecordStore, source_shard, statistics_shard};
@@ -16,7 +18,7 @@ pub(crate) use live_update_stream::DeskUpdateStream;
 pub use stats_query::StatsQueryError;
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
@@ -26,12 +28,12 @@ use std::{
 
 use proto::v1::{
     AgentList, AskReply, AskRequest, CallDetail, CallExplanation, CallList, CallRecord,
-    DirectoryDocuments, Document, DocumentKeys, GatewayList, GetDocumentsRequest, MessageList,
-    NodeDescription, NodeInfo, NotLeader, NothingFound, Progress, QueueInfo, QueueList, Record,
-    ReplicaInfo, ScheduleList, ShardInfo, Totals, ask_reply::About as Answer, ask_request::About,
-    record,
+    DirectoryDocuments, Document, DocumentKeys, GatewayList, GetDocumentsRequest,
+    HistoryExportStatus, MessageList, NodeDescription, NodeInfo, NotLeader, NothingFound, Progress,
+    QueueInfo, QueueList, Record, ReplicaInfo, ScheduleList, ShardInfo, Totals,
+    ask_reply::About as Answer, ask_request::About, record,
 };
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use crate::{
     acd_proto_conversion,
@@ -70,6 +72,7 @@ pub struct LocalReplicaQueries {
     boot: NodeBootInfo,
     started: Instant,
     audio: AudioSyncStatus,
+    history_status: watch::Sender<Option<HistoryExportStatus>>,
     /// The release version of this binary.
     version: Arc<str>,
 }
@@ -94,6 +97,7 @@ impl LocalReplicaQueries {
             boot,
             started: Instant::now(),
             audio: AudioSyncStatus::default(),
+            history_status: watch::Sender::default(),
             version,
         }
     }
@@ -121,6 +125,20 @@ impl LocalReplicaQueries {
         read: impl FnOnce(&Directory) -> T + Send + 'static,
     ) -> Option<T> {
         self.read_local(0, move |core| Some(read(core.machine(0)?.directory()?))).await.flatten()
+    }
+
+    /// Sets the state of the export to the history database, which `describe` reports.
+    pub(crate) fn set_history_status(&self, status: Option<HistoryExportStatus>) {
+        self.history_status.send_replace(status);
+    }
+
+    /// Returns the Raft status of each local replica by shard, or `None` if the node is overloaded.
+    pub(crate) async fn replica_statuses(&self) -> Option<BTreeMap<u32, cluster::RaftGroupStatus>> {
+        let statuses = self.read_all_cores(|core| {
+            let shards = core.host().shards();
+            shards.filter_map(|shard| Some((shard, core.host().status(shard)?))).collect::<Vec<_>>()
+        });
+        Some(statuses.await?.into_iter().flatten().collect())
     }
 
     /// Returns a shard's Raft term as known to this node.
@@ -396,6 +414,7 @@ impl LocalReplicaQueries {
             life: *boot_count,
             process: *process,
             refusals: Vec::new(),
+            history: self.history_status.borrow().clone(),
         })
     }
 
@@ -580,6 +599,9 @@ fn query_tenant(tenant: &acd::Tenant, about: About, now_ms: u64) -> Answer {
         About::Messages(params) => {
             Answer::Messages(MessageList { messages: tenant.list_voicemails(params.message) })
         }
+        About::CallerData(search) => {
+            Answer::CallerData(tenant.caller_data(&PersonNumber::new(&search)))
+        }
         About::Keys(_) => Answer::Keys(DocumentKeys { keys: tenant.document_keys() }),
         About::Totals(params) if params.versions_only => Answer::Totals(tenant.versions()),
         About::Totals(_) => Answer::Totals(tenant.totals()),
@@ -601,7 +623,9 @@ fn ended_call(records: &[Record]) -> Answer {
     })
 }
 
-fn explanation(live: Option<CallDetail>, records: Vec<Record>) -> Answer {
+fn explanation(live: Option<CallDetail>, mut records: Vec<Record>) -> Answer {
+    // Call events would only repeat the routing decisions and agent state changes.
+    records.retain(|record| !matches!(record.kind, Some(record::Kind::CallEvent(_))));
     let info =
         live.and_then(|call| call.info).or_else(|| call_record(&records).map(ended_call_info));
     if info.is_none() && records.is_empty() {

@@ -17,11 +17,15 @@ use crate::resource_limits;
 
 pub mod cluster_metrics;
 pub mod email_metrics;
+pub mod history_metrics;
 pub mod http_lookup_metrics;
+pub mod webhook_metrics;
 
 use cluster_metrics::ClusterMetrics;
 use email_metrics::EmailMetrics;
+use history_metrics::HistoryMetrics;
 use http_lookup_metrics::HttpLookupMetrics;
+use webhook_metrics::WebhookMetrics;
 
 /// The labels of a per-shard metric.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -255,8 +259,12 @@ pub struct NodeMetrics {
     pub cluster: ClusterMetrics,
     /// The metrics about HTTP lookups in IVR flows.
     pub lookups: HttpLookupMetrics,
+    /// The metrics about webhook deliveries.
+    pub webhooks: WebhookMetrics,
     /// The metrics about voicemail and report e-mails.
     pub emails: EmailMetrics,
+    /// The metrics about the export to the history database.
+    pub history: HistoryMetrics,
     /// Connections refused because of an untrusted certificate or a connection limit.
     pub connections_refused: CounterWithGaugeAlias,
 }
@@ -323,8 +331,12 @@ impl Default for NodeMetrics {
         cluster.register(registry);
         let lookups = HttpLookupMetrics::default();
         lookups.register(registry);
+        let webhooks = WebhookMetrics::default();
+        webhooks.register(registry);
         let mails = EmailMetrics::default();
         mails.register(registry);
+        let history = HistoryMetrics::default();
+        history.register(registry);
         let log_flushes = CounterWithGaugeAlias::register(
             registry,
             "raft_log_flushes",
@@ -408,7 +420,9 @@ impl Default for NodeMetrics {
             disk,
             cluster,
             lookups,
+            webhooks,
             emails: mails,
+            history,
             connections_refused,
         }
     }
@@ -457,6 +471,10 @@ pub fn metrics_sample() -> String {
         queue.tenant,
         QueueInfo { name: queue.queue, ..QueueInfo::default() },
     );
+    metrics.webhooks.count(&Default::default());
+    metrics
+        .webhooks
+        .set(&[proto::v1::WebhookStatus { name: "crm".into(), ..Default::default() }], 0);
     metrics.lookups.count(None, Duration::ZERO);
     for failure in proto::v1::LookupError::ALL {
         metrics.lookups.count(Some(failure), Duration::ZERO);

@@ -112,6 +112,17 @@ pub struct NodeConfig {
     /// same name stored with `cordctl secret set`.
     #[arg(long, env = "CORDBOARD_SECRETS", value_name = "DIR")]
     pub secrets: Option<PathBuf>,
+    /// Number of records that the node keeps for each shard. They are the call history without a
+    /// history database, and the buffer for an outage with one. A call writes about 11 records. Use
+    /// the same value on all nodes.
+    #[arg(
+        long,
+        env = "CORDBOARD_RECORD_BUFFER",
+        value_name = "COUNT",
+        default_value_t = cluster::CdrOutboxLimits::default().records_per_shard_max,
+        value_parser = clap::value_parser!(u64).range(10_000..=100_000_000)
+    )]
+    pub record_buffer: u64,
     /// Log format: text or json.
     #[arg(long, env = "CORDBOARD_LOG_FORMAT", default_value = "text")]
     pub log_format: LogFormat,

@@ -28,6 +28,7 @@ use crate::{
     directory::GatewayConfigRevision,
     email_delivery::EmailPermits,
     health_server::{HealthServer, MonitoredNode},
+    local_erasure::LocalErasure,
     local_queries::LocalReplicaQueries,
     membership_view::MembershipView,
     metrics::NodeMetrics,
@@ -68,6 +69,7 @@ struct NodeContext {
     authenticator: Authenticator,
     audio_store: AudioStore,
     email_permits: EmailPermits,
+    erasure: LocalErasure,
     dispatcher: TaskDispatcher,
 }
 
@@ -147,6 +149,11 @@ pub async fn run(
             owners.clone(),
             shard_runtime.records.clone(),
             stored,
+        ),
+        erasure: LocalErasure::new(
+            queries.clone(),
+            shard_runtime.records.clone(),
+            audio_files.clone(),
         ),
         audio_store: AudioStore {
             local_files: audio_files,

@@ -179,8 +179,9 @@ fn open_disk(
 ) -> anyhow::Result<(RaftDiskStore, CdrOutbox)> {
     let dir = &config.dir;
     let opened = |path: &Path| format!("cannot open {}", path.display());
-    let outbox = CdrOutbox::open(&dir.join("outbox"), CdrOutboxLimits::default())
-        .with_context(|| opened(dir))?;
+    let limits =
+        CdrOutboxLimits { records_per_shard_max: config.record_buffer, ..Default::default() };
+    let outbox = CdrOutbox::open(&dir.join("outbox"), limits).with_context(|| opened(dir))?;
     let store = RaftDiskStore::open(dir, identity, RaftDiskConfig::default())
         .with_context(|| opened(dir))?;
     Ok((store, outbox))

@@ -29,7 +29,7 @@ const LOG_THROTTLE_INTERVAL: Duration = Duration::from_secs(60);
 const LOGGED_PROBLEMS_MAX: usize = 1_000;
 
 /// Collects the egress rules and secrets ([`HttpContext`]) that a worker needs for an IVR HTTP
-/// lookup, an external routing request or an SSO login.
+/// lookup, an external routing request, an SSO login or a webhook.
 pub(crate) struct OutboundHttpContextBuilder {
     shards: ShardRouter,
     members: ClusterMembers,
@@ -114,7 +114,12 @@ impl OutboundHttpContextBuilder {
 
     /// Returns a secret's value from the node's `--secrets` directory, or else from the cluster's
     /// store.
-    async fn secret(&self, tenant: &str, name: &str, access: SecretAccess) -> Option<String> {
+    pub(crate) async fn secret(
+        &self,
+        tenant: &str,
+        name: &str,
+        access: SecretAccess,
+    ) -> Option<String> {
         if let Some(folder) = self.secrets.as_ref().filter(|_| is_file_name(name)) {
             let tenant_path =
                 is_file_name(tenant).then(|| folder.join("tenants").join(tenant).join(name));

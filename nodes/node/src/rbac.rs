@@ -54,10 +54,11 @@ fn declared_roles(method: &Method) -> AccessRoleSet {
     roles.fold(AccessRoleSet::NONE, |set, role| set.union(AccessRoleSet::of(&[role])))
 }
 
-/// Checks that a user who is logged in to the web application may call the gRPC method at `path`.
+/// Checks that a logged-in user or an API token may call the gRPC method at `path`.
 ///
 /// In addition to the role check, some methods require a client certificate, some are closed to
-/// wallboard links, and cluster-wide methods are limited to users of the default tenant.
+/// wallboard links or API tokens, and cluster-wide methods are limited to users of the default
+/// tenant.
 ///
 /// # Errors
 ///
@@ -74,6 +75,12 @@ pub fn authorize_session(path: &str, user: &AuthenticatedUser) -> Result<(), ton
         return Err(tonic::Status::permission_denied(
             "a wallboard link gives access only to the wallboard",
         ));
+    }
+    if user.is_api_token() && method.is_some_and(|method| method.returns_credentials) {
+        return Err(tonic::Status::permission_denied(format!(
+            "an API token may not call {name}, because it returns a credential that would outlive the token; \
+             log in or use cordctl"
+        )));
     }
     if method.is_some_and(|method| method.cluster_wide) && !user.tenant.is_empty() {
         let why = format!(

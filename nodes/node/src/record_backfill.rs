@@ -139,6 +139,8 @@ pub(crate) async fn fetch_next_chunk(
                 }
                 at += 1;
             }
+            // The node is up, but has no records of the shard.
+            Err(status) if status.code() == tonic::Code::NotFound => at += 1,
             Err(_) => drop(others.remove(at)),
         }
     }

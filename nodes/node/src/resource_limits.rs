@@ -37,6 +37,8 @@ pub enum ResourceLimit {
     DeskUpdates,
     /// The rate of failed logins.
     FailedLogins,
+    /// The request rate of an API token.
+    ApiTokenRequests,
     /// The concurrent TLS handshakes, in total and per address.
     Handshakes,
     /// The connections without a client certificate.
@@ -48,7 +50,7 @@ pub enum ResourceLimit {
 }
 
 impl ResourceLimit {
-    const ALL: [Self; 16] = [
+    const ALL: [Self; 17] = [
         Self::Mailbox,
         Self::SubmitReplies,
         Self::WatchOrders,
@@ -61,6 +63,7 @@ impl ResourceLimit {
         Self::DeskStreams,
         Self::DeskUpdates,
         Self::FailedLogins,
+        Self::ApiTokenRequests,
         Self::Handshakes,
         Self::UnauthenticatedConnections,
         Self::Disk,
@@ -81,6 +84,7 @@ impl ResourceLimit {
             Self::DeskStreams => "desks",
             Self::DeskUpdates => "desk_news",
             Self::FailedLogins => "log_ins",
+            Self::ApiTokenRequests => "api_token_requests",
             Self::Handshakes => "handshakes",
             Self::UnauthenticatedConnections => "strangers",
             Self::Disk => "disk",

@@ -3,6 +3,7 @@
 
 pub(crate) mod access_control;
 pub mod admin_service;
+mod api_token_guard;
 pub(crate) mod audio_service;
 pub mod audit_layer;
 pub(crate) mod backup_service;
@@ -20,9 +21,11 @@ mod config_history_api;
 mod config_validation_limiter;
 pub(crate) mod desk_service;
 mod display_names;
+pub(crate) mod erasure_service;
 pub mod gateway_config_streams;
 mod gateway_drain;
 mod grpc_errors;
+pub(crate) mod history_service;
 pub mod internal_query_service;
 pub(crate) mod join_identity_guard;
 mod presence_stream;
@@ -39,6 +42,8 @@ mod statistics_api;
 mod stats_breakdowns;
 pub mod tenant_move_service;
 pub mod tenant_scope;
+pub(crate) mod tokens_service;
 mod user_commands;
 pub mod voicemail_service;
+pub(crate) mod webhooks_service;
 pub(crate) mod workers_service;

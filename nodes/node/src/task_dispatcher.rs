@@ -8,9 +8,13 @@
 //! - A task fails at once if no capable worker is attached, so that the caller takes its fallback.
 //! - If a worker's stream ends, its repeatable tasks go to another separate worker until their
 //!   deadline.
+//! - Database tasks go only to workers that have the cluster's history database. See
+//!   `database_workers`.
 //!
 //! The dispatcher never waits for a worker to read a message, and it stores nothing. The shards and
 //! the directory own the retries of e-mails.
+
+mod database_workers;
 
 use std::{
     collections::BTreeMap,
@@ -19,11 +23,12 @@ use std::{
 };
 
 use audio::AudioClip;
+pub(crate) use database_workers::DatabaseAttachment;
 use prometheus_client::metrics::gauge::Gauge;
 use proto::v1::{
-    Ask, HttpContext, LookupError, NodeMessage, Task, TaskFailure, TaskPriority, WorkerCapability,
-    WorkerHello, WorkerMessage, node_message, task::Kind, task_failure::Reason,
-    task_result::Output, worker_message,
+    Ask, DatabaseStatus, HttpContext, LookupError, NodeMessage, Task, TaskFailure, TaskPriority,
+    WorkerCapability, WorkerHello, WorkerMessage, node_message, task::Kind, task_failure::Reason,
+    task_result::Output, webhook_task::Operation, worker_message,
 };
 use tokio::{
     sync::{Semaphore, mpsc, oneshot},
@@ -38,6 +43,13 @@ use tokio::{
 const LIVE_TASKS_MAX: usize = 1_024;
 /// Maximum number of concurrent background tasks. Further tasks wait.
 const BACKGROUND_TASKS_MAX: usize = 64;
+/// Maximum number of concurrent tasks that write records to the history database or expire them.
+const EXPORT_TASKS_MAX: usize = 8;
+/// Maximum number of concurrent searches, reports and erasures in the history database.
+const QUERY_TASKS_MAX: usize = 16;
+/// Maximum number of concurrent webhook tasks. It is large, so that endpoints that never answer do
+/// not delay the others.
+const WEBHOOK_TASKS_MAX: usize = 1_024;
 /// Maximum number of task streams that workers may attach to this node.
 const STREAMS_MAX: usize = 1_024;
 /// Maximum number of workers that one task is sent to, in case the task is what crashes them.
@@ -87,6 +99,10 @@ const fn missing_configuration(capability: WorkerCapability) -> &'static str {
             "this node has no TTS engine; install espeak-ng, or set --tts-command or --tts-url"
         }
         WorkerCapability::ObjectStore => "no worker has this node's --voicemail-store",
+        WorkerCapability::Database => {
+            "this needs a history database; start a worker with --database, and after an \
+             upgrade run `cordctl upgrade finish`"
+        }
     }
 }
 
@@ -103,6 +119,9 @@ const fn required_capability(task: &Kind) -> WorkerCapability {
         Kind::GetObject(_) | Kind::PutObject(_) | Kind::ListObjects(_) | Kind::DeleteObject(_) => {
             WorkerCapability::ObjectStore
         }
+        Kind::EraseHistory(_) | Kind::QueryHistory(_) => WorkerCapability::Database,
+        Kind::Webhook(_) => WorkerCapability::Database,
+        Kind::StoreHistory(_) | Kind::ExpireHistory(_) => WorkerCapability::Database,
     }
 }
 
@@ -112,8 +131,13 @@ const fn is_repeatable(task: &Kind) -> bool {
         // Never resend an e-mail task here. The Raft state machine counts delivery attempts and
         // schedules the retries itself.
         Kind::VoicemailEmail(_) | Kind::ReportEmail(_) => false,
+        // The outbox in the database schedules the retries of webhook deliveries.
+        Kind::Webhook(_) => false,
         // An authorization code must be used only once (RFC 6749, section 4.1.2).
         Kind::FinishSso(_) => false,
+        // The stored cursor makes a repeated write harmless, and deleting is idempotent.
+        Kind::StoreHistory(_) | Kind::ExpireHistory(_) => true,
+        Kind::EraseHistory(_) | Kind::QueryHistory(_) => true,
         // These tasks are safe to repeat. Even HTTP lookups must be idempotent, because a Raft
         // leader failover also repeats them.
         Kind::HttpLookup(_)
@@ -140,6 +164,9 @@ struct TaskDispatcherInner {
     store_hash: Option<String>,
     live_budget: Semaphore,
     background_budget: Semaphore,
+    export_budget: Semaphore,
+    query_budget: Semaphore,
+    webhook_budget: Semaphore,
 }
 
 #[derive(Default)]
@@ -152,6 +179,7 @@ struct TaskDispatcherState {
     /// The gauge of connected standalone worker processes. A worker opens several streams, so only
     /// its `TaskPriority::Live` stream is counted.
     separate_workers: Gauge,
+    database: DatabaseAttachment,
 }
 
 /// One worker's task stream to this node. Dropping it ends the stream and fails its unfinished
@@ -160,6 +188,8 @@ struct WorkerStream {
     priority: TaskPriority,
     capabilities: Vec<WorkerCapability>,
     uses_default_tts: bool,
+    /// The state of the worker's history database, if it has one.
+    database: Option<DatabaseStatus>,
     is_embedded: bool,
     is_draining: bool,
     sender: mpsc::Sender<NodeMessage>,
@@ -180,6 +210,9 @@ impl TaskDispatcher {
             store_hash: voicemail_store.map(audio::store_hash),
             live_budget: Semaphore::new(LIVE_TASKS_MAX),
             background_budget: Semaphore::new(BACKGROUND_TASKS_MAX),
+            export_budget: Semaphore::new(EXPORT_TASKS_MAX),
+            query_budget: Semaphore::new(QUERY_TASKS_MAX),
+            webhook_budget: Semaphore::new(WEBHOOK_TASKS_MAX),
         }))
     }
 
@@ -192,7 +225,9 @@ impl TaskDispatcher {
         // Size the channel for two messages per task: the task itself and a possible cancellation.
         let (sender, receiver) = mpsc::channel(match hello.priority() {
             TaskPriority::Live => 2 * LIVE_TASKS_MAX,
-            TaskPriority::Background => 2 * BACKGROUND_TASKS_MAX,
+            TaskPriority::Background => {
+                2 * (BACKGROUND_TASKS_MAX + EXPORT_TASKS_MAX + QUERY_TASKS_MAX + WEBHOOK_TASKS_MAX)
+            }
         });
         Some((self.insert_stream(hello, sender, false)?, receiver))
     }
@@ -241,6 +276,7 @@ impl TaskDispatcher {
             priority: hello.priority(),
             capabilities,
             uses_default_tts: hello.uses_default_tts,
+            database: hello.database.clone(),
             is_embedded,
             is_draining: false,
             sender,
@@ -281,6 +317,9 @@ impl TaskDispatcher {
         priority: TaskPriority,
     ) -> Result<(), WorkerTaskError> {
         let state = self.state();
+        if capability == WorkerCapability::Database {
+            return state.check_database();
+        }
         let accepting = || state.streams.values().filter(|stream| stream.accepts(priority));
         if accepting().any(|stream| stream.capabilities.contains(&capability)) {
             Ok(())
@@ -352,12 +391,8 @@ impl TaskDispatcher {
         priority: TaskPriority,
         deadline: Instant,
     ) -> Result<Output, WorkerTaskError> {
-        let budget = match priority {
-            TaskPriority::Live => &self.0.live_budget,
-            TaskPriority::Background => &self.0.background_budget,
-        };
         // Acquiring a permit cannot fail, because the semaphores are never closed.
-        let _permit = budget.acquire().await;
+        let _permit = self.budget(task, priority).acquire().await;
         let attempts = if is_repeatable(task) { ATTEMPTS_MAX } else { 1 };
         for attempt in 0..attempts {
             // Never retry a task on the worker inside this node's process. The task may have
@@ -380,6 +415,23 @@ impl TaskDispatcher {
         Err(WorkerTaskError::WorkerLost)
     }
 
+    /// Returns the concurrency budget of a task. Separate budgets keep one kind of work from
+    /// starving another.
+    fn budget(&self, task: &Kind, priority: TaskPriority) -> &Semaphore {
+        match (task, priority) {
+            // Users' requests must not take the place of deliveries.
+            (Kind::Webhook(task), _) => match task.operation {
+                Some(Operation::Test(_)) => &self.0.background_budget,
+                Some(Operation::ListDeliveries(_) | Operation::Replay(_)) => &self.0.query_budget,
+                _ => &self.0.webhook_budget,
+            },
+            (Kind::StoreHistory(_) | Kind::ExpireHistory(_), _) => &self.0.export_budget,
+            _ if required_capability(task) == WorkerCapability::Database => &self.0.query_budget,
+            (_, TaskPriority::Live) => &self.0.live_budget,
+            (_, TaskPriority::Background) => &self.0.background_budget,
+        }
+    }
+
     /// Sends a task to the least loaded worker that can run it, or returns `None` if there is none.
     /// The in-process worker is considered only if `may_embed` is true.
     fn assign(
@@ -396,11 +448,14 @@ impl TaskDispatcher {
         let mut state = self.state();
         state.last_id += 1;
         let id = state.last_id;
+        let database_streams =
+            (capability == WorkerCapability::Database).then(|| state.database_streams());
         let (stream_id, stream) = state
             .streams
             .iter_mut()
-            .filter(|(_, stream)| {
+            .filter(|(stream_id, stream)| {
                 stream.accepts(priority)
+                    && database_streams.as_ref().is_none_or(|usable| usable.contains(*stream_id))
                     && stream.capabilities.contains(&capability)
                     && (may_embed || !stream.is_embedded)
                     && stream.sender.capacity() > 0
@@ -485,6 +540,7 @@ impl WorkerStreamHandle {
                 }
             }
             Some(worker_message::Kind::Draining(_)) => stream.is_draining = true,
+            Some(worker_message::Kind::DatabaseStatus(status)) => stream.database = Some(status),
             Some(worker_message::Kind::Hello(_)) | None => {}
         });
     }

@@ -28,6 +28,9 @@ pub(crate) struct VoicemailObjectStore(pub(crate) TaskDispatcher);
 pub(crate) struct ObjectStorePrefix(String);
 
 impl ObjectStorePrefix {
+    /// The store's top-level folder, which earlier releases wrote to.
+    pub(crate) const SHARED: Self = Self(String::new());
+
     /// Returns the part of the object store that this cluster uses, or `None` before the cluster is
     /// bootstrapped.
     pub(crate) fn of(directory: &Directory) -> Option<Self> {

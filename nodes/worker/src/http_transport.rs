@@ -22,7 +22,7 @@ use url::Url;
 /// The flags for outbound HTTP requests.
 #[derive(Debug, Clone, Default, Args)]
 pub struct OutboundHttpConfig {
-    /// HTTP proxy for lookups, OAuth, SSO, external routing, TTS and object storage, such as
+    /// HTTP proxy for lookups, webhooks, OAuth, SSO, external routing, TTS and object storage, such as
     /// http://USER:PASSWORD@proxy.example.com:3128. The egress rules still apply: the proxy is given
     /// a tenant's host name only if egress_allow lists it, and otherwise the IP address that the
     /// worker has resolved and checked. If unset, only TTS and object storage follow HTTPS_PROXY.

@@ -1,5 +1,6 @@
 //! The worker, a stateless executor of slow and external tasks: HTTP lookups, external routing,
-//! SSO, text-to-speech (TTS), audio decoding, e-mail and object store access.
+//! SSO, text-to-speech (TTS), audio decoding, e-mail, and access to the object store and the history
+//! database.
 //!
 //! Nodes decide what is due, and send each task with everything that it needs (`worker.proto`). A
 //! `TaskExecutor` runs the tasks of each stream. [`run`] connects it to all nodes over gRPC, and
@@ -10,6 +11,7 @@
 
 mod email;
 mod external_routing;
+mod history_tasks;
 mod http_transport;
 mod metrics;
 mod node_connections;
@@ -20,6 +22,7 @@ mod task_executor;
 mod test_servers;
 mod tts_engine;
 mod voicemail_store;
+mod webhooks;
 mod worker_config;
 
 use std::sync::Arc;
@@ -31,6 +34,7 @@ use tokio_stream::wrappers::ReceiverStream;
 
 pub use crate::{
     email::{SmtpConfig, SmtpOAuthConfig, SmtpTlsMode},
+    history_tasks::check_database,
     http_transport::OutboundHttpConfig,
     tts_engine::TtsConfig,
     worker_config::{TaskExecutorConfig, WorkerConfig},
@@ -49,7 +53,7 @@ pub type EmbeddedWorkerStream =
 /// Runs a worker until `stop` completes, then finishes the tasks in progress.
 ///
 /// # Errors
-/// Fails if a flag is invalid or the HTTP address is in use.
+/// Fails if a flag is invalid, the HTTP address is in use, or this is a second SQLite worker.
 pub async fn run(mut config: WorkerConfig, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
     config.executor.speech.check_command()?;
     let metrics = WorkerMetrics::new(&config.id);
@@ -73,8 +77,7 @@ pub async fn run(mut config: WorkerConfig, stop: impl Future<Output = ()>) -> an
         background.spawn(telemetry::serve_health(listener, source, axum::Router::new()));
     }
     tracing::info!(id = config.id, "worker started");
-    connections.run(stop).await;
-    Ok(())
+    connections.run(stop).await
 }
 
 /// Starts a worker on the current Tokio runtime, for a node in the same process. The worker stops
@@ -83,6 +86,12 @@ pub async fn run(mut config: WorkerConfig, stop: impl Future<Output = ()>) -> an
 /// # Errors
 /// Fails if a flag is invalid.
 pub fn embed(config: &TaskExecutorConfig) -> anyhow::Result<Vec<EmbeddedWorkerStream>> {
+    let database = config.database.as_deref().map(history_tasks::parse_url).transpose()?;
+    anyhow::ensure!(
+        database.is_none_or(|url| url.sqlite_path().is_none()),
+        "a node's --database cannot be a SQLite file, because each node would write its own; use \
+         PostgreSQL, or give the file to one `cordboard worker`"
+    );
     let executor = Arc::new(TaskExecutor::new(config, None, metrics::TaskMetrics::default())?);
     let open_stream = |priority| {
         let (task_sender, tasks) = mpsc::channel(STREAM_CAPACITY);

@@ -56,6 +56,8 @@ impl WorkerMetrics {
             Kind::VoicemailEmail(Default::default()),
             Kind::GetObject(Default::default()),
             Kind::BeginSso(Default::default()),
+            Kind::StoreHistory(Default::default()),
+            Kind::ExpireHistory(Default::default()),
         ] {
             metrics.tasks.count(&task);
         }

@@ -66,6 +66,8 @@ pub(crate) struct NodeConnections {
     /// The open streams to nodes, each with the list of cluster members that its node last sent.
     streams: watch::Sender<BTreeMap<NodeStreamKey, ClusterNodes>>,
     is_draining: watch::Sender<bool>,
+    /// Set when a node tells the worker to exit, to the reason.
+    refusal: watch::Sender<Option<String>>,
 }
 
 impl NodeConnections {
@@ -85,16 +87,18 @@ impl NodeConnections {
             metrics,
             streams: watch::Sender::default(),
             is_draining: watch::Sender::default(),
+            refusal: watch::Sender::default(),
         })
     }
 
     /// Keeps the worker connected to every cluster node until `stop` completes. It then finishes
-    /// the running tasks and closes the streams.
-    pub(crate) async fn run(self: Arc<Self>, stop: impl Future<Output = ()>) {
+    /// the running tasks and closes the streams. It fails if a node refuses the worker.
+    pub(crate) async fn run(self: Arc<Self>, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
         // The connection tasks for each node, by address. Removing an entry aborts its tasks, which
         // closes the streams to that node.
         let mut nodes: BTreeMap<String, JoinSet<()>> = BTreeMap::new();
         let (mut stop, mut changes) = (pin!(stop), self.streams.subscribe());
+        let mut refusals = self.refusal.subscribe();
         loop {
             let learned = self.learned_addresses();
             // Forget nodes that have left the cluster. Skip this while no node is connected,
@@ -111,6 +115,7 @@ impl NodeConnections {
             }
             tokio::select! {
                 () = &mut stop => break,
+                _ = refusals.changed() => break,
                 _ = changes.changed() => {}
             }
         }
@@ -124,6 +129,7 @@ impl NodeConnections {
         if timeout(SHUTDOWN_TIMEOUT, drained).await.is_err() {
             tracing::warn!("some tasks did not finish in time; stopping the worker anyway");
         }
+        self.refusal.send_replace(None).map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
     }
 
     fn learned_addresses(&self) -> BTreeSet<String> {
@@ -210,8 +216,18 @@ impl NodeConnections {
     ) {
         let _registration = NodeStreamGuard { connections: self, key };
         let messages = incoming.map_while(Result::ok).map(|message| {
-            if let Some(node_message::Kind::Nodes(nodes)) = &message.kind {
-                self.streams.send_modify(|streams| _ = streams.insert(key.clone(), nodes.clone()));
+            match &message.kind {
+                Some(node_message::Kind::Nodes(nodes)) => {
+                    self.streams
+                        .send_modify(|streams| _ = streams.insert(key.clone(), nodes.clone()));
+                }
+                Some(node_message::Kind::DatabaseRefusal(refusal)) if refusal.must_exit => {
+                    self.refusal.send_replace(Some(refusal.reason.clone()));
+                }
+                Some(node_message::Kind::DatabaseRefusal(refusal)) => {
+                    tracing::error!(node = key.0, "{}", refusal.reason);
+                }
+                _ => {}
             }
             message
         });
@@ -240,10 +256,14 @@ impl HealthEndpointSource for NodeConnections {
         Ok(self.metrics.text())
     }
 
-    /// The worker is ready if it is connected to a node and is not shutting down.
+    /// The worker is ready if it is connected to a node and is not shutting down. A wrong database
+    /// URL also makes it unready, which halts a rolling update, although it runs its other tasks.
     async fn readiness(&self) -> Result<String, String> {
         if *self.is_draining.borrow() {
             return Err("this worker is shutting down\n".to_owned());
+        }
+        if let Some(error) = self.executor.database_misconfiguration() {
+            return Err(error + "\n");
         }
         match self.nodes_connected() {
             0 => Err("this worker is not connected to any node\n".to_owned()),

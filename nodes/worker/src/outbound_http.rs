@@ -1,5 +1,5 @@
-//! Performs outbound HTTP requests under the egress policy, for the lookups of IVR flows, OAuth and
-//! SSO.
+//! Performs outbound HTTP requests under the egress policy, for the lookups of IVR flows, OAuth, SSO
+//! and webhooks.
 
 mod access_token_cache;
 mod egress_connector;
@@ -24,6 +24,9 @@ pub(crate) use self::{
     http_response::HttpResponse, oauth_grant::OAuthGrant,
 };
 use crate::http_transport::HttpTransport;
+
+/// The default for the maximum number of idle connections per host.
+const IDLE_CONNECTIONS_MAX: usize = 16;
 
 /// An HTTP client for requests to external services. Clones share one connection pool.
 #[derive(Clone)]
@@ -61,7 +64,12 @@ impl OutboundRequestContext {
 
 impl OutboundHttpClient {
     pub(crate) fn new(transport: &Arc<HttpTransport>) -> Self {
-        Self { pool: Arc::new(HttpClientPool::new(Arc::clone(transport))) }
+        Self::with_idle_connections(transport, IDLE_CONNECTIONS_MAX)
+    }
+
+    /// Creates a client that keeps up to `count` idle connections to each host.
+    pub(crate) fn with_idle_connections(transport: &Arc<HttpTransport>, count: usize) -> Self {
+        Self { pool: Arc::new(HttpClientPool::new(Arc::clone(transport), count)) }
     }
 
     /// Performs the HTTP lookup of an IVR flow. Returns the call variables that the lookup's `keep`
@@ -99,7 +107,16 @@ impl OutboundHttpClient {
         request: &OutboundHttpRequest,
         context: &OutboundRequestContext,
     ) -> Result<HttpResponse, HttpError> {
-        HttpResponse::read(request.send_once(&self.pool, context).await?).await
+        HttpResponse::read(self.send_once(request, context).await?).await
+    }
+
+    /// Sends a request without following redirects, and returns when the response's headers arrive.
+    pub(crate) async fn send_once(
+        &self,
+        request: &OutboundHttpRequest,
+        context: &OutboundRequestContext,
+    ) -> Result<Response<Incoming>, HttpError> {
+        request.send_once(&self.pool, context).await
     }
 
     /// Sends a request with an access token. If the server rejects the token, the request is

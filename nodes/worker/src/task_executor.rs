@@ -4,9 +4,9 @@ use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use proto::v1::{
-    HttpContext, LookupValues, NodeMessage, Task, TaskFailure, TaskPriority, TaskResult,
-    WorkerCapability, WorkerHello, WorkerMessage, node_message, task::Kind, task_failure::Reason,
-    task_result::Output, worker_message,
+    HistoryCursor, HttpContext, LookupValues, NodeMessage, Task, TaskFailure, TaskPriority,
+    TaskResult, WorkerCapability, WorkerHello, WorkerMessage, node_message, task::Kind,
+    task_failure::Reason, task_result::Output, worker_message,
 };
 use speech::tts::TtsEngine;
 use tokio::{
@@ -19,11 +19,13 @@ use tokio_stream::{Stream, StreamExt as _};
 use crate::{
     email::Mailer,
     external_routing::ExternalRoutingClient,
+    history_tasks::{HistoryDatabase, database_failure},
     http_transport::HttpTransport,
     metrics::TaskMetrics,
     oidc::OidcClient,
     outbound_http::{AccessTokenCache, EgressPolicy, OutboundHttpClient, OutboundRequestContext},
     voicemail_store::VoicemailObjectStore,
+    webhooks::WebhookSender,
     worker_config::TaskExecutorConfig,
 };
 
@@ -33,8 +35,8 @@ pub(crate) const PRIORITIES: [TaskPriority; 2] = [TaskPriority::Live, TaskPriori
 /// tasks that a node sends concurrently.
 pub(crate) const STREAM_CAPACITY: usize = 2_048;
 
-/// Runs tasks with the SMTP server, TTS engine and object store that all of this worker's streams
-/// share.
+/// Runs tasks with the SMTP server, TTS engine, object store and history database that all of this
+/// worker's streams share.
 pub(crate) struct TaskExecutor {
     transport: Arc<HttpTransport>,
     /// The OAuth tokens of HTTP lookups.
@@ -45,6 +47,7 @@ pub(crate) struct TaskExecutor {
     /// The hash of the voicemail store's URL. Nodes receive the hash because the URL may contain
     /// credentials.
     store_hash: String,
+    history: Option<HistoryDatabase>,
     /// The port of this process's health server, which outbound requests must not reach.
     own_port: Option<u16>,
     metrics: TaskMetrics,
@@ -58,6 +61,7 @@ struct OutboundClients {
     lookups: OutboundHttpClient,
     oidc: OidcClient,
     routers: ExternalRoutingClient,
+    webhooks: WebhookSender,
 }
 
 impl TaskExecutor {
@@ -81,6 +85,7 @@ impl TaskExecutor {
                 .as_deref()
                 .map(audio::store_hash)
                 .unwrap_or_default(),
+            history: config.database.as_deref().map(HistoryDatabase::open).transpose()?,
             own_port,
             metrics,
         })
@@ -93,6 +98,7 @@ impl TaskExecutor {
             self.mailer.is_configured().then_some(WorkerCapability::Smtp),
             self.tts.as_ref().map(|_| WorkerCapability::Tts),
             self.store.as_ref().map(|_| WorkerCapability::ObjectStore),
+            self.history.as_ref().map(|_| WorkerCapability::Database),
         ];
         let capabilities = capabilities.into_iter().flatten().map(i32::from).collect();
         WorkerHello {
@@ -101,7 +107,19 @@ impl TaskExecutor {
             capabilities,
             voicemail_store_hash: self.store_hash.clone(),
             uses_default_tts: matches!(self.tts, Some(TtsEngine::Espeak)),
+            database: self.history.as_ref().map(HistoryDatabase::status),
         }
+    }
+
+    /// Returns the history database, for a task that needs it.
+    pub(crate) fn database(&self) -> Result<&history_db::Database, TaskFailure> {
+        let history = self.history.as_ref().ok_or_else(|| unsupported("a history database"))?;
+        Ok(history.database())
+    }
+
+    /// Returns why the history database cannot work until an operator corrects its setup.
+    pub(crate) fn database_misconfiguration(&self) -> Option<String> {
+        self.history.as_ref()?.misconfiguration()
     }
 
     /// Runs tasks concurrently until `messages` ends, and then aborts the unfinished ones.
@@ -114,8 +132,14 @@ impl TaskExecutor {
             lookups: OutboundHttpClient::new(&self.transport),
             oidc: OidcClient::new(OutboundHttpClient::new(&self.transport)),
             routers: ExternalRoutingClient::new(&self.transport),
+            webhooks: WebhookSender::new(&self.transport, self.own_port),
         });
         let (mut tasks, mut running) = (JoinSet::new(), BTreeMap::<u64, AbortHandle>::new());
+        // Dropping the set ends the reports together with the stream.
+        let mut status_reports = JoinSet::new();
+        if let Some(history) = &self.history {
+            status_reports.spawn(history.report_status(results.clone()));
+        }
         let mut messages = pin!(messages);
         while let Some(message) = messages.next().await {
             while let Some(finished) = tasks.try_join_next() {
@@ -140,7 +164,8 @@ impl TaskExecutor {
                         task.abort();
                     }
                 }
-                Some(node_message::Kind::Nodes(_)) | None => {}
+                Some(node_message::Kind::Nodes(_) | node_message::Kind::DatabaseRefusal(_))
+                | None => {}
             }
         }
     }
@@ -223,6 +248,26 @@ impl TaskExecutor {
             }
             Kind::DeleteObject(task) => {
                 store()?.remove(&task.cluster, &task.name).await.map(done).map_err(store_failure)
+            }
+            Kind::StoreHistory(task) => {
+                let cursor = self.database()?.store(&task).await.map_err(database_failure)?;
+                Ok(Output::HistoryCursor(HistoryCursor { cursor }))
+            }
+            Kind::QueryHistory(task) => {
+                let result = Box::pin(self.database()?.answer(&task)).await;
+                Ok(Output::HistoryResult(Box::new(result.map_err(database_failure)?)))
+            }
+            Kind::ExpireHistory(task) => {
+                let has_more = self.database()?.expire(&task).await.map_err(database_failure)?;
+                Ok(Output::Done(!has_more))
+            }
+            Kind::EraseHistory(task) => {
+                let result = Box::pin(self.database()?.erase(&task)).await;
+                result.map(Output::ErasedHistory).map_err(database_failure)
+            }
+            Kind::Webhook(task) => {
+                let result = Box::pin(clients.webhooks.run(self.database()?, task)).await?;
+                Ok(Output::WebhookResult(result))
             }
             Kind::BeginSso(mut task) => {
                 let provider = task.provider.take().unwrap_or_default();

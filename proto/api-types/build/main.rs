@@ -9,9 +9,9 @@ mod rpc_policy_codegen;
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const FILES: [&str; 11] = [
+const FILES: [&str; 15] = [
     "says", "document", "shard", "log", "peer", "admin", "cluster", "sounds", "messages", "desk",
-    "worker",
+    "worker", "erasure", "webhooks", "history", "tokens",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -26,6 +26,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     // Encoding `file_descriptor_set()` would lose them.
     fs::write(out.join("descriptors.bin"), compiler.encode_file_descriptor_set())?;
     compiler.include_source_info(true);
+    fs::write(out.join("commented_descriptors.bin"), compiler.encode_file_descriptor_set())?;
     prost_build::Config::new()
         .bytes([
             ".cordboard.v1.PeerMessage",
@@ -42,9 +43,13 @@ fn main() -> Result<(), Box<dyn Error>> {
         .boxed(".cordboard.v1.Document.kind.queue")
         .boxed(".cordboard.v1.Document.kind.trunk")
         .boxed(".cordboard.v1.Document.kind.centre")
+        // Box the messages of history queries, which are much larger than other tasks and results.
+        .boxed(".cordboard.v1.Task.kind.query_history")
+        .boxed(".cordboard.v1.TaskResult.output.history_result")
         // These messages have a hand-written `Debug` that hides their secrets.
         .skip_debug([
             ".cordboard.v1.SecretValue",
+            ".cordboard.v1.CreatedToken",
             ".cordboard.v1.HttpContext",
             ".cordboard.v1.HttpLookupTask",
             ".cordboard.v1.SsoTask",

@@ -12,6 +12,14 @@ use prost_reflect::{
 /// The protobuf messages for which reflection code is generated, together with every message and
 /// enum that they contain.
 const ROOTS: [&str; 3] = ["cordboard.v1.Document", "cordboard.v1.Counts", "cordboard.v1.Command"];
+/// The enums outside those messages whose values get names too.
+const NAMED_ENUMS: [&str; 5] = [
+    "cordboard.v1.CallDirection",
+    "cordboard.v1.CallEventKind",
+    "cordboard.v1.SegmentKind",
+    "cordboard.v1.WebhookDeliveryState",
+    "cordboard.v1.WebhookState",
+];
 /// The protobuf messages whose oneof gets generated accessor methods. These return the current
 /// variant's name, its minimum cluster version and its content.
 const ONEOF_MESSAGES: [&str; 2] = ["cordboard.v1.Document", "cordboard.v1.Command"];
@@ -41,6 +49,10 @@ pub(crate) fn generate(pool: &DescriptorPool) -> GeneratedCode {
     let (mut messages, mut enums) = (Vec::new(), Vec::new());
     for root in ROOTS {
         collect(&message(root)?, &mut messages, &mut enums);
+    }
+    for name in NAMED_ENUMS {
+        let missing = || format!("the enum {name} is not defined");
+        enums.push(pool.get_enum_by_name(name).ok_or_else(missing)?);
     }
     let mut out = String::new();
     let mut all = String::new();

@@ -74,11 +74,12 @@ fn method_entry(
     let roles: Vec<String> = enum_option(policy, "roles").iter().map(role).collect();
     let flag = |name| option_value(policy, name).as_bool() == Some(true);
     Ok(format!(
-        "Method {{ name: \"{service}/{name}\", roles: &[{}], cluster_wide: {}, certificate_only: {}, wallboard: {}, audit: {audit} }}",
+        "Method {{ name: \"{service}/{name}\", roles: &[{}], cluster_wide: {}, certificate_only: {}, wallboard: {}, returns_credentials: {}, audit: {audit} }}",
         roles.join(", "),
         flag("cluster_wide"),
         flag("certificate_only"),
         flag("wallboard"),
+        flag("returns_credentials"),
     ))
 }
 

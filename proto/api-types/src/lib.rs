@@ -8,6 +8,9 @@
 //! audited, which [`rpc_policies`] exposes.
 
 pub mod call_statistics;
+pub mod csv;
+pub mod erasure;
+pub mod history_csv;
 mod leg_audio_instructions;
 mod phone_numbers;
 pub mod proto_docs;
@@ -15,14 +18,18 @@ mod proto_reflection;
 mod raft_entry_encoding;
 pub mod rpc_policies;
 mod spoken_caller_names;
+mod webhook_events;
 mod worker_tasks;
 
-pub use phone_numbers::{strip_formatting, with_plus_sign, without_separators};
+pub use phone_numbers::{
+    number_key, number_spellings, strip_formatting, with_plus_sign, without_separators,
+};
 pub use proto_reflection::{
     EnumValue, Field, Fields, Form, TextFormat, Value, fill_defaults, required_version,
     unsupported_fields,
 };
 pub use spoken_caller_names::is_speakable_name;
+pub use webhook_events::WebhookEventType;
 
 /// The protobuf messages of the package `cordboard.v1`.
 #[allow(missing_docs, clippy::all, clippy::pedantic)]
@@ -39,6 +46,12 @@ mod generated_reflection {
 impl std::fmt::Debug for v1::SecretValue {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("SecretValue")
+    }
+}
+
+impl std::fmt::Debug for v1::CreatedToken {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("CreatedToken").field("info", &self.info).finish_non_exhaustive()
     }
 }
 

@@ -17,7 +17,7 @@ const BARE_DIGITS_MIN: usize = 6;
 /// be ambiguous. With at least this many digits, it is read as international rather than local.
 const LONG_DIGITS_MIN: usize = 11;
 /// The separators that people and typesetters put between digits.
-const SEPARATORS: &[char] = &[
+pub(crate) const SEPARATORS: &[char] = &[
     ' ', '-', '.', '/', '(', ')', '\u{a0}', '\u{2007}', '\u{2009}', '\u{202f}', '\u{2010}',
     '\u{2011}', '\u{2013}',
 ];
@@ -51,6 +51,41 @@ pub fn without_separators(written: &str) -> Option<String> {
 pub fn with_plus_sign(written: &str) -> Option<String> {
     let digits = dialled_digits(written).filter(|digits| !digits.starts_with(['+', '0']))?;
     (BARE_DIGITS_MIN + 1..=E164_DIGITS_MAX).contains(&digits.len()).then(|| format!("+{digits}"))
+}
+
+/// Returns the form in which the history database indexes a caller ID or a dialled number: a phone
+/// number without its separators, and any other text unchanged.
+#[must_use]
+pub fn number_key(written: &str) -> String {
+    dialled_digits(written).unwrap_or_else(|| written.to_owned())
+}
+
+/// Returns every [`number_key`] under which a phone number may have been stored, without
+/// duplicates. National formats are included only if the `country` is known.
+#[must_use]
+pub fn number_spellings(written: &str, country: Option<&Country>) -> Vec<String> {
+    let key = number_key(written.trim());
+    let without_country = || match key.strip_prefix("00") {
+        Some(international) => with_plus_sign(international),
+        None => with_plus_sign(key.strip_prefix('+').unwrap_or(&key)),
+    };
+    let e164 = country.and_then(|country| country.to_e164(&key)).or_else(without_country);
+    let mut spellings = vec![key];
+    if let Some(international) = e164.as_deref().and_then(|e164| e164.strip_prefix('+')) {
+        let prefixed = |prefix: &str| format!("{prefix}{international}");
+        spellings.extend(["+", "", "00"].map(prefixed));
+        if let Some(country) = country {
+            spellings.extend(country.international.iter().map(|prefix| prefixed(prefix)));
+            if let Some(domestic) = international.strip_prefix(&country.code.to_string()) {
+                spellings.push(format!("{}{domestic}", country.national));
+                // Callers may omit a national dialling prefix other than 0.
+                spellings.extend((country.national != "0").then(|| domestic.to_owned()));
+            }
+        }
+    }
+    spellings.sort_unstable();
+    spellings.dedup();
+    spellings
 }
 
 impl Country {
@@ -173,7 +208,7 @@ fn complement_prefixes(prefixes: &[String], start: &str) -> Vec<String> {
 
 /// Returns a number's digits with an optional leading plus sign, or `None` if it contains other
 /// characters.
-fn dialled_digits(written: &str) -> Option<String> {
+pub(crate) fn dialled_digits(written: &str) -> Option<String> {
     let compact = strip_formatting(written).replace(['-', '.'], "");
     let digits = compact.strip_prefix('+').unwrap_or(&compact);
     (!digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())).then_some(compact)
@@ -222,6 +257,22 @@ mod tests {
             assert_eq!(germany().to_e164(number).as_deref(), Some("+493055500"), "{number}");
         }
         assert_eq!(germany().to_e164("0033 1 23 45 67 89").as_deref(), Some("+33123456789"));
+    }
+
+    #[test]
+    fn any_spelling_of_a_number_finds_the_others() {
+        for written in ["+49 30 55500", " 493055500", "0049-30-55500", "(030) 555 00"] {
+            assert_eq!(
+                number_spellings(written, Some(&germany())),
+                ["+493055500", "00493055500", "03055500", "493055500"],
+                "{written}"
+            );
+        }
+        let without_country = |written| number_spellings(written, None);
+        assert_eq!(without_country("49 30 55500"), ["+493055500", "00493055500", "493055500"]);
+        assert_eq!(without_country("030 55500"), ["03055500"]);
+        assert_eq!(without_country("5000"), ["5000"]);
+        assert_eq!(without_country("anna-b"), ["anna-b"]);
     }
 
     #[test]

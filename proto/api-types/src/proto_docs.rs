@@ -1,6 +1,10 @@
 //! Makes the comments in the `.proto` files available at run time, for generating
-//! `docs/configuration-reference.md` and `docs/records.md`. It covers the types used in
-//! configuration documents and in call and event records.
+//! `docs/configuration-reference.md`, `docs/records.md` and the OpenAPI document.
+
+/// The encoded `FileDescriptorSet` of all `.proto` files with their comments. It is several times
+/// as large as [`crate::DESCRIPTORS`].
+pub static COMMENTED_DESCRIPTORS: &[u8] =
+    include_bytes!(concat!(env!("OUT_DIR"), "/commented_descriptors.bin"));
 
 /// The name, comment and members of a protobuf message or enum.
 #[derive(Debug)]

@@ -21,6 +21,8 @@ pub struct Method {
     /// Whether a client may call the RPC with only a wallboard link (a shared URL for a queue
     /// statistics display) as its credential.
     pub wallboard: bool,
+    /// Whether the RPC returns a credential. If so, an API token may not call it.
+    pub returns_credentials: bool,
     /// How much the audit log records when this RPC is called.
     pub audit: Audit,
 }

@@ -48,7 +48,12 @@ impl task::Kind {
             | Self::PutObject(_)
             | Self::ListObjects(_)
             | Self::DeleteObject(_) => "object_store",
+            Self::Webhook(_) => "webhook",
             Self::BeginSso(_) | Self::FinishSso(_) => "sso",
+            Self::StoreHistory(_) => "history_export",
+            Self::ExpireHistory(_) => "history_retention",
+            Self::QueryHistory(_) => "history_query",
+            Self::EraseHistory(_) => "history_erasure",
         }
     }
 }

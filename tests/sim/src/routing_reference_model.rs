@@ -192,6 +192,7 @@ impl ReferenceModel {
             | record::Kind::Sound(_)
             | record::Kind::Message(_)
             | record::Kind::Mail(_)
+            | record::Kind::CallEvent(_)
             | record::Kind::Result(_) => {}
         }
         Ok(())

@@ -14,8 +14,8 @@ Usage: load [OPTIONS]
 
 Options:
   --only NAME       Run only this scenario (repeatable) [default: all except centre]
-  --calls N         Number of calls in setup; also scales direct and steps [default: 6000]
-  --rate N          Calls per second in direct, setup and steps [default: 100]
+  --calls N         Number of calls in setup and history; also scales direct and steps [default: 6000]
+  --rate N          Calls per second in direct, setup, history and steps [default: 100]
   --waiting N       Queued callers in queue and music [default: 4000]
   --served N        Callers that agents serve in queue [default: 600]
   --talking N       Connected calls, and as many queued calls, in killed and drained [default: 1000]
@@ -32,6 +32,7 @@ Scenarios:
   direct      Baseline CPU cost of SIPp calling SIPp without Cordboard
   idle        CPU use of a cluster without calls
   setup       Call setup latency and CPU per call, with 500 agents
+  history     Time from the end of a call until its row is in SQLite or PostgreSQL
   queue       Time until a free agent rings, queue order and memory per queued call
   music       Memory per queued call with music on hold
   killed      Failover of connected and queued calls when their gateway is killed

@@ -75,6 +75,17 @@ impl LoadTestCluster {
         agents: u32,
         gateways: u16,
     ) -> anyhow::Result<(Self, u16)> {
+        Self::with_database(options, answer, agents, gateways, None)
+    }
+
+    /// Starts a cluster like `with_gateways`, with or without a history database.
+    pub(super) fn with_database(
+        options: &LoadTestOptions,
+        answer: CallAnswerTiming,
+        agents: u32,
+        gateways: u16,
+        database: Option<&str>,
+    ) -> anyhow::Result<(Self, u16)> {
         let ports = ReservedPortRange::reserve()?;
         let (sip_port, agents_port) = (ports.next_range(gateways)?, ports.next_port()?);
         let dir = tempfile::Builder::new().prefix("cb-load-").tempdir_in("/tmp")?;
@@ -86,6 +97,13 @@ impl LoadTestCluster {
         let out = fs::File::options().create(true).append(true).open(&log)?;
         let mut command = Command::new(&options.cordboard);
         command.arg("dev").arg("--dir").arg(dir.path()).arg("--config").arg(&config);
+        // Earlier releases have no database, and no flag to turn it off.
+        let help = Command::new(&options.cordboard).args(["dev", "--help"]).output()?.stdout;
+        if let Some(url) = database {
+            command.args(["--database", url]);
+        } else if String::from_utf8_lossy(&help).contains("--no-database") {
+            command.arg("--no-database");
+        }
         // This variable makes `cordboard dev` exit when the load test exits, even after a crash.
         command.env("CORDBOARD_WITH_PARENT", "1");
         for (name, value) in [

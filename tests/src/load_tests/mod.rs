@@ -5,6 +5,7 @@ mod baseline_benchmark;
 mod benchmark_statistics;
 mod call_setup_benchmark;
 mod gateway_failover_benchmark;
+mod history_lag_benchmark;
 mod ivr_apply_benchmark;
 mod ivr_media;
 mod ivr_menu_benchmark;
@@ -112,6 +113,7 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
     scenario("direct", &baseline_benchmark::run)?;
     scenario("idle", &call_setup_benchmark::idle)?;
     scenario("setup", &call_setup_benchmark::run)?;
+    scenario("history", &history_lag_benchmark::run)?;
     scenario("queue", &queue_benchmark::queue)?;
     scenario("music", &queue_benchmark::music)?;
     scenario("killed", &gateway_failover_benchmark::killed)?;

@@ -24,6 +24,7 @@ use tests::{
     test_caller::TestCaller,
     test_tones::{self, G711Law},
     third_party_servers::SmtpTestServer,
+    webhook_receivers::ManualEndpoint,
 };
 
 /// The test's SMTP server refuses the recipient `gone`. `ANNA`, `BORIS` and `CALLER` stand for the
@@ -78,18 +79,23 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
         node_flags: smtp.node_flags(),
         ..DevClusterOptions::with_config(&config)
     };
-    let cli = Cli::new(DevCluster::start_on(ports, options)?)?;
+    let mut cli = Cli::new(DevCluster::start_on(ports, options)?)?;
 
     use_contexts(&cli)?;
     change_configuration(&cli)?;
     manage_prompts_and_secrets(&cli)?;
+    manage_tokens(&cli)?;
     open_and_close(&cli)?;
     let call = handle_waiting_calls(&cli, &phones)?;
     control_calls(&cli, &phones, &call)?;
     handle_voicemail(&cli, &phones.caller)?;
+    operate_webhook(&cli)?;
     read_history(&cli, &call)?;
+    search_contacts(&cli, &call)?;
     manage_cluster(&cli)?;
     resend_report(&cli, &clock)?;
+    cli.cluster.kill("w1")?;
+    cli.wait("database detach", json!({ "detached": true }))?;
 
     let succeeded = cli.succeeded.borrow();
     let missing: Vec<_> = cli.commands.difference(&succeeded).collect();
@@ -139,6 +145,63 @@ fn manage_prompts_and_secrets(cli: &Cli) -> anyhow::Result<()> {
     cli.expect("secret remove crm", json!({ "done": "removed" }))?;
     ensure!(cli.run("secret list")? == json!([]));
     Ok(())
+}
+
+fn manage_tokens(cli: &Cli) -> anyhow::Result<()> {
+    let printed = cli.text("token create crm --role viewer --expires-in 1w --rate-limit 60")?;
+    let token = printed.strip_suffix('\n').unwrap_or_default();
+    ensure!(token.starts_with("cbt_") && !token.contains(char::is_whitespace), "{printed:?}");
+    let expected = json!([{
+        "tenant": "main", "name": "crm", "role": "viewer", "state": "active", "requests_per_minute": 60,
+    }]);
+    let listed = cli.expect("token list", expected)?;
+    ensure!(listed[0]["expires_at_ms"].is_u64() && !listed.to_string().contains(token), "{listed}");
+    cli.expect("token revoke crm", json!({ "name": "crm" }))?;
+    ensure!(cli.run("token list")? == json!([]));
+    ensure!(!cli.cluster.logs().contains(token), "a log contains the token");
+    Ok(())
+}
+
+fn operate_webhook(cli: &Cli) -> anyhow::Result<()> {
+    let endpoint = ManualEndpoint::open()?;
+    cli.write("signing.key", "whsec_YWFhYWFhYWFhYWFhYWFhYWFhYWFhYWFh")?;
+    cli.run("secret set signing --from-file signing.key")?;
+    let fields = "secret: signing, events: agent.state_changed, timeout_seconds: 30";
+    cli.write(
+        "hook.yaml",
+        &format!("{{ kind: Webhook, name: crm, url: '{}', {fields} }}", endpoint.url),
+    )?;
+    cli.run("apply -f hook.yaml")?;
+    cli.write("clara.yaml", "{ kind: Agent, name: clara }")?;
+    cli.run("apply -f clara.yaml")?;
+    cli.run("agent login clara")?;
+
+    let (id, _) = endpoint.next_request()?.respond(410);
+    cli.wait("webhook list", json!([{ "name": "crm", "state": "disabled" }]))?;
+    cli.expect(
+        "webhook deliveries crm --state retrying",
+        json!([{ "id": id, "http_status": 410 }]),
+    )?;
+    // The endpoint accepts everything from here on, until it has seen the test event.
+    let receiver = std::thread::spawn(move || {
+        let mut ids = Vec::new();
+        loop {
+            let (id, event) = endpoint.next_request()?.respond(200);
+            if event["type"] == "webhook.test" {
+                return anyhow::Ok(ids);
+            }
+            ids.push(id);
+        }
+    });
+    cli.expect("webhook enable crm", json!({ "done": "enabled" }))?;
+    cli.wait("webhook list", json!([{ "state": "active", "backlog": 0 }]))?;
+    cli.expect(&format!("webhook replay crm {id}"), json!({ "replayed": 1 }))?;
+    cli.wait("webhook deliveries crm", json!([{ "id": id, "state": "delivered", "attempts": 3 }]))?;
+    cli.expect("webhook test crm", json!({ "http_status": 200 }))?;
+    let ids = receiver.join().ok().context("the receiver panicked")??;
+    ensure!(ids.iter().filter(|received| **received == id).count() == 2, "{ids:?}");
+    cli.run("delete webhook crm --yes")?;
+    cli.run("delete agent clara --yes").map(drop)
 }
 
 fn open_and_close(cli: &Cli) -> anyhow::Result<()> {
@@ -273,6 +336,30 @@ fn read_history(cli: &Cli, call: &str) -> anyhow::Result<()> {
     cli.write("policy.yaml", "{ kind: Queue, name: sales, ring_seconds: 9 }")?;
     let simulated = cli.run("simulate --policy policy.yaml --live --tenant main")?;
     ensure!(simulated["recorded_calls"].as_u64() > Some(0), "{simulated}");
+    cli.wait("forget 03012345 --yes --tenant main", json!({ "number": "+493012345" }))?;
+    Ok(())
+}
+
+fn search_contacts(cli: &Cli, call: &str) -> anyhow::Result<()> {
+    let contact = json!({ "call_id": call, "direction": "inbound", "disposition": "sold" });
+    cli.wait("contact list --agent anna --disposition sold --from=-1h", json!([contact]))?;
+    cli.expect(
+        &format!("contact get {call}"),
+        json!({
+            "segments": [{ "kind": "queue" }, { "kind": "talk", "agent": "anna" }],
+            "dispositions": [{ "agent": "anna", "disposition": "sold" }],
+        }),
+    )?;
+    ensure!(cli.text(&format!("contact show {call}"))?.contains("SEGMENT"));
+    let csv = cli.text("contact list --number 5000 --limit 2 -o csv")?;
+    ensure!(csv.starts_with("TENANT,CALL,") && csv.lines().count() == 3, "{csv}");
+    ensure!(cli.run("contact list --tenant acme --all")? == json!([]));
+    let report = cli.run("contact report --group-by day --from yesterday")?;
+    ensure!(report["total"]["answered"].as_u64() > Some(0), "{report}");
+    cli.expect(
+        "agent activity --from yesterday",
+        json!([{ "agent": "boris", "kind": "session" }, { "agent": "anna", "kind": "break" }]),
+    )?;
     Ok(())
 }
 

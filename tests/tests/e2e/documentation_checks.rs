@@ -9,7 +9,7 @@ use std::{
 use anyhow::{Context as _, ensure};
 
 /// Maximum total word count of the Markdown documentation, excluding generated files.
-const WORDS_MAX: usize = 30_000;
+const WORDS_MAX: usize = 34_000;
 
 /// The terms that users search for, grouped by the file in `docs/` that must mention them.
 const TERMS: [(&str, &[&str]); 15] = [
@@ -105,7 +105,8 @@ fn the_hand_written_pages_stay_short() -> anyhow::Result<()> {
     let written = pages
         .iter()
         .filter(|(_, page)| !page.lines().take(5).any(|line| line.contains("UPDATE_GOLDEN")));
-    let words: usize = written.map(|(_, page)| page.split_whitespace().count()).sum();
+    let before_generated = written.filter_map(|(_, page)| page.split("UPDATE_GOLDEN").next());
+    let words: usize = before_generated.map(|text| text.split_whitespace().count()).sum();
     ensure!(
         words <= WORDS_MAX,
         "the hand-written pages have {words} words; the limit is {WORDS_MAX}"

@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 use anyhow::Context as _;
 use tests::{
     dev_cluster::binary,
-    doc_command_runner::{DocCommandShell, steps},
+    doc_command_runner::{DocCommandShell, first_block, steps},
     softphone,
 };
 
@@ -56,12 +56,4 @@ fn first_call_tutorial_works_as_documented() -> anyhow::Result<()> {
         shell.run_step(&step)?;
     }
     Ok(())
-}
-
-/// Returns the first code block in the given language from the text of a Markdown file.
-fn first_block<'a>(page: &'a str, language: &str) -> anyhow::Result<&'a str> {
-    let (_, rest) = page
-        .split_once(&format!("```{language}\n"))
-        .with_context(|| format!("the page has no {language} block"))?;
-    Ok(rest.split_once("```").context("the code block is not closed")?.0)
 }

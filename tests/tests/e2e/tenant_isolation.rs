@@ -32,13 +32,15 @@ kind: Agent\nname: zebra-agent\ntitle: zebra title\nqueues: [zebra-queue]\n---\n
 kind: Agent\nname: zebra-colleague\n---\nkind: Skill\nname: zebra-skill\n---\n\
 kind: Schedule\nname: zebra-hours\nzone: UTC\nhours: [Mon-Fri 9:00-18:00]\n---\n\
 kind: Report\nname: zebra-report\nmail_to: zebra@example.com\n---\n\
+kind: Webhook\nname: zebra-hook\nurl: http://127.0.0.1:1/zebra\nsecret: zebra-key\nevents: call.offered\n---\n\
 kind: Prompt\nname: zebra-prompt\ntext: zebra\n---\n\
 kind: Trunk\nname: zebra-trunk\naddresses: [127.0.0.0/8]\n---\n\
 kind: Number\nname: '5000'\nroute: { queue: zebra-queue }\n---\n\
 kind: Tenant\nname: acme\n---\nkind: Queue\nname: own\ntenant: acme\n";
 
 /// The gRPC services that the desk web server exposes as an HTTP API. It must refuse all others.
-const SERVICES: [&str; 4] = ["Admin", "Desk", "Messages", "Sounds"];
+const SERVICES: [&str; 8] =
+    ["Admin", "Desk", "Erasure", "History", "Messages", "Sounds", "Tokens", "Webhooks"];
 /// The gRPC methods that the desk web server does not expose in its JSON API, because they take a
 /// stream of requests.
 const STREAMS: [&str; 4] = ["Admin/WatchStatus", "Messages/Record", "Sounds/Keep", "Sounds/Store"];
@@ -75,6 +77,10 @@ fn cases(calls: &[String]) -> Vec<(&'static str, Value)> {
         ("Admin/GetStats", json!({ "subject": "queue" })),
         ("Admin/GetStats", json!({ "subject": "agent", "name": "zebra-agent" })),
         ("Admin/GetTallies", json!({ "of": "results" })),
+        ("History/SearchContacts", json!({})),
+        ("History/SearchContacts", json!({ "queue": "zebra-queue" })),
+        ("History/ListAgentActivity", json!({})),
+        ("History/GetContactReport", json!({ "from": "yesterday" })),
         ("Admin/StreamRecords", json!({ "shards": [1] })),
         ("Admin/DrainGateway", json!({ "id": "g1" })),
         ("Desk/LogIn", json!({ "name": "zebra-agent", "password": "wrong" })),
@@ -84,12 +90,22 @@ fn cases(calls: &[String]) -> Vec<(&'static str, Value)> {
         ("Desk/ResetSso", json!({ "name": "zebra-agent" })),
         ("Desk/SetNotice", json!({ "text": "hello" })),
         ("Desk/SetScreen", json!({ "name": "zebra-screen", "end": true })),
+        ("Erasure/Forget", json!({ "number": "+49 30 12 34 9" })),
         ("Messages/Change", json!({ "change": { "message": 1, "state": 2 } })),
         ("Messages/ResendEmail", json!({ "message": 1 })),
         ("Messages/ResendEmail", json!({ "all": true })),
         ("Admin/ResendReport", json!({ "name": "zebra-report" })),
+        ("Webhooks/ListWebhooks", json!({})),
+        ("Webhooks/ListWebhookDeliveries", json!({ "name": "zebra-hook" })),
+        ("Webhooks/ReplayWebhook", json!({ "name": "zebra-hook", "failed": true })),
+        ("Webhooks/TestWebhook", json!({ "name": "zebra-hook" })),
+        ("Webhooks/EnableWebhook", json!({ "name": "zebra-hook" })),
         ("Messages/ListenTo", json!({ "message": 1 })),
         ("Sounds/ListPrompts", json!({ "tenant": "main" })),
+        ("Tokens/CreateToken", json!({ "name": "own", "role": "viewer" })),
+        ("Tokens/ListTokens", json!({})),
+        ("Tokens/RevokeToken", json!({ "name": "zebra-token" })),
+        ("Tokens/AwaitToken", json!({ "name": "zebra-token", "exists": true })),
     ];
     for call in calls {
         let by_id = [
@@ -101,6 +117,7 @@ fn cases(calls: &[String]) -> Vec<(&'static str, Value)> {
             "Desk/GetDisposition",
         ];
         cases.extend(by_id.map(|method| (method, json!({ "call": call }))));
+        cases.push(("History/GetContact", json!({ "call_id": call })));
         let number = u64::from_str_radix(call, 16).unwrap_or_default().to_string();
         let set = json!({ "set_disposition": { "call_id": number, "note": "mine" } });
         cases.push(("Admin/ChangeAgent", json!({ "name": "agent", "command": set })));
@@ -153,6 +170,14 @@ pub(crate) fn log_in(desk: SocketAddr, name: &str) -> anyhow::Result<String> {
     cookie.map(str::to_owned).with_context(|| format!("{name} cannot log in: {head} {body}"))
 }
 
+/// Creates an admin token in a tenant, and returns it as a session cookie. The desk passes the
+/// cookie's value to the nodes exactly as it passes a bearer token.
+fn create_token(cluster: &DevCluster, tenant: &str, name: &str) -> anyhow::Result<String> {
+    let created =
+        cluster.query(&["--tenant", tenant, "token", "create", name, "--role", "admin"])?;
+    Ok(format!("cordboard={}", created["token"].as_str().context("cordctl printed no token")?))
+}
+
 #[test]
 fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()> {
     let user = |role: &str| {
@@ -167,16 +192,20 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
     caller.phone.hang_up(&caller.call(cluster.sip(1), "5000")?.0);
     let ended =
         cluster.query_until(&["call", "list", "--ended"], |calls| calls[0]["call"].is_string())?;
+    cluster.query_until(&["contact", "list"], |contacts| contacts[0]["queue"] == "zebra-queue")?;
     caller.call(cluster.sip(1), "5000")?;
     let live = cluster.query_until(&["call", "list"], |calls| calls[0]["state"] == "waiting")?;
     let cases = cases(
         &[&ended, &live].map(|calls| calls[0]["call"].as_str().unwrap_or_default().to_owned()),
     );
+    create_token(&cluster, "main", "zebra-token")?;
+    let token = create_token(&cluster, "acme", "crm")?;
     let state_of_main = |cluster: &DevCluster| {
         let config = cluster.cordctl(&["--tenant", "main", "get"])?;
         ensure!(config.status.success(), "{config:?}");
         let agent = cluster.query(&["agent", "show", "zebra-agent"])?["state"].clone();
-        anyhow::Ok((config.stdout, agent, cluster.queued_callers("zebra-queue")?))
+        let tokens = cluster.query(&["--tenant", "main", "token", "list"])?;
+        anyhow::Ok((config.stdout, agent, tokens, cluster.queued_callers("zebra-queue")?))
     };
     let (before, desk) = (state_of_main(&cluster)?, cluster.desk()?);
 
@@ -184,8 +213,9 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
         cluster.query_until(&["prompt", "list"], |prompts| prompts[0]["sound"].is_string())?;
     let fetch = json!({ "sound": prompts[0]["sound"] }).to_string();
 
-    for role in ROLES {
-        let cookie = log_in(desk, role)?;
+    let sessions = ROLES.into_iter().map(|role| (role, log_in(desk, role)));
+    for (role, cookie) in sessions.chain([("admin with an API token", Ok(token))]) {
+        let cookie = cookie?;
         let (_, body) = http_client::post(desk, "/api/Sounds/Fetch", &cookie, &fetch)?;
         ensure!(
             !body.contains("\"data\""),
@@ -210,6 +240,10 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
                 let (head, body) = http_client::post(desk, &path, &cookie, &request)?;
                 let response = format!("{head}\n{body}");
                 ensure!(
+                    !(request.contains("zebra-hook") && is_success(&response)),
+                    "the role {role} can use another tenant's webhook through {method}"
+                );
+                ensure!(
                     !response.contains(" 401 ") || method.contains("LogIn"),
                     "{role} was logged out: {response}"
                 );
@@ -232,6 +266,54 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
         state_of_main(&cluster)? == before,
         "another tenant changed the state of the tenant main"
     );
+    let own = cluster.query(&["--tenant", "acme", "token", "list"])?;
+    ensure!(own[1]["name"] == "own" && own[1]["created_by"] == "operator", "{own}");
+    Ok(())
+}
+
+#[test]
+fn team_supervisor_sees_only_that_teams_history() -> anyhow::Result<()> {
+    let config = "\
+--- { kind: Tenant, name: acme }
+--- { kind: Queue, name: sales, tenant: acme }
+--- { kind: Queue, name: zebra-queue, tenant: acme }
+--- { kind: Team, name: north, tenant: acme, queues: [sales] }
+--- { kind: Agent, name: anna, tenant: acme, team: north, start: ready }
+--- { kind: Agent, name: zebra-agent, tenant: acme, start: ready }
+--- { kind: Agent, name: lead, tenant: acme, password: a-secret, role: supervisor, leads: [north] }
+--- { kind: Number, name: '6000', tenant: acme, route: { queue: sales } }
+--- { kind: Number, name: '6001', tenant: acme, route: { queue: zebra-queue } }
+";
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let caller = TestCaller::open(&ports)?;
+    let options = DevClusterOptions { nodes: 1, ..DevClusterOptions::with_config(config) };
+    let mut cluster = DevCluster::start_on(ports, options)?;
+    for number in ["6000", "6001"] {
+        caller.phone.hang_up(&caller.call(cluster.sip(1), number)?.0);
+    }
+    let all =
+        cluster.query_until(&["--tenant", "acme", "contact", "list"], |all| all[1].is_object())?;
+    ensure!(all[0]["queue"] == "zebra-queue", "{all}");
+    let desk = cluster.desk()?;
+    let cookie = log_in(desk, "lead")?;
+    for (method, request, expected) in [
+        ("SearchContacts", json!({}), "\"sales\""),
+        ("GetContact", json!({ "call_id": all[1]["call_id"] }), "\"sales\""),
+        ("GetContact", json!({ "call_id": all[0]["call_id"] }), " 404 "),
+        ("ListAgentActivity", json!({}), "\"anna\""),
+        ("ListAgentActivity", json!({ "agent": "zebra-agent" }), " 403 "),
+        ("GetContactReport", json!({ "from": "yesterday" }), "\"sales\""),
+        ("GetContactReport", json!({ "queue": "zebra-queue" }), " 403 "),
+        ("GetContactReport", json!({ "group_by": "day" }), " 403 "),
+    ] {
+        let path = format!("/api/History/{method}");
+        let (head, body) = http_client::post(desk, &path, &cookie, &request.to_string())?;
+        let response = format!("{head}\n{body}");
+        ensure!(
+            response.contains(expected) && !response.contains(MARKERS[0]),
+            "{method} {request}: {response}"
+        );
+    }
     Ok(())
 }
 

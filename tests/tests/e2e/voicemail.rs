@@ -4,8 +4,9 @@ use std::{fs, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Context as _, ensure};
 use tests::{
-    condition_polling::{hold_for, wait_for},
+    condition_polling::{DEFAULT_TIMEOUT, hold_for, wait_for},
     dev_cluster::{DevCluster, DevClusterOptions},
+    http_client,
     port_reservation::ReservedPortRange,
     sip_test_phone::TestCallState,
     softphone::Softphone,
@@ -355,6 +356,7 @@ fn voicemail_audio_moves_to_object_store() -> anyhow::Result<()> {
     let (cluster, caller) = start_cluster_with(DevClusterOptions {
         environment,
         node_flags,
+        dev_flags: vec!["--no-database".to_owned()],
         ..DevClusterOptions::with_config(CONFIG)
     })?;
     let (call, _) = record_voicemail(&caller, cluster.sip(1), FIRST_HZ)?;
@@ -369,6 +371,17 @@ fn voicemail_audio_moves_to_object_store() -> anyhow::Result<()> {
         "the caller's tone is missing from the voicemail's {} samples",
         audio.len()
     );
+
+    // An erasure deletes the object at once, and needs no database.
+    let s3: SocketAddr = server.address.trim_start_matches("http://").parse()?;
+    let objects = || {
+        let (_, listing) = http_client::get(s3, "/sounds", DEFAULT_TIMEOUT)?;
+        anyhow::Ok(listing.matches("<Key>").count())
+    };
+    ensure!(objects()? == 1);
+    let report = cluster.query(&["forget", "+493012345", "--yes"])?;
+    ensure!(report.to_string().contains("no history database"), "{report}");
+    ensure!(objects()? == 0, "{report}");
     Ok(())
 }
 

@@ -22,6 +22,7 @@ use crate::{
 /// An incoming INVITE as reported by the SIP endpoint.
 struct IncomingInvite {
     id: LegId,
+    sip_call_id: String,
     number: String,
     /// The agent whose phone sent the INVITE; empty for external callers.
     agent: String,
@@ -68,6 +69,7 @@ impl LegReconciler {
                 EndpointEffect::Send { flow, bytes } => self.send_message(now_ms, flow, bytes),
                 EndpointEffect::Offered {
                     leg,
+                    mut sip_call_id,
                     number,
                     agent,
                     caller,
@@ -80,6 +82,9 @@ impl LegReconciler {
                 } => {
                     // A caller who requests privacy (RFC 3323) is anonymous to agents, screens and
                     // records.
+                    if hidden && reveals_number(&sip_call_id, &caller) {
+                        sip_call_id.clear();
+                    }
                     let (caller, caller_in_context, caller_name) = if hidden {
                         Default::default()
                     } else {
@@ -90,6 +95,7 @@ impl LegReconciler {
                     let agent = agent.unwrap_or_default();
                     let offered = IncomingInvite {
                         id: leg,
+                        sip_call_id,
                         number,
                         agent,
                         caller,
@@ -222,6 +228,7 @@ impl LegReconciler {
     fn on_invite(&mut self, now_ms: u64, offered: IncomingInvite) {
         let IncomingInvite {
             id,
+            sip_call_id,
             number,
             agent,
             caller,
@@ -272,6 +279,7 @@ impl LegReconciler {
             caller_normal: caller_e164.unwrap_or_default(),
             dialled_normal: dialled_e164.unwrap_or_default(),
             source_address: trunk_flow.map(source_address).unwrap_or_default(),
+            sip_call_id,
         });
         let ticket = CommandReplyTag::Offer { call: id.call, generation };
         if admitted && self.submit(id.tenant, command, CommandUrgency::Urgent, Some(ticket)) {
@@ -636,5 +644,26 @@ fn proto_end_cause(cause: LegEndCause) -> v1::EndCause {
         LegEndCause::Ordered => v1::EndCause::Ordered,
         LegEndCause::Failed => v1::EndCause::Failed,
         LegEndCause::Moved => v1::EndCause::Moved,
+    }
+}
+
+/// Returns true if a Call-ID contains the end of a phone number. Some devices build their Call-IDs
+/// from the caller's number, with any prefix.
+fn reveals_number(sip_call_id: &str, number: &str) -> bool {
+    const DIGITS_COMPARED: usize = 7;
+    let digits: String = number.chars().filter(char::is_ascii_digit).collect();
+    !digits.is_empty()
+        && sip_call_id.contains(&digits[digits.len().saturating_sub(DIGITS_COMPARED)..])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::reveals_number;
+
+    #[test]
+    fn call_id_reveals_a_number_with_any_prefix() {
+        assert!(reveals_number("17-0305550123@pbx", "+49 30 555-0123"));
+        assert!(!reveals_number("a84b4c76e66710@pbx", "+49305550123"));
+        assert!(!reveals_number("a84b4c76e66710@pbx", "anonymous"));
     }
 }

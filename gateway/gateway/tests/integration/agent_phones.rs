@@ -43,7 +43,7 @@ async fn full_gateway_accepts_only_emergency_calls() {
     let (gateway, mut phone) = gateway_with_phone(&cluster, 1).await;
     let mut caller = SipPeer::udp(gateway.sip()).await;
     caller.send(&caller.invite("first", "5000")).await;
-    cluster.wait_for_offer().await;
+    assert_eq!(cluster.wait_for_offer().await.sip_call_id, "first@test");
     caller.send(&caller.invite("second", "5000")).await;
     while caller.expect("SIP/2.0 503").await.header("Call-ID") != "second@test" {}
     place_emergency_call(&cluster, &mut phone).await;

@@ -189,6 +189,7 @@ impl Endpoint {
         } = caller_identity::read_caller_id(request, trusted, &limits);
         self.core.emit(EndpointEffect::Offered {
             leg: id,
+            sip_call_id: str::from_utf8(&request.call_id).unwrap_or_default().to_owned(),
             number,
             agent,
             caller,

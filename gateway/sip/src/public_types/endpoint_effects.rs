@@ -54,6 +54,8 @@ pub enum EndpointEffect {
     Offered {
         /// The caller's leg (leg 1).
         leg: LegId,
+        /// The INVITE's Call-ID, or an empty string if it is not valid UTF-8.
+        sip_call_id: String,
         /// The dialled number. An agent can also dial a feature code, a name or an external SIP
         /// URI.
         number: String,

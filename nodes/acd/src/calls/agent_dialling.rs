@@ -4,8 +4,8 @@
 use crate::Name;
 use crate::agents::AgentCallStage;
 use crate::calls::{
-    Call, CallState, CallStore, ConnectedParty, DesiredLegState, NewCallDetails, PromptKind,
-    ReleaseReason, TransferKind,
+    AgentCallRequest, Call, CallState, CallStore, ConnectedParty, DesiredLegState, NewCallDetails,
+    PromptKind, ReleaseReason, TransferKind,
 };
 use crate::command_dispatch::{CommandAccepted, CommandRejection, EndCause, wrong_state};
 use crate::config_document::{self, CodeAct, StarCode, Target, key_of};
@@ -43,14 +43,7 @@ impl Tenant {
         if let Some((code, rest)) = self.parse_star_code(&dialled) {
             return self.execute_star_code(key, agent, &code, &rest, out);
         }
-        let target =
-            match dialled.get(..4).is_some_and(|scheme| scheme.eq_ignore_ascii_case("sip:")) {
-                true => Target::Sip(dialled.to_string()),
-                // An emergency number is always dialled externally, even if it equals an extension
-                // or a DID of the tenant.
-                false if emergency => Target::Sip(dialled.to_string()),
-                false => self.resolve_target(Target::Number(dialled.to_string())),
-            };
+        let target = self.dialled_target(&dialled, emergency);
         // A phone's message key dials the Message-Account of its MWI notification, which is the
         // agent's own address (RFC 3842).
         if Feature::VoicemailByOwnAddress.is_enabled(self.cluster_version)
@@ -71,6 +64,24 @@ impl Tenant {
         }
         self.assign_call(agent, key, AgentCallStage::Talking, out);
         self.transfer_to(key, &[(target, 0)], TransferKind::Dialled, None, out);
+    }
+
+    fn dialled_target(&self, dialled: &str, emergency: bool) -> Target {
+        match dialled.get(..4).is_some_and(|scheme| scheme.eq_ignore_ascii_case("sip:")) {
+            true => Target::Sip(dialled.to_owned()),
+            // An emergency number is always dialled externally, even if it equals an extension or
+            // a DID of the tenant.
+            false if emergency => Target::Sip(dialled.to_owned()),
+            false => self.resolve_target(Target::Number(dialled.to_owned())),
+        }
+    }
+
+    /// Returns true if a new call from an agent's phone is for an external number or SIP address.
+    pub(super) fn dials_external_party(&self, key: CallKey, request: &AgentCallRequest) -> bool {
+        let dialled = &self.calls[key].number;
+        request.replaces_leg.is_none()
+            && self.parse_star_code(dialled).is_none()
+            && self.external_address(&self.dialled_target(dialled, request.emergency)).is_some()
     }
 
     /// Replaces the caller ID that the phone sent with the agent's extension or name, which

@@ -3,7 +3,9 @@
 
 use crate::CallId;
 use crate::agents::AgentCallStage;
-use crate::calls::{CallState, CallStore, ConnectedParty, ReleaseReason, RingingLeg};
+use crate::calls::{
+    CallState, CallStore, ConnectedParty, ReleaseReason, RingingLeg, SegmentResult,
+};
 use crate::command_dispatch::{CommandAccepted, CommandRejection, wrong_state};
 use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::{CallOutcome, StateMachineOutput};
@@ -65,7 +67,8 @@ impl Tenant {
         let (agent_leg, from, name) =
             (conversation.leg, self.agents[agent].name().clone(), self.agents.party_name(party));
         self.count_transfer_out(key, agent);
-        self.end_call_part(key, out);
+        self.end_call_part(key, SegmentResult::Transferred, out);
+        self.add_attended_transfer(key, &from, &name);
         self.release_leg(key, agent_leg, ReleaseReason::Transferred);
         self.write_transfer(key, Some(from), "consult", &name, "done", out);
         if let ConnectedParty::Agent(colleague) = party {

@@ -4,12 +4,14 @@
 use crate::agents::AgentCallStage;
 use crate::calls::{
     CallState, ConnectedParty, Conversation, DesiredLegState, ReleaseReason, RingingLeg,
+    SegmentResult,
 };
 use crate::command_dispatch::EndCause;
 use crate::dtmf_rules::StarCodeEntry;
 use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::{CallOutcome, CallPart, StateMachineOutput};
 use crate::tenant_state_machine::Tenant;
+use api_types::v1::SegmentKind;
 use cluster_version::Feature;
 
 impl Tenant {
@@ -24,6 +26,8 @@ impl Tenant {
         let CallState::Offered(offer) = &mut self.calls[key].state else { return };
         let ringing = std::mem::take(&mut offer.ringing);
         let (queue, since) = (offer.queue, offer.since);
+        self.end_ring(key, &ConnectedParty::Agent(agent), SegmentResult::Answered);
+        self.end_segments(key, SegmentKind::Ring, SegmentResult::AnsweredElsewhere);
         let mut other_agents: Vec<AgentKey> = Vec::new();
         for RingingLeg { agent: other, leg: ring } in ringing {
             if ring != leg {
@@ -37,7 +41,7 @@ impl Tenant {
             self.unassign_call(other_agent, key, "answered elsewhere", out);
         }
         self.dequeue(key);
-        self.count_answer(key, queue);
+        self.count_answer(key, queue, agent);
         let ring_ms = self.now - since;
         self.connect_party(key, &ConnectedParty::Agent(agent), leg, ring_ms, out);
     }
@@ -66,6 +70,7 @@ impl Tenant {
         };
         let call = &mut self.calls[key];
         (call.state, call.execution) = (CallState::Talking(Box::new(conversation)), None);
+        self.begin_talk_segment(key, party, out);
         if let Some(entry) = self.calls[key].queue_entry() {
             let queue = entry.queue;
             self.queues[queue].conversation_started();
@@ -87,7 +92,14 @@ impl Tenant {
 
     /// Adds the connected party's talk time to the CDR and the statistics, and frees the agent. The
     /// calling function must set the call's next state.
-    pub(crate) fn end_call_part(&mut self, key: CallKey, out: &mut StateMachineOutput) {
+    pub(crate) fn end_call_part(
+        &mut self,
+        key: CallKey,
+        result: SegmentResult,
+        out: &mut StateMachineOutput,
+    ) {
+        self.end_segments(key, SegmentKind::Hold, SegmentResult::Completed);
+        self.end_segments(key, SegmentKind::Talk, result);
         let now = self.now;
         let CallState::Talking(conversation) = &self.calls[key].state else { return };
         let (party, since, ring_ms) =
@@ -167,7 +179,7 @@ impl Tenant {
     /// agents. The calling function must release the legs.
     pub(crate) fn end_conversation(&mut self, key: CallKey, out: &mut StateMachineOutput) {
         self.end_consultation(key, "caller-left", out);
-        self.end_call_part(key, out);
+        self.end_call_part(key, SegmentResult::Completed, out);
     }
 
     /// Handles the end of the connected party's leg.
@@ -208,8 +220,9 @@ impl Tenant {
     /// Returns the caller to their original queue position after the agent's phone is lost. The
     /// wait limit restarts.
     fn requeue_after_agent_lost(&mut self, key: CallKey, out: &mut StateMachineOutput) {
-        self.end_call_part(key, out);
+        self.end_call_part(key, SegmentResult::Failed, out);
         let queue = self.calls.queue_entry(key).queue;
+        self.begin_queue_segment(key, queue, true);
         let wait_until = self.queues[queue].policy.wait_until(self.now);
         let entry = self.calls.dequeued_entry_mut(key, &self.queues);
         (entry.preferred_agent, entry.wait_until) = (None, wait_until);
@@ -227,6 +240,7 @@ impl Tenant {
         }
         conversation.held_since = Some(now);
         let (leg, party) = (conversation.leg, conversation.party.clone());
+        self.begin_segment_in_talk(key, SegmentKind::Hold, None);
         self.set_caller_leg_state(key, DesiredLegState::music());
         self.set_leg_state(key, leg, DesiredLegState::silence());
         if let ConnectedParty::Agent(agent) = party {
@@ -242,6 +256,7 @@ impl Tenant {
             conversation.hold_ms += now - held;
         }
         let (leg, party) = (conversation.leg, conversation.party.clone());
+        self.end_segments(key, SegmentKind::Hold, SegmentResult::Completed);
         self.set_caller_leg_state(key, DesiredLegState::bridge([leg]));
         self.set_leg_state(key, leg, DesiredLegState::bridge([self.calls[key].caller_leg]));
         if let ConnectedParty::Agent(agent) = party {

@@ -6,7 +6,7 @@ use crate::agents::AgentCallStage;
 use crate::calls::transfers::transfer_result;
 use crate::calls::{
     Call, CallState, CallStore, ConnectedParty, Consultation, ConsultationStage, Conversation,
-    DesiredLegState, PendingTransfer, ReleaseReason, TransferKind,
+    DesiredLegState, PendingTransfer, ReleaseReason, SegmentResult, TransferKind,
 };
 use crate::command_dispatch::{
     CallControl, CommandAccepted, CommandRejection, EndCause, invalid, wrong_state,
@@ -17,6 +17,7 @@ use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::StateMachineOutput;
 use crate::tenant_state_machine::Tenant;
 use crate::{CallId, Name};
+use api_types::v1::SegmentKind;
 use cluster_version::Feature;
 
 impl Tenant {
@@ -89,6 +90,11 @@ impl Tenant {
             }
         };
         self.hold(key, out);
+        self.begin_segment_in_talk(key, SegmentKind::Consult, Some(&party));
+        match party {
+            ConnectedParty::Agent(other) => self.begin_agent_ring(key, other, out),
+            ConnectedParty::External(_) => self.begin_ring(key, &party),
+        }
         let name = self.agents.party_name(&party);
         let legs = contacts
             .into_iter()
@@ -188,6 +194,17 @@ impl Tenant {
             }
             (true, Some(_)) | (false, None) => {}
         }
+        let is_conference = stage == ConsultationStage::Conference;
+        for (kind, applies, other) in [
+            (SegmentKind::Hold, held, None),
+            (SegmentKind::Conference, is_conference, Some(&party)),
+        ] {
+            if applies {
+                self.begin_segment_in_talk(key, kind, other);
+            } else {
+                self.end_segments(key, kind, SegmentResult::Completed);
+            }
+        }
         match stage {
             ConsultationStage::Ringing { .. } => {}
             ConsultationStage::WithTarget => {
@@ -254,6 +271,7 @@ impl Tenant {
         consultation.legs = vec![leg];
         consultation.since = now;
         let party = conversation.party.clone();
+        self.end_segments(key, SegmentKind::Ring, SegmentResult::Answered);
         for other in others {
             self.release_leg(key, other, ReleaseReason::AnsweredElsewhere);
         }
@@ -279,6 +297,10 @@ impl Tenant {
         if ringing && !consultation.legs.is_empty() {
             return;
         }
+        if ringing {
+            self.end_segments(key, SegmentKind::Ring, cause.into());
+            self.end_consult_segment(key, cause.into());
+        }
         let result = if ringing { transfer_result(miss_reason(cause)) } else { "taken-back" };
         self.end_consultation(key, result, out);
         self.resume(key, out);
@@ -295,6 +317,8 @@ impl Tenant {
         let Some(conversation) = self.calls.conversation_mut(key) else { return };
         let Some(consultation) = conversation.consultation.take() else { return };
         let agent = self.agents.party_name(&conversation.party);
+        self.end_segments(key, SegmentKind::Ring, SegmentResult::Cancelled);
+        self.end_consult_segment(key, SegmentResult::Cancelled);
         for leg in &consultation.legs {
             self.release_leg(key, *leg, release);
         }
@@ -325,6 +349,12 @@ impl Tenant {
         let Some(conversation) = self.calls.conversation_mut(key) else { return };
         let Some(consultation) = conversation.consultation.take() else { return };
         let party = conversation.party.clone();
+        let segment_result = match consultation.stage {
+            ConsultationStage::Ringing { .. } => SegmentResult::of_transfer(result),
+            _ => SegmentResult::Completed,
+        };
+        self.end_segments(key, SegmentKind::Ring, segment_result);
+        self.end_consult_segment(key, segment_result);
         let release =
             if result == "no-answer" { ReleaseReason::NoAnswer } else { ReleaseReason::Withdrawn };
         for leg in &consultation.legs {
@@ -361,7 +391,8 @@ impl Tenant {
         self.count_transfer_out(key, agent);
         let (from, name) =
             (self.agents[agent].name().clone(), self.agents.party_name(&consultation.party));
-        self.end_call_part(key, out);
+        self.end_consult_segment(key, SegmentResult::Transferred);
+        self.end_call_part(key, SegmentResult::Transferred, out);
         if is_agent_connected {
             self.release_leg(key, leg, ReleaseReason::Transferred);
         }
@@ -379,12 +410,14 @@ impl Tenant {
                 remaining_targets: Vec::new(),
             };
             self.calls[key].state = CallState::Transferring(Box::new(transfer));
+            self.begin_transfer_segment(key);
             self.calls[key].hops = self.calls[key].hops.saturating_add(1);
             if Feature::EarlyMedia.is_enabled(self.cluster_version) {
                 self.calls.forward_early_media(key, &consultation.legs);
             }
             return self.set_call_timer(key);
         }
+        self.add_attended_transfer(key, &from, &name);
         self.write_transfer(key, Some(from), "consult", &name, "done", out);
         if let ConnectedParty::Agent(other) = consultation.party {
             self.agents[other].counts.transferred_in += 1;

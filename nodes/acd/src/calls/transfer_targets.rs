@@ -1,8 +1,11 @@
 //! Tries the targets of a transfer in order, and handles their answers, failures and ring timeouts.
 
 use crate::agents::{AgentCallStage, MissedOfferReason};
+use crate::calls::timeline_updates::VOICEMAIL;
 use crate::calls::transfers::{TimedTargets, transfer_result};
-use crate::calls::{CallState, CallStore, ConnectedParty, DesiredLegState, ReleaseReason};
+use crate::calls::{
+    CallState, CallStore, ConnectedParty, DesiredLegState, ReleaseReason, SegmentResult,
+};
 use crate::command_dispatch::{Diverted, EndCause};
 use crate::config_document::Target;
 use crate::queues::call_offers::miss_reason;
@@ -11,6 +14,7 @@ use crate::state_machine_output::StateMachineOutput;
 use crate::tenant_limits::{OUTBOUND_RING_MS, TRANSFER_EXCLUSION_MS};
 use crate::tenant_state_machine::Tenant;
 use crate::{Name, Timestamp};
+use api_types::v1::SegmentKind;
 use cluster_version::Feature;
 
 /// The result of trying one transfer target.
@@ -169,6 +173,7 @@ impl Tenant {
                 if !self.begin_voicemail(key, mailbox) {
                     return TransferTargetResult::Unavailable("full");
                 }
+                self.end_transfer_segment(key, VOICEMAIL, "done");
                 self.write_transfer(
                     key,
                     None,
@@ -223,7 +228,7 @@ impl Tenant {
                     .no_answer_rule(agent)
                     .map_or(ring_ms, |(after_ms, ..)| after_ms.min(ring_ms));
                 self.assign_call(agent, key, AgentCallStage::Reserved, out);
-                let legs = self.add_agent_legs(key, agent).into_iter();
+                let legs = self.add_agent_legs(key, agent, out).into_iter();
                 let legs = legs.map(|leg| (ConnectedParty::Agent(agent), leg));
                 TransferTargetResult::Ringing(legs.collect(), ring_ms)
             }
@@ -238,7 +243,9 @@ impl Tenant {
             Some(name.clone()),
             DesiredLegState::Dial { target: target.into(), replaces: None, caller_id },
         );
-        (ConnectedParty::External(name), leg)
+        let party = ConnectedParty::External(name);
+        self.begin_ring(key, &party);
+        (party, leg)
     }
 
     /// Lets an agent pick up a call that is being transferred: stops ringing the current targets
@@ -319,6 +326,10 @@ impl Tenant {
         reason: &str,
         out: &mut StateMachineOutput,
     ) {
+        if let Some((party, _)) = except {
+            self.end_ring(key, party, SegmentResult::Answered);
+        }
+        self.end_segments(key, SegmentKind::Ring, release.into());
         let mut agents = Vec::new();
         for (party, leg) in ringing {
             if except.is_none_or(|(_, kept)| kept != *leg) && self.calls[key].leg(*leg).is_some() {
@@ -352,6 +363,9 @@ impl Tenant {
         let (party, _) = transfer.ringing.remove(at);
         let others = transfer.ringing.iter().any(|(other, _)| *other == party);
         let miss = miss_reason(cause);
+        if !others {
+            self.end_ring(key, &party, cause.into());
+        }
         if !others && !moved_to.is_empty() {
             let name = self.agents.party_name(&party).to_string();
             self.calls[key].divert(name, Diverted::Deflected, self.cluster_version);
@@ -393,6 +407,7 @@ impl Tenant {
     pub(crate) fn expire_transfer(&mut self, key: CallKey, out: &mut StateMachineOutput) {
         let CallState::Transferring(transfer) = &mut self.calls[key].state else { return };
         let ringing = std::mem::take(&mut transfer.ringing);
+        self.end_segments(key, SegmentKind::Ring, SegmentResult::NoAnswer);
         let mut agents: Vec<AgentKey> = Vec::new();
         for (party, leg) in &ringing {
             self.release_leg(key, *leg, ReleaseReason::NoAnswer);
@@ -436,6 +451,7 @@ impl Tenant {
                     .collect();
                 transfer.ringing.retain(|(other, _)| *other != party);
                 let none_ringing = transfer.ringing.is_empty();
+                self.end_ring(key, &party, release.into());
                 for leg in withdrawn_legs {
                     self.release_leg(key, leg, release);
                 }

@@ -4,7 +4,7 @@
 use crate::agents::{AgentStore, MissedOfferReason};
 use crate::calls::{
     AgentPreference, CallState, ConnectedParty, DesiredLegState, PendingTransfer, PreferredAgent,
-    ReleaseReason, TransferKind,
+    ReleaseReason, SegmentResult, TransferKind,
 };
 use crate::command_dispatch::{CommandAccepted, CommandRejection, invalid, wrong_state};
 use crate::config_document::{self, Target, key_of};
@@ -88,7 +88,7 @@ impl Tenant {
         let CallState::Talking(conversation) = &self.calls[key].state else { return };
         let leg = conversation.leg;
         self.count_transfer_out(key, agent);
-        self.end_call_part(key, out);
+        self.end_call_part(key, SegmentResult::Transferred, out);
         self.release_leg(key, leg, ReleaseReason::Transferred);
         let return_to = self.agents.get(agent).map(|_| agent);
         self.transfer_to(key, &[(target, 0)], TransferKind::Blind, return_to, out);
@@ -131,6 +131,7 @@ impl Tenant {
             remaining_targets: targets.to_vec(),
         };
         self.calls[key].state = CallState::Transferring(Box::new(transfer));
+        self.begin_transfer_segment(key);
         if self.calls[key].caller_leg().is_some_and(|leg| {
             !matches!(leg.desired, DesiredLegState::Alert | DesiredLegState::Released { .. })
         }) {
@@ -178,7 +179,9 @@ impl Tenant {
                 preference: AgentPreference::Sticky,
             });
             entry.announce_at = Box::default();
+            let queue = entry.queue;
             self.calls[key].state = CallState::Waiting;
+            self.begin_queue_segment(key, queue, true);
             self.enqueue(key);
             return self.begin_waiting_flow(key, out);
         }
@@ -189,6 +192,7 @@ impl Tenant {
             transfer.kind = TransferKind::Overflow;
             transfer.remaining_targets = vec![(target, 0)];
             self.calls[key].hops = 0;
+            self.begin_transfer_segment(key);
             return self.try_next_target(key, failure_reason, out);
         }
         if kind == TransferKind::Dialled {
@@ -211,6 +215,7 @@ impl Tenant {
     ) {
         let CallState::Transferring(transfer) = &mut self.calls[key].state else { return };
         let ringing = std::mem::take(&mut transfer.ringing);
+        self.end_transfer_segment(key, "", result);
         if !ringing.is_empty() {
             self.write_transfer_result(key, "", result, out);
         }
@@ -218,12 +223,13 @@ impl Tenant {
     }
 
     pub(super) fn write_transfer_result(
-        &self,
+        &mut self,
         key: CallKey,
         target: &str,
         result: &'static str,
         out: &mut StateMachineOutput,
     ) {
+        self.end_transfer_segment(key, target, result);
         let CallState::Transferring(transfer) = &self.calls[key].state else { return };
         if transfer.kind == TransferKind::Dialled {
             return;

@@ -2,11 +2,11 @@
 //! extension and satisfaction (CSAT) surveys. It also handles invalid input and timeouts.
 //! `dtmf_rules.rs` decides what each key means.
 
-use api_types::v1::{FlowKey, Question};
+use api_types::v1::{FlowKey, Question, SurveyAnswer};
 use cluster_version::Feature;
 
-use super::TRIES_EXHAUSTED;
 use super::type_ahead::KeyTiming;
+use super::{RECORDED_SURVEYS_MAX, TRIES_EXHAUSTED};
 use crate::calls::CallStore;
 use crate::config_document::{Action, Target, action};
 use crate::dtmf_rules::{self, Entry, KeyEffect, PAUSE, PreviousAnswer};
@@ -174,6 +174,19 @@ impl Tenant {
         }
         if let Some(agent) = agent.and_then(|agent| self.agents.get_mut(agent)) {
             agent.counts.add_csat_score(score);
+        }
+        if Feature::CallTimelines.is_enabled(self.cluster_version) {
+            let queue = queue.and_then(|queue| self.queues.get(queue));
+            let answer = SurveyAnswer {
+                queue: queue.map(|queue| queue.name().to_string()).unwrap_or_default(),
+                agent: agent.map(|agent| self.agents[agent].name().to_string()).unwrap_or_default(),
+                score,
+                at_ms: self.now,
+            };
+            let surveys = &mut self.calls.attributes_mut(key).surveys;
+            if surveys.len() < RECORDED_SURVEYS_MAX {
+                surveys.push(answer);
+            }
         }
         self.calls.next_step(key);
     }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use api_types::v1::{CallRecord, Kept, Question, SkillDemand, StepRecord, hear::Robot};
+use api_types::v1::{
+    CallRecord, Kept, Question, SkillDemand, StepRecord, SurveyAnswer, hear::Robot,
+};
 
 use crate::config_document::Document;
 use crate::dtmf_rules::PreviousAnswer;
@@ -104,6 +106,8 @@ pub(crate) struct CallAttributes {
     pub(crate) variables: Vec<FlowVariable>,
     /// The flow steps that the call has reached.
     pub(crate) steps: Vec<StepRecord>,
+    /// The CSAT scores that the caller has given.
+    pub(crate) surveys: Vec<SurveyAnswer>,
     /// DTMF input that is waiting to be processed. It is held up until the Raft leader reveals the
     /// first digit, which is masked in case it is part of a PIN. Type-ahead also passes through
     /// here when the call leaves a flow (see `type_ahead.rs`).
@@ -169,6 +173,7 @@ impl CallAttributes {
             language: self.language.clone(),
             kept: variables.collect(),
             steps: self.steps.clone(),
+            surveys: self.surveys.clone(),
             ..CallRecord::default()
         }
     }

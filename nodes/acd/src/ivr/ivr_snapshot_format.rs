@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use api_types::v1::{Flow, Question, SkillDemand, StepRecord, hear::Robot};
+use api_types::v1::{Flow, Question, SkillDemand, StepRecord, SurveyAnswer, hear::Robot};
 
 use crate::config_document::{self, Document};
 use crate::dtmf_rules::PreviousAnswer;
@@ -60,6 +60,7 @@ stored! {
         last_key_at: uint64 = 9,
         previous_answer: uint32 = 10,
         lookups_since_key: uint32 = 11,
+        surveys: repeated message<SurveyAnswer> = 12, // Since cluster version 14.
     }
     save(row) {
         priority: uint32 = 2 => row.priority.into(),

@@ -2,7 +2,9 @@
 //! external routing requests.
 
 use crate::agents::{AgentCallStage, MissedOfferReason};
-use crate::calls::{CallState, CallStore, DesiredLegState, ReleaseReason, RingingLeg};
+use crate::calls::{
+    CallState, CallStore, ConnectedParty, DesiredLegState, ReleaseReason, RingingLeg,
+};
 use crate::command_dispatch::{
     CommandAccepted, CommandRejection, Diverted, EndCause, RejectionCode, wrong_state,
 };
@@ -13,6 +15,7 @@ use crate::state_machine_output::{Ask, Candidate, RecordKind, StateMachineOutput
 use crate::tenant_limits::EXTERNAL_ROUTER_CANDIDATES_MAX;
 use crate::tenant_state_machine::Tenant;
 use crate::{CallId, Timestamp};
+use api_types::v1::SegmentKind;
 
 impl Tenant {
     /// Rings the given agents for a queued call.
@@ -43,16 +46,24 @@ impl Tenant {
         debug_assert!(matches!(self.calls[key].state, CallState::Offered(_)));
         self.agents[agent].counts.offered += 1;
         self.assign_call(agent, key, AgentCallStage::Reserved, out);
-        let legs = self.add_agent_legs(key, agent);
+        let legs = self.add_agent_legs(key, agent, out);
         if let CallState::Offered(offer) = &mut self.calls[key].state {
             offer.ringing.extend(legs.into_iter().map(|leg| RingingLeg { agent, leg }));
         }
     }
 
     /// Adds a ringing leg for each of the agent's phones and returns the leg numbers.
-    pub(crate) fn add_agent_legs(&mut self, key: CallKey, agent: AgentKey) -> Vec<u32> {
+    pub(crate) fn add_agent_legs(
+        &mut self,
+        key: CallKey,
+        agent: AgentKey,
+        out: &mut StateMachineOutput,
+    ) -> Vec<u32> {
         let name = self.agents[agent].name().clone();
         let phones: Vec<DesiredLegState> = self.agents[agent].legs_to_ring().collect();
+        if !phones.is_empty() {
+            self.begin_agent_ring(key, agent, out);
+        }
         phones.into_iter().map(|phone| self.add_leg(key, Some(name.clone()), phone)).collect()
     }
 
@@ -166,6 +177,7 @@ impl Tenant {
     ) {
         let CallState::Offered(offer) = &mut self.calls[key].state else { return };
         let (ringing, queue, many) = (std::mem::take(&mut offer.ringing), offer.queue, offer.many);
+        self.end_segments(key, SegmentKind::Ring, release.into());
         for RingingLeg { leg, .. } in &ringing {
             self.release_leg(key, *leg, release);
         }
@@ -194,6 +206,7 @@ impl Tenant {
                     .collect();
                 offer.ringing.retain(|ringing| ringing.agent != agent);
                 let none_ringing = offer.ringing.is_empty();
+                self.end_ring(key, &ConnectedParty::Agent(agent), release.into());
                 for leg in released_legs {
                     self.release_leg(key, leg, release);
                 }
@@ -203,6 +216,7 @@ impl Tenant {
             }
             CallState::CallingBack { leg, .. } => {
                 let leg = *leg;
+                self.end_segments(key, SegmentKind::Ring, release.into());
                 self.release_leg(key, leg, release);
                 self.requeue(key);
             }
@@ -233,6 +247,7 @@ impl Tenant {
             return; // The agent has not missed the call yet, because another of their phones is still ringing.
         }
         let none_ringing = offer.ringing.is_empty();
+        self.end_ring(key, &ConnectedParty::Agent(agent), cause.into());
         if none_ringing && !moved_to.is_empty() && self.may_hop(key) {
             // The agent's phone redirected the call with a SIP 3xx response. Forward the call as if
             // the agent had configured call forwarding.
@@ -269,6 +284,7 @@ impl Tenant {
         let ringing = std::mem::take(&mut offer.ringing);
         let mut agents: Vec<AgentKey> = ringing.iter().map(|ringing| ringing.agent).collect();
         agents.dedup();
+        self.end_segments(key, SegmentKind::Ring, release.into());
         for RingingLeg { leg, .. } in ringing {
             self.release_leg(key, leg, release);
         }

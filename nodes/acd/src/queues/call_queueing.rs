@@ -2,7 +2,9 @@
 //! the agents.
 
 use crate::agents::skills::merge_requirements;
-use crate::calls::{AgentPreference, CallState, PreferredAgent, QueueEntry, ReleaseReason};
+use crate::calls::{
+    AgentPreference, CallState, PreferredAgent, QueueEntry, ReleaseReason, SegmentResult,
+};
 use crate::command_dispatch::{CommandAccepted, CommandRejection, invalid, wrong_state};
 use crate::config_document::{self, Action, HangUp, SkillDemand};
 use crate::queues::queue_policy::{effective_boost_ms, priority};
@@ -12,7 +14,7 @@ use crate::slab_table::{CallKey, QueueKey};
 use crate::state_machine_output::StateMachineOutput;
 use crate::tenant_state_machine::Tenant;
 use crate::{CallId, Name, Timestamp};
-use api_types::v1::ChangeCall;
+use api_types::v1::{ChangeCall, SegmentKind};
 use cluster_version::Feature;
 
 /// The maximum number of times that a new call can be redirected from one queue to another on
@@ -513,6 +515,7 @@ impl Tenant {
                 self.withdraw_offer(key, ReleaseReason::Withdrawn, reason, out)
             }
             CallState::CallingBack { agent, leg, .. } => {
+                self.end_segments(key, SegmentKind::Ring, SegmentResult::Cancelled);
                 self.release_leg(key, leg, ReleaseReason::Withdrawn);
                 self.unassign_call(agent, key, reason, out);
             }

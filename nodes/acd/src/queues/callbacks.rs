@@ -4,7 +4,10 @@
 mod callback_dial_policy;
 
 use crate::agents::AgentCallStage;
-use crate::calls::{CallState, CallbackRequest, DesiredLegState, ReleaseReason, RingingLeg};
+use crate::calls::{
+    CallState, CallbackRequest, ConnectedParty, DesiredLegState, ReleaseReason, RingingLeg,
+    SegmentResult,
+};
 use crate::command_dispatch::{
     CommandAccepted, CommandRejection, RejectionCode, invalid, wrong_state,
 };
@@ -12,6 +15,7 @@ use crate::slab_table::{AgentKey, CallKey, QueueKey};
 use crate::state_machine_output::{CallOutcome, StateMachineOutput};
 use crate::tenant_state_machine::Tenant;
 use crate::{CallId, Name};
+use api_types::v1::SegmentKind;
 use cluster_version::Feature;
 
 impl Tenant {
@@ -198,6 +202,7 @@ impl Tenant {
         self.hold_position(key);
         let call = &mut self.calls[key];
         call.offer_count = call.offer_count.saturating_add(1);
+        self.begin_ring(key, &ConnectedParty::External(number.clone()));
         let leg = self.add_leg(
             key,
             None,
@@ -214,11 +219,12 @@ impl Tenant {
     pub(crate) fn callback_answered(&mut self, key: CallKey, out: &mut StateMachineOutput) {
         let CallState::CallingBack { agent, queue, .. } = self.calls[key].state else { return };
         self.queues[queue].counts.callbacks_done += 1;
+        self.end_segments(key, SegmentKind::Ring, SegmentResult::Answered);
         self.calls.set_callback(key, None, &mut self.queues);
         self.set_caller_leg_state(key, DesiredLegState::music());
         let until = self.now.saturating_add(self.queues[queue].policy.ring_ms());
         self.calls[key].state = CallState::new_offer(queue, self.now, until, false);
-        let legs = self.add_agent_legs(key, agent);
+        let legs = self.add_agent_legs(key, agent, out);
         if legs.is_empty() {
             // The agent became unreachable while the caller was being dialled.
             self.unassign_call(agent, key, "unreachable", out);
@@ -236,6 +242,7 @@ impl Tenant {
         let CallState::CallingBack { agent, leg, queue, .. } = self.calls[key].state else {
             return;
         };
+        self.end_segments(key, SegmentKind::Ring, SegmentResult::NoAnswer);
         if self.calls[key].leg(leg).is_some() {
             self.release_leg(key, leg, ReleaseReason::NoAnswer);
         }
@@ -258,6 +265,7 @@ impl Tenant {
         let CallState::CallingBack { agent, .. } = self.calls[key].state else { return };
         self.dequeue(key);
         self.calls[key].state = CallState::Waiting;
+        self.end_segments(key, SegmentKind::Ring, SegmentResult::Cancelled);
         self.unassign_call(agent, key, "gateway lost", out);
         if let Some(request) = self.calls.callback_mut(key) {
             request.attempts = request.attempts.saturating_sub(1);

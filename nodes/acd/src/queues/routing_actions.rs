@@ -1,13 +1,14 @@
 //! Executes routing actions, such as moving a call to another queue, forwarding it or hanging up.
 //! They are triggered by routing rules, queue overflow or a waiting caller's DTMF input.
 
-use crate::calls::{CallState, ReleaseReason, TransferKind};
+use crate::calls::{CallState, ReleaseReason, SegmentResult, TransferKind};
 use crate::config_document::{self, Action, AnswerMode, HangUp};
 use crate::queues::TIERS;
 use crate::slab_table::{CallKey, QueueKey};
 use crate::state_machine_output::StateMachineOutput;
 use crate::tenant_limits::{CONDITION_RECHECK_SECONDS, FINAL_PROMPT_SECONDS};
 use crate::tenant_state_machine::Tenant;
+use api_types::v1::SegmentKind;
 use cluster_version::Feature;
 
 /// The point at which a routing action is applied to a call.
@@ -203,6 +204,7 @@ impl Tenant {
         }
         self.add_caller_leg(key, queue);
         self.queues[queue].counts.refused += 1;
+        self.end_segments(key, SegmentKind::Queue, SegmentResult::Refused);
         if Feature::Flows.is_enabled(self.cluster_version) {
             return self.play_final_prompt(key, prompt, false);
         }

@@ -49,6 +49,18 @@ impl StickyAgentHistory {
         }
     }
 
+    /// Forgets the caller whose conversation with this agent ended at this time.
+    pub(crate) fn remove(&mut self, agent: &str, at: Timestamp) {
+        let callers = self.by_time.range((at, Name::from(""))..).take_while(|entry| entry.0 == at);
+        let is_match = |entry: &&(Timestamp, Name)| {
+            self.served.get(&entry.1).is_some_and(|(served_by, _)| **served_by == *agent)
+        };
+        for entry in callers.filter(is_match).cloned().collect::<Vec<_>>() {
+            self.served.remove(&entry.1);
+            self.by_time.remove(&entry);
+        }
+    }
+
     pub(crate) fn insert(&mut self, caller: Name, agent: Name, at: Timestamp) {
         if let Some((_, previous)) = self.served.insert(caller.clone(), (agent, at)) {
             let was_indexed = self.by_time.remove(&(previous, caller.clone()));

@@ -16,7 +16,7 @@ use crate::gateways::Gateway;
 use crate::queues::wait_estimate::WaitEstimate;
 use crate::queues::{AgentAvailability, Queue, TIERS};
 use crate::slab_table::{AgentKey, GatewayKey, QueueKey};
-use crate::state_machine_output::{CallOutcome, CallRecord};
+use crate::state_machine_output::CallOutcome;
 use crate::tenant_state_machine::Tenant;
 use crate::{CallId, Name, Timestamp};
 
@@ -193,7 +193,7 @@ impl TenantView<'_> {
     pub fn call(&self, id: CallId) -> Option<CallDetail> {
         let call = &self.tenant.calls[self.tenant.calls.find(id)?];
         let record = match &call.state {
-            CallState::Ended { record } => Some(CallRecord::clone(record)),
+            CallState::Ended { record } => Some(call.with_timeline(record)),
             _ => None,
         };
         let legs = call.legs().iter().map(|leg| LegInfo {

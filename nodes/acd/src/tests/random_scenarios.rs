@@ -11,6 +11,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use fastrand::Rng;
 
+use super::timeline_checker::TimelineChecker;
 use crate::call_statistics::Counts;
 use crate::calls::{Call, CallState};
 use crate::*;
@@ -18,6 +19,7 @@ use api_types::v1::{AdvanceClock, AttachGateway, LoseGateway, OfferCall, command
 
 const STEPS: usize = 1_500;
 const SEEDS: u64 = 60;
+const TIMELINE_SEEDS: u64 = 90;
 
 fn small_limits() -> TenantLimits {
     TenantLimits {
@@ -74,6 +76,7 @@ struct RandomScenario {
     /// outcome such as answered or abandoned. From cluster version 9 on, the test asserts that this
     /// number stays constant, which shows that the statistics miss no call.
     balance: BTreeMap<String, i64>,
+    timelines: TimelineChecker,
 }
 
 impl RandomScenario {
@@ -98,6 +101,7 @@ impl RandomScenario {
             reply_counts: BTreeMap::new(),
             uncounted: BTreeMap::new(),
             balance: BTreeMap::new(),
+            timelines: TimelineChecker::default(),
         }
     }
 
@@ -143,6 +147,7 @@ impl RandomScenario {
         self.check_orders(&entry, reply.is_ok(), &out);
         self.check_capacities(&before, &entry);
         self.check_call_statistics(&out);
+        self.timelines.check(&self.tenant, &out.records);
         self.check_replicas_and_views();
         self.check_incremental_snapshot();
         self.remember(&before, entry, reply);
@@ -516,6 +521,50 @@ fn run_seed(seed: u64, verbose: bool) -> Result<BTreeMap<String, u64>, String> {
         .unwrap_or_default();
     let first = message.lines().next().unwrap_or_default();
     Err(format!("seed {seed} after {} lines: {first:.200}", scenario.history.len()))
+}
+
+/// Few of the scenarios below reach cluster version 14 by chance. These ones upgrade early, and
+/// skip the slower checks so that many more calls can be made.
+#[test]
+fn timelines_match_the_statistics_under_random_commands() {
+    let mut seen = BTreeSet::new();
+    for seed in 0..TIMELINE_SEEDS {
+        let mut scenario = RandomScenario::new(seed);
+        let run = catch_unwind(AssertUnwindSafe(|| {
+            for step in 0..STEPS as u64 {
+                if step == seed % 3 * 100 {
+                    scenario.tenant.set_cluster_version(LATEST_VERSION).expect("it is the latest");
+                }
+                if step % 400 == 399 {
+                    let saved = scenario.tenant.save();
+                    scenario.tenant = Tenant::restore_with_limits(&saved, small_limits())
+                        .expect("a fresh snapshot can be restored");
+                }
+                let (entry, mut out) = (scenario.entry(), StateMachineOutput::default());
+                let _ = scenario.tenant.apply(entry, &mut out);
+                scenario.timelines.check(&scenario.tenant, &out.records);
+            }
+        }));
+        assert!(run.is_ok(), "seed {seed} failed");
+        seen.append(&mut scenario.timelines.seen);
+    }
+    // The scenarios must have produced these segments, or the test proves little.
+    let expected = [
+        "ivr completed",
+        "queue answered",
+        "queue abandoned",
+        "queue overflowed",
+        "queue refused",
+        "ring declined",
+        "ring answered-elsewhere",
+        "talk transferred",
+        "talk failed",
+        "hold completed",
+        "consult transferred",
+        "transfer no-answer",
+    ];
+    let missing: Vec<_> = expected.into_iter().filter(|it| !seen.contains(*it)).collect();
+    assert!(missing.is_empty(), "no CDR listed {missing:?}, only {seen:?}");
 }
 
 /// `ACD_SEED=7 cargo test -p acd random` runs one seed and prints its history on failure.

@@ -8,6 +8,7 @@
 //!   a period without a Raft leader.
 //! - `again` retries the last command, `restart` restores from a snapshot, and `show ..` prints a
 //!   view.
+//! - `forget +4930555123` prints what the tenant holds about a number, and erases it.
 //! - `do extend_wrap_up agent=a1 seconds=20` sends any command by its protobuf name.
 //!
 //! `config_commands.rs` describes the lines that edit the configuration.
@@ -19,15 +20,17 @@ mod show_commands;
 
 use std::collections::BTreeMap;
 
+use super::timeline_checker::TimelineChecker;
 use super::{live_update_checker::TestUpdateSubscriber, proto_target};
 use crate::tenant_views::describe_order;
 use crate::*;
+use api_types::erasure::PersonNumber;
 use api_types::v1::{
     AdvanceClock, AnswerLeg, AnswerLookUp, AttachGateway, CancelCallback, ChangeCall, ChooseAgents,
     ClearCall, ConfirmLeg, ConsultCall, ControlCall, DrainGateway, EndLeg, EndSpeech, ExtendWrapUp,
     Hear, HoldLeg, LogInAgent, LogOutAgent, LoseGateway, MakeAgentNotReady, MakeAgentReady,
-    OfferCall, PressDigits, PullCall, ReferLeg, RegisterContact, RequestCallback, SetRules,
-    TakeLead, TransferCall, command::Kind, resolve_digits,
+    NumberSearch, OfferCall, PressDigits, PullCall, ReferLeg, RegisterContact, RequestCallback,
+    SetRules, TakeLead, TransferCall, command::Kind, resolve_digits,
 };
 use cluster_version::Feature;
 use script_syntax::*;
@@ -54,6 +57,9 @@ pub(super) struct GoldenScriptRunner {
     desk_updates: Vec<String>,
     /// The Raft leader's store of secret DTMF digits, which the script's `outage` command clears.
     secret_digits: SecretDtmfStore,
+    /// The events and segments of each call, which only `show timeline` prints.
+    timelines: BTreeMap<CallId, Vec<String>>,
+    timeline_checker: TimelineChecker,
 }
 
 const START: u64 = 1_000_000_000;
@@ -81,6 +87,8 @@ impl GoldenScriptRunner {
             desk: TestUpdateSubscriber::default(),
             desk_updates: Vec::new(),
             secret_digits: SecretDtmfStore::default(),
+            timelines: BTreeMap::new(),
+            timeline_checker: TimelineChecker::default(),
         }
     }
 
@@ -95,6 +103,7 @@ impl GoldenScriptRunner {
     /// Replaces the tenant on which the script runs.
     pub(super) fn set_tenant(&mut self, tenant: Tenant) {
         self.tenant = tenant;
+        self.timeline_checker.resume(&self.tenant);
     }
 
     /// Executes one script line and returns its output lines.
@@ -323,6 +332,7 @@ impl GoldenScriptRunner {
                     by: setting("by").to_owned(),
                 }));
             }
+            ["forget", number] => self.forget(number),
             ["do", command] => self.send(build_command(command, &settings)),
             ["rules", version] => self.send(Kind::SetRules(SetRules {
                 version: version.parse().expect("the cluster version is a number"),
@@ -453,7 +463,17 @@ impl GoldenScriptRunner {
         if let Err(CommandRejection { code, detail }) = reply {
             self.lines.push(format!("refused: {code:?}, {detail}"));
         }
+        self.timeline_checker.check(&self.tenant, &out.records);
         for record in out.records {
+            if let Some(RecordKind::CallEvent(event)) = &record.kind {
+                let line = self.format_record(&record);
+                self.timelines.entry(event.call).or_default().push(line);
+                continue;
+            }
+            if let Some(RecordKind::Call(call)) = &record.kind {
+                let lines = record_formatting::format_timeline(call);
+                self.timelines.entry(call.call).or_default().extend(lines);
+            }
             self.lines.push(self.format_record(&record));
         }
         for error in out.speech_errors {
@@ -522,8 +542,23 @@ impl GoldenScriptRunner {
             caller_normal: settings.get("normal").copied().unwrap_or_default().to_owned(),
             source_address: settings.get("source").copied().unwrap_or_default().to_owned(),
             dialled_normal: settings.get("means").copied().unwrap_or_default().to_owned(),
+            sip_call_id: settings.get("call-id").copied().unwrap_or_default().to_owned(),
         });
         self.send_traced(command, settings.get("trace").map(|trace| (*trace).to_owned()));
+    }
+
+    fn forget(&mut self, number: &str) {
+        let search = NumberSearch { number: number.to_owned(), ..NumberSearch::default() };
+        let found = self.tenant.caller_data(&PersonNumber::new(&search));
+        let command = found.command.expect("the result has a command");
+        self.lines.push(format!(
+            "found voicemails {:?}, audio {:?}, {} sticky entries, active calls {:?}",
+            command.voicemails,
+            found.audio_files,
+            command.sticky_entries.len(),
+            found.active_calls
+        ));
+        self.send(Kind::ForgetCaller(command));
     }
 
     fn configure(&mut self, version: u64) {

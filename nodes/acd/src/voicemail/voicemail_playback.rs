@@ -52,6 +52,7 @@ impl Tenant {
             (CallState::InFlow, Some(Box::new(FlowExecution::begin("".into(), now))));
         self.voicemail
             .set_playback(call.id(), VoicemailPlaybackSession { agent, message: u64::MAX });
+        self.begin_voicemail_segment(key);
         self.play_next_voicemail(key, vec!["new-messages".to_owned(), format!("#{count}")], out);
     }
 

@@ -47,6 +47,7 @@ impl Tenant {
         call.execution.get_or_insert_with(|| Box::new(FlowExecution::begin("".into(), now)));
         call.state = CallState::InFlow;
         let (id, number, caller) = (call.id(), call.announcement.number, call.caller().clone());
+        self.begin_voicemail_segment(key);
         let stage = VoicemailDraftStage::Greeting;
         let draft = VoicemailDraft {
             mailbox: mailbox.clone(),

@@ -504,10 +504,17 @@ impl RandomConfigGenerator {
     }
 
     fn document(&mut self) -> Document {
-        let kind = match self.0.u8(0..18) {
+        let kind = match self.0.u8(0..19) {
             14 => document::Kind::Prompt(self.prompt()),
             15 | 16 => document::Kind::Flow(self.flow()),
             17 => document::Kind::Report(self.report()),
+            18 => document::Kind::Webhook(proto::v1::Webhook {
+                name: self.name(),
+                url: "https://crm.example.com/hooks?source=cordboard".to_owned(),
+                secret: self.name(),
+                events: vec!["call.ended".to_owned(), "agent.state_changed".to_owned()],
+                ..self.scalar_fields()
+            }),
             11 => document::Kind::Region(Region {
                 name: self.name(),
                 numbers: vec!["030*".into(), self.number()],
@@ -614,6 +621,18 @@ fn printed_documents_with_standard_keys_round_trip() {
         }
     }
     assert!(renamed > 100, "only {renamed} documents had a renamed key");
+}
+
+#[test]
+fn documents_printed_as_json_round_trip() {
+    for seed in 0..1_000 {
+        let document = RandomConfigGenerator(Rng::with_seed(seed)).document();
+        let json = crate::to_json(&document).expect("the document is not a generated one");
+        let read = parse(&[file("f", &json)])
+            .unwrap_or_else(|errors| panic!("seed {seed}: {errors:?}\n{json}"));
+        let expected = Document { standard_keys: read[0].document.standard_keys, ..document };
+        assert_eq!(*read[0].document, expected, "seed {seed}:\n{json}");
+    }
 }
 
 #[test]

@@ -19,7 +19,7 @@ use nix::{
 use serde::Serialize;
 use tokio::process::{Child as Process, Command};
 
-use super::{dev_certificates::DevCertificates, port_allocation::DevPorts};
+use super::{dev_certificates::DevCertificates, dev_database, port_allocation::DevPorts};
 use crate::cli_args::DevArgs;
 
 /// Name of the child process that simulates callers and agents. It names the log file and is the
@@ -53,6 +53,9 @@ pub(crate) struct DevProcess {
     ws: Option<SocketAddr>,
     pub(crate) pid: u32,
     arguments: Vec<String>,
+    /// The worker's history database. It is passed in the environment, because it may contain a
+    /// password.
+    database: Option<String>,
     process: Option<Process>,
 }
 
@@ -166,7 +169,8 @@ impl DevProcesses {
         let mut desk = Self::desk(&all, &endpoints, certificates, &ports)?;
         desk.arguments.extend(args.desk_flag.iter().cloned());
         all.push(desk);
-        all.push(Self::worker(&endpoints, args, certificates, &ports)?);
+        let worker = Self::worker(&endpoints, args, certificates, &ports)?;
+        all.push(DevProcess { database: dev_database::url(dir, args), ..worker });
         let mut demo = args.demo.then(|| DemoProcess::new(&all, ports.phones()));
         if let Some(demo) = &mut demo {
             demo.arguments.extend(certificates.admin_arguments()?);
@@ -359,7 +363,7 @@ impl DemoProcess {
         {
             bail!("the demo phones are already running");
         }
-        self.process = Some(spawn(dir, DEMO_ID, &self.arguments)?);
+        self.process = Some(spawn(dir, DEMO_ID, &self.arguments, None)?);
         Ok(())
     }
 }
@@ -376,12 +380,13 @@ impl DevProcess {
             ws: None,
             pid: 0,
             arguments,
+            database: None,
             process: None,
         }
     }
 
     fn start(&mut self, dir: &Path) -> anyhow::Result<()> {
-        let process = spawn(dir, &self.id, &self.arguments)?;
+        let process = spawn(dir, &self.id, &self.arguments, self.database.as_deref())?;
         self.pid = process
             .id()
             .context("the process that was just started has no PID, so it has already exited; see its log in --dir")?;
@@ -407,7 +412,8 @@ impl DevProcess {
 /// Selects the `--node-flag` arguments that the worker process also needs, such as the SMTP and
 /// text-to-speech settings.
 fn worker_flags(node_flags: &[String]) -> Vec<String> {
-    const PREFIXES: [&str; 8] = [
+    const PREFIXES: [&str; 9] = [
+        "--database",
         "--log-format",
         "--http-",
         "--smtp-",
@@ -446,6 +452,7 @@ fn spawn<'a>(
     dir: &Path,
     id: &str,
     arguments: impl IntoIterator<Item = &'a String>,
+    database: Option<&str>,
 ) -> anyhow::Result<Process> {
     let path = dir.join(format!("{id}.log"));
     let log = fs::File::options().create(true).append(true).open(&path)?;
@@ -455,6 +462,7 @@ fn spawn<'a>(
     }
     command
         .args(arguments)
+        .envs(database.map(|url| ("CORDBOARD_DATABASE", url)))
         .env(crate::EXIT_WITH_PARENT_ENV, "1")
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)

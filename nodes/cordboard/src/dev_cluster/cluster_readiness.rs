@@ -148,6 +148,9 @@ pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, has_demo:
         line("call the IVR menu", format!("sip:5002@{first} (its text-to-speech needs espeak-ng)"));
     }
     line("watch the queues", format!("{cordctl} top"));
+    if args.database.is_none() && !args.no_database {
+        line("query the history", format!("sqlite3 {dir}/history.db 'SELECT * FROM contacts'"));
+    }
     if let Some(node) = children.iter().find(|child| child.role == "node") {
         let id = &node.id;
         line(

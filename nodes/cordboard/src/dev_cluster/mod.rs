@@ -10,6 +10,7 @@ mod control_socket;
 mod demo_config;
 mod dev_certificates;
 mod dev_cluster_config;
+mod dev_database;
 mod orphaned_processes;
 mod port_allocation;
 
@@ -41,6 +42,9 @@ pub(crate) async fn run(args: DevArgs) -> anyhow::Result<()> {
     // Read the `--config` file first, so that a wrong path fails before any process starts.
     let file = dev_cluster_config::load(&args)?;
     orphaned_processes::wait_for_exit(&dir).await?;
+    if let Some(url) = &args.database {
+        worker::check_database(url).await?;
+    }
     let ports = DevPorts::reserve(&dir, &args)?;
     ports.notices.iter().for_each(|notice| println!("{notice}"));
     let phones = args.demo.then(|| ports.phones());
@@ -75,10 +79,18 @@ async fn serve(
     let probes: Vec<_> = probes.map(|child| (child.id.clone(), child.http)).collect();
     let start = async {
         cluster_readiness::wait_for_leaders(tls, &nodes).await?;
+        let node = nodes.first().context("the development cluster has no nodes")?;
+        let attach = || dev_database::attach(tls, node, !args.no_database);
+        // Only webhooks need the database first. Other documents are applied as early as possible,
+        // because `cordctl status --wait` does not wait for them.
+        if file.as_ref().is_some_and(|file| file.text.contains("Webhook")) {
+            attach().await?;
+        }
         let has_demo = dev_cluster_config::apply(tls, &nodes, file, phones).await?;
         if !args.demo {
             dev_cluster_config::log_out_demo_agents(tls, &nodes).await;
         }
+        attach().await?;
         cluster_readiness::wait_for_gateways(tls, &gateways).await?;
         cluster_readiness::wait_for_probes(&probes).await?;
         anyhow::Ok(has_demo)

@@ -40,6 +40,11 @@ impl Args {
         match (&self.command, self.subcommand_name.as_str()) {
             // `flow show` prints a tree, which has no CSV form.
             (CliCommand::Flow(_), "show") => CommandOutputKind::Report,
+            (CliCommand::Webhook(_), "deliveries") => CommandOutputKind::List,
+            (CliCommand::Contact(_), "get") => CommandOutputKind::Object,
+            (CliCommand::Contact(_), "report") | (CliCommand::Agent(_), "activity") => {
+                CommandOutputKind::List
+            }
             (CliCommand::Get(get), _) if get.name.is_none() => CommandOutputKind::List,
             (CliCommand::Audit(audit), _) if !audit.verify => CommandOutputKind::List,
             (_, "list") | (CliCommand::Explain(_) | CliCommand::Stats(_), _) => {

@@ -29,6 +29,7 @@ fn object_kind(path: &[String], id: &str, values: &ArgValues) -> Option<NamedObj
         (["call", ..], "id") => NamedObjectKind::Call,
         (["call", "list"], "number") => NamedObjectKind::NUMBER,
         (["schedule", ..], "name") => NamedObjectKind::Document("Schedule"),
+        (["webhook", ..], "name") => NamedObjectKind::Document("Webhook"),
         (["tenant", ..], "name") | (_, "tenant") => NamedObjectKind::TENANT,
         (["context", ..], "name") | (_, "context") => NamedObjectKind::Context,
         (_, "skill") => NamedObjectKind::SKILL,

@@ -12,6 +12,7 @@ use proto::v1::{
 use serde::Serialize;
 use tonic::transport::Channel;
 
+use super::agent_activity;
 use crate::{
     call_statistics::times_by_state,
     cli_error::CliError,
@@ -64,6 +65,7 @@ pub(crate) enum AgentCommand {
         /// Agent name.
         name: String,
     },
+    Activity(Box<agent_activity::AgentActivityArgs>),
     /// Unlink an agent's single sign-on (SSO) account and log the agent out of the web application.
     ResetSso {
         /// Agent name.
@@ -155,6 +157,8 @@ cordctl agent ready anna
 cordctl agent not-ready anna --reason lunch
 cordctl agent login anna
 cordctl agent logout anna
+cordctl agent activity anna --from monday
+cordctl agent activity --kind session --date yesterday --all -o csv > logins.csv
 cordctl agent reset-sso anna
 cordctl agent next anna
 cordctl agent extend-wrap-up anna 2m
@@ -192,6 +196,7 @@ pub(super) async fn run(
     match command {
         AgentCommand::List(filter) => list(&filter, cluster, output).await,
         AgentCommand::Show { name } => show(name, cluster, output).await,
+        AgentCommand::Activity(args) => agent_activity::run(*args, cluster, output).await,
         AgentCommand::ResetSso { name } => {
             let rpc = async |channel: &mut Channel, request| {
                 DeskClient::new(channel.clone()).reset_sso(request).await

@@ -136,7 +136,9 @@ pub(super) async fn run(
         BackupCommand::Restore { file } => {
             let local_backup = LocalBackup::fetch(file).await?;
             let view = inspect(&local_backup.path)?;
-            restore(&local_backup.path, &mut cluster()?).await?;
+            let mut cluster = cluster()?;
+            restore(&local_backup.path, &mut cluster).await?;
+            super::token_command::warn_of_restored(&mut cluster).await;
             show(&view, output)
         }
     }

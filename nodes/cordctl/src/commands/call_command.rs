@@ -3,6 +3,7 @@
 pub(crate) mod call_control;
 mod call_list;
 mod call_view;
+mod ended_call_search;
 
 use std::path::PathBuf;
 
@@ -30,7 +31,7 @@ pub(super) use call_view::{CallView, draw_summary};
 /// subcommand.
 #[derive(Debug, Subcommand)]
 pub(crate) enum CallCommand {
-    /// List active or recently ended calls.
+    /// List active or ended calls.
     ///
     /// JSON output is an array with one object for each call, with these fields:
     ///
@@ -203,7 +204,7 @@ pub(super) async fn run(
     show(cluster.send_once(&what, ActOnCallRequest { action: Some(action) }, rpc).await?, output)
 }
 
-fn call_id(text: &str) -> Result<String, String> {
+pub(super) fn call_id(text: &str) -> Result<String, String> {
     let hex = (1..=16).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     match u64::from_str_radix(text, 16) {
         Ok(id) if hex => Ok(format!("{id:016x}")),

@@ -258,6 +258,7 @@ async fn show_statistics(
             }
         }
     }
+    records.note_late_start(from_ms);
     let rows: Vec<IvrStepStatistics> = steps.into_values().collect();
     output.show(&rows, |page| {
         let row = |it: &IvrStepStatistics| {

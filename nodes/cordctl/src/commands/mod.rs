@@ -1,5 +1,6 @@
 //! Dispatches a parsed command line to the module that implements the command.
 
+mod agent_activity;
 pub(crate) mod agent_command;
 pub(crate) mod apply_command;
 mod apply_with_prune;
@@ -13,12 +14,16 @@ mod cluster_readiness;
 mod config_files;
 pub(crate) mod config_history_command;
 mod confirmation_prompt;
+pub(crate) mod contact_command;
 pub(crate) mod context_command;
+pub(crate) mod database_command;
 pub(crate) mod delete_command;
 mod explain_call;
 pub(crate) mod explain_config_field;
+pub(crate) mod forget_command;
 pub(crate) mod gateway_command;
 pub(crate) mod get_config_command;
+mod history_queries;
 pub(crate) mod import_command;
 pub(crate) mod ivr_flow_command;
 pub(crate) mod man_pages;
@@ -36,10 +41,12 @@ pub(crate) mod simulate_command;
 pub(crate) mod stats_command;
 pub(crate) mod status_command;
 pub(crate) mod tenant_command;
+pub(crate) mod token_command;
 pub(crate) mod top_dashboard;
 pub(crate) mod upgrade_command;
 pub(crate) mod voicemail_command;
 mod watch_mode;
+pub(crate) mod webhook_command;
 
 use std::time::Duration;
 
@@ -147,6 +154,9 @@ async fn run(
             tenant_command::run(subcommand, &mut cluster()?, output).await
         }
         CliCommand::Backup(subcommand) => backup_command::run(subcommand, cluster, output).await,
+        CliCommand::Database(subcommand) => {
+            database_command::run(&subcommand, &mut cluster()?, output).await
+        }
         CliCommand::Upgrade(subcommand) => {
             upgrade_command::run(&subcommand, &mut cluster()?, output).await
         }
@@ -156,17 +166,26 @@ async fn run(
         CliCommand::Queue(command) => queue_command::run(command, &mut cluster()?, output).await,
         CliCommand::Agent(command) => agent_command::run(command, &mut cluster()?, output).await,
         CliCommand::Call(command) => call_command::run(command, &mut cluster()?, output).await,
+        CliCommand::Contact(command) => {
+            contact_command::run(command, &mut cluster()?, output).await
+        }
         CliCommand::Schedule(subcommand) => {
             schedule_command::run(subcommand, &mut cluster()?, output).await
         }
         CliCommand::Secret(subcommand) => {
             secret_command::run(subcommand, &mut cluster()?, output).await
         }
+        CliCommand::Token(subcommand) => {
+            token_command::run(subcommand, &mut cluster()?, output).await
+        }
         CliCommand::Flow(subcommand) => {
             ivr_flow_command::run(subcommand, &mut cluster()?, output).await
         }
         CliCommand::Report(subcommand) => {
             report_command::run(subcommand, &mut cluster()?, output).await
+        }
+        CliCommand::Webhook(subcommand) => {
+            webhook_command::run(subcommand, &mut cluster()?, output).await
         }
         CliCommand::Voicemail(subcommand) => {
             voicemail_command::run(subcommand, &mut cluster()?, output).await
@@ -183,6 +202,7 @@ async fn run(
         CliCommand::Delete(subcommand) => {
             delete_command::run(subcommand, &mut cluster()?, output).await
         }
+        CliCommand::Forget(args) => forget_command::run(args, &mut cluster()?, output).await,
         CliCommand::Get(args) => get_config_command::run(args, &mut cluster()?, output).await,
         CliCommand::Explain(args) => explain_config_field::run(&args.what, output),
         CliCommand::Stats(subcommand) => {

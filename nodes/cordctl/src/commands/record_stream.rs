@@ -11,6 +11,7 @@ use crate::{
     cli_error::CliError,
     cluster_connection::{AdminGrpcClient, ClusterConnection, is_retryable, root_cause},
     output_rendering::sanitize,
+    time_zone::format_timestamp,
 };
 
 /// Initial delay before reconnecting.
@@ -27,6 +28,8 @@ pub(super) struct RecordStream {
     request: StreamRecordsRequest,
     stream: Option<Streaming<RecordBatch>>,
     failures: u32,
+    /// The time of the oldest record that was received.
+    oldest_ms: Option<u64>,
 }
 
 impl RecordStream {
@@ -36,7 +39,7 @@ impl RecordStream {
         let kinds = kinds.iter().map(|kind| (*kind).to_owned()).collect();
         let request =
             StreamRecordsRequest { cursor, kinds, follow, ..StreamRecordsRequest::default() };
-        Self { what, request, stream: None, failures: 0 }
+        Self { what, request, stream: None, failures: 0, oldest_ms: None }
     }
 
     /// Returns the next batch of records, or `None` when all have been read. With `--follow`, it
@@ -64,6 +67,8 @@ impl RecordStream {
             {
                 Ok(Some(batch)) => {
                     self.request.cursor.clone_from(&batch.cursor);
+                    let times = batch.records.iter().map(|record| record.at_ms);
+                    self.oldest_ms = times.chain(self.oldest_ms).min();
                     self.failures = 0;
                     self.stream = Some(stream);
                     return Ok(Some(batch));
@@ -86,6 +91,15 @@ impl RecordStream {
                 }
                 Err(status) => return Err(CliError::from_status(self.what, "the node", &status)),
             }
+        }
+    }
+
+    /// Says how far back the records reach, if they start after `from_ms`. Call it once all records
+    /// have been read.
+    pub(super) fn note_late_start(&self, from_ms: u64) {
+        if let Some(oldest_ms) = self.oldest_ms.filter(|oldest_ms| *oldest_ms > from_ms) {
+            let since = format_timestamp(oldest_ms);
+            eprintln!("cordctl: {}: the nodes hold the calls since {since}", self.what);
         }
     }
 

@@ -77,6 +77,10 @@ pub(crate) struct RecordsArgs {
 pub(crate) enum RecordKind {
     /// Call detail record (CDR), written when a call ends.
     Call,
+    /// Event of a call in progress: it arrived, rings an agent or was answered. In JSON output,
+    /// call events have the `type` value `call_event`.
+    #[value(alias = "call_event")]
+    CallEvent,
     /// Record of a change in an agent's state, such as from ready to talking.
     Agent,
     /// Routing decision that offered a call to an agent.
@@ -132,6 +136,7 @@ impl RecordKind {
     fn api_name(self) -> &'static str {
         match self {
             Self::Call => "call",
+            Self::CallEvent => "call_event",
             Self::Agent => "agent",
             Self::Decision => "decision",
             Self::Interval => "interval",

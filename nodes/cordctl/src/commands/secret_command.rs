@@ -23,7 +23,7 @@ use crate::{
     table_columns::TableColumn,
 };
 
-/// Manage the passwords and API keys used by IVR HTTP lookups and single sign-on (SSO).
+/// Manage the passwords and API keys used by IVR HTTP lookups, webhooks and single sign-on (SSO).
 #[derive(Debug, Subcommand)]
 pub(crate) enum SecretCommand {
     /// List secrets, showing when and by whom each was set. Values are never shown.
@@ -48,7 +48,7 @@ pub(crate) enum SecretCommand {
         #[arg(long, value_name = "FILE")]
         from_file: Option<PathBuf>,
     },
-    /// Delete a secret. IVR HTTP lookups that use a deleted secret will fail.
+    /// Delete a secret. IVR HTTP lookups and webhooks that use a deleted secret will fail.
     ///
     /// JSON output is an object with the secret's `name` and the field `done`, whose value is
     /// always `removed`.

@@ -1,7 +1,7 @@
 //! Implements `cordctl status`, which summarises the state of the whole cluster.
 
 use clap::Args;
-use proto::v1::{GetStatusRequest, Status};
+use proto::v1::{GetStatusRequest, HistoryExportStatus, Status};
 use serde::Serialize;
 
 use crate::{
@@ -36,6 +36,11 @@ use crate::{
 /// - `at_ms`, `answered_by`: When the status was read, and which node reported the status.
 ///
 /// - `has_no_worker`: Present, and true, only if that node has no worker.
+///
+/// - `history`: Present only if the cluster has a history database. It has the `error` that stops
+///   the export or `null`, the age of the oldest unwritten record in `lag_ms`, the share of the
+///   nodes' buffer that is waiting in `buffer_percent`, and the number of `refused_workers`, which
+///   have another database.
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
     /// Wait until the cluster can take calls: every shard (Raft group) has a leader and at
@@ -52,6 +57,11 @@ cordctl status --wait --timeout 60                      # wait until the cluster
 
 const NO_WORKER_WARNING: &str =
     "this node has no worker for HTTP lookups, SSO, TTS and e-mail; run `cordboard worker`";
+
+const REFUSED_WORKER_WARNING: &str =
+    "a worker's --database is not the cluster's history database; see the workers' logs";
+/// The lag below which the history database counts as up to date.
+const CURRENT_LAG_MS: u64 = 2_000;
 
 #[derive(Serialize)]
 struct ClusterStatusView {
@@ -74,6 +84,33 @@ struct ClusterStatusView {
     answered_by: String,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     has_no_worker: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    history: Option<HistoryView>,
+}
+
+#[derive(Serialize)]
+struct HistoryView {
+    error: Option<String>,
+    lag_ms: u64,
+    buffer_percent: u32,
+    refused_workers: u32,
+}
+
+impl HistoryView {
+    fn new(status: HistoryExportStatus) -> Self {
+        let HistoryExportStatus { error, lag_ms, buffer_percent, refused_workers } = status;
+        let error = Some(error).filter(|error| !error.is_empty());
+        Self { error, lag_ms, buffer_percent, refused_workers }
+    }
+
+    fn summary(&self) -> String {
+        let (seconds, percent) = (self.lag_ms / 1_000, self.buffer_percent);
+        match &self.error {
+            Some(error) => format!("stopped with the buffer {percent}% full: {error}"),
+            None if self.lag_ms < CURRENT_LAG_MS => "up to date".to_owned(),
+            None => format!("{seconds} s behind, with the buffer {percent}% full"),
+        }
+    }
 }
 
 pub(super) async fn fetch(cluster: &mut ClusterConnection) -> Result<Status, CliError> {
@@ -104,9 +141,12 @@ pub(super) async fn show(
         at_ms: status.at_ms,
         answered_by: status.answered_by,
         has_no_worker: status.has_no_worker,
+        history: status.history.map(HistoryView::new),
     };
     output.show(&view, |page| {
-        page.pairs([
+        let history =
+            view.history.as_ref().map(|history| ("history", text_cell(history.summary())));
+        let rows = [
             ("cluster", text_cell(&view.cluster)),
             ("configuration", text_cell(format_args!("version {}", view.config_version))),
             ("nodes", text_cell(format_args!("{} of {} up", view.nodes_up, view.nodes_total))),
@@ -133,7 +173,11 @@ pub(super) async fn show(
                 text_cell(format_args!("{} of {} ready", view.agents_ready, view.agents_total)),
             ),
             ("reported by", text_cell(&view.answered_by)),
-        ]);
+        ];
+        page.pairs(rows.into_iter().chain(history));
+        if view.history.as_ref().is_some_and(|history| history.refused_workers > 0) {
+            page.pairs([("warning", text_cell(REFUSED_WORKER_WARNING))]);
+        }
         if view.has_no_worker {
             page.pairs([("warning", text_cell(NO_WORKER_WARNING))]);
         }

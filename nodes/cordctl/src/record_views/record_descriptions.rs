@@ -20,6 +20,7 @@ impl RecordBody {
             Self::Decision(decision) => decision.describe(),
             Self::Agent(activity) => vec![activity.describe()],
             Self::Call(ended) => ended.describe(),
+            Self::CallEvent(event) => vec![event.describe()],
             Self::Transfer(transfer) => vec![transfer.describe()],
             Self::Sound(quality) => quality.describe(),
             Self::Result(DispositionView { agent, result, note, .. }) => {
@@ -49,6 +50,7 @@ impl RecordBody {
             | Self::Result(DispositionView { call, .. }) => Some(call),
             Self::Agent(AgentStateChange { call, .. }) => call.as_deref(),
             Self::Call(ended) => ended.call.as_deref(),
+            Self::CallEvent(event) => Some(&event.call),
             Self::Interval(_) | Self::Audit(_) | Self::Unknown => None,
         }
     }

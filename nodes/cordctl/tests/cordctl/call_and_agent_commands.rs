@@ -203,3 +203,34 @@ fn gateway_drain_waits_until_empty_or_the_deadline() {
     assert!(message.lines().all(|line| line.contains("2 calls left")), "{message}");
     assert_eq!(cluster.run("gateway drain g3").status.code(), Some(4));
 }
+
+#[test]
+fn ended_calls_are_searched_in_all_records_and_their_reach_is_reported() {
+    let call = |minute: u64| proto::v1::CallInfo {
+        call: format!("{minute:016x}"),
+        state: "ended".to_owned(),
+        caller: format!("+493055{minute}"),
+        ended_ms: minute * 60_000,
+        ..Default::default()
+    };
+    let fake = FakeNode { ended_calls: (1..=7).rev().map(call).collect(), ..FakeNode::default() };
+    let list = |cluster: &super::TestCluster, flags: &str| {
+        let output = cluster.run(&format!("call list --ended -o json {flags}"));
+        let calls: Vec<serde_json::Value> =
+            serde_json::from_slice(&output.stdout).expect("the output is a JSON array");
+        let callers = calls.iter().filter_map(|call| call["caller"].as_str());
+        (callers.collect::<Vec<_>>().join(" "), stderr(&output))
+    };
+    let cluster = start_cluster_with(fake.clone());
+    let (callers, note) = list(&cluster, "--caller 551");
+    assert_eq!(callers, "+4930551");
+    assert!(note.contains("the nodes hold the calls since 1970-01-01 00:01:00"), "{note}");
+    let (callers, note) = list(&cluster, "--limit 3");
+    assert_eq!(callers, "+4930557 +4930556 +4930555");
+    assert!(note.contains("only the newest 3 calls"), "{note}");
+
+    let cluster = start_cluster_with(FakeNode { has_second_tenant: true, ..fake });
+    let (callers, note) = list(&cluster, "--caller 55");
+    assert_eq!(callers, "+4930557 +4930556");
+    assert!(note.contains("since 1970-01-01 00:06:00") && note.contains("--tenant"), "{note}");
+}

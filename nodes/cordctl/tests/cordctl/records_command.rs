@@ -192,3 +192,36 @@ fn invalid_cursor_is_rejected() {
         stderr(&output)
     );
 }
+
+#[test]
+fn call_events_and_timelines_are_printed() {
+    use proto::v1::{
+        CallDirection, CallEventKind, CallEventRecord, CallRecord, CallSegment, SegmentKind,
+    };
+    let (direction, sip_call_id) = (CallDirection::Inbound.into(), "abc@carrier".to_owned());
+    let event = CallEventRecord {
+        kind: CallEventKind::Offered.into(),
+        caller: "+4930".into(),
+        number: "5000".into(),
+        direction,
+        ..Default::default()
+    };
+    let segments = vec![CallSegment { kind: SegmentKind::Hold.into(), ..Default::default() }];
+    let call = CallRecord { direction, sip_call_id, segments, ..Default::default() };
+    let records = [record::Kind::CallEvent(event), record::Kind::Call(call)]
+        .map(|kind| Record { kind: Some(kind), ..Record::default() });
+    let cluster = start_cluster_with(FakeNode { records: records.into(), ..FakeNode::default() });
+    let text = cluster.text("records --kind call-event,call");
+    assert!(text.contains("new inbound call from +4930 to 5000"), "{text}");
+    assert_eq!(cluster.received.blocking_lock().streams[0].kinds, ["call_event", "call"]);
+    let lines: Vec<Value> = cluster
+        .text("records -o json")
+        .lines()
+        .map(|line| serde_json::from_str(line).expect("each line is a JSON document"))
+        .collect();
+    assert_eq!([&lines[0]["type"], &lines[0]["kind"]], ["call_event", "offered"]);
+    assert_eq!(
+        [&lines[1]["direction"], &lines[1]["sip_call_id"], &lines[1]["segments"][0]["kind"]],
+        ["inbound", "abc@carrier", "hold"]
+    );
+}

@@ -275,6 +275,13 @@ export const words = {
   inMenu: 'IVR',
   leavesMessage: 'Voicemail hinterlassen',
   ends: 'Anruf beendet',
+  endedBy: { caller: 'Anrufer hat aufgelegt', agent: 'Agent hat aufgelegt', target: 'Angerufener hat aufgelegt', system: 'vom System getrennt', admin: 'von einem Administrator getrennt' },
+  endedByUser: 'getrennt von',
+  hungUp: 'hat aufgelegt',
+  missedRings: { declined: 'hat den Anruf abgelehnt', 'no-answer': 'keine Antwort', busy: 'besetzt', unreachable: 'nicht erreichbar' },
+  putOnHold: 'Anruf gehalten',
+  consultationWith: 'Rückfrage bei',
+  conferenceWith: 'Konferenz mit',
   moves: {
     done: 'erfolgreich', 'no-answer': 'keine Antwort', busy: 'besetzt', unreachable: 'nicht erreichbar', 'taken-back': 'zurückgeholt', 'caller-left': 'Anrufer hat aufgelegt', refused: 'abgewiesen',
   },

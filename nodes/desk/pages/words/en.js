@@ -277,6 +277,13 @@ export const words = {
   inMenu: 'IVR',
   leavesMessage: 'Left a voicemail',
   ends: 'Call ended',
+  endedBy: { caller: 'the caller hung up', agent: 'the agent hung up', target: 'the called party hung up', system: 'disconnected by the system', admin: 'disconnected by an administrator' },
+  endedByUser: 'disconnected by',
+  hungUp: 'hung up',
+  missedRings: { declined: 'declined the call', 'no-answer': 'no answer', busy: 'busy', unreachable: 'unreachable' },
+  putOnHold: 'Put on hold',
+  consultationWith: 'Consultation with',
+  conferenceWith: 'Conference with',
   moves: {
     done: 'completed', 'no-answer': 'no answer', busy: 'busy', unreachable: 'unreachable', 'taken-back': 'cancelled', 'caller-left': 'caller hung up', refused: 'rejected',
   },

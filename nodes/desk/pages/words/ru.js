@@ -275,6 +275,13 @@ export const words = {
   inMenu: 'IVR',
   leavesMessage: 'Оставлено голосовое сообщение',
   ends: 'Конец звонка',
+  endedBy: { caller: 'абонент положил трубку', agent: 'оператор положил трубку', target: 'вызываемый абонент положил трубку', system: 'завершён системой', admin: 'завершён администратором' },
+  endedByUser: 'завершён пользователем',
+  hungUp: 'разговор завершён оператором',
+  missedRings: { declined: 'звонок отклонён', 'no-answer': 'нет ответа', busy: 'занято', unreachable: 'недоступен' },
+  putOnHold: 'Удержание',
+  consultationWith: 'Консультация:',
+  conferenceWith: 'Конференция:',
   moves: {
     done: 'выполнен', 'no-answer': 'нет ответа', busy: 'занято', unreachable: 'недоступен', 'taken-back': 'отменён', 'caller-left': 'абонент положил трубку', refused: 'отклонён',
   },

@@ -1,6 +1,8 @@
 //! Tests the desk server against fake nodes: sessions, rejected requests, and live updates during
 //! node failover.
 
+mod rest_api;
+
 use std::{
     net::{SocketAddr, TcpListener},
     pin::Pin,

@@ -120,15 +120,7 @@ impl RecordStore {
     /// Stores a chunk of CDRs and events that was copied from another node, and blocks until it is
     /// in the records database.
     pub fn fill(&self, shard: u32, chunk: RecordChunk) {
-        {
-            let mut ended =
-                self.ended_calls.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-            chunk
-                .entries
-                .iter()
-                .flat_map(|(_, records)| records)
-                .for_each(|record| ended.insert(Some(record)));
-        }
+        chunk.entries.iter().for_each(|(_, records)| self.cache_ended_calls(records));
         let (done, filled) = sync_channel(1);
         if self.tasks.send(RecordWriterTask::Fill { shard, chunk, done }).is_ok() {
             let _ = filled.recv();

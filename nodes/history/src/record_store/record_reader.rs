@@ -32,9 +32,18 @@ pub struct RecordFilter {
 
 impl RecordFilter {
     /// The names of all record kinds.
-    pub const KINDS: [&str; 10] = [
-        "call", "agent", "decision", "interval", "transfer", "audit", "sound", "result", "message",
+    pub const KINDS: [&str; 11] = [
+        "call",
+        "agent",
+        "decision",
+        "interval",
+        "transfer",
+        "audit",
+        "sound",
+        "result",
+        "message",
         "mail",
+        "call_event",
     ];
 
     /// Parses a list of record kinds. An empty list selects all kinds.
@@ -70,6 +79,7 @@ impl RecordFilter {
             Some(Kind::Result(_)) => "result",
             Some(Kind::Message(_)) => "message",
             Some(Kind::Mail(_)) => "mail",
+            Some(Kind::CallEvent(_)) => "call_event",
             // A kind from a later release matches only a filter that selects all kinds.
             None => "",
         };

@@ -3,14 +3,14 @@
 
 use std::sync::Arc;
 
-use auth::{NoticesAndWallboards, RevokedSessions, SsoBindings};
+use auth::{ApiTokenStore, NoticesAndWallboards, RevokedSessions, SsoBindings};
 use cluster_version::Feature;
 use config::{ConfigKey, DocumentStore, PrunableDocuments};
 use prost::Message as _;
-use proto::v1::{BroughtDocument, DirectorySnapshot, Screen};
+use proto::v1::{BroughtDocument, DirectorySnapshot, Screen, Tombstone};
 
 use super::{
-    ClusterIdentity, Directory, audit_log,
+    ClusterIdentity, Directory, Tombstones, audit_log,
     config_history::{ConfigHistory, key_from_proto, key_to_proto},
     config_version_cache::ConfigVersionCache,
     gateway_config_view::GatewayConfigChangeLog,
@@ -21,6 +21,7 @@ use super::{
     secret_store::SecretStore,
     staged_config_change::DOCUMENTS_PER_SLICE,
     tenant_registry,
+    webhook_registry::WebhookRegistry,
 };
 
 /// Incrementally serialises the cluster directory (the state of shard 0) as it was when the
@@ -33,6 +34,8 @@ pub struct DirectorySnapshotWriter {
     documents: Arc<DocumentStore>,
     prune_marks: PrunableDocuments,
     versions: ConfigHistory,
+    /// The tombstones that have not been written yet, newest first.
+    tombstones: Vec<Arc<Tombstone>>,
     /// Where the next batch resumes. The tuple holds:
     ///
     /// - the key of the last configuration document written
@@ -49,6 +52,7 @@ impl DirectorySnapshotWriter {
             .next_documents()
             .or_else(|| self.next_prune_marks())
             .or_else(|| self.next_history())
+            .or_else(|| self.next_tombstones())
         else {
             return Some(std::mem::take(&mut self.bytes));
         };
@@ -85,6 +89,17 @@ impl DirectorySnapshotWriter {
             .then(|| DirectorySnapshot { replaced, ..DirectorySnapshot::default() })
     }
 
+    fn next_tombstones(&mut self) -> Option<DirectorySnapshot> {
+        let (mut tombstones, mut size) = (Vec::new(), 0);
+        while size < DOCUMENTS_PER_SLICE
+            && let Some(tombstone) = self.tombstones.pop()
+        {
+            size += 1 + tombstone.calls.len();
+            tombstones.push(Tombstone::clone(&tombstone));
+        }
+        (size > 0).then(|| DirectorySnapshot { tombstones, ..DirectorySnapshot::default() })
+    }
+
     /// Writes the rest of the snapshot at once. Call it only on a thread that may block.
     #[must_use]
     pub fn finish(mut self) -> Vec<u8> {
@@ -101,6 +116,7 @@ impl Directory {
     #[must_use]
     pub fn begin_save(&self) -> DirectorySnapshotWriter {
         let mut writer = self.begin_common();
+        writer.tombstones = self.tombstones.list().iter().rev().cloned().collect();
         for section in [
             self.secrets.save(),
             self.revoked_sessions.save(),
@@ -108,6 +124,7 @@ impl Directory {
             self.report_deliveries.save(),
             DirectorySnapshot {
                 last_backup_ms: self.last_backup_ms,
+                history_database: self.history_database.clone(),
                 ..DirectorySnapshot::default()
             },
         ] {
@@ -147,7 +164,9 @@ impl Directory {
             view_at_ms: self.revision().at_ms,
             versions: self.config_history.list().rev().cloned().collect(),
             sounds: self.prompt_audio.save(),
+            webhooks: self.webhooks.save(),
             sso_bindings: self.sso.save(),
+            api_tokens: self.api_tokens.save(),
             statistics_gaps: self.statistics_gaps.clone(),
             ..DirectorySnapshot::default()
         };
@@ -167,6 +186,7 @@ impl Directory {
             documents: Arc::clone(&self.documents),
             prune_marks: self.prune_marks.clone(),
             versions: self.config_history.clone(),
+            tombstones: Vec::new(),
             progress: Default::default(),
         }
     }
@@ -192,7 +212,9 @@ impl Directory {
         let revoked_sessions = RevokedSessions::restore(&mut snapshot);
         let desk_displays = NoticesAndWallboards::restore(&mut snapshot);
         let report_deliveries = ReportDeliveries::restore(&mut snapshot);
+        let webhooks = WebhookRegistry::restore(&mut snapshot);
         let sso = SsoBindings::restore(&mut snapshot);
+        let api_tokens = ApiTokenStore::restore(&mut snapshot);
         let (prune_marks, versions) =
             (restore_prune_marks(&mut snapshot), ConfigHistory::restore(&mut snapshot));
         let results = proposal_deduplication::ProposalResults::restore(snapshot.decided);
@@ -223,9 +245,13 @@ impl Directory {
             revoked_sessions,
             desk_displays,
             report_deliveries,
+            webhooks,
             sso,
+            api_tokens,
             statistics_gaps: snapshot.statistics_gaps,
             last_backup_ms: snapshot.last_backup_ms,
+            tombstones: Tombstones::restore(snapshot.tombstones),
+            history_database: snapshot.history_database,
             at_ms: snapshot.at_ms,
         };
         directory.ensure_main_tenant();

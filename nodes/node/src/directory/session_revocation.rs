@@ -19,6 +19,7 @@ impl Directory {
             revoked_sessions: self.revoked_sessions.clone(),
             desk_displays: self.desk_displays.clone(),
             sso: self.sso.clone(),
+            api_tokens: self.api_tokens.clone(),
             cluster_version: self.cluster_version,
             tenants: self.tenants().map(|row| (name_in_records(row), row.number)).collect(),
         })

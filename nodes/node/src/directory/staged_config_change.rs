@@ -141,9 +141,11 @@ impl ConfigChangeResult {
     }
 
     fn queue_follow_up(&mut self, document: Arc<Document>) {
-        use document::Kind::{Country, Report, TenantItself, Zone};
-        let has_wider_effects =
-            matches!(document.kind, Some(Zone(_) | Country(_) | TenantItself(_) | Report(_)));
+        use document::Kind::{Country, Report, TenantItself, Webhook, Zone};
+        let has_wider_effects = matches!(
+            document.kind,
+            Some(Zone(_) | Country(_) | TenantItself(_) | Report(_) | Webhook(_))
+        );
         let name = document_tenant(&document);
         if !self.changed_tenants.contains(name) {
             self.changed_tenants.insert(name.to_owned());

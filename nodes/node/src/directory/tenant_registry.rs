@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use auth::{NoticesAndWallboards, SsoBindings};
+use auth::{ApiTokenStore, NoticesAndWallboards, SsoBindings};
 use cluster_version::Feature;
 use proto::v1::{
     ConfigVersion, DirectorySnapshot, Document, MoveStep, MoveTenant, Rejection, RejectionCode,
@@ -315,6 +315,10 @@ impl Directory {
             self.sso = SsoBindings::restore(&mut saved);
             self.statistics_gaps =
                 [saved.statistics_gaps.as_slice(), &restore.statistics_gaps].concat();
+        }
+        self.webhooks = super::webhook_registry::WebhookRegistry::restore(&mut saved);
+        if Feature::ApiTokens.is_enabled(self.cluster_version) {
+            self.api_tokens = ApiTokenStore::restore(&mut saved);
         }
         self.restore_tts_results(std::mem::take(&mut saved.sounds));
         self.documents = Arc::new(saved.documents.into_iter().collect());

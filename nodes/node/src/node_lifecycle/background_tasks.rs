@@ -22,6 +22,7 @@ use crate::{
     config_distributor::ConfigDistributor,
     email_delivery::{ReportMailer, VoicemailMailer, VoicemailSender},
     external_requests::ExternalRequestDispatcher,
+    history_export::{ErasureReplay, HistoryExport, HistoryRetention},
     ivr_http_lookups::HttpLookupRunner,
     membership_sync::MembershipSync,
     metrics::{NodeMetrics, gauge_value},
@@ -33,6 +34,7 @@ use crate::{
     record_backfill::RecordBackfill,
     services::voicemail_service::VoicemailService,
     tenant_moves::TenantMover,
+    webhook_delivery::{WebhookMaintenance, WebhookScheduler, WebhookTasks},
 };
 
 /// Spawns all background tasks. The returned channel receives the reason if the cluster rejects
@@ -115,6 +117,21 @@ pub(super) fn spawn(
         };
         tasks.spawn(backfill.run());
     }
+    let export = HistoryExport {
+        own_node: *own_node,
+        members: members.clone(),
+        shards: shards.clone(),
+        records: records.clone(),
+        dispatcher: context.dispatcher.clone(),
+        metrics: metrics.history.clone(),
+    };
+    tasks.spawn(export.run());
+    let retention = HistoryRetention {
+        shards: shards.clone(),
+        dispatcher: context.dispatcher.clone(),
+        metrics: metrics.history.clone(),
+    };
+    tasks.spawn(retention.run());
     let synthesiser = PromptSynthesiser {
         dispatcher: context.dispatcher.clone(),
         audio_store: context.audio_store.clone(),
@@ -133,7 +150,18 @@ pub(super) fn spawn(
         voicemails: VoicemailService::new(context.audio_store.clone()),
     };
     tasks.spawn(uploader.run());
+    tasks.spawn(context.erasure.clone().run());
     tasks.spawn(config.trust.clone().watch());
+    let webhook_tasks = || WebhookTasks::new(config, shards, members, &context.dispatcher);
+    let erasures = ErasureReplay::new(shards.clone(), context.dispatcher.clone());
+    tasks.spawn(erasures.clone().run());
+    tasks.spawn(
+        WebhookScheduler { tasks: webhook_tasks(), erasures, metrics: metrics.webhooks.clone() }
+            .run(),
+    );
+    tasks.spawn(
+        WebhookMaintenance { tasks: webhook_tasks(), metrics: metrics.webhooks.clone() }.run(),
+    );
     let lookups = HttpLookupRunner::new(
         shards.clone(),
         context.dispatcher.clone(),

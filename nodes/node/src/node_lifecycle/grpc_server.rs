@@ -8,9 +8,11 @@ use cluster::{PeerMessage, peer_transport::PeerService};
 use mtls::AuthorizationLayer;
 use proto::v1::{
     admin_server::AdminServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
-    cluster_server::ClusterServer, messages_server::MessagesServer, query_server::QueryServer,
-    secrets_server::SecretsServer, shard_server::ShardServer, sounds_server::SoundsServer,
-    steward_server::StewardServer, tenancy_server::TenancyServer, workers_server::WorkersServer,
+    cluster_server::ClusterServer, erasure_server::ErasureServer, history_server::HistoryServer,
+    messages_server::MessagesServer, node_erasure_server::NodeErasureServer,
+    query_server::QueryServer, secrets_server::SecretsServer, shard_server::ShardServer,
+    sounds_server::SoundsServer, steward_server::StewardServer, tenancy_server::TenancyServer,
+    tokens_server::TokensServer, webhooks_server::WebhooksServer, workers_server::WorkersServer,
 };
 use tokio::{
     net::TcpListener,
@@ -39,7 +41,9 @@ use crate::{
         backup_service::BackupService,
         cluster_service::ClusterService,
         desk_service::DeskService,
+        erasure_service::ErasureService,
         gateway_config_streams::GatewayConfigStreams,
+        history_service::HistoryService,
         internal_query_service::InternalQueryService,
         join_identity_guard::JoinIdentityGuard,
         replica_placement_service::ReplicaPlacementService,
@@ -47,13 +51,16 @@ use crate::{
         session_auth_layer::SessionAuthLayer,
         shard_service::ShardService,
         tenant_move_service::TenantMoveService,
+        tokens_service::TokensService,
         voicemail_service::VoicemailService,
+        webhooks_service::WebhooksService,
         workers_service::WorkersService,
     },
     shard_actor_map::ShardActorMap,
     shard_router::TenantTransferHandler,
     sip_trace_relay::SipTraceRelay,
     sso_client::SsoClient,
+    webhook_delivery::WebhookTasks,
 };
 
 /// Idle time after which a connection is sent an HTTP/2 ping.
@@ -160,10 +167,16 @@ pub(super) async fn open(
         members: members.clone(),
         cluster_state: cluster_state.clone(),
         limits: Arc::new(limits.clone()),
+        dispatcher: context.dispatcher.clone(),
     };
     let audio_service = AudioService::new(context.audio_store.clone(), context.dispatcher.clone());
     let backup = BackupService { audio_store: context.audio_store.clone() };
     let messages = VoicemailService::new(context.audio_store.clone());
+    let erasure = ErasureService::new(
+        context.audio_store.clone(),
+        context.dispatcher.clone(),
+        context.erasure.clone(),
+    );
     let contexts = OutboundHttpContextBuilder::new(config, shards.clone(), members.clone());
     let sso = SsoClient::new(context.dispatcher.clone(), contexts);
     let workers = WorkersService {
@@ -202,6 +215,8 @@ pub(super) async fn open(
             .max_encoding_message_size(MESSAGE_BYTES_MAX),
         )
         .add_service(MessagesServer::new(messages))
+        .add_service(ErasureServer::new(erasure.clone()))
+        .add_service(NodeErasureServer::new(erasure))
         .add_service(AuditTrailServer::new(AuditTrailService::new(shards.clone())))
         .add_service(
             BackupServer::new(backup)
@@ -216,13 +231,25 @@ pub(super) async fn open(
             records.stopping(),
         ))
         .add_service(SecretsServer::new(SecretsService { shards: shards.clone() }))
+        .add_service(TokensServer::new(TokensService {
+            shards: shards.clone(),
+            members: members.clone(),
+            authenticator: context.authenticator.clone(),
+        }))
         .add_service(TenancyServer::new(tenancy).max_decoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(
             AdminServer::new(admin)
                 .max_decoding_message_size(MESSAGE_BYTES_MAX)
                 .max_encoding_message_size(MESSAGE_BYTES_MAX),
         )
+        .add_service(HistoryServer::new(HistoryService {
+            queries: queries.clone(),
+            dispatcher: context.dispatcher.clone(),
+        }))
         .add_service(SoundsServer::new(audio_service))
+        .add_service(WebhooksServer::new(WebhooksService {
+            tasks: WebhookTasks::new(config, shards, members, &context.dispatcher),
+        }))
         .add_service(WorkersServer::new(workers).max_decoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(
             StewardServer::new(placement_service).max_decoding_message_size(MESSAGE_BYTES_MAX),

@@ -100,6 +100,15 @@ impl TenantAccessLevel {
         self.require(self.has_queue(name), "that queue")
     }
 
+    /// Requires access to the statistics of the queue, agent or team called `name`.
+    ///
+    /// # Errors
+    ///
+    /// Returns `PermissionDenied` otherwise.
+    pub(super) fn require_statistics(&self, subject: &str, name: &str) -> Result<(), Status> {
+        self.require(self.has_statistics(subject, name), &format!("that {subject}"))
+    }
+
     /// Requires access to a call.
     ///
     /// # Errors

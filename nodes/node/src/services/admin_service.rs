@@ -19,6 +19,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::{
     access_control::TenantAccessLevel,
+    api_token_guard::ApiTokenGuard,
     call_record_stream::{CallRecordStreams, RecordBatchStream},
     cluster_querier::{ClusterQuerier, validate_call_id},
     cluster_status_stream::{ClusterStatusStream, ClusterStatusStreams},
@@ -50,7 +51,7 @@ pub struct AdminService {
     pub(super) validation: ConfigValidationLimiter,
     pub(super) streams: CallRecordStreams,
     status_streams: ClusterStatusStreams,
-    dispatcher: TaskDispatcher,
+    pub(super) dispatcher: TaskDispatcher,
 }
 
 impl AdminService {
@@ -440,7 +441,8 @@ impl admin_server::Admin for AdminService {
         request: Request<StreamRecordsRequest>,
     ) -> Result<Response<Self::StreamRecordsStream>, Status> {
         TenantAccessLevel::of(&request).require_whole_tenant("the tenant's record stream")?;
-        self.streams.open(request).await
+        let guard = ApiTokenGuard::of(&request);
+        Ok(self.streams.open(request).await?.map(|batches| guard.apply(batches)))
     }
 
     type WatchStatusStream = ClusterStatusStream;

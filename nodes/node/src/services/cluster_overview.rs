@@ -2,8 +2,8 @@
 //! its leader.
 
 use proto::v1::{
-    GatewayInfo, NodeInfo, ShardInfo, Status as Overview, TenantRow, Totals, TotalsRequest,
-    ask_reply, ask_request::About,
+    GatewayInfo, HistoryExportStatus, NodeDescription, NodeInfo, ShardInfo, Status as Overview,
+    TenantRow, Totals, TotalsRequest, ask_reply, ask_request::About,
 };
 use tonic::Status;
 
@@ -52,6 +52,7 @@ impl ClusterQuerier {
             )
         });
         let nodes: Vec<NodeInfo> = nodes.collect();
+        let history = export_status(&described);
         let shards =
             merge_shard_info(described.into_iter().filter_map(|(_, description)| description));
         let status = Overview {
@@ -61,6 +62,7 @@ impl ClusterQuerier {
             shards_total: count(shards.len()),
             at_ms: now_us() / 1_000,
             answered_by: self.shards.queries().own_id(),
+            history,
             ..Overview::default()
         };
         ClusterOverview { status, nodes, shards, ..ClusterOverview::default() }
@@ -93,6 +95,24 @@ impl ClusterQuerier {
         overview.gateways = gateways;
         Ok(())
     }
+}
+
+/// Returns the worst state of the nodes' exports, or `None` if no node knows a history database.
+fn export_status(nodes: &[(u64, Option<NodeDescription>)]) -> Option<HistoryExportStatus> {
+    let up = || nodes.iter().filter_map(|(number, node)| Some((*number, &node.as_ref()?.history)));
+    let mut status =
+        up().filter_map(|(_, status)| status.clone()).reduce(|one, other| HistoryExportStatus {
+            error: if one.error.is_empty() { other.error } else { one.error },
+            lag_ms: one.lag_ms.max(other.lag_ms),
+            buffer_percent: one.buffer_percent.max(other.buffer_percent),
+            refused_workers: one.refused_workers.max(other.refused_workers),
+        })?;
+    if status.error.is_empty()
+        && let Some((number, _)) = up().find(|(_, status)| status.is_none())
+    {
+        status.error = format!("{} does not use the history database yet", node_id(number));
+    }
+    Some(status)
 }
 
 fn count(number: usize) -> u32 {

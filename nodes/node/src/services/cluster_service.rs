@@ -9,10 +9,11 @@ use std::{sync::Arc, time::Duration};
 
 use cluster::replica_placement::PlacementLimits;
 use proto::v1::{
-    AddShardsRequest, ChangeNodeRequest, ClusterView, CreateShard, GetClusterRequest,
-    MoveLeadRequest, MoveTenantRequest, NodeWish, NotLeader, RaiseRules, RaiseRulesRequest,
-    Rejection, RejectionCode, SetNode, SteerRequest, TransferLead, cluster_client::ClusterClient,
-    cluster_server, directory_entry::Kind, steer_request::What, steward_client::StewardClient,
+    AddShardsRequest, ChangeNodeRequest, ClusterView, CreateShard, DetachDatabaseReply,
+    DetachDatabaseRequest, GetClusterRequest, MoveLeadRequest, MoveTenantRequest, NodeWish,
+    NotLeader, RaiseRules, RaiseRulesRequest, Rejection, RejectionCode, SetNode, SteerRequest,
+    TransferLead, cluster_client::ClusterClient, cluster_server, directory_entry::Kind,
+    steer_request::What, steward_client::StewardClient,
 };
 use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
@@ -20,11 +21,13 @@ use tonic::{Request, Response, Status};
 use super::grpc_errors::{not_found_status, rejection_status, unavailable_status};
 use crate::{
     cluster_members::{ClusterMembers, node_id, node_number},
+    directory::Directory,
     grpc_metadata::{call_with_timeout, forwarded_not_leader_status},
     membership_view::MembershipView,
     placement_scheduler::{PlacementObservations, next_shard},
     rbac::requester_name,
     shard_router::{ELECTION_WAIT, ShardRouter},
+    task_dispatcher::TaskDispatcher,
 };
 
 /// Timeout for committing a change to the replicated cluster directory (shard 0).
@@ -41,6 +44,7 @@ pub(crate) struct ClusterService {
     pub(crate) members: ClusterMembers,
     pub(crate) cluster_state: PlacementObservations,
     pub(crate) limits: Arc<PlacementLimits>,
+    pub(crate) dispatcher: TaskDispatcher,
 }
 
 /// Builds a closure that forwards a request to the same gRPC method on the leader of the cluster
@@ -116,6 +120,16 @@ impl cluster_server::Cluster for ClusterService {
             .run_at_directory_leader(request, ELECTION_WAIT, local, there!(move_tenant))
             .await
     }
+
+    async fn detach_database(
+        &self,
+        request: Request<DetachDatabaseRequest>,
+    ) -> Result<Response<DetachDatabaseReply>, Status> {
+        let local = |_| self.detach_history_database();
+        self.shards
+            .run_at_directory_leader(request, ELECTION_WAIT, local, there!(detach_database))
+            .await
+    }
 }
 
 impl ClusterService {
@@ -171,6 +185,24 @@ impl ClusterService {
 
     async fn propose(&self, kind: Kind) -> Result<Result<(), Rejection>, Status> {
         self.shards.propose(kind, COMMIT_TIMEOUT).await.map_err(|error| unavailable_status(&error))
+    }
+
+    async fn detach_history_database(&self) -> Result<Response<DetachDatabaseReply>, Status> {
+        let read = |directory: &Directory| directory.history_database().map(str::to_owned);
+        let attached = self.shards.queries().read_directory_as_leader(read).await;
+        let Some(id) = attached.map_err(|leader| forwarded_not_leader_status(&leader))? else {
+            return Ok(Response::new(DetachDatabaseReply::default()));
+        };
+        if self.dispatcher.offered_databases().contains(&id) {
+            return Err(Status::failed_precondition(
+                "a worker still uses the history database, so the cluster would attach it again; \
+                 stop that worker or change its --database first",
+            ));
+        }
+        self.propose(Kind::DetachDatabase(id.clone()))
+            .await?
+            .map_err(|rejection| rejection_status(&rejection))?;
+        Ok(Response::new(DetachDatabaseReply { id }))
     }
 
     async fn apply_node_change(

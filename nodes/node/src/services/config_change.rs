@@ -11,8 +11,8 @@ use std::{mem, sync::Arc, time::Duration};
 use cluster_version::Feature;
 use config::{ConfigChangePlan, ConfigKey, DocumentStore, PrunableDocuments, SecretReference};
 use proto::v1::{
-    ApplyReply, BroughtDocument, DocumentChange, DocumentError, PutDocuments,
-    admin_client::AdminClient, directory_entry,
+    ApplyReply, BroughtDocument, Document, DocumentChange, DocumentError, PutDocuments,
+    admin_client::AdminClient, directory_entry, document,
 };
 use tokio::time::{Instant, sleep};
 use tonic::{Response, Status, transport::Channel};
@@ -114,6 +114,16 @@ fn changed_since(base: u64, version: u64) -> DocumentError {
     }
 }
 
+/// Returns the error for a document that cannot work in a cluster without a history database.
+fn missing_database_error(document: &Document) -> Option<DocumentError> {
+    let Some(document::Kind::Webhook(webhook)) = &document.kind else { return None };
+    Some(DocumentError {
+        document: format!("Webhook {}", webhook.name),
+        message: "webhooks need a history database; start a worker with --database".to_owned(),
+        ..DocumentError::default()
+    })
+}
+
 impl AdminService {
     /// Plans and commits a configuration change on this node, which must be the leader of the
     /// cluster directory (shard 0).
@@ -145,6 +155,9 @@ impl AdminService {
             }
         };
         let mut errors = Box::pin(self.check_prompt_budgets(&mut plan)).await?;
+        if !self.dispatcher.has_database() {
+            errors.extend(plan.upserts.iter().filter_map(missing_database_error));
+        }
         errors.extend(Box::pin(self.check_prompt_ownership(&options.editor.author, &plan)).await?);
         if !errors.is_empty() {
             return Ok(ApplyReply { version, errors, ..ApplyReply::default() });
@@ -162,17 +175,17 @@ impl AdminService {
     }
 
     /// Returns a warning for each secret that the configuration refers to but the tenant has not
-    /// stored. It is not an error, because the secret may be a file in the nodes' `--secrets`
-    /// directory.
+    /// stored, or whose value is unusable. It is not an error, because the secret may be a file in
+    /// the nodes' `--secrets` directory.
     async fn missing_secrets(&self, uses: Vec<SecretReference>) -> Vec<DocumentError> {
         if uses.is_empty() {
             return Vec::new();
         }
         let missing = move |directory: &Directory| {
-            let missing = uses
-                .into_iter()
-                .filter(|used| directory.secret(&used.tenant, &used.name).value.is_none());
-            missing.map(|used| used.warning).collect()
+            let warning = |used: &SecretReference| {
+                used.warning_for(directory.secret(&used.tenant, &used.name).value.as_deref())
+            };
+            uses.iter().filter_map(warning).collect()
         };
         self.querier.shards.queries().read_directory_as_leader(missing).await.unwrap_or_default()
     }

@@ -93,6 +93,17 @@ impl ConfigEditPermissions {
                     .to_owned();
             return Some(("sso", message, "a change made by an admin".to_owned()));
         }
+        let days = after.map_or(0, history_retention_days);
+        if self.is_operator && days != before.map_or(0, history_retention_days) {
+            let message =
+                "only an admin may change the retention period, because it deletes history"
+                    .to_owned();
+            return Some((
+                "history_retention_days",
+                message,
+                "a change made by an admin".to_owned(),
+            ));
+        }
         let (before, after) = (before.and_then(access_fields), after.and_then(access_fields));
         let is_privileged = |access: &Option<UserAccessFields<'_>>| {
             let role = access.as_ref().map_or(PersonRole::Unspecified, |access| access.0);
@@ -124,6 +135,13 @@ fn sso_provider(document: &Document) -> Option<&Provider> {
         centre.log_in.as_ref()
     } else {
         None
+    }
+}
+
+fn history_retention_days(document: &Document) -> u32 {
+    match &document.kind {
+        Some(document::Kind::Centre(centre)) => centre.history_retention_days,
+        _ => 0,
     }
 }
 
@@ -218,6 +236,23 @@ mod tests {
             denied_fields(&operator, &current, vec![centre("https://login.example", "UTC")])
                 .is_empty()
         );
+    }
+
+    #[test]
+    fn operator_cannot_change_the_history_retention() {
+        let centre = |history_retention_days| {
+            let centre =
+                Centre { name: "main".into(), history_retention_days, ..Centre::default() };
+            Document { kind: Some(document::Kind::Centre(centre.into())), ..Document::default() }
+        };
+        let operator =
+            ConfigEditPermissions { is_operator: true, ..ConfigEditPermissions::default() };
+        assert_eq!(
+            denied_fields(&operator, &[centre(400)], vec![centre(1)]),
+            ["Centre main: history_retention_days"]
+        );
+        let admin = ConfigEditPermissions::default();
+        assert!(denied_fields(&admin, &[centre(400)], vec![centre(1)]).is_empty());
     }
 
     #[test]

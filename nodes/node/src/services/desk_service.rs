@@ -46,6 +46,7 @@ use tower::{Service, service_fn};
 
 use super::{
     access_control::TenantAccessLevel,
+    api_token_guard::ApiTokenGuard,
     cluster_querier::ClusterQuerier,
     grpc_errors::{not_found_status, rejection_status, unavailable_status},
 };
@@ -143,6 +144,11 @@ impl DeskService {
         let by = requester_name(&request, "");
         let asked = request.get_ref().name.clone();
         let end = match (logged_in(&request), asked.as_str()) {
+            (Ok(user), "") if user.is_api_token() => {
+                return Err(Status::failed_precondition(
+                    "an API token has no session to end; revoke it with `cordctl token revoke`",
+                ));
+            }
             (Ok(user), "") => EndSessions { name: user.name.clone(), session: user.session.id, by },
             (Err(status), "") => return Err(status),
             (user, name) => {
@@ -173,7 +179,8 @@ impl DeskService {
         self,
         request: Request<WatchDeskRequest>,
     ) -> Result<Response<browser_update_streams::EncodedUpdateStream>, Status> {
-        self.streams.open(&request).map(Response::new)
+        let updates = self.streams.open(&request)?;
+        Ok(Response::new(ApiTokenGuard::of(&request).apply(updates)))
     }
 
     async fn dispatch(self, request: http::Request<Body>) -> http::Response<Body> {

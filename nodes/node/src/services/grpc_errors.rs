@@ -3,7 +3,7 @@
 use proto::v1::{Rejection, RejectionCode};
 use tonic::Status;
 
-use crate::shard_router::ShardUnavailable;
+use crate::{shard_router::ShardUnavailable, task_dispatcher::WorkerTaskError};
 
 pub(super) fn not_found_status(what: &str, name: &str, list: &str) -> Status {
     Status::not_found(format!(
@@ -13,6 +13,22 @@ pub(super) fn not_found_status(what: &str, name: &str, list: &str) -> Status {
 
 pub(super) fn unavailable_status(error: &ShardUnavailable) -> Status {
     Status::unavailable(format!("{error}; run `cordctl shard list` to check the shard leaders"))
+}
+
+/// Converts the failure of a task in the history database.
+pub(super) fn database_status(error: WorkerTaskError) -> Status {
+    match error {
+        WorkerTaskError::NotConfigured(_) => Status::failed_precondition(error.to_string()),
+        WorkerTaskError::Permanent(why) => Status::invalid_argument(why),
+        WorkerTaskError::TimedOut => Status::deadline_exceeded(
+            "the history database did not answer in time; try again, or ask for a shorter period",
+        ),
+        WorkerTaskError::InvalidResult => Status::internal(error.to_string()),
+        WorkerTaskError::Temporary(why) => Status::unavailable(why),
+        WorkerTaskError::NoWorker | WorkerTaskError::WorkerLost | WorkerTaskError::Http(..) => {
+            Status::unavailable(format!("the history database is unavailable: {error}"))
+        }
+    }
 }
 
 pub(super) fn rejection_status(rejection: &Rejection) -> Status {

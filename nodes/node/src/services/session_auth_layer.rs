@@ -1,5 +1,5 @@
-//! Authenticates gRPC requests that carry a user's session token. Such a request gets that user's
-//! permissions, not those of the process that forwarded it.
+//! Authenticates gRPC requests that carry a user's session token or an API token. Such a request
+//! gets the permissions of that user or token, not those of the process that forwarded it.
 
 use std::sync::Arc;
 
@@ -11,11 +11,12 @@ use tonic::{
     codegen::http::{HeaderValue, Request},
 };
 
-use super::tenant_scope::TENANT_HEADER;
+use super::{api_token_guard::ApiTokenGuard, tenant_scope::TENANT_HEADER};
 use crate::{
-    grpc_metadata::{FROM_NODE_HEADER, STATS_SHARD_HEADER},
+    grpc_metadata::{FORWARDED_HEADER, FROM_NODE_HEADER, STATS_SHARD_HEADER},
     monotonic_clock::now_us,
     rbac,
+    resource_limits::{self, ResourceLimit},
 };
 
 /// Connects the [`Authenticator`] and the RBAC table to the gRPC authorization layer.
@@ -55,7 +56,14 @@ impl SessionAuthenticator for SessionAuthLayer {
         if token.is_empty() {
             return Err(Status::unauthenticated("you are not logged in"));
         }
-        let user = self.0.authenticate(token, now_us() / 1_000)?;
+        let now_ms = now_us() / 1_000;
+        let user = Arc::new(self.0.authenticate(token, now_ms)?);
+        // Only nodes set this header. The node that forwards a request has already counted it.
+        if !request.headers().contains_key(FORWARDED_HEADER) {
+            self.0
+                .count_api_request(&user, now_ms)
+                .inspect_err(|_| resource_limits::reached(ResourceLimit::ApiTokenRequests))?;
+        }
         rbac::authorize_session(&path, &user)?;
         let tenant = HeaderValue::from_str(config::tenant_name(&user.tenant)).map_err(|_| {
             Status::internal(
@@ -80,7 +88,10 @@ impl SessionAuthenticator for SessionAuthLayer {
             auth_required: true,
             proxy_role: Some(connection.role()),
         });
-        request.extensions_mut().insert(Arc::new(user));
+        if user.is_api_token() {
+            request.extensions_mut().insert(ApiTokenGuard::new(self.0.clone(), Arc::clone(&user)));
+        }
+        request.extensions_mut().insert(user);
         Ok(())
     }
 }

@@ -281,6 +281,7 @@ fn is_allowed_for_clients(submission: &Submission) -> bool {
                     | Kind::AnswerLookUp(_)
                     | Kind::EndMail(_)
                     | Kind::ResendMail(_)
+                    | Kind::ForgetCaller(_)
                     | Kind::ChooseAgents(_)
                     | Kind::SetRules(_)
                     | Kind::ImportStatistics(_),

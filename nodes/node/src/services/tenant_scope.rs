@@ -79,7 +79,10 @@ pub(super) fn with_tenant_name(row: &TenantRow, mut reply: About) -> About {
         About::Queues(QueueList { queues }) => {
             queues.iter_mut().for_each(|queue| queue.tenant.clone_from(&name))
         }
-        About::Queue(queue) => queue.info.iter_mut().for_each(|info| info.tenant.clone_from(&name)),
+        About::Queue(queue) => {
+            queue.info.iter_mut().for_each(|info| info.tenant.clone_from(&name));
+            queue.agents.iter_mut().for_each(|agent| agent.tenant.clone_from(&name));
+        }
         About::Agents(AgentList { agents }) => {
             agents.iter_mut().for_each(|agent| agent.tenant.clone_from(&name))
         }

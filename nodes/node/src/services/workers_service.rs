@@ -23,6 +23,9 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 const MEMBERSHIP_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum length of a worker's ID in logs, in characters.
 const ID_CHARS_MAX: usize = 128;
+/// Number of consecutive membership checks after which a worker is told that its database is
+/// refused. The delay gives a worker that is being replaced time to disconnect.
+const REFUSAL_CHECKS: u32 = 3;
 
 /// The implementation of the `Workers` gRPC service.
 #[derive(Clone)]
@@ -67,13 +70,17 @@ impl WorkersService {
     /// Passes the worker's messages to the dispatcher until either side ends the stream.
     async fn serve(&self, stream: WorkerStreamHandle, mut incoming: Streaming<WorkerMessage>) {
         let (mut ticks, mut announced) = (interval(MEMBERSHIP_INTERVAL), None);
+        let mut refusals = 0;
         while stream.is_attached() {
             tokio::select! {
                 message = incoming.message() => match message {
                     Ok(Some(message)) => stream.receive(message),
                     Ok(None) | Err(_) => return,
                 },
-                _ = ticks.tick() => self.announce_nodes(&stream, &mut announced),
+                _ = ticks.tick() => {
+                    self.announce_nodes(&stream, &mut announced);
+                    refusals = announce_refusal(&stream, refusals);
+                }
             }
         }
     }
@@ -89,4 +96,14 @@ impl WorkersService {
             *announced = Some(nodes);
         }
     }
+}
+
+/// Tells the worker if the cluster does not use its database. `earlier` is the number of consecutive
+/// checks that found this, and the result includes the current check.
+fn announce_refusal(stream: &WorkerStreamHandle, earlier: u32) -> u32 {
+    let Some(refusal) = stream.database_refusal() else { return 0 };
+    if earlier == REFUSAL_CHECKS || earlier > REFUSAL_CHECKS && refusal.must_exit {
+        stream.send(node_message::Kind::DatabaseRefusal(refusal));
+    }
+    earlier.saturating_add(1)
 }

@@ -235,3 +235,81 @@ async fn configured_tts_engine_is_preferred_even_on_the_embedded_worker() {
     drop(embedded);
     separate.next_task().await;
 }
+
+fn database_worker(dispatcher: &TaskDispatcher, status: DatabaseStatus) -> MockWorker {
+    let hello = hello(Background, &[Basic, Smtp, WorkerCapability::Database]);
+    let hello = WorkerHello { database: Some(status), ..hello };
+    let (stream, messages) = dispatcher.attach(&hello).expect("the stream is attached");
+    MockWorker { stream, messages }
+}
+
+fn database(id: &str, is_sqlite: bool, started_us: u64) -> DatabaseStatus {
+    DatabaseStatus { id: id.into(), is_sqlite, started_us, error: String::new() }
+}
+
+fn store_history() -> Kind {
+    Kind::StoreHistory(Default::default())
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_attached_database_gets_tasks() {
+    let dispatcher = dispatcher();
+    let error = || {
+        let checked = dispatcher.check(WorkerCapability::Database, Background);
+        checked.expect_err("no worker is usable").to_string()
+    };
+    dispatcher.set_database(DatabaseAttachment::Detached);
+    assert!(error().contains("start a worker with --database") && !dispatcher.has_database());
+    dispatcher.set_database(DatabaseAttachment::Attached("a".into()));
+    assert!(error().contains("no worker with --database") && dispatcher.has_database());
+
+    let mut other = database_worker(&dispatcher, database("b", false, 1));
+    assert!(error().contains("is not the database"));
+    let down = DatabaseStatus { error: "connection refused".into(), ..database("", false, 2) };
+    let mut own = database_worker(&dispatcher, down);
+    assert_eq!(error(), "connection refused");
+
+    let up = worker_message::Kind::DatabaseStatus(database("a", false, 2));
+    own.stream.receive(WorkerMessage { kind: Some(up) });
+    for _ in 0..2 {
+        start(&dispatcher, store_history(), Background);
+        own.next_task().await;
+    }
+    assert_eq!(other.next().await, None);
+    assert_eq!(own.stream.database_refusal(), None);
+    assert!(other.stream.database_refusal().is_some_and(|refusal| !refusal.must_exit));
+    assert_eq!(dispatcher.refused_database_workers(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn second_sqlite_worker_must_exit_even_if_it_connects_first() {
+    // The second worker has either a file of its own or a copy of the first worker's file.
+    for id in ["b", "a"] {
+        let dispatcher = dispatcher();
+        dispatcher.set_database(DatabaseAttachment::Attached("a".into()));
+        let mut second = database_worker(&dispatcher, database(id, true, 2));
+        let mut first = database_worker(&dispatcher, database("a", true, 1));
+        assert!(second.stream.database_refusal().is_some_and(|refusal| refusal.must_exit));
+        assert_eq!(first.stream.database_refusal(), None);
+        start(&dispatcher, store_history(), Background);
+        first.next_task().await;
+        assert_eq!(second.next().await, None);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn emails_and_queries_do_not_delay_the_export() {
+    let dispatcher = dispatcher();
+    dispatcher.set_database(DatabaseAttachment::Attached("a".into()));
+    let mut worker = database_worker(&dispatcher, database("a", false, 1));
+    for _ in 0..BACKGROUND_TASKS_MAX + 1 {
+        start(&dispatcher, email(), Background);
+        start(&dispatcher, Kind::QueryHistory(Default::default()), Background);
+    }
+    for _ in 0..BACKGROUND_TASKS_MAX + QUERY_TASKS_MAX {
+        worker.next_task().await;
+    }
+    assert_eq!(worker.next().await, None);
+    start(&dispatcher, store_history(), Background);
+    assert_eq!(worker.next_task().await.kind, Some(store_history()));
+}

@@ -174,7 +174,7 @@ const USER_ROLES: [AccessRole; 6] = [
 
 /// Maps each row of the permission table in docs/security.md to the gRPC methods that it covers. A
 /// row is identified by its first words.
-const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 16] = [
+const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 21] = [
     ("Use their own desk session", &["Desk/GetSession", "Desk/EndSession", "Desk/WatchDesk"]),
     (
         "View cluster status",
@@ -194,6 +194,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 16] = [
             "Admin/GetAgent",
             "Admin/GetCall",
             "Admin/GetStats",
+            "History/GetContactReport",
             "Messages/ListMessages",
             "Desk/GetCallCard",
         ],
@@ -209,6 +210,10 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 16] = [
             "Admin/WatchStatus",
             "Admin/GetTallies",
         ],
+    ),
+    (
+        "Search the history",
+        &["History/SearchContacts", "History/GetContact", "History/ListAgentActivity"],
     ),
     ("View SIP traces", &["Admin/TraceCall"]),
     (
@@ -247,10 +252,26 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 16] = [
             "Sounds/Keep",
         ],
     ),
+    (
+        "Inspect, test and replay webhooks",
+        &[
+            "Webhooks/ListWebhooks",
+            "Webhooks/ListWebhookDeliveries",
+            "Webhooks/ReplayWebhook",
+            "Webhooks/TestWebhook",
+            "Webhooks/EnableWebhook",
+        ],
+    ),
     ("Download prompt", &["Sounds/Fetch"]),
     ("Set, list and remove secrets", &["Secrets/Set", "Secrets/List", "Secrets/Remove"]),
+    (
+        "Create, list and revoke [API tokens]",
+        &["Tokens/CreateToken", "Tokens/ListTokens", "Tokens/RevokeToken"],
+    ),
     ("Back up and restore", &["Backup/Save", "Backup/Confirm", "Backup/Restore"]),
+    ("Detach the history database", &["Cluster/DetachDatabase"]),
     ("Reset a user's SSO binding", &["Desk/ResetSso"]),
+    ("Erase a person's data", &["Erasure/Forget"]),
     ("Read the audit log", &["AuditTrail/List"]),
 ];
 

@@ -17,6 +17,7 @@ use tokio_stream::{StreamExt as _, wrappers::ReceiverStream};
 use tonic::transport::Channel;
 
 mod agent_desktop_api;
+mod api_tokens;
 mod call_actions;
 mod cdr_streaming;
 mod config_history;

@@ -22,8 +22,6 @@ use crate::http_transport::HttpTransport;
 
 /// Maximum number of hosts with a cached client.
 const HOSTS_MAX: usize = 64;
-/// Maximum number of idle connections per host.
-const IDLE_CONNECTIONS_MAX: usize = 16;
 /// Time after which an idle connection is closed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -32,6 +30,8 @@ type HttpClient = Client<EgressConnector, Full<Bytes>>;
 /// A cache of HTTP clients by host and port.
 pub(super) struct HttpClientPool {
     transport: Arc<HttpTransport>,
+    /// Maximum number of idle connections per host.
+    idle_connections_max: usize,
     clients: Mutex<BTreeMap<String, CachedHttpClient>>,
 }
 
@@ -42,8 +42,8 @@ struct CachedHttpClient {
 }
 
 impl HttpClientPool {
-    pub(super) fn new(transport: Arc<HttpTransport>) -> Self {
-        Self { transport, clients: Mutex::default() }
+    pub(super) fn new(transport: Arc<HttpTransport>, idle_connections_max: usize) -> Self {
+        Self { transport, idle_connections_max, clients: Mutex::default() }
     }
 
     /// Sends a request on a connection that `policy` allows.
@@ -71,7 +71,7 @@ impl HttpClientPool {
         let policy = connector.policy.clone();
         let client = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
-            .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
+            .pool_max_idle_per_host(self.idle_connections_max)
             .pool_idle_timeout(IDLE_TIMEOUT)
             .build(connector);
         if clients.len() >= HOSTS_MAX {

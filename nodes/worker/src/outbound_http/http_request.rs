@@ -36,6 +36,11 @@ impl OutboundHttpRequest {
         Self { method: Method::GET, url, headers: HeaderMap::new(), body: None }
     }
 
+    /// Creates a POST request with a JSON body.
+    pub(crate) fn post_json(url: Url, json: String) -> Self {
+        Self { method: Method::POST, body: Some(("application/json", json)), ..Self::get(url) }
+    }
+
     /// Creates a request to an OAuth 2.0 token endpoint (RFC 6749, section 2.3.1). A public client
     /// has no secret.
     pub(crate) fn token_request(
@@ -65,6 +70,16 @@ impl OutboundHttpRequest {
     /// Adds an access token (RFC 6750, section 2.1).
     pub(crate) fn with_bearer(mut self, token: &str) -> Result<Self, HttpError> {
         self.headers.insert(AUTHORIZATION, sensitive_header(&format!("Bearer {token}"))?);
+        Ok(self)
+    }
+
+    /// Adds a header, whose name must be in lower case.
+    pub(crate) fn with_header(
+        mut self,
+        name: &'static str,
+        value: &str,
+    ) -> Result<Self, HttpError> {
+        self.headers.insert(name, sensitive_header(value)?);
         Ok(self)
     }
 

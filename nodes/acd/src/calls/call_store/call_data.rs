@@ -1,10 +1,11 @@
 //! The stored data of a call.
 
+use crate::calls::call_timeline::CallTimeline;
 use crate::calls::{CALLER_LEG, CallLeg, CallState, ConnectedParty, NewCallDetails, QueueEntry};
 use crate::command_dispatch::Diverted;
 use crate::ivr::{CallAttributes, FlowExecution};
 use crate::slab_table::{AgentKey, GatewayKey, QueueKey};
-use crate::state_machine_output::CallPart;
+use crate::state_machine_output::{CallPart, CallRecord};
 use crate::{CallId, Name, Timestamp};
 use api_types::v1::listen::Announcement;
 use cluster_version::Feature;
@@ -69,6 +70,9 @@ pub(crate) struct Call {
     pub(crate) execution: Option<Box<FlowExecution>>,
     /// The attributes and variables that IVR flows have set.
     pub(crate) attributes: Option<Box<CallAttributes>>,
+    /// The segments and other data for the CDR. It is `None` if the call began before cluster
+    /// version 14.
+    pub(crate) timeline: Option<Box<CallTimeline>>,
     /// The deadline of the call's pending timer.
     pub(crate) timer: Option<Timestamp>,
 }
@@ -113,6 +117,7 @@ impl Call {
             static_contact_agent: None,
             execution: None,
             attributes: None,
+            timeline: None,
             timer: None,
         }
     }
@@ -285,6 +290,15 @@ impl Call {
     /// Returns true if this agent is on the caller's side of the call.
     pub(crate) fn is_from(&self, agent: AgentKey) -> bool {
         self.calling_agent == Some(agent) || self.static_contact_agent == Some(agent)
+    }
+
+    /// Returns the complete CDR, given the one that the call's `Ended` state holds.
+    pub(crate) fn with_timeline(&self, record: &CallRecord) -> CallRecord {
+        let mut record = record.clone();
+        if let Some(timeline) = &self.timeline {
+            timeline.add_to(&mut record);
+        }
+        record
     }
 
     pub(crate) fn is_ended(&self) -> bool {

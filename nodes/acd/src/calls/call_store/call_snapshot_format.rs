@@ -10,6 +10,7 @@ use crate::calls::call_snapshot_format::call_state_snapshot::{
     SavedCallState, restore_state, save_state,
 };
 use crate::calls::call_snapshot_format::leg_snapshot_format::SavedCallLeg;
+use crate::calls::call_timeline::SavedCallTimeline;
 use crate::calls::{
     AgentPreference, CALLER_LEG, Call, CallState, CallbackRequest, PreferredAgent, QueueEntry,
 };
@@ -49,6 +50,7 @@ stored! {
         execution: optional message<SavedFlowExecution> = 43, // Since cluster version 11.
         attributes: optional message<SavedCallAttributes> = 44, // Since cluster version 11.
         static_contact_agent: optional uint32 = 50, // Since cluster version 14.
+        timeline: optional message<SavedCallTimeline> = 51, // Since cluster version 14.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `save_call` replaces with the call's table index.

@@ -442,6 +442,7 @@ impl RandomScenario {
             passport: vec![1; if self.rng.u8(..) < 2 { 41 } else { self.rng.usize(0..4) }],
             caller_normal: self.text(&["+491", "+493", "+4930", ""]),
             dialled_normal: self.text(&["+493", ""]),
+            sip_call_id: self.calls_created.to_string(),
         })
     }
 }

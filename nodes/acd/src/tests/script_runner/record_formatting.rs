@@ -3,7 +3,7 @@
 
 use super::{GoldenScriptRunner, START, seconds};
 use crate::calls::CallState;
-use crate::{CallOutcome, Record, RecordKind, SoundRecord, SoundWay};
+use crate::{CallOutcome, CallRecord, Record, RecordKind, SoundRecord, SoundWay};
 
 impl GoldenScriptRunner {
     pub(super) fn format_record(&self, record: &Record) -> String {
@@ -199,7 +199,60 @@ impl GoldenScriptRunner {
                     email.message, email.to
                 )
             }
+            RecordKind::CallEvent(event) => join_words(&[
+                &format!("{}:", seconds(record.at_ms - START)),
+                event.kind().word(),
+                event.direction().word(),
+                &event.caller,
+                &event.caller_normal,
+                &format!("to {}", event.number),
+                &labelled("in", &event.queue),
+                &labelled("agent", &event.agent),
+                &labelled("Call-ID", &event.sip_call_id),
+            ]),
             RecordKind::Audit(_) => panic!("a tenant never writes audit records"),
         }
     }
+}
+
+/// Formats the direction, segments and survey answers of a CDR.
+pub(super) fn format_timeline(call: &CallRecord) -> Vec<String> {
+    let at = |ms: u64| seconds(ms - START);
+    let flag = |is_set: bool, name: &'static str| if is_set { name } else { "" };
+    let mut lines = vec![join_words(&[
+        "CDR",
+        call.direction().word(),
+        &labelled("Call-ID", &call.sip_call_id),
+    ])];
+    lines.extend(call.segments.iter().map(|segment| {
+        join_words(&[
+            &format!("{}-{}:", at(segment.from_ms), at(segment.until_ms)),
+            segment.kind().word(),
+            &segment.result,
+            &labelled("in", &segment.queue),
+            &labelled("agent", &segment.agent),
+            &labelled("target", &segment.target),
+            flag(segment.within_threshold, "(within threshold)"),
+            flag(segment.short_abandon, "(short abandon)"),
+            flag(segment.requeued, "(requeued)"),
+        ])
+    }));
+    lines.extend(call.surveys.iter().map(|answer| {
+        format!(
+            "{}: score {} in {} agent {}",
+            at(answer.at_ms),
+            answer.score,
+            answer.queue,
+            answer.agent
+        )
+    }));
+    lines
+}
+
+fn labelled(label: &str, value: &str) -> String {
+    if value.is_empty() { String::new() } else { format!("{label} {value}") }
+}
+
+fn join_words(words: &[&str]) -> String {
+    words.iter().copied().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }

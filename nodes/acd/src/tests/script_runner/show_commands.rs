@@ -130,6 +130,9 @@ impl GoldenScriptRunner {
                     ));
                 }
             }
+            ["timeline", call] => {
+                self.lines.extend(self.timelines.remove(&parse_call(call)).unwrap_or_default())
+            }
             ["calls"] => {
                 for call in self.tenant.view_at(0).calls(&ListCallsRequest::default()) {
                     self.lines.push(format!(

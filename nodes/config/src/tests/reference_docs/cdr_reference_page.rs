@@ -38,7 +38,7 @@ reported by the `pruned` field of the `RecordBatch` message. |
 ";
 
 /// The section title in `docs/records.md` for each record type.
-const TITLES: [(&str, &str); 10] = [
+const TITLES: [(&str, &str); 11] = [
     ("call", "Call detail record"),
     ("agent", "Agent state change"),
     ("decision", "Routing decision"),
@@ -49,6 +49,7 @@ const TITLES: [(&str, &str); 10] = [
     ("result", "Disposition"),
     ("message", "Voicemail"),
     ("mail", "Voicemail email"),
+    ("call_event", "Call event"),
 ];
 
 /// The record fields whose name in JSON output differs from their protobuf name. Each entry pairs

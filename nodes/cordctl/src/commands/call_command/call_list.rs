@@ -4,9 +4,9 @@ use clap::{
     Args,
     builder::{PossibleValue, PossibleValuesParser},
 };
-use proto::v1::ListCallsRequest;
+use proto::v1::{CallInfo, ListCallsRequest};
 
-use super::CallView;
+use super::{CallView, ended_call_search};
 use crate::{
     cli_error::CliError,
     cluster_connection::{AdminGrpcClient, ClusterConnection},
@@ -23,7 +23,10 @@ pub(crate) struct CallFilter {
     /// Show only calls in this queue.
     #[arg(long)]
     queue: Option<String>,
-    /// List recently ended calls, newest first, followed by calls that gateways rejected.
+    /// List ended calls, newest first, followed by calls that gateways rejected. cordctl searches
+    /// all call detail records (CDRs) that the nodes hold, and says on stderr how far back they
+    /// reach. If the cluster has several tenants, only recent calls are searched unless you select
+    /// a tenant with --tenant.
     #[arg(long)]
     ended: bool,
     /// List only calls that a gateway rejected before routing, such as calls to unknown numbers or
@@ -31,7 +34,7 @@ pub(crate) struct CallFilter {
     #[arg(long, conflicts_with_all = FILTERS)]
     refused: bool,
     /// Maximum number of calls to show.
-    #[arg(long, value_name = "N", default_value_t = 1000)]
+    #[arg(long, value_name = "N", default_value_t = LIMIT_DEFAULT)]
     limit: u32,
     /// Show only calls in these states (comma-separated).
     #[arg(long, value_delimiter = ',', ignore_case = true, value_parser = call_states())]
@@ -80,7 +83,8 @@ const CALL_STATES: [(&str, &str); 12] = [
 
 const OUTCOMES: [&str; 4] = ["completed", "abandoned", "refused", "failed"];
 
-const LIST_COMMAND: &str = "call list";
+pub(super) const LIST_COMMAND: &str = "call list";
+const LIMIT_DEFAULT: u32 = 1000;
 
 pub(super) async fn run(
     filter: &CallFilter,
@@ -100,8 +104,24 @@ pub(super) async fn run(
         limit,
         ..ListCallsRequest::default()
     };
-    let rpc = async |admin: &mut AdminGrpcClient, request| admin.list_calls(request).await;
-    let response = cluster.send(LIST_COMMAND, request, rpc).await?;
+    let response = if ended {
+        // The node's caller and agent filters match more calls than those of cordctl, so they only
+        // reduce what is sent.
+        let [caller, agent] =
+            [&filter.caller, &filter.agent].map(|it| it.clone().unwrap_or_default());
+        let is_wanted = |call: &CallInfo| CallView::from(call.clone()).matches_filter(filter);
+        let limit = match filter.limit {
+            _ if output.options.sort_by.is_some() => u32::MAX,
+            0 if needs_all_calls => u32::MAX,
+            0 => LIMIT_DEFAULT,
+            limit => limit,
+        };
+        let request = ListCallsRequest { caller, agent, ..request };
+        ended_call_search::search(request, is_wanted, limit as usize, cluster).await?
+    } else {
+        let rpc = async |admin: &mut AdminGrpcClient, request| admin.list_calls(request).await;
+        cluster.send(LIST_COMMAND, request, rpc).await?
+    };
     let refusals: Vec<refused_calls::RefusedCallView> =
         response.refused.into_iter().map(refused_calls::RefusedCallView::from).collect();
     if refused {

@@ -148,6 +148,7 @@ pub(super) async fn from_cluster(
                 RecordBody::Call(ended) => recorded.add_call(*ended, since_ms),
                 RecordBody::Agent(activity) => recorded.add_state_change(at_ms, activity, since_ms),
                 RecordBody::Decision(_)
+                | RecordBody::CallEvent(_)
                 | RecordBody::Transfer(_)
                 | RecordBody::Sound(_)
                 | RecordBody::Result(_)
@@ -163,6 +164,7 @@ pub(super) async fn from_cluster(
         }
         recorded.check_count("the cluster")?;
     }
+    records.note_late_start(since_ms.unwrap_or_default());
     recorded.finish("the cluster")
 }
 

@@ -127,4 +127,10 @@ impl Cluster for FakeNode {
     async fn move_tenant(&self, _: Request<MoveTenantRequest>) -> RpcResult<ClusterView> {
         Ok(Response::new(self.view().await))
     }
+    async fn detach_database(
+        &self,
+        _: Request<proto::v1::DetachDatabaseRequest>,
+    ) -> RpcResult<proto::v1::DetachDatabaseReply> {
+        Ok(Response::new(proto::v1::DetachDatabaseReply::default()))
+    }
 }

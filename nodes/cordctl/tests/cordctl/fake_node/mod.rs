@@ -50,6 +50,8 @@ pub(crate) struct FakeNode {
     /// The CDRs and events that the fake node streams, in batches of two. The cursor is the number
     /// of records already read.
     pub(crate) records: Vec<Record>,
+    /// The ended calls, newest first.
+    pub(crate) ended_calls: Vec<CallInfo>,
     /// Number of batches after which every record stream fails.
     pub(crate) breaks_after: Option<usize>,
     /// The configuration that the fake node serves. If it is empty, the node serves a single phone
@@ -119,6 +121,7 @@ impl Admin for FakeNode {
             at_ms: 1_700_000_000_000,
             answered_by: "n1".to_owned(),
             has_no_worker: false,
+            history: None,
         }))
     }
     async fn list_nodes(&self, _: Request<ListNodesRequest>) -> RpcResult<NodeList> {
@@ -283,6 +286,19 @@ impl Admin for FakeNode {
         let refused = request.refused.then_some(row).into_iter().collect();
         if request.refused && !request.ended {
             return Ok(Response::new(CallList { refused, ..CallList::default() }));
+        }
+        if request.search.is_some() && self.has_second_tenant {
+            return Err(GrpcStatus::invalid_argument("the cluster has several tenants"));
+        }
+        if request.ended && !self.ended_calls.is_empty() {
+            // Like a real node, keep only the latest calls in memory, and search the rest in pages.
+            let start = request.search.map_or(0, |cursor| cursor.index as usize);
+            let calls: Vec<_> = self.ended_calls.iter().skip(start).take(2).cloned().collect();
+            let searched = if request.search.is_some() { &self.ended_calls } else { &calls };
+            let since_ms = searched.last().map_or(0, |call| call.ended_ms);
+            let rest = (request.search.is_some() && start + 2 < self.ended_calls.len())
+                .then(|| proto::v1::SearchCursor { shard: 1, index: start as u64 + 2 });
+            return Ok(Response::new(CallList { calls, refused, since_ms, rest }));
         }
         if !["", "support"].contains(&request.queue.as_str()) {
             return Ok(Response::new(Default::default()));

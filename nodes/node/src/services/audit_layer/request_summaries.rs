@@ -5,6 +5,7 @@
 //! code here.
 
 use api_types::{Value, rpc_policies::AuditedRequest};
+use mtls::AccessRole;
 use proto::v1::{
     ActOnCallRequest, AgentChange, ApplyRequest, ChangeAgentRequest, ChangeMessageRequest,
     ChangeNodeRequest, Command, DeleteRequest, HangUpCallRequest, NodeWish,
@@ -34,6 +35,13 @@ pub(super) fn summarise(request: &AuditedRequest) -> Option<AuditRequestSummary>
         AuditedRequest::AdminDelete(request) => delete(request),
         AuditedRequest::MessagesChange(request) => change_voicemail(request),
         AuditedRequest::ClusterChangeNode(request) => change_node(request),
+        AuditedRequest::TokensCreateToken(request) => {
+            let role = AccessRole::parse_user_role(&request.role).map_or("?", AccessRole::as_str);
+            change_token(&request.name, &format!("create with role {role}"), &request.by)
+        }
+        AuditedRequest::TokensRevokeToken(request) => {
+            change_token(&request.name, "revoke", &request.by)
+        }
     })
 }
 
@@ -143,6 +151,13 @@ fn change_node(request: &ChangeNodeRequest) -> AuditRequestSummary {
     summary(format!("node {}: {action}", sanitise(&request.id)), &request.by)
 }
 
+/// Summarises a change to an API token. An invalid name is omitted, because it may be the token's
+/// value.
+fn change_token(name: &str, action: &str, by: &str) -> AuditRequestSummary {
+    let name = if auth::is_api_token_name(name) { name } else { "(invalid name)" };
+    summary(format!("API token {name}: {action}"), by)
+}
+
 /// Truncates text and replaces its control characters with spaces.
 pub(in crate::services) fn sanitise(text: &str) -> String {
     text.chars()
@@ -181,6 +196,7 @@ mod tests {
         let read_only_prefixes = [
             "Get",
             "List",
+            "Search",
             "Explain",
             "Trace",
             "StreamRecords",

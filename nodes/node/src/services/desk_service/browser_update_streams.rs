@@ -134,7 +134,12 @@ impl BrowserUpdateStreams {
         };
         let all = Arc::clone(&self.permits).try_acquire_owned();
         let all = all.map_err(|_| full(&format!("{STREAMS_MAX} desk pages are open")))?;
-        let name = user.map(|user| user.name.clone()).unwrap_or_default();
+        // The names of API tokens and wallboard links are unique only within their tenant.
+        let qualified = |user: &AuthenticatedUser| match user.tenant.as_str() {
+            "" => user.name.clone(),
+            tenant => format!("{}@{tenant}", user.name),
+        };
+        let name = user.map(qualified).unwrap_or_default();
         if !name.is_empty() {
             let mut streams_per_user =
                 self.streams_per_user.lock().unwrap_or_else(PoisonError::into_inner);

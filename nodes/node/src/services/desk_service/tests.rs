@@ -84,6 +84,7 @@ fn logged_in(name: &str) -> Arc<AuthenticatedUser> {
         revoked_sessions: RevokedSessions::default(),
         desk_displays: NoticesAndWallboards::default(),
         sso: SsoBindings::default(),
+        api_tokens: auth::ApiTokenStore::default(),
         keys: TokenSigningKeys::derive(&[7; 32]),
         cluster_version: acd::LATEST_VERSION,
         tenants: BTreeMap::new(),

@@ -107,6 +107,7 @@ async fn supervisor_reorders_queue_and_statistics_match() {
         command::Kind::AnswerLookUp(Default::default()),
         command::Kind::EndMail(Default::default()),
         command::Kind::ResendMail(Default::default()),
+        command::Kind::ForgetCaller(Default::default()),
     ] {
         match gateway.submit(internal).await {
             outcome::Result::Rejection(rejection) => {

@@ -65,6 +65,15 @@ pub(super) fn flat_kind(kind_name: &str) -> Vec<ReferenceTableRow> {
             row("only", "Report.only", &one_or_more("names", limits::REPORT_NAMES_MAX)),
             row("at", "Report.at", "time of day"),
         ],
+        "Webhook" => {
+            let events = api_types::WebhookEventType::ALL.map(api_types::WebhookEventType::name);
+            let events = format!("one or more of {}", quoted(events));
+            vec![
+                row("url", "Webhook.url", "URL").required(),
+                row("secret", "Webhook.secret", "name").required(),
+                row("events", "Webhook.events", &events).required(),
+            ]
+        }
         _ => panic!("the document kind {kind_name} needs a section in the reference"),
     }
 }

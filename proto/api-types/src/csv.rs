@@ -5,7 +5,8 @@
 const FORMULA_PREFIXES: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
 /// Formats one CSV line, including its CRLF.
-pub(crate) fn line(cells: impl IntoIterator<Item = String>) -> String {
+#[must_use]
+pub fn line(cells: impl IntoIterator<Item = String>) -> String {
     let cells: Vec<String> = cells.into_iter().map(|cell| quote(&escape_formula(cell))).collect();
     cells.join(",") + "\r\n"
 }

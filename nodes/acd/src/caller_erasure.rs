@@ -1,0 +1,76 @@
+//! Finds and deletes what a tenant remembers about a caller, for `cordctl forget`.
+//!
+//! The search is a query, and the command names voicemails and sticky routing entries by other
+//! means than the caller ID, so that the number is not written to the Raft log again.
+
+use std::collections::BTreeSet;
+
+use api_types::erasure::PersonNumber;
+use api_types::v1::{CallerData, ForgetCaller, MessageState, StickyEntry};
+
+use crate::calls::Call;
+use crate::command_dispatch::CommandAccepted;
+use crate::state_machine_output::StateMachineOutput;
+use crate::tenant_state_machine::Tenant;
+use crate::voicemail::Voicemail;
+
+impl Tenant {
+    /// Returns the voicemails, sticky routing entries and active calls of a phone number.
+    pub fn caller_data(&self, person: &PersonNumber) -> CallerData {
+        let (mut command, mut audio_files) = (ForgetCaller::default(), Vec::new());
+        for (id, voicemail) in self.voicemail.rows() {
+            if person.is(&voicemail.caller) {
+                command.voicemails.push(*id);
+                audio_files.extend_from_slice(&voicemail.audio_files);
+            }
+        }
+        for (caller, (agent, at)) in self.sticky_agents.served() {
+            if person.is(caller) {
+                command.sticky_entries.push(StickyEntry { agent: agent.to_string(), at_ms: *at });
+            }
+        }
+        let calls = self.calls.iter().map(|(_, call)| call);
+        let calls = calls.filter(|call| !call.is_ended() && involves(call, person)).map(Call::id);
+        // A voicemail can still be uploading after its call has ended.
+        let drafts = self.voicemail.drafts().iter().filter(|(_, draft)| person.is(&draft.caller));
+        let active: BTreeSet<_> = calls.chain(drafts.map(|((call, _), _)| *call)).collect();
+        CallerData {
+            at_ms: self.now,
+            command: Some(command),
+            audio_files,
+            active_calls: active.into_iter().collect(),
+        }
+    }
+
+    pub(crate) fn forget_caller(
+        &mut self,
+        request: &ForgetCaller,
+        out: &mut StateMachineOutput,
+    ) -> CommandAccepted {
+        for &id in &request.voicemails {
+            let Some(voicemail) = self.voicemail.remove(id) else { continue };
+            let (caller, state) = (self.empty_name.clone(), MessageState::Deleted);
+            let anonymous = Voicemail { caller, state, ..voicemail };
+            self.write_voicemail_record(id, &anonymous, "system", out);
+        }
+        self.set_voicemail_timer();
+        for entry in &request.sticky_entries {
+            self.sticky_agents.remove(&entry.agent, entry.at_ms);
+        }
+        CommandAccepted
+    }
+}
+
+/// Returns whether the call will write the number to a record, or dial it.
+fn involves(call: &Call, person: &PersonNumber) -> bool {
+    let entry = call.queue_entry().into_iter();
+    let mut callbacks = entry.flat_map(|it| [&it.callback, &it.earlier_callback]).flatten();
+    let mut variables = call.attributes.iter().flat_map(|attributes| &attributes.variables);
+    person.is_caller(call.caller(), call.caller_e164.as_deref().unwrap_or_default())
+        || call.placed_by.is_some() && person.is(&call.number)
+        || call.legs().iter().filter_map(|leg| leg.party.as_deref()).any(|it| person.is_party(it))
+        || call.parts.iter().any(|part| person.is_party(&part.agent))
+        || call.timeline.iter().flat_map(|it| it.targets()).any(|target| person.is_party(target))
+        || callbacks.any(|callback| person.is(&callback.number))
+        || variables.any(|variable| !variable.secret && person.occurs_in(&variable.value))
+}

@@ -1,0 +1,285 @@
+//! Generates and authenticates API tokens, the bearer tokens with which programs call the API.
+//!
+//! A token is a prefix and 256 random bits, which is too many to guess, so a plain SHA-256 hash
+//! protects it. Refusing a wrong token costs one hash and one lookup, and stores nothing.
+
+use std::sync::{Arc, OnceLock};
+
+use mtls::{API_TOKEN_PREFIX, AccessRole};
+use proto::v1::{ApiToken, Document};
+use sha2::{Digest as _, Sha256};
+use tonic::{Status, metadata::MetadataValue};
+
+use super::{
+    AuthConfigSnapshot, AuthenticatedUser, Authenticator, SessionClaims, session_tokens::hex,
+};
+
+/// The prefix of the user name under which a token acts. The names of agents and certificates
+/// cannot contain a colon, so they never collide with it.
+const USER_NAME_PREFIX: &str = "token:";
+const RANDOM_BYTES: usize = 32;
+/// The gRPC metadata key that tells a rate-limited client how many seconds to wait.
+const RETRY_AFTER_HEADER: &str = "retry-after";
+
+/// Returns the value of a new API token and its hash.
+///
+/// # Errors
+///
+/// Fails if the operating system provides no random bytes.
+pub fn generate_api_token() -> Result<(String, Vec<u8>), Status> {
+    let mut random = [0; RANDOM_BYTES];
+    getrandom::fill(&mut random)
+        .map_err(|_| Status::internal("cannot get random bytes from the operating system"))?;
+    let value = format!("{API_TOKEN_PREFIX}{}", hex(&random));
+    let sha256 = Sha256::digest(&value).to_vec();
+    Ok((value, sha256))
+}
+
+/// Returns whether a text can be the name of an API token. A text that contains the token prefix
+/// cannot, so a token's value that was pasted by mistake is never stored, audited or echoed.
+#[must_use]
+pub fn is_api_token_name(name: &str) -> bool {
+    config::limits::is_name(name) && !name.contains(API_TOKEN_PREFIX)
+}
+
+/// Returns whether a credential is meant to be an API token, without verifying it.
+pub(crate) fn is_api_token(credential: &str) -> bool {
+    // A session token starts with the agent's name, which may have the same prefix. Only session
+    // tokens contain a colon.
+    credential.starts_with(API_TOKEN_PREFIX) && !credential.contains(':')
+}
+
+impl AuthConfigSnapshot {
+    /// Returns the user that the API token with this value acts as.
+    pub(crate) fn authenticate_api_token(
+        &self,
+        value: &str,
+        now_ms: u64,
+    ) -> Result<AuthenticatedUser, Status> {
+        if value.len() != API_TOKEN_PREFIX.len() + 2 * RANDOM_BYTES {
+            return Err(invalid_token());
+        }
+        // The lookup need not take constant time, because a hash reveals nothing about a token.
+        self.api_token_user(&Sha256::digest(value), now_ms)
+    }
+
+    /// Returns the user that the API token with this hash acts as.
+    pub(crate) fn api_token_user(
+        &self,
+        sha256: &[u8],
+        now_ms: u64,
+    ) -> Result<AuthenticatedUser, Status> {
+        let token = self.valid_api_token(sha256, now_ms)?;
+        // The document has no agent, so the token has no team, queues or SIP credentials.
+        let document = Document {
+            tenant: token.tenant.clone(),
+            title: token.name.clone(),
+            ..Document::default()
+        };
+        Ok(AuthenticatedUser {
+            name: format!("{USER_NAME_PREFIX}{}", token.name),
+            tenant: token.tenant.clone(),
+            role: AccessRole::parse_user_role(&token.role).ok_or_else(invalid_token)?,
+            session: SessionClaims {
+                name: String::new(),
+                id: 0,
+                issued_ms: token.created_at_ms,
+                until_ms: token.expires_at_ms,
+                epoch: 0,
+            },
+            api_token: Some(Arc::clone(token)),
+            document: Arc::new(document),
+            documents: Arc::clone(&self.documents),
+            queues: OnceLock::new(),
+        })
+    }
+
+    fn valid_api_token(&self, sha256: &[u8], now_ms: u64) -> Result<&Arc<ApiToken>, Status> {
+        let token = self.api_tokens.with_hash(sha256).ok_or_else(invalid_token)?;
+        if (1..=now_ms).contains(&token.expires_at_ms) {
+            return Err(Status::unauthenticated(
+                "the API token has expired; create a new one with `cordctl token create`",
+            ));
+        }
+        Ok(token)
+    }
+}
+
+impl AuthenticatedUser {
+    /// Returns whether this user is an API token rather than a person.
+    pub const fn is_api_token(&self) -> bool {
+        self.api_token.is_some()
+    }
+}
+
+impl Authenticator {
+    /// Returns whether this node knows an API token of this tenant (empty for `main`) and name.
+    pub fn has_api_token(&self, tenant: &str, name: &str) -> bool {
+        self.current().is_ok_and(|snapshot| snapshot.api_tokens.contains(tenant, name))
+    }
+
+    /// Checks that the user's API token is still valid. Users without one always pass.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the token has expired or was revoked.
+    pub fn check_api_token(&self, user: &AuthenticatedUser, now_ms: u64) -> Result<(), Status> {
+        if let Some(token) = &user.api_token {
+            self.current()?.valid_api_token(&token.sha256, now_ms)?;
+        }
+        Ok(())
+    }
+
+    /// Counts a request against the rate limit of the user's API token. Users without one always
+    /// pass.
+    ///
+    /// # Errors
+    ///
+    /// Returns `ResourceExhausted`, with the seconds to wait in the metadata `retry-after`.
+    pub fn count_api_request(&self, user: &AuthenticatedUser, now_ms: u64) -> Result<(), Status> {
+        let Some(token) = &user.api_token else { return Ok(()) };
+        self.api_token_rate_limiter.acquire(token, now_ms).map_err(|seconds| {
+            let mut status = Status::resource_exhausted(format!(
+                "the API token has exceeded its rate limit of {} requests per minute; try again in {seconds} s",
+                token.requests_per_minute
+            ));
+            status.metadata_mut().insert(RETRY_AFTER_HEADER, MetadataValue::from(seconds));
+            status
+        })
+    }
+}
+
+fn invalid_token() -> Status {
+    Status::unauthenticated(
+        "the API token is invalid or has been revoked; create one with `cordctl token create`",
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use proto::v1::{Agent, PersonRole, document};
+    use tonic::Code;
+
+    use super::*;
+    use crate::{
+        ApiTokenStore, NoticesAndWallboards, RevokedSessions, SsoBindings, TokenSigningKeys,
+    };
+
+    const NOW: u64 = 1_766_620_800_000;
+    const EXPIRY: u64 = NOW + 60_000;
+
+    /// Gives the authenticator these tokens, and the admins `crm` and `cbt_1` in the tenant `main`.
+    fn update(authenticator: &Authenticator, tokens: Vec<ApiToken>) {
+        let admin = |name: &str| {
+            let (ha1_md5, ha1_sha256) = config::hash_password(name, config::REALM, "secret");
+            let role = PersonRole::Admin.into();
+            let agent = Agent { name: name.into(), role, ha1_md5, ha1_sha256, ..Agent::default() };
+            Document { kind: Some(document::Kind::Agent(agent)), ..Document::default() }
+        };
+        let mut api_tokens = ApiTokenStore::default();
+        tokens.into_iter().for_each(|token| api_tokens.insert(token));
+        authenticator.update(AuthConfigSnapshot {
+            documents: Arc::new(["crm", "cbt_1"].map(admin).into_iter().collect()),
+            revoked_sessions: RevokedSessions::default(),
+            desk_displays: NoticesAndWallboards::default(),
+            sso: SsoBindings::default(),
+            api_tokens,
+            keys: TokenSigningKeys::derive(&[7; 32]),
+            cluster_version: cluster_version::LATEST_VERSION,
+            tenants: BTreeMap::new(),
+        });
+    }
+
+    /// Returns the value and the row of a viewer token named `crm` in the tenant `acme`.
+    fn new_token() -> (String, ApiToken) {
+        let (value, sha256) = generate_api_token().expect("random bytes are available");
+        let token = ApiToken {
+            tenant: "acme".into(),
+            name: "crm".into(),
+            sha256,
+            role: "viewer".into(),
+            created_at_ms: NOW,
+            expires_at_ms: EXPIRY,
+            requests_per_minute: 2,
+            ..ApiToken::default()
+        };
+        (value, token)
+    }
+
+    fn with_token() -> (Authenticator, String, AuthenticatedUser) {
+        let (authenticator, (value, token)) = (Authenticator::new(|| ()), new_token());
+        update(&authenticator, vec![token]);
+        let user = authenticator.authenticate(&value, NOW).expect("the token is valid");
+        (authenticator, value, user)
+    }
+
+    #[test]
+    fn token_is_not_the_agent_of_the_same_name() {
+        let (authenticator, _, user) = with_token();
+        let reloaded = authenticator.reload(&user, NOW).expect("the token is still valid");
+        for user in [user, reloaded] {
+            assert_eq!(
+                (user.name.as_str(), user.tenant.as_str(), user.role),
+                ("token:crm", "acme", AccessRole::Viewer)
+            );
+            assert!(user.is_api_token() && !user.is_wallboard() && user.queues().is_empty());
+            assert!(matches!(authenticator.phone_credentials(&user, EXPIRY), Ok(None)));
+            assert!(matches!(authenticator.renew_session(&user, NOW), Ok(None)));
+        }
+    }
+
+    #[test]
+    fn session_of_an_agent_named_like_a_token_is_not_a_token() {
+        let (authenticator, ..) = with_token();
+        let (_, session) =
+            authenticator.log_in("cbt_1", "secret", None, NOW).expect("the password is correct");
+        let user = authenticator.authenticate(&session, NOW).expect("the session is valid");
+        assert!(user.name == "cbt_1" && !user.is_api_token());
+        assert!((0..10).all(|_| authenticator.count_api_request(&user, NOW).is_ok()));
+    }
+
+    #[test]
+    fn only_the_exact_value_is_accepted_and_errors_do_not_repeat_it() {
+        let (authenticator, value, _) = with_token();
+        let stored_hash = format!("{API_TOKEN_PREFIX}{}", hex(&Sha256::digest(&value)));
+        let truncated = value[..value.len() - 1].to_owned();
+        for wrong in
+            [new_token().0, stored_hash, truncated, format!("{value}0"), API_TOKEN_PREFIX.into()]
+        {
+            let status = authenticator.authenticate(&wrong, NOW).expect_err("the token is wrong");
+            assert_eq!(status.code(), Code::Unauthenticated);
+            assert!(!status.message().contains(&wrong), "{status}");
+        }
+        assert!(is_api_token_name("crm") && !is_api_token_name(&value[..20]));
+    }
+
+    #[test]
+    fn expiry_and_revocation_also_apply_to_a_user_who_is_already_authenticated() {
+        let (authenticator, value, user) = with_token();
+        let accepted = |now_ms| {
+            [
+                authenticator.authenticate(&value, now_ms).is_ok(),
+                authenticator.reload(&user, now_ms).is_ok(),
+                authenticator.check_api_token(&user, now_ms).is_ok(),
+            ]
+        };
+        assert_eq!((accepted(EXPIRY - 1), accepted(EXPIRY)), ([true; 3], [false; 3]));
+
+        let (other, token) = new_token();
+        update(&authenticator, vec![ApiToken { expires_at_ms: 0, ..token }]);
+        assert_eq!(accepted(NOW), [false; 3], "a new token of the same name revives nothing");
+        assert!(authenticator.authenticate(&other, u64::MAX).is_ok(), "0 means no expiry");
+    }
+
+    #[test]
+    fn rate_limited_request_is_told_when_to_retry() {
+        let (authenticator, _, user) = with_token();
+        assert!((0..2).all(|_| authenticator.count_api_request(&user, NOW).is_ok()));
+        let status = authenticator.count_api_request(&user, NOW).expect_err("the limit is 2");
+        assert_eq!(status.code(), Code::ResourceExhausted);
+        let seconds = status.metadata().get(RETRY_AFTER_HEADER).and_then(|it| it.to_str().ok());
+        assert_eq!(seconds, Some("30"));
+    }
+}

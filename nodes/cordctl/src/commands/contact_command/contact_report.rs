@@ -1,0 +1,183 @@
+//! Implements `cordctl contact report`.
+
+use clap::Args;
+use proto::v1::{ContactReportRow, GetContactReportRequest, history_client::HistoryClient};
+use serde::Serialize;
+use tonic::transport::Channel;
+
+use crate::{
+    cli_error::CliError,
+    cluster_connection::ClusterConnection,
+    commands::history_queries::PeriodArgs,
+    list_rendering::TableRow,
+    output_rendering::{OutputRenderer, TenantScope},
+    table_columns::TableColumn,
+    time_zone,
+};
+
+/// Report first-contact resolution (FCR), first response time, repeat callers and CSAT.
+///
+/// The report counts the inbound calls that started in the period, which is today unless you choose
+/// another. A call counts for its last queue and its last agent, so only the report by day includes
+/// the calls that reached neither. A series is a sequence of calls from one phone number, each at
+/// most seven days after the one before.
+///
+/// JSON output is an object with the period in `from_ms` and `until_ms`, an array of `rows`, and
+/// their `total`. Each row has a `name` and these fields. A rate or mean is `null` if it has no data.
+///
+/// - `contacts`, `answered`, `identified`: The number of calls, of those that an agent answered, and
+///   of those whose caller ID is a phone number.
+///
+/// - `first_contacts`, `resolved`, `first_contact_resolution`: The number of calls that were the
+///   first answered call of a series, the number of those that no further call followed, and their
+///   ratio.
+///
+/// - `first_response_ms`: The mean time from a call's arrival until the first agent was connected.
+///
+/// - `repeat_callers`: The number of series that reached their second call.
+///
+/// - `repeat_calls`, `repeat_call_rate`: The number of calls that were not the first of their
+///   series, and their share of `identified`.
+///
+/// - `csat_responses`, `csat`: The number of survey answers, and their mean score.
+#[derive(Debug, Args)]
+pub(crate) struct ContactReportArgs {
+    /// Show one row for each queue, agent, team or day. The default is the subject of the filter,
+    /// or else `queue`.
+    #[arg(long, value_name = "SUBJECT", value_parser = ["queue", "agent", "team", "day"])]
+    group_by: Option<String>,
+    /// Count only this queue's calls.
+    #[arg(long, conflicts_with_all = ["agent", "team"])]
+    queue: Option<String>,
+    /// Count only this agent's calls.
+    #[arg(long, conflicts_with = "team")]
+    agent: Option<String>,
+    /// Count only this team's calls.
+    #[arg(long)]
+    team: Option<String>,
+    #[command(flatten)]
+    period: PeriodArgs,
+}
+
+#[derive(Serialize)]
+struct ReportView {
+    tenant: String,
+    group_by: String,
+    from_ms: u64,
+    until_ms: u64,
+    time_zone: String,
+    rows: Vec<ReportRow>,
+    total: ReportRow,
+}
+
+#[derive(Clone, Serialize)]
+struct ReportRow {
+    name: String,
+    contacts: u64,
+    answered: u64,
+    identified: u64,
+    first_contacts: u64,
+    resolved: u64,
+    first_contact_resolution: Option<f64>,
+    first_response_ms: Option<u64>,
+    repeat_callers: u64,
+    repeat_calls: u64,
+    repeat_call_rate: Option<f64>,
+    csat_responses: u64,
+    csat: Option<f64>,
+}
+
+pub(super) async fn run(
+    args: ContactReportArgs,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let [from, until, date] = args.period.into_fields();
+    let mut request = GetContactReportRequest {
+        group_by: args.group_by.unwrap_or_default(),
+        queue: args.queue.unwrap_or_default(),
+        agent: args.agent.unwrap_or_default(),
+        team: args.team.unwrap_or_default(),
+        from,
+        until,
+        date,
+        ..GetContactReportRequest::default()
+    };
+    let mut rows = Vec::new();
+    let report = loop {
+        let rpc = async |channel: &mut Channel, request| {
+            HistoryClient::new(channel.clone()).get_contact_report(request).await
+        };
+        let mut page = cluster.send_to_service("contact report", request.clone(), rpc).await?;
+        rows.extend(std::mem::take(&mut page.rows).into_iter().map(ReportRow::from));
+        if page.next_page_token.is_empty() {
+            break page;
+        }
+        request.page_token = page.next_page_token;
+    };
+    let view = ReportView {
+        tenant: report.tenant,
+        group_by: report.group_by,
+        from_ms: report.from_ms,
+        until_ms: report.until_ms,
+        time_zone: report.time_zone,
+        rows: output.sorted(rows)?,
+        total: report.total.unwrap_or_default().into(),
+    };
+    output.show_rows(&view, &view.rows, |page| {
+        let mut rows = view.rows.clone();
+        if rows.len() > 1 {
+            rows.push(ReportRow { name: "(total)".to_owned(), ..view.total.clone() });
+        }
+        let [from, until] = [view.from_ms, view.until_ms].map(time_zone::format_timestamp);
+        page.line(format!("From {from} until {until} ({})", time_zone::name()));
+        page.row_table(TenantScope::One, &rows);
+    })
+}
+
+/// Converts a ratio to a whole number of `parts`, such as thousandths.
+fn scaled(ratio: Option<f64>, parts: f64) -> Option<u64> {
+    ratio.map(|ratio| (ratio * parts).round() as u64)
+}
+
+impl TableRow for ReportRow {
+    const COLUMNS: &'static [TableColumn<Self>] = &[
+        TableColumn::text("NAME", |it| it.name.clone()),
+        TableColumn::count("CONTACTS", |it| Some(it.contacts)),
+        TableColumn::count("ANSWERED", |it| Some(it.answered)),
+        TableColumn::<Self>::count("IDENTIFIED", |it| Some(it.identified)).wide(),
+        TableColumn::<Self>::count("FIRST CONTACTS", |it| Some(it.first_contacts)).wide(),
+        TableColumn::<Self>::count("RESOLVED", |it| Some(it.resolved)).wide(),
+        TableColumn::percentage("FCR", |it| scaled(it.first_contact_resolution, 1_000.0)),
+        TableColumn::duration("FIRST RESPONSE", |it| it.first_response_ms),
+        TableColumn::count("REPEAT CALLERS", |it| Some(it.repeat_callers)),
+        TableColumn::<Self>::count("REPEAT CALLS", |it| Some(it.repeat_calls)).wide(),
+        TableColumn::percentage("REPEAT CALL RATE", |it| scaled(it.repeat_call_rate, 1_000.0)),
+        TableColumn::mean("CSAT", |it| scaled(it.csat, 100.0)),
+        TableColumn::<Self>::count("CSAT RESPONSES", |it| Some(it.csat_responses)).wide(),
+    ];
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+}
+
+impl From<ContactReportRow> for ReportRow {
+    fn from(row: ContactReportRow) -> Self {
+        Self {
+            name: row.name,
+            contacts: row.contacts,
+            answered: row.answered,
+            identified: row.identified,
+            first_contacts: row.first_contacts,
+            resolved: row.resolved,
+            first_contact_resolution: row.first_contact_resolution,
+            first_response_ms: row.first_response_ms,
+            repeat_callers: row.repeat_callers,
+            repeat_calls: row.repeat_calls,
+            repeat_call_rate: row.repeat_call_rate,
+            csat_responses: row.csat_responses,
+            csat: row.csat,
+        }
+    }
+}

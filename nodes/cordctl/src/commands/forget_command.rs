@@ -1,0 +1,198 @@
+//! Implements `cordctl forget`, which erases a person's data and reports what remains.
+
+use clap::Args;
+use proto::v1::{
+    ErasureState, ForgetReply, ForgetRequest, StoreErasure, erasure_client::ErasureClient,
+};
+use serde::Serialize;
+use tonic::transport::Channel;
+
+use super::confirmation_prompt;
+use crate::{
+    cli_error::CliError,
+    cluster_connection::ClusterConnection,
+    output_rendering::{
+        OutputFormat, OutputRenderer, non_empty, number_cell, sanitize, state_cell, text_cell,
+    },
+};
+
+/// Erase the data of the person with a phone number (GDPR right to erasure).
+///
+/// cordctl deletes the person's voicemails and sticky routing entries. It removes the number in any
+/// spelling, the call variables, DTMF input and notes from the person's calls in the history
+/// database and on every node. The calls remain as anonymous rows, so statistics do not change. If
+/// the cluster has several tenants, select one with --tenant.
+///
+/// The exit code is 1 if a store was not reached or the person has a call in progress. The command
+/// is safe to repeat.
+///
+/// JSON output is an object with these fields:
+///
+/// - `tenant`, `number`, `dry_run`: The tenant, the number that was searched for, and whether this
+///   was a dry run.
+///
+/// - `complete`: False if a store is `incomplete`.
+///
+/// - `stores`: One object for each store, with its name in `store`, the number of calls, voicemails
+///   or other items in `found`, and an explanation in `detail`.
+///
+/// - `stores[].state`: `erased`, `searched` (in a dry run), `incomplete` or `not-configured`.
+///
+/// - `documents`: The configuration documents that contain the number. They are not changed.
+///
+/// - `remaining`: The copies that cannot be erased, such as old backups.
+///
+/// - `warning`: Why some spellings of the number may have been missed.
+#[derive(Debug, Args)]
+pub(crate) struct ForgetArgs {
+    /// Phone number, in international format or as it is dialled in the tenant's country.
+    number: String,
+    /// Show what would be erased, without changing anything.
+    #[arg(long)]
+    dry_run: bool,
+    /// Erase without asking for confirmation. You must pass --yes in scripts.
+    #[arg(short, long)]
+    yes: bool,
+}
+
+pub(crate) const EXAMPLES: &str = "\
+cordctl forget +4930555123 --dry-run                    # show what would be erased
+cordctl forget +4930555123
+cordctl --tenant acme forget 030555123 --yes            # in a script
+";
+
+#[derive(Serialize)]
+struct ErasureView {
+    tenant: String,
+    number: String,
+    dry_run: bool,
+    complete: bool,
+    stores: Vec<StoreView>,
+    documents: Vec<String>,
+    remaining: Vec<String>,
+    warning: Option<String>,
+}
+
+#[derive(Serialize)]
+struct StoreView {
+    store: String,
+    state: &'static str,
+    found: u64,
+    detail: Option<String>,
+}
+
+pub(super) async fn run(
+    args: ForgetArgs,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    if !args.yes && !args.dry_run {
+        confirm(&args.number, cluster, output).await?;
+    }
+    let reply = forget(&args.number, args.dry_run, cluster).await?;
+    let is_complete = reply.complete;
+    let report = render(reply, args.dry_run, output)?;
+    if is_complete || args.dry_run {
+        return Ok(report);
+    }
+    crate::write_stdout(&report)?;
+    Err(CliError::Incomplete {
+        what: "forget".to_owned(),
+        left: "the erasure is incomplete; the report says what was not reached and what to do"
+            .to_owned(),
+    })
+}
+
+/// Shows what would be erased, and fails unless the user confirms it.
+async fn confirm(
+    number: &str,
+    cluster: &mut ClusterConnection,
+    mut output: OutputRenderer,
+) -> Result<(), CliError> {
+    if !confirmation_prompt::is_interactive() {
+        let why = "forget: cannot ask for confirmation without a terminal; use --yes to erase the \
+            data or --dry-run to see what would be erased";
+        return Err(CliError::Usage(why.to_owned()));
+    }
+    let preview = forget(number, true, cluster).await?;
+    let question = sanitize(&format!(
+        "Erase the data of {} in the tenant {}? This cannot be undone.",
+        preview.number, preview.tenant
+    ));
+    output.format = OutputFormat::Table;
+    eprintln!("{}", render(ForgetReply { remaining: Vec::new(), ..preview }, true, output)?);
+    if confirmation_prompt::confirm(&question) {
+        Ok(())
+    } else {
+        Err(CliError::Local("forget: cancelled; nothing was erased".to_owned()))
+    }
+}
+
+async fn forget(
+    number: &str,
+    dry_run: bool,
+    cluster: &mut ClusterConnection,
+) -> Result<ForgetReply, CliError> {
+    let rpc = async |channel: &mut Channel, request| {
+        ErasureClient::new(channel.clone()).forget(request).await
+    };
+    let request = ForgetRequest { number: number.to_owned(), dry_run };
+    cluster.send_long_running("forget", request, rpc).await
+}
+
+fn render(reply: ForgetReply, dry_run: bool, output: OutputRenderer) -> Result<String, CliError> {
+    let view = ErasureView {
+        tenant: reply.tenant,
+        number: reply.number,
+        dry_run,
+        complete: reply.complete,
+        stores: reply.stores.into_iter().map(StoreView::from).collect(),
+        documents: reply.documents,
+        remaining: reply.remaining,
+        warning: non_empty(reply.warning),
+    };
+    output.show(&view, |page| {
+        let (number, tenant) = (&view.number, &view.tenant);
+        page.line(match (dry_run, view.complete) {
+            (true, _) => {
+                format!("Dry run for {number} in the tenant {tenant}: nothing was erased.")
+            }
+            (false, true) => format!("Erased the data of {number} in the tenant {tenant}."),
+            (false, false) => format!("Partly erased the data of {number} in the tenant {tenant}."),
+        });
+        page.line("");
+        let rows = view.stores.iter().map(|it| {
+            let detail = it.detail.as_deref().unwrap_or_default();
+            [text_cell(&it.store), number_cell(it.found), state_cell(it.state), text_cell(detail)]
+        });
+        page.table(["STORE", "FOUND", "STATE", "DETAIL"], rows);
+        let lists = [
+            (
+                "Edit or delete these configuration documents, which contain the number:",
+                &view.documents,
+            ),
+            ("What remains:", &view.remaining),
+        ];
+        for (heading, items) in lists.into_iter().filter(|(_, items)| !items.is_empty()) {
+            page.line("");
+            page.line(heading);
+            items.iter().for_each(|item| page.line(format_args!("- {item}")));
+        }
+        if let Some(warning) = &view.warning {
+            page.line("");
+            page.line(format_args!("warning: {warning}"));
+        }
+    })
+}
+
+impl From<StoreErasure> for StoreView {
+    fn from(store: StoreErasure) -> Self {
+        let state = match store.state() {
+            ErasureState::Searched => "searched",
+            ErasureState::Erased => "erased",
+            ErasureState::NotConfigured => "not-configured",
+            ErasureState::Incomplete | ErasureState::Unspecified => "incomplete",
+        };
+        Self { store: store.store, state, found: store.found, detail: non_empty(store.detail) }
+    }
+}

@@ -1,0 +1,235 @@
+//! Implements `cordctl token`, which manages the bearer tokens of the REST API.
+
+use std::time::Duration;
+
+use clap::{Subcommand, builder::PossibleValuesParser, value_parser};
+use mtls::AccessRole;
+use proto::v1::{
+    CreateTokenRequest, ListTokensRequest, RevokeTokenRequest, TokenInfo,
+    tokens_client::TokensClient,
+};
+use serde::Serialize;
+use tonic::transport::Channel;
+
+use crate::{
+    cli_error::CliError,
+    cluster_connection::{ClusterConnection, current_user},
+    list_rendering::TableRow,
+    local_time_parsing::now_ms,
+    output_rendering::{OutputRenderer, non_empty, sanitize, tenant_or_main},
+    table_columns::TableColumn,
+    time_formats::parse_duration_ms,
+};
+
+/// The extra time that a node gets for a change, because it waits for all other nodes to apply it.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Manage the API tokens with which programs call the REST API.
+#[derive(Debug, Subcommand)]
+pub(crate) enum TokenCommand {
+    /// Create an API token and print it. The cluster stores only its hash, so it cannot be shown
+    /// again.
+    ///
+    /// Send the token in the header `Authorization: Bearer TOKEN`. It gives access to one tenant,
+    /// which is `main` unless you pass --tenant.
+    ///
+    /// JSON output is an object with the field `token` and the fields of `cordctl token list`.
+    Create {
+        /// Name of the token. The audit log shows it as `token:NAME`.
+        name: String,
+        /// Role that determines the token's permissions. An operator can grant only `viewer` and
+        /// `operator`.
+        #[arg(long, value_parser = PossibleValuesParser::new(AccessRole::USER_ROLES.map(AccessRole::as_str)))]
+        role: String,
+        /// Time after which the token expires, such as 12h, 90d or 52w. By default, the token is
+        /// valid until you revoke it.
+        #[arg(long, value_name = "DURATION", value_parser = parse_lifetime_ms)]
+        expires_in: Option<u64>,
+        /// Number of requests per minute that each node accepts with this token. The default is
+        /// 6000.
+        #[arg(long, value_name = "REQUESTS", value_parser = value_parser!(u32).range(1..))]
+        rate_limit: Option<u32>,
+    },
+    /// List API tokens, including expired ones. Their values are never shown.
+    ///
+    /// JSON output is an array with one object for each token, with these fields:
+    ///
+    /// - `tenant`, `name`, `role`: The token's tenant, name and role.
+    ///
+    /// - `state`: `active` or `expired`.
+    ///
+    /// - `created_at_ms`, `created_by`: When the token was created, and by which user.
+    ///
+    /// - `expires_at_ms`: When the token expires, or null if it never does.
+    ///
+    /// - `requests_per_minute`: The token's rate limit on each node.
+    List,
+    /// Revoke an API token on all nodes and end its open streams.
+    ///
+    /// JSON output is an object with the token's `name` and the field `unconfirmed_nodes`, which
+    /// lists the nodes that did not confirm the revocation.
+    Revoke {
+        /// Name of the token, not its value. The token is in the tenant `main` unless you pass
+        /// --tenant.
+        name: String,
+    },
+}
+
+pub(crate) const EXAMPLES: &str = "\
+cordctl token create crm --role supervisor
+cordctl token create reports --role viewer --expires-in 90d --rate-limit 600
+cordctl token list
+cordctl token revoke crm
+";
+
+#[derive(Serialize)]
+struct TokenView {
+    tenant: String,
+    name: String,
+    role: String,
+    state: &'static str,
+    created_at_ms: u64,
+    created_by: Option<String>,
+    expires_at_ms: Option<u64>,
+    requests_per_minute: u32,
+}
+
+#[derive(Serialize)]
+struct CreatedTokenView {
+    token: String,
+    #[serde(flatten)]
+    info: TokenView,
+}
+
+#[derive(Serialize)]
+struct RevokedTokenView {
+    name: String,
+    unconfirmed_nodes: Vec<String>,
+}
+
+pub(super) async fn run(
+    command: TokenCommand,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    match command {
+        TokenCommand::Create { name, role, expires_in, rate_limit } => {
+            let request = CreateTokenRequest {
+                name,
+                role,
+                expires_at_ms: expires_in.map_or(0, |ms| now_ms().saturating_add(ms)),
+                requests_per_minute: rate_limit.unwrap_or_default(),
+                by: current_user(),
+            };
+            let rpc = async |channel: &mut Channel, request| {
+                TokensClient::new(channel.clone()).create_token(request).await
+            };
+            cluster.extend_timeout(CONFIRMATION_TIMEOUT);
+            let created = cluster.send_to_service("token create", request, rpc).await?;
+            let info = created.info.unwrap_or_default().into();
+            let view = CreatedTokenView { token: created.token, info };
+            // Print nothing but the token, so that a shell can capture it.
+            output.show(&view, |page| page.line(&view.token))
+        }
+        TokenCommand::List => {
+            let tokens = list(cluster).await?;
+            output.list(cluster.tenant_scope(), tokens)
+        }
+        TokenCommand::Revoke { name } => {
+            let request = RevokeTokenRequest { name: name.clone(), by: current_user() };
+            let rpc = async |channel: &mut Channel, request| {
+                TokensClient::new(channel.clone()).revoke_token(request).await
+            };
+            cluster.extend_timeout(CONFIRMATION_TIMEOUT);
+            let revoked = cluster.send_to_service("token revoke", request, rpc).await?;
+            let view = RevokedTokenView { name, unconfirmed_nodes: revoked.unconfirmed_nodes };
+            for node in &view.unconfirmed_nodes {
+                eprintln!(
+                    "warning: node {} did not confirm the revocation, and may accept the token until it has caught \
+                     up with the cluster; check it with `cordctl node list`",
+                    sanitize(node)
+                );
+            }
+            output.show(&view, |page| page.line(format!("token {} was revoked", view.name)))
+        }
+    }
+}
+
+async fn list(cluster: &mut ClusterConnection) -> Result<Vec<TokenView>, CliError> {
+    let rpc = async |channel: &mut Channel, request| {
+        TokensClient::new(channel.clone()).list_tokens(request).await
+    };
+    let listed = cluster.send_to_service("token list", ListTokensRequest {}, rpc).await?;
+    Ok(listed.tokens.into_iter().map(TokenView::from).collect())
+}
+
+/// Prints a warning if a restore has brought back API tokens, because a backup cannot know which of
+/// them were revoked later.
+pub(super) async fn warn_of_restored(cluster: &mut ClusterConnection) {
+    // An error in listing the tokens is ignored, because the restore has already finished.
+    if list(cluster).await.is_ok_and(|tokens| !tokens.is_empty()) {
+        eprintln!(
+            "warning: the backup's API tokens are valid again, even if they were revoked after it was taken. Review \
+             them with `cordctl token list`."
+        );
+    }
+}
+
+fn parse_lifetime_ms(text: &str) -> Result<u64, String> {
+    // A number without a unit is refused, because it could mean days as well as seconds.
+    let has_unit = text.ends_with(char::is_alphabetic);
+    parse_duration_ms(text).filter(|ms| has_unit && *ms > 0).ok_or_else(|| {
+        "expected a number and one of the units s, m, h, d and w, such as 90d".to_owned()
+    })
+}
+
+impl TableRow for TokenView {
+    const COLUMNS: &'static [TableColumn<Self>] = &[
+        TableColumn::text("NAME", |it| it.name.clone()),
+        TableColumn::text("ROLE", |it| it.role.clone()),
+        TableColumn::state("STATE", |it| it.state.to_owned()),
+        TableColumn::timestamp("EXPIRES", |it| it.expires_at_ms),
+        TableColumn::count("RATE LIMIT", |it| Some(it.requests_per_minute.into())),
+        TableColumn::timestamp("CREATED", |it| Some(it.created_at_ms)),
+        TableColumn::text("BY", |it| it.created_by.clone().unwrap_or_default()),
+    ];
+    const HAS_TENANT: bool = true;
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    fn tenant(&self) -> &str {
+        &self.tenant
+    }
+}
+
+impl From<TokenInfo> for TokenView {
+    fn from(info: TokenInfo) -> Self {
+        let expires_at_ms = Some(info.expires_at_ms).filter(|at_ms| *at_ms > 0);
+        let is_expired = expires_at_ms.is_some_and(|at_ms| at_ms <= now_ms());
+        Self {
+            tenant: tenant_or_main(info.tenant),
+            name: info.name,
+            role: info.role,
+            state: if is_expired { "expired" } else { "active" },
+            created_at_ms: info.created_at_ms,
+            created_by: non_empty(info.created_by),
+            expires_at_ms,
+            requests_per_minute: info.requests_per_minute,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lifetime_needs_a_unit_and_a_positive_number() {
+        assert_eq!(parse_lifetime_ms("90d"), Ok(90 * 86_400_000));
+        for text in ["", "90", "0d", "-1d", "1y", "99999999999999999w"] {
+            assert!(parse_lifetime_ms(text).is_err(), "{text}");
+        }
+    }
+}

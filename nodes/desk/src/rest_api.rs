@@ -1,0 +1,152 @@
+//! The REST API under `/api/v1/`.
+//!
+//! The `rest_route` options in the `.proto` files define its operations (see `rest.proto`). Each
+//! request becomes one RPC, which the nodes authenticate and authorize.
+
+mod audio;
+mod documents;
+mod errors;
+mod fields;
+mod http_input;
+mod lists;
+mod openapi;
+mod paging;
+mod request_values;
+mod response_json;
+mod routes;
+mod rpc_caller;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    net::IpAddr,
+    sync::{Arc, LazyLock, OnceLock},
+};
+
+use axum::{
+    body::Body,
+    http::{Method, Request, StatusCode, header},
+    response::{IntoResponse as _, Response},
+};
+use bytes::Bytes;
+use prost_reflect::{DescriptorPool, DynamicMessage};
+
+use crate::{WebServerState, metrics::UNKNOWN_OPERATION};
+use errors::ApiError;
+use fields::FieldTable;
+use http_input::{HttpInput, JSON};
+use routes::{Route, Shape};
+use rpc_caller::RpcCaller;
+
+/// The path prefix of the REST API.
+const PATH_PREFIX: &str = "/api/v1";
+/// The path of the OpenAPI document after the prefix. It needs no token.
+const OPENAPI_PATH: &str = "/openapi.json";
+const OPENAPI_OPERATION: &str = "get_openapi";
+
+/// The API is built at its first request, so a desk that only serves browsers does not pay for it.
+static API: LazyLock<anyhow::Result<RestApi>> = LazyLock::new(RestApi::new);
+
+/// The definition of the REST API.
+struct RestApi {
+    pool: DescriptorPool,
+    fields: FieldTable,
+    routes: Vec<Route>,
+    openapi: OnceLock<Bytes>,
+}
+
+impl RestApi {
+    fn new() -> anyhow::Result<Self> {
+        let pool = DescriptorPool::decode(api_types::proto_docs::COMMENTED_DESCRIPTORS)?;
+        let fields = FieldTable::new(&pool)?;
+        let routes = routes::load(&pool, &fields)?;
+        Ok(Self { pool, fields, routes, openapi: OnceLock::new() })
+    }
+
+    fn get() -> Result<&'static Self, ApiError> {
+        LazyLock::force(&API)
+            .as_ref()
+            .map_err(|error| ApiError::internal(format!("cannot load the REST API: {error:#}")))
+    }
+}
+
+/// Returns whether a URL path belongs to the REST API.
+pub(crate) fn serves(path: &str) -> bool {
+    path.strip_prefix(PATH_PREFIX).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Answers a REST request and counts it in the metrics.
+pub(crate) async fn handle(
+    desk: &Arc<WebServerState>,
+    request: Request<Body>,
+    address: IpAddr,
+) -> Response {
+    let mut operation = UNKNOWN_OPERATION;
+    let result = Box::pin(respond(desk, request, address, &mut operation)).await;
+    let mut response = result.unwrap_or_else(ApiError::into_response);
+    response
+        .headers_mut()
+        .insert(header::CACHE_CONTROL, header::HeaderValue::from_static("no-store"));
+    desk.metrics.record_rest_request(operation, response.status());
+    response
+}
+
+/// Answers a request, and sets `operation` as soon as it is known.
+async fn respond(
+    desk: &Arc<WebServerState>,
+    request: Request<Body>,
+    address: IpAddr,
+    operation: &mut &'static str,
+) -> Result<Response, ApiError> {
+    let api = RestApi::get()?;
+    let (parts, body) = request.into_parts();
+    let method = if parts.method == Method::HEAD { Method::GET } else { parts.method.clone() };
+    let path = parts.uri.path().strip_prefix(PATH_PREFIX).unwrap_or_default();
+    if path == OPENAPI_PATH {
+        *operation = OPENAPI_OPERATION;
+        if method != Method::GET {
+            return Err(ApiError::method_not_allowed(&method, &[&Method::GET]));
+        }
+        let document = api.openapi.get_or_init(|| openapi::document(api).to_string().into());
+        return Ok(body_response(JSON, document.clone()));
+    }
+    let route = routes::find(&api.routes, &method, path)?;
+    *operation = route.id.as_str();
+    let (mut caller, _permit) = RpcCaller::admit(desk, route, &parts.headers, address)?;
+    let path = route.path_values(path)?;
+    let input = HttpInput::read(route, path, parts, body).await?;
+    let request = request_values::build(&api.fields, route, &input)?;
+    match &route.shape {
+        Shape::Object => {
+            let reply = caller.call(&request).await?;
+            let reply = DynamicMessage::decode(route.rpc.output(), reply)?;
+            Ok(object_response(api, &reply))
+        }
+        Shape::Single(list) => {
+            let reply = caller.call(&request).await?;
+            let reply = DynamicMessage::decode(route.rpc.output(), reply)?;
+            let items = reply.get_field(&list.field.descriptor);
+            let first = items.as_list().and_then(|items| items.first()?.as_message());
+            Ok(object_response(api, first.ok_or_else(ApiError::no_such_resource)?))
+        }
+        Shape::List(list) => lists::serve(api, caller, list, &input, request).await,
+        Shape::Documents => documents::serve(api, caller, &input, request).await,
+        Shape::Audio => audio::serve(caller, &request).await,
+    }
+}
+
+fn object_response(api: &RestApi, message: &DynamicMessage) -> Response {
+    body_response(JSON, response_json::message(&api.fields, message).to_string())
+}
+
+fn body_response(content_type: &'static str, body: impl Into<Body>) -> Response {
+    (StatusCode::OK, [(header::CONTENT_TYPE, content_type)], body.into()).into_response()
+}
+
+/// Runs the conversion of a response that may be large, without blocking other requests.
+async fn convert<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
+) -> Result<T, ApiError> {
+    let result = tokio::task::spawn_blocking(work).await;
+    result.map_err(|error| ApiError::internal(format!("cannot convert the response: {error}")))?
+}

@@ -1,0 +1,243 @@
+//! Generates the OpenAPI 3.1 document from the routes, the RPCs' policies and the comments in the
+//! `.proto` files.
+
+mod descriptions;
+mod schemas;
+
+use api_types::rpc_policies::{self, Role};
+use axum::http::Method;
+use serde_json::{Map, Value, json};
+
+use super::{
+    OPENAPI_OPERATION, OPENAPI_PATH, PATH_PREFIX, RestApi,
+    audio::WAV,
+    documents::{VERSION_HEADER, kinds_in_paths},
+    errors::ERROR_KINDS,
+    http_input::{JSON, YAML},
+    paging::{NEXT_PAGE_TOKEN, PAGE_SIZE, PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX, PAGE_TOKEN},
+    routes::{Input, Location, Route, Shape},
+};
+use schemas::{Schemas, object, reference};
+
+const INTRODUCTION: &str = "The REST API of the Cordboard contact centre. Each token belongs to \
+    one tenant and has one role. Times are RFC 3339, and fields that end in `_ms` are durations in \
+    milliseconds. Later releases may add operations, fields and enum values.";
+
+pub(super) fn document(api: &RestApi) -> Value {
+    let mut schemas = Schemas::new(api);
+    let mut paths = json!({});
+    for route in &api.routes {
+        let method = route.method.as_str().to_lowercase();
+        paths[format!("{PATH_PREFIX}{}", route.template)][method] = operation(&mut schemas, route);
+    }
+    paths[format!("{PATH_PREFIX}{OPENAPI_PATH}")]["get"] = json!({
+        "operationId": OPENAPI_OPERATION,
+        "summary": "Returns this OpenAPI document.",
+        "tags": ["openapi"],
+        "security": [],
+        "responses": {
+            "200": { "description": "Success.", "content": content(JSON, json!({ "type": "object" })) },
+        },
+    });
+    let bearer = json!({
+        "type": "http",
+        "scheme": "bearer",
+        "description": "An API token from `cordctl token create NAME --role ROLE`.",
+    });
+    json!({
+        "openapi": "3.1.0",
+        "info": {
+            "title": "Cordboard REST API",
+            "version": env!("CARGO_PKG_VERSION"),
+            "description": INTRODUCTION,
+        },
+        "security": [{ "bearer": [] }],
+        "paths": paths,
+        "components": {
+            "securitySchemes": { "bearer": bearer },
+            "responses": error_responses(),
+            "schemas": schemas.finish(),
+        },
+    })
+}
+
+fn operation(schemas: &mut Schemas<'_>, route: &Route) -> Value {
+    let text = if route.description.is_empty() {
+        schemas.descriptions.of_rpc(&route.rpc)
+    } else {
+        route.description.clone()
+    };
+    let summary = text.split_inclusive(". ").next().unwrap_or_default().trim_end();
+    let policy = rpc_policies::find(route.grpc_path.path());
+    let is_user =
+        |role: &&Role| !matches!(role, Role::Node | Role::Gateway | Role::Desk | Role::Worker);
+    let roles = policy.iter().flat_map(|policy| policy.roles).filter(is_user);
+    let roles: Vec<String> = roles.map(|role| role.as_str_name().to_lowercase()).collect();
+    let is_cluster_wide = policy.is_some_and(|policy| policy.cluster_wide);
+    let tenant = if is_cluster_wide { ", only in the tenant `main`" } else { "" };
+    let mut operation = json!({
+        "operationId": route.id,
+        "summary": summary,
+        "description": format!("{text}\n\nRoles: {}{tenant}.", roles.join(", ")),
+        "tags": [route.template.split('/').nth(1)],
+        "x-roles": roles,
+        "parameters": parameters(schemas, route),
+        "responses": responses(schemas, route),
+    });
+    if let Some(body) = request_body(schemas, route) {
+        operation["requestBody"] = body;
+    }
+    operation
+}
+
+fn parameters(schemas: &Schemas<'_>, route: &Route) -> Vec<Value> {
+    let mut all = Vec::new();
+    let mut add = |name: &str, location: &str, is_required: bool, mut schema: Value| {
+        if schema["type"] == "string" && name != PAGE_TOKEN {
+            schema["minLength"] = 1.into();
+        }
+        let mut parameter = json!({ "name": name, "in": location, "required": is_required });
+        if let Some(text) = schema.as_object_mut().and_then(|schema| schema.remove("description")) {
+            parameter["description"] = text;
+        }
+        parameter["schema"] = schema;
+        all.push(parameter);
+    };
+    for name in route.path_names().filter(|_| route.is_documents()) {
+        let mut schema =
+            json!({ "type": "string", "description": format!("The document's {name}.") });
+        if name == "kind" {
+            schema["enum"] = kinds_in_paths().into();
+        }
+        add(name, "path", true, schema);
+    }
+    for input in route.inputs.iter().filter(|input| input.location != Location::Body) {
+        let location = if input.location == Location::Path { "path" } else { "query" };
+        add(input.name(), location, input.is_required, schemas.input(&input.target.field));
+    }
+    if route.is_paged_by_desk() {
+        let text = format!(
+            "The maximum number of items. The default is {PAGE_SIZE_DEFAULT}, and a value above \
+             {PAGE_SIZE_MAX} means {PAGE_SIZE_MAX}."
+        );
+        let size =
+            json!({ "type": "integer", "minimum": 0, "maximum": u32::MAX, "description": text });
+        add(PAGE_SIZE, "query", false, size);
+        let text = "The `next_page_token` of the previous page. Keep the filters the same.";
+        add(PAGE_TOKEN, "query", false, json!({ "type": "string", "description": text }));
+    }
+    if let Some((name, _)) = route.other_format() {
+        let text = format!(
+            "The format of the response, instead of an `Accept` header. Without `page_size`, \
+             `{name}` returns all pages."
+        );
+        let format = json!({ "type": "string", "enum": ["json", name], "description": text });
+        add("format", "query", false, format);
+    }
+    all
+}
+
+fn request_body(schemas: &Schemas<'_>, route: &Route) -> Option<Value> {
+    if route.is_documents() {
+        let types = if route.method == Method::PUT {
+            let text = "The document. `kind` and `name` may be omitted.";
+            content(JSON, json!({ "type": "object", "description": text }))
+        } else {
+            let list = json!({ "type": "array", "items": reference("Document") });
+            let mut types = content(JSON, json!({ "anyOf": [reference("Document"), list] }));
+            types[YAML] = json!({});
+            types
+        };
+        return route.has_body().then(|| json!({ "required": true, "content": types }));
+    }
+    let inputs: Vec<&Input> = route.inputs_in(Location::Body).collect();
+    let fields = inputs.iter().map(|input| (&input.target.field, input.is_required));
+    let types = content(JSON, schemas.input_object(&fields.collect::<Vec<_>>()));
+    let is_required = inputs.iter().any(|input| input.is_required);
+    (!inputs.is_empty()).then(|| json!({ "required": is_required, "content": types }))
+}
+
+fn responses(schemas: &mut Schemas<'_>, route: &Route) -> Value {
+    let token = json!({ "type": "string", "description": "Empty on the last page." });
+    let is_document_read = route.is_documents() && route.method == Method::GET;
+    let types = match &route.shape {
+        Shape::Audio => json!({ WAV: { "schema": { "type": "string", "format": "binary" } } }),
+        Shape::Single(list) => content(JSON, schemas.output_reference(&list.item)),
+        Shape::List(_) if route.is_paged_by_desk() => {
+            let mut properties = schemas.output_properties(&route.rpc.output());
+            properties.insert(NEXT_PAGE_TOKEN.to_owned(), token);
+            content(JSON, object(properties))
+        }
+        Shape::Documents if route.is_paged_by_desk() => {
+            let properties = [
+                ("documents", json!({ "type": "array", "items": reference("Document") })),
+                (
+                    "version",
+                    json!({ "type": "integer", "description": "The configuration version." }),
+                ),
+                (NEXT_PAGE_TOKEN, token),
+            ];
+            content(JSON, object(schemas::map(properties)))
+        }
+        Shape::Documents if is_document_read => content(JSON, reference("Document")),
+        Shape::Object | Shape::List(_) | Shape::Documents => {
+            content(JSON, schemas.output_reference(&route.rpc.output()))
+        }
+    };
+    let mut success = json!({ "description": "Success.", "content": types });
+    if let Some((_, other)) = route.other_format() {
+        success["content"][other] = json!({});
+        success["headers"]["Link"] = header("The URL of the next page, if any.", "string");
+    }
+    if is_document_read {
+        let text = "The configuration version, for `base_version`.";
+        success["headers"][VERSION_HEADER] = header(text, "integer");
+    }
+    let mut responses = json!({ "200": success });
+    if route.is_documents() && route.method == Method::PUT {
+        success["description"] = "The document was created.".into();
+        responses["201"] = success;
+    }
+    for (status, code, _) in ERROR_KINDS {
+        let is_possible = match status {
+            405 => false,
+            408 | 413 | 415 => route.has_body(),
+            422 => route.has_body() && route.is_documents(),
+            _ => true,
+        };
+        if is_possible {
+            responses[status.to_string()] =
+                json!({ "$ref": format!("#/components/responses/{code}") });
+        }
+    }
+    responses
+}
+
+fn error_responses() -> Map<String, Value> {
+    let mut responses = Map::new();
+    for (status, code, description) in ERROR_KINDS {
+        let types = content(JSON, reference("Error"));
+        let mut response = json!({ "description": description, "content": types });
+        let extra = match status {
+            401 => Some(("WWW-Authenticate", header("The bearer challenge.", "string"))),
+            405 => Some(("Allow", header("The methods that the path supports.", "string"))),
+            429 | 503 => Some(("Retry-After", header("The seconds to wait.", "integer"))),
+            _ => None,
+        };
+        if let Some((name, header)) = extra {
+            response["headers"][name] = header;
+        }
+        responses.insert(code.to_owned(), response);
+    }
+    responses
+}
+
+fn content(media_type: &str, schema: Value) -> Value {
+    let mut types = json!({});
+    types[media_type]["schema"] = schema;
+    types
+}
+
+fn header(description: &str, json_type: &str) -> Value {
+    json!({ "description": description, "schema": { "type": json_type } })
+}

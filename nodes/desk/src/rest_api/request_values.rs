@@ -1,0 +1,171 @@
+//! Converts the path, the query and the JSON body of a REST request into the RPC's request.
+
+use jiff::Timestamp;
+use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, Value};
+use serde_json::{Map, Value as Json};
+
+use super::{
+    errors::ApiError,
+    fields::{Field, FieldTable, Format, enum_name, enum_names},
+    http_input::{HttpInput, list_or_none},
+    routes::{Input, Location, Route},
+};
+
+/// Builds the RPC's request.
+pub(super) fn build(
+    fields: &FieldTable,
+    route: &Route,
+    http: &HttpInput,
+) -> Result<DynamicMessage, ApiError> {
+    let body = json_body(route, http)?;
+    let mut request = route.preset.clone();
+    for input in &route.inputs {
+        let (name, field) = (input.name(), &input.target.field);
+        let parse = |text| from_text(field, text).map_err(|cause| invalid(name, &cause));
+        let value = match input.location {
+            Location::Path => http.path_value(name).map(parse),
+            Location::Query => http.query_value(name)?.map(parse),
+            Location::Body => {
+                let json = body.get(name).filter(|json| !json.is_null());
+                json.map(|json| from_json(fields, field, name, json))
+            }
+        };
+        match value.transpose()? {
+            // To an RPC, the ID 0 can mean "all".
+            Some(Value::U64(0)) if input.location == Location::Path => {
+                return Err(ApiError::no_such_resource());
+            }
+            Some(value) => input.target.set(&mut request, value),
+            None if input.is_required => return Err(invalid(name, "is required")),
+            None => {}
+        }
+    }
+    Ok(request)
+}
+
+/// Parses a single value. The error completes a sentence that starts with the field's name.
+pub(super) fn from_text(field: &Field, text: &str) -> Result<Value, String> {
+    if field.descriptor.is_list() || field.descriptor.is_map() {
+        return Err("cannot be set in the URL".to_owned());
+    }
+    scalar(field, text).ok_or_else(|| format!("must be {}", expected(field)))
+}
+
+fn scalar(field: &Field, text: &str) -> Option<Value> {
+    Some(match (&field.format, field.descriptor.kind()) {
+        (Format::Hex, kind) => {
+            let is_hex = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+            let id = u64::from_str_radix(text, 16).ok().filter(|_| is_hex)?;
+            if kind == Kind::String { Value::String(format!("{id:016x}")) } else { Value::U64(id) }
+        }
+        (Format::Time, _) => {
+            // To an RPC, 0 means "unset", so earlier times become the first millisecond of 1970.
+            let ms = text.parse::<Timestamp>().ok()?.as_millisecond().max(1);
+            Value::U64(ms.unsigned_abs())
+        }
+        (Format::Enum(enumeration), _) => {
+            let mut values = enumeration.values();
+            let value = values.find(|value| enum_name(value).is_some_and(|name| name == text))?;
+            Value::EnumNumber(value.number())
+        }
+        (_, Kind::Bool) => Value::Bool(text.to_ascii_lowercase().parse().ok()?),
+        (_, Kind::Uint32) => Value::U32(text.parse().ok()?),
+        (_, Kind::Uint64) => Value::U64(text.parse().ok()?),
+        (_, Kind::String) => Value::String(text.to_owned()),
+        _ => return None,
+    })
+}
+
+fn expected(field: &Field) -> String {
+    match (&field.format, field.descriptor.kind()) {
+        (Format::Bool, _) => "true or false".to_owned(),
+        (Format::Integer, Kind::Uint32) => format!("an integer from 0 to {}", u32::MAX),
+        (Format::Integer, _) => "a non-negative integer".to_owned(),
+        (Format::Id, _) => "a string of decimal digits".to_owned(),
+        (Format::Hex, _) => "16 hexadecimal digits".to_owned(),
+        (Format::Time, _) => "an RFC 3339 time, such as 2026-01-31T09:00:00Z".to_owned(),
+        (Format::Enum(enumeration), _) => format!("one of {}", enum_names(enumeration).join(", ")),
+        (Format::Object(_), _) => "an object".to_owned(),
+        (Format::Float, _) => "a number".to_owned(),
+        (Format::Text | Format::Tenant | Format::Base64, _) => "a string".to_owned(),
+    }
+}
+
+/// Returns the properties of the JSON body. A request without a body has none.
+fn json_body(route: &Route, http: &HttpInput) -> Result<Map<String, Json>, ApiError> {
+    if route.is_documents() || http.body.is_empty() {
+        return Ok(Map::new());
+    }
+    let Json::Object(body) = http.json()? else {
+        return Err(invalid("the body", "must be a JSON object"));
+    };
+    let allowed: Vec<&str> = route.inputs_in(Location::Body).map(Input::name).collect();
+    check_names("the body", &body, &allowed)?;
+    Ok(body)
+}
+
+/// Converts a field's JSON value. `path` names the value in errors.
+fn from_json(
+    fields: &FieldTable,
+    field: &Field,
+    path: &str,
+    json: &Json,
+) -> Result<Value, ApiError> {
+    if field.descriptor.is_map() {
+        return Err(invalid(path, "cannot be set in the REST API"));
+    }
+    let item = |json: &Json| {
+        let value = match (&field.format, json) {
+            (Format::Object(message), Json::Object(object)) => {
+                Some(Value::Message(message_from_json(fields, message, path, object)?))
+            }
+            (Format::Bool, Json::Bool(flag)) => Some(Value::Bool(*flag)),
+            (Format::Integer, Json::Number(number)) => scalar(field, &number.to_string()),
+            (Format::Bool | Format::Integer, _) => None,
+            (_, Json::String(text)) => scalar(field, text),
+            _ => None,
+        };
+        value.ok_or_else(|| invalid(path, &format!("must be {}", expected(field))))
+    };
+    if !field.descriptor.is_list() {
+        return item(json);
+    }
+    let items = json.as_array().ok_or_else(|| invalid(path, "must be a list"))?;
+    items.iter().map(item).collect::<Result<_, _>>().map(Value::List)
+}
+
+fn message_from_json(
+    fields: &FieldTable,
+    descriptor: &MessageDescriptor,
+    path: &str,
+    object: &Map<String, Json>,
+) -> Result<DynamicMessage, ApiError> {
+    let known = fields.of(descriptor);
+    check_names(path, object, &known.iter().map(|field| field.name.as_str()).collect::<Vec<_>>())?;
+    let mut message = DynamicMessage::new(descriptor.clone());
+    for field in known {
+        let Some(json) = object.get(&field.name).filter(|json| !json.is_null()) else { continue };
+        let path = format!("{path}.{}", field.name);
+        let oneof = field.descriptor.containing_oneof();
+        let is_rival = |other: &&Field| {
+            other.descriptor.containing_oneof() == oneof && message.has_field(&other.descriptor)
+        };
+        if let Some(rival) = known.iter().find(is_rival).filter(|_| oneof.is_some()) {
+            return Err(invalid(&path, &format!("cannot be combined with {}", rival.name)));
+        }
+        message.set_field(&field.descriptor, from_json(fields, field, &path, json)?);
+    }
+    Ok(message)
+}
+
+fn check_names(path: &str, object: &Map<String, Json>, allowed: &[&str]) -> Result<(), ApiError> {
+    let Some(name) = object.keys().find(|name| !allowed.contains(&name.as_str())) else {
+        return Ok(());
+    };
+    let allowed = list_or_none(allowed);
+    Err(invalid(path, &format!("has the unknown field {name:?} (allowed: {allowed})")))
+}
+
+fn invalid(name: &str, cause: &str) -> ApiError {
+    ApiError::invalid(format!("{name} {cause}"))
+}

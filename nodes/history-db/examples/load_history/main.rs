@@ -1,0 +1,105 @@
+//! `make load-history` benchmarks the history database: searches, reports, the ingest rate and
+//! memory. It asserts no thresholds, and its last output line is JSON.
+//!
+//! The arguments are the database and the number of contacts. The database is `sqlite` or `postgres`
+//! for a temporary one, or the `--database` value of an empty one.
+//!
+//! One day of calls is stored as a worker would store it, and SQL copies it to the earlier days.
+//! Ingest is then measured with the next day's calls, so it updates full-size indexes.
+#![allow(clippy::print_stdout, reason = "this benchmark prints its results")]
+#![allow(clippy::unwrap_used, reason = "the benchmark aborts if it cannot continue")]
+
+mod call_generator;
+mod day_copies;
+mod query_timing;
+
+use std::time::{Duration, Instant};
+
+use api_types::v1::StoreHistoryTask;
+use history_db::{Database, testing::TestDatabase};
+
+use call_generator::{Centre, DAY_MS, LAST_DAY_MS};
+
+/// The number of records in one transaction while the exporter catches up.
+const BATCH_RECORDS: usize = 1_000;
+/// The number of contacts over which the ingest rate is measured.
+const INGEST_CONTACTS_MAX: u64 = 100_000;
+/// These replace the settings that make PostgreSQL fast and small for tests.
+const POSTGRES_SETTINGS: [&str; 3] = ["fsync=on", "shared_buffers=1GB", "max_wal_size=4GB"];
+
+fn main() {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let [database, contacts] = arguments.as_slice() else {
+        eprintln!("usage: load_history sqlite|postgres|DATABASE CONTACTS");
+        std::process::exit(2);
+    };
+    let centre = Centre::with_history(contacts.parse().expect("CONTACTS must be a number"));
+    let temporary = match database.as_str() {
+        "sqlite" => Some(TestDatabase::sqlite()),
+        "postgres" => Some(TestDatabase::postgres_with(&POSTGRES_SETTINGS)),
+        _ => None,
+    };
+    let url = temporary.as_ref().map_or(database.as_str(), TestDatabase::url);
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let figures = runtime.block_on(Box::pin(measure(url, &centre)));
+    println!("{}", serde_json::Value::Object(figures));
+}
+
+async fn measure(url: &str, centre: &Centre) -> serde_json::Map<String, serde_json::Value> {
+    let db = Database::open(&url.parse().unwrap()).unwrap();
+    let used = db.query("SELECT 1 FROM export_cursors", &[]).await.unwrap();
+    assert!(used.is_empty(), "the database must be empty, because the benchmark fills it");
+    println!(
+        "{:?}: {} days of {} calls, {} agents, {} queues",
+        db.dialect(),
+        centre.days,
+        centre.calls_per_day,
+        centre.agents,
+        centre.queues
+    );
+    let started = Instant::now();
+    store_day(&db, centre, LAST_DAY_MS, centre.calls_per_day).await;
+    day_copies::copy_to_earlier_days(&db, centre).await;
+    println!("filled in {} s", started.elapsed().as_secs());
+
+    let mut figures = serde_json::Map::new();
+    figures.insert("contacts".into(), (centre.days * centre.calls_per_day).into());
+    println!("{:<32}{:>12}{:>12}{:>8}", "query", "median ms", "slowest ms", "rows");
+    for timing in query_timing::measure(&db, centre).await {
+        let [median, slowest] = [timing.median, timing.slowest].map(|it| it.as_secs_f64() * 1e3);
+        println!("{:<32}{median:>12.1}{slowest:>12.1}{:>8}", timing.name, timing.rows);
+        figures.insert(format!("{} ms", timing.name), slowest.ceil().into());
+    }
+
+    let contacts = centre.calls_per_day.min(INGEST_CONTACTS_MAX);
+    let spent = store_day(&db, centre, LAST_DAY_MS + DAY_MS, contacts).await;
+    let (rate, peak_mib) = (contacts as f64 / spent.as_secs_f64(), peak_memory_kib() / 1024);
+    println!("ingest: {rate:.0} contacts a second; peak memory of this process: {peak_mib} MiB");
+    figures.insert("contacts per second".into(), rate.floor().into());
+    figures.insert("peak MiB".into(), peak_mib.into());
+    figures
+}
+
+/// Stores the records of a day's first `calls` calls, and returns the time that the database took.
+async fn store_day(db: &Database, centre: &Centre, day_ms: u64, calls: u64) -> Duration {
+    let mut task = StoreHistoryTask { cluster: "benchmark".into(), ..Default::default() };
+    task.cursor = db.store(&task).await.unwrap();
+    let mut spent = Duration::ZERO;
+    for index in 0..calls {
+        centre.add_call(day_ms, index, &mut task.records);
+        if task.records.len() >= BATCH_RECORDS || index + 1 == calls {
+            task.previous_cursor = std::mem::replace(&mut task.cursor, format!("{day_ms}/{index}"));
+            let started = Instant::now();
+            assert_eq!(db.store(&task).await.unwrap(), task.cursor);
+            spent += started.elapsed();
+            task.records.clear();
+        }
+    }
+    spent
+}
+
+fn peak_memory_kib() -> u64 {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap();
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+    peak.trim().trim_end_matches(" kB").parse().unwrap()
+}

@@ -1,0 +1,150 @@
+//! One connection to either engine, with a deadline on every request.
+
+use std::{sync::Arc, time::Duration};
+
+use futures::future::BoxFuture;
+
+use crate::{
+    DatabaseUrl, Dialect, Error, Row, Value,
+    database_url::{Location, PostgresUrl},
+    postgres::{self, PostgresConnection},
+    sqlite::{SqliteConnection, SqliteFile},
+};
+
+/// What a connection is used for. It selects the session's settings.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Read,
+    Write,
+}
+
+/// Opens connections to one database.
+#[derive(Clone)]
+pub(crate) enum Connector {
+    Sqlite(Arc<SqliteFile>),
+    Postgres(Arc<PostgresUrl>),
+}
+
+/// The work that an engine is asked to do.
+pub(crate) enum Request<'a> {
+    /// Several statements without parameters.
+    Script(&'a str),
+    /// One statement whose rows are wanted.
+    Query(&'a str, &'a [Value]),
+    /// One statement whose number of changed rows is wanted.
+    Execute(&'a str, &'a [Value]),
+    /// A SELECT statement that runs once for each list of parameters.
+    QueryEach(&'a str, Vec<Vec<Value>>),
+    /// `INSERT INTO target`, with the rows as its source, followed by `suffix`.
+    Insert { target: &'a str, rows: Vec<Vec<Value>>, suffix: &'a str },
+}
+
+/// The result of a [`Request`].
+#[derive(Default)]
+pub(crate) struct Response {
+    pub(crate) rows: Vec<Row>,
+    /// For [`Request::Execute`], the number of changed rows.
+    pub(crate) changed: u64,
+}
+
+enum Engine {
+    Sqlite(SqliteConnection),
+    Postgres(PostgresConnection),
+}
+
+pub(crate) struct Connection {
+    engine: Engine,
+    pub(crate) timeout: Duration,
+    /// True while a request runs, and for good once one has failed or was cancelled.
+    failed: bool,
+}
+
+impl Connector {
+    /// Checks what can be checked without a server, and locks a SQLite file.
+    pub(crate) fn new(url: &DatabaseUrl) -> Result<Self, Error> {
+        match &url.0 {
+            Location::Sqlite(path) => Ok(Self::Sqlite(Arc::new(SqliteFile::lock(path)?))),
+            Location::Postgres(url) => {
+                postgres::check_certificate_files(url)?;
+                Ok(Self::Postgres(Arc::new(PostgresUrl::clone(url))))
+            }
+        }
+    }
+
+    pub(crate) async fn connect(
+        &self,
+        access: Access,
+        timeout: Duration,
+    ) -> Result<Connection, Error> {
+        let engine = match self {
+            Self::Sqlite(file) => {
+                let opening = SqliteConnection::open(file.clone(), access, timeout);
+                Engine::Sqlite(within(timeout, opening).await?)
+            }
+            Self::Postgres(url) => Engine::Postgres(PostgresConnection::open(url, timeout).await?),
+        };
+        Ok(Connection { engine, timeout, failed: false })
+    }
+}
+
+impl Connection {
+    pub(crate) fn dialect(&self) -> Dialect {
+        match self.engine {
+            Engine::Sqlite(_) => Dialect::Sqlite,
+            Engine::Postgres(_) => Dialect::Postgres,
+        }
+    }
+
+    /// Returns false if the connection is closed or in an unknown state.
+    pub(crate) fn is_usable(&self) -> bool {
+        !self.failed && !matches!(&self.engine, Engine::Postgres(engine) if engine.is_closed())
+    }
+
+    /// Runs a request. The future is boxed to keep the futures of all callers small.
+    pub(crate) fn run<'a>(
+        &'a mut self,
+        request: Request<'a>,
+    ) -> BoxFuture<'a, Result<Response, Error>> {
+        Box::pin(async move {
+            // After an error, SQLite may have rolled back and PostgreSQL ignores a COMMIT.
+            if self.failed {
+                return Err(Error::Statement(
+                    "an earlier statement of the transaction failed".into(),
+                ));
+            }
+            self.failed = true;
+            let response = match &self.engine {
+                Engine::Sqlite(engine) => within(self.timeout, engine.run(request)).await?,
+                Engine::Postgres(engine) => within(self.timeout, engine.run(request)).await?,
+            };
+            self.failed = false;
+            Ok(response)
+        })
+    }
+
+    pub(crate) async fn script(&mut self, sql: &str) -> Result<(), Error> {
+        self.run(Request::Script(sql)).await.map(drop)
+    }
+
+    pub(crate) async fn query(&mut self, sql: &str, params: &[Value]) -> Result<Vec<Row>, Error> {
+        Ok(self.run(Request::Query(sql, params)).await?.rows)
+    }
+
+    /// Starts a transaction that may write.
+    pub(crate) async fn begin(&mut self) -> Result<(), Error> {
+        self.script(match self.dialect() {
+            Dialect::Sqlite => "BEGIN IMMEDIATE",
+            // Each statement must see what was committed before the transaction got its locks.
+            Dialect::Postgres => "BEGIN ISOLATION LEVEL READ COMMITTED",
+        })
+        .await
+    }
+}
+
+/// Fails with [`Error::Timeout`] unless `work` finishes in time.
+pub(crate) async fn within<T>(
+    timeout: Duration,
+    work: impl Future<Output = Result<T, Error>>,
+) -> Result<T, Error> {
+    tokio::time::timeout(timeout, work).await.unwrap_or_else(|_| Err(Error::Timeout(timeout)))
+}

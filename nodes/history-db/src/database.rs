@@ -1,0 +1,110 @@
+//! The handle through which a worker uses the history database.
+
+use std::{fmt, sync::Arc, time::Duration};
+
+use crate::{
+    DatabaseUrl, Error, Row, Transaction, Value,
+    connection::{Access, Connector},
+    connection_pool::{ConnectionPool, PooledConnection},
+};
+
+/// The longest that one statement may run.
+const STATEMENT_TIMEOUT: Duration = Duration::from_secs(30);
+const READ_CONNECTIONS: usize = 4;
+const POSTGRES_WRITE_CONNECTIONS: usize = 4;
+
+/// The database engine, for the few statements that cannot be portable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Dialect {
+    /// SQLite.
+    Sqlite,
+    /// PostgreSQL.
+    Postgres,
+}
+
+/// A history database with its connection pools. Clones share the pools.
+#[derive(Clone)]
+pub struct Database {
+    dialect: Dialect,
+    readers: Arc<ConnectionPool>,
+    writers: Arc<ConnectionPool>,
+    /// A connection of its own keeps slow reports from delaying health checks and cursor reads.
+    status_reader: Arc<ConnectionPool>,
+}
+
+impl Database {
+    /// Prepares to use a database. Connecting and migrating happen on first use and are retried, so
+    /// the server need not be up. A SQLite file is created if necessary, and stays locked against
+    /// other workers until the last clone is dropped.
+    pub fn open(url: &DatabaseUrl) -> Result<Self, Error> {
+        let connector = Connector::new(url)?;
+        let (dialect, write_connections) = match connector {
+            // SQLite allows one writer, and waiting in the pool is fairer than its busy handler.
+            Connector::Sqlite(_) => (Dialect::Sqlite, 1),
+            Connector::Postgres(_) => (Dialect::Postgres, POSTGRES_WRITE_CONNECTIONS),
+        };
+        let pool =
+            |access, size| ConnectionPool::new(connector.clone(), access, size, STATEMENT_TIMEOUT);
+        Ok(Self {
+            dialect,
+            readers: pool(Access::Read, READ_CONNECTIONS),
+            writers: pool(Access::Write, write_connections),
+            status_reader: pool(Access::Read, 1),
+        })
+    }
+
+    /// Returns the database engine.
+    #[must_use]
+    pub fn dialect(&self) -> Dialect {
+        self.dialect
+    }
+
+    /// Returns the random ID that the database was given when it was created. Each call reads the
+    /// database and checks its schema version, so it also serves as a health check.
+    pub async fn id(&self) -> Result<String, Error> {
+        let mut connection = self.status_reader.get().await?;
+        crate::migrations::check_version(&mut connection).await?;
+        let rows = connection.query("SELECT id FROM database_identity", &[]).await?;
+        let id = rows.first().map(|row| row.text(0).to_owned());
+        id.ok_or_else(|| Error::Misconfigured("its table database_identity is empty".into()))
+    }
+
+    /// Runs a SELECT statement on a read connection.
+    pub async fn query(&self, sql: &str, params: &[Value]) -> Result<Vec<Row>, Error> {
+        self.readers.get().await?.query(sql, params).await
+    }
+
+    /// Runs a quick SELECT statement that must not wait for slow reports.
+    pub(crate) async fn query_status(
+        &self,
+        sql: &str,
+        params: &[Value],
+    ) -> Result<Vec<Row>, Error> {
+        self.status_reader.get().await?.query(sql, params).await
+    }
+
+    /// Starts a transaction on a write connection. SQLite has only one, so a task must not start a
+    /// second transaction before its first has ended.
+    pub async fn begin(&self) -> Result<Transaction, Error> {
+        Transaction::begin(self.writers.get().await?).await
+    }
+
+    /// Returns a write connection, for the statements that cannot run in a transaction.
+    pub(crate) async fn writer(&self) -> Result<PooledConnection, Error> {
+        self.writers.get().await
+    }
+
+    /// Returns the stored cursor of a shard, which is empty if it has none.
+    pub(crate) async fn cursor(&self, cluster: &str, shard: u32) -> Result<String, Error> {
+        let sql = "SELECT cursor FROM export_cursors WHERE cluster = $1 AND shard = $2";
+        let key = [cluster.into(), i64::from(shard).into()];
+        let rows = self.status_reader.get().await?.query(sql, &key).await?;
+        Ok(rows.first().map(|row| row.text(0).to_owned()).unwrap_or_default())
+    }
+}
+
+impl fmt::Debug for Database {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Database").field("dialect", &self.dialect).finish_non_exhaustive()
+    }
+}

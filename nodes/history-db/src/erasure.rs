@@ -1,0 +1,161 @@
+//! Erases a person's data for `cordctl forget`, and keeps anonymous rows for the totals.
+//!
+//! A table with personal data needs an entry in `number_search.rs`, which finds the person's calls,
+//! and a statement in `row_redaction.rs`, which erases by call. The table `erased_calls` then keeps
+//! records that were still on their way from bringing the data back. Both ingest and erasure hold
+//! the tenant's lock, so a record is either stored first and erased, or stored without the data.
+
+mod number_search;
+mod row_redaction;
+#[cfg(test)]
+mod tests;
+
+use std::{borrow::Cow, collections::BTreeSet, path::Path, time::Duration};
+
+use api_types::{
+    erasure::{ErasedCalls, call_of},
+    v1::{
+        EraseHistoryTask, ErasedCall, ErasedHistory, StoreHistoryTask, Tombstone,
+        erase_history_task::Step,
+    },
+};
+
+use crate::{Database, Dialect, Error, Row, Transaction, Value, ingest::columns};
+
+const COLUMNS: [&str; 10] = [
+    "call_id",
+    "tenant",
+    "from_ms",
+    "until_ms",
+    "notes_until_ms",
+    "caller",
+    "number",
+    "targets",
+    "variables",
+    "connected_party",
+];
+/// The longest that rebuilding a SQLite file may take.
+const VACUUM_TIMEOUT: Duration = Duration::from_secs(3_600);
+
+impl Database {
+    /// Runs one step of an erasure. Every step is safe to repeat.
+    pub async fn erase(&self, task: &EraseHistoryTask) -> Result<ErasedHistory, Error> {
+        let mut found = None;
+        match &task.step {
+            Some(Step::Find(search)) => found = Some(number_search::find(self, search).await?),
+            Some(Step::Erase(tombstone)) => self.erase_calls(tombstone).await?,
+            Some(Step::Vacuum(_)) => self.vacuum().await?,
+            None => return Err(Error::InvalidRequest("unknown step; upgrade the worker".into())),
+        }
+        Ok(ErasedHistory { found })
+    }
+
+    async fn erase_calls(&self, tombstone: &Tombstone) -> Result<(), Error> {
+        let tenant = stored_tenant(&tombstone.tenant);
+        let mut tx = self.begin().await?;
+        tx.lock_tenants(&[tenant]).await?;
+        let rows = tombstone.calls.iter().map(|call| to_row(tenant, call)).collect();
+        let suffix = format!("ON CONFLICT DO NOTHING RETURNING {}", COLUMNS.join(", "));
+        let new = tx.upsert_rows("erased_calls", &COLUMNS, rows, &suffix).await?;
+        let calls: Vec<ErasedCall> = new.iter().filter_map(from_row).collect();
+        if !calls.is_empty() {
+            row_redaction::redact(&mut tx, tenant, &calls).await?;
+        }
+        tx.commit().await
+    }
+
+    /// Rebuilds a SQLite file and empties its write-ahead log, if anything was erased since the last
+    /// time. `secure_delete` is not enough, because it misses the copies that rows leave behind when
+    /// they move between pages.
+    async fn vacuum(&self) -> Result<(), Error> {
+        if self.dialect() != Dialect::Sqlite {
+            return Ok(());
+        }
+        // This is the only write connection, so nothing is erased in the meantime.
+        let mut writer = self.writer().await?;
+        let pending = "SELECT 1 FROM erased_calls WHERE NOT vacuumed LIMIT 1";
+        if writer.query(pending, &[]).await?.is_empty() {
+            return Ok(());
+        }
+        // The temporary copy is as large as the database, so it belongs on the same volume.
+        let files = writer.query("SELECT file FROM pragma_database_list", &[]).await?;
+        let folder = files.first().and_then(|row| Path::new(row.text(0)).parent()?.to_str());
+        let folder = folder.unwrap_or_default().replace('\'', "''");
+        let rebuild = format!(
+            "PRAGMA temp_store = FILE; PRAGMA temp_store_directory = '{folder}'; VACUUM;
+             PRAGMA temp_store = MEMORY;"
+        );
+        let timeout = std::mem::replace(&mut writer.timeout, VACUUM_TIMEOUT);
+        writer.script(&rebuild).await?;
+        let checkpoint = writer.query("PRAGMA wal_checkpoint(TRUNCATE)", &[]).await?;
+        writer.timeout = timeout;
+        if checkpoint.first().is_none_or(|row| row.bool(0)) {
+            return Err(Error::Unavailable(
+                "a long query keeps erased data in the SQLite file; end its transaction".into(),
+            ));
+        }
+        writer.script("UPDATE erased_calls SET vacuumed = TRUE WHERE NOT vacuumed").await
+    }
+}
+
+/// Returns a batch without the data of erased calls. The transaction must hold the tenants' locks.
+pub(crate) async fn without_erased_data<'a>(
+    tx: &mut Transaction,
+    task: &'a StoreHistoryTask,
+) -> Result<Cow<'a, StoreHistoryTask>, Error> {
+    let calls: BTreeSet<u64> = task.records.iter().filter_map(call_of).collect();
+    let keys = calls.into_iter().map(|call| vec![columns::call_id(call).into()]).collect();
+    let sql = format!("SELECT {} FROM erased_calls WHERE call_id = $1", COLUMNS.join(", "));
+    let mut erased = ErasedCalls::default();
+    for row in tx.query_each(&sql, keys).await? {
+        let tenant = if row.text(1) == MAIN { "" } else { row.text(1) };
+        erased.extend(tenant, from_row(&row).as_slice());
+    }
+    let mut result = Cow::Borrowed(task);
+    for (index, record) in task.records.iter().enumerate() {
+        if let Some(redacted) = erased.redacted(record) {
+            result.to_mut().records[index] = redacted;
+        }
+    }
+    Ok(result)
+}
+
+const MAIN: &str = "main";
+
+/// Converts a tenant's name in records to its name in the database.
+fn stored_tenant(tenant: &str) -> &str {
+    if tenant.is_empty() { MAIN } else { tenant }
+}
+
+fn parse_call_id(text: &str) -> Option<u64> {
+    u64::from_str_radix(text, 16).ok()
+}
+
+fn to_row(tenant: &str, call: &ErasedCall) -> Vec<Value> {
+    vec![
+        columns::call_id(call.call).into(),
+        tenant.into(),
+        columns::duration(call.from_ms),
+        columns::duration(call.until_ms),
+        columns::duration(call.notes_until_ms),
+        call.caller.into(),
+        call.number.into(),
+        call.targets.into(),
+        call.variables.into(),
+        call.connected_party.into(),
+    ]
+}
+
+fn from_row(row: &Row) -> Option<ErasedCall> {
+    Some(ErasedCall {
+        call: parse_call_id(row.text(0))?,
+        from_ms: row.int(2).cast_unsigned(),
+        until_ms: row.int(3).cast_unsigned(),
+        notes_until_ms: row.int(4).cast_unsigned(),
+        caller: row.bool(5),
+        number: row.bool(6),
+        targets: row.bool(7),
+        variables: row.bool(8),
+        connected_party: row.bool(9),
+    })
+}

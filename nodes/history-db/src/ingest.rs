@@ -1,0 +1,72 @@
+//! Turns a batch of records into rows, exactly once.
+//!
+//! No record can make a batch fail, because the export of its shard would stop there for good. Text
+//! is cut to a length that every index accepts, and times are limited to the year 9999.
+
+mod agent_states;
+mod audit_log;
+pub(crate) mod columns;
+pub(crate) mod contacts;
+mod dispositions;
+pub(crate) mod handling_agents;
+mod reconstructed_timeline;
+
+use std::collections::BTreeSet;
+
+use api_types::v1::{Record, StoreHistoryTask, record::Kind};
+
+use crate::{Database, Error, Transaction};
+use dispositions::Dispositions;
+
+impl Database {
+    /// Stores a batch and its cursor in one transaction, provided that the shard's stored cursor is
+    /// the task's `previous_cursor`. Returns the cursor that is stored afterwards.
+    pub async fn store(&self, task: &StoreHistoryTask) -> Result<String, Error> {
+        if task.cursor.is_empty() {
+            return self.cursor(&task.cluster, task.shard).await;
+        }
+        let mut tx = self.begin().await?;
+        let stored = lock_cursor(&mut tx, task).await?;
+        if stored != task.previous_cursor {
+            tx.rollback().await?;
+            return Ok(stored);
+        }
+        let advance = "UPDATE export_cursors SET cursor = $3 WHERE cluster = $1 AND shard = $2";
+        let (cluster, shard) = (task.cluster.as_str().into(), i64::from(task.shard).into());
+        tx.execute(advance, &[cluster, shard, task.cursor.as_str().into()]).await?;
+        lock_tenants(&mut tx, &task.records).await?;
+        let task = &*crate::erasure::without_erased_data(&mut tx, task).await?;
+
+        agent_states::merge(&mut tx, &task.records).await?;
+        let dispositions = Dispositions::of(&task.records);
+        let new_contacts = contacts::insert(&mut tx, &task.records, &dispositions).await?;
+        contacts::insert_details(&mut tx, &new_contacts).await?;
+        crate::queries::index(&mut tx, &new_contacts).await?;
+        dispositions.insert(&mut tx, &new_contacts).await?;
+        audit_log::insert(&mut tx, &task.cluster, &task.records).await?;
+        // This comes last, because deliveries wait for the rows that it locks.
+        crate::webhook_outbox::enqueue(&mut tx, task).await?;
+        tx.commit().await?;
+        Ok(task.cursor.clone())
+    }
+}
+
+/// Returns the shard's cursor, and makes other workers that have the same batch wait.
+async fn lock_cursor(tx: &mut Transaction, task: &StoreHistoryTask) -> Result<String, Error> {
+    let sql = "INSERT INTO export_cursors (cluster, shard, cursor) VALUES ($1, $2, '')
+        ON CONFLICT (cluster, shard) DO UPDATE SET cursor = export_cursors.cursor RETURNING cursor";
+    let rows = tx.query(sql, &[task.cluster.as_str().into(), i64::from(task.shard).into()]).await?;
+    Ok(rows.first().map(|row| row.text(0).to_owned()).unwrap_or_default())
+}
+
+/// Locks the batch's tenants. After a tenant has moved, two shards can export its records at once.
+async fn lock_tenants(tx: &mut Transaction, records: &[Record]) -> Result<(), Error> {
+    // The audit log belongs to no tenant.
+    let tenants: BTreeSet<String> = records
+        .iter()
+        .filter(|record| !matches!(record.kind, Some(Kind::Audit(_))))
+        .map(columns::tenant)
+        .collect();
+    let tenants: Vec<&str> = tenants.iter().map(String::as_str).collect();
+    tx.lock_tenants(&tenants).await
+}

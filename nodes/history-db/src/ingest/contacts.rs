@@ -1,0 +1,227 @@
+//! Stores each call detail record (CDR) as a contact with its segments and surveys.
+
+use std::{borrow::Cow, collections::BTreeMap};
+
+use api_types::{
+    number_key,
+    v1::{CallDirection, CallOutcome, CallRecord, CallSegment, Record, SegmentKind, record::Kind},
+};
+
+use super::{
+    columns::{self, duration, name},
+    dispositions::Dispositions,
+    handling_agents::{PlacingTeams, last_agent},
+    reconstructed_timeline,
+};
+use crate::{Error, Transaction, Value};
+
+/// A contact that the current transaction has added. A CDR that was stored before has none.
+pub(crate) struct NewContact<'a> {
+    pub(crate) contact_id: i64,
+    pub(crate) tenant: String,
+    pub(crate) call_id: String,
+    pub(crate) call: &'a CallRecord,
+    /// The CDR's segments, or reconstructed ones if it is from before cluster version 14.
+    pub(crate) segments: Cow<'a, [CallSegment]>,
+}
+
+/// Rows that are added as pairs of a column and its value, so that the two cannot get out of step.
+#[derive(Default)]
+struct NamedRows {
+    columns: Vec<&'static str>,
+    rows: Vec<Vec<Value>>,
+}
+
+impl NamedRows {
+    fn push(&mut self, row: Vec<(&'static str, Value)>) {
+        if self.rows.is_empty() {
+            self.columns = row.iter().map(|(column, _)| *column).collect();
+        }
+        self.rows.push(row.into_iter().map(|(_, value)| value).collect());
+    }
+}
+
+/// Inserts the contacts that the database does not have yet, and returns them in order.
+pub(super) async fn insert<'a>(
+    tx: &mut Transaction,
+    records: &'a [Record],
+    dispositions: &Dispositions<'_>,
+) -> Result<Vec<NewContact<'a>>, Error> {
+    let teams = PlacingTeams::read(tx, records).await?;
+    let (mut calls, mut contacts) = (BTreeMap::new(), NamedRows::default());
+    for record in records {
+        let Some(Kind::Call(call)) = &record.kind else { continue };
+        let (tenant, call_id) = (columns::tenant(record), columns::call_id(call.call));
+        let (team, disposition) =
+            (teams.last_team(&tenant, call), dispositions.latest(&tenant, call.call));
+        contacts.push(contact_row(&tenant, call, team, disposition));
+        calls.entry((tenant, call_id, columns::stored_ms(call.offered_ms))).or_insert(call);
+    }
+    let suffix = "ON CONFLICT DO NOTHING RETURNING contact_id, tenant, call_id, started_at";
+    let added = tx.upsert_rows("stored_contacts", &contacts.columns, contacts.rows, suffix).await?;
+
+    let mut new_contacts = Vec::with_capacity(added.len());
+    for row in added {
+        let key = (row.text(1).to_owned(), row.text(2).to_owned(), row.time(3));
+        let Some(((tenant, call_id, _), call)) = calls.remove_entry(&key) else {
+            return Err(Error::Statement("a contact's key changed when it was stored".into()));
+        };
+        let segments = match has_timeline(call) {
+            true => Cow::Borrowed(&call.segments[..]),
+            false => Cow::Owned(reconstructed_timeline::segments(call)),
+        };
+        new_contacts.push(NewContact { contact_id: row.int(0), tenant, call_id, call, segments });
+    }
+    Ok(new_contacts)
+}
+
+/// Inserts the segments and surveys of new contacts.
+pub(super) async fn insert_details(
+    tx: &mut Transaction,
+    contacts: &[NewContact<'_>],
+) -> Result<(), Error> {
+    let (mut segments, mut surveys) = (NamedRows::default(), NamedRows::default());
+    for contact in contacts {
+        for (position, segment) in (1..).zip(contact.segments.iter()) {
+            segments.push(segment_row(contact, position, segment));
+        }
+        for (position, survey) in (1..).zip(&contact.call.surveys) {
+            surveys.push(vec![
+                ("contact_id", contact.contact_id.into()),
+                ("position", Value::Int(position)),
+                ("tenant", contact.tenant.as_str().into()),
+                ("call_id", contact.call_id.as_str().into()),
+                ("queue", name(&survey.queue)),
+                ("agent", name(&survey.agent)),
+                ("score", Value::Int(survey.score.into())),
+                ("answered_at", Value::Time(survey.at_ms)),
+            ]);
+        }
+    }
+    tx.insert_rows("stored_segments", &segments.columns, segments.rows).await?;
+    tx.insert_rows("stored_surveys", &surveys.columns, surveys.rows).await
+}
+
+/// Returns the value of the column `direction`.
+pub(crate) fn direction_name(call: &CallRecord) -> &'static str {
+    match call.direction() {
+        CallDirection::Inbound => "inbound",
+        CallDirection::Outbound => "outbound",
+        CallDirection::Internal => "internal",
+        CallDirection::Unspecified if call.made_by.is_empty() => "inbound",
+        CallDirection::Unspecified if reconstructed_timeline::is_outbound(call) => "outbound",
+        CallDirection::Unspecified => "internal",
+    }
+}
+
+/// Returns false for a call that began before cluster version 14.
+fn has_timeline(call: &CallRecord) -> bool {
+    call.direction != CallDirection::Unspecified as i32 || !call.segments.is_empty()
+}
+
+pub(crate) fn contact_row(
+    tenant: &str,
+    call: &CallRecord,
+    team: &str,
+    disposition: &str,
+) -> Vec<(&'static str, Value)> {
+    let (mut connected_ms, mut hold_ms) = (0_u64, 0_u64);
+    for part in &call.parts {
+        connected_ms = connected_ms.saturating_add(part.until_ms.saturating_sub(part.from_ms));
+        hold_ms = hold_ms.saturating_add(part.hold_ms);
+    }
+    // A transfer segment without an agent is call forwarding or a queue's overflow.
+    let is_transfer = |segment: &&CallSegment| {
+        segment.kind() == SegmentKind::Transfer
+            && segment.result == "completed"
+            && !segment.agent.is_empty()
+    };
+    let transfers = match has_timeline(call) {
+        true => call.segments.iter().filter(is_transfer).count(),
+        false => call.parts.len().saturating_sub(1),
+    };
+    let outcome = match call.outcome() {
+        CallOutcome::Completed => "completed",
+        CallOutcome::Abandoned => "abandoned",
+        CallOutcome::Refused => "refused",
+        CallOutcome::Failed => "failed",
+        CallOutcome::Unspecified => "unknown",
+    };
+    let caller = if call.caller_normal.is_empty() { &call.caller } else { &call.caller_normal };
+    let answered_at = (call.answered_ms != 0).then_some(Value::Time(call.answered_ms));
+    vec![
+        ("tenant", tenant.into()),
+        ("call_id", columns::call_id(call.call).into()),
+        ("direction", direction_name(call).into()),
+        ("caller", name(&call.caller)),
+        ("caller_e164", name(&call.caller_normal)),
+        ("caller_key", name(&number_key(caller))),
+        ("number", name(&call.number)),
+        ("number_key", name(&number_key(&call.number))),
+        ("queue", name(&call.queue)),
+        ("agent", name(last_agent(call))),
+        ("team", name(team)),
+        ("outcome", outcome.into()),
+        ("ended_by", name(&call.ended_by)),
+        ("started_at", Value::Time(call.offered_ms)),
+        ("answered_at", answered_at.into()),
+        ("ended_at", Value::Time(call.ended_ms)),
+        ("duration_ms", duration(call.ended_ms.saturating_sub(call.offered_ms))),
+        ("wait_ms", duration(call.waited_ms)),
+        ("talk_ms", duration(connected_ms.saturating_sub(hold_ms))),
+        ("hold_ms", duration(hold_ms)),
+        ("transfers", Value::Int(transfers as i64)),
+        ("callback", call.callback.into()),
+        ("language", name(&call.language)),
+        ("sip_call_id", name(&call.sip_call_id)),
+        ("variables", variables(call).into()),
+        ("disposition", name(disposition)),
+    ]
+}
+
+/// Returns the IVR variables as a JSON object. It has no `\u0000`, which `jsonb` would reject.
+fn variables(call: &CallRecord) -> Option<String> {
+    let mut object = serde_json::Map::new();
+    for variable in &call.kept {
+        let value = columns::stored_text(&variable.value);
+        object.insert(columns::stored_name(&variable.name), value.into());
+    }
+    (!object.is_empty()).then(|| serde_json::Value::Object(object).to_string())
+}
+
+fn segment_row(
+    contact: &NewContact<'_>,
+    position: i64,
+    segment: &CallSegment,
+) -> Vec<(&'static str, Value)> {
+    let kind = match segment.kind() {
+        SegmentKind::Ivr => "ivr",
+        SegmentKind::Queue => "queue",
+        SegmentKind::Ring => "ring",
+        SegmentKind::Talk => "talk",
+        SegmentKind::Hold => "hold",
+        SegmentKind::Consult => "consult",
+        SegmentKind::Transfer => "transfer",
+        SegmentKind::Conference => "conference",
+        SegmentKind::Unspecified => "unknown",
+    };
+    // An older CDR does not tell which thresholds applied.
+    let has_thresholds = segment.kind() == SegmentKind::Queue && has_timeline(contact.call);
+    vec![
+        ("contact_id", contact.contact_id.into()),
+        ("position", position.into()),
+        ("tenant", contact.tenant.as_str().into()),
+        ("call_id", contact.call_id.as_str().into()),
+        ("kind", kind.into()),
+        ("started_at", Value::Time(segment.from_ms)),
+        ("ended_at", Value::Time(segment.until_ms)),
+        ("duration_ms", duration(segment.until_ms.saturating_sub(segment.from_ms))),
+        ("queue", name(&segment.queue)),
+        ("agent", name(&segment.agent)),
+        ("target", name(&segment.target)),
+        ("result", name(&segment.result)),
+        ("within_threshold", has_thresholds.then_some(segment.within_threshold).into()),
+        ("short_abandon", has_thresholds.then_some(segment.short_abandon).into()),
+        ("requeued", has_thresholds.then_some(segment.requeued).into()),
+    ]
+}

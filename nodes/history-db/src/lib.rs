@@ -1,0 +1,34 @@
+//! The contact history database, in SQLite or PostgreSQL.
+//!
+//! [`Database`] is one interface over both engines. Statements are portable SQL with `$1`
+//! parameters, and their values and results are [`Value`]s. The SQL files in `migrations` define
+//! the schema, which `docs/history-schema.md` documents.
+//!
+//! [`Database::store`] writes each record exactly once: a batch commits together with its shard's
+//! cursor, and every row has a natural key, so a record that arrives again under another cursor
+//! changes nothing.
+
+mod connection;
+mod connection_pool;
+mod database;
+mod database_url;
+mod erasure;
+mod error;
+mod ingest;
+mod migrations;
+mod postgres;
+mod queries;
+mod retention;
+mod sqlite;
+pub mod testing;
+#[cfg(test)]
+mod tests;
+mod transaction;
+mod value;
+pub mod webhook_outbox;
+
+pub use database::{Database, Dialect};
+pub use database_url::DatabaseUrl;
+pub use error::Error;
+pub use transaction::Transaction;
+pub use value::{Row, Value};

@@ -1,0 +1,131 @@
+//! Creates and upgrades the schema.
+//!
+//! Scripts are written for PostgreSQL, and a few phrases are translated for SQLite. A released
+//! migration must never change; add another one instead.
+
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+
+use crate::{Dialect, Error, connection::Connection};
+
+/// One SQL file of a migration.
+pub(crate) enum Script {
+    Portable(&'static str),
+    Postgres(&'static str),
+    Sqlite(&'static str),
+}
+
+/// The scripts that lead to one schema version.
+#[derive(Clone, Copy)]
+pub(crate) struct Migration(pub(crate) &'static [Script]);
+
+/// The migrations in order, starting with the one to version 1.
+pub(crate) const MIGRATIONS: &[Migration] = &[Migration(&[
+    Script::Portable(include_str!("../migrations/0001_tables.sql")),
+    Script::Portable(include_str!("../migrations/0001_views.sql")),
+    Script::Portable(include_str!("../migrations/0001_queries.sql")),
+    // Free space lets PostgreSQL update a row of totals without touching the indexes.
+    Script::Postgres("ALTER TABLE contact_totals SET (fillfactor = 80)"),
+    Script::Portable(include_str!("../migrations/0001_webhooks.sql")),
+    Script::Portable(include_str!("../migrations/0001_erasure.sql")),
+    Script::Postgres(include_str!("../migrations/0001_reader_access.sql")),
+    Script::Postgres(
+        "INSERT INTO database_identity VALUES (replace(gen_random_uuid()::text, '-', ''))",
+    ),
+    Script::Sqlite("INSERT INTO database_identity VALUES (lower(hex(randomblob(16))))"),
+])];
+
+const SQLITE_TRANSLATIONS: [(&str, &str); 4] = [
+    ("BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY", "INTEGER PRIMARY KEY AUTOINCREMENT"),
+    ("TIMESTAMPTZ", "TEXT"),
+    (" COLLATE \"C\"", ""),
+    (" WITH (security_invoker)", ""),
+];
+
+/// The key of the PostgreSQL advisory lock that a migrating worker holds: "cordbord" in ASCII.
+const ADVISORY_LOCK: i64 = 0x636f_7264_626f_7264;
+/// A migration may have to index years of history.
+const MIGRATION_TIMEOUT: Duration = Duration::from_secs(6 * 3600);
+
+/// Brings the database to this release's schema version.
+pub(crate) fn migrate_to_latest(connection: &mut Connection) -> BoxFuture<'_, Result<(), Error>> {
+    Box::pin(migrate(connection, MIGRATIONS))
+}
+
+/// Applies the missing migrations in one transaction. Several workers may call it at once.
+pub(crate) async fn migrate(
+    connection: &mut Connection,
+    migrations: &[Migration],
+) -> Result<(), Error> {
+    let (dialect, latest) = (connection.dialect(), migrations.len() as i64);
+    let find_table = match dialect {
+        Dialect::Sqlite => "SELECT 1 FROM sqlite_schema WHERE name = 'cordboard_migrations'",
+        Dialect::Postgres => "SELECT 1 WHERE to_regclass('cordboard_migrations') IS NOT NULL",
+    };
+    let has_schema = !connection.query(find_table, &[]).await?.is_empty();
+    if has_schema && supported_version(connection, latest).await? == latest {
+        return Ok(());
+    }
+
+    let statement_timeout = std::mem::replace(&mut connection.timeout, MIGRATION_TIMEOUT);
+    connection.begin().await?;
+    let create_table =
+        "CREATE TABLE IF NOT EXISTS cordboard_migrations (version BIGINT PRIMARY KEY)";
+    let prepare = match dialect {
+        Dialect::Sqlite => create_table.to_owned(),
+        // Every write transaction reads the version, so the table lock waits for those that are
+        // running and holds back new ones.
+        Dialect::Postgres => format!(
+            "SET LOCAL statement_timeout = 0; SELECT pg_advisory_xact_lock({ADVISORY_LOCK});
+             {create_table}; LOCK TABLE cordboard_migrations"
+        ),
+    };
+    connection.script(&prepare).await?;
+    // Another worker may have migrated the database while this one waited for the lock.
+    let found = supported_version(connection, latest).await?;
+    for version in found.max(0) + 1..=latest {
+        for script in migrations[version as usize - 1].0 {
+            let Some(sql) = script.sql(dialect) else { continue };
+            connection.script(&sql).await.map_err(|error| match error {
+                Error::Statement(cause) => Error::Misconfigured(format!(
+                    "migrating to schema version {version} failed: {cause}; Cordboard needs a database of its own"
+                )),
+                other => other,
+            })?;
+        }
+        connection.script(&format!("INSERT INTO cordboard_migrations VALUES ({version})")).await?;
+    }
+    connection.script("COMMIT").await?;
+    connection.timeout = statement_timeout;
+    if found < latest {
+        tracing::info!(from = found, to = latest, "migrated the schema of the history database");
+    }
+    Ok(())
+}
+
+/// Fails if a later release has migrated the database.
+pub(crate) async fn check_version(connection: &mut Connection) -> Result<(), Error> {
+    supported_version(connection, MIGRATIONS.len() as i64).await.map(drop)
+}
+
+/// Returns the schema version, or an error if it exceeds `supported`.
+async fn supported_version(connection: &mut Connection, supported: i64) -> Result<i64, Error> {
+    let rows = connection.query("SELECT MAX(version) FROM cordboard_migrations", &[]).await?;
+    let found = rows.first().map_or(0, |row| row.int(0));
+    if found > supported { Err(Error::NewerSchema { found, supported }) } else { Ok(found) }
+}
+
+impl Script {
+    fn sql(&self, dialect: Dialect) -> Option<String> {
+        match (self, dialect) {
+            (Self::Portable(sql) | Self::Postgres(sql), Dialect::Postgres)
+            | (Self::Sqlite(sql), Dialect::Sqlite) => Some((*sql).to_owned()),
+            (Self::Portable(sql), Dialect::Sqlite) => {
+                let translate = |sql: String, (from, to): (&str, &str)| sql.replace(from, to);
+                Some(SQLITE_TRANSLATIONS.into_iter().fold((*sql).to_owned(), translate))
+            }
+            (Self::Postgres(_), Dialect::Sqlite) | (Self::Sqlite(_), Dialect::Postgres) => None,
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Answers the searches and reports of the `History` service.
+//!
+//! The cost of a query does not grow with the size of the history. Lists are read from an index in
+//! order, and continue after the previous page's last row. Reports add up totals that are updated
+//! in the transaction that stores each contact.
+
+mod agent_activity;
+mod contact_details;
+mod contact_report;
+mod contact_search;
+mod participants;
+mod report_totals;
+mod statement;
+#[cfg(test)]
+mod tests;
+
+use api_types::v1::{HistoryQueryResult, HistoryQueryTask, history_query_task::Query};
+
+use crate::{Database, Error, Transaction, ingest::contacts::NewContact};
+pub(crate) use report_totals::expire;
+
+impl Database {
+    /// Runs a query that a node has validated.
+    pub async fn answer(&self, task: &HistoryQueryTask) -> Result<HistoryQueryResult, Error> {
+        match &task.query {
+            Some(Query::Search(query)) => contact_search::run(self, task, query).await,
+            Some(Query::Contact(request)) => contact_details::run(self, task, request).await,
+            Some(Query::Activity(filter)) => agent_activity::run(self, task, filter).await,
+            Some(Query::Report(query)) => contact_report::run(self, task, query).await,
+            None => Err(Error::InvalidRequest(
+                "the worker does not support this query; upgrade the worker".into(),
+            )),
+        }
+    }
+}
+
+/// Makes new contacts known to searches and reports. Their tenants must be locked.
+pub(crate) async fn index(tx: &mut Transaction, contacts: &[NewContact<'_>]) -> Result<(), Error> {
+    participants::insert(tx, contacts).await?;
+    report_totals::add(tx, contacts).await
+}
+
+/// Cuts sorted rows to the page size, and returns the page's last row if more rows follow.
+fn cut_page<'a, T>(rows: &'a mut Vec<T>, task: &HistoryQueryTask) -> Option<&'a T> {
+    let has_more = rows.len() > task.page_size as usize;
+    rows.truncate(task.page_size as usize);
+    rows.last().filter(|_| has_more)
+}
+
+/// Converts a count or a duration from the database.
+fn unsigned(value: i64) -> u64 {
+    u64::try_from(value).unwrap_or(0)
+}
+
+/// Converts a number for the database.
+fn signed(value: u64) -> i64 {
+    i64::try_from(value).unwrap_or(i64::MAX)
+}

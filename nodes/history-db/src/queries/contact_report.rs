@@ -1,0 +1,139 @@
+//! Computes first-contact resolution, first response time, repeat callers and CSAT from the totals.
+
+use std::{collections::BTreeMap, ops::Range};
+
+use api_types::v1::{
+    ContactReport, ContactReportQuery, ContactReportRow, HistoryPagePosition, HistoryQueryResult,
+    HistoryQueryTask, history_query_result::Reply,
+};
+
+use super::{
+    cut_page,
+    report_totals::{COUNTER_COLUMNS, Counter, Counters, DAY_MS, INTERVAL_MS},
+    signed,
+    statement::Statement,
+    unsigned,
+};
+use crate::{Database, Error, Row};
+
+pub(super) async fn run(
+    db: &Database,
+    task: &HistoryQueryTask,
+    query: &ContactReportQuery,
+) -> Result<HistoryQueryResult, Error> {
+    let is_daily = !query.days.is_empty();
+    let mut groups: BTreeMap<String, Counters> = BTreeMap::new();
+    let mut total = Counters::default();
+    for (span_ms, period) in spans(task.from_ms..task.until_ms, is_daily) {
+        let mut statement = Statement::new(db, &task.tenant);
+        let sql = select(&mut statement, task, query, span_ms, &period);
+        for row in statement.query(&sql).await? {
+            let name = if is_daily { day_of(query, unsigned(row.int(0))) } else { row.text(0) };
+            add_row(groups.entry(name.to_owned()).or_default(), &row);
+            add_row(&mut total, &row);
+        }
+    }
+    let after = task.after.as_ref().map_or("", |after| after.name.as_str());
+    let mut rows: Vec<ContactReportRow> = groups
+        .into_iter()
+        .filter(|(name, _)| name.as_str() > after)
+        .take((task.page_size as usize).saturating_add(1))
+        .map(|(name, counters)| metrics(name, &counters))
+        .collect();
+    let next = cut_page(&mut rows, task)
+        .map(|last| HistoryPagePosition { name: last.name.clone(), ..Default::default() });
+    let report = ContactReport {
+        tenant: task.tenant.clone(),
+        group_by: if is_daily { "day".to_owned() } else { query.subject.clone() },
+        from_ms: task.from_ms,
+        until_ms: task.until_ms,
+        rows,
+        total: Some(metrics(String::new(), &total)),
+        ..ContactReport::default()
+    };
+    Ok(HistoryQueryResult { reply: Some(Reply::Report(report)), next })
+}
+
+/// Divides a period into whole UTC days and the 15-minute intervals before and after them. A report
+/// by day uses only intervals, because the tenant's days need not be UTC days.
+fn spans(period: Range<u64>, is_daily: bool) -> Vec<(u64, Range<u64>)> {
+    let first_day_ms = period.start.div_ceil(DAY_MS).saturating_mul(DAY_MS);
+    let days = first_day_ms..period.end - period.end % DAY_MS;
+    if is_daily || days.is_empty() {
+        return vec![(INTERVAL_MS, period)];
+    }
+    vec![
+        (INTERVAL_MS, period.start..days.start),
+        (INTERVAL_MS, days.end..period.end),
+        (DAY_MS, days),
+    ]
+}
+
+/// Returns the statement that adds up the visible totals by name, or by start for a report by day.
+fn select(
+    statement: &mut Statement<'_>,
+    task: &HistoryQueryTask,
+    query: &ContactReportQuery,
+    span_ms: u64,
+    period: &Range<u64>,
+) -> String {
+    let mut conditions = format!(
+        "tenant = $1 AND subject = {} AND span_ms = {span_ms} AND start_ms >= {} AND start_ms < {}",
+        statement.bind(query.subject.as_str()),
+        statement.bind(signed(period.start)),
+        statement.bind(signed(period.end))
+    );
+    if !query.name.is_empty() {
+        conditions += &format!(" AND name = {}", statement.bind(query.name.as_str()));
+    }
+    if let Some(visible) = &task.visibility {
+        let names: &[String] = match query.subject.as_str() {
+            "queue" => &visible.queues,
+            "agent" => &visible.agents,
+            "team" => &visible.teams,
+            _ => &[],
+        };
+        conditions += &format!(" AND name IN {}", statement.bind_list(names));
+    }
+    let group = if query.days.is_empty() { "name" } else { "start_ms" };
+    let sums = COUNTER_COLUMNS.map(|column| format!("CAST(SUM({column}) AS BIGINT)")).join(", ");
+    format!("SELECT {group}, {sums} FROM contact_totals WHERE {conditions} GROUP BY {group}")
+}
+
+/// Returns the date of the day that contains a time.
+fn day_of(query: &ContactReportQuery, at_ms: u64) -> &str {
+    let started = query.days.partition_point(|day| day.from_ms <= at_ms);
+    query.days.get(started.saturating_sub(1)).map_or("", |day| &day.date)
+}
+
+/// Adds the sums that follow a row's first column.
+fn add_row(counters: &mut Counters, row: &Row) {
+    for (column, counter) in (1..).zip(counters) {
+        *counter = counter.saturating_add(unsigned(row.int(column)));
+    }
+}
+
+fn metrics(name: String, counters: &Counters) -> ContactReportRow {
+    let count = |counter: Counter| counters[counter as usize];
+    let ratio = |part: u64, whole: Counter| {
+        let whole = count(whole);
+        // Four decimal places keep JSON and CSV readable.
+        (whole != 0).then(|| (part as f64 / whole as f64 * 10_000.0).round() / 10_000.0)
+    };
+    let resolved = count(Counter::FirstContacts).saturating_sub(count(Counter::Unresolved));
+    ContactReportRow {
+        name,
+        contacts: count(Counter::Contacts),
+        answered: count(Counter::Answered),
+        identified: count(Counter::Identified),
+        first_contacts: count(Counter::FirstContacts),
+        resolved,
+        first_contact_resolution: ratio(resolved, Counter::FirstContacts),
+        first_response_ms: count(Counter::ResponseMs).checked_div(count(Counter::Answered)),
+        repeat_callers: count(Counter::RepeatCallers),
+        repeat_calls: count(Counter::RepeatCalls),
+        repeat_call_rate: ratio(count(Counter::RepeatCalls), Counter::Identified),
+        csat_responses: count(Counter::CsatResponses),
+        csat: ratio(count(Counter::CsatSum), Counter::CsatResponses),
+    }
+}

@@ -1,0 +1,221 @@
+//! Searches contacts, newest first.
+//!
+//! One filter selects the index ranges to read: one for each spelling of a number, or two for an
+//! agent or a queue. Each range yields at most a page, and the pages are merged.
+
+use std::cmp::Reverse;
+
+use api_types::v1::{
+    ContactRecord, ContactSearchQuery, HistoryPagePosition, HistoryQueryResult, HistoryQueryTask,
+    SearchContactsRequest, SearchContactsResponse, history_query_result::Reply,
+};
+
+use super::{cut_page, signed, statement::Statement, unsigned};
+use crate::{Database, Error, Row, Value};
+
+/// The columns that [`contact_from`] reads.
+pub(super) const COLUMNS: &str = "c.contact_id, c.call_id, c.tenant, c.direction, c.caller,
+    c.caller_e164, c.number, c.queue, c.agent, c.team, c.outcome, c.ended_by, c.started_at,
+    c.answered_at, c.ended_at, c.duration_ms, c.wait_ms, c.talk_ms, c.hold_ms, c.transfers,
+    c.callback, c.language, c.sip_call_id, c.disposition";
+pub(super) const COLUMN_COUNT: usize = 24;
+
+/// A range of an index in which contacts are sorted by their start.
+enum IndexRange<'a> {
+    /// All of the tenant's contacts.
+    Time,
+    /// The contacts that have a value in a column.
+    Column { index: &'static str, column: &'static str, value: &'a str },
+    /// The contacts in which an agent or a queue took part without being the last one.
+    Participant { kind: &'static str, name: &'a str },
+}
+
+pub(super) async fn run(
+    db: &Database,
+    task: &HistoryQueryTask,
+    query: &ContactSearchQuery,
+) -> Result<HistoryQueryResult, Error> {
+    let filter = query.filter.clone().unwrap_or_default();
+    let mut contacts = Vec::new();
+    for range in index_ranges(query, &filter) {
+        let mut statement = Statement::new(db, &task.tenant);
+        let sql = select(&mut statement, task, query, &filter, &range);
+        contacts.extend(statement.query(&sql).await?.iter().map(contact_from));
+    }
+    contacts.sort_unstable_by_key(|contact| Reverse((contact.started_at_ms, contact.contact_id)));
+    contacts.dedup_by_key(|contact| contact.contact_id);
+    let next = cut_page(&mut contacts, task).map(|last| HistoryPagePosition {
+        started_ms: last.started_at_ms,
+        contact_id: last.contact_id,
+        ..HistoryPagePosition::default()
+    });
+    let page = SearchContactsResponse { contacts, next_page_token: String::new() };
+    Ok(HistoryQueryResult { reply: Some(Reply::Contacts(page)), next })
+}
+
+/// Converts a row that starts with [`COLUMNS`].
+pub(super) fn contact_from(row: &Row) -> ContactRecord {
+    let text = |column| row.text(column).to_owned();
+    let number = |column| unsigned(row.int(column));
+    ContactRecord {
+        contact_id: number(0),
+        call_id: text(1),
+        tenant: text(2),
+        direction: text(3),
+        caller: text(4),
+        caller_e164: text(5),
+        number: text(6),
+        queue: text(7),
+        agent: text(8),
+        team: text(9),
+        outcome: text(10),
+        ended_by: text(11),
+        started_at_ms: row.time(12),
+        answered_at_ms: row.time(13),
+        ended_at_ms: row.time(14),
+        duration_ms: number(15),
+        wait_ms: number(16),
+        talk_ms: number(17),
+        hold_ms: number(18),
+        transfers: u32::try_from(row.int(19)).unwrap_or(u32::MAX),
+        callback: row.bool(20),
+        language: text(21),
+        sip_call_id: text(22),
+        disposition: text(23),
+        ..ContactRecord::default()
+    }
+}
+
+/// Returns the condition that the user may see the contact `c`, unless the user may see all. Any
+/// agent who took part makes it visible. If it ended without an agent, so does its queue.
+pub(super) fn is_visible(statement: &mut Statement<'_>, task: &HistoryQueryTask) -> Option<String> {
+    let visible = task.visibility.as_ref()?;
+    let agents = statement.bind_list(&visible.agents);
+    let queues = statement.bind_list(&visible.queues);
+    Some(format!(
+        "(c.agent IN {agents} OR (c.agent IS NULL AND c.queue IN {queues})
+            OR EXISTS (SELECT 1 FROM contact_participants v
+                WHERE v.contact_id = c.contact_id AND v.kind = 'agent' AND v.name IN {agents}))"
+    ))
+}
+
+/// Returns the ranges of the filter that usually matches the fewest contacts.
+fn index_ranges<'a>(
+    query: &'a ContactSearchQuery,
+    filter: &'a SearchContactsRequest,
+) -> Vec<IndexRange<'a>> {
+    let equal = |index: &'static str, column: &'static str, value: &'a str| IndexRange::Column {
+        index,
+        column,
+        value,
+    };
+    let took_part = |index: &'static str, kind: &'static str, name: &'a str| {
+        vec![equal(index, kind, name), IndexRange::Participant { kind, name }]
+    };
+    if !query.callers.is_empty() {
+        query.callers.iter().map(|key| equal("contacts_by_caller", "caller_key", key)).collect()
+    } else if !filter.agent.is_empty() {
+        took_part("contacts_by_agent", "agent", &filter.agent)
+    } else if !query.numbers.is_empty() {
+        query.numbers.iter().map(|key| equal("contacts_by_number", "number_key", key)).collect()
+    } else if !filter.disposition.is_empty() {
+        vec![equal("contacts_by_disposition", "disposition", &filter.disposition)]
+    } else if !filter.queue.is_empty() {
+        took_part("contacts_by_queue", "queue", &filter.queue)
+    } else {
+        vec![IndexRange::Time]
+    }
+}
+
+/// Returns the statement that selects a page and one more contact from a range.
+fn select(
+    statement: &mut Statement<'_>,
+    task: &HistoryQueryTask,
+    query: &ContactSearchQuery,
+    filter: &SearchContactsRequest,
+    range: &IndexRange<'_>,
+) -> String {
+    let mut conditions = vec!["c.tenant = $1".to_owned()];
+    // `sorted` is the table whose index gives the order, and `matched` the filter that it satisfies.
+    let (source, sorted, matched) = match *range {
+        IndexRange::Time => {
+            (format!("stored_contacts c {}", statement.indexed_by("contacts_by_time")), "c", "")
+        }
+        IndexRange::Column { index, column, value } => {
+            conditions.push(format!("c.{column} = {}", statement.bind(value)));
+            (format!("stored_contacts c {}", statement.indexed_by(index)), "c", column)
+        }
+        IndexRange::Participant { kind, name } => {
+            conditions.push(format!(
+                "c.contact_id = p.contact_id AND p.tenant = $1 AND p.kind = '{kind}' AND p.name = {}",
+                statement.bind(name)
+            ));
+            let index = statement.indexed_by("participants_by_name");
+            (format!("contact_participants p {index} CROSS JOIN stored_contacts c"), "p", kind)
+        }
+    };
+    conditions.extend(filter_conditions(statement, query, filter, matched));
+    conditions.extend(is_visible(statement, task));
+    conditions
+        .push(format!("{sorted}.started_at >= {}", statement.bind(Value::Time(task.from_ms))));
+    // An index range has only one upper bound, so the statement gets only the tighter one.
+    match &task.after {
+        Some(after) if task.until_ms == 0 || after.started_ms < task.until_ms => {
+            let started = statement.bind(Value::Time(after.started_ms));
+            let id = statement.bind(signed(after.contact_id));
+            conditions
+                .push(format!("({sorted}.started_at, {sorted}.contact_id) < ({started}, {id})"));
+        }
+        _ if task.until_ms != 0 => {
+            let until = statement.bind(Value::Time(task.until_ms));
+            conditions.push(format!("{sorted}.started_at < {until}"));
+        }
+        _ => {}
+    }
+    format!(
+        "SELECT {COLUMNS} FROM {source} WHERE {}
+        ORDER BY {sorted}.started_at DESC, {sorted}.contact_id DESC LIMIT {}",
+        conditions.join(" AND "),
+        u64::from(task.page_size) + 1
+    )
+}
+
+/// Returns the conditions of all filters except the one on the column `matched`.
+fn filter_conditions(
+    statement: &mut Statement<'_>,
+    query: &ContactSearchQuery,
+    filter: &SearchContactsRequest,
+    matched: &str,
+) -> Vec<String> {
+    let mut conditions = Vec::new();
+    for (column, keys) in [("caller_key", &query.callers), ("number_key", &query.numbers)] {
+        if !keys.is_empty() && column != matched {
+            let keys: Vec<String> = keys.iter().map(|key| statement.bind(key.as_str())).collect();
+            conditions.push(format!("c.{column} IN ({})", keys.join(", ")));
+        }
+    }
+    for (kind, name) in [("agent", &filter.agent), ("queue", &filter.queue)] {
+        if !name.is_empty() && kind != matched {
+            let name = statement.bind(name.as_str());
+            conditions.push(format!(
+                "(c.{kind} = {name} OR EXISTS (SELECT 1 FROM contact_participants o
+                    WHERE o.contact_id = c.contact_id AND o.kind = '{kind}' AND o.name = {name}))"
+            ));
+        }
+    }
+    for (column, value) in [
+        ("disposition", &filter.disposition),
+        ("direction", &filter.direction),
+        ("outcome", &filter.outcome),
+    ] {
+        if !value.is_empty() && column != matched {
+            conditions.push(format!("c.{column} = {}", statement.bind(value.as_str())));
+        }
+    }
+    for (operator, ms) in [(">=", filter.min_duration_ms), ("<=", filter.max_duration_ms)] {
+        if ms != 0 {
+            conditions.push(format!("c.duration_ms {operator} {}", statement.bind(signed(ms))));
+        }
+    }
+    conditions
+}

@@ -1,0 +1,53 @@
+//! Stores the agents and queues that took part in a contact before the last ones, which the
+//! contact's own row names, so that searches find transferred calls.
+
+use std::collections::BTreeSet;
+
+use api_types::v1::SegmentKind;
+
+use crate::{
+    Error, Transaction, Value,
+    ingest::{
+        columns::stored_name,
+        contacts::NewContact,
+        handling_agents::{agent_parts, last_agent},
+    },
+};
+
+const COLUMNS: [&str; 5] = ["contact_id", "started_at", "tenant", "kind", "name"];
+
+pub(super) async fn insert(tx: &mut Transaction, contacts: &[NewContact<'_>]) -> Result<(), Error> {
+    let mut rows = Vec::new();
+    for contact in contacts {
+        for (kind, name) in other_participants(contact) {
+            rows.push(vec![
+                contact.contact_id.into(),
+                Value::Time(contact.call.offered_ms),
+                contact.tenant.as_str().into(),
+                kind.into(),
+                name.into(),
+            ]);
+        }
+    }
+    tx.insert_rows("contact_participants", &COLUMNS, rows).await
+}
+
+/// Returns the kind and name of each agent and queue that the contact's own row does not name.
+fn other_participants(contact: &NewContact<'_>) -> BTreeSet<(&'static str, String)> {
+    let (call, agent) = (contact.call, last_agent(contact.call));
+    let mut others = BTreeSet::new();
+    let mut add = |kind: &'static str, name: &str, last: &str| {
+        if !name.is_empty() && name != last {
+            others.insert((kind, stored_name(name)));
+        }
+    };
+    add("agent", &call.made_by, agent);
+    for part in agent_parts(call) {
+        add("agent", &part.agent, agent);
+        add("queue", &part.queue, &call.queue);
+    }
+    for stay in contact.segments.iter().filter(|segment| segment.kind() == SegmentKind::Queue) {
+        add("queue", &stay.queue, &call.queue);
+    }
+    others
+}

@@ -1,0 +1,88 @@
+//! Deletes history that has passed its tenant's retention period.
+//!
+//! Each transaction deletes a bounded number of rows, so that ingest never waits long for it. The
+//! audit log belongs to no tenant and is kept.
+
+use api_types::v1::ExpireHistoryTask;
+
+use crate::{Database, Error, Transaction, Value};
+
+/// The most rows that one transaction selects for deletion in each table.
+pub(crate) const ROWS_PER_STEP: u64 = 2_000;
+/// One task stops at the tenant with which it has deleted this many rows.
+const ROWS_PER_TASK: u64 = 10_000;
+
+/// What one transaction has deleted.
+#[derive(Default)]
+struct Progress {
+    rows: u64,
+    has_more: bool,
+}
+
+impl Progress {
+    fn add(&mut self, rows: u64) {
+        self.rows += rows;
+        self.has_more |= rows >= ROWS_PER_STEP;
+    }
+}
+
+impl Database {
+    /// Deletes some of the expired rows. Returns true if the task must be repeated.
+    pub async fn expire(&self, task: &ExpireHistoryTask) -> Result<bool, Error> {
+        let mut total = Progress::default();
+        for (tenant, &before_ms) in &task.before_ms_by_tenant {
+            if total.rows >= ROWS_PER_TASK {
+                return Ok(true);
+            }
+            let mut tx = self.begin().await?;
+            tx.lock_tenants(&[tenant.as_str()]).await?;
+            let progress = expire_tenant(&mut tx, tenant, before_ms).await?;
+            tx.commit().await?;
+            total.rows += progress.rows;
+            total.has_more |= progress.has_more;
+        }
+        Ok(total.has_more)
+    }
+}
+
+async fn expire_tenant(
+    tx: &mut Transaction,
+    tenant: &str,
+    before_ms: u64,
+) -> Result<Progress, Error> {
+    let params = [tenant.into(), Value::Time(before_ms)];
+    let mut progress = Progress::default();
+
+    // The start is indexed, but it is the end that must have passed the limit.
+    let sql = format!(
+        "SELECT contact_id FROM stored_contacts WHERE tenant = $1 AND started_at < $2
+            AND ended_at < $2 ORDER BY started_at LIMIT {ROWS_PER_STEP}"
+    );
+    let ids: Vec<i64> = tx.query(&sql, &params).await?.iter().map(|row| row.int(0)).collect();
+    progress.add(delete_contacts(tx, &ids).await?);
+
+    // An agent's current state is kept however old it is, unless the agent was deleted.
+    let states = "tenant = $1 AND started_at < $2 AND (ended_at < $2 OR state = 'absent')
+        ORDER BY started_at";
+    progress.add(tx.delete_some("stored_agent_states", states, &params, ROWS_PER_STEP).await?);
+
+    let old = "tenant = $1 AND set_at < $2 ORDER BY set_at";
+    progress.add(tx.delete_some("stored_dispositions", old, &params, ROWS_PER_STEP).await?);
+
+    progress.has_more |= crate::queries::expire(tx, tenant, before_ms).await?;
+    progress.has_more |= crate::webhook_outbox::expire(tx, tenant, before_ms).await?;
+    Ok(progress)
+}
+
+/// Deletes contacts with their segments and surveys, and returns the number of contacts.
+pub(crate) async fn delete_contacts(tx: &mut Transaction, ids: &[i64]) -> Result<u64, Error> {
+    if ids.is_empty() {
+        return Ok(0);
+    }
+    let ids = ids.iter().map(i64::to_string).collect::<Vec<_>>().join(", ");
+    let delete = |table: &str| format!("DELETE FROM {table} WHERE contact_id IN ({ids})");
+    tx.execute(&delete("stored_segments"), &[]).await?;
+    tx.execute(&delete("contact_participants"), &[]).await?;
+    tx.execute(&delete("stored_surveys"), &[]).await?;
+    tx.execute(&delete("stored_contacts"), &[]).await
+}

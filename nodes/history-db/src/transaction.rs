@@ -1,0 +1,131 @@
+//! Write transactions, with statements that handle many rows at once.
+
+use std::fmt;
+
+use crate::{
+    Dialect, Error, Row, Value, connection::Request, connection_pool::PooledConnection, migrations,
+};
+
+/// A write transaction. Dropping it rolls it back by closing its connection, which costs more than
+/// [`Self::commit`] or [`Self::rollback`]. After a statement has failed, all others fail too.
+pub struct Transaction(PooledConnection);
+
+impl Transaction {
+    pub(crate) async fn begin(mut connection: PooledConnection) -> Result<Self, Error> {
+        connection.in_transaction = true;
+        connection.begin().await?;
+        // A worker of a later release may have migrated the database since we connected.
+        migrations::check_version(&mut connection).await?;
+        Ok(Self(connection))
+    }
+
+    /// Returns the database engine.
+    #[must_use]
+    pub fn dialect(&self) -> Dialect {
+        self.0.dialect()
+    }
+
+    /// Runs a statement and returns its rows.
+    pub async fn query(&mut self, sql: &str, params: &[Value]) -> Result<Vec<Row>, Error> {
+        self.0.query(sql, params).await
+    }
+
+    /// Runs a statement and returns the number of rows that it changed.
+    pub async fn execute(&mut self, sql: &str, params: &[Value]) -> Result<u64, Error> {
+        Ok(self.0.run(Request::Execute(sql, params)).await?.changed)
+    }
+
+    /// Runs a SELECT statement once for each list of parameters, in one round trip, and returns all
+    /// rows. The statement must use `$` only for parameters.
+    pub async fn query_each(
+        &mut self,
+        sql: &str,
+        params: Vec<Vec<Value>>,
+    ) -> Result<Vec<Row>, Error> {
+        if params.is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(self.0.run(Request::QueryEach(sql, params)).await?.rows)
+    }
+
+    /// Inserts any number of rows, in order and in one round trip.
+    pub async fn insert_rows(
+        &mut self,
+        table: &str,
+        columns: &[&str],
+        rows: Vec<Vec<Value>>,
+    ) -> Result<(), Error> {
+        self.upsert_rows(table, columns, rows, "").await.map(drop)
+    }
+
+    /// Inserts rows like [`Self::insert_rows`], with an ON CONFLICT clause, a RETURNING clause or
+    /// both in `suffix`. With DO UPDATE, PostgreSQL requires the rows to have different keys.
+    pub async fn upsert_rows(
+        &mut self,
+        table: &str,
+        columns: &[&str],
+        rows: Vec<Vec<Value>>,
+        suffix: &str,
+    ) -> Result<Vec<Row>, Error> {
+        debug_assert!(rows.iter().all(|row| row.len() == columns.len()));
+        if rows.is_empty() {
+            return Ok(Vec::new());
+        }
+        let target = format!("{table} ({})", columns.join(", "));
+        Ok(self.0.run(Request::Insert { target: &target, rows, suffix }).await?.rows)
+    }
+
+    /// Deletes at most `limit` of the rows that match `condition`, and returns their number. The
+    /// condition may end with an ORDER BY clause.
+    pub async fn delete_some(
+        &mut self,
+        table: &str,
+        condition: &str,
+        params: &[Value],
+        limit: u64,
+    ) -> Result<u64, Error> {
+        let source = format!("FROM {table} WHERE {condition} LIMIT {limit}");
+        let selected = match self.dialect() {
+            Dialect::Sqlite => format!("rowid IN (SELECT rowid {source})"),
+            Dialect::Postgres => format!("ctid = ANY (ARRAY(SELECT ctid {source}))"),
+        };
+        self.execute(&format!("DELETE FROM {table} WHERE {selected}"), params).await
+    }
+
+    /// Waits until no other transaction has locked any of the tenants, and locks them until this
+    /// one ends. Call it once, before changing their rows, so that transactions cannot deadlock.
+    pub async fn lock_tenants(&mut self, tenants: &[&str]) -> Result<(), Error> {
+        if self.dialect() == Dialect::Sqlite {
+            return Ok(()); // The transaction has locked the whole database.
+        }
+        let mut tenants = tenants.to_vec();
+        tenants.sort_unstable();
+        tenants.dedup();
+        let rows = tenants.into_iter().map(|tenant| vec![tenant.into()]).collect();
+        // PostgreSQL locks a conflicting row even if the condition prevents its update.
+        let lock = "ON CONFLICT (tenant) DO UPDATE SET tenant = excluded.tenant WHERE false";
+        self.upsert_rows("tenant_locks", &["tenant"], rows, lock).await.map(drop)
+    }
+
+    /// Commits the transaction. After an error, it is unknown whether the transaction committed.
+    pub async fn commit(self) -> Result<(), Error> {
+        self.end("COMMIT").await
+    }
+
+    /// Rolls the transaction back and keeps the connection for reuse.
+    pub async fn rollback(self) -> Result<(), Error> {
+        self.end("ROLLBACK").await
+    }
+
+    async fn end(mut self, sql: &str) -> Result<(), Error> {
+        self.0.script(sql).await?;
+        self.0.in_transaction = false;
+        Ok(())
+    }
+}
+
+impl fmt::Debug for Transaction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Transaction").finish_non_exhaustive()
+    }
+}

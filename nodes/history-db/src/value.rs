@@ -1,0 +1,145 @@
+//! The parameters and results of statements.
+
+use std::borrow::Cow;
+
+use jiff::{Timestamp, fmt::temporal::DateTimePrinter};
+
+/// 9999-01-01 in Unix milliseconds. Later times are stored as this one, which keeps every time
+/// within the range of both engines and keeps SQLite's text form sortable.
+pub(crate) const TIME_MS_MAX: u64 = 253_370_764_800_000;
+
+/// A parameter or a result column.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Value {
+    /// SQL's NULL. PostgreSQL infers its type from the parameter's first use, so `$1 IS NULL`
+    /// needs a cast.
+    Null,
+    /// A boolean. SQLite stores it as 0 or 1.
+    Bool(bool),
+    /// An integer.
+    Int(i64),
+    /// A floating-point number.
+    Float(f64),
+    /// Text. NUL characters, which PostgreSQL cannot store, are sent to both engines as U+FFFD.
+    Text(String),
+    /// A time in Unix milliseconds. SQLite stores it as text, such as `2026-01-31T09:00:00.000Z`.
+    Time(u64),
+}
+
+impl From<bool> for Value {
+    fn from(value: bool) -> Self {
+        Self::Bool(value)
+    }
+}
+
+impl From<i64> for Value {
+    fn from(value: i64) -> Self {
+        Self::Int(value)
+    }
+}
+
+impl From<f64> for Value {
+    fn from(value: f64) -> Self {
+        Self::Float(value)
+    }
+}
+
+impl From<&str> for Value {
+    fn from(value: &str) -> Self {
+        Self::Text(value.to_owned())
+    }
+}
+
+impl From<String> for Value {
+    fn from(value: String) -> Self {
+        Self::Text(value)
+    }
+}
+
+impl<T: Into<Value>> From<Option<T>> for Value {
+    fn from(value: Option<T>) -> Self {
+        value.map_or(Self::Null, Into::into)
+    }
+}
+
+/// One row of a result. The accessors hide the differences between the engines' types, and return
+/// zero, false or empty text for NULL.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Row(pub(crate) Vec<Value>);
+
+impl Row {
+    /// Returns the columns with the types that the engine gave them.
+    #[must_use]
+    pub fn values(&self) -> &[Value] {
+        &self.0
+    }
+
+    /// Returns true if the column is NULL.
+    #[must_use]
+    pub fn is_null(&self, column: usize) -> bool {
+        *self.value(column) == Value::Null
+    }
+
+    /// Reads an integer column.
+    #[must_use]
+    pub fn int(&self, column: usize) -> i64 {
+        match *self.value(column) {
+            Value::Int(value) => value,
+            Value::Bool(value) => value.into(),
+            Value::Float(value) => value as i64,
+            Value::Null | Value::Text(_) | Value::Time(_) => 0,
+        }
+    }
+
+    /// Reads a numeric column.
+    #[must_use]
+    pub fn float(&self, column: usize) -> f64 {
+        match *self.value(column) {
+            Value::Float(value) => value,
+            _ => self.int(column) as f64,
+        }
+    }
+
+    /// Reads a boolean column.
+    #[must_use]
+    pub fn bool(&self, column: usize) -> bool {
+        self.int(column) != 0
+    }
+
+    /// Reads a text column.
+    #[must_use]
+    pub fn text(&self, column: usize) -> &str {
+        match self.value(column) {
+            Value::Text(text) => text,
+            _ => "",
+        }
+    }
+
+    /// Reads a time column in Unix milliseconds.
+    #[must_use]
+    pub fn time(&self, column: usize) -> u64 {
+        match self.value(column) {
+            Value::Time(ms) => *ms,
+            Value::Text(text) => {
+                text.parse::<Timestamp>().map_or(0, |time| time.as_millisecond().max(0) as u64)
+            }
+            _ => 0,
+        }
+    }
+
+    fn value(&self, column: usize) -> &Value {
+        debug_assert!(column < self.0.len(), "the result has no column {column}");
+        self.0.get(column).unwrap_or(&Value::Null)
+    }
+}
+
+/// Formats a time as SQLite stores it.
+pub(crate) fn time_text(ms: u64) -> String {
+    let time = Timestamp::from_millisecond(ms.min(TIME_MS_MAX) as i64).unwrap_or(Timestamp::MAX);
+    DateTimePrinter::new().precision(Some(3)).timestamp_to_string(&time)
+}
+
+/// Replaces NUL characters with U+FFFD.
+pub(crate) fn without_nul(text: &str) -> Cow<'_, str> {
+    if text.contains('\0') { text.replace('\0', "\u{fffd}").into() } else { text.into() }
+}

@@ -1,0 +1,188 @@
+//! The webhook outbox: events that wait to be sent, and the log of those that were.
+//!
+//! Events are queued in the transaction that stores their records, so each is queued exactly once.
+//!
+//! ```text
+//! blocked ──> pending ──> sending ──> delivered
+//!                          │   ^  └─> failed (after three days)
+//!                          v   │
+//!                         retrying
+//! ```
+//!
+//! - **Order.** Of the unfinished events with one ordering key (a call or an agent), only one is not
+//!   `blocked`. Finding the next event to send therefore costs the same for any backlog.
+//! - **Leases.** An event is `sending` until its outcome is recorded or its lease expires. Any
+//!   number of workers can send at once, and the requests of a lost worker are repeated.
+//! - **Locking.** Every transaction that changes deliveries first locks their webhook's row.
+//!
+//! `0001_webhooks.sql` explains why each query can use only one index.
+
+mod cleanup;
+mod delivery_log;
+mod event_payloads;
+mod leases;
+mod message_id;
+mod retry_policy;
+mod webhook_row;
+
+use std::{collections::HashMap, time::SystemTime};
+
+use api_types::v1::{StoreHistoryTask, WebhookSubscription};
+
+pub(crate) use self::cleanup::{erase_calls, events_of_call, expire};
+use self::{event_payloads::Event, webhook_row::WebhookRow};
+pub use self::{
+    leases::{AttemptOutcome, ClaimLimits, ClaimedDelivery, Lease},
+    retry_policy::EndpointResponse,
+};
+use crate::{Error, Row, Transaction, Value};
+
+/// Maximum number of deliveries that one statement names or changes.
+const BATCH_ROWS: usize = 1_000;
+
+const DELIVERY_COLUMNS: [&str; 11] = [
+    "delivery_id",
+    "webhook_id",
+    "ordering_key",
+    "message_id",
+    "event_type",
+    "call_id",
+    "body",
+    "state",
+    "occurred_at",
+    "queued_at",
+    "due_at",
+];
+
+/// Returns the ID and the body of a `webhook.test` event.
+#[must_use]
+pub fn test_event(webhook: &WebhookSubscription, now_ms: u64) -> (String, String) {
+    let body = event_payloads::test_body(webhook, now_ms);
+    (message_id::new(webhook, &format!("{:016x}", 0), &body, 0), body)
+}
+
+/// Queues the events of a batch of records for the webhooks that subscribe to them.
+pub(crate) async fn enqueue(
+    transaction: &mut Transaction,
+    task: &StoreHistoryTask,
+) -> Result<(), Error> {
+    let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+    enqueue_at(transaction, task, u64::try_from(now.as_millis()).unwrap_or_default()).await
+}
+
+async fn enqueue_at(
+    transaction: &mut Transaction,
+    task: &StoreHistoryTask,
+    now_ms: u64,
+) -> Result<(), Error> {
+    // All transactions lock webhooks in this order, which prevents deadlocks.
+    let mut webhooks: Vec<_> = task.subscriptions.iter().collect();
+    webhooks.sort_by_key(|webhook| (tenant_name(&webhook.tenant), webhook.name.as_str()));
+    for webhook in webhooks {
+        let records = task
+            .records
+            .iter()
+            .filter(|record| record.tenant == webhook.tenant && record.at_ms >= webhook.created_ms);
+        let events: Vec<_> = records.filter_map(|it| Event::of(it, &webhook.events)).collect();
+        if !events.is_empty() {
+            enqueue_for(transaction, webhook, &events, now_ms).await?;
+        }
+    }
+    Ok(())
+}
+
+async fn enqueue_for(
+    transaction: &mut Transaction,
+    webhook: &WebhookSubscription,
+    events: &[Event],
+    now_ms: u64,
+) -> Result<(), Error> {
+    let mut row = WebhookRow::lock_or_create(transaction, webhook).await?;
+    let (mut ids, mut deliveries, mut seen) = (Vec::new(), Vec::new(), HashMap::new());
+    for event in events {
+        let id = row.add_delivery();
+        let repeats = seen.entry(&event.body).and_modify(|repeats| *repeats += 1).or_insert(0);
+        ids.push(id);
+        deliveries.push(vec![
+            id.into(),
+            row.id.into(),
+            row.ordering_key(&event.subject).into(),
+            message_id::new(webhook, &event.subject, &event.body, *repeats).into(),
+            event.event_type.name().into(),
+            event.call_id().into(),
+            event.body.as_str().into(),
+            "blocked".into(),
+            Value::Time(event.occurred_ms),
+            Value::Time(now_ms),
+            Value::Time(now_ms),
+        ]);
+    }
+    transaction.insert_rows("webhook_deliveries", &DELIVERY_COLUMNS, deliveries).await?;
+    unblock(transaction, &ids).await?;
+    row.save(transaction).await
+}
+
+/// Restores the ordering invariant after these deliveries were queued or finished: for each of their
+/// ordering keys that has no event in progress, the earliest blocked event becomes pending.
+async fn unblock(transaction: &mut Transaction, changed: &[i64]) -> Result<(), Error> {
+    for changed in changed.chunks(BATCH_ROWS) {
+        // With `state = 'blocked'`, PostgreSQL could scan the primary key for its order instead.
+        let sql = format!(
+            "SELECT (SELECT delivery_id FROM webhook_deliveries
+                     WHERE ordering_key = changed.ordering_key
+                       AND state BETWEEN 'blocked' AND 'blocked'
+                     ORDER BY state, delivery_id LIMIT 1)
+             FROM (SELECT DISTINCT ordering_key FROM webhook_deliveries
+                   WHERE delivery_id IN ({})) AS changed
+             WHERE (SELECT COUNT(*) FROM webhook_deliveries
+                    WHERE ordering_key = changed.ordering_key
+                      AND state IN ('pending', 'sending', 'retrying')) = 0",
+            id_list(changed)
+        );
+        let next = ids_of(&transaction.query(&sql, &[]).await?);
+        update(transaction, &next, "state = 'pending'", &[]).await?;
+    }
+    Ok(())
+}
+
+/// Applies an SQL `SET` list to these deliveries.
+async fn update(
+    transaction: &mut Transaction,
+    ids: &[i64],
+    assignments: &str,
+    params: &[Value],
+) -> Result<(), Error> {
+    for ids in ids.chunks(BATCH_ROWS) {
+        let ids = id_list(ids);
+        let sql =
+            format!("UPDATE webhook_deliveries SET {assignments} WHERE delivery_id IN ({ids})");
+        transaction.execute(&sql, params).await?;
+    }
+    Ok(())
+}
+
+/// Returns an SQL expression for the earliest `due_at` among the deliveries in `state` of the webhook
+/// that the outer query calls `webhooks`.
+fn earliest_due(state: &str) -> String {
+    format!(
+        "(SELECT MIN(due_at) FROM webhook_deliveries
+          WHERE webhook_id = webhooks.webhook_id AND state = '{state}')"
+    )
+}
+
+/// Returns the values in the first column of `rows` that are not NULL.
+fn ids_of(rows: &[Row]) -> Vec<i64> {
+    rows.iter().filter(|row| !row.is_null(0)).map(|row| row.int(0)).collect()
+}
+
+fn id_list(ids: &[i64]) -> String {
+    ids.iter().map(i64::to_string).collect::<Vec<_>>().join(",")
+}
+
+/// Returns the name under which the database stores a tenant, given its name in records.
+fn tenant_name(tenant: &str) -> &str {
+    if tenant.is_empty() { "main" } else { tenant }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,225 @@
+//! Gives up on expired deliveries, and deletes old log rows, the rows of deleted webhooks and the
+//! events of erased calls. Each transaction changes a bounded number of rows.
+
+use std::collections::BTreeSet;
+
+use api_types::v1::{WebhookBatchResult, WebhookCleanup};
+
+use super::{
+    BATCH_ROWS, earliest_due, ids_of,
+    retry_policy::{HOUR_MS, RETRY_PERIOD_MS},
+    tenant_name, unblock, update,
+    webhook_row::WebhookRow,
+};
+use crate::{Database, Error, Transaction, Value};
+
+/// How long a delivered or failed event stays in the log.
+const LOG_RETENTION_MS: u64 = 7 * 24 * HOUR_MS;
+/// How long after its retry period an event is given up without a last attempt. The delay lets the
+/// events that were blocked by a failed one have their turn.
+const EXPIRY_DELAY_MS: u64 = HOUR_MS;
+/// Maximum number of webhooks that one task cleans up.
+const WEBHOOKS_MAX: usize = 20;
+
+impl Database {
+    /// Cleans up one batch of rows. The result counts the deliveries that were given up.
+    ///
+    /// # Errors
+    /// Fails if the database is unavailable.
+    pub async fn clean_up_webhooks(
+        &self,
+        cleanup: &WebhookCleanup,
+        now_ms: u64,
+    ) -> Result<WebhookBatchResult, Error> {
+        let expired_ms = now_ms.saturating_sub(RETRY_PERIOD_MS + EXPIRY_DELAY_MS);
+        let old_ms = now_ms.saturating_sub(LOG_RETENTION_MS);
+        let mut result = WebhookBatchResult::default();
+        let mut webhooks = self.webhooks_to_clean(cleanup, expired_ms, old_ms).await?;
+        result.has_more = webhooks.len() > WEBHOOKS_MAX;
+        webhooks.truncate(WEBHOOKS_MAX);
+        for (id, is_deleted) in webhooks {
+            let mut transaction = self.begin().await?;
+            let Some(mut row) = WebhookRow::lock_by_id(&mut transaction, id).await? else {
+                continue;
+            };
+            if is_deleted {
+                result.has_more |= delete_webhook(&mut transaction, &row).await?;
+            } else {
+                let given_up = give_up(&mut transaction, &mut row, expired_ms, now_ms).await?;
+                result.count += given_up as u64;
+                result.has_more |= given_up >= BATCH_ROWS;
+                result.has_more |= delete_log(&mut transaction, id, old_ms).await?;
+            }
+            transaction.commit().await?;
+        }
+        Ok(result)
+    }
+
+    /// Returns the ID of each webhook that has rows to clean up, and whether it has been deleted.
+    async fn webhooks_to_clean(
+        &self,
+        cleanup: &WebhookCleanup,
+        expired_ms: u64,
+        old_ms: u64,
+    ) -> Result<Vec<(i64, bool)>, Error> {
+        let [blocked, pending, delivered, failed] =
+            ["blocked", "pending", "delivered", "failed"].map(earliest_due);
+        let sql = format!(
+            "SELECT webhook_id, tenant, name, created_ms, CASE
+                 WHEN {blocked} < $1 OR {pending} < $1 OR {delivered} < $2 OR {failed} < $2 THEN 1
+                 ELSE (SELECT COUNT(*) FROM webhook_deliveries WHERE webhook_id = webhooks.webhook_id
+                       AND state IN ('sending', 'retrying') AND queued_at < $1) END
+             FROM webhooks"
+        );
+        let rows = self.query(&sql, &[Value::Time(expired_ms), Value::Time(old_ms)]).await?;
+        let existing = cleanup.existing.iter();
+        let existing: BTreeSet<_> =
+            existing.map(|it| (tenant_name(&it.tenant), it.name.as_str(), it.created_ms)).collect();
+        let webhooks = rows.iter().filter_map(|row| {
+            let created_ms = row.int(3).cast_unsigned();
+            let is_deleted = created_ms < cleanup.as_of_ms
+                && !existing.contains(&(row.text(1), row.text(2), created_ms));
+            (is_deleted || row.int(4) > 0).then_some((row.int(0), is_deleted))
+        });
+        Ok(webhooks.collect())
+    }
+}
+
+/// Deletes a batch of a tenant's log rows that finished before `before_ms`. Returns whether more
+/// remain.
+pub(crate) async fn expire(
+    transaction: &mut Transaction,
+    tenant: &str,
+    before_ms: u64,
+) -> Result<bool, Error> {
+    let mut has_more = false;
+    for row in lock_webhooks_of(transaction, tenant).await? {
+        has_more |= delete_log(transaction, row.id, before_ms).await?;
+    }
+    Ok(has_more)
+}
+
+/// Deletes the call, disposition and voicemail events of a tenant's calls, whether or not they have
+/// been sent. Returns their number.
+pub(crate) async fn erase_calls(
+    transaction: &mut Transaction,
+    tenant: &str,
+    call_ids: &[String],
+) -> Result<u64, Error> {
+    let mut erased = 0;
+    for mut row in lock_webhooks_of(transaction, tenant).await? {
+        for call_ids in call_ids.chunks(BATCH_ROWS) {
+            let keys: Vec<Value> = call_ids.iter().map(|id| row.ordering_key(id).into()).collect();
+            let placeholders: Vec<_> = (1..=keys.len()).map(|at| format!("${at}")).collect();
+            let sql = format!(
+                "DELETE FROM webhook_deliveries WHERE ordering_key IN ({}) RETURNING state",
+                placeholders.join(",")
+            );
+            let states = transaction.query(&sql, &keys).await?;
+            let unfinished =
+                states.iter().filter(|it| !matches!(it.text(0), "delivered" | "failed"));
+            row.change_backlog(0, unfinished.count());
+            erased += states.len() as u64;
+        }
+        row.save(transaction).await?;
+    }
+    Ok(erased)
+}
+
+/// Locks a tenant's webhooks, and returns the ID, the time and the body of each event of a call.
+pub(crate) async fn events_of_call(
+    transaction: &mut Transaction,
+    tenant: &str,
+    call_id: &str,
+) -> Result<Vec<(i64, u64, String)>, Error> {
+    let webhooks = lock_webhooks_of(transaction, tenant).await?;
+    let keys = webhooks.iter().map(|row| vec![row.ordering_key(call_id).into()]).collect();
+    let sql =
+        "SELECT delivery_id, occurred_at, body FROM webhook_deliveries WHERE ordering_key = $1";
+    let rows = transaction.query_each(sql, keys).await?;
+    Ok(rows.iter().map(|row| (row.int(0), row.time(1), row.text(2).to_owned())).collect())
+}
+
+/// Locks a tenant's webhooks in the same order as `enqueue`.
+async fn lock_webhooks_of(
+    transaction: &mut Transaction,
+    tenant: &str,
+) -> Result<Vec<WebhookRow>, Error> {
+    let sql = "SELECT webhook_id, name FROM webhooks WHERE tenant = $1";
+    let mut webhooks = transaction.query(sql, &[tenant.into()]).await?;
+    webhooks.sort_by_cached_key(|row| (row.text(1).to_owned(), row.int(0)));
+    let mut rows = Vec::new();
+    for id in ids_of(&webhooks) {
+        rows.extend(WebhookRow::lock_by_id(transaction, id).await?);
+    }
+    Ok(rows)
+}
+
+/// Gives up on a batch of the deliveries that were queued before `expired_ms`, and returns how many.
+/// An endpoint that is down or disabled gets too few attempts for its events to fail on their own.
+async fn give_up(
+    transaction: &mut Transaction,
+    row: &mut WebhookRow,
+    expired_ms: u64,
+    now_ms: u64,
+) -> Result<usize, Error> {
+    let mut expired = Vec::new();
+    for condition in [
+        "state = 'blocked' AND due_at < $2",
+        "state = 'pending' AND due_at < $2",
+        "state = 'retrying' AND queued_at < $2",
+        "state = 'sending' AND queued_at < $2",
+    ] {
+        let sql = format!(
+            "SELECT delivery_id FROM webhook_deliveries WHERE webhook_id = $1 AND {condition}
+             ORDER BY due_at LIMIT {BATCH_ROWS}"
+        );
+        let params = [row.id.into(), Value::Time(expired_ms)];
+        expired.extend(ids_of(&transaction.query(&sql, &params).await?));
+    }
+    let assignments =
+        "state = 'failed', due_at = $1, error = COALESCE(error, 'not sent within three days')";
+    update(transaction, &expired, assignments, &[Value::Time(now_ms)]).await?;
+    unblock(transaction, &expired).await?;
+    row.change_backlog(0, expired.len());
+    row.save(transaction).await?;
+    Ok(expired.len())
+}
+
+/// Deletes a batch of the log rows that finished before `before_ms`. Returns whether more remain.
+async fn delete_log(
+    transaction: &mut Transaction,
+    webhook_id: i64,
+    before_ms: u64,
+) -> Result<bool, Error> {
+    let mut has_more = false;
+    for state in ["delivered", "failed"] {
+        let selection = format!(
+            "webhook_id = {webhook_id} AND state = '{state}' AND due_at < $1 ORDER BY due_at"
+        );
+        has_more |= delete_batch(transaction, &selection, &[Value::Time(before_ms)]).await?;
+    }
+    Ok(has_more)
+}
+
+/// Deletes a batch of a webhook's deliveries, and after the last one the webhook. Returns whether
+/// more remain.
+async fn delete_webhook(transaction: &mut Transaction, row: &WebhookRow) -> Result<bool, Error> {
+    let (first, last) = row.delivery_ids().into_inner();
+    let selection = format!("delivery_id BETWEEN {first} AND {last} ORDER BY delivery_id");
+    let has_more = delete_batch(transaction, &selection, &[]).await?;
+    if !has_more {
+        transaction.execute("DELETE FROM webhooks WHERE webhook_id = $1", &[row.id.into()]).await?;
+    }
+    Ok(has_more)
+}
+
+/// Deletes the first deliveries of a selection, and returns whether the batch was full.
+async fn delete_batch(
+    transaction: &mut Transaction,
+    selection: &str,
+    params: &[Value],
+) -> Result<bool, Error> {
+    let limit = BATCH_ROWS as u64;
+    Ok(transaction.delete_some("webhook_deliveries", selection, params, limit).await? == limit)
+}

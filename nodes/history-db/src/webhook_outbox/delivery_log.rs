@@ -1,0 +1,199 @@
+//! Reads the status of webhooks and their delivery logs, and replays logged events.
+
+use api_types::v1::{
+    ListWebhookDeliveriesRequest, WebhookBatchResult, WebhookDelivery, WebhookDeliveryList,
+    WebhookDeliveryState, WebhookList, WebhookReplayBatch, WebhookState, WebhookStatus,
+    WebhookSubscription,
+};
+
+use super::{
+    BATCH_ROWS, earliest_due, id_list, ids_of, message_id, tenant_name, unblock,
+    webhook_row::WebhookRow,
+};
+use crate::{Database, Error, Row, Value};
+
+/// Maximum number of log rows that one batch of a replay examines.
+const REPLAY_SCAN_ROWS: i64 = 100_000;
+
+impl Database {
+    /// Returns the status of every webhook that has had an event, including deleted webhooks whose
+    /// rows still exist.
+    ///
+    /// # Errors
+    /// Fails if the database is unavailable.
+    pub async fn webhook_statuses(&self) -> Result<WebhookList, Error> {
+        // The `due_at` of an event that has had no attempt is the time at which it was queued.
+        let sql = format!(
+            "SELECT tenant, name, created_ms, backlog, disabled, last_error, last_success_at, {}, {},
+                 (SELECT MIN(queued_at) FROM webhook_deliveries
+                  WHERE webhook_id = webhooks.webhook_id AND state IN ('sending', 'retrying'))
+             FROM webhooks",
+            earliest_due("pending"),
+            earliest_due("blocked"),
+        );
+        let status = |row: &Row| {
+            let queued = (7..=9).filter(|at| !row.is_null(*at)).map(|at| row.time(at));
+            let oldest_queued_ms = queued.min().unwrap_or_default();
+            WebhookStatus { last_success_ms: row.time(6), oldest_queued_ms, ..status_of(row) }
+        };
+        Ok(WebhookList { webhooks: self.query(&sql, &[]).await?.iter().map(status).collect() })
+    }
+
+    /// Returns one page of a webhook's deliveries, newest first. The node has validated `request`.
+    ///
+    /// # Errors
+    /// Fails if the database is unavailable.
+    pub async fn webhook_deliveries(
+        &self,
+        webhook: &WebhookSubscription,
+        request: &ListWebhookDeliveriesRequest,
+    ) -> Result<WebhookDeliveryList, Error> {
+        let Some(row) = WebhookRow::read(self, webhook).await? else {
+            return Ok(WebhookDeliveryList::default());
+        };
+        let (first, last) = row.delivery_ids().into_inner();
+        let last = request.page_token.parse().map_or(last, |number| row.delivery_id(number));
+        let state = request.state();
+        // Each filter has its own index. `+ 0` keeps the planner from scanning the primary key.
+        let (id, mut filter, params) = match state {
+            _ if !request.call_id.is_empty() => {
+                let key = row.ordering_key(&request.call_id);
+                ("delivery_id + 0", "AND ordering_key = $1".to_owned(), vec![key.into()])
+            }
+            WebhookDeliveryState::Unspecified | WebhookDeliveryState::Delivered => {
+                ("delivery_id", String::new(), Vec::new())
+            }
+            _ => ("delivery_id + 0", format!("AND webhook_id = {}", row.id), Vec::new()),
+        };
+        if state != WebhookDeliveryState::Unspecified {
+            filter = format!("{filter} AND state = '{}'", state.word());
+        }
+        let size = request.page_size as usize;
+        let sql = format!(
+            "SELECT delivery_id, message_id, event_type, call_id, occurred_at, state, attempts,
+                 last_attempt_at, http_status, error, due_at, body
+             FROM webhook_deliveries WHERE delivery_id IN (
+                 SELECT delivery_id FROM webhook_deliveries
+                 WHERE {id} BETWEEN {first} AND {last} {filter} ORDER BY {id} DESC LIMIT {})
+             ORDER BY delivery_id DESC",
+            size + 1
+        );
+        let rows = self.query(&sql, &params).await?;
+        let next = rows.get(size).map(|next| WebhookRow::number_of(next.int(0)).to_string());
+        Ok(WebhookDeliveryList {
+            deliveries: rows.iter().take(size).map(delivery_of).collect(),
+            next_page_token: next.unwrap_or_default(),
+        })
+    }
+
+    /// Queues the next batch of the selected finished deliveries again, oldest first.
+    ///
+    /// # Errors
+    /// Fails if the database is unavailable.
+    pub async fn replay_webhook(
+        &self,
+        webhook: &WebhookSubscription,
+        batch: &WebhookReplayBatch,
+        now_ms: u64,
+    ) -> Result<WebhookBatchResult, Error> {
+        let Some(row) = WebhookRow::read(self, webhook).await? else {
+            return Ok(WebhookBatchResult::default());
+        };
+        // The search runs before the webhook is locked, so that it delays no delivery.
+        let (selected, examined) = self.select_for_replay(&row, batch).await?;
+        let result = WebhookBatchResult {
+            count: 0,
+            has_more: examined < *row.delivery_ids().end(),
+            cursor: WebhookRow::number_of(examined).cast_unsigned(),
+        };
+        if selected.is_empty() {
+            return Ok(result);
+        }
+        let mut transaction = self.begin().await?;
+        let Some(mut row) = WebhookRow::lock(&mut transaction, webhook).await? else {
+            return Ok(WebhookBatchResult::default());
+        };
+        let sql = format!(
+            "UPDATE webhook_deliveries
+             SET state = 'blocked', queued_at = $1, due_at = $1, first_attempt_at = NULL
+             WHERE delivery_id IN ({}) AND state IN ('delivered', 'failed') RETURNING delivery_id",
+            id_list(&selected)
+        );
+        let replayed = ids_of(&transaction.query(&sql, &[Value::Time(now_ms)]).await?);
+        unblock(&mut transaction, &replayed).await?;
+        row.change_backlog(replayed.len(), 0);
+        row.save(&mut transaction).await?;
+        transaction.commit().await?;
+        Ok(WebhookBatchResult { count: replayed.len() as u64, ..result })
+    }
+
+    /// Returns the next deliveries to replay, and the ID up to which the log has been examined.
+    async fn select_for_replay(
+        &self,
+        row: &WebhookRow,
+        batch: &WebhookReplayBatch,
+    ) -> Result<(Vec<i64>, i64), Error> {
+        let (request, end) = (batch.request.clone().unwrap_or_default(), *row.delivery_ids().end());
+        let select = "SELECT delivery_id FROM webhook_deliveries WHERE";
+        if !request.id.is_empty() {
+            let key = row.ordering_key(message_id::subject_of(&request.id));
+            let sql = format!("{select} ordering_key = $1 AND message_id = $2");
+            return Ok((ids_of(&self.query(&sql, &[key.into(), request.id.into()]).await?), end));
+        }
+        let after = row.delivery_id(batch.cursor.cast_signed());
+        let sql = format!("{select} delivery_id > {after} ORDER BY delivery_id LIMIT 1");
+        let first = self.query(&sql, &[]).await?.first().map_or(i64::MAX, |next| next.int(0));
+        let last = first.saturating_add(REPLAY_SCAN_ROWS).min(end);
+        let states = if request.failed { "'failed'" } else { "'delivered', 'failed'" };
+        let sql = format!(
+            "{select} delivery_id BETWEEN {first} AND {last} AND state IN ({states})
+             AND occurred_at >= $1 AND due_at <= $2 ORDER BY delivery_id LIMIT {BATCH_ROWS}"
+        );
+        let params = [Value::Time(request.from_ms), Value::Time(batch.started_ms)];
+        let selected = ids_of(&self.query(&sql, &params).await?);
+        let examined = selected.get(BATCH_ROWS - 1).copied().unwrap_or(last);
+        Ok((selected, examined))
+    }
+}
+
+/// Converts a row that begins with the columns `tenant`, `name`, `created_ms`, `backlog`, `disabled`
+/// and `last_error`.
+pub(super) fn status_of(row: &Row) -> WebhookStatus {
+    let (name, backlog) = (row.text(1), row.int(3).max(0).cast_unsigned());
+    let (state, error) = if row.bool(4) {
+        let advice = format!("run `cordctl webhook enable {name}` to resume");
+        (WebhookState::Disabled, format!("the endpoint returned HTTP status 410 Gone; {advice}"))
+    } else if backlog > 0 && !row.is_null(5) {
+        (WebhookState::Failing, row.text(5).to_owned())
+    } else {
+        (WebhookState::Active, String::new())
+    };
+    WebhookStatus {
+        tenant: if row.text(0) == tenant_name("") { "" } else { row.text(0) }.to_owned(),
+        name: name.to_owned(),
+        created_ms: row.int(2).cast_unsigned(),
+        state: state.into(),
+        error,
+        backlog,
+        ..WebhookStatus::default()
+    }
+}
+
+fn delivery_of(row: &Row) -> WebhookDelivery {
+    let state = WebhookDeliveryState::WORDS.iter().find(|state| state.word == row.text(5));
+    let count = |column| u32::try_from(row.int(column)).unwrap_or_default();
+    let is_retrying = row.text(5) == "retrying";
+    WebhookDelivery {
+        id: row.text(1).to_owned(),
+        event: row.text(2).to_owned(),
+        call_id: row.text(3).to_owned(),
+        occurred_ms: row.time(4),
+        state: state.map_or(0, |state| state.value),
+        attempts: count(6),
+        last_attempt_ms: row.time(7),
+        http_status: count(8),
+        error: row.text(9).to_owned(),
+        next_attempt_ms: if is_retrying { row.time(10) } else { 0 },
+        body: row.text(11).to_owned(),
+    }
+}

@@ -1,0 +1,88 @@
+//! Connects a shard's exporter to the workers and to the other nodes.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use history::ExportCursor;
+use proto::v1::{Record, StoreHistoryTask, task::Kind, task_result::Output};
+use tokio::time::timeout;
+
+use super::{
+    HistoryExport,
+    shard_exporter::{ExportEnvironment, PeerRecords},
+};
+use crate::{
+    record_backfill::fetch_next_chunk, task_dispatcher::WorkerTaskError,
+    webhook_delivery::subscriptions,
+};
+
+/// Timeout for writing one batch, including the wait for other shards' batches.
+const STORE_TIMEOUT: Duration = Duration::from_secs(60);
+/// Timeout for a quorum to confirm this node's leadership.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The environment of one shard's exporter in a running cluster.
+pub(super) struct ClusterEnvironment {
+    pub(super) export: HistoryExport,
+    pub(super) cluster: String,
+    pub(super) shard: u32,
+}
+
+impl ExportEnvironment for ClusterEnvironment {
+    async fn store(
+        &self,
+        previous: ExportCursor,
+        cursor: ExportCursor,
+        records: Vec<Record>,
+    ) -> Result<ExportCursor, String> {
+        let mut task = StoreHistoryTask {
+            cluster: self.cluster.clone(),
+            shard: self.shard,
+            previous_cursor: previous.to_string(),
+            cursor: cursor.to_string(),
+            subscriptions: Vec::new(),
+            records,
+        };
+        if !task.records.is_empty() {
+            let tenants: BTreeSet<String> =
+                task.records.iter().map(|record| record.tenant.clone()).collect();
+            let found = self.export.shards.queries().read_local_directory(move |directory| {
+                subscriptions(directory, tenants.iter().map(String::as_str))
+            });
+            task.subscriptions = found.await.ok_or("the shard's leader is overloaded")?;
+        }
+        let count = task.records.len() as u64;
+        let task = Kind::StoreHistory(task);
+        let stored = match self.export.dispatcher.run_database_task(task, STORE_TIMEOUT).await {
+            Ok(Output::HistoryCursor(stored)) => stored.cursor,
+            Ok(_) => return Err(WorkerTaskError::InvalidResult.to_string()),
+            Err(error) => return Err(error.to_string()),
+        };
+        let stored = stored.parse::<ExportCursor>().map_err(|error| error.to_string())?;
+        if stored == cursor {
+            self.export.metrics.records.inc_by(count);
+        }
+        Ok(stored)
+    }
+
+    async fn fetch(&self, after: u64, until: u64) -> PeerRecords {
+        let HistoryExport { members, own_node, shards, .. } = &self.export;
+        let mut others: Vec<_> =
+            members.all().into_iter().filter(|(number, _)| number != own_node).collect();
+        let asked = others.len();
+        let chunk =
+            fetch_next_chunk(shards.channels(), &mut others, self.shard, after, until).await;
+        PeerRecords { chunk, is_node_down: others.len() < asked }
+    }
+
+    async fn confirmed_applied_index(&self) -> Option<u64> {
+        let (queries, shard) = (self.export.shards.queries(), self.shard);
+        timeout(CONFIRM_TIMEOUT, queries.read_as_leader(shard, |_| ())).await.ok()?.ok()?;
+        // A second read ensures that the records of the applied entries have reached the store.
+        let replicas = queries.replica_statuses().await?;
+        replicas.get(&shard).map(|status| status.applied)
+    }
+
+    fn count_gap(&self) {
+        self.export.metrics.gaps.inc();
+    }
+}

@@ -1,0 +1,80 @@
+//! Metrics about the export of records to the history database.
+
+use std::sync::atomic::AtomicU64;
+
+use prometheus_client::{
+    metrics::{counter::Counter, gauge::Gauge},
+    registry::Registry,
+};
+use proto::v1::HistoryExportStatus;
+
+/// The state of this node's export. Clones share the values.
+#[derive(Debug, Clone, Default)]
+pub struct HistoryMetrics {
+    configured: Gauge,
+    up: Gauge,
+    lag: Gauge<f64, AtomicU64>,
+    buffer: Gauge<f64, AtomicU64>,
+    refused_workers: Gauge,
+    pub(crate) records: Counter,
+    pub(crate) gaps: Counter,
+    pub(crate) retention_failures: Counter,
+}
+
+impl HistoryMetrics {
+    pub(super) fn register(&self, registry: &mut Registry) {
+        registry.register(
+            "history_database_configured",
+            "1 if the cluster has a history database, otherwise 0",
+            self.configured.clone(),
+        );
+        registry.register(
+            "history_database_up",
+            "1 if this node can write to the history database, otherwise 0. `cordctl status` shows \
+             why it cannot",
+            self.up.clone(),
+        );
+        registry.register(
+            "history_lag_seconds",
+            "Age of the oldest record that is not in the history database yet, among the shards \
+             that this node leads",
+            self.lag.clone(),
+        );
+        registry.register(
+            "history_buffer_ratio",
+            "Share of `--record-buffer` that is waiting for the history database, in the fullest \
+             shard on this node. At 1, the oldest records are dropped",
+            self.buffer.clone(),
+        );
+        registry.register(
+            "history_refused_workers",
+            "Number of workers connected to this node whose `--database` the cluster does not use",
+            self.refused_workers.clone(),
+        );
+        registry.register(
+            "history_records",
+            "Records that this node has written to the history database",
+            self.records.clone(),
+        );
+        registry.register(
+            "history_gaps",
+            "Ranges of records that were lost before they reached the history database. The node's \
+             log gives their times",
+            self.gaps.clone(),
+        );
+        registry.register(
+            "history_retention_failures",
+            "Failed attempts to delete expired rows from the history database",
+            self.retention_failures.clone(),
+        );
+    }
+
+    /// Sets the gauges. `None` means that the cluster has no history database.
+    pub(crate) fn set(&self, status: Option<&HistoryExportStatus>) {
+        self.configured.set(status.is_some().into());
+        self.up.set(status.is_some_and(|status| status.error.is_empty()).into());
+        self.lag.set(status.map_or(0.0, |status| status.lag_ms as f64 / 1_000.0));
+        self.buffer.set(status.map_or(0.0, |status| f64::from(status.buffer_percent) / 100.0));
+        self.refused_workers.set(status.map_or(0, |status| status.refused_workers.into()));
+    }
+}

@@ -1,0 +1,300 @@
+//! The stores that hold personal data. To add one, implement [`PersonalDataStore`] and list it in
+//! [`all`].
+
+use std::{collections::BTreeSet, fmt::Display, sync::Arc, time::Duration};
+
+use proto::v1::{
+    AwaitTombstoneRequest, EraseHistoryTask, ErasedCall, ErasureState, ForgetCaller, FoundCalls,
+    StoreErasure, Tombstone, command, erase_history_task::Step,
+    node_erasure_client::NodeErasureClient, task, task_result::Output,
+};
+use tokio::time::timeout;
+use tonic::{Code, Status, transport::Channel};
+
+use super::{DataSubject, ErasureService};
+use crate::{
+    acd_proto_conversion::id_to_hex, grpc_metadata::call_with_timeout,
+    history_export::erase_from_database, task_dispatcher::WorkerTaskError,
+    voicemail_store::ObjectStorePrefix,
+};
+
+/// The time limit for reading all of a node's records, or for reading or rebuilding the database.
+const SCAN_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// The time limit for one operation on the object store.
+const OBJECT_STORE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The maximum number of calls or files that a report names.
+const NAMES_MAX: usize = 10;
+
+/// A place that holds personal data.
+#[tonic::async_trait]
+pub(super) trait PersonalDataStore: Send + Sync {
+    /// Returns the store's name in the report.
+    fn name(&self) -> String;
+
+    /// Searches for the person's data, and changes nothing.
+    async fn find(&self, subject: &DataSubject) -> Result<Found, StoreError>;
+
+    /// Erases the data. `tombstones` has the tenant's earlier erasures too, which this store may
+    /// have missed, so erasing must be idempotent. The last one is the current erasure.
+    async fn erase(
+        &self,
+        subject: &DataSubject,
+        tombstones: &[Arc<Tombstone>],
+    ) -> Result<(), StoreError>;
+}
+
+/// What a store holds about a person. Its calls and audio files are erased from all stores.
+#[derive(Default)]
+pub(super) struct Found {
+    /// The number of items for the report.
+    pub(super) count: usize,
+    pub(super) calls: Vec<ErasedCall>,
+    pub(super) audio_files: Vec<String>,
+    /// True if the search stopped at its limit.
+    pub(super) truncated: bool,
+}
+
+/// Why a store has erased nothing, or not everything.
+pub(super) enum StoreError {
+    NotConfigured(&'static str),
+    /// The cause, and what to do.
+    Incomplete(String),
+}
+
+/// Returns the stores in the order in which they are erased. A node keeps audio while its voicemail
+/// exists, and uploads audio to the object store while it has it.
+pub(super) fn all(service: &ErasureService) -> Vec<Box<dyn PersonalDataStore + '_>> {
+    let mut stores: Vec<Box<dyn PersonalDataStore + '_>> =
+        vec![Box::new(Voicemails(service)), Box::new(StickyRouting(service))];
+    for (_, member) in service.querier.members.all() {
+        let channel = service.querier.shards.channels().channel(&member.endpoint);
+        stores.push(Box::new(NodeDisk { id: member.id, client: NodeErasureClient::new(channel) }));
+    }
+    stores.push(Box::new(VoicemailObjects(service)));
+    stores.push(Box::new(HistoryDatabase(service)));
+    stores
+}
+
+/// Reports the person's calls that are in progress, if there are any.
+pub(super) fn active_calls(subject: &DataSubject) -> Option<StoreErasure> {
+    let calls = &subject.state.active_calls;
+    let ids: Vec<String> = calls.iter().take(NAMES_MAX).map(|call| id_to_hex(*call)).collect();
+    (!calls.is_empty()).then(|| StoreErasure {
+        store: "active calls".to_owned(),
+        state: ErasureState::Incomplete.into(),
+        found: calls.len() as u64,
+        detail: format!(
+            "calls that are in progress or waiting for a callback are not erased ({}); repeat the \
+             erasure when they have ended",
+            ids.join(", ")
+        ),
+    })
+}
+
+impl From<FoundCalls> for Found {
+    fn from(FoundCalls { calls, truncated }: FoundCalls) -> Self {
+        Self { count: calls.len(), calls, truncated, ..Self::default() }
+    }
+}
+
+fn unavailable(cause: impl Display) -> StoreError {
+    StoreError::Incomplete(format!(
+        "not reached ({cause}); repeat the erasure when it is available"
+    ))
+}
+
+async fn forget_caller(
+    service: &ErasureService,
+    subject: &DataSubject,
+    command: ForgetCaller,
+) -> Result<(), StoreError> {
+    if command == ForgetCaller::default() {
+        return Ok(());
+    }
+    let submitted =
+        service.querier.submit(subject.tenant.number, command::Kind::ForgetCaller(command));
+    submitted.await.map_err(|status| unavailable(status.message()))
+}
+
+/// The tenant's voicemails with their pending e-mails.
+struct Voicemails<'a>(&'a ErasureService);
+
+#[tonic::async_trait]
+impl PersonalDataStore for Voicemails<'_> {
+    fn name(&self) -> String {
+        "voicemail".to_owned()
+    }
+
+    async fn find(&self, subject: &DataSubject) -> Result<Found, StoreError> {
+        let count = subject.state.command.as_ref().map_or(0, |it| it.voicemails.len());
+        Ok(Found { count, audio_files: subject.state.audio_files.clone(), ..Found::default() })
+    }
+
+    async fn erase(&self, subject: &DataSubject, _: &[Arc<Tombstone>]) -> Result<(), StoreError> {
+        let voicemails = subject.state.command.clone().unwrap_or_default().voicemails;
+        forget_caller(self.0, subject, ForgetCaller { voicemails, ..Default::default() }).await
+    }
+}
+
+/// The tenant's memory of each caller's last agent.
+struct StickyRouting<'a>(&'a ErasureService);
+
+#[tonic::async_trait]
+impl PersonalDataStore for StickyRouting<'_> {
+    fn name(&self) -> String {
+        "sticky routing".to_owned()
+    }
+
+    async fn find(&self, subject: &DataSubject) -> Result<Found, StoreError> {
+        let count = subject.state.command.as_ref().map_or(0, |it| it.sticky_entries.len());
+        Ok(Found { count, ..Found::default() })
+    }
+
+    async fn erase(&self, subject: &DataSubject, _: &[Arc<Tombstone>]) -> Result<(), StoreError> {
+        let sticky_entries = subject.state.command.clone().unwrap_or_default().sticky_entries;
+        forget_caller(self.0, subject, ForgetCaller { sticky_entries, ..Default::default() }).await
+    }
+}
+
+/// One node's records, its cache of ended calls and its audio files.
+struct NodeDisk {
+    id: String,
+    client: NodeErasureClient<Channel>,
+}
+
+fn node_error(status: &Status) -> StoreError {
+    // Any other code comes from the connection, and its text means nothing to a user.
+    let is_answer = matches!(status.code(), Code::Internal | Code::DeadlineExceeded);
+    let cause = if is_answer { status.message() } else { "the node is down" };
+    StoreError::Incomplete(format!(
+        "not reached ({cause}); when it is back, the node erases what the other stores found; \
+         repeat the erasure then to confirm this"
+    ))
+}
+
+#[tonic::async_trait]
+impl PersonalDataStore for NodeDisk {
+    fn name(&self) -> String {
+        format!("node {}", self.id)
+    }
+
+    async fn find(&self, subject: &DataSubject) -> Result<Found, StoreError> {
+        let mut client = self.client.clone();
+        let found =
+            call_with_timeout(SCAN_TIMEOUT, client.find_calls(subject.search.clone())).await;
+        found.map(Found::from).map_err(|status| node_error(&status))
+    }
+
+    async fn erase(&self, _: &DataSubject, all: &[Arc<Tombstone>]) -> Result<(), StoreError> {
+        let request = AwaitTombstoneRequest { id: all.last().map_or(0, |it| it.id) };
+        let mut client = self.client.clone();
+        let applied = call_with_timeout(SCAN_TIMEOUT, client.await_tombstone(request)).await;
+        applied.map(drop).map_err(|status| node_error(&status))
+    }
+}
+
+/// The voicemail audio in the object store.
+struct VoicemailObjects<'a>(&'a ErasureService);
+
+impl VoicemailObjects<'_> {
+    async fn own_folder(&self) -> Result<ObjectStorePrefix, StoreError> {
+        let folder = self.0.querier.shards.queries().read_local_directory(ObjectStorePrefix::of);
+        folder.await.flatten().ok_or_else(|| unavailable("this node is overloaded"))
+    }
+
+    /// Returns the wanted files that a folder contains.
+    async fn stored(
+        &self,
+        folder: &ObjectStorePrefix,
+        wanted: &BTreeSet<String>,
+    ) -> Result<BTreeSet<String>, StoreError> {
+        if wanted.is_empty() {
+            return Ok(BTreeSet::new());
+        }
+        let listing = timeout(OBJECT_STORE_TIMEOUT, self.0.audio_store.object_store.list(folder));
+        let listing = listing.await.unwrap_or(Err(WorkerTaskError::TimedOut));
+        Ok(wanted & &listing.map_err(unavailable)?.names())
+    }
+}
+
+#[tonic::async_trait]
+impl PersonalDataStore for VoicemailObjects<'_> {
+    fn name(&self) -> String {
+        "object store".to_owned()
+    }
+
+    async fn find(&self, subject: &DataSubject) -> Result<Found, StoreError> {
+        if !self.0.audio_store.object_store.is_enabled() {
+            return Err(StoreError::NotConfigured("voicemail audio is kept on the nodes"));
+        }
+        let wanted = subject.state.audio_files.iter().cloned().collect();
+        let count = self.stored(&self.own_folder().await?, &wanted).await?.len();
+        Ok(Found { count, ..Found::default() })
+    }
+
+    async fn erase(&self, subject: &DataSubject, all: &[Arc<Tombstone>]) -> Result<(), StoreError> {
+        let mut erased: BTreeSet<String> =
+            all.iter().flat_map(|it| &it.audio_files).cloned().collect();
+        if !erased.is_empty() {
+            let in_use = self.0.audio_of_others(subject).await;
+            erased = &erased - &in_use.map_err(|status| unavailable(status.message()))?;
+        }
+        let (folder, store) = (self.own_folder().await?, &self.0.audio_store.object_store);
+        for name in self.stored(&folder, &erased).await? {
+            let removed = timeout(OBJECT_STORE_TIMEOUT, store.remove(&folder, &name)).await;
+            removed.unwrap_or(Err(WorkerTaskError::TimedOut)).map_err(unavailable)?;
+        }
+        let shared = self.stored(&ObjectStorePrefix::SHARED, &erased).await?;
+        if shared.is_empty() {
+            return Ok(());
+        }
+        let names: Vec<String> = shared.into_iter().take(NAMES_MAX).collect();
+        Err(StoreError::Incomplete(format!(
+            "an earlier release stored audio in the top-level folder, which other clusters may \
+             share; delete these objects yourself and repeat the erasure: {}",
+            names.join(", ")
+        )))
+    }
+}
+
+/// The SQL database, including the webhook outbox and delivery log.
+struct HistoryDatabase<'a>(&'a ErasureService);
+
+impl HistoryDatabase<'_> {
+    async fn run(&self, step: Step) -> Result<FoundCalls, StoreError> {
+        let task = task::Kind::EraseHistory(EraseHistoryTask { step: Some(step) });
+        match self.0.dispatcher.run_database_task(task, SCAN_TIMEOUT).await {
+            Ok(Output::ErasedHistory(result)) => Ok(result.found.unwrap_or_default()),
+            Ok(_) => Err(unavailable(WorkerTaskError::InvalidResult)),
+            Err(error) => Err(database_error(error)),
+        }
+    }
+}
+
+fn database_error(error: WorkerTaskError) -> StoreError {
+    match error {
+        WorkerTaskError::NotConfigured(_) => {
+            StoreError::NotConfigured("the cluster has no history database")
+        }
+        error => unavailable(error),
+    }
+}
+
+#[tonic::async_trait]
+impl PersonalDataStore for HistoryDatabase<'_> {
+    fn name(&self) -> String {
+        "database".to_owned()
+    }
+
+    async fn find(&self, subject: &DataSubject) -> Result<Found, StoreError> {
+        self.run(Step::Find(subject.search.clone())).await.map(Found::from)
+    }
+
+    async fn erase(&self, subject: &DataSubject, all: &[Arc<Tombstone>]) -> Result<(), StoreError> {
+        let calls: Vec<ErasedCall> = all.iter().flat_map(|it| &it.calls).copied().collect();
+        erase_from_database(&self.0.dispatcher, &subject.search.tenant, &calls)
+            .await
+            .map_err(database_error)?;
+        self.run(Step::Vacuum(true)).await.map(drop)
+    }
+}

@@ -1,0 +1,170 @@
+//! The `History` gRPC service, which searches the history database and reports from it.
+//!
+//! The node decides what a user may see and validates the request. A worker runs the SQL.
+
+mod page_tokens;
+mod query_planning;
+
+use std::time::Duration;
+
+use proto::v1::{
+    ContactRecord, ContactReport, GetContactReportRequest, GetContactRequest, HistoryQueryTask,
+    HistoryVisibility, ListAgentActivityRequest, ListAgentActivityResponse, SearchContactsRequest,
+    SearchContactsResponse, history_query_result::Reply, history_server, task::Kind,
+    task_result::Output,
+};
+use tonic::{Request, Response, Status};
+
+use super::{
+    access_control::TenantAccessLevel,
+    grpc_errors::{database_status, not_found_status},
+    tenant_scope::TenantScope,
+};
+use crate::{
+    directory::Directory,
+    local_queries::LocalReplicaQueries,
+    monotonic_clock::now_us,
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
+};
+use query_planning::QueryPlanner;
+
+/// The time that a worker has to answer a query.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The implementation of the `History` gRPC service.
+pub(crate) struct HistoryService {
+    pub(crate) queries: LocalReplicaQueries,
+    pub(crate) dispatcher: TaskDispatcher,
+}
+
+#[tonic::async_trait]
+impl history_server::History for HistoryService {
+    async fn search_contacts(
+        &self,
+        request: Request<SearchContactsRequest>,
+    ) -> Result<Response<SearchContactsResponse>, Status> {
+        let planner = self.planner(TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let task = planner.await?.search(request.into_inner()).map_err(Status::invalid_argument)?;
+        match self.run(task).await? {
+            (Some(Reply::Contacts(page)), next_page_token) => {
+                Ok(Response::new(SearchContactsResponse { next_page_token, ..page }))
+            }
+            _ => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+
+    async fn get_contact(
+        &self,
+        request: Request<GetContactRequest>,
+    ) -> Result<Response<ContactRecord>, Status> {
+        let planner = self.planner(TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let (planner, request) = (planner.await?, request.into_inner());
+        let task = planner.contact(&request).map_err(Status::invalid_argument)?;
+        match self.run(task).await? {
+            (Some(Reply::Contact(contact)), _) => Ok(Response::new(contact)),
+            (None, _) => Err(Status::not_found(format!(
+                "the history of the tenant {} has no call {} that you may see; a call appears a \
+                 few seconds after it ends",
+                planner.tenant, request.call_id
+            ))),
+            _ => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+
+    async fn list_agent_activity(
+        &self,
+        request: Request<ListAgentActivityRequest>,
+    ) -> Result<Response<ListAgentActivityResponse>, Status> {
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let request = request.into_inner();
+        if !request.agent.is_empty() {
+            access.require_agent(&request.agent)?;
+        }
+        let planner = self.planner(scope, access).await?;
+        match self.run(planner.activity(request).map_err(Status::invalid_argument)?).await? {
+            (Some(Reply::Activity(page)), next_page_token) => {
+                Ok(Response::new(ListAgentActivityResponse { next_page_token, ..page }))
+            }
+            _ => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+
+    async fn get_contact_report(
+        &self,
+        request: Request<GetContactReportRequest>,
+    ) -> Result<Response<ContactReport>, Status> {
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let request = request.into_inner();
+        let (subject, name) =
+            query_planning::subject(&request).map_err(Status::invalid_argument)?;
+        if subject == query_planning::WHOLE_TENANT {
+            access
+                .require_whole_tenant("the whole tenant's report; name a queue, agent or team")?;
+        } else if !name.is_empty() {
+            access.require_statistics(subject, name)?;
+        }
+        let planner = self.planner(scope, access).await?;
+        let task = planner.report(&request).map_err(Status::invalid_argument)?;
+        match self.run(task).await? {
+            (Some(Reply::Report(page)), next_page_token) => Ok(Response::new(ContactReport {
+                time_zone: planner.time_zone,
+                next_page_token,
+                ..page
+            })),
+            _ => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+}
+
+impl HistoryService {
+    /// Looks up the settings of the request's tenant, which is `main` unless `scope` names another.
+    async fn planner(
+        &self,
+        scope: TenantScope,
+        access: TenantAccessLevel,
+    ) -> Result<QueryPlanner, Status> {
+        let tenant = config::tenant_name(scope.record_name().unwrap_or_default()).to_owned();
+        let read = move |directory: &Directory| {
+            if !directory.tenants().any(|row| row.name == tenant) {
+                return Err(not_found_status("tenant", &tenant, "tenant list"));
+            }
+            let documents = directory.document_store();
+            let zone = documents.zone_of(&tenant);
+            Ok(QueryPlanner {
+                time_zone: if zone.is_empty() { "UTC".to_owned() } else { zone },
+                country: documents.country_of(&tenant),
+                tenant,
+                visibility: None,
+                now_ms: now_us() / 1_000,
+            })
+        };
+        let planner = self.queries.read_local_directory(read).await.ok_or_else(|| {
+            Status::unavailable("this node has not loaded the cluster configuration yet; try again")
+        })??;
+        Ok(QueryPlanner { visibility: visibility(&access), ..planner })
+    }
+
+    /// Runs a query on a worker. Returns its reply and the token of the next page.
+    async fn run(&self, task: HistoryQueryTask) -> Result<(Option<Reply>, String), Status> {
+        let list = page_tokens::list_name(task.query.as_ref());
+        let task = Kind::QueryHistory(Box::new(task));
+        let output = Box::pin(self.dispatcher.run_database_task(task, QUERY_TIMEOUT)).await;
+        let Output::HistoryResult(result) = output.map_err(database_status)? else {
+            return Err(database_status(WorkerTaskError::InvalidResult));
+        };
+        let token = result.next.as_ref().map(|next| page_tokens::encode(list, next));
+        Ok((result.reply, token.unwrap_or_default()))
+    }
+}
+
+/// Lists the agents, queues and teams to which a user is limited.
+fn visibility(access: &TenantAccessLevel) -> Option<HistoryVisibility> {
+    match access {
+        TenantAccessLevel::All => None,
+        TenantAccessLevel::Teams(user) | TenantAccessLevel::Own(user) => Some(HistoryVisibility {
+            agents: user.supervised_agents().chain([&*user.name]).map(str::to_owned).collect(),
+            queues: user.queues().iter().cloned().collect(),
+            teams: user.supervised_teams().to_vec(),
+        }),
+    }
+}

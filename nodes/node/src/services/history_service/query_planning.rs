@@ -1,0 +1,278 @@
+//! Validates the requests of the `History` service and converts them to tasks for a worker. Every
+//! error is a message that begins with the name of the invalid field.
+
+use api_types::number_spellings;
+use config::TenantCalendar;
+use proto::v1::{
+    ContactReportDay, ContactReportQuery, ContactSearchQuery, Country, GetContactReportRequest,
+    GetContactRequest, HistoryQueryTask, HistoryVisibility, ListAgentActivityRequest,
+    SearchContactsRequest, history_query_task::Query,
+};
+
+use super::page_tokens;
+
+/// The subject of a report by day that has no filter.
+pub(super) const WHOLE_TENANT: &str = "tenant";
+
+const PAGE_SIZE_DEFAULT: u32 = 100;
+const PAGE_SIZE_MAX: u32 = 1_000;
+/// A report is computed again for each page, so its pages are as large as a response allows.
+const REPORT_PAGE_SIZE_MAX: u32 = 10_000;
+/// The maximum number of rows of a report by day.
+const REPORT_DAYS_MAX: usize = 400;
+/// The interval for which the database keeps totals.
+const REPORT_INTERVAL_MS: u64 = 15 * 60_000;
+const FILTER_BYTES_MAX: usize = 1_024;
+
+/// Builds the tasks for one user's requests.
+pub(super) struct QueryPlanner {
+    /// The tenant's name, which is `main` for the default tenant.
+    pub(super) tenant: String,
+    pub(super) time_zone: String,
+    pub(super) country: Option<Country>,
+    pub(super) visibility: Option<HistoryVisibility>,
+    pub(super) now_ms: u64,
+}
+
+impl QueryPlanner {
+    pub(super) fn search(&self, filter: SearchContactsRequest) -> Result<HistoryQueryTask, String> {
+        check_texts(&[
+            ("caller", &filter.caller),
+            ("number", &filter.number),
+            ("agent", &filter.agent),
+            ("queue", &filter.queue),
+            ("disposition", &filter.disposition),
+        ])?;
+        check_choice("direction", &filter.direction, &["inbound", "outbound", "internal"])?;
+        check_choice("outcome", &filter.outcome, &["completed", "abandoned", "refused", "failed"])?;
+        if filter.max_duration_ms != 0 && filter.min_duration_ms > filter.max_duration_ms {
+            return Err("min_duration_ms: the minimum duration exceeds the maximum".to_owned());
+        }
+        let period = self.period(&filter.from, &filter.until, &filter.date)?;
+        let (size, token) = (list_page_size(filter.page_size), filter.page_token.clone());
+        let spellings = |number: &str| match number {
+            "" => Vec::new(),
+            number => number_spellings(number, self.country.as_ref()),
+        };
+        let (callers, numbers) = (spellings(&filter.caller), spellings(&filter.number));
+        let query = ContactSearchQuery { filter: Some(filter), callers, numbers };
+        self.task(Query::Search(query), period, size, &token)
+    }
+
+    pub(super) fn contact(&self, request: &GetContactRequest) -> Result<HistoryQueryTask, String> {
+        let id = &request.call_id;
+        if !(1..=16).contains(&id.len()) || !id.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            return Err("call_id: a call ID must be up to 16 hexadecimal digits".to_owned());
+        }
+        let call_id = format!("{:0>16}", id.to_ascii_lowercase());
+        let request = GetContactRequest { call_id, contact_id: request.contact_id };
+        self.task(Query::Contact(request), (0, 0), 1, "")
+    }
+
+    pub(super) fn activity(
+        &self,
+        filter: ListAgentActivityRequest,
+    ) -> Result<HistoryQueryTask, String> {
+        check_texts(&[("agent", &filter.agent), ("team", &filter.team)])?;
+        check_choice("kind", &filter.kind, &["session", "break"])?;
+        let period = self.period(&filter.from, &filter.until, &filter.date)?;
+        let (size, token) = (list_page_size(filter.page_size), filter.page_token.clone());
+        self.task(Query::Activity(filter), period, size, &token)
+    }
+
+    pub(super) fn report(
+        &self,
+        request: &GetContactReportRequest,
+    ) -> Result<HistoryQueryTask, String> {
+        let GetContactReportRequest { from, until, date, .. } = request;
+        let (subject, name) = subject(request)?;
+        let from = if from.is_empty() && date.is_empty() { "today" } else { from.as_str() };
+        let (from_ms, until_ms) = self.period(from, until, date)?;
+        let until_ms = if until_ms == 0 { self.now_ms.max(from_ms) + 1 } else { until_ms };
+        let from_ms = from_ms - from_ms % REPORT_INTERVAL_MS;
+        let until_ms = until_ms.next_multiple_of(REPORT_INTERVAL_MS);
+        let mut days = Vec::new();
+        if request.group_by == "day" {
+            let calendar = self.calendar();
+            let all = calendar.days(from_ms, until_ms).take(REPORT_DAYS_MAX + 1);
+            days.extend(all.map(|(date, from_ms)| ContactReportDay { date, from_ms }));
+        }
+        if days.len() > REPORT_DAYS_MAX {
+            return Err(format!(
+                "from: a report by day can cover at most {REPORT_DAYS_MAX} days; request a shorter \
+                 period"
+            ));
+        }
+        let size = match request.page_size {
+            0 => REPORT_PAGE_SIZE_MAX,
+            size => size.min(REPORT_PAGE_SIZE_MAX),
+        };
+        let query = ContactReportQuery { subject: subject.to_owned(), name: name.to_owned(), days };
+        self.task(Query::Report(query), (from_ms, until_ms), size, &request.page_token)
+    }
+
+    fn calendar(&self) -> TenantCalendar {
+        TenantCalendar::new(&self.time_zone, self.now_ms)
+    }
+
+    /// Returns the start and the end of a period in Unix milliseconds. An absent bound is 0.
+    fn period(&self, from: &str, until: &str, date: &str) -> Result<(u64, u64), String> {
+        check_texts(&[("from", from), ("until", until), ("date", date)])?;
+        let calendar = self.calendar();
+        let time = |field: &str, text: &str| match text {
+            "" => Ok(0),
+            text => calendar.parse_time(text).map_err(|error| format!("{field}: {error}")),
+        };
+        let (from_ms, until_ms) = match (from, until, date) {
+            (_, "", "") => return Ok((time("from", from)?, 0)),
+            (_, _, "") => (time("from", from)?, time("until", until)?),
+            ("", "", _) => calendar.parse_day(date).map_err(|error| format!("date: {error}"))?,
+            _ => return Err("date: it cannot be combined with from or until".to_owned()),
+        };
+        match (from_ms < until_ms, date) {
+            (true, _) => Ok((from_ms, until_ms)),
+            (false, "") => Err("until: the end of the period must be later than its start; the \
+                                end is exclusive, so use date to select a single day"
+                .to_owned()),
+            (false, _) => Err("date: the day must be in 1970 or later".to_owned()),
+        }
+    }
+
+    fn task(
+        &self,
+        query: Query,
+        (from_ms, until_ms): (u64, u64),
+        page_size: u32,
+        page_token: &str,
+    ) -> Result<HistoryQueryTask, String> {
+        Ok(HistoryQueryTask {
+            tenant: self.tenant.clone(),
+            visibility: self.visibility.clone(),
+            from_ms,
+            until_ms,
+            now_ms: self.now_ms,
+            page_size,
+            after: page_tokens::decode(page_tokens::list_name(Some(&query)), page_token)?,
+            query: Some(query),
+        })
+    }
+}
+
+/// Returns what a report counts by (`queue`, `agent`, `team` or [`WHOLE_TENANT`]), and the name to
+/// which it is limited, if any.
+pub(super) fn subject(request: &GetContactReportRequest) -> Result<(&str, &str), String> {
+    let GetContactReportRequest { group_by, queue, agent, team, .. } = request;
+    let filters = [("queue", queue.as_str()), ("agent", agent.as_str()), ("team", team.as_str())];
+    check_texts(&filters)?;
+    check_choice("group_by", group_by, &["queue", "agent", "team", "day"])?;
+    let mut filters = filters.into_iter().filter(|(_, name)| !name.is_empty());
+    match (filters.next(), filters.next(), group_by.as_str()) {
+        (Some((first, _)), Some((second, _)), _) => {
+            Err(format!("{second}: it cannot be combined with {first}; set only one of them"))
+        }
+        (Some(filter), None, "" | "day") => Ok(filter),
+        (Some(filter), None, group_by) if filter.0 == group_by => Ok(filter),
+        (Some((subject, _)), None, group_by) => Err(format!(
+            "group_by: the report of one {subject} cannot be grouped by {group_by}; group it by \
+             day, or remove the filter"
+        )),
+        (None, _, "") => Ok(("queue", "")),
+        (None, _, "day") => Ok((WHOLE_TENANT, "")),
+        (None, _, group_by) => Ok((group_by, "")),
+    }
+}
+
+fn list_page_size(requested: u32) -> u32 {
+    if requested == 0 { PAGE_SIZE_DEFAULT } else { requested.min(PAGE_SIZE_MAX) }
+}
+
+fn check_texts(fields: &[(&str, &str)]) -> Result<(), String> {
+    let is_invalid = |text: &str| text.len() > FILTER_BYTES_MAX || text.contains('\0');
+    match fields.iter().find(|(_, text)| is_invalid(text)) {
+        Some((field, _)) => Err(format!(
+            "{field}: the value must have at most {FILTER_BYTES_MAX} bytes and no NUL character"
+        )),
+        None => Ok(()),
+    }
+}
+
+fn check_choice(field: &str, value: &str, allowed: &[&str]) -> Result<(), String> {
+    check_texts(&[(field, value)])?;
+    if value.is_empty() || allowed.contains(&value) {
+        return Ok(());
+    }
+    Err(format!("{field}: unknown value {value:?} (allowed: {})", allowed.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Midnight at the start of 2026-12-18 in Kathmandu, which is 5 hours 45 minutes ahead of UTC.
+    const MIDNIGHT_MS: u64 = 1_797_531_300_000;
+    const DAY_MS: u64 = 86_400_000;
+
+    fn planner() -> QueryPlanner {
+        QueryPlanner {
+            tenant: "main".into(),
+            time_zone: "Asia/Kathmandu".into(),
+            country: config::find_country("DE"),
+            visibility: None,
+            now_ms: MIDNIGHT_MS + 60_000,
+        }
+    }
+
+    fn search(change: fn(&mut SearchContactsRequest)) -> Result<HistoryQueryTask, String> {
+        let mut request = SearchContactsRequest::default();
+        change(&mut request);
+        planner().search(request)
+    }
+
+    fn report(change: fn(&mut GetContactReportRequest)) -> Result<HistoryQueryTask, String> {
+        let mut request = GetContactReportRequest::default();
+        change(&mut request);
+        planner().report(&request)
+    }
+
+    #[test]
+    fn requests_use_the_tenants_country_and_time_zone() {
+        let task = search(|it| (it.caller, it.date) = ("030 55500".into(), "yesterday".into()));
+        let task = task.expect("the request is valid");
+        assert_eq!((task.from_ms, task.until_ms), (MIDNIGHT_MS - DAY_MS, MIDNIGHT_MS));
+        let Some(Query::Search(query)) = task.query else { panic!("the task is not a search") };
+        assert!(query.callers.contains(&"+493055500".to_owned()) && query.numbers.is_empty());
+
+        let task = report(|it| (it.group_by, it.from) = ("day".into(), "2026-12-17T23:50".into()));
+        let task = task.expect("the request is valid");
+        assert_eq!((task.from_ms, task.until_ms), (MIDNIGHT_MS - 900_000, MIDNIGHT_MS + 900_000));
+        let Some(Query::Report(query)) = task.query else { panic!("the task is not a report") };
+        let days: Vec<_> = query.days.iter().map(|day| (day.date.as_str(), day.from_ms)).collect();
+        assert_eq!(days, [("2026-12-17", MIDNIGHT_MS - DAY_MS), ("2026-12-18", MIDNIGHT_MS)]);
+        assert_eq!(query.subject, WHOLE_TENANT);
+    }
+
+    #[test]
+    fn an_invalid_request_names_its_field() {
+        let contact = GetContactRequest { call_id: "+1".into(), contact_id: 0 };
+        for (field, result) in [
+            ("direction", search(|it| it.direction = "in".into())),
+            ("outcome", search(|it| it.outcome = "lost".into())),
+            ("agent", search(|it| it.agent = "a\0".into())),
+            ("caller", search(|it| it.caller = "1".repeat(2_000))),
+            ("min_duration_ms", search(|it| (it.min_duration_ms, it.max_duration_ms) = (2, 1))),
+            ("from", search(|it| it.from = "18.12.2026".into())),
+            ("until", search(|it| (it.from, it.until) = ("today".into(), "today".into()))),
+            ("until", search(|it| it.until = "1969-12-31".into())),
+            ("date", search(|it| (it.from, it.date) = ("today".into(), "today".into()))),
+            ("page_token", search(|it| it.page_token = "2".into())),
+            ("call_id", planner().contact(&contact)),
+            ("group_by", report(|it| it.group_by = "month".into())),
+            ("group_by", report(|it| (it.group_by, it.queue) = ("agent".into(), "sales".into()))),
+            ("agent", report(|it| (it.queue, it.agent) = ("sales".into(), "anna".into()))),
+            ("from", report(|it| (it.group_by, it.from) = ("day".into(), "2020-01-01".into()))),
+        ] {
+            let error = result.expect_err(field);
+            assert!(error.starts_with(&format!("{field}: ")), "{error}");
+        }
+    }
+}

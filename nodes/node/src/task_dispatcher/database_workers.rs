@@ -1,0 +1,146 @@
+//! Decides which workers get the tasks of the history database.
+//!
+//! Every database stores a random ID, which its workers report. The directory stores the ID of the
+//! cluster's database, and a worker that reports another ID gets no database tasks. History is
+//! therefore never split between two databases, whatever their URLs are. A SQLite file can be copied
+//! with its ID, so of several SQLite workers only the one that started first gets tasks.
+
+use std::time::Duration;
+
+use proto::v1::{
+    DatabaseRefusal, DatabaseStatus, TaskPriority, WorkerCapability, task::Kind,
+    task_result::Output,
+};
+
+use super::{
+    ERROR_CHARS_MAX, TaskDispatcher, TaskDispatcherState, WorkerStreamHandle, WorkerTaskError,
+};
+
+const OTHER_DATABASE: &str = "the worker's --database is not the database that holds this \
+    cluster's history; correct the flag, or run `cordctl database detach` to switch to the new database";
+const SECOND_SQLITE_WORKER: &str = "another worker already writes this cluster's history, and \
+    SQLite allows only one worker; stop one of them, or use PostgreSQL for several workers";
+
+/// What the directory says about the cluster's history database.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) enum DatabaseAttachment {
+    /// This node has not caught up with the directory yet.
+    #[default]
+    Unknown,
+    /// The cluster version is too low for a history database.
+    NeedsUpgrade,
+    /// The cluster has no database. It attaches the first one that a worker brings.
+    Detached,
+    /// The cluster uses the database with this ID.
+    Attached(String),
+}
+
+impl TaskDispatcher {
+    /// Runs a task on a worker that has the history database. Dropping the future cancels the task.
+    ///
+    /// The error is `NotConfigured` only if the cluster has no database. A database that is down, or
+    /// whose workers are down, gives a `Temporary` error.
+    pub(crate) async fn run_database_task(
+        &self,
+        task: Kind,
+        time_limit: Duration,
+    ) -> Result<Output, WorkerTaskError> {
+        self.run(task, TaskPriority::Background, time_limit).await
+    }
+
+    /// Returns whether the cluster has a history database, even if it is unavailable at the moment.
+    pub(crate) fn has_database(&self) -> bool {
+        !matches!(self.state().check_database(), Err(WorkerTaskError::NotConfigured(_)))
+    }
+
+    /// Returns the IDs of the workers' streams through which the database is available now.
+    pub(crate) fn database_streams(&self) -> Vec<u64> {
+        self.state().database_streams()
+    }
+
+    /// Tells the dispatcher which database the directory names.
+    pub(crate) fn set_database(&self, attachment: DatabaseAttachment) {
+        self.state().database = attachment;
+    }
+
+    /// Returns the IDs of the databases that the connected workers have reached, starting with the
+    /// worker that connected first.
+    pub(crate) fn offered_databases(&self) -> Vec<String> {
+        let state = self.state();
+        let ids = state.database_workers().map(|(_, status)| status.id.clone());
+        ids.filter(|id| !id.is_empty()).collect()
+    }
+
+    /// Counts the connected workers whose database the cluster does not use.
+    pub(crate) fn refused_database_workers(&self) -> usize {
+        let state = self.state();
+        state.database_workers().filter(|(_, status)| state.refusal(status).is_some()).count()
+    }
+}
+
+impl WorkerStreamHandle {
+    /// Returns why the cluster does not use this worker's database, if that is so. Only the stream
+    /// that carries database tasks has a refusal.
+    pub(crate) fn database_refusal(&self) -> Option<DatabaseRefusal> {
+        let state = self.dispatcher.state();
+        let (_, status) = state.database_workers().find(|(stream, _)| *stream == self.id)?;
+        state.refusal(status)
+    }
+}
+
+impl TaskDispatcherState {
+    /// Checks that a worker can run a database task now.
+    pub(super) fn check_database(&self) -> Result<(), WorkerTaskError> {
+        if !self.database_streams().is_empty() {
+            return Ok(());
+        }
+        let workers = || self.database_workers().map(|(_, status)| status);
+        let failing = workers().find(|it| !it.error.is_empty() && self.refusal(it).is_none());
+        let why = match (&self.database, workers().next(), failing) {
+            (DatabaseAttachment::NeedsUpgrade, ..) | (DatabaseAttachment::Detached, None, _) => {
+                return Err(WorkerTaskError::NotConfigured(WorkerCapability::Database));
+            }
+            (_, _, Some(failing)) => &failing.error,
+            (DatabaseAttachment::Unknown, ..) => "this node is still starting; try again",
+            (DatabaseAttachment::Detached, ..) => {
+                "the history database is being attached; try again"
+            }
+            (DatabaseAttachment::Attached(_), None, _) => {
+                "the history database is unavailable: no worker with --database is connected; start it"
+            }
+            (DatabaseAttachment::Attached(_), Some(_), _) => OTHER_DATABASE,
+        };
+        Err(WorkerTaskError::Temporary(why.chars().take(ERROR_CHARS_MAX).collect()))
+    }
+
+    /// Returns the IDs of the streams that may be given a database task.
+    pub(super) fn database_streams(&self) -> Vec<u64> {
+        let usable = self.database_workers().filter(|(_, status)| {
+            status.error.is_empty() && self.is_attached(status) && self.refusal(status).is_none()
+        });
+        usable.map(|(stream, _)| stream).collect()
+    }
+
+    /// Returns the background streams of the workers that have a database, oldest first.
+    fn database_workers(&self) -> impl Iterator<Item = (u64, &DatabaseStatus)> {
+        let streams = self.streams.iter().filter(|(_, it)| it.accepts(TaskPriority::Background));
+        streams.filter_map(|(id, stream)| Some((*id, stream.database.as_ref()?)))
+    }
+
+    fn is_attached(&self, status: &DatabaseStatus) -> bool {
+        matches!(&self.database, DatabaseAttachment::Attached(id) if *id == status.id)
+    }
+
+    fn refusal(&self, status: &DatabaseStatus) -> Option<DatabaseRefusal> {
+        if status.id.is_empty() || !matches!(self.database, DatabaseAttachment::Attached(_)) {
+            return None;
+        }
+        let attached = self.database_workers().filter(|(_, worker)| self.is_attached(worker));
+        let first = attached.map(|(_, worker)| worker.started_us).min();
+        if status.is_sqlite && first.is_some_and(|started_us| started_us != status.started_us) {
+            return Some(DatabaseRefusal { reason: SECOND_SQLITE_WORKER.into(), must_exit: true });
+        }
+        let other = || DatabaseRefusal { reason: OTHER_DATABASE.into(), must_exit: false };
+        (!self.is_attached(status)).then(other)
+    }
+}

@@ -1,0 +1,117 @@
+//! Prepares webhook tasks and runs them on a worker that has the history database.
+
+use std::time::Duration;
+
+use proto::v1::{
+    WebhookEndpoint, WebhookStatus, WebhookTask, task, task_result::Output, webhook_result::Kind,
+    webhook_task::Operation,
+};
+
+use crate::{
+    cluster_members::ClusterMembers,
+    directory::{ConfiguredWebhook, Directory, name_in_records},
+    node_config::NodeConfig,
+    outbound_http_context::OutboundHttpContextBuilder,
+    shard_router::ShardRouter,
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
+};
+
+/// Timeout for the frequent query for due webhooks. It is short, because no delivery starts while a
+/// stalled worker holds that query.
+const POLL_TIMEOUT: Duration = Duration::from_secs(3);
+/// Timeout for the other tasks that use only the database.
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Timeout for a task that sends requests. It exceeds the largest `timeout_seconds`.
+const SENDING_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Runs webhook tasks for the scheduler and for the `Webhooks` service.
+pub(crate) struct WebhookTasks {
+    pub(crate) shards: ShardRouter,
+    pub(crate) dispatcher: TaskDispatcher,
+    pub(crate) contexts: OutboundHttpContextBuilder,
+}
+
+impl WebhookTasks {
+    pub(crate) fn new(
+        config: &NodeConfig,
+        shards: &ShardRouter,
+        members: &ClusterMembers,
+        dispatcher: &TaskDispatcher,
+    ) -> Self {
+        let contexts = OutboundHttpContextBuilder::new(config, shards.clone(), members.clone());
+        Self { shards: shards.clone(), dispatcher: dispatcher.clone(), contexts }
+    }
+
+    /// Runs an operation on one webhook or on the whole outbox.
+    pub(crate) async fn run(
+        &self,
+        webhook: Option<&ConfiguredWebhook>,
+        operation: Operation,
+    ) -> Result<Option<Kind>, WorkerTaskError> {
+        let time_limit = match operation {
+            Operation::ListDue(_) => POLL_TIMEOUT,
+            Operation::Deliver(_) | Operation::Test(_) => SENDING_TIMEOUT,
+            Operation::ListStatus(_)
+            | Operation::ListDeliveries(_)
+            | Operation::Replay(_)
+            | Operation::Enable(_)
+            | Operation::CleanUp(_) => DATABASE_TIMEOUT,
+        };
+        let webhook = webhook.map(|webhook| webhook.subscription.clone());
+        let task = task::Kind::Webhook(WebhookTask { webhook, operation: Some(operation) });
+        match Box::pin(self.dispatcher.run_database_task(task, time_limit)).await? {
+            Output::WebhookResult(result) => Ok(result.kind),
+            _ => Err(WorkerTaskError::InvalidResult),
+        }
+    }
+
+    /// Runs an operation whose result is a list of webhooks.
+    pub(crate) async fn list(
+        &self,
+        operation: Operation,
+    ) -> Result<Vec<WebhookStatus>, WorkerTaskError> {
+        match self.run(None, operation).await? {
+            Some(Kind::Webhooks(list)) => Ok(list.webhooks),
+            _ => Err(WorkerTaskError::InvalidResult),
+        }
+    }
+
+    /// Collects what a worker needs to send a webhook's events. The error is `Permanent` if the
+    /// signing secret is missing or invalid.
+    pub(crate) async fn endpoint(
+        &self,
+        webhook: &ConfiguredWebhook,
+        sending_ms: u32,
+    ) -> Result<WebhookEndpoint, WorkerTaskError> {
+        let (tenant, name) = (&webhook.subscription.tenant, &webhook.document.secret);
+        let (owner, secret) = (tenant.clone(), name.clone());
+        let read = move |directory: &Directory| {
+            let row = directory.tenants().find(|row| name_in_records(row) == owner)?;
+            Some((row.number, directory.secret(&owner, &secret)))
+        };
+        let found = self.shards.queries().read_local_directory(read).await.flatten();
+        let (number, access) = found.ok_or_else(|| {
+            WorkerTaskError::Temporary("this node has not loaded the configuration yet".into())
+        })?;
+        let value = self.contexts.secret(tenant, name, access).await;
+        if let Some(error) = secret_error(webhook, value.as_deref()) {
+            return Err(WorkerTaskError::Permanent(error));
+        }
+        let mut context = self.contexts.request_context(number, Vec::new()).await?;
+        context.secrets.extend(value.map(|value| (name.clone(), value)));
+        let mut document = webhook.document.clone();
+        api_types::fill_defaults(&mut document);
+        Ok(WebhookEndpoint { document: Some(document), context: Some(context), sending_ms })
+    }
+}
+
+/// Returns why a webhook cannot sign with this value of its secret, and what to do about it.
+pub(crate) fn secret_error(webhook: &ConfiguredWebhook, value: Option<&str>) -> Option<String> {
+    let problem = match value {
+        Some(value) => config::signing_keys(value).err()?,
+        None => "does not exist".to_owned(),
+    };
+    let (tenant, secret) = (&webhook.subscription.tenant, &webhook.document.secret);
+    let flag = if tenant.is_empty() { String::new() } else { format!("--tenant {tenant} ") };
+    Some(format!("the secret {secret} {problem}; set it with `cordctl {flag}secret set {secret}`"))
+}

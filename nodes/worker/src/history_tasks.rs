@@ -1,0 +1,126 @@
+//! Holds the worker's history database, and tells the nodes which database it is and whether it is
+//! available. The tasks themselves run in the crate `history-db`.
+
+use std::time::{Duration, SystemTime};
+
+use anyhow::Context as _;
+use history_db::{Database, DatabaseUrl, Dialect};
+use proto::v1::{
+    DatabaseStatus, TaskFailure, WorkerMessage, task_failure::Reason, worker_message::Kind,
+};
+use tokio::{
+    sync::{mpsc, watch},
+    time::sleep,
+};
+
+/// Interval between two health checks of the database.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The result of the latest health check.
+#[derive(Clone, PartialEq)]
+struct DatabaseHealth {
+    status: DatabaseStatus,
+    /// True if the check will keep failing until an operator acts.
+    is_misconfigured: bool,
+}
+
+/// A worker's history database. Dropping it ends the health checks.
+pub(crate) struct HistoryDatabase {
+    database: Database,
+    health: watch::Receiver<DatabaseHealth>,
+}
+
+impl HistoryDatabase {
+    /// Opens the database and starts the health checks. A PostgreSQL server may be down.
+    pub(crate) fn open(url: &str) -> anyhow::Result<Self> {
+        let url = parse_url(url)?;
+        let database = Database::open(&url)?;
+        let started = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let status = DatabaseStatus {
+            id: String::new(),
+            is_sqlite: database.dialect() == Dialect::Sqlite,
+            error: "the worker is still connecting to the history database; try again".to_owned(),
+            started_us: u64::try_from(started.as_micros()).unwrap_or(u64::MAX),
+        };
+        let (sender, health) = watch::channel(DatabaseHealth { status, is_misconfigured: false });
+        tokio::spawn(check_health(database.clone(), url, sender));
+        Ok(Self { database, health })
+    }
+
+    pub(crate) const fn database(&self) -> &Database {
+        &self.database
+    }
+
+    pub(crate) fn status(&self) -> DatabaseStatus {
+        self.health.borrow().status.clone()
+    }
+
+    /// Returns the error that an operator must correct, such as a wrong password.
+    pub(crate) fn misconfiguration(&self) -> Option<String> {
+        let health = self.health.borrow();
+        health.is_misconfigured.then(|| health.status.error.clone())
+    }
+
+    /// Sends the status to a node now and after each change, until the stream ends.
+    pub(crate) fn report_status(
+        &self,
+        node: mpsc::Sender<WorkerMessage>,
+    ) -> impl Future<Output = ()> + use<> {
+        let mut health = self.health.clone();
+        async move {
+            loop {
+                let kind = Some(Kind::DatabaseStatus(health.borrow_and_update().status.clone()));
+                if node.send(WorkerMessage { kind }).await.is_err()
+                    || health.changed().await.is_err()
+                {
+                    return;
+                }
+            }
+        }
+    }
+}
+
+/// Connects to a database once, and creates or migrates its schema.
+///
+/// # Errors
+/// Fails if a worker could not use the database now.
+pub async fn check_database(url: &str) -> anyhow::Result<()> {
+    Database::open(&parse_url(url)?)?.id().await?;
+    Ok(())
+}
+
+pub(crate) fn parse_url(url: &str) -> anyhow::Result<DatabaseUrl> {
+    url.parse().context("invalid --database")
+}
+
+/// Converts a database error into the failure of a task.
+#[allow(clippy::needless_pass_by_value, reason = "it is an argument of `map_err`")]
+pub(crate) fn database_failure(error: history_db::Error) -> TaskFailure {
+    let text = error.to_string();
+    // Only a rejected request can quote what a user typed, so only that stays out of the log.
+    match error.is_permanent() {
+        true => Reason::Permanent(text).into(),
+        false => TaskFailure { reason: Some(Reason::Temporary(text.clone())), detail: text },
+    }
+}
+
+async fn check_health(database: Database, url: DatabaseUrl, sender: watch::Sender<DatabaseHealth>) {
+    while !sender.is_closed() {
+        let known = sender.borrow().clone();
+        // The ID is kept during an outage, so that the nodes know whose error they are told.
+        let (id, error, is_misconfigured) = match database.id().await {
+            Ok(id) => (id, String::new(), false),
+            Err(error) => (known.status.id.clone(), error.to_string(), error.is_misconfiguration()),
+        };
+        let status = DatabaseStatus { id, error, ..known.status };
+        let health = DatabaseHealth { status, is_misconfigured };
+        if health != known {
+            match health.status.error.as_str() {
+                "" => tracing::info!(%url, id = health.status.id, "using the history database"),
+                error => tracing::error!(%url, error, "the history database failed; retrying"),
+            }
+            sender.send_replace(health);
+        }
+        sleep(CHECK_INTERVAL).await;
+    }
+}

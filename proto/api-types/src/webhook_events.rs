@@ -1,0 +1,52 @@
+//! Names the events that a Webhook document can subscribe to. The crate `history-db` defines their
+//! payloads.
+
+/// The type of a webhook event.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WebhookEventType {
+    /// A call arrived, or an agent placed it.
+    CallOffered,
+    /// An agent's phone started ringing.
+    CallRinging,
+    /// An agent was connected.
+    CallAnswered,
+    /// A call ended.
+    CallEnded,
+    /// An agent's state changed.
+    AgentStateChanged,
+    /// An agent set or changed a call's disposition.
+    DispositionSet,
+    /// A caller left a voicemail.
+    VoicemailCreated,
+    /// A voicemail was claimed, completed or deleted.
+    VoicemailUpdated,
+}
+
+impl WebhookEventType {
+    /// All event types, in the order in which the manual lists them.
+    pub const ALL: [Self; 8] = [
+        Self::CallOffered,
+        Self::CallRinging,
+        Self::CallAnswered,
+        Self::CallEnded,
+        Self::AgentStateChanged,
+        Self::DispositionSet,
+        Self::VoicemailCreated,
+        Self::VoicemailUpdated,
+    ];
+
+    /// Returns the name that Webhook documents and request bodies use.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::CallOffered => "call.offered",
+            Self::CallRinging => "call.ringing",
+            Self::CallAnswered => "call.answered",
+            Self::CallEnded => "call.ended",
+            Self::AgentStateChanged => "agent.state_changed",
+            Self::DispositionSet => "disposition.set",
+            Self::VoicemailCreated => "voicemail.created",
+            Self::VoicemailUpdated => "voicemail.updated",
+        }
+    }
+}

@@ -1,0 +1,372 @@
+//! Tests the REST API against a real cluster, and checks its responses against the OpenAPI document.
+
+mod checked_client;
+
+use std::{fs, path::Path, process::Command, sync::Arc, time::Duration};
+
+use anyhow::{Context as _, ensure};
+use serde_json::{Value, json};
+use tests::{
+    call_fixture::CallParticipant,
+    cli_runner::combined_output,
+    condition_polling::{DEFAULT_TIMEOUT, hold_for, wait_for},
+    dev_cluster::{DevCluster, DevClusterOptions, binary},
+    doc_command_runner::{DocCommandShell, steps},
+    http_client,
+    mock_crm::MockCrm,
+    port_reservation::ReservedPortRange,
+    sip_test_phone::{CallAnswerPolicy, TestCallState},
+    test_caller::TestCaller,
+    test_tones::{self, G711Law},
+};
+
+use checked_client::CheckedClient;
+
+/// `ANNA`, `BORIS` and `CALLER` stand for the ports of the phones, and `CRM` for an HTTP server.
+const CONFIG: &str = "\
+--- { kind: Centre, name: main, country: DE, dispositions: [sold] }
+--- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CALLER }] }
+--- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true }
+--- { kind: Queue, name: sales }
+--- { kind: Agent, name: anna, contact: 'sip:anna@127.0.0.1:ANNA', queues: [support] }
+--- { kind: Agent, name: boris, contact: 'sip:boris@127.0.0.1:BORIS', start: ready }
+--- { kind: Agent, name: root, role: admin, password: root-secret }
+--- { kind: Number, name: '5000', route: { queue: support } }
+--- { kind: Number, name: '5001', route: { flow: mailbox } }
+--- { kind: Flow, name: mailbox, steps: [{ voicemail: { queue: support } }] }
+--- { kind: Schedule, name: office, hours: [Mon-Sun 0:00-24:00] }
+--- { kind: Webhook, name: crm, url: 'http://CRM/', secret: crm-signing, events: [call.ended] }
+--- { kind: Tenant, name: acme }
+";
+/// The number that `TestCaller` calls from.
+const CALLER_ID: &str = "+493012345";
+const BEEP_HZ: f64 = 1_000.0;
+const SINCE: &str = "from=2020-01-01T01:00:00+01:00";
+
+struct Centre {
+    cluster: DevCluster,
+    api: CheckedClient,
+    /// An admin token of the tenant `main`.
+    token: String,
+    caller: TestCaller,
+    anna: CallParticipant,
+    boris: CallParticipant,
+    _crm: MockCrm,
+}
+
+impl Centre {
+    fn start() -> anyhow::Result<Self> {
+        let ports = Arc::new(ReservedPortRange::reserve()?);
+        let agent = |hz| CallParticipant::new(&ports, hz, CallAnswerPolicy::Answer);
+        let (caller, anna, boris) = (TestCaller::open(&ports)?, agent(700)?, agent(900)?);
+        let crm = MockCrm::start()?;
+        let config = CONFIG
+            .replace("ANNA", &anna.port().to_string())
+            .replace("BORIS", &boris.port().to_string())
+            .replace("CALLER", &caller.phone.address.port().to_string())
+            .replace("CRM", &crm.address.to_string());
+        let options = DevClusterOptions { nodes: 1, ..DevClusterOptions::with_config(&config) };
+        let mut cluster = DevCluster::start_on(ports, options)?;
+        let key = cluster.dir().join("crm.key");
+        fs::write(&key, "whsec_bWFpbm1haW5tYWlubWFpbm1haW5tYWlu")?;
+        cluster.query(&["secret", "set", "crm-signing", "--from-file", &key.to_string_lossy()])?;
+        let api = CheckedClient::new(cluster.desk()?)?;
+        let token = create_token(&cluster, "main")?;
+        api.use_token(&token);
+        Ok(Self { cluster, api, token, caller, anna, boris, _crm: crm })
+    }
+
+    /// Calls the queue `support`, and returns the SIP Call-ID and the call's path in the API.
+    fn queue_call(&self) -> anyhow::Result<(String, String)> {
+        let (sip_call, _) = self.caller.call(self.cluster.sip(1), "5000")?;
+        let queue = self.api.wait("GET /queues/support", "/waiting", 1)?;
+        Ok((sip_call, format!("/calls/{}", text(&queue["waiting_calls"][0]["call_id"])?)))
+    }
+}
+
+fn create_token(cluster: &DevCluster, tenant: &str) -> anyhow::Result<String> {
+    let create = ["token", "create", "test", "--role", "admin", "--rate-limit", "1000000"];
+    let created = cluster.query(&[&["--tenant", tenant], &create[..]].concat())?;
+    text(&created["token"]).map(str::to_owned)
+}
+
+fn text(value: &Value) -> anyhow::Result<&str> {
+    value.as_str().with_context(|| format!("{value} is not a string"))
+}
+
+#[test]
+fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()> {
+    let mut centre = Centre::start()?;
+    change_configuration(&centre.api)?;
+    open_and_close(&centre.api)?;
+    let call = control_calls(&centre)?;
+    leave_voicemail(&centre)?;
+    read_history(&centre, &call)?;
+    read_as_another_tenant(&centre, &call)?;
+    manage_tokens(&centre)?;
+    delete_personal_data(&centre.api, &call)?;
+
+    // These two succeed only after an SMTP server has refused an e-mail.
+    let untested = centre.api.untested();
+    let needs_smtp = ["resend_scheduled_report", "resend_voicemail_email"];
+    ensure!(untested.iter().all(|id| needs_smtp.contains(id)), "also test {untested:?}");
+    let created = r#"cordboard_desk_rest_requests_total{operation="put_document",code="201"} 1"#;
+    let (_, metrics) =
+        http_client::get(centre.cluster.http_address("d1")?, "/metrics", DEFAULT_TIMEOUT)?;
+    ensure!(metrics.lines().any(|line| line == created), "{metrics}");
+    Ok(())
+}
+
+fn change_configuration(api: &CheckedClient) -> anyhow::Result<()> {
+    let path = "/config/agents/clara";
+    let put = r#"{"title": "Clara \ud83d\ude00", "password": "hidden-word", "queues": ["sales"]}"#;
+    api.check(&format!("PUT {path}?dry_run=true {put}"), "/changes/0/action", "created")?;
+    api.expect(404, &format!("GET {path}"))?;
+    let version = api.expect(201, &format!("PUT {path}?note=new+agent {put}"))?["version"].take();
+    let read = api.send(&format!("GET {path}"))?;
+    ensure!(read.json["title"] == "Clara \u{1f600}" && !read.text.contains("hidden"), "{read:?}");
+    ensure!(read.head.contains(&format!("config-version: {version}")), "{read:?}");
+    let rewrite = format!("PUT {path}?base_version={version} {}", read.text);
+    api.check(&rewrite, "/changes/0/action", "unchanged")?;
+    api.expect(409, &format!("PUT {path}?base_version=1 {{}}"))?;
+    let invalid = api.expect(422, r#"PUT /config/queues/x {"strategy": "fastest"}"#)?;
+    ensure!(invalid["details"][0]["field"] == "strategy", "{invalid}");
+    api.check("GET /config-versions?page_size=1", "/versions/0/note", "new agent")?;
+
+    let page = api.check("GET /config/queues?page_size=1", "/documents/0/name", "sales")?;
+    let next = format!("GET /config/queues?page_token={}", text(&page["next_page_token"])?);
+    api.check(&next, "/documents/0/name", "support")?;
+    let (all, yaml) = (api.expect(200, "GET /config")?, api.send("GET /config?format=yaml")?.text);
+    for body in [all["documents"].to_string(), format!("---\n{yaml}")] {
+        let applied = api.expect(200, &format!("POST /config?dry_run=true {body}"))?;
+        let changes = applied["changes"].as_array().context("there are no changes")?;
+        let is_unchanged = changes.iter().all(|change| change["action"] == "unchanged");
+        ensure!(changes.len() > 10 && is_unchanged, "{applied}");
+    }
+
+    // A number routes to this queue.
+    api.expect(409, "DELETE /config/queues/support")?;
+    api.check(&format!("DELETE {path}?dry_run=true"), "/changes/0/action", "removed")?;
+    api.check(&format!("DELETE {path}"), "/changes/0/action", "removed")?;
+    api.expect(404, &format!("DELETE {path}")).map(drop)
+}
+
+fn open_and_close(api: &CheckedClient) -> anyhow::Result<()> {
+    api.check("GET /status", "/nodes_up", 1)?;
+    let until = "2099-12-31T23:59:59.999Z";
+    let body = json!({ "until": until });
+    api.check(&format!("POST /queues/sales/close {body}"), "/closed_until", until)?;
+    api.check("GET /queues", "/queues/0/open", false)?;
+    api.check("POST /queues/sales/open", "/closed_until", Value::Null)?;
+    api.check(&format!("POST /schedules/office/close {body}"), "/open", false)?;
+    api.check("GET /schedules", "/schedules/0/open", false)?;
+    api.check("POST /schedules/office/open", "/open", true)?;
+    api.check("GET /schedules/office", "/name", "office")?;
+    api.expect(404, "GET /queues/missing").map(drop)
+}
+
+/// Returns the ID of a call that Anna has answered, and whose disposition she has set.
+fn control_calls(centre: &Centre) -> anyhow::Result<String> {
+    let api = &centre.api;
+    api.expect(200, "POST /agents/anna/login")?;
+    api.check(r#"POST /agents/anna/not-ready {"reason": "lunch"}"#, "/reason", "lunch")?;
+    let (sip_call, call) = centre.queue_call()?;
+    api.expect(200, &format!("POST {call}/callback"))?;
+    centre.caller.phone.wait(&sip_call, "the caller is disconnected", |call| {
+        matches!(call.state, TestCallState::Ended(_))
+    })?;
+    api.wait("GET /queues/support", "/callbacks", 1)?;
+    api.expect(200, &format!("DELETE {call}/callback"))?;
+    api.wait("GET /calls", "/calls", json!([]))?;
+
+    let (_, call) = centre.queue_call()?;
+    let id = call.trim_start_matches("/calls/");
+    ensure!(centre.cluster.query(&["call", "list"])?[0]["call"] == id);
+    api.check("GET /calls?queue=support", "/calls/0/call_id", id)?;
+    api.expect(200, &format!(r#"PATCH {call} {{"priority": 1}}"#))?;
+    api.check("GET /queues/support", "/waiting_calls/0/priority", 1)?;
+    let act = |action: &str, fields: &str| {
+        api.expect(200, &format!(r#"POST {call}/{action} {{"agent": "anna"{fields}}}"#))
+    };
+    let wait_for_state = |state: &str| api.wait(&format!("GET {call}"), "/state", state);
+    api.expect(409, &format!(r#"POST {call}/hold {{"agent": "anna"}}"#))?;
+    api.expect(200, "POST /agents/anna/ready")?;
+    centre.anna.wait_for_new_call(0)?;
+    wait_for_state("talking")?;
+    act("hold", "")?;
+    wait_for_state("held")?;
+    act("resume", "")?;
+    wait_for_state("talking")?;
+    act("consult", r#", "target": {"agent": "boris"}"#)?;
+    let boris_call = centre.boris.wait_for_new_call(0)?.id;
+    api.wait("GET /agents/boris", "/state", "consulting")?;
+    act("control", r#", "action": "take-back""#)?;
+    centre.boris.wait_for_hangup(&boris_call)?;
+    wait_for_state("talking")?;
+    act("transfer", r#", "target": {"queue": "sales"}"#)?;
+    api.wait("GET /agents?queue=support", "/agents/0/state", "wrap-up")?;
+    api.check(r#"POST /agents/anna/extend-wrap-up {"seconds": 400}"#, "/state", "wrap-up")?;
+    api.expect(200, &format!(r#"PUT /agents/anna/dispositions/{id} {{"disposition": "sold"}}"#))?;
+    api.wait("GET /agents/boris", "/state", "ready")?;
+    api.expect(200, &format!(r#"POST {call}/assign {{"agent": "boris"}}"#))?;
+    wait_for_state("talking")?;
+    api.expect(200, &format!("POST {call}/hangup"))?;
+    api.wait(&format!("GET {call}"), "/record/call_id", id)?;
+    api.check("POST /agents/anna/logout", "/state", "logged-out")?;
+    Ok(id.to_owned())
+}
+
+fn leave_voicemail(Centre { cluster, api, caller, .. }: &Centre) -> anyhow::Result<()> {
+    let (call, media) = caller.call(cluster.sip(1), "5001")?;
+    caller.wait_for_tone("the voicemail beep", BEEP_HZ)?;
+    caller.rtp.play(media, G711Law::Mu, test_tones::sine_second(500, 8_000.0, G711Law::Mu));
+    hold_for("the call stays connected", Duration::from_secs(3), || {
+        caller.phone.get_call(&call).is_some_and(|call| call.state == TestCallState::Up)
+    })?;
+    caller.phone.hang_up(&call);
+    api.wait("GET /voicemails", "/voicemails/0/id", "1")?;
+    api.check(r#"PATCH /voicemails/1 {"state": "taken", "agent": "anna"}"#, "/taken_by", "anna")?;
+    api.check("GET /voicemails/1", "/state", "taken")?;
+    api.expect(404, "GET /voicemails/2")?;
+    let audio = api.send("GET /voicemails/1/audio")?;
+    ensure!(audio.text.starts_with("RIFF") && audio.text.len() > 8_000, "{}", audio.head);
+    api.expect(404, "POST /voicemails/2/resend-email")?;
+    api.expect(404, "POST /scheduled-reports/missing/resend").map(drop)
+}
+
+fn read_history(Centre { api, .. }: &Centre, call: &str) -> anyhow::Result<()> {
+    let search = format!("GET /contacts?caller={CALLER_ID}&{SINCE}");
+    api.wait(&format!("{search}&disposition=sold"), "/contacts/0/call_id", call)?;
+    api.wait(&search, "/contacts/0/number", "5001")?;
+    api.check("GET /contacts?caller=+493099999", "/contacts", json!([]))?;
+    let page =
+        api.check(&format!("{search}&page_size=1"), "/contacts/0/answered_at", Value::Null)?;
+    let next = format!("{search}&page_size=1&page_token={}", text(&page["next_page_token"])?);
+    api.check(&next, "/contacts/0/call_id", call)?;
+    let csv = api.send(&format!("{search}&format=csv"))?.text;
+    ensure!(csv.lines().count() == 4 && csv.contains(&format!(",'{CALLER_ID},")), "{csv}");
+    api.expect(400, "GET /contacts?from=whenever")?;
+    api.check(&format!("GET /contacts/{call}"), "/segments/0/queue", "support")?;
+    api.check("GET /recent-calls?agent=boris", "/calls/0/call_id", call)?;
+    api.check("GET /reports/contacts?from=yesterday", "/total/contacts", 3)?;
+    api.check(
+        "GET /reports/agent-activity?agent=anna&kind=session",
+        "/activities/0/agent",
+        "anna",
+    )?;
+    let dispositions = format!("GET /statistics/dispositions?{SINCE}");
+    api.check(&dispositions, "/rows/0/name", "sold")?;
+    let started = api.expect(200, &search)?["contacts"][2]["started_at"].take();
+    let day = &text(&started)?[..10];
+    let statistics = format!("GET /statistics/queues?name=support&from={day}T00:00:00Z");
+    let statistics = api.check(&statistics, "/rows/0/answered", 1)?;
+    ensure!(statistics["rows"][0]["service_level"].is_number(), "{statistics}");
+
+    let deliveries = format!("GET /webhooks/crm/deliveries?call_id={call}");
+    api.wait(&deliveries, "/deliveries/0/event", "call.ended")?;
+    api.check("GET /webhooks", "/webhooks/0/name", "crm")?;
+    api.expect(200, "POST /webhooks/crm/test")?;
+    api.check(r#"POST /webhooks/crm/replay {"failed": true}"#, "/replayed", 0)?;
+    api.expect(200, "POST /webhooks/crm/enable")?;
+    // Every list works without parameters, as JSON and in its other format.
+    for (method, path, operation) in api.operations() {
+        if method == "GET" && !path.contains('{') {
+            api.expect(200, &format!("GET {path}"))?;
+            if operation["responses"]["200"]["content"].get("text/csv").is_some() {
+                api.expect(200, &format!("GET {path}?format=csv"))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// No operation that reads shows the admin of another tenant anything of the tenant `main`.
+fn read_as_another_tenant(centre: &Centre, call: &str) -> anyhow::Result<()> {
+    let api = &centre.api;
+    api.use_token(&create_token(&centre.cluster, "acme")?);
+    api.check("GET /queues", "/queues", json!([]))?;
+    for (method, path, _) in api.operations() {
+        if method != "GET" || path == "/openapi.json" {
+            continue;
+        }
+        let name = match path.split('/').nth(1) {
+            Some("agents") => "anna",
+            Some("schedules") => "office",
+            Some("webhooks") => "crm",
+            _ => "support",
+        };
+        let url = path.replace("{name}", name).replace("{kind}", "queues");
+        let reply =
+            api.send(&format!("GET {}", url.replace("{call_id}", call).replace("{id}", "1")))?;
+        let leaks = ["support", "anna", "office", "crm", "sold", CALLER_ID, call];
+        let is_safe = match reply.status {
+            200 => !leaks.iter().any(|word| reply.text.contains(word)) && !path.contains("{id}"),
+            status => matches!(status, 403 | 404),
+        };
+        ensure!(is_safe, "{path}: {reply:?}");
+    }
+    api.expect(404, "DELETE /config/queues/sales")?;
+    api.expect(422, r#"PUT /config/queues/sales {"tenant": "main"}"#)?;
+    api.use_token(&centre.token);
+    Ok(())
+}
+
+fn manage_tokens(Centre { api, token, .. }: &Centre) -> anyhow::Result<()> {
+    let create = r#"POST /tokens {"name": "board", "role": "viewer", "requests_per_minute": 3}"#;
+    api.expect(403, create)?;
+    api.log_in("root", "root-secret")?;
+    let created = api.check(create, "/expires_at", Value::Null)?;
+    let viewer = text(&created["token"])?;
+    api.use_token(viewer);
+    api.expect(200, "GET /queues")?;
+    api.expect(403, "GET /config/agents")?;
+    let limited = wait_for("the token reaches its rate limit", || {
+        api.send("GET /queues").ok().filter(|reply| reply.status == 429)
+    })?;
+    ensure!(limited.head.contains("retry-after: "), "{limited:?}");
+    api.use_token(token);
+    api.check("GET /tokens", "/tokens/0/name", "board")?;
+    api.expect(200, "DELETE /tokens/board")?;
+    api.use_token(viewer);
+    api.expect(401, "GET /queues")?;
+    api.use_token(token);
+    Ok(())
+}
+
+fn delete_personal_data(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
+    api.check("DELETE /voicemails/1", "/state", "deleted")?;
+    api.check(&format!(r#"POST /erasures {{"number": "{CALLER_ID}"}}"#), "/complete", true)?;
+    api.check(&format!("GET /contacts?caller={CALLER_ID}"), "/contacts", json!([]))?;
+    let contact = api.send(&format!("GET /contacts/{call}"))?;
+    ensure!(!contact.text.contains(CALLER_ID), "{contact:?}");
+    Ok(())
+}
+
+#[test]
+fn examples_in_the_manual_work() -> anyhow::Result<()> {
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/http-api.md");
+    let binary = binary("cordboard")?;
+    let mut shell =
+        DocCommandShell::open(binary.parent().context("the binary has no parent")?, &[])?;
+    let start = "```console
+$ export HOME=$PWD no_proxy=127.0.0.1; unset XDG_CONFIG_HOME CORDCTL_CONFIG
+$ cordboard dev --dir dev --nodes 1 --gateways 1 > dev.log 2>&1 &
+$ grep -x ready dev.log
+```\n";
+    let steps = steps(&(start.to_owned() + &fs::read_to_string(page)?))?;
+    steps.iter().try_for_each(|step| shell.run_step(step))
+}
+
+#[test]
+#[ignore = "installs Schemathesis and sends thousands of requests; `make nightly` runs it"]
+fn schemathesis_finds_no_failure() -> anyhow::Result<()> {
+    let mut centre = Centre::start()?;
+    let desk = format!("http://{}", centre.cluster.desk()?);
+    let output = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/python.sh"))
+        .args(["openapi", "fuzz.py", &desk, &centre.token])
+        .current_dir(centre.cluster.dir())
+        .output()?;
+    ensure!(output.status.success(), "{}", combined_output(&output));
+    ensure!(centre.cluster.all_alive()?, "{}", centre.cluster.logs());
+    Ok(())
+}

@@ -1,0 +1,191 @@
+//! A REST client that checks every response against the OpenAPI document.
+
+use std::{cell::RefCell, collections::BTreeSet, net::SocketAddr};
+
+use anyhow::{Context as _, bail, ensure};
+use serde_json::Value;
+use tests::{condition_polling::wait_for, http_client};
+
+/// A response that matches the OpenAPI document.
+#[derive(Debug)]
+pub(super) struct Reply {
+    pub(super) status: u16,
+    pub(super) head: String,
+    pub(super) text: String,
+    /// Null if the body is not JSON.
+    pub(super) json: Value,
+}
+
+pub(super) struct CheckedClient {
+    desk: SocketAddr,
+    document: Value,
+    /// The header lines that authenticate the requests.
+    credentials: RefCell<String>,
+    /// The IDs of the operations that have succeeded.
+    succeeded: RefCell<BTreeSet<String>>,
+}
+
+impl CheckedClient {
+    pub(super) fn new(desk: SocketAddr) -> anyhow::Result<Self> {
+        let (_, document) = http_client::send(desk, "GET /api/v1/openapi.json", "Accept: */*", "")?;
+        let document = serde_json::from_slice(&document)?;
+        Ok(Self { desk, document, credentials: RefCell::default(), succeeded: RefCell::default() })
+    }
+
+    pub(super) fn use_token(&self, token: &str) {
+        self.credentials.replace(format!("Authorization: Bearer {token}"));
+    }
+
+    pub(super) fn log_in(&self, name: &str, password: &str) -> anyhow::Result<()> {
+        let login = serde_json::json!({ "name": name, "password": password }).to_string();
+        let (head, body) = http_client::post(self.desk, "/api/Desk/LogIn", "", &login)?;
+        let cookie = head.lines().find_map(|it| it.strip_prefix("set-cookie: ")?.split(';').next());
+        let cookie = cookie.context(body)?;
+        self.credentials.replace(format!("Cookie: {cookie}\r\nOrigin: http://{}", self.desk));
+        Ok(())
+    }
+
+    /// Sends a request such as `POST /agents/anna/not-ready {"reason": "lunch"}`. A body that starts
+    /// with `---` is YAML.
+    pub(super) fn send(&self, request: &str) -> anyhow::Result<Reply> {
+        let mut words = request.splitn(3, ' ');
+        let [method, url, body] = [(); 3].map(|()| words.next().unwrap_or_default());
+        let format = if body.starts_with("---") { "yaml" } else { "json" };
+        let headers =
+            format!("{}\r\nContent-Type: application/{format}", self.credentials.borrow());
+        let (head, bytes) =
+            http_client::send(self.desk, &format!("{method} /api/v1{url}"), &headers, body)?;
+        let status = head.split(' ').nth(1).unwrap_or_default().parse()?;
+        let json = serde_json::from_slice(&bytes).unwrap_or_default();
+        let reply =
+            Reply { status, head, text: String::from_utf8_lossy(&bytes).into_owned(), json };
+        self.check_reply(method, url, &reply).with_context(|| format!("{request}: {reply:?}"))?;
+        Ok(reply)
+    }
+
+    /// Sends a request that must have this status, and returns the JSON.
+    pub(super) fn expect(&self, status: u16, request: &str) -> anyhow::Result<Value> {
+        let reply = self.send(request)?;
+        ensure!(reply.status == status, "{request}: expected status {status}: {reply:?}");
+        Ok(reply.json)
+    }
+
+    /// Sends a request that must succeed and have `expected` at a JSON pointer.
+    pub(super) fn check(
+        &self,
+        request: &str,
+        pointer: &str,
+        expected: impl Into<Value>,
+    ) -> anyhow::Result<Value> {
+        let (json, expected) = (self.expect(200, request)?, expected.into());
+        ensure!(json.pointer(pointer) == Some(&expected), "{request}: {pointer} in {json}");
+        Ok(json)
+    }
+
+    /// Repeats `check` until it passes.
+    pub(super) fn wait(
+        &self,
+        request: &str,
+        pointer: &str,
+        expected: impl Into<Value>,
+    ) -> anyhow::Result<Value> {
+        let expected = expected.into();
+        let attempt = || self.check(request, pointer, expected.clone());
+        wait_for(request, || attempt().ok()).or_else(|_| attempt())
+    }
+
+    /// Returns the method, the path after `/api/v1` and the definition of each operation.
+    pub(super) fn operations(&self) -> Vec<(String, &str, &Value)> {
+        let mut all = Vec::new();
+        for (path, methods) in self.document["paths"].as_object().into_iter().flatten() {
+            for (method, operation) in methods.as_object().into_iter().flatten() {
+                all.push((method.to_uppercase(), path.trim_start_matches("/api/v1"), operation));
+            }
+        }
+        all
+    }
+
+    /// Returns the IDs of the operations that have never succeeded.
+    pub(super) fn untested(&self) -> Vec<&str> {
+        let ids = self.operations().into_iter().filter_map(|(.., it)| it["operationId"].as_str());
+        ids.filter(|id| !self.succeeded.borrow().contains(*id)).collect()
+    }
+
+    fn check_reply(&self, method: &str, url: &str, reply: &Reply) -> anyhow::Result<()> {
+        let segments: Vec<&str> = url.split('?').next().unwrap_or_default().split('/').collect();
+        let is_match = |template: &str| {
+            let fits =
+                |(pattern, segment): (&str, &&str)| pattern == *segment || pattern.starts_with('{');
+            template.split('/').count() == segments.len()
+                && template.split('/').zip(&segments).all(fits)
+        };
+        let found = self.operations().into_iter().find(|it| it.0 == method && is_match(it.1));
+        let (.., operation) = found.context("the operation is not documented")?;
+        let response = self.resolve(&operation["responses"][reply.status.to_string()]);
+        let content_type = reply
+            .head
+            .lines()
+            .find_map(|line| line.strip_prefix("content-type: ")?.split(';').next());
+        let content = content_type.and_then(|content_type| response["content"].get(content_type));
+        let content = content.context("the status or the content type is not documented")?;
+        if content_type == Some("application/json") {
+            self.validate(&content["schema"], &reply.json)?;
+        }
+        if reply.status < 300 {
+            self.succeeded
+                .borrow_mut()
+                .extend(operation["operationId"].as_str().map(str::to_owned));
+        }
+        Ok(())
+    }
+
+    fn resolve<'a>(&'a self, value: &'a Value) -> &'a Value {
+        let target = value["$ref"].as_str().and_then(|it| self.document.pointer(it.get(1..)?));
+        target.unwrap_or(value)
+    }
+
+    /// Checks types, enums and properties. Unlike in JSON Schema, an undocumented property is an
+    /// error unless `additionalProperties` allows it.
+    fn validate(&self, schema: &Value, value: &Value) -> anyhow::Result<()> {
+        let schema = self.resolve(schema);
+        if let Some(choices) = schema["anyOf"].as_array() {
+            let results = choices.iter().map(|choice| self.validate(choice, value));
+            return results.reduce(|first, second| second.or(first)).context("anyOf is empty")?;
+        }
+        let allows = |name: &str| match &schema["type"] {
+            Value::Array(types) => types.iter().any(|known| known == name),
+            single => single == name,
+        };
+        let has_type = match value {
+            Value::Null => allows("null"),
+            Value::Bool(_) => allows("boolean"),
+            Value::Number(number) => allows("number") || allows("integer") && !number.is_f64(),
+            Value::String(_) => allows("string"),
+            Value::Array(_) => allows("array"),
+            Value::Object(_) => allows("object"),
+        };
+        let is_listed = schema["enum"].as_array().is_none_or(|values| values.contains(value));
+        ensure!(has_type && is_listed, "{value} does not match {schema}");
+        for item in value.as_array().into_iter().flatten() {
+            self.validate(&schema["items"], item)?;
+        }
+        let (Some(object), false) = (value.as_object(), is_any_object(schema)) else {
+            return Ok(());
+        };
+        for name in schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+            ensure!(object.contains_key(name), "{name} is missing");
+        }
+        for (name, value) in object {
+            match schema["properties"].get(name).or_else(|| schema.get("additionalProperties")) {
+                Some(Value::Bool(true)) => {}
+                Some(property) => self.validate(property, value).with_context(|| name.clone())?,
+                None => bail!("{name} is not documented"),
+            }
+        }
+        Ok(())
+    }
+}
+
+fn is_any_object(schema: &Value) -> bool {
+    schema.get("properties").is_none() && schema.get("additionalProperties").is_none()
+}
