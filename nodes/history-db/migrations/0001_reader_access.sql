@@ -25,6 +25,9 @@ BEGIN
     THEN
         RAISE 'role % is exempt from row-level security; create a separate role for reports', reader;
     END IF;
+    IF tenant <> '*' AND NOT EXISTS (SELECT FROM stored_contacts c WHERE c.tenant = grant_history_access.tenant) THEN
+        RAISE WARNING 'tenant % has no contacts yet; check its spelling', tenant;
+    END IF;
     FOREACH stored IN ARRAY
         ARRAY['stored_contacts', 'stored_segments', 'stored_surveys', 'stored_agent_states', 'stored_dispositions']
     LOOP

@@ -248,7 +248,9 @@ fn read_history(Centre { api, .. }: &Centre, call: &str) -> anyhow::Result<()> {
     api.expect(400, "GET /contacts?from=whenever")?;
     api.check(&format!("GET /contacts/{call}"), "/segments/0/queue", "support")?;
     api.check("GET /recent-calls?agent=boris", "/calls/0/call_id", call)?;
-    api.check("GET /reports/contacts?from=yesterday", "/total/contacts", 3)?;
+    api.check("GET /reports/contacts?from=yesterday&group_by=day", "/total/contacts", 3)?;
+    // The call that went straight to voicemail was in no queue.
+    api.check("GET /reports/contacts?from=yesterday", "/total/contacts", 2)?;
     api.check(
         "GET /reports/agent-activity?agent=anna&kind=session",
         "/activities/0/agent",
