@@ -47,7 +47,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause between attempts to fetch a tenant's state, which fails while the tenant is moving between
 /// shards.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
-/// Maximum number of attempts to fetch one tenant.
+/// Maximum number of attempts to fetch one tenant, or to see that it has been installed.
 const ATTEMPTS_MAX: usize = 50;
 /// Maximum number of backup chunks buffered in memory while the receiver is slower than the sender.
 const BUFFERED_CHUNKS_MAX: usize = 8;
@@ -448,7 +448,6 @@ impl BackupService {
         let crc = crc32fast::hash(state);
         let ends = state.chunks(CHUNK_BYTES).chain([&[][..]]);
         let mut offset = 0;
-        let mut last = None;
         for data in ends {
             let install = InstallTenant {
                 r#move: move_number,
@@ -459,19 +458,19 @@ impl BackupService {
                 name: name_in_records(row),
             };
             offset += data.len() as u64;
-            last = Some(self.change(row, Change::Install(install)).await?);
+            self.change(row, Change::Install(install)).await?;
         }
-        match last {
-            Some(status)
-                if status.standing() == TenantStanding::Lives && status.r#move == move_number =>
-            {
-                Ok(())
+        // A busy shard replies before it has applied a change.
+        for _ in 0..ATTEMPTS_MAX {
+            if self.is_installed(row).await? {
+                return Ok(());
             }
-            _ => Err(Status::data_loss(format!(
-                "cannot load the saved state of tenant {}; restore into a new, empty cluster",
-                row.name
-            ))),
+            sleep(RETRY_INTERVAL).await;
         }
+        Err(Status::data_loss(format!(
+            "cannot load the saved state of tenant {}; restore into a new, empty cluster",
+            row.name
+        )))
     }
 
     async fn change(&self, row: &TenantRow, change: Change) -> Result<TenancyReply, Status> {

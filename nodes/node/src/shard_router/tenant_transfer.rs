@@ -3,7 +3,7 @@
 
 use std::{pin::Pin, sync::Arc, time::Duration};
 
-use futures::{Stream, stream};
+use futures::{Stream, TryStreamExt as _, stream};
 use proto::v1::{
     FetchTenantRequest, ListCallsRequest, NotLeader, TenancyReply, TenancyRequest, TenantPiece,
     tenancy_client::TenancyClient,
@@ -92,14 +92,16 @@ impl TenantTransferHandler {
             );
             return Ok(Box::pin(stream::iter([Err(status)])));
         };
+        // Return before the state is serialized. For a large tenant that takes longer than the
+        // requester waits for a leader, and each of its retries would start the work again.
         let saved = tokio::task::spawn_blocking(move || {
             let calls = state.view_at(0).calls(&ListCallsRequest::default()).len();
-            (state.save(), calls as u64)
+            tenant_move_protocol::chunks(state.save(), calls as u64, offset, CHUNK_BYTES)
         });
-        let (bytes, calls) = saved.await.map_err(|_| NotLeader::default())?;
-        Ok(Box::pin(stream::iter(
-            tenant_move_protocol::chunks(bytes, calls, offset, CHUNK_BYTES).map(Ok),
-        )))
+        let chunks = stream::once(saved)
+            .map_ok(|chunks| stream::iter(chunks.map(Ok::<_, Status>)))
+            .map_err(|_| Status::internal("cannot serialize the tenant; see the node's log"));
+        Ok(Box::pin(chunks.try_flatten()))
     }
 }
 
