@@ -28,8 +28,10 @@ impl AdminService {
         let editor = ConfigEditPermissions::of(&mut request);
         // During a rolling upgrade, the leader may run an earlier release that reports new YAML
         // fields as unknown. Check the files on this node first, to give the user a clearer error.
+        // A node that has just joined has an empty directory, whose version means nothing.
         let read = |directory: &Directory| {
-            (directory.cluster_version(), Arc::clone(directory.document_store()))
+            directory.identity()?;
+            Some((directory.cluster_version(), Arc::clone(directory.document_store())))
         };
         let upgrading = self
             .querier
@@ -37,6 +39,7 @@ impl AdminService {
             .queries()
             .read_local_directory(read)
             .await
+            .flatten()
             .filter(|(cluster_version, _)| *cluster_version < acd::LATEST_VERSION);
         if let (Some((cluster_version, _)), Some(needed)) =
             (&upgrading, required_feature(request.get_ref()))
