@@ -1,32 +1,37 @@
-//! Simulates one virtual minute of faults for each of 200 random seeds: 50 in `make test`, and the
-//! rest in `make nightly`. `SIM_SEEDS=1000` changes the total. `make sim SEED=n` runs one seed and,
+//! Simulates one virtual minute of faults for each of 200 random seeds: 20 in `make test`, and all
+//! in `make nightly`. `SIM_SEEDS=1000` changes the total. `make sim SEED=n` runs one seed and,
 //! if it fails, minimises the scenario and prints its event log.
 
 use sim::{RaftQuiescenceCounts, SimulationLength, SimulationScenario};
 
-/// Number of random seeds that each of the four `invariants_hold_for_seeds_*` tests simulates. The
-/// tests run in parallel.
+/// Number of random seeds that each of the four nightly tests simulates. They run in parallel.
 const SEEDS: u64 = 50;
 
 #[test]
+fn invariants_hold_for_seeds_1_to_20() {
+    run_seeds(0, 20);
+}
+
+#[test]
+#[ignore = "`make nightly` runs it; seeds 1 to 20 check the same invariants"]
 fn invariants_hold_for_seeds_1_to_50() {
     run_quarter(0);
 }
 
 #[test]
-#[ignore = "`make nightly` runs it; seeds 1 to 50 check the same invariants"]
+#[ignore = "`make nightly` runs it; seeds 1 to 20 check the same invariants"]
 fn invariants_hold_for_seeds_51_to_100() {
     run_quarter(1);
 }
 
 #[test]
-#[ignore = "`make nightly` runs it; seeds 1 to 50 check the same invariants"]
+#[ignore = "`make nightly` runs it; seeds 1 to 20 check the same invariants"]
 fn invariants_hold_for_seeds_101_to_150() {
     run_quarter(2);
 }
 
 #[test]
-#[ignore = "`make nightly` runs it; seeds 1 to 50 check the same invariants"]
+#[ignore = "`make nightly` runs it; seeds 1 to 20 check the same invariants"]
 fn invariants_hold_for_seeds_151_to_200() {
     run_quarter(3);
 }
@@ -86,6 +91,11 @@ fn regression_seeds_pass() {
 fn run_quarter(quarter: u64) {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let seeds = number("SIM_SEEDS").map_or(SEEDS, |seeds| seeds.div_ceil(4));
+    run_seeds(quarter * seeds, seeds);
+}
+
+/// Simulates `seeds` seeds, starting after the seed `after`.
+fn run_seeds(after: u64, seeds: u64) {
     let (mut calls, mut decisions, mut leaders, mut faults) =
         (0, 0, 0, std::collections::BTreeMap::new());
     let (mut orphaned, mut orphans_failed) = (0, 0);
@@ -98,7 +108,7 @@ fn run_quarter(quarter: u64) {
         mut unavailable_us,
     ) = (0, 0, 0, 0, 0);
     let mut quiescence = [RaftQuiescenceCounts::default(); 2];
-    for seed in 1 + quarter * seeds..=(quarter + 1) * seeds {
+    for seed in after + 1..=after + seeds {
         let result = sim::run(&SimulationScenario::generate(seed, SimulationLength::Short), None);
         let statistics = result.unwrap_or_else(|failure| {
             panic!("{failure}; run `make sim SEED={seed}` for the event trace")

@@ -1,12 +1,12 @@
 //! Disk faults: a full disk, a failing fsync and a wiped disk.
 
-use std::{fs, io::Write as _};
+use std::{fs, io::Write as _, time::Duration};
 
 use anyhow::{Context as _, ensure};
 
 use super::other_nodes;
 use crate::{
-    condition_polling::wait_for,
+    condition_polling::{wait_for, wait_with_timeout},
     fault_injection::{
         fault_runner::{FaultEvidence, FaultTestRun},
         test_network::run,
@@ -15,6 +15,8 @@ use crate::{
 
 /// Exit code of a node after a disk failure.
 const DISK_FAILED: i32 = 74;
+/// How long a node may run on a full disk before it needs another block.
+const DISK_FULL_TIMEOUT: Duration = Duration::from_secs(120);
 /// The libraries of the fault-injection tool libfiu, at their Debian paths. Loading them with
 /// `LD_PRELOAD` lets a test make system calls fail.
 const FIU: &str = "/usr/lib/fiu/fiu_run_preload.so:/usr/lib/fiu/fiu_posix_preload.so";
@@ -25,13 +27,17 @@ pub fn disk_full(test_run: &mut FaultTestRun) -> anyhow::Result<FaultEvidence> {
     let id = test_run.cluster.nodes().pop().context("the cluster has no nodes")?;
     let ballast = test_run.cluster.machine(&id)?.dir.join("ballast");
     let mut file = fs::File::create(&ballast)?;
-    let block = vec![0x5a; 1 << 16];
-    // Writes large blocks until the disk is full, then fills the last page byte by byte.
-    while file.write_all(&block).is_ok() {}
-    while file.write_all(&[0]).is_ok() {}
-    drop(file);
+    fill_disk(&mut file);
     let free = nix::sys::statvfs::statvfs(&test_run.cluster.machine(&id)?.dir)?.blocks_available();
     ensure!(free == 0, "{free} blocks are still free on {id}");
+    // The node frees space when it deletes a file, and it may write into preallocated space for a
+    // while.
+    let machine = test_run.cluster.machine(&id)?;
+    wait_with_timeout(&format!("{id} needs disk space and exits"), DISK_FULL_TIMEOUT, || {
+        fill_disk(&mut file);
+        (!machine.is_running()).then_some(())
+    })?;
+    drop(file);
     let status = test_run.cluster.machine(&id)?.wait_for_exit()?;
     ensure!(status.code() == Some(DISK_FAILED), "{id} exited with an unexpected status ({status})");
     let log = test_run.cluster.machine(&id)?.log_tail();
@@ -42,6 +48,13 @@ pub fn disk_full(test_run: &mut FaultTestRun) -> anyhow::Result<FaultEvidence> {
     Ok(FaultEvidence(format!(
         "the disk of {id} was full; the node logged the error and exited with code {DISK_FAILED}"
     )))
+}
+
+/// Writes large blocks until the disk is full, then fills the last page byte by byte.
+fn fill_disk(ballast: &mut fs::File) {
+    let block = vec![0x5a; 1 << 16];
+    while ballast.write_all(&block).is_ok() {}
+    while ballast.write_all(&[0]).is_ok() {}
 }
 
 /// Kills a follower, wipes its disk and restarts it.
