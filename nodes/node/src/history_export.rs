@@ -6,7 +6,6 @@
 
 mod backlog;
 mod cluster_environment;
-mod erasure_replay;
 mod retention;
 mod shard_exporter;
 
@@ -15,7 +14,6 @@ use std::{collections::BTreeMap, time::Duration};
 use cluster::RaftGroupStatus;
 use cluster_environment::ClusterEnvironment;
 use cluster_version::Feature;
-pub(crate) use erasure_replay::{ErasureReplay, erase_from_database};
 use history::RecordStore;
 use proto::v1::{HistoryExportStatus, TaskPriority, WorkerCapability, directory_entry::Kind};
 pub(crate) use retention::HistoryRetention;

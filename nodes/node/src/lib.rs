@@ -24,7 +24,8 @@
 //! 5. **Background tasks** and their [`node_config`]: `config_distributor`, `placement_scheduler`,
 //!    [`tenant_moves`], `local_erasure`, `record_backfill` and `audio_sync`. The modules that prepare tasks for
 //!    workers are also here: [`external_requests`], `outbound_http_context`, `ivr_http_lookups`,
-//!    `sso_client`, `webhook_delivery`, `email_delivery`, `history_export` and `prompt_synthesis`.
+//!    `sso_client`, `webhook_delivery`, `email_delivery`, `history_export`, `erasure_replay` and
+//!    `prompt_synthesis`.
 //! 6. **The gRPC API**: [`services`], and `audio_uploader`, which lists voicemails through it.
 //! 7. **The process**: `readiness_check`, `health_server`, `cluster_join`, `membership_sync`,
 //!    `cluster_bootstrap`, `node_startup` and `node_lifecycle`.
@@ -44,6 +45,7 @@ pub mod core;
 pub mod directory;
 mod disk_failure;
 mod email_delivery;
+mod erasure_replay;
 pub mod external_requests;
 pub mod grpc_metadata;
 mod health_server;

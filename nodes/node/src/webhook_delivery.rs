@@ -26,7 +26,7 @@ pub(crate) use self::{
 };
 use crate::{
     directory::{ConfiguredWebhook, Directory},
-    history_export::ErasureReplay,
+    erasure_replay::ErasureReplay,
     metrics::webhook_metrics::WebhookMetrics,
     task_dispatcher::WorkerTaskError,
 };

@@ -212,7 +212,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 21] = [
         ],
     ),
     (
-        "Search the history",
+        "Search and export the history",
         &["History/SearchContacts", "History/GetContact", "History/ListAgentActivity"],
     ),
     ("View SIP traces", &["Admin/TraceCall"]),

@@ -13,8 +13,8 @@ use tonic::{Code, Status, transport::Channel};
 
 use super::{DataSubject, ErasureService};
 use crate::{
-    acd_proto_conversion::id_to_hex, grpc_metadata::call_with_timeout,
-    history_export::erase_from_database, task_dispatcher::WorkerTaskError,
+    acd_proto_conversion::id_to_hex, erasure_replay::erase_from_database,
+    grpc_metadata::call_with_timeout, task_dispatcher::WorkerTaskError,
     voicemail_store::ObjectStorePrefix,
 };
 
