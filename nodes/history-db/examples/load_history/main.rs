@@ -20,8 +20,8 @@ use history_db::{Database, testing::TestDatabase};
 
 use call_generator::{Centre, DAY_MS, LAST_DAY_MS};
 
-/// The number of records in one transaction while the exporter catches up.
-const BATCH_RECORDS: usize = 1_000;
+/// The number of records in one transaction while the exporter catches up, less than its 1 MiB.
+const BATCH_RECORDS: usize = 5_000;
 /// The number of contacts over which the ingest rate is measured.
 const INGEST_CONTACTS_MAX: u64 = 100_000;
 /// These replace the settings that make PostgreSQL fast and small for tests.

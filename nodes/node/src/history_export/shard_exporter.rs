@@ -13,6 +13,9 @@ use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 
 use super::backlog::Backlog;
 
+/// The most chunks of the record store in one batch, about 1 MiB. In larger transactions, the
+/// database writes its index pages less often and catches up faster.
+const CHUNKS_PER_BATCH: usize = 4;
 /// Pause after a failed attempt.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Interval at which a leader reads the cursor of an idle shard, in case the database was restored
@@ -252,7 +255,7 @@ impl ShardExporter {
     ) -> Result<RecordChunk, String> {
         let local = self.read_local(after, until).await?;
         if local.from == after && local.through > after {
-            return Ok(local);
+            return self.extend_chunk(local, until).await;
         }
         let is_gap = local.from > after;
         let missing_until = if is_gap { local.from.min(until) } else { until };
@@ -285,6 +288,26 @@ impl ShardExporter {
             );
         }
         Ok(RecordChunk { from: through, through, entries: Vec::new() })
+    }
+
+    /// Appends the records that follow on this node, up to a full batch or the log index `until`.
+    async fn extend_chunk(
+        &self,
+        mut batch: RecordChunk,
+        until: u64,
+    ) -> Result<RecordChunk, String> {
+        for _ in 1..CHUNKS_PER_BATCH {
+            if batch.through >= until {
+                break;
+            }
+            let next = self.read_local(batch.through, until).await?;
+            if next.from != batch.through {
+                break;
+            }
+            batch.through = next.through;
+            batch.entries.extend(next.entries);
+        }
+        Ok(batch)
     }
 
     /// Fails until the export has waited long enough for the records after the log index `after`.

@@ -233,7 +233,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 21] = [
         "View the delivery status",
         &["Admin/ListReports", "Admin/ResendReport", "Messages/ResendEmail"],
     ),
-    ("Export call detail records", &["Admin/StreamRecords"]),
+    ("Stream raw call detail records", &["Admin/StreamRecords"]),
     (
         "Read and change configuration",
         &[
