@@ -97,6 +97,14 @@ impl DocumentStore {
             .map(|(_, document)| document)
     }
 
+    /// Returns the Agent documents of a tenant's supervisors and admins.
+    pub fn users_who_may_monitor(&self, tenant: &str) -> impl Iterator<Item = &Arc<Document>> {
+        let agents = DocumentKind::from_name("Agent").into_iter();
+        let may_monitor = |user: &Document| matches!(&user.kind, Some(document::Kind::Agent(user)) if user.role().may_monitor());
+        let users = agents.flat_map(move |kind| self.of_tenant(kind, tenant));
+        users.filter(move |(_, user)| may_monitor(user)).filter_map(|(key, _)| self.get(key))
+    }
+
     /// Returns a tenant's documents of a kind.
     pub(super) fn of_tenant(
         &self,

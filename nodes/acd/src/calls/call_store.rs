@@ -150,6 +150,7 @@ impl CallStore {
             number: 0,
             party,
             answered: false,
+            is_monitor: false,
             desired: DesiredLegState::Alert,
             revision: 0,
             dialog_state: Box::default(),
@@ -291,6 +292,12 @@ impl CallStore {
             let leg = call.leg(changed.leg).filter(|leg| leg.revision == changed.revision)?;
             Some((call, leg, changed.is_resend))
         })
+    }
+
+    /// Returns the calls with a leg that the current command has changed. A call can appear several
+    /// times, and may have been removed.
+    pub(crate) fn calls_with_changed_legs(&self) -> impl Iterator<Item = CallKey> {
+        self.changed_legs.iter().map(|changed| changed.call)
     }
 
     pub(crate) fn clear_changed_legs(&mut self) {

@@ -3,6 +3,8 @@
 
 mod command_generator;
 mod config_generator;
+mod monitoring_scenarios;
+mod recorded_calls;
 
 pub(crate) use config_generator::documents;
 
@@ -53,6 +55,8 @@ struct RandomScenario {
     strategy: Option<Strategy>,
     /// True if the replicas are compared after every step.
     verbose: bool,
+    /// True if supervisors monitor calls.
+    has_monitoring: bool,
     /// The bytes that the incremental snapshot in progress must produce.
     expected_snapshot: Option<Vec<u8>>,
     clock: u64,
@@ -87,6 +91,7 @@ impl RandomScenario {
             replica: Tenant::with_limits(small_limits()),
             strategy: None,
             verbose: false,
+            has_monitoring: false,
             expected_snapshot: None,
             clock: 1_000_000,
             version: 0,
