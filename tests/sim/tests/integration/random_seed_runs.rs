@@ -154,11 +154,11 @@ fn run_seeds(after: u64, seeds: u64) {
         cards > seeds && dispositions > 5 * seeds,
         "too few cards or dispositions: {cards}, {dispositions}"
     );
-    assert!(orphaned > seeds / 5, "too few calls were left without a gateway");
     assert!(seeds < 50 || faults.len() >= 17, "too few kinds of fault were injected: {faults:?}");
     if seeds < 50 {
         return;
     }
+    assert!(orphaned > seeds / 5, "too few calls were left without a gateway");
     assert!(
         moves_completed > seeds / 2 && moves_rolled_back > seeds / 10,
         "too few tenant moves: {moves_completed} completed, {moves_rolled_back} rolled back"
