@@ -11,8 +11,8 @@ use std::{mem, sync::Arc, time::Duration};
 use cluster_version::Feature;
 use config::{ConfigChangePlan, ConfigKey, DocumentStore, PrunableDocuments, SecretReference};
 use proto::v1::{
-    ApplyReply, BroughtDocument, Document, DocumentChange, DocumentError, PutDocuments,
-    admin_client::AdminClient, directory_entry, document,
+    ApplyReply, BroughtDocument, Document, DocumentChange, DocumentError, GetDocumentsRequest,
+    PutDocuments, admin_client::AdminClient, directory_entry, document,
 };
 use tokio::time::{Instant, sleep};
 use tonic::{Response, Status, transport::Channel};
@@ -27,6 +27,7 @@ use super::{
 use crate::{
     config_distributor,
     directory::{ConfigHistory, Directory, key_to_proto},
+    shard_router::ShardRouter,
 };
 
 /// Maximum number of documents named in an audit record.
@@ -284,6 +285,27 @@ pub(super) fn require_feature(
     Err(Status::failed_precondition(format!(
         "{what} requires cluster version {since}; upgrade every node, then run `cordctl upgrade finish`"
     )))
+}
+
+/// Rejects a feature that the cluster's current version lacks. It works on any node.
+///
+/// The version never decreases, so this node's replica can allow a feature. Only the leader can
+/// refuse one, because the replica lags just after a join or an upgrade.
+pub(super) async fn require_cluster_feature(
+    shards: &ShardRouter,
+    feature: VersionedFeature,
+) -> Result<(), Status> {
+    let local = shards.queries().read_local_directory(Directory::cluster_version).await;
+    if local.is_some_and(|version| feature.1.is_enabled(version)) {
+        return Ok(());
+    }
+    let filter = GetDocumentsRequest::default();
+    let directory = config_distributor::fetch_directory(shards, filter, LEADER_TIMEOUT)
+        .await
+        .map_err(|error| unavailable_status(&error))?
+        .filter(|directory| !directory.cluster.is_empty())
+        .ok_or_else(|| Status::unavailable("the cluster is not bootstrapped yet; try again"))?;
+    require_feature(directory.rules, feature)
 }
 
 /// Returns an `Admin` client for the leader, without message size limits.

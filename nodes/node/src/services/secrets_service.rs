@@ -12,7 +12,7 @@ use proto::v1::{
 use tonic::{Request, Response, Status};
 
 use super::{
-    config_change::{VersionedFeature, require_feature},
+    config_change::{VersionedFeature, require_cluster_feature},
     grpc_errors::{rejection_status, unavailable_status},
     tenant_scope::TenantScope,
 };
@@ -79,17 +79,8 @@ impl SecretsService {
         if !set.tenant.is_empty() {
             // Reject a secret for a specific tenant unless the cluster version supports per-tenant
             // secrets. At older versions, it would overwrite a secret that all tenants share.
-            let cluster_version =
-                self.shards.queries().read_local_directory(Directory::cluster_version).await;
-            let cluster_version = cluster_version.ok_or_else(|| {
-                Status::unavailable(
-                    "this node has not loaded the cluster configuration yet; try again",
-                )
-            })?;
-            require_feature(
-                cluster_version,
-                VersionedFeature("a per-tenant secret", Feature::TenantSecrets),
-            )?;
+            let feature = VersionedFeature("a per-tenant secret", Feature::TenantSecrets);
+            require_cluster_feature(&self.shards, feature).await?;
         }
         let outcome = self.shards.propose(Kind::SetSecret(set), COMMIT_TIMEOUT).await;
         outcome

@@ -18,7 +18,7 @@ use tonic::{Request, Response, Status};
 
 use super::{
     audit_layer::sanitise,
-    config_change::{VersionedFeature, require_feature},
+    config_change::{VersionedFeature, require_cluster_feature},
     grpc_errors::{not_found_status, rejection_status, unavailable_status},
     tenant_scope::TenantScope,
 };
@@ -127,11 +127,8 @@ impl TokensService {
     /// Commits a change to the directory, unless the cluster may still have nodes of a release that
     /// cannot apply it.
     async fn commit(&self, kind: Kind) -> Result<Result<(), Rejection>, Status> {
-        let version = self.shards.queries().read_local_directory(Directory::cluster_version).await;
-        let version = version.ok_or_else(|| {
-            Status::unavailable("this node has not loaded the cluster configuration yet; try again")
-        })?;
-        require_feature(version, VersionedFeature("an API token", Feature::ApiTokens))?;
+        let feature = VersionedFeature("an API token", Feature::ApiTokens);
+        require_cluster_feature(&self.shards, feature).await?;
         self.shards.propose(kind, COMMIT_TIMEOUT).await.map_err(|error| unavailable_status(&error))
     }
 

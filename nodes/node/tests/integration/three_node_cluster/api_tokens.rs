@@ -151,3 +151,22 @@ async fn check_revocation(cluster: &ThreeNodeCluster, token: &Session) {
     assert_eq!(final_code(records).await, Code::Unauthenticated);
     assert_eq!(final_code(updates).await, Code::Unauthenticated);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_with_an_empty_replica_does_not_ask_for_an_upgrade() {
+    let mut cluster = ThreeNodeCluster::start().await;
+    create(&cluster, admin_token("first", 0)).await;
+    cluster.stop(0).await;
+    std::fs::remove_dir_all(cluster.dir.path().join("n1")).expect("the data folder exists");
+    cluster.restart(0);
+    wait_until("the node listens", async || cluster.admin(0).await).await;
+    let mut attempt = 0;
+    wait_until("the node creates a token", async || {
+        attempt += 1;
+        let mut client = TokensClient::new(channel(&cluster, 0).await);
+        let code = code(client.create_token(admin_token(&format!("t{attempt}"), 0)).await);
+        assert_ne!(code, Code::FailedPrecondition);
+        (code == Code::Ok).then_some(())
+    })
+    .await;
+}
