@@ -1,7 +1,7 @@
 //! Tests in which nodes join, leave, return and are rejected. They run in one process with real
 //! disks and gRPC.
 
-use std::{path::PathBuf, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use crate::in_process_node::{InProcessNode, TEST_TIMEOUT, free_addresses, wait_until};
 use node::NodeConfig;
@@ -25,7 +25,7 @@ mod tenant_moves;
 struct ResizableTestCluster {
     nodes: Vec<Option<InProcessNode>>,
     endpoints: Vec<String>,
-    dir: tempfile::TempDir,
+    dir: Arc<tempfile::TempDir>,
     config: NodeConfig,
 }
 
@@ -47,7 +47,7 @@ impl ResizableTestCluster {
 
     /// Configures the first `count` nodes as bootstrap peers, without starting them.
     fn prepare(count: usize, config: NodeConfig) -> Self {
-        let dir = tempfile::tempdir().expect("the temporary directory is created");
+        let dir = Arc::new(tempfile::tempdir().expect("the temporary directory is created"));
         let config = NodeConfig { silence_ms: 1_000, ..config };
         let mut cluster = Self {
             nodes: (0..8).map(|_| None).collect(),
@@ -90,7 +90,7 @@ impl ResizableTestCluster {
         let config =
             NodeConfig { id: format!("n{number}"), dir: self.disk(number), grpc, ..config };
         assert!(self.nodes[number - 1].is_none(), "n{number} is already running");
-        self.nodes[number - 1] = Some(InProcessNode::start(config));
+        self.nodes[number - 1] = Some(InProcessNode::start_in(config, &self.dir));
     }
 
     async fn stop(&mut self, number: usize) {

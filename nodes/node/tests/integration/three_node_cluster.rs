@@ -1,7 +1,7 @@
 //! Tests of an in-process three-node cluster with real disks and gRPC. The tests use it through the
 //! same APIs as a SIP gateway and an administrator.
 
-use std::{path::Path, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use crate::in_process_node::{InProcessNode, TEST_TIMEOUT, free_addresses, wait_until};
 use node::NodeConfig;
@@ -53,7 +53,7 @@ struct TestClusterNode {
 struct ThreeNodeCluster {
     nodes: Vec<TestClusterNode>,
     peers: Vec<String>,
-    dir: tempfile::TempDir,
+    dir: Arc<tempfile::TempDir>,
     config: NodeConfig,
 }
 
@@ -67,9 +67,9 @@ impl ThreeNodeCluster {
         let endpoints = free_addresses(3);
         let peers: Vec<_> =
             (1..).zip(&endpoints).map(|(number, at)| format!("n{number}={at}")).collect();
-        let dir = tempfile::tempdir().expect("the temporary directory is created");
+        let dir = Arc::new(tempfile::tempdir().expect("the temporary directory is created"));
         let nodes = (0..3)
-            .map(|index| start(&config, index, &peers, dir.path(), endpoints[index].clone()))
+            .map(|index| start(&config, index, &peers, &dir, endpoints[index].clone()))
             .collect();
         let led = config.tenant_shards + 1;
         let cluster = Self { nodes, peers, dir, config };
@@ -110,7 +110,7 @@ impl ThreeNodeCluster {
 
     fn restart(&mut self, index: usize) {
         let endpoint = self.nodes[index].endpoint.clone();
-        self.nodes[index] = start(&self.config, index, &self.peers, self.dir.path(), endpoint);
+        self.nodes[index] = start(&self.config, index, &self.peers, &self.dir, endpoint);
     }
 }
 
@@ -118,12 +118,13 @@ fn start(
     config: &NodeConfig,
     index: usize,
     peers: &[String],
-    dir: &Path,
+    dir: &Arc<tempfile::TempDir>,
     endpoint: String,
 ) -> TestClusterNode {
     let id = format!("n{}", index + 1);
-    let config = NodeConfig { dir: dir.join(&id), id, peers: peers.to_vec(), ..config.clone() };
-    TestClusterNode { endpoint, running: Some(InProcessNode::start(config)) }
+    let config =
+        NodeConfig { dir: dir.path().join(&id), id, peers: peers.to_vec(), ..config.clone() };
+    TestClusterNode { endpoint, running: Some(InProcessNode::start_in(config, dir)) }
 }
 
 /// A mock SIP gateway that submits commands and receives the leader's instructions for each call

@@ -1,9 +1,10 @@
 //! Runs a node on its own runtime within the test process, so that its connections close when it
 //! stops, as with a real process.
 
-use std::{net::TcpListener, time::Duration};
+use std::{net::TcpListener, sync::Arc, time::Duration};
 
 use node::NodeConfig;
+use tempfile::TempDir;
 use tokio::{
     sync::oneshot,
     task::JoinHandle,
@@ -22,6 +23,16 @@ pub(crate) struct InProcessNode {
 
 impl InProcessNode {
     pub(crate) fn start(config: NodeConfig) -> Self {
+        Self::spawn(config, None)
+    }
+
+    /// Starts a node that keeps `dir` until it has stopped. A node whose data disappears exits the
+    /// process, which would fail a test that has already passed.
+    pub(crate) fn start_in(config: NodeConfig, dir: &Arc<TempDir>) -> Self {
+        Self::spawn(config, Some(Arc::clone(dir)))
+    }
+
+    fn spawn(config: NodeConfig, dir: Option<Arc<TempDir>>) -> Self {
         let (stop, stopped) = oneshot::channel();
         let ended = tokio::task::spawn_blocking(move || {
             let runtime =
@@ -35,6 +46,7 @@ impl InProcessNode {
                 node::run(config, embedded_worker, stop).await
             });
             runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
+            drop(dir);
             ended
         });
         Self { stop, ended }
