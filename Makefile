@@ -52,6 +52,7 @@ former: ## Check out and build an earlier release in target/former: make former 
 
 nightly: packages build former ## Run the slow tests: long simulations, every injected fault, upgrades, Kubernetes and an hour of random faults
 	tests/packages.sh linphone
+	tests/packages.sh ffmpeg
 	$(MAKE) former FORMER=$(PREVIOUS)
 	CORDBOARD_PREVIOUS=$(CURDIR)/target/former/$(PREVIOUS)/target/release/cordboard tests/cargo.sh nextest run --workspace --tests --locked --run-ignored only
 	$(CARGO) nextest run --release --locked -p tests --test e2e leader_stability::

@@ -386,3 +386,54 @@ tests:
         eval_time: 65m
         exp_alerts:
           - { exp_labels: { severity: warning, cordboard_cluster: slow }, exp_annotations: { summary: "Expired rows cannot be deleted from the history database", runbook_url: "docs/alerts.md#cordboardhistoryretentionfailing" } }
+  # The recording store fails after ten minutes, and the spool of gateway g is full ten minutes later. Gateway h has no store.
+  - interval: 1m
+    input_series:
+      - { series: 'cordboard_gateway_recording_spool_bytes{instance="g"}', values: '0+0x9 0+100x10 1000+0x60' }
+      - { series: 'cordboard_gateway_recording_spool_limit_bytes{instance="g"}', values: '1000+0x80' }
+      - { series: 'cordboard_gateway_recording_dropped_seconds_total{instance="g",cause="spool_full"}', values: '0+0x20 60+60x59' }
+      - { series: 'cordboard_gateway_recording_dropped_seconds_total{instance="g",cause="no_key"}', values: '0+0x80' }
+      - { series: 'cordboard_gateway_recording_spool_bytes{instance="h"}', values: '0+0x80' }
+      - { series: 'cordboard_gateway_recording_spool_limit_bytes{instance="h"}', values: '0+0x80' }
+      - { series: 'cordboard_gateway_recordings_without_store_total{instance="h"}', values: '0+0x9 1+1x70' }
+      - { series: 'cordboard_worker_recording_damaged_objects_total{instance="w"}', values: '0+0x29 1+0x50' }
+      - { series: 'cordboard_node_recording_delay_seconds{instance="a"}', values: '4+0x9 0+60x70' }
+      - { series: 'cordboard_node_recording_keys_unavailable{instance="a"}', values: '0+0x9 1+0x70' }
+      - { series: 'cordboard_node_recording_failures_total{instance="a",operation="expire"}', values: '0+0x9 1+1x70' }
+      - { series: 'cordboard_node_recording_failures_total{instance="a",operation="process"}', values: '0+1x80' }
+    alert_rule_test:
+      - { alertname: CordboardRecordingSpoolFilling, eval_time: 12m }
+      - alertname: CordboardRecordingSpoolFilling
+        eval_time: 15m
+        exp_alerts:
+          - { exp_labels: { severity: warning, instance: g }, exp_annotations: { summary: "The recording spool of gateway g is 50% full: check the recording store", runbook_url: "docs/alerts.md#cordboardrecordingspoolfilling" } }
+      - { alertname: CordboardRecordingAudioDropped, eval_time: 20m }
+      - alertname: CordboardRecordingAudioDropped
+        eval_time: 22m
+        exp_alerts:
+          - { exp_labels: { severity: critical, instance: g, cause: spool_full }, exp_annotations: { summary: "Gateway g has dropped audio of call recordings (spool_full)", runbook_url: "docs/alerts.md#cordboardrecordingaudiodropped" } }
+      - { alertname: CordboardRecordingStoreMissing, eval_time: 9m }
+      - alertname: CordboardRecordingStoreMissing
+        eval_time: 11m
+        exp_alerts:
+          - { exp_labels: { severity: critical, instance: h }, exp_annotations: { summary: "Gateway h cannot record calls, because it has no --recording-store", runbook_url: "docs/alerts.md#cordboardrecordingstoremissing" } }
+      - { alertname: CordboardRecordingBacklog, eval_time: 19m }
+      - alertname: CordboardRecordingBacklog
+        eval_time: 22m
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Call recordings have waited for a worker for more than ten minutes", runbook_url: "docs/alerts.md#cordboardrecordingbacklog" } }
+      - { alertname: CordboardRecordingKeyMissing, eval_time: 9m }
+      - alertname: CordboardRecordingKeyMissing
+        eval_time: 12m
+        exp_alerts:
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "Recording keys are unavailable, so recordings cannot be made or played: check --recording-master-key", runbook_url: "docs/alerts.md#cordboardrecordingkeymissing" } }
+      - { alertname: CordboardRecordingMaintenanceFailing, eval_time: 65m }
+      - alertname: CordboardRecordingMaintenanceFailing
+        eval_time: 75m
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Expired recordings cannot be deleted, or a key rotation cannot finish", runbook_url: "docs/alerts.md#cordboardrecordingmaintenancefailing" } }
+      - { alertname: CordboardRecordingDamaged, eval_time: 29m }
+      - alertname: CordboardRecordingDamaged
+        eval_time: 31m
+        exp_alerts:
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "A worker has found a damaged or altered object in the recording store", runbook_url: "docs/alerts.md#cordboardrecordingdamaged" } }

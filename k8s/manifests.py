@@ -13,7 +13,7 @@ import dashboards
 import helm_python as helm
 import kubernetes_validate as schemas  # type: ignore[import-untyped]
 import yaml
-from chart_tests import history_database, platform_values, upgrades
+from chart_tests import call_recording, history_database, platform_values, upgrades
 
 HERE = Path(__file__).parent
 CHART = HERE / "chart"
@@ -74,6 +74,7 @@ EXTRA_VALUES: list[dict[str, Any]] = [
     WITH_WORKERS,
     history_database.SQLITE,
     history_database.POSTGRES,
+    call_recording.WITH_SQLITE,
     platform_values.EVERYTHING,
 ]
 # API groups of operators, which the Kubernetes schemas do not cover.
@@ -117,6 +118,10 @@ INVALID_VALUES: list[tuple[dict[str, Any], str]] = [
     (history_database.SQLITE | {"workers": {"replicas": 2}}, "SQLite allows only one worker"),
     ({"database": history_database.SQLITE["database"] | history_database.POSTGRES["database"]}, "one history database"),
     ({"database": {"postgres": {"caSecret": {"name": "ca"}}}}, "database.postgres.urlSecret.name"),
+    ({"recording": call_recording.RECORDING}, "needs the history database"),
+    (history_database.SQLITE | {"recording": {"store": call_recording.STORE}}, "recording.masterKeySecret.name"),
+    ({"recording": {"masterKeySecret": {"name": "master"}}}, "Set recording.store"),
+    ({"recording": {"store": "bucket"}}, "/recording/store"),
 ]
 
 
@@ -245,6 +250,7 @@ def check(chart: helm.Chart, write: bool) -> Iterator[str]:
     yield from upgrades.problems()
     yield from platform_values.problems()
     yield from history_database.problems()
+    yield from call_recording.problems()
     expected_files = dashboards.files()
     for folder in FOLDERS:
         values = yaml.safe_load((folder / "values.yaml").read_text())

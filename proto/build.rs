@@ -5,8 +5,20 @@ use std::error::Error;
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-changed=cordboard");
     let files = [
-        "shard", "peer", "admin", "cluster", "sounds", "messages", "desk", "worker", "erasure",
-        "webhooks", "history", "tokens",
+        "shard",
+        "peer",
+        "admin",
+        "quality",
+        "cluster",
+        "sounds",
+        "messages",
+        "desk",
+        "worker",
+        "erasure",
+        "webhooks",
+        "history",
+        "tokens",
+        "recording_api",
     ];
     let files = files.map(|name| format!("cordboard/v1/{name}.proto"));
     tonic_prost_build::configure()

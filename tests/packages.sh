@@ -9,6 +9,8 @@ wanted=(sipp:sip-tester baresip:baresip-core promtool:prometheus gcc:gcc ip:ipro
 [ "${1:-}" = etcd ] && wanted+=(etcd:etcd-server etcdctl:etcd-client)
 # Linphone is a second softphone. It is optional because it has many desktop dependencies.
 [ "${1:-}" = linphone ] && wanted+=(linphonec:linphone-cli)
+# FFmpeg checks that other players can decode call recordings.
+[ "${1:-}" = ffmpeg ] && wanted+=(ffmpeg:ffmpeg)
 # The Kubernetes test needs a container runtime, an image registry and related tools.
 [ "${1:-}" = kubernetes ] && wanted+=(containerd:containerd docker-registry:docker-registry iptables:iptables
     openssl:openssl skopeo:skopeo)

@@ -223,6 +223,24 @@ database:
     # URL sets another sslmode.
     caSecret: { name: "", key: ca.crt }
 
+# Call recording, which needs the database; see docs/recording-storage.md.
+recording:
+  # An s3://, gs:// or az:// URL. A folder must be a shared volume in gateways.volumes and in the workers' volumes.
+  # If empty, calls cannot be recorded.
+  store: ""
+  # Secret with the store's credentials as environment variables, such as AWS_ACCESS_KEY_ID. Create it in the release's
+  # namespace and in gateways.namespace, where it needs only the right to write. For workers, it overrides the same
+  # variables in backups.secret.
+  secret: ""
+  # Secret with the master keys, which only workers get. The first key encrypts. Keep a copy outside the cluster.
+  masterKeySecret: { name: "", keys: [master-key] }
+  # Each gateway's buffer for encrypted audio during an outage of the store.
+  spool:
+    sizeMiB: 1024
+    # A volume source, such as { persistentVolumeClaim: { claimName: NAME } }, in which each gateway uses its own folder.
+    # The default is an emptyDir, which survives a restart of the container but not the deletion of the pod.
+    volume: {}
+
 # SMTP server for voicemail and reports by e-mail. A flag in nodes.flags or workers.flags overrides these values.
 mail:
   # HOST:PORT. If empty, e-mails stay queued.

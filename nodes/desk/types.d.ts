@@ -170,6 +170,12 @@ export interface DeskCall {
   held: string;
   callback: boolean;
   calling: string;
+  monitors: MonitorInfo[];
+}
+
+export interface MonitorInfo {
+  supervisor: string;
+  mode: string;
 }
 
 export interface Disposition {

@@ -161,16 +161,23 @@ impl CallFixture {
         gateways: u16,
         extra_config: &str,
     ) -> anyhow::Result<Self> {
+        let options =
+            DevClusterOptions { gateways, ..DevClusterOptions::with_config(extra_config) };
+        Self::start_with_options(ports, options)
+    }
+
+    /// Starts the fixture with these options, whose configuration is added to the fixture's own.
+    pub fn start_with_options(
+        ports: Arc<ReservedPortRange>,
+        options: DevClusterOptions,
+    ) -> anyhow::Result<Self> {
         let customer = CallParticipant::new(&ports, 500, CallAnswerPolicy::Reject(603))?;
         let [anna, boris, clara] =
             [700, 900, 1_100].map(|hz| CallParticipant::new(&ports, hz, CallAnswerPolicy::Answer));
         let (anna, boris, clara) = (anna?, boris?, clara?);
         let config =
-            documents(&[("anna", &anna), ("boris", &boris), ("clara", &clara)]) + extra_config;
-        let cluster = DevCluster::start_on(
-            ports.clone(),
-            DevClusterOptions { gateways, ..DevClusterOptions::with_config(&config) },
-        )?;
+            documents(&[("anna", &anna), ("boris", &boris), ("clara", &clara)]) + &options.config;
+        let cluster = DevCluster::start_on(ports.clone(), DevClusterOptions { config, ..options })?;
         Ok(Self { cluster, ports, customer, anna, boris, clara })
     }
 

@@ -53,3 +53,10 @@ pub fn hold_for(
     }
     Ok(())
 }
+
+/// Returns the current time in Unix milliseconds.
+#[must_use]
+pub fn unix_ms() -> u64 {
+    let since_1970 = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+    u64::try_from(since_1970.as_millis()).unwrap_or(u64::MAX)
+}

@@ -17,7 +17,7 @@ use std::{
 
 use anyhow::ensure;
 
-use crate::test_tones::G711Law;
+use crate::{condition_polling::unix_ms, test_tones::G711Law};
 
 const PACKET_INTERVAL: Duration = Duration::from_millis(20);
 const PACKET_SAMPLES: usize = 160;
@@ -49,6 +49,8 @@ struct LoopedAudio {
     to: SocketAddr,
     law: G711Law,
     audio: Vec<u8>,
+    /// When the first packet was due, in Unix milliseconds.
+    since_ms: Option<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -86,7 +88,13 @@ impl RtpPeer {
     /// Starts sending `audio` to the address `to` as RTP, repeating it until stopped. `audio` must
     /// be one second long and already encoded with `law`.
     pub fn play(&self, to: SocketAddr, law: G711Law, audio: Vec<u8>) {
-        lock(&self.state).outgoing = Some(LoopedAudio { to, law, audio });
+        lock(&self.state).outgoing = Some(LoopedAudio { to, law, audio, since_ms: None });
+    }
+
+    /// Returns when the audio of the last [`RtpPeer::play`] began, in Unix milliseconds.
+    #[must_use]
+    pub fn playing_since_ms(&self) -> Option<u64> {
+        lock(&self.state).outgoing.as_ref()?.since_ms
     }
 
     /// Stops sending audio.
@@ -195,11 +203,13 @@ fn run(socket: &UdpSocket, state: &Mutex<RtpPeerState>, done: &AtomicBool) {
             Err(_) => {}
         }
         while Instant::now() >= due {
+            let late_ms = u64::try_from(due.elapsed().as_millis()).unwrap_or_default();
             due += PACKET_INTERVAL;
             let mut state = lock(state);
             let event = (!state.events.is_empty()).then(|| state.events.remove(0));
             let tones = state.tones.pop_front();
-            let Some(outgoing) = &state.outgoing else { continue };
+            let Some(outgoing) = &mut state.outgoing else { continue };
+            outgoing.since_ms.get_or_insert_with(|| unix_ms() - late_ms);
             let at = timestamp as usize % outgoing.audio.len().max(1);
             let audio: Vec<u8> = tones.unwrap_or_else(|| {
                 outgoing.audio.iter().cycle().skip(at).take(PACKET_SAMPLES).copied().collect()

@@ -202,6 +202,10 @@ features! {
     /// A CDR lists the call's segments, direction, SIP Call-ID and CSAT scores, and calls write
     /// events when they arrive, ring and are answered.
     CallTimelines = 14,
+    /// Calls can be recorded and monitored, and the directory stores the recording keys.
+    CallRecording = 14,
+    /// A rejected transfer or hold does not swap the caller and the callee of a call between agents.
+    RejectedTransferKeepsSides = 14,
 }
 
 impl Feature {

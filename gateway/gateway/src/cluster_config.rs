@@ -64,6 +64,8 @@ pub(crate) struct ClusterSettings {
     pub(crate) countries: CountryDialPlans,
     /// The default prompt language of each tenant.
     pub(crate) languages: TenantLanguages,
+    /// The current recording key of each tenant that has one.
+    pub(crate) recording_keys: BTreeMap<u32, v1::RecordingPublicKey>,
 }
 
 /// The reason why a configuration update from a node cannot be applied.
@@ -198,6 +200,11 @@ impl ClusterSettings {
             names: update.names,
             countries,
             languages,
+            recording_keys: update
+                .recording_keys
+                .into_iter()
+                .map(|key| (key.tenant, key))
+                .collect(),
             secret,
             keys: sip::leg_tag::ClusterSecretKeys::new(&secret).for_cluster_version(update.rules),
             cluster_version: update.rules,

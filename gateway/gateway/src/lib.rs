@@ -26,7 +26,8 @@
 //! 5. Components that work for the SIP workers and reply through `worker_router`:
 //!    - SIP transports: `sip_tls`, `tcp_transport`, `sip_listener_probe`, `listening_sockets`.
 //!    - Cluster clients: `shard_connection`, `shard_connector`, `blf`, `refused_calls`.
-//!    - Audio: `caller_name_tts`, `prompt_resolver`, `prompt_loader`, `voicemail`, `voice_bots`.
+//!    - Audio: `caller_name_tts`, `prompt_resolver`, `prompt_loader`, `voicemail`, `voice_bots`,
+//!      `call_recording`.
 //! 6. Call control: `reconciler`, `sip_worker`.
 //! 7. The process, which connects everything: `readiness`, `health_endpoints`, `process_lifecycle`.
 
@@ -37,6 +38,7 @@ mod advertised_addresses;
 mod advertised_host;
 mod audio_download;
 mod blf;
+mod call_recording;
 mod caller_name_tts;
 mod cidr;
 mod cluster_config;

@@ -18,6 +18,7 @@ use tokio::{
 };
 
 use crate::{
+    call_recording::RecordingThread,
     listening_sockets::ListeningAddresses,
     readiness::GatewayStatus,
     shard_connection::ShardConnection,
@@ -43,6 +44,7 @@ pub struct Gateway {
     status: Arc<GatewayStatus>,
     router: SipWorkerRouter,
     workers: Vec<JoinHandle<()>>,
+    recording: Option<RecordingThread>,
     tasks: JoinSet<()>,
 }
 
@@ -99,7 +101,7 @@ impl Gateway {
 
     /// Shuts the gateway down gracefully. It refuses new calls and waits, up to the drain timeout,
     /// for existing calls to end or move to other gateways. It then hangs up the remaining calls
-    /// and tells the cluster that they have ended.
+    /// and tells the cluster that they have ended. Finally, it stores the last recorded audio.
     pub async fn stop(mut self) {
         tracing::info!("gateway is shutting down");
         self.router.broadcast(|| SipWorkerMessage::Drain);
@@ -118,6 +120,9 @@ impl Gateway {
         });
         if joined.await.is_err() {
             tracing::error!("a SIP worker did not shut down cleanly");
+        }
+        if let Some(recording) = self.recording {
+            recording.stop().await;
         }
     }
 

@@ -18,6 +18,7 @@ mod inbound_sip_message;
 mod leg_end_reports;
 mod outbound_calls;
 mod phone_registrations;
+mod recorded_legs;
 mod sip_events;
 mod stray_requests;
 mod voice_bot_control;
@@ -47,12 +48,14 @@ use self::{
     inbound_sip_message::InboundSipMessage,
     leg_end_reports::LegEndReport,
     phone_registrations::SipFlowRegistrations,
+    recorded_legs::RecordedLeg,
     stray_requests::UnansweredRequests,
     voice_bot_control::AttachedVoiceBot,
     voicemail::ActiveVoicemailRecording,
     webrtc_connection::{WebrtcDeadlines, WebrtcState},
 };
 use crate::{
+    call_recording::CallRecorder,
     cluster_config::ClusterConfigView,
     dns::SipHost,
     egress_policy::{ClusterOwnAddresses, EgressPolicy},
@@ -137,6 +140,7 @@ pub(crate) struct ReconcilerConfig {
     pub(crate) refused_calls: Arc<RefusedCallLog>,
     pub(crate) phones: Arc<RegisteredPhones>,
     pub(crate) prompts: PromptResolver,
+    pub(crate) call_recorder: Arc<CallRecorder>,
 }
 
 /// Whether the gateway accepts new calls.
@@ -178,6 +182,8 @@ pub(crate) struct LegReconciler {
     /// The legs for which this gateway has sent a BYE that is still unanswered. Each leg's end is
     /// reported to the cluster when the response arrives or the BYE times out.
     unconfirmed_ends: HashMap<MediaLegId, LegEndReport>,
+    /// The legs that belong to a call recording.
+    recorded_legs: HashMap<MediaLegId, RecordedLeg>,
     /// Voicemail recordings in progress.
     recordings: HashMap<MediaLegId, ActiveVoicemailRecording>,
     /// The downloads of the legs that play voicemail.
@@ -234,6 +240,7 @@ impl LegReconciler {
             tombstones: VecDeque::new(),
             queued_ends: VecDeque::new(),
             unconfirmed_ends: HashMap::new(),
+            recorded_legs: HashMap::new(),
             recordings: HashMap::new(),
             voicemail_downloads: HashMap::new(),
             bots: HashMap::new(),
@@ -476,6 +483,7 @@ impl LegReconciler {
         self.webrtc_deadlines.remove(key);
         self.recordings.remove(&key);
         self.voicemail_downloads.remove(&key);
+        self.recorded_legs.remove(&key);
         if let Some(leg) = self.legs.remove(&key) {
             if leg.port.is_some() {
                 self.media.close(key);
@@ -583,6 +591,7 @@ impl LegReconciler {
             return;
         };
         leg.tombstoned = true;
+        self.recorded_legs.remove(&key);
         self.release_held_leg();
         self.tombstones.push_back((now_ms + TOMBSTONE_MS, key, generation));
     }

@@ -100,6 +100,29 @@ pub struct GatewayConfig {
     /// startup. Built-in prompts and prompts uploaded to the cluster work without this flag.
     #[arg(long, env = "CORDBOARD_PROMPTS", value_name = "DIR")]
     pub prompts: Option<PathBuf>,
+    /// Where to store call recordings: a folder, or a URL that starts with s3://, gs:// or az://.
+    /// All gateways and workers must use the same store. Requires --recording-spool.
+    #[arg(
+        long,
+        env = "CORDBOARD_RECORDING_STORE",
+        requires = "recording_spool",
+        value_name = "URL"
+    )]
+    pub recording_store: Option<String>,
+    /// Directory on this machine for encrypted audio while the recording store is unavailable. Each
+    /// gateway needs its own, and should keep it across restarts.
+    #[arg(long, env = "CORDBOARD_RECORDING_SPOOL", value_name = "DIR")]
+    pub recording_spool: Option<PathBuf>,
+    /// Size limit in MiB of --recording-spool. A G.711 call needs about 1.1 MiB per minute. While
+    /// the spool is full, calls continue but their recordings get a gap.
+    #[arg(
+        long,
+        env = "CORDBOARD_RECORDING_SPOOL_MIB",
+        default_value_t = 1_024,
+        value_name = "MIB"
+    )]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=1_048_576))]
+    pub recording_spool_mib: u32,
     /// Listen address for gRPC health checks and reflection.
     #[arg(long, env = "CORDBOARD_GRPC", value_name = "IP:PORT")]
     pub grpc: SocketAddr,

@@ -16,6 +16,7 @@ pub(crate) use self::leg_socket::LegSocket;
 use self::leg_socket::{send_report, unprotect_in_place};
 use self::rtp_relay::DecodedAudioCache;
 use crate::announcement_playback::AnnouncementPlayback;
+use crate::call_capture::{CaptureOutbox, CaptureTarget, CaptureWriter, LegCapture};
 use crate::leg_table::{LegTable, LegWithSocket, MediaCommandIgnored};
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
 use crate::media_interface::{EgressFilter, InfoDigit, MediaEvent, MediaLegId, RtpEndpoint};
@@ -82,6 +83,10 @@ pub(crate) enum MediaCommand {
         key: MediaLegId,
         to: Option<RecordedAudioSender>,
     },
+    Capture {
+        key: MediaLegId,
+        target: Option<CaptureTarget>,
+    },
     SetBot {
         key: MediaLegId,
         bot: Option<Box<BotMediaPort>>,
@@ -106,6 +111,7 @@ pub(crate) struct MediaThreadContext {
     pub(crate) events: Sender<MediaEvent>,
     pub(crate) ports: Arc<RtpPortPool>,
     pub(crate) counters: Arc<MediaThreadCounters>,
+    pub(crate) captured: Arc<CaptureOutbox>,
     /// The DTLS certificate presented to browsers.
     pub(crate) identity: Arc<DtlsIdentity>,
     pub(crate) rtp_timeout_ms: u32,
@@ -131,11 +137,13 @@ pub(crate) struct MediaEventLoop {
     incoming: Box<[u8]>,
     outgoing: [u8; DATAGRAM_BYTES_MAX],
     decoded: DecodedAudioCache,
+    capture: CaptureWriter,
 }
 
 impl MediaEventLoop {
     pub(crate) fn new(context: MediaThreadContext) -> MediaEventLoop {
         MediaEventLoop {
+            capture: CaptureWriter::new(Arc::clone(&context.captured), context.unix_ms_at_start),
             context,
             leg_table: LegTable::new(),
             unread: VecDeque::new(),
@@ -189,7 +197,7 @@ impl MediaEventLoop {
         if !self.unread.is_empty() || !self.dtls_queue.is_empty() || self.commands_left {
             return Some(Duration::ZERO);
         }
-        let housekeeping = (!self.leg_table.is_empty()).then_some(self.next_housekeeping_ms);
+        let housekeeping = self.needs_housekeeping().then_some(self.next_housekeeping_ms);
         let next_ms =
             [self.leg_table.wheel.next_due_ms(), housekeeping].into_iter().flatten().min()?;
         Some(Duration::from_millis(next_ms).saturating_sub(self.context.start.elapsed()))
@@ -325,12 +333,19 @@ impl MediaEventLoop {
             MediaCommand::Record { key, to } => {
                 self.leg_table.find_open_mut(key).map(|(_, open_leg)| open_leg.leg.record(to))
             }
+            MediaCommand::Capture { key, target } => {
+                self.leg_table.find_open_mut(key).map(|(_, open_leg)| {
+                    open_leg.leg.capture =
+                        target.map(|target| Box::new(LegCapture::new(target, key.leg)));
+                })
+            }
             MediaCommand::SetBot { key, bot } => self.leg_table.set_bot(key, bot),
             MediaCommand::InfoDigit { key, info } => self.receive_info_digit(now_ms, key, info),
             MediaCommand::Close { key } => {
                 self.leg_table.close(key).map(|open_leg| self.close_leg(now_ms, open_leg))
             }
         };
+        self.flush_mixers(now_ms);
         if result == Err(MediaCommandIgnored) {
             self.count(MediaCounter::CommandsIgnored);
         }

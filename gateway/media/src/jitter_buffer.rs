@@ -63,6 +63,25 @@ impl Default for JitterBuffer {
 }
 
 impl JitterBuffer {
+    /// Creates a buffer whose first frame starts with this packet instead of with the playout delay.
+    /// The caller must provide the delay.
+    pub fn starting_at(header: RtpHeader) -> JitterBuffer {
+        let RtpHeader { ssrc, timestamp, .. } = header;
+        JitterBuffer {
+            ssrc,
+            next: timestamp,
+            end: timestamp,
+            in_talk_spurt: true,
+            ..Self::default()
+        }
+    }
+
+    /// Returns all samples that have not been played yet.
+    pub fn into_samples(mut self) -> Vec<i16> {
+        let length = if self.is_empty() { 0 } else { self.end.wrapping_sub(self.next) };
+        self.ring_slices(self.next, length as usize).map(|part| &*part).concat()
+    }
+
     /// Inserts a packet of 8 kHz linear audio.
     pub fn insert(&mut self, header: RtpHeader, samples: &[i16]) -> JitterInsertResult {
         let length = samples.len() as u32;

@@ -22,6 +22,8 @@ pub(crate) struct LegTable<L> {
     /// The timer wheel that triggers a 20 ms frame for each leg that is playing a prompt, an
     /// announcement or mixed audio.
     pub(crate) wheel: TimerWheel,
+    /// The legs that have just changed from mixing to relaying, and whose mixers must be flushed.
+    pub(crate) unflushed: Vec<u32>,
     free: Vec<u32>,
     by_key: HashMap<MediaLegId, u32>,
 }
@@ -51,6 +53,7 @@ impl<L> LegTable<L> {
         LegTable {
             slots: Vec::new(),
             wheel: TimerWheel::new(),
+            unflushed: Vec::new(),
             free: Vec::new(),
             by_key: HashMap::new(),
         }
@@ -129,7 +132,9 @@ impl<L> LegTable<L> {
         });
         let source_legs = source_legs.collect();
         before.iter().for_each(|source_leg| self.unsubscribe(index, source_leg));
-        self.find_open_mut(key)?.1.leg.sources.source_legs = source_legs;
+        let mixer = &mut self.find_open_mut(key)?.1.leg.sources;
+        mixer.source_legs = source_legs;
+        before.into_iter().for_each(|source_leg| mixer.fade_out(source_leg));
         self.refresh_sources(index);
         if others.len() > LEGS_MAX { Err(MediaCommandIgnored) } else { Ok(()) }
     }
@@ -245,6 +250,9 @@ impl<L> LegTable<L> {
         if let Some(open_leg) = self.get_mut(index) {
             open_leg.leg.sources.source_legs = source_legs;
             open_leg.leg.update_output_mode(source_added);
+            if open_leg.leg.sources.needs_flush() {
+                self.unflushed.push(index);
+            }
         }
         self.update_schedule(index);
     }

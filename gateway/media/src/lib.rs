@@ -19,13 +19,15 @@
 //!
 //! A voice bot (`voice_bot`) is an additional source and receiver of a leg. A browser runs ICE and
 //! DTLS on its RTP port (`webrtc`) and is then an ordinary SRTP leg. `voicemail_recorder` captures
-//! voicemail.
+//! voicemail, and `call_capture` copies the payloads of recorded calls.
 //!
-//! Call recording would be a leg that receives both parties, and an external media relay would
-//! implement [`MediaBackend`]. After a failover, a stream restarts with a new SSRC (announced by
-//! re-INVITE) and its music resumes at about the same position (`prompt_loop`).
+//! An external media relay would implement [`MediaBackend`]. After a failover, a stream restarts
+//! with a new SSRC (announced by re-INVITE) and its music resumes at about the same position
+//! (`prompt_loop`).
 
 mod announcement_playback;
+mod call_capture;
+pub mod decoding;
 mod dtmf;
 mod event_loop;
 pub mod g711;
@@ -60,6 +62,7 @@ mod voicemail_recorder;
 mod webrtc;
 
 pub use announcement_playback::{DIGITS_MAX, LATE_MS_MAX, PARTS_MAX};
+pub use call_capture::{CaptureBatch, CaptureSource, CaptureTarget, CapturedPacket, RecordingId};
 pub use media_config::MediaConfig;
 pub use media_counters::MediaCounter;
 pub use media_error::MediaError;

@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use crate::call_capture::CaptureTarget;
 use crate::media_error::MediaError;
 use crate::voice_bot::BotMediaPort;
 use crate::voicemail_recorder::RecordedAudioSender;
@@ -371,6 +372,8 @@ pub trait MediaBackend: Send + Sync {
     /// Recording starts once the current announcement has ended. Audio is dropped while the channel
     /// is full.
     fn record(&self, key: MediaLegId, to: Option<RecordedAudioSender>);
+    /// Copies the leg's audio to a call recording, or stops doing so if `target` is `None`.
+    fn capture(&self, key: MediaLegId, target: Option<CaptureTarget>);
     /// Connects a voice bot to the leg in addition to its other sources; `None` disconnects the
     /// bot.
     fn set_bot(&self, key: MediaLegId, bot: Option<BotMediaPort>);

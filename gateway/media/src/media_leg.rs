@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 
 use crate::announcement_playback::AnnouncementPlayback;
+use crate::call_capture::LegCapture;
 use crate::dtmf::{DtmfMethod, DtmfReceiver, DtmfSender};
 use crate::media_counters::MediaCounter;
 use crate::media_interface::{Codec, MediaLegId, QualityReport, RtpEndpoint};
@@ -49,6 +50,8 @@ pub(crate) struct MediaLeg {
     /// The announcement that is playing to the remote party in place of the leg's usual audio
     /// sources.
     pub(crate) announcement: Option<AnnouncementPlayback>,
+    /// The time of the last mixed frame.
+    pub(crate) last_mix_ms: u64,
     pub(crate) outgoing: OutgoingRtpStream,
     pub(crate) rtcp: RtcpSession,
     /// Repacketizes and encodes audio that cannot be relayed unchanged.
@@ -62,6 +65,8 @@ pub(crate) struct MediaLeg {
     pub(crate) reported_connected: bool,
     /// The recorder of the remote party's audio.
     pub(crate) recorder: Option<Box<LegAudioRecorder>>,
+    /// The call recording that receives the leg's audio. It is `None` during a pause.
+    pub(crate) capture: Option<Box<LegCapture>>,
     /// The ID of the most recent announcement, and whether to emit `AnnouncementFinished` when it
     /// ends.
     last_announcement: Option<(u32, bool)>,
@@ -135,6 +140,7 @@ impl MediaLeg {
             connected_ms: 0,
             sources: LegMixer::default(),
             announcement: None,
+            last_mix_ms: 0,
             outgoing: OutgoingRtpStream::new(seed),
             rtcp: RtcpSession::new(seed),
             packetizer: None,
@@ -143,6 +149,7 @@ impl MediaLeg {
             webrtc: None,
             reported_connected: false,
             recorder: None,
+            capture: None,
             last_announcement: None,
             dtmf_receiver: None,
             dtmf_sender: None,
@@ -161,10 +168,24 @@ impl MediaLeg {
         let mode_changed = self.sources.select_mode();
         if mode_changed {
             self.last_comfort_noise = None;
-            self.outgoing.pause();
+            match self.sources.is_waiting() || self.sources.needs_flush() {
+                true => self.splice_outgoing(),
+                false => self.outgoing.pause(),
+            }
         }
         if source_added || (mode_changed && self.sources.mode == AudioOutputMode::Silence) {
             self.announcement = None;
+        }
+    }
+
+    /// Makes the next outgoing packet directly follow the last one, when the leg changes between
+    /// relaying and mixing.
+    pub(crate) fn splice_outgoing(&mut self) {
+        match self.rtp_destination() {
+            Some(target) => {
+                self.outgoing.splice(u32::from(target.packet_ms) * SAMPLES_PER_MS as u32)
+            }
+            None => self.outgoing.pause(),
         }
     }
 

@@ -11,6 +11,7 @@ use mio::net::UdpSocket;
 use mio::{Poll, Waker};
 
 use crate::announcement_playback::{AnnouncementPlayback, resolve_parts};
+use crate::call_capture::{CaptureBatch, CaptureOutbox, CaptureTarget};
 use crate::event_loop::{LegSocket, MediaCommand, MediaEventLoop, MediaThreadContext, WAKER};
 use crate::leg_table::LegWithSocket;
 use crate::media_config::MediaConfig;
@@ -63,12 +64,13 @@ struct MediaPlaneState {
     warnings: Vec<String>,
 }
 
-/// The command channel, waker and counters of one media thread.
+/// The command channel, waker, counters and captured audio of one media thread.
 struct MediaThreadHandle {
     commands: SyncSender<MediaCommand>,
     waker: Waker,
     wake_pending: Arc<AtomicBool>,
     counters: Arc<MediaThreadCounters>,
+    captured: Arc<CaptureOutbox>,
 }
 
 impl MediaPlane {
@@ -126,6 +128,7 @@ impl MediaPlane {
                 waker,
                 wake_pending: Arc::default(),
                 counters: Arc::default(),
+                captured: Arc::default(),
             };
             let context = MediaThreadContext {
                 poll,
@@ -135,6 +138,7 @@ impl MediaPlane {
                 events: events.clone(),
                 ports: Arc::clone(&shared.ports),
                 counters: Arc::clone(&worker.counters),
+                captured: Arc::clone(&worker.captured),
                 identity: Arc::clone(&shared.identity),
                 rtp_timeout_ms,
                 unix_ms_at_start,
@@ -284,6 +288,33 @@ impl MediaPlane {
         self.shared.send(key, MediaCommand::Record { key, to });
     }
 
+    /// Copies the leg's audio to a call recording, or stops doing so if `target` is `None`.
+    ///
+    /// The payloads that the remote party sends are captured, except telephone events and comfort
+    /// noise. For the customer, announcements and the voice bot are captured too, but looping
+    /// prompts and other legs are not. [`MediaPlane::collect_captured`] returns the audio.
+    pub fn capture(&self, key: MediaLegId, target: Option<CaptureTarget>) {
+        self.shared.send(key, MediaCommand::Capture { key, target });
+    }
+
+    /// Passes the audio that each media thread has captured since the last call to `consume`. The
+    /// threads hand their audio over every 100 ms. `buffer` is only there to reuse memory.
+    ///
+    /// While any leg is being captured, returns the Unix time in milliseconds up to which the audio
+    /// is complete.
+    pub fn collect_captured(
+        &self,
+        buffer: &mut CaptureBatch,
+        mut consume: impl FnMut(&CaptureBatch),
+    ) -> Option<u64> {
+        let complete_until = self.shared.workers.iter().filter_map(|worker| {
+            let complete_until_ms = worker.captured.collect(buffer);
+            consume(buffer);
+            complete_until_ms
+        });
+        complete_until.min()
+    }
+
     /// Adds or replaces a prompt at run time, without affecting playback in progress. Returns false
     /// if the total length of the added prompts would exceed [`MediaConfig::prompts_seconds_max`].
     pub fn put_prompt(&self, name: &str, samples: &[i16]) -> bool {
@@ -342,6 +373,10 @@ impl MediaBackend for MediaPlane {
 
     fn record(&self, key: MediaLegId, to: Option<RecordedAudioSender>) {
         self.record(key, to);
+    }
+
+    fn capture(&self, key: MediaLegId, target: Option<CaptureTarget>) {
+        self.capture(key, target);
     }
 
     fn set_bot(&self, key: MediaLegId, bot: Option<BotMediaPort>) {

@@ -1,5 +1,9 @@
 //! Decides what one call leg hears: silence, a prompt, the relayed audio of one other leg, or a mix
 //! of several sources. Mixing is done in 20 ms frames. This module performs no I/O.
+//!
+//! When a third party joins or leaves, the audio of the second party changes between being relayed
+//! and being mixed. Its samples stay contiguous: the mixer starts with the first sample that was not
+//! relayed, and is flushed before relaying resumes. The third party fades in and out.
 
 use crate::g711;
 use crate::jitter_buffer::{AudioFrame, JitterBuffer, JitterInsertResult};
@@ -11,6 +15,13 @@ use crate::voice_bot::BotMediaPort;
 
 /// The maximum number of source legs that one leg can receive at once.
 pub const LEGS_MAX: usize = 8;
+/// The number of frames for which a new mix waits for the next packet of the source that was being
+/// relayed. That covers the longest packet time.
+const RELAYED_SOURCE_WAIT_FRAMES: u8 = 4;
+/// The duration of a fade-in or fade-out: 5 ms.
+const FADE_SAMPLES: usize = 40;
+
+const FRAME: usize = FRAME_SAMPLES as usize;
 
 /// Holds the audio sources that one call leg hears, and records whether they are relayed or mixed.
 #[derive(Debug, Default)]
@@ -23,6 +34,8 @@ pub(crate) struct LegMixer {
     /// audio, and it hears the leg's remote party.
     pub(crate) bot: Option<Box<BotMediaPort>>,
     pub(crate) mode: AudioOutputMode,
+    /// The fade-out of the sources that were just removed, which is added to the next frame.
+    fade_out: Option<Box<[i16; FADE_SAMPLES]>>,
 }
 
 /// A call leg that is an input to another leg's mixer. It contributes audio only while it is open.
@@ -32,7 +45,10 @@ pub(crate) struct MixerSourceLeg {
     /// The source leg's slot index in the leg table.
     pub(crate) slot: u32,
     pub(crate) is_open: bool,
-    /// The source leg's jitter buffer, which exists only while the source is mixed.
+    /// The number of frames for which the mix still waits for this source, which was being relayed.
+    wait_frames: u8,
+    /// The source leg's jitter buffer, which exists only while the source is mixed, and afterwards
+    /// until [`LegMixer::flush`].
     jitter: Option<JitterBuffer>,
 }
 
@@ -50,7 +66,7 @@ pub(crate) enum AudioOutputMode {
 
 impl MixerSourceLeg {
     pub(crate) fn new(key: MediaLegId, slot: u32) -> MixerSourceLeg {
-        MixerSourceLeg { key, slot, is_open: false, jitter: None }
+        MixerSourceLeg { key, slot, is_open: false, wait_frames: 0, jitter: None }
     }
 }
 
@@ -65,14 +81,67 @@ impl LegMixer {
             (false, Some(only), None) => AudioOutputMode::Relay(only.key),
             (true, ..) | (false, Some(_), Some(_)) => AudioOutputMode::Generated,
         };
-        for source_leg in self
-            .source_legs
-            .iter_mut()
-            .filter(|source_leg| mode != AudioOutputMode::Generated || !source_leg.is_open)
-        {
-            source_leg.jitter = None;
+        let before = std::mem::replace(&mut self.mode, mode);
+        let mixes_only_legs = mode == AudioOutputMode::Generated
+            && self.bot.is_none()
+            && !self.prompt_loop.is_playing();
+        for source_leg in &mut self.source_legs {
+            if !source_leg.is_open {
+                add_fade_out(&mut self.fade_out, source_leg.jitter.take());
+            }
+            if !source_leg.is_open || !mixes_only_legs {
+                source_leg.wait_frames = 0;
+            } else if before == AudioOutputMode::Relay(source_leg.key) {
+                source_leg.wait_frames = RELAYED_SOURCE_WAIT_FRAMES;
+            }
         }
-        std::mem::replace(&mut self.mode, mode) != mode
+        if !self.needs_flush() && !mixes_only_legs {
+            self.fade_out = None;
+        }
+        before != mode
+    }
+
+    /// Fades out a source that has been removed from `source_legs`.
+    pub(crate) fn fade_out(&mut self, source_leg: MixerSourceLeg) {
+        add_fade_out(&mut self.fade_out, source_leg.jitter);
+    }
+
+    /// Returns true while a new mix waits for the source that was being relayed.
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.source_legs.iter().any(|source_leg| source_leg.wait_frames > 0)
+    }
+
+    /// Returns true if the frame that is due must be skipped, because the mix is still waiting.
+    pub(crate) fn skip_frame(&mut self) -> bool {
+        let waiting = self.source_legs.iter_mut().find(|source_leg| source_leg.wait_frames > 0);
+        waiting.map(|source_leg| source_leg.wait_frames -= 1).is_some()
+    }
+
+    /// Returns true if mixing has ended, and the source that is now relayed still has a jitter buffer.
+    pub(crate) fn needs_flush(&self) -> bool {
+        matches!(self.mode, AudioOutputMode::Relay(_))
+            && self.source_legs.iter().any(|source_leg| source_leg.jitter.is_some())
+    }
+
+    /// Removes and returns the buffered audio that must be sent before relaying resumes.
+    pub(crate) fn flush(&mut self) -> Vec<AudioFrame> {
+        let jitter = self.source_legs.iter_mut().find_map(|source_leg| source_leg.jitter.take());
+        let samples = jitter.map(JitterBuffer::into_samples).unwrap_or_default();
+        let mut frames = samples.as_chunks::<FRAME>().0.to_vec();
+        // Samples that do not fill a frame cannot be sent. The last frame therefore crossfades to
+        // the end of the audio, where the next relayed packet continues.
+        if let (Some(last), Some(end)) = (frames.last_mut(), samples.last_chunk::<FRAME>()) {
+            for (n, (sample, end)) in last.iter_mut().zip(end).enumerate() {
+                let difference = i32::from(*end) - i32::from(*sample);
+                *sample = (i32::from(*sample) + difference * n as i32 / FRAME as i32) as i16;
+            }
+        }
+        if let (Some(fade_out), Some(first)) = (self.fade_out.take(), frames.first_mut()) {
+            for (sample, faded) in first.iter_mut().zip(*fade_out) {
+                *sample = sample.saturating_add(faded);
+            }
+        }
+        frames
     }
 
     /// Adds audio from another leg to that leg's jitter buffer in this mixer. `slot` is the other
@@ -83,8 +152,24 @@ impl LegMixer {
         header: RtpHeader,
         samples: &[i16],
     ) -> Option<JitterInsertResult> {
+        let is_waiting = self.is_waiting();
         let source_leg = self.source_legs.iter_mut().find(|source_leg| source_leg.slot == slot)?;
-        Some(source_leg.jitter.get_or_insert_default().insert(header, samples))
+        if let Some(jitter) = &mut source_leg.jitter {
+            return Some(jitter.insert(header, samples));
+        }
+        if source_leg.wait_frames > 0 {
+            // Skipping one more frame gives the same jitter tolerance as the usual playout delay.
+            source_leg.wait_frames = 1;
+            let jitter = source_leg.jitter.insert(JitterBuffer::starting_at(header));
+            return Some(jitter.insert(header, samples));
+        }
+        if is_waiting {
+            // The new source joins when the mix starts, or its jitter buffer would overflow.
+            return Some(JitterInsertResult::Buffered);
+        }
+        let faded_in = samples.iter().enumerate().map(|(n, sample)| fade(*sample, n));
+        let jitter = source_leg.jitter.insert(JitterBuffer::default());
+        Some(jitter.insert(header, &faded_in.collect::<Vec<_>>()))
     }
 
     /// Mixes the next 20 ms of all audio sources and clips the sum to 16 bits. Returns `None` if
@@ -110,6 +195,9 @@ impl LegMixer {
             None
         };
         let mut sum = [0i32; FRAME_SAMPLES as usize];
+        if let Some(fade_out) = self.fade_out.take() {
+            sum.iter_mut().zip(*fade_out).for_each(|(total, sample)| *total = sample.into());
+        }
         for frame in leg_frames.chain(bot).chain(prompt_frame) {
             sum.iter_mut().zip(frame).for_each(|(total, sample)| *total += i32::from(sample));
         }
@@ -126,6 +214,20 @@ pub(crate) fn distinct_other_legs(key: MediaLegId, legs: &[MediaLegId]) -> Vec<M
         }
     }
     others
+}
+
+/// Adds the next few milliseconds of a jitter buffer to `sum`, with a falling volume.
+fn add_fade_out(sum: &mut Option<Box<[i16; FADE_SAMPLES]>>, jitter: Option<JitterBuffer>) {
+    let Some(frame) = jitter.and_then(|mut jitter| jitter.next_frame()) else { return };
+    let sum = sum.get_or_insert_with(|| Box::new([0; FADE_SAMPLES]));
+    for (n, (total, sample)) in sum.iter_mut().zip(frame).enumerate() {
+        *total = total.saturating_add(fade(sample, FADE_SAMPLES - n));
+    }
+}
+
+/// Scales a sample to a volume from 0 for silence to [`FADE_SAMPLES`] or more for the full volume.
+fn fade(sample: i16, volume: usize) -> i16 {
+    (i32::from(sample) * volume.min(FADE_SAMPLES) as i32 / FADE_SAMPLES as i32) as i16
 }
 
 fn decode_a_law(octets: &[u8]) -> AudioFrame {
@@ -176,6 +278,65 @@ mod tests {
         // hold must not start during these frames.
         (0..9).for_each(|number| assert!(sources.mix(number, false).is_some()));
         assert_eq!(sources.mix(90, true), Some(expected));
+    }
+
+    /// Simulates a barge in which both sources send one packet per frame, and returns the audio.
+    fn barge(agent_sample: impl Fn(u32) -> i16, supervisor_sample: i16) -> Vec<i16> {
+        let mut mixer = sources(1);
+        let supervisor = MixerSourceLeg::new(MediaLegId { call: 1, leg: 1 }, 1);
+        mixer.source_legs.push(MixerSourceLeg { is_open: true, ..supervisor });
+        assert!(mixer.select_mode() && mixer.skip_frame());
+        let mut heard = Vec::new();
+        for timestamp in (0..1_600).step_by(FRAME) {
+            let header =
+                RtpHeader { marker: false, payload_type: 0, sequence: 0, timestamp, ssrc: 1 };
+            let agent: AudioFrame = std::array::from_fn(|n| agent_sample(timestamp + n as u32));
+            mixer.insert(1, header, &[supervisor_sample; FRAME]);
+            mixer.insert(0, header, &agent);
+            if !mixer.skip_frame() {
+                heard.extend(mixer.mix(0, true).expect("two sources are mixed"));
+            }
+        }
+        mixer.source_legs[1].is_open = false;
+        assert!(mixer.select_mode() && mixer.needs_flush());
+        heard.extend(mixer.flush().concat());
+        assert!(!mixer.needs_flush());
+        heard
+    }
+
+    #[test]
+    fn relayed_source_loses_no_sample_while_it_is_mixed() {
+        assert_eq!(barge(|n| n as i16, 0), (0..1_600).collect::<Vec<i16>>());
+    }
+
+    #[test]
+    fn added_source_fades_in_and_out() {
+        let heard = barge(|_| 0, 8_000);
+        assert_eq!((heard[0], heard[800], heard[1_599]), (0, 8_000, 0));
+        assert!(heard.windows(2).all(|pair| pair[0].abs_diff(pair[1]) <= 200));
+    }
+
+    #[test]
+    fn mix_starts_without_a_relayed_source_that_is_silent() {
+        let mut mixer = sources(2);
+        mixer.mode = AudioOutputMode::Relay(mixer.source_legs[0].key);
+        assert!(mixer.select_mode());
+        let skipped = (0..10).filter(|_| mixer.skip_frame()).count();
+        assert_eq!(skipped, usize::from(RELAYED_SOURCE_WAIT_FRAMES));
+    }
+
+    #[test]
+    fn flush_crossfades_to_the_last_buffered_sample() {
+        let mut mixer = sources(2);
+        let header =
+            RtpHeader { marker: true, payload_type: 0, sequence: 0, timestamp: 0, ssrc: 1 };
+        mixer.insert(0, header, &(0..480).collect::<Vec<i16>>());
+        (0..2).for_each(|number| assert!(mixer.mix(number, true).is_some()));
+        mixer.source_legs[1].is_open = false;
+        mixer.select_mode();
+        let heard = mixer.flush().concat();
+        assert_eq!((heard.len(), heard[0], heard[319]), (320, 80, 478));
+        assert!(heard.windows(2).all(|pair| (1..=2).contains(&(pair[1] - pair[0]))));
     }
 
     #[test]

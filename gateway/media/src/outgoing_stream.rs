@@ -12,6 +12,9 @@ const DROPOUT_MAX: i16 = 3_000;
 const MISORDER_MAX: i16 = 100;
 const JUMP_FORWARD_SAMPLES_MAX: i32 = 60 * 8_000;
 const JUMP_BACK_SAMPLES_MAX: i32 = 10 * 8_000;
+/// The longest time between the last packet of one source and the first of the next for which
+/// [`OutgoingRtpStream::splice`] keeps the timestamps contiguous: 200 ms.
+const SPLICE_SAMPLES_MAX: u32 = 200 * 8;
 
 /// Generates the RTP headers for the audio that one call leg sends. All times that it takes or
 /// stores are in 8 kHz samples. Only the timestamps in the generated headers use the codec's clock
@@ -56,6 +59,8 @@ impl RtpClockConverter {
 enum RtpStreamSource {
     /// The stream is paused, and the next packet starts a talk spurt.
     Paused,
+    /// The next packet continues the audio of the last one, although it is produced in another way.
+    Spliced,
     /// Frames are generated locally every 20 ms.
     Generated,
     /// Packets are relayed from another leg.
@@ -120,6 +125,18 @@ impl OutgoingRtpStream {
         self.source = RtpStreamSource::Paused;
     }
 
+    /// Makes the next packet follow the last one without a marker bit or a gap in the timestamps,
+    /// when the same audio changes between being relayed and being mixed. `relayed_samples` is the
+    /// duration of a relayed packet.
+    pub fn splice(&mut self, relayed_samples: u32) {
+        match self.source {
+            RtpStreamSource::Paused => return,
+            RtpStreamSource::Relayed(_) => self.last_samples = relayed_samples,
+            RtpStreamSource::Generated | RtpStreamSource::Spliced => {}
+        }
+        self.source = RtpStreamSource::Spliced;
+    }
+
     /// Returns the header of the next generated 20 ms frame. `clock` is the local time in samples.
     pub fn frame(&mut self, clock: u64, payload_type: u8) -> RtpHeader {
         self.packet(clock, FRAME_SAMPLES, payload_type)
@@ -127,7 +144,7 @@ impl OutgoingRtpStream {
 
     /// Returns the header of the next generated packet of any length.
     pub fn packet(&mut self, clock: u64, samples: u32, payload_type: u8) -> RtpHeader {
-        let marker = !matches!(self.source, RtpStreamSource::Generated);
+        let marker = !matches!(self.source, RtpStreamSource::Generated) && !self.is_spliced(clock);
         let timestamp = self.forward_timestamp(clock);
         self.source = RtpStreamSource::Generated;
         (self.last_timestamp, self.last_clock) = (timestamp, clock as u32);
@@ -202,6 +219,7 @@ impl OutgoingRtpStream {
     }
 
     fn begin_relay(&mut self, clock: u64, received: RtpHeader, payload_type: u8) -> RtpHeader {
+        let marker = received.marker || !self.is_spliced(clock);
         let timestamp = self.forward_timestamp(clock);
         let sequence = self.last_sequence.wrapping_add(1);
         (self.last_timestamp, self.last_clock) = (timestamp, clock as u32);
@@ -214,7 +232,7 @@ impl OutgoingRtpStream {
             out_timestamp: timestamp,
             floor: received.sequence,
         });
-        self.header(true, payload_type, sequence, timestamp)
+        self.header(marker, payload_type, sequence, timestamp)
     }
 
     fn header(&self, marker: bool, payload_type: u8, sequence: u16, timestamp: u32) -> RtpHeader {
@@ -227,18 +245,24 @@ impl OutgoingRtpStream {
         }
     }
 
+    /// Returns true if a packet that is sent at `clock` must directly follow the last one.
+    fn is_spliced(&self, clock: u64) -> bool {
+        let elapsed = (clock as u32).wrapping_sub(self.last_clock) as i32;
+        matches!(self.source, RtpStreamSource::Spliced)
+            && elapsed.unsigned_abs() <= SPLICE_SAMPLES_MAX
+    }
+
     /// Returns the outgoing RTP timestamp for the local time `clock`. The timestamp is moved
     /// forward if it would overlap audio that was already sent, as can happen after relaying a
     /// source with a fast clock.
     fn forward_timestamp(&mut self, clock: u64) -> u32 {
         let timestamp = self.offset.wrapping_add(clock as u32);
-        let last_samples = if matches!(self.source, RtpStreamSource::Generated) {
-            self.last_samples
-        } else {
-            FRAME_SAMPLES
+        let last_samples = match self.source {
+            RtpStreamSource::Generated | RtpStreamSource::Spliced => self.last_samples,
+            RtpStreamSource::Paused | RtpStreamSource::Relayed(_) => FRAME_SAMPLES,
         };
         let earliest = self.last_timestamp.wrapping_add(last_samples);
-        if (timestamp.wrapping_sub(earliest) as i32) >= 0 {
+        if (timestamp.wrapping_sub(earliest) as i32) >= 0 && !self.is_spliced(clock) {
             return timestamp;
         }
         self.offset = self.offset.wrapping_add(earliest.wrapping_sub(timestamp));

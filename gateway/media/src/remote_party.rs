@@ -199,6 +199,14 @@ impl RemoteParty {
         RtpHeader { timestamp, ..header }
     }
 
+    /// Undoes [`RemoteParty::normalize_timestamp`] for the most recent packet.
+    pub(crate) fn restore_timestamp(&self, header: RtpHeader) -> RtpHeader {
+        match self.last_timestamps.filter(|_| self.remote.codec.units_per_ms() != 8) {
+            Some((timestamp, _)) => RtpHeader { timestamp, ..header },
+            None => header,
+        }
+    }
+
     /// Returns whether RTCP from `from` can be the remote party's: the IP address must match its
     /// RTP source or its SDP.
     pub(crate) fn is_rtcp_source(&self, from: SocketAddr) -> bool {

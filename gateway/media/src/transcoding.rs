@@ -11,7 +11,7 @@ use crate::g711;
 use crate::media_interface::Codec;
 
 /// The maximum number of samples in a decoded packet: 200 ms at 16 kHz.
-pub(crate) const SAMPLES_MAX: usize = 200 * 16;
+pub const SAMPLES_MAX: usize = 200 * 16;
 /// The size of the longest payload that we send: 60 ms of G.711.
 pub(crate) const PAYLOAD_BYTES_MAX: usize = 60 * 8;
 
@@ -23,7 +23,7 @@ const OPUS_COMPLEXITY: i32 = 1;
 
 /// The sample rate of linear PCM audio.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum SampleRate {
+pub enum SampleRate {
     /// 8 kHz, the narrowband telephone rate.
     Narrow,
     /// 16 kHz, the wideband rate of G.722 and Opus.
@@ -33,7 +33,7 @@ pub(crate) enum SampleRate {
 impl SampleRate {
     /// Returns the highest sample rate used for a codec, or `None` if this build can only relay the
     /// codec (G.729 without the `g729` feature).
-    pub(crate) const fn of(codec: Codec) -> Option<SampleRate> {
+    pub const fn of(codec: Codec) -> Option<SampleRate> {
         match codec {
             Codec::Pcmu | Codec::Pcma => Some(SampleRate::Narrow),
             Codec::G722 | Codec::Opus => Some(SampleRate::Wide),
@@ -51,7 +51,7 @@ impl SampleRate {
 }
 
 /// Decodes the audio that one leg receives.
-pub(crate) struct LegDecoder {
+pub struct LegDecoder {
     codec: Codec,
     rate: SampleRate,
     decoder: CodecDecoder,
@@ -75,7 +75,7 @@ impl std::fmt::Debug for LegDecoder {
 impl LegDecoder {
     /// Creates a decoder that outputs PCM at `rate`. Returns `None` for G.729 without the `g729`
     /// feature.
-    pub(crate) fn new(codec: Codec, rate: SampleRate) -> Option<LegDecoder> {
+    pub fn new(codec: Codec, rate: SampleRate) -> Option<LegDecoder> {
         let decoder = match codec {
             Codec::Pcmu | Codec::Pcma => CodecDecoder::G711,
             Codec::G722 => CodecDecoder::G722(Box::new(G722Decoder::with_options(
@@ -101,11 +101,7 @@ impl LegDecoder {
 
     /// Decodes a payload at the decoder's sample rate, which is always 8 kHz for G.711. An invalid
     /// payload yields no samples.
-    pub(crate) fn decode<'a>(
-        &mut self,
-        payload: &[u8],
-        out: &'a mut [i16; SAMPLES_MAX],
-    ) -> &'a [i16] {
+    pub fn decode<'a>(&mut self, payload: &[u8], out: &'a mut [i16; SAMPLES_MAX]) -> &'a [i16] {
         let samples = match &mut self.decoder {
             CodecDecoder::G711 => {
                 let decoded = out
@@ -212,7 +208,7 @@ impl LegEncoder {
 
 /// Upsamples audio from 8 kHz to 16 kHz by band-limited (3.4 kHz) interpolation.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Upsampler {
+pub struct Upsampler {
     /// The last 16 input samples, oldest first, which feed the interpolation filter.
     history: [i32; 16],
 }
@@ -223,7 +219,7 @@ const INTERPOLATION_TAPS: [i32; 8] = [20_704, -6_432, 3_342, -1_908, 1_081, -574
 
 impl Upsampler {
     /// Appends the upsampled audio, which has twice as many samples, to `out`.
-    pub(crate) fn upsample(&mut self, samples: &[i16], out: &mut Vec<i16>) {
+    pub fn upsample(&mut self, samples: &[i16], out: &mut Vec<i16>) {
         for sample in samples {
             self.history.copy_within(1.., 0);
             self.history[15] = i32::from(*sample);

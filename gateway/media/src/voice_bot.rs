@@ -48,6 +48,8 @@ pub struct BotMediaPort {
     played: u64,
     discard_until: Arc<AtomicU64>,
     prebuffer_frames: u8,
+    /// The mu-law audio of the bot's latest frame, or `None` if the bot was silent.
+    last_output: Option<[u8; FRAME]>,
 }
 
 /// The voice bot's end of its audio channel. After it is dropped, the remote party hears silence.
@@ -76,6 +78,7 @@ pub fn bot_channel() -> (BotMediaPort, BotAudioHandle) {
         played: 0,
         discard_until: Arc::clone(&discard_until),
         prebuffer_frames: PREBUFFER_FRAMES,
+        last_output: None,
     };
     (
         port,
@@ -98,7 +101,9 @@ impl BotMediaPort {
     /// Exchanges 20 ms of audio with the voice bot. It sends the caller's next frame to the bot,
     /// and returns the bot's next frame for playback.
     pub(crate) fn exchange_frame(&mut self) -> AudioFrame {
-        let bot_audio = self.next_output_frame();
+        self.last_output = self.next_output_frame();
+        let decode = |octets: [u8; FRAME]| octets.map(|octet| g711::decode(Codec::Pcmu, octet));
+        let bot_audio = self.last_output.map_or([0; FRAME], decode);
         let input = self.jitter.next_frame().unwrap_or([0; FRAME]);
         let audio = input.map(|sample| g711::encode(Codec::Pcmu, sample));
         // If the voice bot reads too slowly and its queue is full, this frame is dropped. The bot
@@ -112,24 +117,27 @@ impl BotMediaPort {
         bot_audio
     }
 
-    fn next_output_frame(&mut self) -> AudioFrame {
+    /// Returns the mu-law audio of the bot's latest frame, or `None` if the bot was silent.
+    pub(crate) fn last_output(&self) -> Option<&[u8; FRAME]> {
+        self.last_output.as_ref()
+    }
+
+    fn next_output_frame(&mut self) -> Option<[u8; FRAME]> {
         let discard_until = self.discard_until.load(Ordering::Acquire).saturating_sub(self.played);
         self.fill(usize::try_from(discard_until).unwrap_or(usize::MAX));
         self.take(usize::try_from(discard_until).unwrap_or(usize::MAX)).for_each(drop);
         self.fill(FRAME);
         if self.buffered.is_empty() {
             self.prebuffer_frames = PREBUFFER_FRAMES;
-        } else if self.prebuffer_frames > 0 {
-            self.prebuffer_frames -= 1;
-            return [0; FRAME];
+            return None;
         }
-        let mut frame = [0; FRAME];
-        let bot_audio = self.take(FRAME);
-        frame
-            .iter_mut()
-            .zip(bot_audio)
-            .for_each(|(sample, octet)| *sample = g711::decode(Codec::Pcmu, octet));
-        frame
+        if self.prebuffer_frames > 0 {
+            self.prebuffer_frames -= 1;
+            return None;
+        }
+        let mut frame = [g711::silence(Codec::Pcmu); FRAME];
+        frame.iter_mut().zip(self.take(FRAME)).for_each(|(to, octet)| *to = octet);
+        Some(frame)
     }
 
     /// Moves the bot's audio chunks from the playback queue into `buffered` until it holds `octets`

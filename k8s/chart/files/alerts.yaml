@@ -298,6 +298,52 @@ groups:
         annotations:
           summary: "Expired rows cannot be deleted from the history database"
           runbook_url: docs/alerts.md#cordboardhistoryretentionfailing
+      - alert: CordboardRecordingSpoolFilling
+        expr: cordboard_gateway_recording_spool_bytes / (cordboard_gateway_recording_spool_limit_bytes > 0) >= 0.25
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The recording spool of gateway {{ $labels.instance }} is {{ $value | humanizePercentage }} full: check the recording store"
+          runbook_url: docs/alerts.md#cordboardrecordingspoolfilling
+      - alert: CordboardRecordingAudioDropped
+        expr: increase(cordboard_gateway_recording_dropped_seconds_total[10m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Gateway {{ $labels.instance }} has dropped audio of call recordings ({{ $labels.cause }})"
+          runbook_url: docs/alerts.md#cordboardrecordingaudiodropped
+      - alert: CordboardRecordingStoreMissing
+        expr: increase(cordboard_gateway_recordings_without_store_total[10m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Gateway {{ $labels.instance }} cannot record calls, because it has no --recording-store"
+          runbook_url: docs/alerts.md#cordboardrecordingstoremissing
+      - alert: CordboardRecordingBacklog
+        expr: max by (cordboard_cluster) (cordboard_node_recording_delay_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Call recordings have waited for a worker for more than ten minutes"
+          runbook_url: docs/alerts.md#cordboardrecordingbacklog
+      - alert: CordboardRecordingDamaged
+        expr: sum by (cordboard_cluster) (increase(cordboard_worker_recording_damaged_objects_total[1h])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A worker has found a damaged or altered object in the recording store"
+          runbook_url: docs/alerts.md#cordboardrecordingdamaged
+      - alert: CordboardRecordingKeyMissing
+        expr: max by (cordboard_cluster) (cordboard_node_recording_keys_unavailable) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Recording keys are unavailable, so recordings cannot be made or played: check --recording-master-key"
+          runbook_url: docs/alerts.md#cordboardrecordingkeymissing
+      - alert: CordboardRecordingMaintenanceFailing
+        expr: sum by (cordboard_cluster) (increase(cordboard_node_recording_failures_total{operation=~"expire|rewrap"}[10m])) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "Expired recordings cannot be deleted, or a key rotation cannot finish"
+          runbook_url: docs/alerts.md#cordboardrecordingmaintenancefailing
       - alert: CordboardQueueWaitLong
         expr: >-
           max by (cordboard_cluster, tenant, queue) (cordboard_node_queue_longest_wait_seconds)

@@ -79,6 +79,16 @@
 {{- if and ($postgres.caSecret).name (not ($postgres.urlSecret).name) }}
 {{- fail "database.postgres.caSecret needs a PostgreSQL URL. Set database.postgres.urlSecret.name." }}
 {{- end }}
+{{- $recording := .recording | default dict }}
+{{- if and $recording.store (not (or ((.database).sqlite).enabled ($postgres.urlSecret).name)) }}
+{{- fail "call recording needs the history database. Set database.sqlite.enabled or database.postgres.urlSecret.name." }}
+{{- end }}
+{{- if and $recording.store (not ($recording.masterKeySecret).name) }}
+{{- fail "call recording needs a master key. Put one from `cordboard recording-key generate` in a Secret, and set recording.masterKeySecret.name." }}
+{{- end }}
+{{- if and (or $recording.secret ($recording.masterKeySecret).name) (not $recording.store) }}
+{{- fail "the recording values need a store. Set recording.store." }}
+{{- end }}
 {{- $users := list }}
 {{- range .certificates.users }}
 {{- if has .name $users }}

@@ -1,6 +1,7 @@
 {{- $fullname := include "cordboard.fullname" . }}
 {{- $namespace := include "cordboard.gateways.namespace" . }}
 {{- $settings := .Values.gateways }}
+{{- $recording := .Values.recording | default dict }}
 {{- $pod := dict "root" . "part" "gateway" "settings" $settings "metricsPort" 7061 "namespace" $namespace "usesKubernetesApi" $settings.externalAddress }}
 apiVersion: v1
 kind: Service
@@ -87,6 +88,11 @@ spec:
             - --ws-origins=https://{{ .Values.desk.host }}
             {{- end }}
             {{- end }}
+            {{- if $recording.store }}
+            - {{ printf "--recording-store=%s" $recording.store | quote }}
+            - --recording-spool=/recording-spool/g$(POD_INDEX)
+            - --recording-spool-mib={{ include "cordboard.recording.spoolMiB" . }}
+            {{- end }}
             - --grpc=$(POD_IP):7060
             - --http=$(POD_IP):7061
             - --drain-ms={{ mul $settings.drainSeconds 1000 }}
@@ -111,6 +117,9 @@ spec:
             {{- with $settings.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+          {{- with $recording.secret }}
+          envFrom: [{ secretRef: { name: {{ . }} } }]
+          {{- end }}
           ports:
             # With host networking, these ports keep the scheduler from placing two gateways on one machine.
             - { name: sip, containerPort: {{ $settings.sipPort }}, protocol: UDP }
@@ -138,6 +147,9 @@ spec:
             {{- if $settings.tls.secret }}
             - { name: sip-certificate, mountPath: /sip-certificate, readOnly: true }
             {{- end }}
+            {{- if $recording.store }}
+            - { name: recording-spool, mountPath: /recording-spool }
+            {{- end }}
             {{- with $settings.volumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -147,6 +159,9 @@ spec:
         {{- with $settings.tls.secret }}
         - name: sip-certificate
           secret: { secretName: {{ . }}, defaultMode: 0440 }
+        {{- end }}
+        {{- if $recording.store }}
+        - {{ include "cordboard.recording.spoolVolume" . }}
         {{- end }}
         {{- with $settings.volumes }}
         {{- toYaml . | nindent 8 }}

@@ -2,9 +2,15 @@
 {{- $pod := dict "root" . "part" "node" "settings" .Values.nodes "metricsPort" 7001 }}
 {{- $secretFiles := list }}
 {{- $databaseEnv := list }}
+{{- $credentials := list .Values.backups.secret }}
 {{- if include "cordboard.workers.embedded" . }}
 {{- $secretFiles = concat (include "cordboard.workers.secretFiles" . | fromJsonArray) (include "cordboard.database.secretFiles" . | fromJsonArray) }}
 {{- $databaseEnv = include "cordboard.database.env" . | fromJsonArray }}
+{{- if $databaseEnv }}
+{{- $secretFiles = concat $secretFiles (include "cordboard.recording.secretFiles" . | fromJsonArray) }}
+{{- $databaseEnv = concat $databaseEnv (include "cordboard.recording.workerEnv" . | fromJsonArray) }}
+{{- $credentials = append $credentials (.Values.recording).secret }}
+{{- end }}
 {{- end }}
 apiVersion: v1
 kind: Service
@@ -109,9 +115,9 @@ spec:
             {{- with .Values.nodes.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- with .Values.backups.secret }}
+          {{- with compact $credentials }}
           # `cordctl backup restore` needs the object store's credentials.
-          envFrom: [{ secretRef: { name: {{ . }} } }]
+          envFrom: [{{ range $index, $name := . }}{{ if $index }}, {{ end }}{ secretRef: { name: {{ $name }} } }{{ end }}]
           {{- end }}
           ports:
             - { name: grpc, containerPort: 7000, protocol: TCP }

@@ -4,6 +4,7 @@
 {{- $fullname := include "cordboard.fullname" . }}
 {{- $pod := dict "root" . "part" "worker" "settings" $workers "metricsPort" 7091 }}
 {{- $secretFiles := concat (include "cordboard.workers.secretFiles" . | fromJsonArray) (include "cordboard.database.secretFiles" . | fromJsonArray) }}
+{{- $secretFiles = concat $secretFiles (include "cordboard.recording.secretFiles" . | fromJsonArray) }}
 {{- $name := printf "%s-workers" $fullname }}
 apiVersion: apps/v1
 kind: Deployment
@@ -63,15 +64,15 @@ spec:
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: CORDBOARD_LOG, value: {{ .Values.log.filter | quote }} }
-            {{- with include "cordboard.database.env" . | fromJsonArray }}
+            {{- with concat (include "cordboard.database.env" . | fromJsonArray) (include "cordboard.recording.workerEnv" . | fromJsonArray) }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
             {{- with include "cordboard.workers.env" . | fromJsonArray }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- with .Values.backups.secret }}
+          {{- with compact (list .Values.backups.secret (.Values.recording).secret) }}
           # As on the nodes, these credentials also apply to --voicemail-store.
-          envFrom: [{ secretRef: { name: {{ . }} } }]
+          envFrom: [{{ range $index, $name := . }}{{ if $index }}, {{ end }}{ secretRef: { name: {{ $name }} } }{{ end }}]
           {{- end }}
           ports:
             - { name: http, containerPort: 7091, protocol: TCP }

@@ -225,6 +225,7 @@ impl Tenant {
         ended_by: &str,
         out: &mut StateMachineOutput,
     ) -> Arc<CallRecord> {
+        self.close_recording(key, out);
         self.end_timeline(key, outcome);
         let record = self.call_record(key, queue, outcome, ended_by);
         self.write_record(RecordKind::Call(self.calls[key].with_timeline(&record)), out);
@@ -287,6 +288,10 @@ impl Tenant {
             // The phone answered after its leg was already released. Tell the gateway again to hang
             // up, so that the leg does not stay connected.
             self.set_leg_state(key, leg, DesiredLegState::Released { release, status });
+            return Ok(CommandAccepted);
+        }
+        if row.is_monitor {
+            self.monitor_answered(key, leg, out);
             return Ok(CommandAccepted);
         }
         let is_external = matches!(row.desired, DesiredLegState::Dial { .. });
@@ -414,6 +419,11 @@ impl Tenant {
         let index =
             call.legs().iter().position(|row| row.number() == leg).ok_or_else(unknown_leg)?;
         let ended = self.calls.remove_leg(key, index);
+        if ended.is_monitor {
+            // The call is not affected, and `update_monitoring` notices that the leg is gone.
+            self.calls.drop_call_without_legs(key);
+            return Ok(CommandAccepted);
+        }
         if let Some(media_quality) =
             end.sound.filter(|_| Feature::MediaQuality.is_enabled(self.cluster_version))
         {

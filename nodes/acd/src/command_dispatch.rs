@@ -192,6 +192,13 @@ impl Tenant {
             Kind::HoldLeg(request) => {
                 self.hold_leg(request.call, request.leg, request.tenure, request.held, out)
             }
+            Kind::MonitorCall(request) => self.monitor_call(&request, out),
+            Kind::FollowAgent(request) => self.follow_agent(&request),
+            Kind::StopMonitoring(request) => self.stop_monitoring(&request),
+            Kind::ConfirmAudit(request) => {
+                self.monitoring.confirm_audit(request.ask);
+                Ok(CommandAccepted)
+            }
             Kind::DrainGateway(request) => self.drain_gateway(
                 &request.gateway,
                 request.incarnation,
@@ -265,6 +272,7 @@ impl Tenant {
             Kind::ControlCall(request) => {
                 self.control_call(request.call, &request.agent, request.control(), out)
             }
+            Kind::ControlRecording(request) => self.control_recording(&request),
             Kind::RequestCallback(request) => {
                 self.request_callback(request.call, &request.number, out)
             }

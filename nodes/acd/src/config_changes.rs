@@ -95,7 +95,7 @@ impl Tenant {
             return Ok(CommandAccepted);
         }
         let documents: Vec<Document> =
-            documents.into_iter().map(config_document::normalise).collect();
+            documents.into_iter().map(|document| self.normalise_document(document)).collect();
         ConfigReferenceChecker::validate(&documents, &self.limits)?;
         let upserts = by_key(documents);
         let removals =
@@ -132,7 +132,7 @@ impl Tenant {
         let documents = upserts
             .into_iter()
             .filter_map(|document| document.kind)
-            .map(config_document::normalise);
+            .map(|document| self.normalise_document(document));
         let upserted = by_key(documents);
         let document_id = |DocumentKey { kind, name, .. }: &DocumentKey| key_of(kind, name);
         let removed = removals.iter().filter_map(document_id);
@@ -166,6 +166,10 @@ impl Tenant {
         self.reconcile_legs(&previous);
         self.remove_agents(change, &agents, out);
         self.remove_queues(change, out);
+        let mut documents = change.replaced.iter().chain(change.upserts.values());
+        if documents.any(|document| document.recording_policies().next().is_some()) {
+            self.mark_all_for_recording_update();
+        }
         let mut affected_queues: BTreeSet<QueueKey> =
             if change.is_full_update { self.queues.keys().into_iter().collect() } else { queues };
         affected_queues.retain(|key| self.queues.get(*key).is_some());

@@ -170,7 +170,7 @@ pub(crate) struct StarCodeEntry {
 
 impl StarCodeEntry {
     /// Adds a key. Returns one of `codes` followed by a number when `#` completes them.
-    pub(crate) fn press(&mut self, codes: [&str; 2], key: char, now: Timestamp) -> Option<String> {
+    pub(crate) fn press(&mut self, codes: &[&str], key: char, now: Timestamp) -> Option<String> {
         if has_paused(std::mem::replace(&mut self.last_key_at, now), now) {
             self.typed.clear();
         } else if self.typed.is_empty() {
@@ -205,7 +205,7 @@ mod tests {
         let (mut entry, mut now) = (StarCodeEntry::default(), 1_000_000);
         let press = |key| {
             now += if key == PAUSE { INTER_DIGIT_TIMEOUT_MS } else { 500 };
-            if key == PAUSE { None } else { entry.press(codes, key, now) }
+            if key == PAUSE { None } else { entry.press(&codes, key, now) }
         };
         keys.chars().filter_map(press).collect()
     }

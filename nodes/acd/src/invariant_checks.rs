@@ -10,6 +10,7 @@ use crate::calls::{
 use crate::config_document::key_of;
 use crate::queues::{AgentAvailability, QueueSortKey, TIERS, WaitingListKey};
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
+use crate::tenant_limits::MONITORS_PER_CALL_MAX;
 use crate::tenant_state_machine::Tenant;
 use crate::timer_queue::TenantTimer;
 
@@ -28,7 +29,9 @@ impl Tenant {
     pub fn check(&self) -> Result<(), String> {
         self.check_names()?;
         self.check_calls()?;
+        self.check_recordings()?;
         self.check_agents()?;
+        self.check_monitoring()?;
         self.check_member_counts()?;
         self.check_waiting_lists()?;
         self.check_pools()?;
@@ -109,8 +112,9 @@ impl Tenant {
             }
             ensure!(call.arrived_at <= self.now, "call {id}: offered in the future");
             ensure!(is_callback || !call.legs().is_empty(), "call {id}: no legs");
+            let monitor_legs_max = MONITORS_PER_CALL_MAX * self.limits.contacts_per_agent_max;
             ensure!(
-                call.legs().len() <= self.limits.legs_per_call_max.max(8),
+                call.legs().len() <= self.limits.legs_per_call_max.max(8) + monitor_legs_max,
                 "call {id}: too many legs"
             );
             ensure!(
@@ -426,7 +430,10 @@ impl Tenant {
         let senders =
             self.reply_cache.rows.iter().map(|(id, row)| (row.check_at, TenantTimer::Sender(*id)));
         let voicemail = self.voicemail.timer().map(|at| (at, TenantTimer::Voicemail));
-        for timer in agents.chain(calls).chain(queues).chain(senders).chain(voicemail) {
+        let monitoring = self.monitoring.timer.map(|at| (at, TenantTimer::Monitoring));
+        for timer in
+            agents.chain(calls).chain(queues).chain(senders).chain(voicemail).chain(monitoring)
+        {
             ensure!(set.contains(&timer), "a timer is not scheduled: {timer:?}");
         }
         ensure!(
@@ -438,12 +445,9 @@ impl Tenant {
 
     /// Checks that the desired leg states and the agents' assignments match the call's state.
     fn check_legs(&self, key: CallKey, call: &Call) -> Result<(), String> {
-        let desired_states: BTreeMap<u32, &DesiredLegState> = call
-            .legs()
-            .iter()
-            .filter(|leg| !matches!(leg.desired, DesiredLegState::Released { .. }))
-            .map(|leg| (leg.number(), &leg.desired))
-            .collect();
+        let party_states = party_leg_states(call);
+        let desired_states: BTreeMap<u32, &DesiredLegState> =
+            party_states.iter().map(|(leg, desired)| (*leg, desired)).collect();
         let caller = call.caller_leg;
         let is_waiting_audio = desired_states
             .get(&caller)
@@ -536,4 +540,20 @@ impl Tenant {
         ensure!(is_consistent, "leg states {desired_states:?} do not match {:?}", call.state);
         Ok(())
     }
+}
+
+/// Returns the desired states of a call's active legs as they would be without supervisors, whose
+/// legs `check_monitoring` verifies.
+fn party_leg_states(call: &Call) -> Vec<(u32, DesiredLegState)> {
+    let is_party = |source: &u32| call.leg(*source).is_none_or(|leg| !leg.is_monitor);
+    let parties = call.legs().iter().filter(|leg| !leg.is_released() && !leg.is_monitor);
+    parties
+        .map(|leg| {
+            let mut desired = leg.desired.clone();
+            if let DesiredLegState::Hear(mix) = &mut desired {
+                mix.legs = mix.legs.iter().copied().filter(is_party).collect();
+            }
+            (leg.number(), desired)
+        })
+        .collect()
 }

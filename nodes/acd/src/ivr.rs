@@ -26,7 +26,9 @@ pub(crate) use type_ahead::KeyTiming;
 
 use std::sync::Arc;
 
-use api_types::v1::{Condition, FlowStep, StepRecord, flow_step::Kind as ActionKind};
+use api_types::v1::{
+    Condition, FlowStep, RecordingAction, StepRecord, flow_step::Kind as ActionKind,
+};
 use cluster_version::Feature;
 
 use crate::CallId;
@@ -403,6 +405,10 @@ impl Tenant {
             self.note_question_heard(key);
             return self.await_digit(key, u64::from(question.wait_seconds) * 1000);
         }
+        if self.calls[key].recording.is_some() && self.is_handling_secret(key) {
+            // After a failover, the new gateway would play the secret again, outside the pause.
+            self.stop_prompt(key);
+        }
         self.calls.next_step(key);
         self.run_flow(key, out);
     }
@@ -468,6 +474,11 @@ impl Tenant {
         }
         if let Action::Jump(label) = action {
             return self.jump(key, label);
+        }
+        if let Action::Recording(action) = action {
+            let action = RecordingAction::try_from(*action).unwrap_or_default();
+            self.execute_recording_action(key, action, out);
+            return self.calls.next_step(key);
         }
         if self.has_dtmf_rules() {
             self.requeue_type_ahead(key);

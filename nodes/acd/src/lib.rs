@@ -16,6 +16,7 @@
 //! | `ivr` | `Ivr` | retired flow versions, calls with pending secret digits |
 //! | `voicemail` | `VoicemailStore` | drafts, playback sessions, the e-mail schedule |
 //! | `gateways` | `Gateways` | gateway IDs, pending handovers |
+//! | `monitoring` | `MonitorStore` | supervisors' sessions, unconfirmed audit records |
 //!
 //! DIDs, caller IDs, skills, schedules and statistics periods have smaller types of the same kind.
 //! Each module has a store submodule, such as `agents::agent_store`, that defines the type. Only
@@ -25,6 +26,7 @@
 //!
 //! `config_changes` applies configuration documents, `snapshot` saves and restores the state,
 //! `tenant_views` answers read-only queries, and `dtmf_rules` defines what key presses mean.
+//! `call_recording` derives what gateways record from the state of each call.
 //! Assertions guard single state changes in debug builds, and [`Tenant::check`] verifies the whole
 //! state in tests and after every restore.
 //!
@@ -58,6 +60,7 @@ mod snapshot;
 
 mod agents;
 mod business_hours;
+mod call_recording;
 mod caller_erasure;
 mod calls;
 mod command_deduplication;
@@ -69,6 +72,7 @@ mod dtmf_rules;
 mod gateways;
 mod invariant_checks;
 mod ivr;
+mod monitoring;
 mod phone_numbers;
 mod queues;
 mod rng;

@@ -54,6 +54,15 @@ pub const RECENT_CALLS_MAX: usize = 256;
 pub const REDIRECT_TARGETS_MAX: usize = 4;
 /// The maximum number of digits in a star code.
 pub const STAR_CODE_DIGITS_MAX: usize = 40;
+/// The maximum number of supervisors who monitor one call. With the three parties of a conference,
+/// they must fit into a gateway's audio mix of eight legs.
+pub const MONITORS_PER_CALL_MAX: usize = 4;
+/// The maximum number of a tenant's supervisors who monitor calls or follow agents at once.
+pub const MONITOR_SESSIONS_MAX: usize = 256;
+/// The maximum number of a tenant's monitoring actions that wait to be written to the audit log.
+pub const PENDING_AUDITS_MAX: usize = 512;
+/// The time in milliseconds after which an unconfirmed audit record is sent again.
+pub const AUDIT_RETRY_MS: u64 = 15_000;
 /// The timeout of one e-mail delivery attempt in milliseconds.
 pub const EMAIL_ATTEMPT_MS: u64 = 180_000;
 /// The delay in milliseconds after the first failed e-mail attempt. It doubles with each attempt.

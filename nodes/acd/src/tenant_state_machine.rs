@@ -16,6 +16,7 @@ use crate::command_dispatch::{
 use crate::config_changes::Documents;
 use crate::gateways::GatewayStore;
 use crate::ivr::IvrStore;
+use crate::monitoring::MonitorStore;
 use crate::phone_numbers::PhoneNumberStore;
 use crate::phone_numbers::caller_id_lookup::CallerIdLookup;
 use crate::queues::{QueueMembershipEditor, QueueStore};
@@ -68,6 +69,7 @@ pub struct Tenant {
     pub(crate) ivr: IvrStore,
     pub(crate) voicemail: VoicemailStore,
     pub(crate) gateways: GatewayStore,
+    pub(crate) monitoring: MonitorStore,
     pub(crate) numbers: PhoneNumberStore,
     pub(crate) callers: CallerIdLookup,
     pub(crate) skills: SkillRegistry,
@@ -86,6 +88,8 @@ pub struct Tenant {
     /// The agents, calls and queues that call routing must examine because they changed. It is
     /// empty between commands.
     pub(crate) dirty: RoutingWorklist,
+    /// The calls whose recording may need an update. It is empty between commands.
+    pub(crate) recording_worklist: Vec<CallKey>,
 }
 
 /// The agents, calls and queues that have changed since call routing (`distribute`) last ran. The
@@ -147,6 +151,7 @@ impl Tenant {
             ivr: IvrStore::default(),
             voicemail: VoicemailStore::default(),
             gateways: GatewayStore::default(),
+            monitoring: MonitorStore::default(),
             numbers: PhoneNumberStore::default(),
             callers: CallerIdLookup::default(),
             skills: SkillRegistry::default(),
@@ -158,6 +163,7 @@ impl Tenant {
             empty_name: "".into(),
             snapshot_progress: None,
             dirty: RoutingWorklist::default(),
+            recording_worklist: Vec::new(),
         }
     }
 
@@ -185,14 +191,26 @@ impl Tenant {
         self.now = at;
         self.begin_interval();
         self.fire_timers(out);
+        self.calls.swapped_for_control = None;
         let reply = self.execute(command, trace, out);
+        // A rejected transfer must not change who the CDR names as the caller.
+        if let (Err(_), Some(key)) = (&reply, self.calls.swapped_for_control)
+            && Feature::RejectedTransferKeepsSides.is_enabled(self.cluster_version)
+        {
+            self.calls.swap_sides(key);
+        }
         self.drain_input(out);
         self.fire_timers(out);
         self.distribute(out);
         for _ in 0..ROUNDS_MAX {
+            self.update_monitoring(out);
             // Stop when no timer is due and no queued DTMF digit is ready to be handled. Routing a
-            // call can make another timer due immediately, so one pass is not always enough.
-            if self.next_deadline().is_none_or(|at| at > self.now) && !self.has_input_to_drain() {
+            // call can make another timer due immediately, so one pass is not always enough. The
+            // end of monitoring can also free an agent for routing.
+            if self.next_deadline().is_none_or(|at| at > self.now)
+                && !self.has_input_to_drain()
+                && self.dirty.is_empty()
+            {
                 break;
             }
             self.fire_timers(out);
@@ -200,6 +218,7 @@ impl Tenant {
             self.distribute(out);
         }
         self.hand_over_stable_calls();
+        self.update_recordings(out);
         self.emit_orders(out);
         self.cache_reply(id, acknowledged_below, &reply);
         self.prune_timers();

@@ -7,7 +7,7 @@ mod schedule_status;
 
 pub use desk_live_updates::{LiveUpdateChanges, LiveUpdateCursor};
 
-use api_types::v1::{Alert, Gone, Hear, Heard, Order, order::Want};
+use api_types::v1::{Alert, Gone, Hear, Heard, Order, RecordingChannel, order::Want};
 
 use crate::config_document::Srtp;
 use crate::ivr::dtmf_masking::is_placeholder;
@@ -57,6 +57,14 @@ pub fn id_from_hex(text: &str) -> Option<CallId> {
 /// Describes an `Order`, which tells a gateway the desired state of a call leg, in human-readable
 /// form. A leg that belongs to a call other than `call` is printed with its call ID.
 pub fn describe_order(call: CallId, order: &Order) -> String {
+    let desired = describe_desired_state(call, order);
+    let Some(recording) = &order.call_recording else { return desired };
+    let paused = if recording.paused { " (paused)" } else { "" };
+    let side = if recording.channel() == RecordingChannel::Customer { "left" } else { "right" };
+    format!("{desired}, recorded {side}{paused}")
+}
+
+fn describe_desired_state(call: CallId, order: &Order) -> String {
     let replacing = |replaces: &str| match replaces {
         "" => String::new(),
         replaces => format!(" in place of {replaces}"),

@@ -1,12 +1,15 @@
 //! Tests of the whole tenant: golden scripts, randomised tests, a reference model, limits and
 //! snapshots.
 
+mod call_monitoring;
+mod call_recording;
 mod compatibility_fixtures;
 mod dtmf_rules;
 mod golden_scripts;
 mod limits_and_bad_input;
 mod live_update_checker;
 pub(crate) mod random_scenarios;
+mod recording_checker;
 mod routing_reference_model;
 mod script_runner;
 mod timeline_checker;

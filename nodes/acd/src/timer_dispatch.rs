@@ -48,6 +48,8 @@ impl Tenant {
                     }
                 }
                 TenantTimer::Voicemail => self.expire_voicemails(out),
+                // `update_monitoring` handles the deadlines after the command.
+                TenantTimer::Monitoring => self.monitoring.timer = None,
             }
         }
     }
@@ -73,6 +75,7 @@ impl Tenant {
                 self.reply_cache.rows.get(&id).is_some_and(|row| row.check_at == at)
             }
             TenantTimer::Voicemail => self.voicemail.timer() == Some(at),
+            TenantTimer::Monitoring => self.monitoring.timer == Some(at),
         }
     }
 
@@ -100,6 +103,8 @@ impl Tenant {
         let Some(call) = self.calls.get(key) else { return };
         let due = self.call_deadline(call);
         self.timers.update(TenantTimer::Call(key), &mut self.calls[key].timer, due);
+        // Every change of the call's flow step or queue passes through here.
+        self.mark_for_recording_update(key);
     }
 
     pub(crate) fn set_agent_timer(&mut self, key: AgentKey) {
@@ -122,6 +127,7 @@ impl Tenant {
     /// change or a clock jump.
     pub(crate) fn extend_all_deadlines(&mut self, ms: u64) {
         self.extend_email_deadlines(ms);
+        self.monitoring.extend_ring_timeouts(ms);
         for slot in 0..self.calls.slots() {
             let key = CallKey::from_slot(slot);
             let Some(call) = self.calls.get(key) else { continue };

@@ -30,6 +30,8 @@ pub(crate) enum TenantTimer {
     Sender(u64),
     /// A voicemail expires, a recording segment is overdue, or an e-mail is due.
     Voicemail,
+    /// A supervisor's phone has rung for too long, or an audit record must be sent again.
+    Monitoring,
 }
 
 #[derive(Clone, Debug, Default)]

@@ -17,7 +17,7 @@ use super::{
     document_references::references,
     document_store::{CONTACT_FIELD, DocumentStore, UniqueFieldValue, memberships, unique_values},
     ivr_checks, ivr_extension_checks, limits, phone_number_collisions, phone_number_warnings,
-    routing_loops, secret_references, tenant_name, time_zones,
+    recording_retention, routing_loops, secret_references, tenant_name, time_zones,
     yaml_field_reader::QuotedInput,
 };
 
@@ -53,6 +53,7 @@ pub(super) fn plan(
     errors.extend(change.reference_errors());
     errors.extend(change.empty_tier_errors());
     errors.extend(change.hidden_extension_errors());
+    errors.extend(super::sampling_rules::evaluator_errors(&change));
     let (shared, claimed): (Vec<_>, _) = change
         .duplicate_value_errors()
         .into_iter()
@@ -62,6 +63,7 @@ pub(super) fn plan(
     errors.extend(extensions.errors);
     errors.extend(ivr_checks::find_errors(&change));
     errors.extend(routing_loops::find_loops(&change));
+    errors.extend(recording_retention::find_errors(&change));
     errors.extend(change.limit_errors());
     let collisions = phone_number_collisions::find(&change, author);
     errors.extend(collisions.errors);
@@ -211,7 +213,7 @@ impl<'a> PendingConfigChange<'a> {
                         .or_insert_with(|| self.allowed_names(kind, tenant));
                     let message = format!(
                         "{} {} does not exist",
-                        kind.to_lowercase(),
+                        super::kind_noun(kind),
                         QuotedInput(reference.name)
                     );
                     errors.push(field_error(sourced, &reference.field, message, allowed.clone()));

@@ -15,7 +15,7 @@ use super::{
     config_diff,
     document_references::{DocumentReference, references},
     document_store::{DocumentStore, UniqueFieldValue, memberships},
-    tenant_name,
+    recording_retention, tenant_name,
 };
 
 /// The document kind that can never be deleted, because calls and call records belong to their
@@ -142,7 +142,7 @@ pub(super) fn plan_without(
             continue;
         }
         for reference in broken_references {
-            let (kind, name) = (reference.kind.to_lowercase(), reference.name);
+            let (kind, name) = (super::kind_noun(reference.kind), reference.name);
             let message = format!(
                 "still refers to {kind} {name}, which would be deleted; remove this reference first"
             );
@@ -150,6 +150,7 @@ pub(super) fn plan_without(
         }
     }
     errors.extend(removed.values().flat_map(|document| empty_tier_errors(document, &remaining)));
+    errors.extend(recording_retention::deletion_errors(&removed, &remaining));
     plan.changes.splice(
         0..0,
         removed.iter().map(|(key, document)| {

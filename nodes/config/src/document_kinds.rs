@@ -8,10 +8,10 @@ use proto::v1::{Document, Skill, Tenant, document};
 
 use super::{
     ConfigKey, MAIN_TENANT, ParsedDocument, SourceLocation, agent_parser, audio_prompt_yaml,
-    business_hours, ivr_flow_parser,
+    business_hours, evaluation_forms, ivr_flow_parser,
     limits::{NAME_ALLOWED, TENANTS_MAX, TITLE_CHARS_MAX},
-    phone_number_parser, queue_parser, routing_yaml, scheduled_report_yaml, tenant_settings_parser,
-    trunks, webhooks,
+    phone_number_parser, queue_parser, routing_yaml, sampling_rules, scheduled_report_yaml,
+    tenant_settings_parser, trunks, webhooks,
     yaml_builder::{YamlMappingBuilder, YamlOutput},
     yaml_field_reader::{ParseDiagnostics, QuotedInput, YamlFieldReader},
     yaml_printer,
@@ -67,9 +67,12 @@ const PLACEMENTS: &[EnumValue] = &[
     EnumValue { word: "own", value: 1, since: 0 },
 ];
 
-/// All configuration document kinds. The order must match the fields of the protobuf message
-/// `Document`, because [`DocumentKind`] indexes both.
-static KINDS: [DocumentKindInfo; 19] = [
+/// The fields of the protobuf message `Document` that do not hold a kind of document.
+const COMMON_FIELDS: [&str; 3] = ["tenant", "title", "standard_keys"];
+
+/// All configuration document kinds. The order must match the other fields of the protobuf message
+/// `Document`, because [`DocumentKind`] indexes both. Each name is also that of the kind's message.
+static KINDS: [DocumentKindInfo; 21] = [
     DocumentKindInfo {
         name: "Number",
         cli_names: ["number", "numbers"],
@@ -258,7 +261,34 @@ static KINDS: [DocumentKindInfo; 19] = [
             document::Kind::Webhook(webhooks::parse_webhook(name, fields, diagnostics))
         }),
     },
+    DocumentKindInfo {
+        name: "EvaluationForm",
+        cli_names: ["evaluation-form", "evaluation-forms"],
+        description: "A scorecard for quality evaluations",
+        scope: DocumentScope::Tenant,
+        max_count: 100,
+        parser: Some(|name, fields, diagnostics| {
+            document::Kind::EvaluationForm(evaluation_forms::parse_form(name, fields, diagnostics))
+        }),
+    },
+    DocumentKindInfo {
+        name: "SamplingRule",
+        cli_names: ["sampling-rule", "sampling-rules"],
+        description: "A rule that assigns calls to quality evaluators",
+        scope: DocumentScope::Tenant,
+        max_count: 100,
+        parser: Some(|name, fields, diagnostics| {
+            document::Kind::SamplingRule(sampling_rules::parse_rule(name, fields, diagnostics))
+        }),
+    },
 ];
+
+/// Returns what a message calls the kind with this YAML name, such as `evaluation form`.
+#[must_use]
+pub fn kind_noun(kind_name: &str) -> String {
+    let kind = DocumentKind::from_name(kind_name);
+    kind.map_or_else(|| kind_name.to_lowercase(), |kind| kind.cli_names[0].replace('-', " "))
+}
 
 impl DocumentKind {
     /// Returns the document kinds that users write in YAML, which excludes the generated `Zone` and
@@ -277,19 +307,17 @@ impl DocumentKind {
     /// no release writes.
     #[must_use]
     pub fn of(document: &Document) -> Option<(Self, &str)> {
-        (0..).zip(&KINDS).find_map(|(index, _)| match document.get(usize::from(index)) {
-            // The first protobuf field of every kind of document is its name.
-            api_types::Value::One(body) => match body.get(0) {
-                api_types::Value::Text(name) => Some((Self(index), name)),
-                _ => None,
-            },
-            _ => None,
-        })
+        let body = document.kind.as_ref()?.inner();
+        // The first protobuf field of every kind of document is its name.
+        let api_types::Value::Text(name) = body.get(0) else { return None };
+        Some((Self::from_name(body.message())?, name))
     }
 
     /// Returns the name of the field that holds this kind in the protobuf message `Document`.
     pub(super) fn proto_field(self) -> &'static str {
-        Document::default().fields()[usize::from(self.0)].name
+        let names = Document::default().fields().iter().map(|field| field.name);
+        let mut kinds = names.filter(|name| !COMMON_FIELDS.contains(name));
+        kinds.nth(usize::from(self.0)).unwrap_or_default()
     }
 
     /// Returns whether users write documents of this kind. Other kinds are generated.
@@ -453,6 +481,8 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
         document::Kind::Flow(flow) => ivr_flow_parser::print_flow(flow),
         document::Kind::Report(report) => scheduled_report_yaml::print_report(report),
         document::Kind::Webhook(webhook) => webhooks::print_webhook(webhook),
+        document::Kind::EvaluationForm(form) => evaluation_forms::print_form(form),
+        document::Kind::SamplingRule(rule) => sampling_rules::print_rule(rule),
         document::Kind::Zone(_) | document::Kind::Country(_) => return None,
     })
 }

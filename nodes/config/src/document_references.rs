@@ -129,6 +129,19 @@ pub(super) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
                 );
             }
         }
+        Some(document::Kind::SamplingRule(rule)) => {
+            collector.required("form".to_owned(), "EvaluationForm", &rule.form);
+            for (field, kind, names) in [
+                ("evaluators", "Agent", &rule.evaluators),
+                ("queues", "Queue", &rule.queues),
+                ("teams", "Team", &rule.teams),
+                ("agents", "Agent", &rule.agents),
+            ] {
+                for (index, name) in names.iter().enumerate() {
+                    collector.required(format!("{field}[{index}]"), kind, name);
+                }
+            }
+        }
         Some(document::Kind::Centre(centre)) => {
             collector.prompt("transfer_prompt".to_owned(), &centre.transfer_prompt);
             collector.target("transfer_failed", centre.transfer_failed.as_ref(), false);
@@ -151,6 +164,7 @@ pub(super) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
             | document::Kind::Country(_)
             | document::Kind::Prompt(_)
             | document::Kind::Webhook(_)
+            | document::Kind::EvaluationForm(_)
             | document::Kind::TenantItself(_),
         )
         | None => {}
@@ -308,7 +322,8 @@ impl<'a> ReferenceCollector<'a> {
                 | action::Kind::BoostSeconds(_)
                 | action::Kind::OfferCallback(_)
                 | action::Kind::TakeCallback(_)
-                | action::Kind::Jump(_),
+                | action::Kind::Jump(_)
+                | action::Kind::Recording(_),
             )
             | None => {}
         }

@@ -97,19 +97,28 @@ impl DocumentStore {
             .map(|(_, document)| document)
     }
 
+    /// Returns the Agent documents of a tenant's supervisors and admins.
+    pub fn users_who_may_monitor(&self, tenant: &str) -> impl Iterator<Item = &Arc<Document>> {
+        let agents = DocumentKind::from_name("Agent").into_iter();
+        let may_monitor = |user: &Document| matches!(&user.kind, Some(document::Kind::Agent(user)) if user.role().may_monitor());
+        let users = agents.flat_map(move |kind| self.of_tenant(kind, tenant));
+        users.filter(move |(_, user)| may_monitor(user)).filter_map(|(key, _)| self.get(key))
+    }
+
     /// Returns a tenant's documents of a kind.
     pub(super) fn of_tenant(
         &self,
         kind: DocumentKind,
         tenant: &str,
     ) -> impl Iterator<Item = (&ConfigKey, &Document)> + use<'_> {
-        let from = ConfigKey { kind, tenant: tenant.to_owned(), name: String::new() };
-        let owner = from.tenant.clone();
-        let all = self
-            .documents
+        // The keys of agents and numbers have no tenant, so the documents themselves decide.
+        let from = ConfigKey::new(kind, tenant, String::new());
+        let (key_tenant, owner) = (from.tenant.clone(), tenant.to_owned());
+        self.documents
             .range(from..)
-            .take_while(move |(key, _)| key.kind == kind && key.tenant == owner);
-        all.map(|(key, document)| (key, &**document))
+            .take_while(move |(key, _)| key.kind == kind && key.tenant == key_tenant)
+            .filter(move |(_, document)| document.tenant == owner)
+            .map(|(key, document)| (key, &**document))
     }
 
     /// Returns the number of documents.

@@ -46,7 +46,12 @@ pub(super) fn find(change: &PendingConfigChange<'_>) -> UnreachableExtensions {
         let tenant = sourced.document.tenant.as_str();
         for menu in extension_menus(&sourced.document) {
             let extensions = documents(&change.after, "Agent", tenant).filter_map(extension_of);
+            let errors_before = found.errors.len();
             found.check_menu(sourced, &menu, extensions);
+            // Earlier releases accepted such a flow in every tenant but the default one.
+            if !tenant.is_empty() {
+                found.warnings.extend(found.errors.drain(errors_before..));
+            }
         }
         if let Some(extension) = extension_of(&sourced.document) {
             let menus = menus_by_tenant.entry(tenant).or_insert_with(|| {

@@ -23,11 +23,22 @@ use super::{
 };
 
 /// The routing actions that an IVR step may use.
-pub(super) const FLOW_ACTIONS: [&str; 9] =
-    ["queue", "agent", "number", "sip", "flow", "voicemail", "jump", "callback", "hang-up"];
+pub(super) const FLOW_ACTIONS: [&str; 10] = [
+    "queue",
+    "agent",
+    "number",
+    "sip",
+    "flow",
+    "voicemail",
+    "jump",
+    "callback",
+    "hang-up",
+    "recording",
+];
 /// The syntax of each kind of IVR step, listed in the error message for an invalid step.
 const STEP_ALLOWED: &str = "{ say: PROMPT }, { ask: PROMPT, keys: ... }, { wait: 10s }, { set: ... }, \
-    { http-lookup: URL, keep: ... }, { bot: URL }, a destination such as { queue: NAME }, { jump: LABEL }, hang-up";
+    { http-lookup: URL, keep: ... }, { bot: URL }, { recording: start }, a destination such as { queue: NAME }, \
+    { jump: LABEL }, hang-up";
 
 pub(super) fn parse_flow(
     name: String,

@@ -93,6 +93,12 @@ pub const MAIL_LOCAL_PART_CHARS_MAX: usize = 64;
 /// Maximum number of names in a scheduled report's `only` list, which limits the report to
 /// particular queues, agents or similar items.
 pub const REPORT_NAMES_MAX: usize = 1_000;
+/// Maximum number of sections in an evaluation form.
+pub const FORM_SECTIONS_MAX: usize = 20;
+/// Maximum number of questions in all sections of an evaluation form.
+pub const FORM_QUESTIONS_MAX: usize = 100;
+/// Maximum number of options per question in an evaluation form. It fits a scale from 0 to 10.
+pub const FORM_OPTIONS_MAX: usize = 11;
 /// Maximum number of steps in an IVR flow.
 pub const STEPS_MAX: usize = 500;
 /// Allowed range of the DTMF input timeout, in seconds.

@@ -1,7 +1,8 @@
 //! Parses the routing conditions, actions and destinations that several kinds of document share.
 
 use proto::v1::{
-    Action, Condition, HangUp, JoinRule, KeptIs, SkillDemand, Staff, Target, action, target,
+    Action, Condition, HangUp, JoinRule, KeptIs, RecordingAction, SkillDemand, Staff, Target,
+    action, target,
 };
 
 use super::{
@@ -14,8 +15,8 @@ use super::{
     yaml_key_aliases::{self, former_key, standard_key},
     yaml_tree::{YamlEntry, YamlNode, YamlValue},
     yaml_value_readers::{
-        read_duration, read_entries, read_integer, read_name, read_one_or_more, read_phone_number,
-        read_single_entry, read_text,
+        read_duration, read_entries, read_enum, read_integer, read_name, read_one_or_more,
+        read_phone_number, read_single_entry, read_text,
     },
 };
 
@@ -90,7 +91,7 @@ pub(super) fn parse_action(
         read_single_entry(node, path, &allowed.join(", "), diagnostics)?;
     let key = standard_key(&written_key);
     if !allowed.contains(&key) {
-        let message = if ["take-callback", "callback", "jump"].contains(&key)
+        let message = if ["take-callback", "callback", "jump", "recording"].contains(&key)
             || OVERFLOW_ACTIONS.contains(&key)
         {
             format!("the action {} cannot be used here", QuotedInput(&written_key))
@@ -135,6 +136,9 @@ pub(super) fn parse_action(
         }
         "jump" => action::Kind::Jump(read_name(node, &path, diagnostics)?),
         "callback" => action::Kind::CallBack(read_name(node, &path, diagnostics)?),
+        "recording" => {
+            action::Kind::Recording(read_enum(node, &path, RecordingAction::WORDS, diagnostics)?)
+        }
         "offer-callback" => {
             action::Kind::OfferCallback(parse_flag_action(node, &path, diagnostics)?)
         }

@@ -1,8 +1,8 @@
 //! Prints queues, routing conditions, actions and destinations as YAML.
 
 use proto::v1::{
-    Action, AnnouncementKind, Condition, HangUp, JoinRule, KeptIs, Queue, SkillDemand, Target,
-    Window, action, target,
+    Action, AnnouncementKind, Condition, HangUp, JoinRule, KeptIs, Queue, RecordingAction,
+    SkillDemand, Target, Window, action, target,
 };
 
 use super::{
@@ -226,6 +226,9 @@ pub(super) fn print_action(action: &Action) -> YamlOutput {
         Some(action::Kind::TakeCallback(_)) => return YamlOutput::text("take-callback"),
         Some(action::Kind::Jump(label)) => ("jump", YamlOutput::text(label)),
         Some(action::Kind::CallBack(queue)) => ("callback", YamlOutput::text(queue)),
+        Some(action::Kind::Recording(action)) => {
+            ("recording", YamlOutput::text(enum_name(RecordingAction::WORDS, *action)))
+        }
         None => return YamlOutput::text("nothing"),
     };
     YamlOutput::Map(vec![(keyword.to_owned(), value)])

@@ -9,7 +9,7 @@ use api_types::{EnumValue, Fields, Form, TextFormat, Value};
 use super::{
     address_syntax,
     limits::URL_CHARS_MAX,
-    url_templates,
+    recording_settings, url_templates,
     yaml_builder::{YamlMappingBuilder, YamlOutput},
     yaml_field_reader::{ParseDiagnostics, QuotedInput, YamlFieldReader},
     yaml_key_aliases::standard_key,
@@ -121,7 +121,7 @@ pub(super) fn read_formatted_list(
 }
 
 /// Reads a string in the given format and returns its canonical form.
-fn read_formatted(
+pub(super) fn read_formatted(
     node: YamlNode,
     path: &str,
     format: TextFormat,
@@ -154,6 +154,9 @@ fn read_formatted(
             (address_syntax::check_network_or_host, address_syntax::NETWORK_OR_HOST_ALLOWED)
         }
         TextFormat::Url => (check_url, URL_ALLOWED),
+        TextFormat::RecordingPolicy => {
+            (recording_settings::check_policy, recording_settings::POLICY_ALLOWED)
+        }
     };
     let (text, line) = read_text(node, path, diagnostics)?;
     let problem = match check(&text) {

@@ -6,6 +6,7 @@ use jiff::{
     civil::{Date, DateTime},
     tz::TimeZone,
 };
+use proto::v1::SamplingPeriod;
 
 use super::time_syntax;
 
@@ -62,9 +63,28 @@ impl TenantCalendar {
 
     /// Returns the date and the start of each day that overlaps a period.
     pub fn days(&self, from_ms: u64, until_ms: u64) -> impl Iterator<Item = (String, u64)> {
-        let dates = self.date_at(from_ms).series(1.day());
-        let days = dates.map_while(|date| Some((date.to_string(), self.start_of(date)?)));
-        days.take_while(move |(_, start_ms)| *start_ms < until_ms)
+        self.intervals(SamplingPeriod::Day, from_ms, until_ms)
+    }
+
+    /// Returns the first date and the start of each day, week or month that overlaps a period. Weeks
+    /// start on Monday, and an unspecified unit means days.
+    pub fn intervals(
+        &self,
+        unit: SamplingPeriod,
+        from_ms: u64,
+        until_ms: u64,
+    ) -> impl Iterator<Item = (String, u64)> {
+        let date = self.date_at(from_ms);
+        let (first, step) = match unit {
+            SamplingPeriod::Day | SamplingPeriod::Unspecified => (date, 1.day()),
+            SamplingPeriod::Week => {
+                (date.saturating_sub(date.weekday().to_monday_zero_offset().days()), 1.week())
+            }
+            SamplingPeriod::Month => (date.first_of_month(), 1.month()),
+        };
+        let dates = first.series(step);
+        let starts = dates.map_while(|date| Some((date.to_string(), self.start_of(date)?)));
+        starts.take_while(move |(_, start_ms)| *start_ms < until_ms)
     }
 
     fn parse_date(&self, text: &str) -> Option<Date> {
@@ -132,6 +152,27 @@ mod tests {
         {
             assert!(berlin().parse_time(text).is_err(), "{text}");
         }
+    }
+
+    #[test]
+    fn weeks_and_months_start_at_local_midnight() {
+        let (from_ms, until_ms) = (ms("2026-03-29T12:00:00Z"), ms("2026-03-31T22:00:01Z"));
+        let starts = |unit| berlin().intervals(unit, from_ms, until_ms).collect::<Vec<_>>();
+        let start = |date: &str, utc: &str| (date.to_owned(), ms(utc));
+        assert_eq!(
+            starts(SamplingPeriod::Week),
+            [
+                start("2026-03-23", "2026-03-22T23:00:00Z"),
+                start("2026-03-30", "2026-03-29T22:00:00Z")
+            ]
+        );
+        assert_eq!(
+            starts(SamplingPeriod::Month),
+            [
+                start("2026-03-01", "2026-02-28T23:00:00Z"),
+                start("2026-04-01", "2026-03-31T22:00:00Z")
+            ]
+        );
     }
 
     #[test]

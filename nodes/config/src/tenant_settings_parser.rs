@@ -9,7 +9,7 @@ use super::{
     business_hours::parse_zone,
     country_dial_plans,
     limits::{self, NUMBER_ALLOWED},
-    routing_rules,
+    recording_settings, routing_rules,
     sso::parse_sso,
     yaml_field_reader::{ParseDiagnostics, QuotedInput, YamlFieldReader, path_segment},
     yaml_key_aliases::{former_action, standard_action},
@@ -51,6 +51,17 @@ pub(super) fn parse_centre(
             "two star codes where neither code starts with the other",
         );
     }
+    let recording = &centre.recording_code;
+    for (field, code) in [("blind_code", &blind), ("consult_code", &consult)] {
+        if !recording.is_empty() && (code.starts_with(recording) || recording.starts_with(code)) {
+            diagnostics.report(
+                fields.line_of("recording_code").unwrap_or(number_line),
+                "recording_code",
+                format_args!("{recording} conflicts with {field} {code}"),
+                "two star codes where neither code starts with the other",
+            );
+        }
+    }
     fields.field_group(1, &mut centre, diagnostics);
     centre.callback_allow =
         parse_callback_prefixes("callback_allow", &centre.country, fields, diagnostics);
@@ -59,6 +70,7 @@ pub(super) fn parse_centre(
     fields.field_group(2, &mut centre, diagnostics);
     centre.codes = parse_star_codes(&centre.results, fields, diagnostics);
     centre.log_in = parse_sso(fields, diagnostics);
+    centre.recording = recording_settings::parse_defaults(fields, diagnostics);
     centre
 }
 

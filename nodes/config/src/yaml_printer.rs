@@ -136,6 +136,9 @@ pub(super) fn print_centre(centre: &Centre) -> YamlMappingBuilder {
     if let Some(target) = &centre.transfer_failed {
         mapping = mapping.with("transfer_failed", routing_yaml::print_target(target).build());
     }
+    if let Some(defaults) = &centre.recording {
+        mapping = mapping.with("recording", super::recording_settings::print_defaults(defaults));
+    }
     let mapping = mapping
         .field_group(1, centre)
         .list("callback_allow", print_texts(&centre.callback_allow))

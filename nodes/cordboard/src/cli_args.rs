@@ -26,12 +26,13 @@ pub(crate) struct Args {
 pub(crate) enum CordboardCommand {
     /// Run a node, which stores queues, agents and calls and replicates them with Raft.
     Node(Box<NodeArgs>),
-    /// Run a gateway, which handles SIP signalling and RTP media and stores no data.
+    /// Run a gateway, which handles SIP signalling and RTP media.
     Gateway(Box<GatewayConfig>),
     /// Run the desk, the web application for agents, supervisors and wallboards.
     Desk(Box<DeskConfig>),
     /// Run a worker, which performs HTTP lookups, SSO, text-to-speech, e-mail delivery and object
-    /// store access for the nodes, writes the history database and sends webhooks.
+    /// store access for the nodes, writes the history database, sends webhooks and assembles call
+    /// recordings.
     Worker(Box<WorkerConfig>),
     /// Run a complete development cluster on this machine.
     Dev(DevArgs),
@@ -41,6 +42,9 @@ pub(crate) enum CordboardCommand {
     /// Create a certificate authority (CA) and issue certificates for cluster mTLS.
     #[command(subcommand)]
     Certs(CertsCommand),
+    /// Create a master key for call recordings.
+    #[command(subcommand)]
+    RecordingKey(RecordingKeyCommand),
     /// Print a shell completion script.
     Completion {
         /// Shell to generate the completion script for.
@@ -68,7 +72,7 @@ pub(crate) struct NodeArgs {
     pub(crate) config: NodeConfig,
     /// Whether the node runs a worker in its own process: true or false. The embedded worker takes
     /// the tasks that no separate worker can take, and is configured by the flags for the voicemail
-    /// store, the history database, TTS, SMTP and outbound HTTP.
+    /// store, the history database, call recordings, TTS, SMTP and outbound HTTP.
     #[arg(
         long,
         env = "CORDBOARD_EMBEDDED_WORKER",
@@ -156,9 +160,13 @@ pub(crate) struct DevArgs {
     /// the SQLite file history.db in --dir.
     #[arg(long, value_name = "URL")]
     pub(crate) database: Option<String>,
-    /// Run without a history database.
+    /// Run without a history database, and therefore without call recording.
     #[arg(long, conflicts_with = "database")]
     pub(crate) no_database: bool,
+    /// Store for call recordings: an existing folder, or a URL such as s3://BUCKET/PREFIX. Defaults
+    /// to the folder `recordings` in --dir.
+    #[arg(long, value_name = "URL", conflicts_with = "no_database")]
+    pub(crate) recording_store: Option<String>,
     /// Disable cluster mTLS. Any client that can reach a node then has full access.
     #[arg(long)]
     pub(crate) open: bool,
@@ -179,6 +187,16 @@ pub(crate) struct DemoArgs {
     /// Certificates for mTLS with the nodes.
     #[command(flatten)]
     pub(crate) trust: ClusterTls,
+}
+
+/// The subcommands of `recording-key`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum RecordingKeyCommand {
+    /// Write a random master key to a new file, for the workers' --recording-master-key.
+    Generate {
+        /// File to create. An existing file is never overwritten.
+        file: PathBuf,
+    },
 }
 
 /// The subcommands of `certs`.

@@ -65,6 +65,11 @@ fn packaged_units_and_settings_form_valid_command_lines() {
         panic!("expected the gateway subcommand")
     };
     assert_eq!(gateway.nodes, ["127.0.0.1:7000"]);
+    let folders = GATEWAY[0].lines().find_map(|line| line.strip_prefix("StateDirectory="));
+    let folders = folders.expect("the unit has state directories").split(' ');
+    let writable: Vec<_> = folders.map(|folder| format!("/var/lib/{folder}")).collect();
+    assert!(gateway.recording_spool.is_some_and(|spool| spool.starts_with(&writable[0])));
+    assert_eq!(gateway.recording_store.as_ref(), writable.get(1));
     let CordboardCommand::Desk(desk) = parse_role(&command_line("desk", DESK, "CORDBOARD_")) else {
         panic!("expected the desk subcommand")
     };

@@ -14,6 +14,7 @@ mod man_pages;
 #[cfg(test)]
 mod metrics_page_generator;
 mod quorum_recovery;
+mod recording_key_command;
 mod renamed_flags;
 mod volume_expansion;
 
@@ -82,6 +83,7 @@ fn main() -> ExitCode {
         }
         CordboardCommand::Man { dir } => man_pages::write_man_pages(&dir),
         CordboardCommand::Certs(command) => run_async(1, || certs_command::run(&command)),
+        CordboardCommand::RecordingKey(command) => recording_key_command::run(&command),
         CordboardCommand::ExpandVolumes(args) => run_async(1, || volume_expansion::run(&args)),
         CordboardCommand::Demo(args) => run_async(1, || demo_command::run(args, stop_signal())),
         CordboardCommand::Dev(args) => match args.command {

@@ -18,11 +18,12 @@ use crate::{
     commands::{
         agent_command, apply_command, audio_prompt_command, audit_command, backup_command,
         call_command, config_history_command, contact_command, context_command, database_command,
-        delete_command, explain_config_field, forget_command, gateway_command, get_config_command,
-        import_command, ivr_flow_command, man_pages, node_command, queue_command, records_command,
-        report_command, schedule_command, secret_command, shard_command, shell_completion,
-        simulate_command, stats_command, status_command, tenant_command, token_command,
-        top_dashboard, upgrade_command, voicemail_command, webhook_command,
+        delete_command, evaluation_command, explain_config_field, forget_command, gateway_command,
+        get_config_command, import_command, ivr_flow_command, man_pages, node_command,
+        queue_command, recording_command, records_command, report_command, schedule_command,
+        secret_command, shard_command, shell_completion, simulate_command, stats_command,
+        status_command, tenant_command, token_command, top_dashboard, upgrade_command,
+        voicemail_command, webhook_command,
     },
     object_name_lookup::NamedObjectKind,
     output_rendering::OutputFormat,
@@ -129,8 +130,8 @@ pub struct ConnectionOptions {
     #[arg(long, global = true, value_name = "FILE", conflicts_with = "dev")]
     pub cluster_key: Option<PathBuf>,
     /// Restrict the command to one tenant. Without --tenant, commands cover all tenants, except
-    /// that `delete`, `contact`, `agent activity` and `token create` act only on the default tenant,
-    /// `main`, and `forget` needs the flag if there are several tenants.
+    /// that `delete`, `contact`, `recording`, `agent activity` and `token create` act only on the
+    /// default tenant, `main`, and `forget` needs the flag if there are several tenants.
     #[arg(long, global = true, value_name = "NAME")]
     pub tenant: Option<String>,
     /// Total time in seconds to wait for a response, across all the nodes that cordctl tries. The
@@ -182,6 +183,8 @@ pub(crate) enum CliCommand {
     #[command(subcommand)]
     Contact(contact_command::ContactCommand),
     #[command(subcommand)]
+    Evaluation(evaluation_command::EvaluationCommand),
+    #[command(subcommand)]
     Schedule(schedule_command::ScheduleCommand),
     #[command(subcommand)]
     Flow(ivr_flow_command::FlowCommand),
@@ -193,6 +196,8 @@ pub(crate) enum CliCommand {
     Token(token_command::TokenCommand),
     #[command(subcommand, alias = "message")]
     Voicemail(voicemail_command::VoicemailCommand),
+    #[command(subcommand)]
+    Recording(recording_command::RecordingCommand),
     #[command(subcommand)]
     Report(report_command::ReportCommand),
     #[command(subcommand)]
@@ -235,13 +240,16 @@ const EXAMPLES: &[&str] = &[
     agent_command::EXAMPLES,
     call_command::EXAMPLES,
     call_command::call_control::EXAMPLES,
+    call_command::call_monitoring::EXAMPLES,
     contact_command::EXAMPLES,
+    evaluation_command::EXAMPLES,
     schedule_command::EXAMPLES,
     ivr_flow_command::EXAMPLES,
     audio_prompt_command::EXAMPLES,
     secret_command::EXAMPLES,
     token_command::EXAMPLES,
     voicemail_command::EXAMPLES,
+    recording_command::EXAMPLES,
     report_command::EXAMPLES,
     webhook_command::EXAMPLES,
     apply_command::EXAMPLES,

@@ -61,7 +61,7 @@ impl NamedObjectKind {
             Self::Gateway => "gateway".to_owned(),
             Self::Node => "node".to_owned(),
             Self::Call => "call".to_owned(),
-            Self::Document(kind) => kind.to_lowercase(),
+            Self::Document(kind) => config::kind_noun(kind),
             Self::Context => "context".to_owned(),
             Self::Column => "column".to_owned(),
             Self::Field => "field".to_owned(),

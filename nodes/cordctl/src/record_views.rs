@@ -3,6 +3,7 @@
 //! `cordctl simulate`.
 
 mod record_descriptions;
+mod recording_views;
 mod timeline_views;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use proto::v1::{
 use serde::{Deserialize, Serialize};
 
 use crate::{call_statistics::serialize_counts, output_rendering::non_empty};
+use recording_views::RecordingEventView;
 use timeline_views::{CallEventView, SegmentView, SurveyView};
 
 /// One CDR or event with its timestamp, as `cordctl records` prints it.
@@ -32,6 +34,7 @@ pub(crate) enum RecordBody {
     Agent(AgentStateChange),
     Call(Box<CallDetailRecord>),
     CallEvent(CallEventView),
+    Recording(Box<RecordingEventView>),
     Transfer(TransferView),
     Sound(MediaQualityView),
     Result(DispositionView),
@@ -332,6 +335,9 @@ impl From<Record> for RecordView {
                 RecordBody::Interval(Box::new(interval.into()))
             }
             Some(record::Kind::Audit(audit)) => RecordBody::Audit(audit.into()),
+            Some(record::Kind::Recording(recording)) => {
+                RecordBody::Recording(Box::new(recording.into()))
+            }
             None => RecordBody::Unknown,
         };
         Self { at_ms: record.at_ms, what }

@@ -64,8 +64,9 @@ export function activeCalls(context, colleagues) {
     const [who, number, time, what] = [el('h2'), el('p', { className: 'number' }), el('p', { className: 'time' }), el('p', { className: 'quiet' })];
     const [facts, hint, contextPanel] = [el('dl', { className: 'facts' }), el('p', { className: 'hint' }), callContext(centre)];
     let renderedDetails = '';
+    const monitors = el('p', { className: 'hint', role: 'status' });
     const node = el('section', { className: 'card call', 'aria-label': w.call }, el('div', { className: 'caller' }, el('div', {}, who, number),
-      el('div', { className: 'clock' }, time, what)), el('div', { className: 'buttons' }, ...Object.values(buttons)), hint, pad, facts, contextPanel.node);
+      el('div', { className: 'clock' }, time, what)), el('div', { className: 'buttons' }, ...Object.values(buttons)), hint, monitors, pad, facts, contextPanel.node);
     return {
       node,
       /** @param {Call} call */
@@ -95,6 +96,7 @@ export function activeCalls(context, colleagues) {
         const problem = phone?.call?.qualityProblem ? translate(w.bad, phone.call.qualityProblem) : '';
         // An answered call counts as ringing until its audio has connected.
         setText(hint, !rings ? problem : !mine ? w.answerThere : phone?.call?.answered ? w.connectingAudio : '');
+        setText(monitors, call.monitors.map(({ supervisor, mode }) => `${translate(w.monitorModes, mode)}: ${supervisor}`).join(' · '));
         if (rings || !mine) setVisible(pad, false);
         // The call context and the details describe the caller, so outgoing calls show neither.
         if (!isOwn) contextPanel.update(call);

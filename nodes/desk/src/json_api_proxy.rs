@@ -28,8 +28,18 @@ use crate::{
 /// Path prefix of all API requests.
 pub(crate) const PATH_PREFIX: &str = "/api/";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
-const PUBLIC_SERVICES: [&str; 8] =
-    ["Admin", "Desk", "Erasure", "History", "Messages", "Sounds", "Tokens", "Webhooks"];
+const PUBLIC_SERVICES: [&str; 10] = [
+    "Admin",
+    "Desk",
+    "Erasure",
+    "History",
+    "Messages",
+    "Quality",
+    "Recordings",
+    "Sounds",
+    "Tokens",
+    "Webhooks",
+];
 
 /// Proxies a browser's API request to a cluster node and records the outcome in the metrics.
 pub(crate) async fn handle(

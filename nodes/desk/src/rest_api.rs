@@ -11,6 +11,7 @@ mod http_input;
 mod lists;
 mod openapi;
 mod paging;
+mod recording_audio;
 mod request_values;
 mod response_json;
 mod routes;
@@ -114,6 +115,7 @@ async fn respond(
     *operation = route.id.as_str();
     let (mut caller, _permit) = RpcCaller::admit(desk, route, &parts.headers, address)?;
     let path = route.path_values(path)?;
+    let is_head = parts.method == Method::HEAD;
     let input = HttpInput::read(route, path, parts, body).await?;
     let request = request_values::build(&api.fields, route, &input)?;
     match &route.shape {
@@ -132,6 +134,9 @@ async fn respond(
         Shape::List(list) => lists::serve(api, caller, list, &input, request).await,
         Shape::Documents => documents::serve(api, caller, &input, request).await,
         Shape::Audio => audio::serve(caller, &request).await,
+        Shape::RecordingAudio => {
+            recording_audio::serve(caller, &request, &input.headers, is_head).await
+        }
     }
 }
 

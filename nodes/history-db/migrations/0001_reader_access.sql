@@ -2,7 +2,11 @@
 -- rights of their reader. The owner of the tables, which is the workers' role, is exempt.
 ALTER TABLE stored_contacts ENABLE ROW LEVEL SECURITY;
 ALTER TABLE stored_segments ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_recordings ENABLE ROW LEVEL SECURITY;
 ALTER TABLE stored_surveys ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_evaluations ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_evaluation_answers ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_evaluation_notes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE stored_agent_states ENABLE ROW LEVEL SECURITY;
 ALTER TABLE stored_dispositions ENABLE ROW LEVEL SECURITY;
 
@@ -28,14 +32,18 @@ BEGIN
     IF tenant <> '*' AND NOT EXISTS (SELECT FROM stored_contacts c WHERE c.tenant = grant_history_access.tenant) THEN
         RAISE WARNING 'tenant % has no contacts yet; check its spelling', tenant;
     END IF;
-    FOREACH stored IN ARRAY
-        ARRAY['stored_contacts', 'stored_segments', 'stored_surveys', 'stored_agent_states', 'stored_dispositions']
+    FOREACH stored IN ARRAY ARRAY[
+        'stored_contacts', 'stored_segments', 'stored_surveys', 'stored_agent_states', 'stored_dispositions',
+        'stored_recordings', 'stored_evaluations', 'stored_evaluation_answers', 'stored_evaluation_notes'
+    ]
     LOOP
         EXECUTE format('DROP POLICY IF EXISTS %I ON %I', reader, stored);
         EXECUTE format('CREATE POLICY %I ON %I FOR SELECT TO %I USING (%s)', reader, stored, reader, visible);
         EXECUTE format('GRANT SELECT ON %I TO %I', stored, reader);
     END LOOP;
     EXECUTE format('GRANT SELECT ON contacts, contact_segments, surveys, agent_states, dispositions TO %I', reader);
+    EXECUTE format('GRANT SELECT ON recordings TO %I', reader);
+    EXECUTE format('GRANT SELECT ON evaluations, evaluation_answers, evaluation_notes TO %I', reader);
     IF tenant = '*' THEN
         EXECUTE format('GRANT SELECT ON audit_log, stored_audit_log TO %I', reader);
     ELSE

@@ -40,14 +40,13 @@ const VACUUM_TIMEOUT: Duration = Duration::from_secs(3_600);
 impl Database {
     /// Runs one step of an erasure. Every step is safe to repeat.
     pub async fn erase(&self, task: &EraseHistoryTask) -> Result<ErasedHistory, Error> {
-        let mut found = None;
         match &task.step {
-            Some(Step::Find(search)) => found = Some(number_search::find(self, search).await?),
+            Some(Step::Find(search)) => return number_search::find(self, search).await,
             Some(Step::Erase(tombstone)) => self.erase_calls(tombstone).await?,
             Some(Step::Vacuum(_)) => self.vacuum().await?,
             None => return Err(Error::InvalidRequest("unknown step; upgrade the worker".into())),
         }
-        Ok(ErasedHistory { found })
+        Ok(ErasedHistory::default())
     }
 
     async fn erase_calls(&self, tombstone: &Tombstone) -> Result<(), Error> {
@@ -59,6 +58,7 @@ impl Database {
         let new = tx.upsert_rows("erased_calls", &COLUMNS, rows, &suffix).await?;
         let calls: Vec<ErasedCall> = new.iter().filter_map(from_row).collect();
         if !calls.is_empty() {
+            crate::recordings::erase(&mut tx, tenant, &calls).await?;
             row_redaction::redact(&mut tx, tenant, &calls).await?;
         }
         tx.commit().await
@@ -103,13 +103,10 @@ pub(crate) async fn without_erased_data<'a>(
     tx: &mut Transaction,
     task: &'a StoreHistoryTask,
 ) -> Result<Cow<'a, StoreHistoryTask>, Error> {
-    let calls: BTreeSet<u64> = task.records.iter().filter_map(call_of).collect();
-    let keys = calls.into_iter().map(|call| vec![columns::call_id(call).into()]).collect();
-    let sql = format!("SELECT {} FROM erased_calls WHERE call_id = $1", COLUMNS.join(", "));
+    let calls = task.records.iter().filter_map(call_of).collect();
     let mut erased = ErasedCalls::default();
-    for row in tx.query_each(&sql, keys).await? {
-        let tenant = if row.text(1) == MAIN { "" } else { row.text(1) };
-        erased.extend(tenant, from_row(&row).as_slice());
+    for (tenant, call) in stored_erasures(tx, calls).await? {
+        erased.extend(if tenant == MAIN { "" } else { &tenant }, &[call]);
     }
     let mut result = Cow::Borrowed(task);
     for (index, record) in task.records.iter().enumerate() {
@@ -118,6 +115,17 @@ pub(crate) async fn without_erased_data<'a>(
         }
     }
     Ok(result)
+}
+
+/// Returns the erasures of the calls with these IDs, each with its tenant's name in the database.
+pub(crate) async fn stored_erasures(
+    tx: &mut Transaction,
+    calls: BTreeSet<u64>,
+) -> Result<Vec<(String, ErasedCall)>, Error> {
+    let keys = calls.into_iter().map(|call| vec![columns::call_id(call).into()]).collect();
+    let sql = format!("SELECT {} FROM erased_calls WHERE call_id = $1", COLUMNS.join(", "));
+    let rows = tx.query_each(&sql, keys).await?;
+    Ok(rows.iter().filter_map(|row| Some((row.text(1).to_owned(), from_row(row)?))).collect())
 }
 
 const MAIN: &str = "main";

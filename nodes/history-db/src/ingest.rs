@@ -38,6 +38,7 @@ impl Database {
         let task = &*crate::erasure::without_erased_data(&mut tx, task).await?;
 
         agent_states::merge(&mut tx, &task.records).await?;
+        crate::recordings::store(&mut tx, &task.records).await?;
         let dispositions = Dispositions::of(&task.records);
         let new_contacts = contacts::insert(&mut tx, &task.records, &dispositions).await?;
         contacts::insert_details(&mut tx, &new_contacts).await?;

@@ -23,6 +23,8 @@ pub(crate) struct Migration(pub(crate) &'static [Script]);
 /// The migrations in order, starting with the one to version 1.
 pub(crate) const MIGRATIONS: &[Migration] = &[Migration(&[
     Script::Portable(include_str!("../migrations/0001_tables.sql")),
+    Script::Portable(include_str!("../migrations/0001_recordings.sql")),
+    Script::Portable(include_str!("../migrations/0001_quality.sql")),
     Script::Portable(include_str!("../migrations/0001_views.sql")),
     Script::Portable(include_str!("../migrations/0001_queries.sql")),
     // Free space lets PostgreSQL update a row of totals without touching the indexes.

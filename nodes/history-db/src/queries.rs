@@ -10,7 +10,7 @@ mod contact_report;
 mod contact_search;
 mod participants;
 mod report_totals;
-mod statement;
+pub(crate) mod statement;
 #[cfg(test)]
 mod tests;
 
@@ -48,11 +48,11 @@ fn cut_page<'a, T>(rows: &'a mut Vec<T>, task: &HistoryQueryTask) -> Option<&'a 
 }
 
 /// Converts a count or a duration from the database.
-fn unsigned(value: i64) -> u64 {
+pub(crate) fn unsigned(value: i64) -> u64 {
     u64::try_from(value).unwrap_or(0)
 }
 
 /// Converts a number for the database.
-fn signed(value: u64) -> i64 {
+pub(crate) fn signed(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }

@@ -60,6 +60,7 @@ async fn expire_tenant(
     );
     let ids: Vec<i64> = tx.query(&sql, &params).await?.iter().map(|row| row.int(0)).collect();
     progress.add(delete_contacts(tx, &ids).await?);
+    crate::quality::delete_unused_forms(tx, tenant).await?;
 
     // An agent's current state is kept however old it is, unless the agent was deleted.
     let states = "tenant = $1 AND started_at < $2 AND (ended_at < $2 OR state = 'absent')
@@ -74,13 +75,14 @@ async fn expire_tenant(
     Ok(progress)
 }
 
-/// Deletes contacts with their segments and surveys, and returns the number of contacts.
+/// Deletes contacts with their segments, surveys and evaluations, and returns their number.
 pub(crate) async fn delete_contacts(tx: &mut Transaction, ids: &[i64]) -> Result<u64, Error> {
     if ids.is_empty() {
         return Ok(0);
     }
     let ids = ids.iter().map(i64::to_string).collect::<Vec<_>>().join(", ");
     let delete = |table: &str| format!("DELETE FROM {table} WHERE contact_id IN ({ids})");
+    crate::quality::delete_for_contacts(tx, &format!("({ids})")).await?;
     tx.execute(&delete("stored_segments"), &[]).await?;
     tx.execute(&delete("contact_participants"), &[]).await?;
     tx.execute(&delete("stored_surveys"), &[]).await?;

@@ -4,6 +4,8 @@ mod failures;
 mod ingest;
 mod manual;
 mod postgres_tls;
+mod quality;
+mod recordings;
 
 use api_types::v1::{
     AgentRecord, CallDirection, CallOutcome, CallPart, CallRecord, CallSegment, Record,

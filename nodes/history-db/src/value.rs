@@ -1,6 +1,6 @@
 //! The parameters and results of statements.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, time::SystemTime};
 
 use jiff::{Timestamp, fmt::temporal::DateTimePrinter};
 
@@ -131,6 +131,12 @@ impl Row {
         debug_assert!(column < self.0.len(), "the result has no column {column}");
         self.0.get(column).unwrap_or(&Value::Null)
     }
+}
+
+/// Returns the current time in Unix milliseconds.
+pub(crate) fn system_time_ms() -> u64 {
+    let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+    u64::try_from(now.as_millis()).unwrap_or_default()
 }
 
 /// Formats a time as SQLite stores it.

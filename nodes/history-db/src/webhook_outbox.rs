@@ -25,17 +25,20 @@ mod message_id;
 mod retry_policy;
 mod webhook_row;
 
-use std::{collections::HashMap, time::SystemTime};
+use std::collections::HashMap;
 
 use api_types::v1::{StoreHistoryTask, WebhookSubscription};
 
-pub(crate) use self::cleanup::{erase_calls, events_of_call, expire};
+pub(crate) use self::{
+    cleanup::{erase_calls, events_of_call, expire},
+    message_id::short_hash,
+};
 use self::{event_payloads::Event, webhook_row::WebhookRow};
 pub use self::{
     leases::{AttemptOutcome, ClaimLimits, ClaimedDelivery, Lease},
     retry_policy::EndpointResponse,
 };
-use crate::{Error, Row, Transaction, Value};
+use crate::{Error, Row, Transaction, Value, value::system_time_ms};
 
 /// Maximum number of deliveries that one statement names or changes.
 const BATCH_ROWS: usize = 1_000;
@@ -66,8 +69,33 @@ pub(crate) async fn enqueue(
     transaction: &mut Transaction,
     task: &StoreHistoryTask,
 ) -> Result<(), Error> {
-    let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-    enqueue_at(transaction, task, u64::try_from(now.as_millis()).unwrap_or_default()).await
+    enqueue_at(transaction, task, system_time_ms()).await
+}
+
+/// Queues `recording.ready` for the webhooks of a tenant, which is named as in the database.
+pub(crate) async fn enqueue_recording_ready(
+    transaction: &mut Transaction,
+    webhooks: &[WebhookSubscription],
+    tenant: &str,
+    call_id: &str,
+    data: serde_json::Value,
+    now_ms: u64,
+) -> Result<(), Error> {
+    let events = [Event::recording_ready(tenant, call_id, data, now_ms)];
+    for webhook in in_lock_order(webhooks) {
+        let is_subscribed = webhook.events.iter().any(|name| name == events[0].event_type.name());
+        if is_subscribed && tenant_name(&webhook.tenant) == tenant {
+            enqueue_for(transaction, webhook, &events, system_time_ms()).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Sorts webhooks in the order in which all transactions lock them, which prevents deadlocks.
+fn in_lock_order(webhooks: &[WebhookSubscription]) -> Vec<&WebhookSubscription> {
+    let mut sorted: Vec<_> = webhooks.iter().collect();
+    sorted.sort_by_key(|webhook| (tenant_name(&webhook.tenant), webhook.name.as_str()));
+    sorted
 }
 
 async fn enqueue_at(
@@ -75,10 +103,7 @@ async fn enqueue_at(
     task: &StoreHistoryTask,
     now_ms: u64,
 ) -> Result<(), Error> {
-    // All transactions lock webhooks in this order, which prevents deadlocks.
-    let mut webhooks: Vec<_> = task.subscriptions.iter().collect();
-    webhooks.sort_by_key(|webhook| (tenant_name(&webhook.tenant), webhook.name.as_str()));
-    for webhook in webhooks {
+    for webhook in in_lock_order(&task.subscriptions) {
         let records = task
             .records
             .iter()

@@ -459,6 +459,7 @@ fn tag_of(record: &Record) -> Vec<u8> {
     let call = match &record.kind {
         Some(Kind::Call(call)) => call.call,
         Some(Kind::CallEvent(event)) => event.call,
+        Some(Kind::Recording(recording)) => recording.call,
         Some(Kind::Agent(agent)) => agent.call,
         Some(Kind::Decision(decision)) => decision.call,
         Some(Kind::Transfer(transfer)) => transfer.call,

@@ -19,6 +19,7 @@ use proto::v1::{
 use tokio::sync::{mpsc, oneshot, watch};
 
 mod config_update_parts;
+mod supervisor_roles;
 
 use crate::{
     actor::{ProposeDirectory, ReadLocalReplicas},
@@ -275,11 +276,28 @@ pub(crate) async fn configure(
             }
         }
     }
-    if known.config_version >= version {
-        return Ok(true);
+    let is_current = known.config_version >= version;
+    if !is_current && !send_changes(shards, snapshot, row, known.config_version).await? {
+        return Ok(false);
     }
+    // A tenant that is already current may have been upgraded by an attempt that was interrupted.
+    if is_current || known.rules < snapshot.cluster_version {
+        supervisor_roles::resend(shards, snapshot, row).await?;
+    }
+    Ok(true)
+}
+
+/// Brings a tenant from the configuration version `from_version` to the current one. Returns false if
+/// this must be retried.
+async fn send_changes(
+    shards: &ShardRouter,
+    snapshot: &ConfigSnapshot,
+    row: &TenantRow,
+    from_version: u64,
+) -> Result<bool, ShardUnavailable> {
+    let (tenant, version) = (row.number, row.documents);
     if Feature::IncrementalConfig.is_enabled(snapshot.cluster_version)
-        && let Some(parts) = update_parts(shards, snapshot, row, known.config_version).await?
+        && let Some(parts) = update_parts(shards, snapshot, row, from_version).await?
     {
         for part in parts {
             match shards

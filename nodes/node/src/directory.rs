@@ -15,6 +15,7 @@ mod node_registry;
 mod notices_and_wallboards;
 mod prompt_audio;
 mod proposal_deduplication;
+mod recording_keys;
 mod report_deliveries;
 mod secret_store;
 mod session_revocation;
@@ -42,6 +43,7 @@ use proto::v1::{
     CommandId, ConfigVersion, DirectoryEntry, Document, Found, PutDocuments, Rejection,
     RejectionCode, TimeSpan, directory_entry,
 };
+pub(crate) use recording_keys::{RecordingTenant, key_version};
 pub(crate) use report_deliveries::{RESEND_NEEDS_UPGRADE, ReportDeliveries};
 pub(crate) use secret_store::SecretAccess;
 use staged_config_change::ConfigChangeResult;
@@ -77,6 +79,7 @@ pub struct Directory {
     desk_displays: NoticesAndWallboards,
     report_deliveries: ReportDeliveries,
     webhooks: webhook_registry::WebhookRegistry,
+    recording_keys: recording_keys::RecordingKeyStore,
     sso: SsoBindings,
     api_tokens: ApiTokenStore,
     /// The periods whose call statistics are missing because a restore from a backup could not
@@ -188,6 +191,7 @@ impl Directory {
             Some(Kind::ConfirmBackupMs(taken_ms)) => self.confirm_backup(taken_ms),
             Some(Kind::AttachDatabase(id)) => self.attach_database(id),
             Some(Kind::DetachDatabase(id)) => self.detach_database(&id),
+            Some(Kind::ChangeRecordingKeys(change)) => self.change_recording_keys(change),
             Some(Kind::AddTombstone(tombstone)) => self.add_tombstone(tombstone),
             Some(Kind::Audit(audit)) => self.write_audit(audit),
             Some(Kind::Restore(restore)) => self.restore_backup(&restore),

@@ -1,12 +1,14 @@
 //! Performs the requests that tenants' state machines make to external services: routing decisions,
-//! HTTP lookups and voicemail e-mails.
+//! HTTP lookups and voicemail e-mails. Their audit records take the same route.
 //!
 //! The shard's leader hands each request to a worker. A request may safely be lost, because the
 //! state machine has a timeout and a fallback for it.
 
 use std::{sync::Arc, time::Duration};
 
-use proto::v1::{Ask, AskedLookUp, AskedMail, ChooseAgents, command, task_result::Output};
+use proto::v1::{
+    Ask, AskedLookUp, AskedMail, AuditTask, ChooseAgents, command, task_result::Output,
+};
 use tokio::{
     sync::{Semaphore, mpsc},
     task::JoinSet,
@@ -18,6 +20,7 @@ use crate::{
     outbound_http_context::OutboundHttpContextBuilder,
     shard_router::ShardRouter,
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
+    tenant_audit_tasks,
 };
 
 /// Maximum number of routing requests, HTTP lookups and e-mails that wait to be dispatched. Further
@@ -40,17 +43,18 @@ const SUBMIT_TIMEOUT: Duration = Duration::from_secs(2);
 enum ExternalRequestKind {
     HttpLookup(Box<AskedLookUp>),
     VoicemailEmail(AskedMail),
+    Audit(AuditTask),
     ExternalRouting,
 }
 
 impl ExternalRequestKind {
-    /// Determines whether `ask` is an HTTP lookup, a voicemail e-mail or a routing request. The
-    /// lookup or e-mail details are moved out of `ask` into the result.
+    /// Determines whether `ask` is an HTTP lookup, a voicemail e-mail, an audit record or a routing
+    /// request. Its details are moved out of `ask` into the result.
     fn take_from(ask: &mut Ask) -> Self {
         match (ask.look_up.take(), ask.mail.take()) {
             (Some(lookup), _) => Self::HttpLookup(Box::new(lookup)),
             (None, Some(mail)) => Self::VoicemailEmail(mail),
-            (None, None) => Self::ExternalRouting,
+            (None, None) => ask.audit.take().map_or(Self::ExternalRouting, Self::Audit),
         }
     }
 }
@@ -90,6 +94,12 @@ impl ExternalRequestDispatcher {
             match ExternalRequestKind::take_from(&mut ask) {
                 ExternalRequestKind::HttpLookup(lookup) => self.lookups.start(shard, ask, *lookup),
                 ExternalRequestKind::VoicemailEmail(mail) => self.mailer.send(shard, ask, mail),
+                ExternalRequestKind::Audit(task) => {
+                    let shards = self.shards.clone();
+                    tasks.spawn(async move {
+                        tenant_audit_tasks::write_and_confirm(&shards, shard, ask.ask, task).await;
+                    });
+                }
                 ExternalRequestKind::ExternalRouting => {
                     let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
                         tracing::debug!(

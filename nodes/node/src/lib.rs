@@ -16,16 +16,17 @@
 //!    [`metrics`], [`cluster_members`], [`rbac`], [`grpc_metadata`], [`acd_proto_conversion`],
 //!    [`refused_calls`], `sip_trace_relay`, `disk_failure`, `audio_transfer` and `task_dispatcher`.
 //! 2. **Replicated state**, which is deterministic, and views of it: [`shard_tenants`],
-//!    [`directory`], [`state_machine`], [`tenant_move_protocol`], [`membership_view`] and
-//!    [`tenant_placement`].
+//!    [`directory`], [`state_machine`], [`tenant_move_protocol`], [`membership_view`],
+//!    `quality_documents` and [`tenant_placement`].
 //! 3. **This node's replicas**: [`core`], [`call_traces`], [`actor`], [`shard_actor_map`],
 //!    `replica_manager` and [`local_queries`].
 //! 4. **Access to the whole cluster**: [`shard_router`], `voicemail_store` and `audio_store`.
 //! 5. **Background tasks** and their [`node_config`]: `config_distributor`, `placement_scheduler`,
-//!    [`tenant_moves`], `local_erasure`, `record_backfill` and `audio_sync`. The modules that prepare tasks for
-//!    workers are also here: [`external_requests`], `outbound_http_context`, `ivr_http_lookups`,
-//!    `sso_client`, `webhook_delivery`, `email_delivery`, `history_export`, `erasure_replay` and
-//!    `prompt_synthesis`.
+//!    [`tenant_moves`], `tenant_audit_tasks`, `local_erasure`, `record_backfill` and `audio_sync`.
+//!    The modules that prepare tasks for workers are also here: [`external_requests`],
+//!    `outbound_http_context`, `ivr_http_lookups`, `sso_client`, `webhook_delivery`,
+//!    `email_delivery`, `history_export`, `erasure_replay`, `recording_archive`,
+//!    `evaluation_sampling` and `prompt_synthesis`.
 //! 6. **The gRPC API**: [`services`], and `audio_uploader`, which lists voicemails through it.
 //! 7. **The process**: `readiness_check`, `health_server`, `cluster_join`, `membership_sync`,
 //!    `cluster_bootstrap`, `node_startup` and `node_lifecycle`.
@@ -46,6 +47,7 @@ pub mod directory;
 mod disk_failure;
 mod email_delivery;
 mod erasure_replay;
+mod evaluation_sampling;
 pub mod external_requests;
 pub mod grpc_metadata;
 mod health_server;
@@ -63,9 +65,11 @@ mod node_startup;
 mod outbound_http_context;
 mod placement_scheduler;
 mod prompt_synthesis;
+mod quality_documents;
 pub mod rbac;
 mod readiness_check;
 mod record_backfill;
+mod recording_archive;
 pub mod refused_calls;
 mod replica_manager;
 pub mod resource_limits;
@@ -77,6 +81,7 @@ mod sip_trace_relay;
 mod sso_client;
 pub mod state_machine;
 mod task_dispatcher;
+mod tenant_audit_tasks;
 pub mod tenant_move_protocol;
 pub mod tenant_moves;
 pub mod tenant_placement;

@@ -19,12 +19,14 @@ pub mod cluster_metrics;
 pub mod email_metrics;
 pub mod history_metrics;
 pub mod http_lookup_metrics;
+pub mod recording_metrics;
 pub mod webhook_metrics;
 
 use cluster_metrics::ClusterMetrics;
 use email_metrics::EmailMetrics;
 use history_metrics::HistoryMetrics;
 use http_lookup_metrics::HttpLookupMetrics;
+use recording_metrics::RecordingMetrics;
 use webhook_metrics::WebhookMetrics;
 
 /// The labels of a per-shard metric.
@@ -261,6 +263,8 @@ pub struct NodeMetrics {
     pub lookups: HttpLookupMetrics,
     /// The metrics about webhook deliveries.
     pub webhooks: WebhookMetrics,
+    /// The metrics about stored call recordings.
+    pub recordings: RecordingMetrics,
     /// The metrics about voicemail and report e-mails.
     pub emails: EmailMetrics,
     /// The metrics about the export to the history database.
@@ -333,6 +337,8 @@ impl Default for NodeMetrics {
         lookups.register(registry);
         let webhooks = WebhookMetrics::default();
         webhooks.register(registry);
+        let recordings = RecordingMetrics::default();
+        recordings.register(registry);
         let mails = EmailMetrics::default();
         mails.register(registry);
         let history = HistoryMetrics::default();
@@ -421,6 +427,7 @@ impl Default for NodeMetrics {
             cluster,
             lookups,
             webhooks,
+            recordings,
             emails: mails,
             history,
             connections_refused,
@@ -471,6 +478,7 @@ pub fn metrics_sample() -> String {
         queue.tenant,
         QueueInfo { name: queue.queue, ..QueueInfo::default() },
     );
+    metrics.recordings.count_failures("process", 0);
     metrics.webhooks.count(&Default::default());
     metrics
         .webhooks

@@ -9,12 +9,13 @@
 //! - If a worker's stream ends, its repeatable tasks go to another separate worker until their
 //!   deadline.
 //! - Database tasks go only to workers that have the cluster's history database. See
-//!   `database_workers`.
+//!   `database_workers` and `recording_workers`.
 //!
 //! The dispatcher never waits for a worker to read a message, and it stores nothing. The shards and
 //! the directory own the retries of e-mails.
 
 mod database_workers;
+mod recording_workers;
 
 use std::{
     collections::BTreeMap,
@@ -30,6 +31,7 @@ use proto::v1::{
     WorkerCapability, WorkerHello, WorkerMessage, node_message, task::Kind, task_failure::Reason,
     task_result::Output, webhook_task::Operation, worker_message,
 };
+use recording_workers::{PLAYBACK_TASKS_MAX, RECORDING_TASKS_MAX};
 use tokio::{
     sync::{Semaphore, mpsc, oneshot},
     time::{Instant, timeout_at},
@@ -99,6 +101,10 @@ const fn missing_configuration(capability: WorkerCapability) -> &'static str {
             "this node has no TTS engine; install espeak-ng, or set --tts-command or --tts-url"
         }
         WorkerCapability::ObjectStore => "no worker has this node's --voicemail-store",
+        WorkerCapability::Recordings => {
+            "call recording needs a worker with --database, --recording-store and \
+             --recording-master-key"
+        }
         WorkerCapability::Database => {
             "this needs a history database; start a worker with --database, and after an \
              upgrade run `cordctl upgrade finish`"
@@ -119,8 +125,10 @@ const fn required_capability(task: &Kind) -> WorkerCapability {
         Kind::GetObject(_) | Kind::PutObject(_) | Kind::ListObjects(_) | Kind::DeleteObject(_) => {
             WorkerCapability::ObjectStore
         }
+        Kind::Quality(_) => WorkerCapability::Database,
         Kind::EraseHistory(_) | Kind::QueryHistory(_) => WorkerCapability::Database,
         Kind::Webhook(_) => WorkerCapability::Database,
+        Kind::Recording(_) => WorkerCapability::Recordings,
         Kind::StoreHistory(_) | Kind::ExpireHistory(_) => WorkerCapability::Database,
     }
 }
@@ -133,6 +141,9 @@ const fn is_repeatable(task: &Kind) -> bool {
         Kind::VoicemailEmail(_) | Kind::ReportEmail(_) => false,
         // The outbox in the database schedules the retries of webhook deliveries.
         Kind::Webhook(_) => false,
+        Kind::Recording(_) => true,
+        // A repeated change to an evaluation would be refused as a conflict with itself.
+        Kind::Quality(_) => false,
         // An authorization code must be used only once (RFC 6749, section 4.1.2).
         Kind::FinishSso(_) => false,
         // The stored cursor makes a repeated write harmless, and deleting is idempotent.
@@ -167,6 +178,8 @@ struct TaskDispatcherInner {
     export_budget: Semaphore,
     query_budget: Semaphore,
     webhook_budget: Semaphore,
+    recording_budget: Semaphore,
+    playback_budget: Semaphore,
 }
 
 #[derive(Default)]
@@ -213,6 +226,8 @@ impl TaskDispatcher {
             export_budget: Semaphore::new(EXPORT_TASKS_MAX),
             query_budget: Semaphore::new(QUERY_TASKS_MAX),
             webhook_budget: Semaphore::new(WEBHOOK_TASKS_MAX),
+            recording_budget: Semaphore::new(RECORDING_TASKS_MAX),
+            playback_budget: Semaphore::new(PLAYBACK_TASKS_MAX),
         }))
     }
 
@@ -227,6 +242,7 @@ impl TaskDispatcher {
             TaskPriority::Live => 2 * LIVE_TASKS_MAX,
             TaskPriority::Background => {
                 2 * (BACKGROUND_TASKS_MAX + EXPORT_TASKS_MAX + QUERY_TASKS_MAX + WEBHOOK_TASKS_MAX)
+                    + 2 * (RECORDING_TASKS_MAX + PLAYBACK_TASKS_MAX)
             }
         });
         Some((self.insert_stream(hello, sender, false)?, receiver))
@@ -319,6 +335,9 @@ impl TaskDispatcher {
         let state = self.state();
         if capability == WorkerCapability::Database {
             return state.check_database();
+        }
+        if capability == WorkerCapability::Recordings {
+            return state.check_recordings();
         }
         let accepting = || state.streams.values().filter(|stream| stream.accepts(priority));
         if accepting().any(|stream| stream.capabilities.contains(&capability)) {
@@ -425,6 +444,7 @@ impl TaskDispatcher {
                 Some(Operation::ListDeliveries(_) | Operation::Replay(_)) => &self.0.query_budget,
                 _ => &self.0.webhook_budget,
             },
+            (Kind::Recording(task), _) => self.recording_budget(task),
             (Kind::StoreHistory(_) | Kind::ExpireHistory(_), _) => &self.0.export_budget,
             _ if required_capability(task) == WorkerCapability::Database => &self.0.query_budget,
             (_, TaskPriority::Live) => &self.0.live_budget,
@@ -449,7 +469,8 @@ impl TaskDispatcher {
         state.last_id += 1;
         let id = state.last_id;
         let database_streams =
-            (capability == WorkerCapability::Database).then(|| state.database_streams());
+            matches!(capability, WorkerCapability::Database | WorkerCapability::Recordings)
+                .then(|| state.database_streams());
         let (stream_id, stream) = state
             .streams
             .iter_mut()

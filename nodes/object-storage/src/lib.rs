@@ -1,4 +1,4 @@
-//! Opens an object store (`s3://`, `gs://`, `az://`, `file://`) for workers and for `cordctl`.
+//! Opens an object store (`s3://`, `gs://`, `az://`, `file://`) for workers, gateways and `cordctl`.
 //!
 //! The crate `object_store` knows only some of the environment variables that the `aws`, `az` and
 //! `gcloud` commands read. This crate translates the others, so that an environment in which those
@@ -84,6 +84,26 @@ pub fn open(
         _ => parse_url(url)?.0.into(),
     };
     Ok((store, path))
+}
+
+/// Opens an object store like [`open`]. `location` is a URL or the path of a folder, which need not
+/// exist yet.
+///
+/// # Errors
+/// Fails if `location` does not name a supported store, or if a setting is invalid.
+pub fn open_url_or_folder(
+    location: &str,
+    environment: Environment,
+    network: NetworkSettings<'_>,
+) -> anyhow::Result<(Arc<dyn ObjectStore>, Path)> {
+    let url = match location.contains("://") {
+        true => Url::parse(location)?,
+        false => {
+            let folder = fs::canonicalize(location).or_else(|_| std::path::absolute(location))?;
+            Url::from_directory_path(folder).ok().context("the path is not valid")?
+        }
+    };
+    open(&url, environment, network)
 }
 
 /// Returns the HTTP client's settings. `ca_variable` is the provider's environment variable for a

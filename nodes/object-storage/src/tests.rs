@@ -100,3 +100,14 @@ fn unusable_ca_bundle_is_named() -> anyhow::Result<()> {
     assert!(error.contains("AWS_CA_BUNDLE") && error.contains("no PEM certificate"), "{error}");
     Ok(())
 }
+
+#[test]
+fn folder_and_its_file_url_name_the_same_store() -> anyhow::Result<()> {
+    let root = |location: &str| {
+        anyhow::Ok(open_url_or_folder(location, Environment::new(), NetworkSettings::default())?.1)
+    };
+    assert_eq!(root("/srv/call recordings")?, root("file:///srv/call%20recordings/")?);
+    assert_eq!(root("recordings")?, Path::from_absolute_path(std::path::absolute("recordings")?)?);
+    assert!(root("").is_err() && root("ftp://example.com/recordings").is_err());
+    Ok(())
+}

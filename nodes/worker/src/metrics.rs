@@ -9,6 +9,8 @@ use prometheus_client::{
 use proto::v1::task::Kind;
 use telemetry::CertificateMetrics;
 
+use crate::recordings::RecordingMetrics;
+
 /// All metrics of the worker process.
 pub(crate) struct WorkerMetrics {
     registry: Registry,
@@ -17,13 +19,17 @@ pub(crate) struct WorkerMetrics {
     pub(crate) certificates: CertificateMetrics,
 }
 
-/// The number of started tasks by kind. Clones share the counters.
+/// The metrics that tasks update. Clones share the counters.
 #[derive(Clone, Default)]
-pub(crate) struct TaskMetrics(Family<[(&'static str, &'static str); 1], Counter>);
+pub(crate) struct TaskMetrics {
+    /// The number of started tasks by kind.
+    started: Family<[(&'static str, &'static str); 1], Counter>,
+    pub(crate) recordings: RecordingMetrics,
+}
 
 impl TaskMetrics {
     pub(crate) fn count(&self, task: &Kind) {
-        self.0.get_or_create_owned(&[("kind", task.label())]).inc();
+        self.started.get_or_create_owned(&[("kind", task.label())]).inc();
     }
 }
 
@@ -38,10 +44,11 @@ impl WorkerMetrics {
         build.get_or_create_owned(&labels).set(1);
         let help = "Always 1. The labels give the worker's ID and release version";
         worker.register("build_info", help, build);
-        let (nodes_connected, tasks) = (Gauge::default(), TaskMetrics::default());
+        let (nodes_connected, started) = (Gauge::default(), Family::default());
         let help = "Number of nodes from which this worker accepts tasks";
         worker.register("nodes_connected", help, nodes_connected.clone());
-        worker.register("tasks", "Tasks that this worker has started", tasks.0.clone());
+        worker.register("tasks", "Tasks that this worker has started", started.clone());
+        let tasks = TaskMetrics { started, recordings: RecordingMetrics::register(worker) };
         Self { registry, nodes_connected, tasks, certificates }
     }
 
@@ -55,6 +62,7 @@ impl WorkerMetrics {
             Kind::DecodeAudio(Default::default()),
             Kind::VoicemailEmail(Default::default()),
             Kind::GetObject(Default::default()),
+            Kind::Recording(Default::default()),
             Kind::BeginSso(Default::default()),
             Kind::StoreHistory(Default::default()),
             Kind::ExpireHistory(Default::default()),

@@ -24,6 +24,7 @@ use crate::{
     metrics::TaskMetrics,
     oidc::OidcClient,
     outbound_http::{AccessTokenCache, EgressPolicy, OutboundHttpClient, OutboundRequestContext},
+    recordings::RecordingArchive,
     voicemail_store::VoicemailObjectStore,
     webhooks::WebhookSender,
     worker_config::TaskExecutorConfig,
@@ -48,6 +49,7 @@ pub(crate) struct TaskExecutor {
     /// credentials.
     store_hash: String,
     history: Option<HistoryDatabase>,
+    recordings: Option<RecordingArchive>,
     /// The port of this process's health server, which outbound requests must not reach.
     own_port: Option<u16>,
     metrics: TaskMetrics,
@@ -74,6 +76,13 @@ impl TaskExecutor {
         let open = |url| VoicemailObjectStore::open(url, transport.object_storage_settings());
         let store = config.voicemail_store.as_deref().map(open).transpose();
         let store = store.context("invalid --voicemail-store")?;
+        let history = config.database.as_deref().map(HistoryDatabase::open).transpose()?;
+        let recordings = RecordingArchive::open(
+            &config.recording,
+            history.as_ref().map(HistoryDatabase::database),
+            transport.object_storage_settings(),
+            metrics.recordings.clone(),
+        )?;
         Ok(Self {
             tokens: AccessTokenCache::default(),
             mailer: Mailer::new(config.mail.clone(), OutboundHttpClient::new(&transport)),
@@ -85,7 +94,8 @@ impl TaskExecutor {
                 .as_deref()
                 .map(audio::store_hash)
                 .unwrap_or_default(),
-            history: config.database.as_deref().map(HistoryDatabase::open).transpose()?,
+            history,
+            recordings,
             own_port,
             metrics,
         })
@@ -99,6 +109,7 @@ impl TaskExecutor {
             self.tts.as_ref().map(|_| WorkerCapability::Tts),
             self.store.as_ref().map(|_| WorkerCapability::ObjectStore),
             self.history.as_ref().map(|_| WorkerCapability::Database),
+            self.recordings.as_ref().map(|_| WorkerCapability::Recordings),
         ];
         let capabilities = capabilities.into_iter().flatten().map(i32::from).collect();
         WorkerHello {
@@ -257,6 +268,10 @@ impl TaskExecutor {
                 let result = Box::pin(self.database()?.answer(&task)).await;
                 Ok(Output::HistoryResult(Box::new(result.map_err(database_failure)?)))
             }
+            Kind::Quality(task) => {
+                let result = self.database()?.run_quality_task(&task).await;
+                Ok(Output::QualityResult(Box::new(result.map_err(database_failure)?)))
+            }
             Kind::ExpireHistory(task) => {
                 let has_more = self.database()?.expire(&task).await.map_err(database_failure)?;
                 Ok(Output::Done(!has_more))
@@ -268,6 +283,10 @@ impl TaskExecutor {
             Kind::Webhook(task) => {
                 let result = Box::pin(clients.webhooks.run(self.database()?, task)).await?;
                 Ok(Output::WebhookResult(result))
+            }
+            Kind::Recording(task) => {
+                let archive = self.recordings.as_ref().ok_or_else(|| unsupported("recordings"))?;
+                Ok(Output::RecordingResult(Box::pin(archive.run(task)).await?))
             }
             Kind::BeginSso(mut task) => {
                 let provider = task.provider.take().unwrap_or_default();

@@ -6,7 +6,10 @@ use clap::Args;
 use mtls::ClusterTls;
 use telemetry::LogFormat;
 
-use crate::{email::SmtpConfig, http_transport::OutboundHttpConfig, tts_engine::TtsConfig};
+use crate::{
+    email::SmtpConfig, http_transport::OutboundHttpConfig, recordings::RecordingConfig,
+    tts_engine::TtsConfig,
+};
 
 /// Settings of a worker process.
 #[derive(Debug, Clone, Args)]
@@ -52,6 +55,9 @@ pub struct TaskExecutorConfig {
     /// environment variable to keep the password out of the process list.
     #[arg(long, env = "CORDBOARD_DATABASE", hide_env_values = true, value_name = "URL")]
     pub database: Option<String>,
+    /// Call recording settings.
+    #[command(flatten)]
+    pub recording: RecordingConfig,
     /// Text-to-speech (TTS) settings.
     #[command(flatten)]
     pub speech: TtsConfig,

@@ -9,9 +9,25 @@ mod rpc_policy_codegen;
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const FILES: [&str; 15] = [
-    "says", "document", "shard", "log", "peer", "admin", "cluster", "sounds", "messages", "desk",
-    "worker", "erasure", "webhooks", "history", "tokens",
+const FILES: [&str; 18] = [
+    "says",
+    "document",
+    "shard",
+    "log",
+    "peer",
+    "admin",
+    "cluster",
+    "sounds",
+    "messages",
+    "desk",
+    "worker",
+    "erasure",
+    "webhooks",
+    "history",
+    "tokens",
+    "recording",
+    "recording_api",
+    "recording_tasks",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -46,6 +62,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         // Box the messages of history queries, which are much larger than other tasks and results.
         .boxed(".cordboard.v1.Task.kind.query_history")
         .boxed(".cordboard.v1.TaskResult.output.history_result")
+        .boxed(".cordboard.v1.Task.kind.quality")
+        .boxed(".cordboard.v1.TaskResult.output.quality_result")
         // These messages have a hand-written `Debug` that hides their secrets.
         .skip_debug([
             ".cordboard.v1.SecretValue",

@@ -13,9 +13,14 @@ use prost_reflect::{
 /// enum that they contain.
 const ROOTS: [&str; 3] = ["cordboard.v1.Document", "cordboard.v1.Counts", "cordboard.v1.Command"];
 /// The enums outside those messages whose values get names too.
-const NAMED_ENUMS: [&str; 5] = [
+const NAMED_ENUMS: [&str; 10] = [
     "cordboard.v1.CallDirection",
     "cordboard.v1.CallEventKind",
+    "cordboard.v1.RecordingChannel",
+    "cordboard.v1.RecordingGapCause",
+    "cordboard.v1.RecordingKeyState",
+    "cordboard.v1.RecordingSpanKind",
+    "cordboard.v1.RecordingState",
     "cordboard.v1.SegmentKind",
     "cordboard.v1.WebhookDeliveryState",
     "cordboard.v1.WebhookState",
@@ -189,6 +194,7 @@ fn form_code(field: &FieldDescriptor, says: &DynamicMessage) -> GeneratedCode {
                 "AS_DOMAIN" => "Domain",
                 "AS_NETWORK" => "Network",
                 "AS_NETWORK_OR_HOST" => "NetworkOrHost",
+                "AS_RECORDING_POLICY" => "RecordingPolicy",
                 _ => return Err("a string needs `as`, and AS_TEXT also needs `most`".into()),
             };
             let format = format!("crate::TextFormat::{format}");

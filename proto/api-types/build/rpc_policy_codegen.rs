@@ -55,7 +55,7 @@ fn method_entry(
     let (service, name) = (method.parent_service().name().to_owned(), method.name());
     let (audit, summaries) = (enum_option(policy, "audit").concat(), list(policy, "summary"));
     let audit = match (audit.as_str(), summaries.is_empty(), method.is_client_streaming()) {
-        ("NONE", true, _) => "Audit::None".to_owned(),
+        ("NONE" | "IN_HANDLER", true, _) => "Audit::None".to_owned(),
         ("METHOD_ONLY", true, _) => "Audit::MethodOnly".to_owned(),
         ("SUMMARY", false, false) => decoder(method, &summary_code(method, &summaries)?),
         ("CUSTOM", true, false) => {

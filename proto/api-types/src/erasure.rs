@@ -31,6 +31,7 @@ fn call_and_time(record: &Record) -> Option<(u64, u64)> {
         Kind::Call(call) => Some((call.call, call.offered_ms)),
         Kind::Message(voicemail) => Some((voicemail.call, voicemail.left_ms)),
         Kind::CallEvent(event) => Some((event.call, record.at_ms)),
+        Kind::Recording(recording) => Some((recording.call, recording.call_started_at_ms)),
         Kind::Transfer(transfer) => Some((transfer.call, record.at_ms)),
         Kind::Sound(quality) => Some((quality.call, record.at_ms)),
         Kind::Result(disposition) => Some((disposition.call, record.at_ms)),

@@ -16,6 +16,7 @@ mod phone_numbers;
 pub mod proto_docs;
 mod proto_reflection;
 mod raft_entry_encoding;
+mod recording_policy;
 pub mod rpc_policies;
 mod spoken_caller_names;
 mod webhook_events;
@@ -28,6 +29,7 @@ pub use proto_reflection::{
     EnumValue, Field, Fields, Form, TextFormat, Value, fill_defaults, required_version,
     unsupported_fields,
 };
+pub use recording_policy::RecordingPolicy;
 pub use spoken_caller_names::is_speakable_name;
 pub use webhook_events::WebhookEventType;
 
@@ -52,6 +54,14 @@ impl std::fmt::Debug for v1::SecretValue {
 impl std::fmt::Debug for v1::CreatedToken {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("CreatedToken").field("info", &self.info).finish_non_exhaustive()
+    }
+}
+
+impl v1::PersonRole {
+    /// Returns true if a user with this role may listen to agents' calls.
+    #[must_use]
+    pub fn may_monitor(self) -> bool {
+        matches!(self, Self::Supervisor | Self::Admin)
     }
 }
 

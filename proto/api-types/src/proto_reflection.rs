@@ -102,6 +102,8 @@ pub enum TextFormat {
     Network,
     /// An IP address, a CIDR block, or a host name that may start with `*.`.
     NetworkOrHost,
+    /// A call recording policy, such as `always` or `25%`.
+    RecordingPolicy,
 }
 
 /// One value of a protobuf enum.

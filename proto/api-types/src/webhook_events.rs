@@ -20,11 +20,13 @@ pub enum WebhookEventType {
     VoicemailCreated,
     /// A voicemail was claimed, completed or deleted.
     VoicemailUpdated,
+    /// A call recording can be played, or late audio has been added to it.
+    RecordingReady,
 }
 
 impl WebhookEventType {
     /// All event types, in the order in which the manual lists them.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::CallOffered,
         Self::CallRinging,
         Self::CallAnswered,
@@ -33,6 +35,7 @@ impl WebhookEventType {
         Self::DispositionSet,
         Self::VoicemailCreated,
         Self::VoicemailUpdated,
+        Self::RecordingReady,
     ];
 
     /// Returns the name that Webhook documents and request bodies use.
@@ -47,6 +50,7 @@ impl WebhookEventType {
             Self::DispositionSet => "disposition.set",
             Self::VoicemailCreated => "voicemail.created",
             Self::VoicemailUpdated => "voicemail.updated",
+            Self::RecordingReady => "recording.ready",
         }
     }
 }

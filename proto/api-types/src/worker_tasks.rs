@@ -49,10 +49,12 @@ impl task::Kind {
             | Self::ListObjects(_)
             | Self::DeleteObject(_) => "object_store",
             Self::Webhook(_) => "webhook",
+            Self::Recording(_) => "recording",
             Self::BeginSso(_) | Self::FinishSso(_) => "sso",
             Self::StoreHistory(_) => "history_export",
             Self::ExpireHistory(_) => "history_retention",
             Self::QueryHistory(_) => "history_query",
+            Self::Quality(_) => "quality",
             Self::EraseHistory(_) => "history_erasure",
         }
     }

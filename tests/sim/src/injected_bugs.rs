@@ -87,10 +87,20 @@ pub enum Mutant {
     DispositionOnWrongCall,
     /// The state machine confirms that a voicemail is saved instead of playing the review menu.
     EarlyVoicemailConfirmation,
+    /// The state machine does not report the end of a call recording.
+    RecordingEndNotReported,
+    /// After a gateway failover, the state machine does not tell the new gateway to record.
+    RecordingLostInFailover,
+    /// The state machine does not tell gateways that a recording is paused.
+    PauseNotOrdered,
 }
 
 impl Mutant {
-    /// All the deliberate bugs that the simulation can inject.
+    /// The deliberate bugs that show only in a scenario that records calls.
+    pub const RECORDING: [Self; 3] =
+        [Self::RecordingEndNotReported, Self::RecordingLostInFailover, Self::PauseNotOrdered];
+
+    /// All other deliberate bugs that the simulation can inject.
     pub const ALL: [Self; 33] = [
         Self::StaleGatewayHangUp,
         Self::IgnoredOwnerEpoch,
@@ -140,6 +150,9 @@ impl Mutant {
             Self::DtmfLostInFailover => Some(Invariant::DtmfDigits),
             Self::DispositionOnWrongCall => Some(Invariant::DispositionTarget),
             Self::EarlyVoicemailConfirmation => Some(Invariant::VoicemailSaved),
+            Self::RecordingEndNotReported => Some(Invariant::RecordingEnds),
+            Self::RecordingLostInFailover => Some(Invariant::RecordingCoverage),
+            Self::PauseNotOrdered => Some(Invariant::RecordingPause),
             _ => None,
         }
     }
@@ -147,6 +160,7 @@ impl Mutant {
     /// Looks up a mutant by its variant name, ignoring case.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|mutant| format!("{mutant:?}").eq_ignore_ascii_case(name))
+        let mut all = Self::ALL.into_iter().chain(Self::RECORDING);
+        all.find(|mutant| format!("{mutant:?}").eq_ignore_ascii_case(name))
     }
 }

@@ -246,6 +246,18 @@ impl InstrumentedStateMachine {
                     }
                 }
             }
+            Some(Mutant::RecordingEndNotReported) => output.records.retain(
+                |it| !matches!(&it.kind, Some(record::Kind::Recording(it)) if it.ended_at_ms != 0),
+            ),
+            Some(Mutant::RecordingLostInFailover) => {
+                for (_, order) in output.orders.iter_mut().filter(|(_, order)| order.tenure > 1) {
+                    order.call_recording = None;
+                }
+            }
+            Some(Mutant::PauseNotOrdered) => {
+                let orders = output.orders.iter_mut().flat_map(|(_, it)| &mut it.call_recording);
+                orders.for_each(|recording| recording.paused = false);
+            }
             Some(Mutant::DuplicateCdr) => {
                 let calls: Vec<_> = output
                     .records

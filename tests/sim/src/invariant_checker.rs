@@ -4,6 +4,7 @@
 
 pub(crate) mod agent_ringing_invariants;
 mod call_invariants;
+mod call_recording_invariants;
 mod clock_jump_invariants;
 mod disposition_and_secret_checks;
 mod ivr_invariants;
@@ -31,6 +32,7 @@ use crate::{
 };
 use agent_ringing_invariants::AgentRingingChecker;
 use call_invariants::CallInvariantChecker;
+use call_recording_invariants::CallRecordingChecker;
 use clock_jump_invariants::ClockJumpChecker;
 use disposition_and_secret_checks::DispositionAndSecretChecker;
 use ivr_invariants::IvrFlowChecker;
@@ -84,6 +86,7 @@ pub(crate) struct InvariantChecker {
     rings: AgentRingingChecker,
     flows: IvrFlowChecker,
     dispositions_and_secrets: DispositionAndSecretChecker,
+    pub(crate) recordings: CallRecordingChecker,
     pub(crate) reference: ReferenceModel,
     pub(crate) commands: u64,
     /// Legs whose remote party has hung up, whether or not a gateway noticed.
@@ -112,6 +115,7 @@ impl InvariantChecker {
             rings: AgentRingingChecker::default(),
             flows: IvrFlowChecker::default(),
             dispositions_and_secrets: DispositionAndSecretChecker::default(),
+            recordings: CallRecordingChecker::default(),
             reference: ReferenceModel::default(),
             commands: 0,
             hung_up: BTreeSet::new(),
@@ -287,6 +291,7 @@ impl InvariantChecker {
         self.positions.step(&step)?;
         self.flows.step(&step)?;
         self.dispositions_and_secrets.step(&step)?;
+        self.recordings.step(&step)?;
         self.reference.step(&step)
     }
 
@@ -321,6 +326,7 @@ impl InvariantChecker {
     /// Runs the final checks, including that every call has exactly one CDR.
     pub(crate) fn finish(&self) -> InvariantCheckResult {
         self.check()?;
+        self.recordings.finish()?;
         self.calls.finish()
     }
 

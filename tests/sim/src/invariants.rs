@@ -66,6 +66,12 @@ pub enum Invariant {
     DispositionTarget = 25,
     /// The Raft log contains no DTMF digit from an IVR input marked as secret.
     NoSecretsInLog = 26,
+    /// A call recording that has started ends exactly once.
+    RecordingEnds = 27,
+    /// Every moment of a call recording is stored, paused or in a gap that a fault has caused.
+    RecordingCoverage = 28,
+    /// No audio is captured during a pause or a secret question.
+    RecordingPause = 29,
 }
 
 impl Invariant {
@@ -122,6 +128,9 @@ impl Invariant {
                 "a disposition is recorded for the call that the agent specified"
             }
             Self::NoSecretsInLog => "the Raft log contains no secret DTMF digit",
+            Self::RecordingEnds => "a call recording that has started ends exactly once",
+            Self::RecordingCoverage => "only a fault causes a gap in a call recording",
+            Self::RecordingPause => "no audio is captured during a pause or a secret question",
             Self::IvrSteps => {
                 "IVR steps follow from prompts, DTMF digits and timeouts, and a call is in only one flow or queue"
             }

@@ -90,10 +90,11 @@ impl ReferenceModel {
                 );
             }
         }
+        // Timers fire before the command, so a call that leaves its flow queues before a new call.
+        self.track_flow_routing(step)?;
         if step.is_new_and_accepted {
             self.apply_command(step);
         }
-        self.track_flow_routing(step)?;
         for record in &records[first..] {
             self.apply_record(record)?;
         }
@@ -193,6 +194,7 @@ impl ReferenceModel {
             | record::Kind::Message(_)
             | record::Kind::Mail(_)
             | record::Kind::CallEvent(_)
+            | record::Kind::Recording(_)
             | record::Kind::Result(_) => {}
         }
         Ok(())

@@ -9,8 +9,8 @@ mod playback_and_recording;
 use std::collections::{BTreeMap, VecDeque};
 
 use proto::v1::{
-    AnswerLeg, ConfirmLeg, EndCause, EndLeg, OfferCall, Order, RejectionCode, WatchRequest,
-    command::Kind, order::Want as WantedState,
+    AnswerLeg, ConfirmLeg, EndCause, EndLeg, OfferCall, Order, RecordLeg, RejectionCode,
+    WatchRequest, command::Kind, order::Want as WantedState,
 };
 
 use crate::{
@@ -68,6 +68,7 @@ struct SimulatedLegState {
     /// The sequence number of the latest announcement that was started on this call leg.
     announcement_number: u32,
     recording_number: u32,
+    call_recording: Option<RecordLeg>,
 }
 
 /// The outcome of a command as this gateway received it.
@@ -209,6 +210,13 @@ impl SimulatedGateway {
     /// Returns the keys of all legs that have not ended.
     pub(crate) fn active_legs(&self) -> impl Iterator<Item = CallLegKey> + '_ {
         self.legs.iter().filter(|(_, leg)| !leg.has_ended).map(|(key, _)| *key)
+    }
+
+    /// Returns the recording order of each leg that has one, and whether the shard has confirmed the
+    /// leg since the gateway last reconnected.
+    pub(crate) fn recorded_legs(&self) -> impl Iterator<Item = (RecordLeg, bool)> + '_ {
+        let legs = self.legs.values().filter(|leg| !leg.has_ended);
+        legs.filter_map(|leg| Some((leg.call_recording?, leg.seen_in_epoch == self.epoch)))
     }
 
     /// Returns whether the gateway has no legs, recordings or pending commands.
@@ -491,6 +499,7 @@ impl SimulatedGateway {
             return;
         }
         leg.revision = order.revision;
+        leg.call_recording = order.call_recording;
         leg.status = LegAcceptanceStatus::Accepted;
         if order.want.is_some() {
             leg.order = order.want;
@@ -519,6 +528,7 @@ impl SimulatedGateway {
         let key = (order.call, order.leg);
         if let Some(takeover) = order.takeover {
             self.insert(key, LegAcceptanceStatus::Accepted, order.revision, order.tenure);
+            self.legs.entry(key).and_modify(|leg| leg.call_recording = order.call_recording);
             return self.adopt(key, order.want, &takeover.passport);
         }
         match order.want {
@@ -642,6 +652,7 @@ impl SimulatedGateway {
             audio_source: LegAudioSource::Nothing,
             announcement_number: 0,
             recording_number: 0,
+            call_recording: None,
         };
         self.legs.insert(key, leg);
         generation

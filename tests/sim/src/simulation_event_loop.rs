@@ -1,6 +1,7 @@
 //! The simulator's single-threaded event loop. It handles events in virtual time, in an order that
 //! depends only on the seed. Fault injection and invariant checks are in separate modules.
 
+mod call_recording_checks;
 mod caller_silence_checks;
 mod cluster_invariant_monitor;
 mod fault_injection;
@@ -31,6 +32,7 @@ use crate::{
     simulation_scenario::{Micros, SECOND, SimulationScenario},
     tenant_mover::{TenantMoverRequest, TenantMoverResponse},
 };
+use call_recording_checks::CaptureTracker;
 use caller_silence_checks::CallerSilenceTracker;
 use cluster_invariant_monitor::ClusterInvariantMonitor;
 use fault_injection::InjectedFaultTracker;
@@ -183,6 +185,10 @@ pub struct SimulationStatistics {
     pub cards: u64,
     /// Number of dispositions that were recorded.
     pub dispositions: u64,
+    /// Number of call recordings.
+    pub recordings: u64,
+    /// Number of gaps of more than a second in call recordings.
+    pub recording_gaps: u64,
     /// Number of routing decisions that were checked against the reference model.
     pub decisions: u64,
     /// Number of times that the tenant's shard got a new leader.
@@ -235,6 +241,8 @@ pub(crate) struct SimulatedSystem {
     monitor: ClusterInvariantMonitor,
     silence: CallerSilenceTracker,
     inputs: UserInputTracker,
+    /// What the gateways capture, if the scenario records calls.
+    captures: Option<CaptureTracker>,
     moves: SimulatedTenantMoves,
     /// The tenant-move requests that each node has not answered yet, indexed by node.
     mover_requests: Vec<NodeTenantMoveRequests>,
@@ -285,6 +293,7 @@ impl SimulatedSystem {
             monitor: ClusterInvariantMonitor::new(scenario.nodes),
             silence: CallerSilenceTracker::default(),
             inputs: UserInputTracker::default(),
+            captures: scenario.records_calls().then(|| CaptureTracker::new(scenario.seed)),
             moves: SimulatedTenantMoves::new(),
             mover_requests: (0..scenario.nodes)
                 .map(|_| NodeTenantMoveRequests::default())
@@ -408,6 +417,7 @@ impl SimulatedSystem {
     fn settle(&mut self) -> InvariantCheckResult {
         for index in 0..self.gateways.len() {
             self.settle_gateway(index)?;
+            self.update_captures(index)?;
         }
         for entry in std::mem::take(&mut *self.applied_entries.borrow_mut()) {
             self.trace.write_u64(entry.index);

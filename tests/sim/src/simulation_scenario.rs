@@ -201,6 +201,13 @@ impl std::fmt::Display for ScheduledFault {
 }
 
 impl SimulationScenario {
+    /// Returns whether the initial configuration lets calls be recorded.
+    #[must_use]
+    pub fn records_calls(&self) -> bool {
+        let mut documents = self.documents.iter().filter_map(|document| document.kind.as_ref());
+        documents.any(|document| document.field_that_records().is_some())
+    }
+
     /// Generates the scenario for a seed.
     #[must_use]
     pub fn generate(seed: u64, length: SimulationLength) -> Self {

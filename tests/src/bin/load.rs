@@ -19,9 +19,10 @@ Options:
   --waiting N       Queued callers in queue and music [default: 4000]
   --served N        Callers that agents serve in queue [default: 600]
   --talking N       Connected calls, and as many queued calls, in killed and drained [default: 1000]
+  --recorded N      Connected calls in recording [default: 400]
   --agents N        Agents and DIDs in centre, with one queue per ten agents [default: 99000]
   --step N          Configuration documents per `cordctl apply` in centre [default: 10000]
-  --pairs N         Rounds of each comparison in crowd, steps and legs [default: 5]
+  --pairs N         Rounds of each comparison in recording, crowd, steps and legs [default: 5]
   --pages N         Open browser pages in desks [default: 5000]
   --colleagues N    Agents per tenant in desks [default: 50]
   --country CODE    Normalise phone numbers for this country, such as DE
@@ -33,6 +34,7 @@ Scenarios:
   idle        CPU use of a cluster without calls
   setup       Call setup latency and CPU per call, with 500 agents
   history     Time from the end of a call until its row is in SQLite or PostgreSQL
+  recording   Gateway CPU and memory with and without call recording, and worker CPU per minute
   queue       Time until a free agent rings, queue order and memory per queued call
   music       Memory per queued call with music on hold
   killed      Failover of connected and queued calls when their gateway is killed
@@ -59,6 +61,7 @@ fn main() -> anyhow::Result<()> {
             "--rate" => options.rate = value()?.parse()?,
             "--waiting" => options.waiting = value()?.parse()?,
             "--talking" => options.talking = value()?.parse()?,
+            "--recorded" => options.recorded = value()?.parse()?,
             "--served" => options.served = value()?.parse()?,
             "--agents" => options.agents = value()?.parse()?,
             "--step" => options.step = value()?.parse()?,

@@ -194,8 +194,8 @@ pub(super) fn setting_up(options: &LoadTestOptions) -> anyhow::Result<Value> {
     }))
 }
 
-/// Places all calls through the gateway that will be taken out of service.
-fn place_calls(
+/// Places all calls through the first gateway, and waits until `talking` of them have an agent.
+pub(super) fn place_calls(
     cluster: &LoadTestCluster,
     callers: &SipTestPhone,
     agents: &SipTestPhone,

@@ -15,6 +15,7 @@ mod load_test_phones;
 mod minimal_sip_parser;
 mod process_usage;
 mod queue_benchmark;
+mod recording_benchmark;
 pub mod replication_benchmarks;
 mod simulated_browsers;
 mod sipp_load_generator;
@@ -43,6 +44,8 @@ pub struct LoadTestOptions {
     /// Number of connected calls in the gateway failover scenarios. The same number of calls waits
     /// in the queue.
     pub talking: u32,
+    /// Number of connected calls in the `recording` scenario.
+    pub recorded: u32,
     /// Number of callers that agents serve during the queue scenario.
     pub served: u32,
     /// Number of agents in the `centre` scenario, which benchmarks a contact centre of maximum
@@ -73,6 +76,7 @@ impl Default for LoadTestOptions {
             rate: 100,
             waiting: 4_000,
             talking: 1_000,
+            recorded: 400,
             served: 600,
             // The product's limit is 100,000 agents. Leave room for the agents that the test
             // cluster starts with.
@@ -114,6 +118,7 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
     scenario("idle", &call_setup_benchmark::idle)?;
     scenario("setup", &call_setup_benchmark::run)?;
     scenario("history", &history_lag_benchmark::run)?;
+    scenario("recording", &recording_benchmark::run)?;
     scenario("queue", &queue_benchmark::queue)?;
     scenario("music", &queue_benchmark::music)?;
     scenario("killed", &gateway_failover_benchmark::killed)?;

@@ -32,10 +32,11 @@ use tests::{
 const CONFIG: &str = "\
 --- { kind: Centre, name: main, country: DE, dispositions: [sold] }
 --- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CALLER }] }
---- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true, mail_to: gone@example.com }
+--- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true, mail_to: gone@example.com, recording: always }
 --- { kind: Queue, name: sales, wrap_up_seconds: 0 }
 --- { kind: Agent, name: anna, contact: 'sip:anna@127.0.0.1:ANNA', queues: [support, sales] }
 --- { kind: Agent, name: boris, contact: 'sip:boris@127.0.0.1:BORIS', start: ready }
+--- { kind: Agent, name: sam, role: supervisor, contact: 'sip:sam@127.0.0.1:ANNA' }
 --- { kind: Number, name: '5000', route: { queue: support } }
 --- { kind: Number, name: '5001', route: { flow: mailbox } }
 --- { kind: Flow, name: mailbox, steps: [{ voicemail: { queue: support } }] }
@@ -86,10 +87,13 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     manage_prompts_and_secrets(&cli)?;
     manage_tokens(&cli)?;
     open_and_close(&cli)?;
+    sample_calls(&cli)?;
     let call = handle_waiting_calls(&cli, &phones)?;
     control_calls(&cli, &phones, &call)?;
     handle_voicemail(&cli, &phones.caller)?;
     operate_webhook(&cli)?;
+    manage_recordings(&cli, &call)?;
+    evaluate_call(&cli, &call)?;
     read_history(&cli, &call)?;
     search_contacts(&cli, &call)?;
     manage_cluster(&cli)?;
@@ -204,6 +208,50 @@ fn operate_webhook(cli: &Cli) -> anyhow::Result<()> {
     cli.run("delete agent clara --yes").map(drop)
 }
 
+/// Applies the form in the manual, and a rule that assigns Anna's calls to Maria.
+fn sample_calls(cli: &Cli) -> anyhow::Result<()> {
+    let manual = include_str!("../../../docs/quality.md");
+    let form = manual.split("```yaml").nth(1).and_then(|rest| rest.split("```").next());
+    let others = "--- { kind: Agent, name: maria, role: supervisor }\n\
+        --- { kind: SamplingRule, name: all, form: support-call, evaluators: maria, percent: 100, agents: anna }";
+    cli.write("quality.yaml", &[form.context("the manual has no form")?, others].concat())?;
+    cli.run("apply -f quality.yaml").map(drop)
+}
+
+/// Anna, Boris and Sam have talked in the call.
+fn evaluate_call(cli: &Cli, call: &str) -> anyhow::Result<()> {
+    let sampled = json!([{ "call_id": call, "agent": "anna", "rule": "all", "state": "pending" }]);
+    cli.wait("evaluation list --evaluator maria --state open", sampled)?;
+    cli.run("delete sampling-rule all --yes")?;
+
+    let start = format!("evaluation start {call} --form support-call --agent boris");
+    let id = cli.expect(&start, json!({ "agent": "boris", "state": "draft" }))?["id"].take();
+    // The evaluation has its own copy of the form.
+    cli.run("delete evaluation-form support-call --yes")?;
+    let act = |action: &str, rest: &str, expected: Value| {
+        cli.expect(&format!("evaluation {action} {id} {rest}"), expected)
+    };
+    act("answer", "greeting=yes identity=n/a advice=partly", json!({ "score": 62.5 }))?;
+    ensure!(act("answer", "advice=right --base-version 1", json!({})).is_err());
+    act("note", "--at 0:00 Interrupted", json!({ "notes": [{ "offset_ms": 0 }] }))?;
+    let noted = act("note", "--question advice Vague", json!({}))?;
+    act("delete-note", &noted["notes"][1]["id"].to_string(), json!({}))?;
+    act("submit", "", json!({ "state": "submitted", "passed": false }))?;
+    let shown = cli.text(&format!("evaluation show {id}"))?;
+    ensure!(shown.contains("Interrupted") && !shown.contains("Vague"), "{shown}");
+    let row = json!({ "rows": [{ "name": "support-call/advice", "mean_score": 50.0 }] });
+    cli.expect("evaluation report --group-by question --interval month", row)?;
+    let csv = cli.text("evaluation report -o csv")?;
+    ensure!(csv.starts_with("NAME,EVALUATIONS,SCORE,") && csv.contains("boris,1,62.50,"), "{csv}");
+    let audit = cli.text("audit --limit 200")?;
+    ensure!(audit.contains("add a note") && !audit.contains("Interrupted"), "{audit}");
+    act("reopen", "", json!({ "state": "draft" }))?;
+    act("reassign", "maria --due-days 3", json!({ "evaluator": "maria" }))?;
+    act("delete", "--yes", json!({ "id": id }))?;
+    ensure!(cli.run("evaluation list --agent boris")? == json!([]));
+    cli.run("delete agent maria --yes").map(drop)
+}
+
 fn open_and_close(cli: &Cli) -> anyhow::Result<()> {
     cli.expect("schedule close office", json!({ "open": false }))?;
     cli.expect("schedule list", json!([{ "name": "office", "open": false }]))?;
@@ -249,6 +297,9 @@ fn control_calls(cli: &Cli, phones: &Phones, call: &str) -> anyhow::Result<()> {
     caller.wait_for_tone_end("Anna's tone", anna.hz.into())?;
     act("resume", "anna")?;
     caller.wait_for_tone("Anna's tone", anna.hz.into())?;
+    cli.expect(&format!("call record {call} pause"), json!({ "recording_state": "paused" }))?;
+    let resumed = act("record", "resume")?;
+    ensure!(resumed["recording_state"] != "paused", "the pause has not ended: {resumed}");
 
     // Returns the SIP Call-ID of Boris's call once Anna hears him.
     let consult = || {
@@ -293,11 +344,23 @@ fn control_calls(cli: &Cli, phones: &Phones, call: &str) -> anyhow::Result<()> {
     act("pull", "boris")?;
     is_with("boris")?;
     ensure!(cli.text("top --once")?.contains("support"));
+    monitor_call(cli, call)?;
     act("hangup", "")?;
     cli.wait("call list --ended", json!([{ "call": call }]))?;
     cli.expect("agent logout anna", json!({ "state": "logged-out" }))?;
     cli.run("agent reset-sso anna")?;
     Ok(())
+}
+
+/// Sam monitors the call that Boris is handling, and then takes it over.
+fn monitor_call(cli: &Cli, call: &str) -> anyhow::Result<()> {
+    let show = format!("call show {call}");
+    cli.expect("call follow boris --as sam", json!({ "monitoring": { "following": true } }))?;
+    cli.wait(&show, json!({ "monitors": [{ "mode": "listen", "state": "connected" }] }))?;
+    ensure!(cli.run("call stop-monitoring --as sam")?["monitoring"].is_null());
+    cli.run(&format!("call monitor {call} --as sam --mode barge"))?;
+    cli.wait(&show, json!({ "monitors": [{ "mode": "barge", "state": "connected" }] }))?;
+    cli.expect(&format!("call take-over {call} --as sam"), json!({ "agent": "sam" })).map(drop)
 }
 
 fn handle_voicemail(cli: &Cli, caller: &TestCaller) -> anyhow::Result<()> {
@@ -337,6 +400,38 @@ fn read_history(cli: &Cli, call: &str) -> anyhow::Result<()> {
     let simulated = cli.run("simulate --policy policy.yaml --live --tenant main")?;
     ensure!(simulated["recorded_calls"].as_u64() > Some(0), "{simulated}");
     cli.wait("forget 03012345 --yes --tenant main", json!({ "number": "+493012345" }))?;
+    Ok(())
+}
+
+fn manage_recordings(cli: &Cli, call: &str) -> anyhow::Result<()> {
+    let list = format!("recording list --call {call} --agent anna --from=-1h");
+    let listed = cli.wait(&list, json!([{ "call_id": call, "state": "ready" }]))?;
+    let id = listed[0]["id"].as_str().context("the recording has no ID")?;
+    cli.expect(&format!("recording show {id}"), json!({ "timeline": [{ "kind": "hold" }] }))?;
+    cli.expect(&format!("recording get {id} --to call.wav"), json!({ "file": "call.wav" }))?;
+    cli.check_wav("call.wav")?;
+    cli.expect("recording key rotate", json!({ "tenant": "main", "version": 2 }))?;
+    cli.wait("recording key list", json!([{ "version": 1, "state": "retired" }]))?;
+    cli.expect("recording key reencrypt", json!([{ "version": 2, "state": "active" }]))?;
+    cli.run(&format!("recording get {id} --to call.ogg"))?;
+    let ogg = fs::read(cli.cluster.dir().join("call.ogg"))?;
+    ensure!(ogg.starts_with(b"OggS") && listed[0]["size_bytes"] == ogg.len());
+
+    cli.expect(&format!("recording hold {id} --reason =case-7"), json!({ "done": "held" }))?;
+    let export = "recording export --to export --with-legal-hold";
+    cli.expect(export, json!({ "downloaded": 1, "already_exported": 0 }))?;
+    cli.expect(export, json!({ "downloaded": 0, "already_exported": 1 }))?;
+    let index = fs::read_to_string(cli.cluster.dir().join("export/index.csv"))?;
+    let row = index.lines().nth(1).filter(|row| row.ends_with(",'=case-7"));
+    let (file, _) = row.and_then(|row| row.split_once(',')).with_context(|| index.clone())?;
+    ensure!(fs::read(cli.cluster.dir().join("export").join(file))? == ogg);
+
+    let refused =
+        cli.run(&format!("recording delete {id} --yes")).err().context("a hold prevents this")?;
+    ensure!(refused.to_string().contains("legal hold"), "{refused}");
+    cli.expect(&format!("recording release {id}"), json!({ "done": "released" }))?;
+    cli.expect(&format!("recording delete {id} --yes"), json!({ "done": "deleted" }))?;
+    ensure!(cli.run(&list)? == json!([]));
     Ok(())
 }
 

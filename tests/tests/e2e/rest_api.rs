@@ -26,14 +26,16 @@ use checked_client::CheckedClient;
 const CONFIG: &str = "\
 --- { kind: Centre, name: main, country: DE, dispositions: [sold] }
 --- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CALLER }] }
---- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true }
+--- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true, recording: always }
 --- { kind: Queue, name: sales }
 --- { kind: Agent, name: anna, contact: 'sip:anna@127.0.0.1:ANNA', queues: [support] }
 --- { kind: Agent, name: boris, contact: 'sip:boris@127.0.0.1:BORIS', start: ready }
+--- { kind: Agent, name: sam, role: supervisor, contact: 'sip:sam@127.0.0.1:ANNA' }
 --- { kind: Agent, name: root, role: admin, password: root-secret }
---- { kind: Number, name: '5000', route: { queue: support } }
+--- { kind: Number, name: '5000', route: { queue: support }, recording: on-demand }
 --- { kind: Number, name: '5001', route: { flow: mailbox } }
 --- { kind: Flow, name: mailbox, steps: [{ voicemail: { queue: support } }] }
+--- { kind: EvaluationForm, name: support-call, sections: [{ name: all, questions: [{ name: polite }] }] }
 --- { kind: Schedule, name: office, hours: [Mon-Sun 0:00-24:00] }
 --- { kind: Webhook, name: crm, url: 'http://CRM/', secret: crm-signing, events: [call.ended] }
 --- { kind: Tenant, name: acme }
@@ -102,7 +104,10 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     let call = control_calls(&centre)?;
     leave_voicemail(&centre)?;
     read_history(&centre, &call)?;
-    read_as_another_tenant(&centre, &call)?;
+    evaluate_call(&centre.api, &call)?;
+    let recording = play_recording(&centre, &call)?;
+    read_as_another_tenant(&centre, &call, &recording)?;
+    delete_recording(&centre.api, &recording)?;
     manage_tokens(&centre)?;
     delete_personal_data(&centre.api, &call)?;
 
@@ -197,6 +202,15 @@ fn control_calls(centre: &Centre) -> anyhow::Result<String> {
     wait_for_state("held")?;
     act("resume", "")?;
     wait_for_state("talking")?;
+    for (action, state) in [
+        ("start", "recording"),
+        ("pause", "paused"),
+        ("resume", "recording"),
+        ("stop", "stopped"),
+        ("start", "recording"),
+    ] {
+        api.check(&format!("POST {call}/recording/{action}"), "/recording_state", state)?;
+    }
     act("consult", r#", "target": {"agent": "boris"}"#)?;
     let boris_call = centre.boris.wait_for_new_call(0)?.id;
     api.wait("GET /agents/boris", "/state", "consulting")?;
@@ -210,10 +224,22 @@ fn control_calls(centre: &Centre) -> anyhow::Result<String> {
     api.wait("GET /agents/boris", "/state", "ready")?;
     api.expect(200, &format!(r#"POST {call}/assign {{"agent": "boris"}}"#))?;
     wait_for_state("talking")?;
+    monitor_call(api, &call)?;
     api.expect(200, &format!("POST {call}/hangup"))?;
     api.wait(&format!("GET {call}"), "/record/call_id", id)?;
     api.check("POST /agents/anna/logout", "/state", "logged-out")?;
     Ok(id.to_owned())
+}
+
+/// Sam monitors the call that Boris is handling. `call` is its path in the API.
+fn monitor_call(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
+    api.expect(409, &format!(r#"POST {call}/monitor {{"supervisor": "anna"}}"#))?;
+    let whisper = format!(r#"POST {call}/monitor {{"supervisor": "sam", "mode": "whisper"}}"#);
+    api.check(&whisper, "/monitors/0/mode", "whisper")?;
+    api.wait(&format!("GET {call}"), "/monitors/0/state", "connected")?;
+    api.check(r#"POST /agents/boris/follow {"supervisor": "sam"}"#, "/monitoring/following", true)?;
+    api.expect(200, "DELETE /agents/sam/monitoring")?;
+    api.check(&format!("GET {call}"), "/monitors", json!([])).map(drop)
 }
 
 fn leave_voicemail(Centre { cluster, api, caller, .. }: &Centre) -> anyhow::Result<()> {
@@ -282,8 +308,70 @@ fn read_history(Centre { api, .. }: &Centre, call: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Returns the ID of the call's recording.
+fn play_recording(centre: &Centre, call: &str) -> anyhow::Result<String> {
+    let api = &centre.api;
+    let search = format!("GET /recordings?call_id={call}&caller={CALLER_ID}&{SINCE}");
+    let page = api.wait(&search, "/recordings/0/state", "ready")?;
+    let id = text(&page["recordings"][0]["id"])?;
+    api.check(&format!("GET /recordings/{id}"), "/agents/0", "anna")?;
+    api.check("POST /recording-keys/rotate", "/version", 2)?;
+    let audio = api.send(&format!("GET /recordings/{id}/audio"))?;
+    let etag = format!("etag: {}", page["recordings"][0]["sha256"]);
+    ensure!(audio.text.starts_with("OggS") && audio.head.contains(&etag), "{}", audio.head);
+    let range = format!("Authorization: Bearer {}\r\nRange: bytes=1-3", centre.token);
+    let line = format!("GET /api/v1/recordings/{id}/audio");
+    let (head, body) = http_client::send(api.desk, &line, &range, "")?;
+    ensure!(head.contains(" 206 ") && body == b"ggS", "{head}");
+    Ok(id.to_owned())
+}
+
+fn delete_recording(api: &CheckedClient, id: &str) -> anyhow::Result<()> {
+    let path = format!("/recordings/{id}");
+    api.check(
+        &format!(r#"PUT {path}/legal-hold {{"reason": "case 7"}}"#),
+        "/legal_hold",
+        "case 7",
+    )?;
+    api.expect(409, &format!("DELETE {path}"))?;
+    api.check(&format!("DELETE {path}/legal-hold"), "/legal_hold", "")?;
+    api.check(&format!("DELETE {path}"), "/id", id)?;
+    api.expect(404, &format!("GET {path}/audio")).map(drop)
+}
+
+/// Leaves evaluation 1, with a note.
+fn evaluate_call(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
+    api.check("GET /evaluation-forms", "/forms/0/sections/0/questions/0/options/0/name", "yes")?;
+    let start = |agent: &str| {
+        format!(
+            "POST /evaluations {}",
+            json!({ "call_id": call, "form": "support-call", "agent": agent })
+        )
+    };
+    api.check(&start("anna"), "/id", "1")?;
+    api.expect(409, &start("anna"))?;
+    api.expect(400, &start("root"))?;
+    let answers =
+        json!({ "base_version": 1, "answers": [{ "question": "polite", "answer": "yes" }] });
+    api.check(&format!("POST /evaluations/1/answers {answers}"), "/score", 100.0)?;
+    api.expect(409, &format!("POST /evaluations/1/answers {answers}"))?;
+    let note = r#"POST /evaluations/1/notes {"text": "Mrs Lovelace", "offset_ms": 0}"#;
+    api.check(note, "/details/notes/0/offset_ms", 0)?;
+    api.check("DELETE /evaluations/1/notes/1", "/details/notes", json!([]))?;
+    api.expect(200, note)?;
+    api.check(r#"POST /evaluations/1/submit {"base_version": 2}"#, "/passed", true)?;
+    api.check("GET /reports/evaluations?interval=week", "/rows/0/name", "anna")?;
+    api.check(r#"POST /evaluations/1/reopen {"base_version": 3}"#, "/passed", Value::Null)?;
+    let reassign = r#"POST /evaluations/1/reassign {"base_version": 4, "evaluator": "root"}"#;
+    api.check(reassign, "/evaluator", "root")?;
+    api.check("GET /evaluations/1", "/details/notes/0/text", "Mrs Lovelace")?;
+    api.check(&start("boris"), "/id", "2")?;
+    api.check("DELETE /evaluations/2?base_version=1", "/agent", "boris")?;
+    api.check(&format!("GET /evaluations?call_id={call}"), "/evaluations/0/id", "1").map(drop)
+}
+
 /// No operation that reads shows the admin of another tenant anything of the tenant `main`.
-fn read_as_another_tenant(centre: &Centre, call: &str) -> anyhow::Result<()> {
+fn read_as_another_tenant(centre: &Centre, call: &str, recording: &str) -> anyhow::Result<()> {
     let api = &centre.api;
     api.use_token(&create_token(&centre.cluster, "acme")?);
     api.check("GET /queues", "/queues", json!([]))?;
@@ -298,6 +386,7 @@ fn read_as_another_tenant(centre: &Centre, call: &str) -> anyhow::Result<()> {
             _ => "support",
         };
         let url = path.replace("{name}", name).replace("{kind}", "queues");
+        let url = url.replace("/recordings/{id}", &format!("/recordings/{recording}"));
         let reply =
             api.send(&format!("GET {}", url.replace("{call_id}", call).replace("{id}", "1")))?;
         let leaks = ["support", "anna", "office", "crm", "sold", CALLER_ID, call];
@@ -307,6 +396,9 @@ fn read_as_another_tenant(centre: &Centre, call: &str) -> anyhow::Result<()> {
         };
         ensure!(is_safe, "{path}: {reply:?}");
     }
+    api.expect(404, &format!("DELETE /recordings/{recording}"))?;
+    api.expect(404, &format!(r#"PUT /recordings/{recording}/legal-hold {{"reason": "mine"}}"#))?;
+    api.check("GET /recording-keys", "/keys", json!([]))?;
     api.expect(404, "DELETE /config/queues/sales")?;
     api.expect(422, r#"PUT /config/queues/sales {"tenant": "main"}"#)?;
     api.use_token(&centre.token);
@@ -339,6 +431,7 @@ fn delete_personal_data(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
     api.check("DELETE /voicemails/1", "/state", "deleted")?;
     api.check(&format!(r#"POST /erasures {{"number": "{CALLER_ID}"}}"#), "/complete", true)?;
     api.check(&format!("GET /contacts?caller={CALLER_ID}"), "/contacts", json!([]))?;
+    api.check("GET /evaluations/1", "/details/notes", json!([]))?;
     let contact = api.send(&format!("GET /contacts/{call}"))?;
     ensure!(!contact.text.contains(CALLER_ID), "{contact:?}");
     Ok(())

@@ -29,31 +29,47 @@ const MARKERS: [&str; 2] = ["zebra", "3012345"];
 const MAIN: &str = "\
 kind: Queue\nname: zebra-queue\n---\nkind: Queue\nname: zebra-other\n---\n\
 kind: Agent\nname: zebra-agent\ntitle: zebra title\nqueues: [zebra-queue]\n---\n\
-kind: Agent\nname: zebra-colleague\n---\nkind: Skill\nname: zebra-skill\n---\n\
+kind: Agent\nname: zebra-colleague\nrole: supervisor\n---\nkind: Skill\nname: zebra-skill\n---\n\
 kind: Schedule\nname: zebra-hours\nzone: UTC\nhours: [Mon-Fri 9:00-18:00]\n---\n\
 kind: Report\nname: zebra-report\nmail_to: zebra@example.com\n---\n\
 kind: Webhook\nname: zebra-hook\nurl: http://127.0.0.1:1/zebra\nsecret: zebra-key\nevents: call.offered\n---\n\
+kind: EvaluationForm\nname: zebra-form\nsections: [{ name: zebra, questions: [{ name: zebra }] }]\n---\n\
 kind: Prompt\nname: zebra-prompt\ntext: zebra\n---\n\
 kind: Trunk\nname: zebra-trunk\naddresses: [127.0.0.0/8]\n---\n\
-kind: Number\nname: '5000'\nroute: { queue: zebra-queue }\n---\n\
+kind: Flow\nname: zebra-flow\nsteps: [{ recording: start }, { queue: zebra-queue }]\n---\n\
+kind: Number\nname: '5000'\nroute: { flow: zebra-flow }\n---\n\
 kind: Tenant\nname: acme\n---\nkind: Queue\nname: own\ntenant: acme\n";
 
 /// The gRPC services that the desk web server exposes as an HTTP API. It must refuse all others.
-const SERVICES: [&str; 8] =
-    ["Admin", "Desk", "Erasure", "History", "Messages", "Sounds", "Tokens", "Webhooks"];
+const SERVICES: [&str; 10] = [
+    "Admin",
+    "Desk",
+    "Erasure",
+    "History",
+    "Messages",
+    "Quality",
+    "Recordings",
+    "Sounds",
+    "Tokens",
+    "Webhooks",
+];
 /// The gRPC methods that the desk web server does not expose in its JSON API, because they take a
 /// stream of requests.
 const STREAMS: [&str; 4] = ["Admin/WatchStatus", "Messages/Record", "Sounds/Keep", "Sounds/Store"];
 
 /// Returns API requests that try to reach the resources of the tenant `main`, each paired with its
-/// method name. `calls` holds the IDs of an ended and an active call in that tenant.
-fn cases(calls: &[String]) -> Vec<(&'static str, Value)> {
+/// method name. `calls` holds the IDs of an ended and an active call in that tenant, and
+/// `recording` the ID of one of its recordings in decimal.
+fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
     let apply = |text: &str| json!({ "files": [{ "name": "f.yaml", "text": text }] });
     let mut cases = vec![
         ("Admin/GetQueue", json!({ "name": "zebra-queue" })),
         ("Admin/ListAgents", json!({ "queue": "zebra-queue" })),
         ("Admin/GetAgent", json!({ "name": "zebra-agent" })),
         ("Admin/ChangeAgent", json!({ "name": "zebra-agent", "change": "AGENT_CHANGE_LOG_IN" })),
+        ("Admin/FollowAgent", json!({ "agent": "zebra-agent", "supervisor": "supervisor" })),
+        ("Admin/FollowAgent", json!({ "agent": "zebra-agent", "supervisor": "zebra-colleague" })),
+        ("Admin/StopMonitoring", json!({ "supervisor": "zebra-colleague" })),
         ("Admin/ListCalls", json!({ "ended": true, "refused": true })),
         ("Admin/ListCalls", json!({ "ended": true, "search": {} })),
         ("Admin/Apply", apply("kind: Number\nname: '7'\nroute: { queue: nowhere, agent: nobody }")),
@@ -81,6 +97,17 @@ fn cases(calls: &[String]) -> Vec<(&'static str, Value)> {
         ("History/SearchContacts", json!({ "queue": "zebra-queue" })),
         ("History/ListAgentActivity", json!({})),
         ("History/GetContactReport", json!({ "from": "yesterday" })),
+        ("Quality/ListEvaluationForms", json!({})),
+        ("Quality/ListEvaluations", json!({})),
+        ("Quality/GetEvaluation", json!({ "id": 1 })),
+        ("Quality/AnswerEvaluation", json!({ "id": 1, "answers": [{ "question": "a" }] })),
+        ("Quality/AddEvaluationNote", json!({ "id": 1, "text": "mine" })),
+        ("Quality/DeleteEvaluationNote", json!({ "id": 1, "note_id": 1 })),
+        ("Quality/SubmitEvaluation", json!({ "id": 1 })),
+        ("Quality/ReopenEvaluation", json!({ "id": 1 })),
+        ("Quality/ReassignEvaluation", json!({ "id": 1, "evaluator": "admin" })),
+        ("Quality/DeleteEvaluation", json!({ "id": 1, "base_version": 1 })),
+        ("Quality/GetEvaluationReport", json!({ "group_by": "form" })),
         ("Admin/StreamRecords", json!({ "shards": [1] })),
         ("Admin/DrainGateway", json!({ "id": "g1" })),
         ("Desk/LogIn", json!({ "name": "zebra-agent", "password": "wrong" })),
@@ -101,6 +128,15 @@ fn cases(calls: &[String]) -> Vec<(&'static str, Value)> {
         ("Webhooks/TestWebhook", json!({ "name": "zebra-hook" })),
         ("Webhooks/EnableWebhook", json!({ "name": "zebra-hook" })),
         ("Messages/ListenTo", json!({ "message": 1 })),
+        ("Recordings/ListRecordings", json!({})),
+        ("Recordings/GetRecording", json!({ "id": recording })),
+        ("Recordings/GetRecordingAudio", json!({ "id": recording, "length": 1_000 })),
+        ("Recordings/DeleteRecording", json!({ "id": recording })),
+        ("Recordings/SetLegalHold", json!({ "id": recording, "reason": "mine" })),
+        ("Recordings/ReleaseLegalHold", json!({ "id": recording })),
+        ("Recordings/ListRecordingKeys", json!({})),
+        ("Recordings/RotateRecordingKey", json!({})),
+        ("Recordings/ReencryptRecordingKeys", json!({})),
         ("Sounds/ListPrompts", json!({ "tenant": "main" })),
         ("Tokens/CreateToken", json!({ "name": "own", "role": "viewer" })),
         ("Tokens/ListTokens", json!({})),
@@ -118,7 +154,11 @@ fn cases(calls: &[String]) -> Vec<(&'static str, Value)> {
         ];
         cases.extend(by_id.map(|method| (method, json!({ "call": call }))));
         cases.push(("History/GetContact", json!({ "call_id": call })));
+        cases.push(("Quality/StartEvaluation", json!({ "call_id": call, "form": "zebra-form" })));
         let number = u64::from_str_radix(call, 16).unwrap_or_default().to_string();
+        for supervisor in ["supervisor", "zebra-colleague"] {
+            cases.push(("Admin/MonitorCall", json!({ "call": number, "supervisor": supervisor })));
+        }
         let set = json!({ "set_disposition": { "call_id": number, "note": "mine" } });
         cases.push(("Admin/ChangeAgent", json!({ "name": "agent", "command": set })));
         cases.push((
@@ -195,9 +235,13 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
     cluster.query_until(&["contact", "list"], |contacts| contacts[0]["queue"] == "zebra-queue")?;
     caller.call(cluster.sip(1), "5000")?;
     let live = cluster.query_until(&["call", "list"], |calls| calls[0]["state"] == "waiting")?;
-    let cases = cases(
-        &[&ended, &live].map(|calls| calls[0]["call"].as_str().unwrap_or_default().to_owned()),
-    );
+    let calls =
+        [&ended, &live].map(|calls| calls[0]["call"].as_str().unwrap_or_default().to_owned());
+    let list_recordings = ["recording", "list", "--call", &calls[0]];
+    let recordings = cluster.query_until(&list_recordings, |all| all[0]["state"] == "ready")?;
+    let recording = u64::from_str_radix(recordings[0]["id"].as_str().unwrap_or_default(), 16)?;
+    let recording = recording.to_string();
+    let cases = cases(&calls, &recording);
     create_token(&cluster, "main", "zebra-token")?;
     let token = create_token(&cluster, "acme", "crm")?;
     let state_of_main = |cluster: &DevCluster| {
@@ -205,7 +249,15 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
         ensure!(config.status.success(), "{config:?}");
         let agent = cluster.query(&["agent", "show", "zebra-agent"])?["state"].clone();
         let tokens = cluster.query(&["--tenant", "main", "token", "list"])?;
-        anyhow::Ok((config.stdout, agent, tokens, cluster.queued_callers("zebra-queue")?))
+        let keys = cluster.query(&["--tenant", "main", "recording", "key", "list"])?;
+        let recordings = (cluster.query(&list_recordings)?, keys);
+        anyhow::Ok((
+            config.stdout,
+            agent,
+            tokens,
+            recordings,
+            cluster.queued_callers("zebra-queue")?,
+        ))
     };
     let (before, desk) = (state_of_main(&cluster)?, cluster.desk()?);
 
@@ -242,6 +294,16 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
                 ensure!(
                     !(request.contains("zebra-hook") && is_success(&response)),
                     "the role {role} can use another tenant's webhook through {method}"
+                );
+                ensure!(
+                    !(request.contains(&recording) && is_success(&response)),
+                    "the role {role} can use another tenant's recording through {method}"
+                );
+                ensure!(
+                    !(method.contains("Monitor") || method.contains("Follow"))
+                        || head.contains(" 403 ")
+                        || head.contains(" 404 "),
+                    "the role {role} reaches another tenant through {method}: {response}"
                 );
                 ensure!(
                     !response.contains(" 401 ") || method.contains("LogIn"),
@@ -313,6 +375,18 @@ fn team_supervisor_sees_only_that_teams_history() -> anyhow::Result<()> {
             response.contains(expected) && !response.contains(MARKERS[0]),
             "{method} {request}: {response}"
         );
+    }
+    // The same limit applies to call monitoring. Status 409 means that the supervisor has no phone.
+    for (method, request, expected) in [
+        ("FollowAgent", json!({ "agent": "anna", "supervisor": "lead" }), " 409 "),
+        ("FollowAgent", json!({ "agent": "zebra-agent", "supervisor": "lead" }), " 403 "),
+        ("FollowAgent", json!({ "agent": "anna", "supervisor": "zebra-agent" }), " 403 "),
+        ("StopMonitoring", json!({ "supervisor": "lead" }), " 200 "),
+        ("StopMonitoring", json!({ "supervisor": "anna" }), " 403 "),
+    ] {
+        let path = format!("/api/Admin/{method}");
+        let (head, body) = http_client::post(desk, &path, &cookie, &request.to_string())?;
+        ensure!(head.contains(expected), "{method} {request}: {head} {body}");
     }
     Ok(())
 }

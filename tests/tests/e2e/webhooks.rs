@@ -150,13 +150,17 @@ fn signed_events_arrive_in_order_despite_failures() -> anyhow::Result<()> {
 }
 
 #[test]
-fn cluster_without_a_database_refuses_webhooks() -> anyhow::Result<()> {
+fn cluster_without_a_database_refuses_webhooks_and_evaluations() -> anyhow::Result<()> {
     let dev_flags = vec!["--no-database".to_owned()];
     let options = DevClusterOptions::with_config("{ kind: Queue, name: support }");
     let cluster = DevCluster::start(DevClusterOptions { nodes: 1, dev_flags, ..options })?;
     let webhook =
         "{ kind: Webhook, name: crm, url: 'http://127.0.0.1:1/', secret: key, events: call.ended }";
-    for result in [cluster.apply(webhook), cluster.query(&["webhook", "list"]).map(drop)] {
+    let form =
+        "{ kind: EvaluationForm, name: a, sections: [{ name: b, questions: [{ name: c }] }] }";
+    let list = |command| cluster.query(&[command, "list"]).map(drop);
+    for result in [cluster.apply(webhook), list("webhook"), cluster.apply(form), list("evaluation")]
+    {
         let error = result.err().context("the command succeeded")?.to_string();
         ensure!(error.contains("a history database; start a worker with --database"), "{error}");
     }

@@ -20,11 +20,13 @@ use super::call_tracing::CallTraceSampler;
 
 mod media_plane_metrics;
 mod media_quality_metrics;
+mod recording_metrics;
 mod trunk_metrics;
 mod voice_bot_metrics;
 
 use media_plane_metrics::MediaPlaneMetrics;
 use media_quality_metrics::MediaQualityMetrics;
+use recording_metrics::RecordingMetrics;
 use trunk_metrics::TrunkMetrics;
 pub(crate) use voice_bot_metrics::VoiceBotMetrics;
 
@@ -151,6 +153,7 @@ pub(crate) struct GatewayMetrics {
     trunks: TrunkMetrics,
     media_quality: MediaQualityMetrics,
     pub(crate) bots: VoiceBotMetrics,
+    pub(crate) recording: RecordingMetrics,
     admission: [Counter; AdmissionStats::NAMES.len()],
     media: MediaPlaneMetrics,
     pub(crate) certificates: CertificateMetrics,
@@ -270,6 +273,7 @@ impl GatewayMetrics {
         let media = MediaPlaneMetrics::new(registry);
         let media_quality = MediaQualityMetrics::new(registry);
         let bots = VoiceBotMetrics::new(registry);
+        let recording = RecordingMetrics::new(registry);
         let trunks = TrunkMetrics::new(registry);
         Self {
             calls_offered,
@@ -296,6 +300,7 @@ impl GatewayMetrics {
             trunks,
             media_quality,
             bots,
+            recording,
             connections_refused,
             certificate_reloads,
             certificate_failures,

@@ -20,6 +20,7 @@ use super::Gateway;
 use crate::{
     advertised_addresses::AdvertisedAddresses,
     blf::BlfWatcher,
+    call_recording::CallRecorder,
     caller_name_tts::CallerNameTts,
     cluster_config::SharedDirectory,
     cluster_config_sync::sync_directory,
@@ -65,6 +66,7 @@ struct GatewayStartupContext {
     router: SipWorkerRouter,
     sip_trace: Arc<SipTraceBuffer>,
     refused_calls: Arc<RefusedCallLog>,
+    call_recorder: Arc<CallRecorder>,
     resolver: Option<DnsResolver>,
     /// The gRPC channels to the cluster's nodes that are used both to receive configuration updates
     /// and to report refused calls.
@@ -96,6 +98,13 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
     let bound = listeners.addresses()?;
     let (media, media_events) = start_media(&config, advertised.rtp_listen)?;
     let status = new_status(&config, &bound, listeners.tls.as_ref(), media);
+    let (call_recorder, recording) = CallRecorder::start(
+        &config,
+        status.media.clone(),
+        Arc::clone(&status.directory),
+        status.clock,
+        Arc::clone(&status.metrics),
+    )?;
     let internal_ip = advertised.internal_ip(&config).await;
     let identity = GatewayIdentity {
         gateway: config.id.clone(),
@@ -111,6 +120,7 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
     let mut startup = GatewayStartupContext {
         sip_trace: start_sip_trace(&config, &identity, &status, &mut tasks),
         refused_calls: Arc::new(RefusedCallLog::new(status.clock, refusal_spans)),
+        call_recorder,
         resolver: start_resolver(bound.sip.ip()),
         directory_channels: grpc_channels::node_channels(config.trust.clone()),
         config,
@@ -150,7 +160,8 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
     let GatewayStartupContext { config, bound, identity, status, router, mut tasks, .. } = startup;
     tasks.spawn(dispatch_media_events(media_events, router.clone(), Arc::clone(&status.metrics)));
     tracing::info!(sip = %bound.sip, grpc = %bound.grpc, "gateway started");
-    Ok(Gateway { bound, drain_ms: config.drain_ms, identity, status, router, workers, tasks })
+    let drain_ms = config.drain_ms;
+    Ok(Gateway { bound, drain_ms, identity, status, router, workers, recording, tasks })
 }
 
 impl GatewayStartupContext {
@@ -249,6 +260,7 @@ impl GatewayStartupContext {
                 refused_calls: Arc::clone(&self.refused_calls),
                 phones: Arc::clone(&services.phones),
                 prompts: services.prompts.clone(),
+                call_recorder: Arc::clone(&self.call_recorder),
             },
             directory: self.directory(),
             router: self.router.clone(),

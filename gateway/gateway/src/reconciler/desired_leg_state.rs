@@ -96,6 +96,7 @@ impl LegReconciler {
             return self.yield_leg(now_ms, key);
         }
         leg.owner_epoch = leg.owner_epoch.max(order.tenure);
+        self.update_call_recording(key, tenant, order.call_recording);
         self.set_phone_routes(now_ms, LegId { tenant, call: key.call, leg: key.leg }, order.ways);
         if let Some(WantedState::Dial(dial)) = &order.want {
             self.set_early_media_listener(
@@ -131,6 +132,7 @@ impl LegReconciler {
                 leg.revision = order.revision;
                 leg.owner_epoch = order.tenure;
                 leg.desired = Some(DesiredLegState::Ring);
+                self.update_call_recording(key, tenant, order.call_recording);
                 self.ring(now_ms, key, tenant, ring);
             }
             Some(WantedState::Dial(dial)) => {
@@ -143,6 +145,7 @@ impl LegReconciler {
                 leg.revision = order.revision;
                 leg.owner_epoch = order.tenure;
                 leg.desired = Some(DesiredLegState::Ring);
+                self.update_call_recording(key, tenant, order.call_recording);
                 self.dial(now_ms, key, tenant, &dial);
             }
             // The cluster hands this call leg to another gateway, but the leg does not exist here,
@@ -369,6 +372,7 @@ impl LegReconciler {
             Ok(port) => {
                 let leg = self.legs.get_mut(&key)?;
                 leg.port = Some(port);
+                self.start_capture(key);
                 let crypto = self.config.srtp.then(|| self.io.generate_srtp_key()).flatten();
                 Some(LocalMedia { address: self.config.rtp_ip, port, crypto })
             }

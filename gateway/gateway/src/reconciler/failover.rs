@@ -121,6 +121,7 @@ impl LegReconciler {
             want: Some(desired),
             takeover: Some(takeover),
             ways: routes,
+            call_recording,
             ..
         } = order
         else {
@@ -132,6 +133,7 @@ impl LegReconciler {
         let leg = self.insert_leg(key, tenant, LegAcceptanceStatus::Accepted, phase);
         (leg.revision, leg.owner_epoch, leg.is_agent_phone) =
             (revision, owner_epoch, !routes.is_empty());
+        self.update_call_recording(key, tenant, call_recording);
         self.update_bot(key, &desired);
         let resolve_prompts = |language: &str, parts: &[String]| {
             self.config.prompts.resolve_parts(&self.view, tenant, language, parts)

@@ -192,6 +192,7 @@ impl MockCluster {
         inner.revision += 1;
         let owner_epoch = inner.owners.get(&call).map_or(1, |(_, owner_epoch)| *owner_epoch);
         let takeover = inner.orders.get(&(call, leg)).and_then(|known| known.takeover.clone());
+        let call_recording = inner.orders.get(&(call, leg)).and_then(|known| known.call_recording);
         let revision = inner.revision;
         let order = Order {
             call,
@@ -200,9 +201,21 @@ impl MockCluster {
             want: Some(desired_state),
             tenure: owner_epoch,
             takeover,
+            call_recording,
             ..Order::default()
         };
         inner.orders.insert((call, leg), order.clone());
+        inner.send_orders(&[order]);
+    }
+
+    /// Resends a leg's order with another recording state, which its later orders keep.
+    pub fn order_recording(&self, call: u64, leg: u32, call_recording: Option<v1::RecordLeg>) {
+        let mut inner = self.lock();
+        inner.revision += 1;
+        let revision = inner.revision;
+        let order = inner.orders.get_mut(&(call, leg)).expect("the leg has a stored order");
+        (order.revision, order.call_recording) = (revision, call_recording);
+        let order = order.clone();
         inner.send_orders(&[order]);
     }
 

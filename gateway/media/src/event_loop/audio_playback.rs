@@ -5,7 +5,9 @@ use super::dtmf_relay::send_dtmf_frame;
 use super::leg_socket::{LegSocket, send};
 use super::repacketization::packetize_and_send;
 use super::{MediaEventLoop, SAMPLES_PER_MS};
+use crate::call_capture::CaptureWriter;
 use crate::g711;
+use crate::jitter_buffer::AudioFrame;
 use crate::leg_table::LegWithSocket;
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
 use crate::media_interface::{Codec, MediaEvent};
@@ -14,7 +16,7 @@ use crate::outgoing_stream::FRAME_SAMPLES;
 use crate::packetizer::PacketizerInput;
 use crate::remote_party::RtpDestination;
 use crate::rtp::HEADER_BYTES;
-use crate::timer_wheel::FRAME_MS;
+use crate::timer_wheel::{CATCH_UP_MS, FRAME_MS};
 use crate::transcoding::SampleRate;
 
 impl MediaEventLoop {
@@ -43,7 +45,13 @@ impl MediaEventLoop {
                         }
                         continue;
                     }
-                    let finished = play_frame(open_leg, tick_ms, number, &self.context.counters);
+                    let finished = play_frame(
+                        open_leg,
+                        tick_ms,
+                        number,
+                        &mut self.capture,
+                        &self.context.counters,
+                    );
                     self.finished_announcements
                         .extend(finished.then(|| (*leg, open_leg.leg.end_announcement())));
                 }
@@ -62,6 +70,24 @@ impl MediaEventLoop {
             }
         }
     }
+
+    /// Sends the audio that is still buffered for the legs that have changed from mixing to relaying.
+    pub(super) fn flush_mixers(&mut self, now_ms: u64) {
+        while let Some(index) = self.leg_table.unflushed.pop() {
+            let Some(open_leg) = self.leg_table.get_mut(index) else { continue };
+            let leg = &mut open_leg.leg;
+            let frames = leg.sources.flush();
+            let is_audible = leg.announcement.is_none() && leg.dtmf_sender.is_none();
+            let Some(target) = leg.rtp_destination().filter(|_| is_audible) else { continue };
+            // The frames keep the times at which they were due, so that a packetizer sees no gap.
+            let due_ms = leg.last_mix_ms + FRAME_MS;
+            let first_ms = if due_ms + CATCH_UP_MS >= now_ms { due_ms } else { now_ms };
+            for (frame, n) in frames.iter().zip(0..) {
+                send_mix(open_leg, target, first_ms + n * FRAME_MS, frame, &self.context.counters);
+            }
+            open_leg.leg.splice_outgoing();
+        }
+    }
 }
 
 /// Sends the next 20 ms of an announcement, mix, prompt or silence. Returns whether an announcement
@@ -70,8 +96,12 @@ fn play_frame(
     open_leg: &mut LegWithSocket<LegSocket>,
     tick_ms: u64,
     number: u64,
+    capture: &mut CaptureWriter,
     counters: &MediaThreadCounters,
 ) -> bool {
+    if open_leg.leg.sources.skip_frame() && open_leg.leg.announcement.is_none() {
+        return false;
+    }
     let target = open_leg.leg.rtp_destination();
     // Always run the mixer, so that its jitter buffers do not fill up. If an announcement is
     // playing or the leg has no RTP destination, the mixed audio is discarded and music on hold is
@@ -79,6 +109,12 @@ fn play_frame(
     let mix =
         open_leg.leg.sources.mix(number, target.is_some() && open_leg.leg.announcement.is_none());
     let Some(target) = target else { return false };
+    if let Some(leg) = &open_leg.leg.capture
+        && open_leg.leg.announcement.is_none()
+        && let Some(frame) = open_leg.leg.sources.bot.as_ref().and_then(|bot| bot.last_output())
+    {
+        capture.push_played(leg, tick_ms, Codec::Pcmu, frame);
+    }
     let clock = tick_ms * SAMPLES_PER_MS;
     let mut packet = [0; HEADER_BYTES + FRAME_SAMPLES as usize];
     let octets = &mut packet[HEADER_BYTES..];
@@ -86,26 +122,17 @@ fn play_frame(
     match (&mut open_leg.leg.announcement, mix) {
         (Some(announcement), _) => {
             let (frame, is_last) = announcement.next_frame(target.codec);
+            if let (Some(leg), Some(frame)) = (&open_leg.leg.capture, frame) {
+                capture.push_played(leg, tick_ms, target.codec, frame);
+            }
             octets.copy_from_slice(frame.unwrap_or_else(|| silence(target.codec)));
             if is_last {
                 counters.add(MediaCounter::PromptsMissing, announcement.skipped_prompts());
             }
             finished = is_last;
         }
-        (None, Some(mix)) if target.codec.is_g711() => {
-            octets
-                .iter_mut()
-                .zip(mix)
-                .for_each(|(octet, sample)| *octet = g711::encode(target.codec, sample));
-        }
         (None, Some(mix)) => {
-            packetize_and_send(
-                open_leg,
-                target,
-                (clock, None),
-                PacketizerInput::Linear(SampleRate::Narrow, &mix),
-                counters,
-            );
+            send_mix(open_leg, target, tick_ms, &mix, counters);
             return false;
         }
         (None, None) => {
@@ -115,6 +142,27 @@ fn play_frame(
     }
     send_frame(open_leg, target, clock, &mut packet, counters);
     finished
+}
+
+/// Encodes and sends a mixed frame.
+fn send_mix(
+    open_leg: &mut LegWithSocket<LegSocket>,
+    target: RtpDestination,
+    tick_ms: u64,
+    mix: &AudioFrame,
+    counters: &MediaThreadCounters,
+) {
+    open_leg.leg.last_mix_ms = tick_ms;
+    let clock = tick_ms * SAMPLES_PER_MS;
+    if !target.codec.is_g711() {
+        let input = PacketizerInput::Linear(SampleRate::Narrow, mix);
+        return packetize_and_send(open_leg, target, (clock, None), input, counters);
+    }
+    let mut packet = [0; HEADER_BYTES + FRAME_SAMPLES as usize];
+    for (octet, sample) in packet[HEADER_BYTES..].iter_mut().zip(mix) {
+        *octet = g711::encode(target.codec, *sample);
+    }
+    send_frame(open_leg, target, clock, &mut packet, counters);
 }
 
 /// Sends a 20 ms G.711 frame, transcoding or repacketizing it if the remote party needs that.

@@ -1,4 +1,5 @@
-//! Periodic checks of all legs: RTP timeouts, RTCP reports and keep-alives.
+//! Periodic checks of all legs: RTP timeouts, RTCP reports and keep-alives. They also hand over
+//! the audio of recorded calls.
 
 use super::MediaEventLoop;
 use super::audio_playback::send_keep_alive;
@@ -18,16 +19,22 @@ impl MediaEventLoop {
         }
     }
 
+    pub(super) fn needs_housekeeping(&self) -> bool {
+        !self.leg_table.is_empty() || self.capture.is_active()
+    }
+
     /// Checks each leg for an RTP timeout and sends any RTCP report or keep-alive that is due.
     pub(super) fn run_housekeeping(&mut self, now_ms: u64) {
-        if now_ms < self.next_housekeeping_ms || self.leg_table.is_empty() {
+        if now_ms < self.next_housekeeping_ms || !self.needs_housekeeping() {
             return;
         }
         self.next_housekeeping_ms = now_ms + HOUSEKEEPING_INTERVAL_MS;
         let (rtp_timeout_ms, clock) =
             (u64::from(self.context.rtp_timeout_ms), self.clock_reading(now_ms));
+        let mut has_recorded_legs = false;
         for index in 0..self.leg_table.slots.len() as u32 {
             let Some(open_leg) = self.leg_table.get_mut(index) else { continue };
+            has_recorded_legs |= open_leg.leg.capture.is_some();
             if open_leg.leg.webrtc.is_some() {
                 self.handle_browser_timeout(now_ms, index);
             }
@@ -46,6 +53,7 @@ impl MediaEventLoop {
                 });
             }
         }
+        self.capture.hand_over(now_ms, has_recorded_legs);
     }
 
     /// Returns the current time on both the thread's clock and the Unix clock.

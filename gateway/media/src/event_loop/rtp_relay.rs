@@ -47,7 +47,7 @@ impl DecodedAudioCache {
 
 impl MediaEventLoop {
     /// Delivers a received RTP packet to everything that listens to the leg at table index `index`:
-    /// its DTMF detector, other legs, the voicemail recorder and the voice bot.
+    /// its DTMF detector, other legs, the call recording, the voicemail recorder and the voice bot.
     pub(super) fn distribute(&mut self, now_ms: u64, index: u32, received: ReceivedPacket<'_>) {
         self.decoded.lengths = [None; 2];
         let tone = self.detect_dtmf(now_ms, index, received);
@@ -97,11 +97,15 @@ impl MediaEventLoop {
         }
     }
 
-    /// Passes received audio to the leg's recorder, if there is one.
+    /// Passes received audio to the leg's call recording and voicemail recorder, if it has them.
     fn record(&mut self, now_ms: u64, index: u32, header: RtpHeader, codec: Codec, payload: &[u8]) {
         let Some(leg) = self.leg_table.get_mut(index).map(|open_leg| &mut open_leg.leg) else {
             return;
         };
+        if let (Some(capture), Some(party)) = (&mut leg.capture, &leg.remote_party) {
+            let header = party.restore_timestamp(header);
+            self.capture.push_received(capture, now_ms, (header, codec, payload));
+        }
         if leg.recorder.is_none() || leg.announcement.is_some() {
             return;
         }

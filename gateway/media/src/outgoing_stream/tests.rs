@@ -57,6 +57,25 @@ fn stream_is_continuous_across_music_and_relay() {
 }
 
 #[test]
+fn splice_keeps_timestamps_contiguous_unless_the_source_was_silent() {
+    let mut out = stream();
+    let mut sent = Vec::from_iter(out.relay(800, incoming_header(1, 10, 0), 0));
+    out.splice(240);
+    sent.extend([out.frame(1_300, 0), out.frame(1_460, 0)]);
+    out.splice(240);
+    sent.extend(out.relay(1_400, incoming_header(1, 14, 960), 0));
+    out.splice(240);
+    sent.push(out.frame(9_400, 0));
+    let steps = sent
+        .windows(2)
+        .map(|pair| (pair[1].timestamp.wrapping_sub(pair[0].timestamp), pair[1].marker));
+    assert_eq!(
+        steps.collect::<Vec<_>>(),
+        [(240, false), (160, false), (160, false), (8_000, true)]
+    );
+}
+
+#[test]
 fn loss_and_reordering_are_preserved() {
     let mut out = stream();
     let first = out.relay(0, incoming_header(1, 10, 0), 0).expect("the packet should be forwarded");

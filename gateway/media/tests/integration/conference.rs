@@ -4,7 +4,7 @@
 use std::f64::consts::TAU;
 
 use crate::test_helpers::{
-    TestPhone, connect_legs, key, legs, next_event, prompt, start, wait_until,
+    QUIET_PERIOD, TestPhone, connect_legs, key, legs, next_event, prompt, start, wait_until,
 };
 use media::{
     AudioSources, Codec, MediaCounter, MediaEvent, MediaLegId, MediaPlane, g711, tone_detection,
@@ -178,6 +178,42 @@ fn conference_sends_a_continuous_stream_to_each_leg() {
         phones[7].drain();
         phones[7].receives_nothing()
     });
+}
+
+/// Lets a supervisor barge in and leave while the agent talks. Returns whether the customer received
+/// exactly the agent's packets, as one talk spurt with contiguous timestamps.
+fn barge_is_seamless(plane: &MediaPlane) -> bool {
+    let (customer, mut agent) = (TestPhone::new(Codec::Pcma), TestPhone::new(Codec::Pcma));
+    customer.open(plane, key(1));
+    let port = agent.open(plane, key(2));
+    TestPhone::new(Codec::Pcma).open(plane, key(3));
+    plane.set_sources(key(1), &legs([key(2)]));
+    let began = std::time::Instant::now();
+    for n in 0..24 {
+        wait_until("the next packet is due", || began.elapsed().as_millis() >= u128::from(n) * 20);
+        match n {
+            5 => plane.set_sources(key(1), &legs([key(2), key(3)])),
+            18 => plane.set_sources(key(1), &legs([key(2)])),
+            _ => {}
+        }
+        agent.send_audio(port, &[n; 160]);
+    }
+    let received: Vec<_> = std::iter::from_fn(|| customer.try_receive(QUIET_PERIOD)).collect();
+    (1..=3).for_each(|leg| plane.close(key(leg)));
+    received.iter().map(|packet| packet.payload.clone()).eq((0..24).map(|n| vec![n; 160]))
+        && received.windows(2).all(|pair| {
+            let (before, after) = (pair[0].header, pair[1].header);
+            after.sequence == before.sequence.wrapping_add(1)
+                && after.timestamp == before.timestamp.wrapping_add(160)
+                && !after.marker
+        })
+}
+
+#[test]
+fn barge_loses_no_audio_and_keeps_timestamps_contiguous() {
+    let (plane, _events) = start(22_380..=22_389);
+    // On a busy machine, a packet can miss its frame, so the test needs one undisturbed attempt.
+    wait_until("a seamless barge", || barge_is_seamless(&plane));
 }
 
 #[test]

@@ -4,6 +4,7 @@
 
 mod announcement_playback;
 mod bridged_legs;
+mod call_capture;
 mod codecs;
 mod conference;
 mod cross_call_audio;

@@ -119,9 +119,8 @@ impl Tenant {
             return;
         }
         let name = self.agents[key].name().clone();
-        for call in
-            self.agents[key].assigned().iter().map(|assigned| assigned.call).collect::<Vec<_>>()
-        {
+        let assigned = self.agents[key].assigned().iter().map(|assigned| assigned.call);
+        for call in assigned.chain(self.monitored_call(key)).collect::<Vec<_>>() {
             let is_affected = |leg: &&CallLeg| {
                 leg.previous_gateway.is_some()
                     && leg.answered

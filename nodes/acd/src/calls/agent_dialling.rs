@@ -10,6 +10,7 @@ use crate::calls::{
 use crate::command_dispatch::{CommandAccepted, CommandRejection, EndCause, wrong_state};
 use crate::config_document::{self, CodeAct, StarCode, Target, key_of};
 use crate::dtmf_rules::TERMINATOR;
+use crate::monitoring::MonitorAction;
 use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::{CallOutcome, StateMachineOutput};
 use crate::tenant_limits::{CAPACITY_MAX, STAR_CODE_RESULT_MS};
@@ -17,13 +18,19 @@ use crate::tenant_state_machine::Tenant;
 use cluster_version::Feature;
 
 /// The star codes (feature codes) that apply if the tenant's configuration defines none.
-const DEFAULT_STAR_CODES: [(&str, CodeAct, &str); 7] = [
+const DEFAULT_STAR_CODES: [(&str, CodeAct, &str); 13] = [
     ("*11", CodeAct::LogIn, ""),
     ("*12", CodeAct::LogOut, ""),
     ("*13", CodeAct::Ready, ""),
     ("*14", CodeAct::NotReady, "break"),
     ("*15", CodeAct::EndWrapUp, ""),
     ("*16", CodeAct::PickUp, ""),
+    ("*50", CodeAct::StopMonitoring, ""),
+    ("*54", CodeAct::Listen, ""),
+    ("*55", CodeAct::Whisper, ""),
+    ("*56", CodeAct::Barge, ""),
+    ("*57", CodeAct::TakeOver, ""),
+    ("*58", CodeAct::Follow, ""),
     ("*98", CodeAct::Messages, ""),
 ];
 
@@ -203,15 +210,17 @@ impl Tenant {
 
     /// Returns the dialled star code and the digits that follow it.
     fn parse_star_code(&self, dialled: &str) -> Option<(StarCode, String)> {
-        let is_supported = |action: CodeAct| {
-            action != CodeAct::Messages || Feature::Flows.is_enabled(self.cluster_version)
+        let is_supported = |action: CodeAct| match MonitorAction::of_star_code(action) {
+            Some(_) => Feature::CallRecording.is_enabled(self.cluster_version),
+            None => action != CodeAct::Messages || Feature::Flows.is_enabled(self.cluster_version),
         };
         let match_code = |code: &str, action: CodeAct| {
             let rest = dialled.strip_prefix(code).filter(|_| is_supported(action))?;
             // Some phones send the `#` with which the user ended dialling.
             let rest =
                 rest.strip_suffix(TERMINATOR).filter(|_| self.has_dtmf_rules()).unwrap_or(rest);
-            let takes_argument = matches!(action, CodeAct::PickUp | CodeAct::Close);
+            let takes_argument = matches!(action, CodeAct::PickUp | CodeAct::Close)
+                || MonitorAction::of_star_code(action).is_some_and(|it| it != MonitorAction::Stop);
             (rest.is_empty() || takes_argument).then(|| rest.trim_start_matches('*').to_owned())
         };
         if self.centre.codes.is_empty() {
@@ -266,9 +275,10 @@ impl Tenant {
             CodeAct::Close | CodeAct::Open if self.close_by_code(code, rest, &name, out) => {
                 Ok(CommandAccepted)
             }
-            CodeAct::Close | CodeAct::Open | CodeAct::EndWrapUp | CodeAct::Unspecified => {
-                wrong_state(unusable)
-            }
+            other => match MonitorAction::of_star_code(other) {
+                Some(action) => return self.execute_monitoring_code(key, agent, action, rest),
+                None => wrong_state(unusable),
+            },
         };
         self.play_code_result(key, done.is_ok());
     }

@@ -40,8 +40,11 @@ impl Tenant {
         let (party, number) = self.calls.other_party(merged_call, agent);
         let joined =
             self.calls.move_leg(merged_call, number, kept_call, self.limits.legs_per_call_max);
-        if let ConnectedParty::Agent(colleague) = party {
-            self.assign_call(colleague, kept_call, AgentCallStage::Talking, out);
+        match party {
+            ConnectedParty::Agent(colleague) => {
+                self.assign_call(colleague, kept_call, AgentCallStage::Talking, out)
+            }
+            ConnectedParty::External(_) => self.merge_recordings(merged_call, kept_call, out),
         }
         self.end_call(
             merged_call,
@@ -50,17 +53,18 @@ impl Tenant {
             ReleaseReason::Transferred,
             out,
         );
-        self.transfer_caller_to(kept_call, agent, &party, joined, out);
+        self.transfer_caller_to(kept_call, agent, (&party, joined), "consult", out);
         Ok(CommandAccepted)
     }
 
-    /// Ends the agent's part in the call and connects the caller to `party`.
-    fn transfer_caller_to(
+    /// Ends the agent's part in the call and connects the caller to `party`, who has already
+    /// answered on `leg`. `kind` names the transfer in its record.
+    pub(crate) fn transfer_caller_to(
         &mut self,
         key: CallKey,
         agent: AgentKey,
-        party: &ConnectedParty,
-        leg: u32,
+        (party, leg): (&ConnectedParty, u32),
+        kind: &'static str,
         out: &mut StateMachineOutput,
     ) {
         let CallState::Talking(conversation) = &self.calls[key].state else { return };
@@ -70,7 +74,7 @@ impl Tenant {
         self.end_call_part(key, SegmentResult::Transferred, out);
         self.add_attended_transfer(key, &from, &name);
         self.release_leg(key, agent_leg, ReleaseReason::Transferred);
-        self.write_transfer(key, Some(from), "consult", &name, "done", out);
+        self.write_transfer(key, Some(from), kind, &name, "done", out);
         if let ConnectedParty::Agent(colleague) = party {
             self.agents[*colleague].counts.transferred_in += 1;
         }
@@ -147,8 +151,9 @@ impl Tenant {
             return true;
         }
         let can_move = self.gateways[to].up
-            && crate::gateways::gateway_drain::is_stable(&self.calls[merged_call]);
+            && crate::gateways::gateway_drain::has_stable_parties(&self.calls[merged_call]);
         if can_move {
+            self.cancel_monitor_ringing(merged_call);
             self.hand_over(merged_call, to);
         }
         can_move

@@ -31,6 +31,8 @@ pub(crate) struct CallStore {
     revision: u64,
     /// The legs whose desired state must be sent to their gateways. It is empty between commands.
     changed_legs: Vec<ChangedLeg>,
+    /// The call between two agents whose sides `take_control` has swapped for the current command.
+    pub(crate) swapped_for_control: Option<CallKey>,
 }
 
 row_access!(CallStore, CallKey, Call);
@@ -150,6 +152,7 @@ impl CallStore {
             number: 0,
             party,
             answered: false,
+            is_monitor: false,
             desired: DesiredLegState::Alert,
             revision: 0,
             dialog_state: Box::default(),
@@ -291,6 +294,12 @@ impl CallStore {
             let leg = call.leg(changed.leg).filter(|leg| leg.revision == changed.revision)?;
             Some((call, leg, changed.is_resend))
         })
+    }
+
+    /// Returns the calls with a leg that the current command has changed. A call can appear several
+    /// times, and may have been removed.
+    pub(crate) fn calls_with_changed_legs(&self) -> impl Iterator<Item = CallKey> {
+        self.changed_legs.iter().map(|changed| changed.call)
     }
 
     pub(crate) fn clear_changed_legs(&mut self) {

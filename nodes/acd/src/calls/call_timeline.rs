@@ -92,6 +92,12 @@ impl CallTimeline {
         self.segments.iter().filter_map(|segment| segment.target.as_deref())
     }
 
+    /// Returns the queues that the call has entered, in order.
+    pub(crate) fn queues(&self) -> impl Iterator<Item = &str> {
+        let stays = self.segments.iter().filter(|segment| segment.kind == SegmentKind::Queue);
+        stays.filter_map(|segment| segment.queue.as_deref())
+    }
+
     pub(crate) fn in_progress(&self) -> impl Iterator<Item = &Segment> {
         self.segments.iter().filter(|segment| segment.is_in_progress())
     }

@@ -42,6 +42,7 @@ impl Tenant {
         }
         self.dequeue(key);
         self.count_answer(key, queue, agent);
+        self.end_pause_of_previous_agent(key, agent);
         let ring_ms = self.now - since;
         self.connect_party(key, &ConnectedParty::Agent(agent), leg, ring_ms, out);
     }

@@ -24,6 +24,10 @@ impl Tenant {
     ) -> Result<CommandAccepted, CommandRejection> {
         let (key, leg) = self.calls.resolve_leg(id, leg, owner_epoch)?;
         self.check_digits(digits)?;
+        if self.calls[key].leg(leg).is_some_and(|leg| leg.is_monitor) {
+            digits.chars().for_each(|digit| self.press_monitor_key(key, leg, digit, out));
+            return Ok(CommandAccepted);
+        }
         if digits.is_empty() && self.has_dtmf_rules() {
             if leg == self.calls[key].caller_leg {
                 self.note_key_held(key);

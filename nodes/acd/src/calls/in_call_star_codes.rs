@@ -1,5 +1,5 @@
-//! The star codes with which an agent transfers a call or starts a consultation. `dtmf_rules.rs`
-//! decides which keys form a star code.
+//! The star codes with which an agent transfers a call, starts a consultation or controls the
+//! recording. `dtmf_rules.rs` decides which keys form a star code.
 
 use crate::calls::ConnectedParty;
 use crate::config_document::Target;
@@ -22,6 +22,7 @@ impl Tenant {
         out: &mut StateMachineOutput,
     ) {
         let has_rules = self.has_dtmf_rules();
+        let recording_code = self.recording_star_code().map(str::to_owned);
         let Some(conversation) =
             self.calls.conversation_mut(key).filter(|conversation| conversation.leg == leg)
         else {
@@ -29,12 +30,18 @@ impl Tenant {
         };
         let codes = [self.centre.blind_code.as_str(), self.centre.consult_code.as_str()];
         let entered = match has_rules {
-            true => conversation.star_code.press(codes, digit, self.now),
+            true => {
+                let all: Vec<&str> = codes.into_iter().chain(recording_code.as_deref()).collect();
+                conversation.star_code.press(&all, digit, self.now)
+            }
             false => legacy::press_star_code(&mut conversation.star_code, digit),
         };
         let (Some(entered), &ConnectedParty::Agent(agent)) = (entered, &conversation.party) else {
             return;
         };
+        if let Some(digits) = recording_code.and_then(|code| entered.strip_prefix(code.as_str())) {
+            return self.execute_recording_code(key, agent, digits);
+        }
         let target = |code: &str| {
             let number = entered.strip_prefix(code).filter(|number| !number.is_empty())?;
             (!self.is_end_of_amount(key, number)).then(|| Target::Number(number.to_owned()))

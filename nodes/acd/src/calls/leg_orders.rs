@@ -13,6 +13,7 @@ use crate::calls::{
 };
 use crate::config_document::{AnswerMode, Presentation};
 use crate::ivr::bot_for_leg;
+use crate::monitoring::without_call_routing;
 use crate::slab_table::CallKey;
 use crate::state_machine_output::StateMachineOutput;
 use crate::tenant_state_machine::Tenant;
@@ -111,6 +112,7 @@ impl Tenant {
         });
         let desired = Some(self.encode_leg_state(call, leg, &leg.desired));
         let routes = if routes { self.phone_routes(leg) } else { Vec::new() };
+        let call_recording = call.recording_order(leg);
         let (trace, revision, (call, leg, owner_epoch)) =
             (call.trace_context(), leg.revision(), call.gateway_leg_id(leg));
         Order {
@@ -122,6 +124,7 @@ impl Tenant {
             takeover,
             ways: routes,
             want: desired,
+            call_recording,
         }
     }
 
@@ -147,6 +150,11 @@ impl Tenant {
 
     /// Converts a desired leg state to its protobuf form.
     fn encode_leg_state(&self, call: &Call, leg: &CallLeg, desired: &DesiredLegState) -> Want {
+        let want = self.encode_party_state(call, leg, desired);
+        if leg.is_monitor { without_call_routing(want) } else { want }
+    }
+
+    fn encode_party_state(&self, call: &Call, leg: &CallLeg, desired: &DesiredLegState) -> Want {
         let queue = call.queue_entry().map(|entry| &self.queues[entry.queue]);
         match desired {
             DesiredLegState::Alert => Want::Alert(Alert {

@@ -31,6 +31,10 @@ impl Tenant {
             return;
         }
         let earliest = self.now.saturating_add(MEDIA_CONNECT_TIMEOUT_MS + REPORT_DELAY_MS);
+        if let Some(CallLeg { is_monitor: true, party: Some(name), .. }) = self.calls[key].leg(leg)
+        {
+            return self.monitoring.ring_at_least_until(name, earliest);
+        }
         let until = match &mut self.calls[key].state {
             CallState::Offered(offer) => &mut offer.until,
             CallState::Transferring(transfer) => &mut transfer.until,

@@ -93,6 +93,10 @@ impl Tenant {
         out: &mut StateMachineOutput,
     ) -> Result<CommandAccepted, CommandRejection> {
         let (key, leg) = self.calls.resolve_leg(id, leg, owner_epoch)?;
+        if self.calls[key].leg(leg).is_some_and(|leg| leg.is_monitor) {
+            self.hold_monitor_leg(key, leg, held);
+            return Ok(CommandAccepted);
+        }
         if matches!(&self.calls[key].state, CallState::Talking(conversation) if conversation.consultation.is_some() && conversation.leg == leg)
         {
             return wrong_state("the agent is in a consultation; complete or cancel it first");
@@ -171,6 +175,7 @@ impl CallStore {
         }
         let agent = call.calling_agent?;
         self.swap_sides(key);
+        self.swapped_for_control = self[key].calling_agent.map(|_| key);
         Some(agent)
     }
 }

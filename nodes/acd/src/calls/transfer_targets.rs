@@ -309,6 +309,9 @@ impl Tenant {
             self.agents[agent].counts.transferred_in += 1;
         }
         self.count_direct_answer(key, &party);
+        if let ConnectedParty::Agent(agent) = party {
+            self.end_pause_of_previous_agent(key, agent);
+        }
         self.connect_party(key, &party, leg, ring_ms, out);
         if is_external && self.calls[key].is_internal() {
             self.calls.swap_sides(key);

@@ -45,6 +45,8 @@ impl Tenant {
             number: document.number.clone(),
             phone: document.phone.clone(),
             team: document.team.as_str().into(),
+            supervised_teams: crate::monitoring::supervised_teams(document),
+            recording: api_types::RecordingPolicy::parse(&document.recording),
             forwarding_rules: self.forwarding_rules_of(&document.name),
         }
     }

@@ -52,7 +52,7 @@ impl Tenant {
     /// hanging them up.
     pub(crate) fn hand_over(&mut self, key: CallKey, to: GatewayKey) {
         let call = &self.calls[key];
-        debug_assert!(is_stable(call), "only a call with stable legs can be handed over");
+        debug_assert!(has_stable_parties(call), "only a call with stable legs can be handed over");
         debug_assert!(
             self.gateways[to].up && call.gateway() != to,
             "a handover needs another running gateway"
@@ -73,8 +73,8 @@ impl Tenant {
         self.gateways.add_yield_orders(call.gateway(), orders);
         self.calls.assign_gateway(key, to);
         for number in self.calls.leg_numbers(key) {
-            self.calls[key].leg_mut(number).expect("the listed leg exists").previous_gateway =
-                Some(sip.clone());
+            let leg = self.calls[key].leg_mut(number).expect("the listed leg exists");
+            leg.previous_gateway.get_or_insert_with(|| sip.clone());
             self.calls.resend_order(key, number);
         }
         if Feature::ResumableFlows.is_enabled(self.cluster_version) {
@@ -88,4 +88,9 @@ impl Tenant {
 /// Returns true if another gateway can take over every leg without the parties noticing.
 pub(crate) fn is_stable(call: &Call) -> bool {
     !matches!(call.state, CallState::Ended { .. }) && call.legs().iter().all(|leg| leg.is_stable())
+}
+
+/// Like [`is_stable`], but ignores the legs of supervisors, which must not hold up a transfer.
+pub(crate) fn has_stable_parties(call: &Call) -> bool {
+    !call.is_ended() && call.legs().iter().all(|leg| leg.is_monitor || leg.is_stable())
 }

@@ -141,6 +141,7 @@ impl Tenant {
             self.calls.resend_order(key, *number);
         }
         self.resume_flow_after_handover(key);
+        let supervisors = self.cancel_monitor_ringing(key);
         self.drop_disconnected_phones(key, out);
         for number in legs {
             let leg = self.calls.get(key).and_then(|call| call.leg(number));
@@ -148,6 +149,7 @@ impl Tenant {
                 self.ring_again(key, number);
             }
         }
+        self.ring_monitors_again(key, &supervisors);
         self.set_call_timer(key);
     }
 

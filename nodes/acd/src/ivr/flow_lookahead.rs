@@ -88,7 +88,8 @@ impl Tenant {
     }
 
     /// Returns the step at which an action continues, or `None` if it takes the call out of the
-    /// IVR.
+    /// IVR. The search also ends at a `recording` action, so that no key skips the announcement
+    /// before it.
     fn position_after(&self, from: &FlowPosition, action: Option<&Action>) -> Option<FlowPosition> {
         let flow = match action? {
             Action::Jump(label) => {

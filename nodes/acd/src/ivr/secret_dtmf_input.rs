@@ -299,6 +299,21 @@ impl Tenant {
         true
     }
 
+    /// Returns true if the call's current IVR step asks for a secret or reads one aloud.
+    pub(crate) fn is_handling_secret(&self, key: CallKey) -> bool {
+        let Some(flow) = self.flow_of(key).filter(|_| !self.is_in_voicemail(key)) else {
+            return false;
+        };
+        let Some(step) = self.calls.current_step(&flow, key) else { return false };
+        match &step.kind {
+            Some(ActionKind::Ask(question)) if question.secret => true,
+            Some(ActionKind::Ask(_) | ActionKind::Say(_)) => self.calls[key]
+                .variables()
+                .any(|variable| variable.secret && step_uses_variable(step, &variable.name)),
+            _ => false,
+        }
+    }
+
     pub(crate) fn has_secret_question(&self) -> bool {
         self.flow_steps()
             .any(|step| matches!(&step.kind, Some(ActionKind::Ask(question)) if question.secret))

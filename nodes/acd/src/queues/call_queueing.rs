@@ -639,6 +639,7 @@ impl Tenant {
         let is_available = !row.is_logged_out()
             && row.assigned().len() < usize::from(row.policy.capacity)
             && row.reserved_call().is_none()
+            && !row.is_monitoring()
             && row.reachable();
         let may_be_target = row.available();
         if self.calls[key].is_from(agent) {

@@ -172,8 +172,12 @@ impl Tenant {
             // Nothing is left to do for these actions:
             // - `execute_action` has already handled `Forward` and `HangUp`.
             // - `Go` is replaced by another action when the configuration is loaded.
-            // - `Jump` applies only to IVR flows.
-            Action::Forward(_) | Action::HangUp(_) | Action::Go(_) | Action::Jump(_) => {}
+            // - `Jump` and `Recording` apply only to IVR flows.
+            Action::Forward(_)
+            | Action::HangUp(_)
+            | Action::Go(_)
+            | Action::Jump(_)
+            | Action::Recording(_) => {}
             Action::CallBack(name) => {
                 self.execute_queued_action(key, &Action::MoveTo(name.clone()), out);
                 self.execute_queued_action(key, &Action::TakeCallback(true), out);

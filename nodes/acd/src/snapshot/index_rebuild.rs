@@ -121,6 +121,7 @@ pub(super) fn build(tenant: &mut Tenant, saved: &[SavedQueue]) -> Result<()> {
     }
     tenant.rebuild_waiting_lists();
     tenant.set_voicemail_timer();
+    tenant.set_monitoring_timer();
     for (id, check_at) in tenant
         .reply_cache
         .rows
@@ -138,6 +139,7 @@ pub(super) fn build(tenant: &mut Tenant, saved: &[SavedQueue]) -> Result<()> {
     // Clear the pending routing work that rebuilding the waiting lists has created. Routing already
     // ran for these calls before the snapshot was taken.
     tenant.dirty = Default::default();
+    tenant.recording_worklist.clear();
     tenant.prune_timers();
     Ok(())
 }

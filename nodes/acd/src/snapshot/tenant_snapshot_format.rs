@@ -17,6 +17,7 @@ use crate::config_document::{self, Document};
 use crate::gateways::GatewayStore;
 use crate::gateways::gateway_snapshot_format::SavedGateway;
 use crate::ivr::IvrStore;
+use crate::monitoring::{MonitorStore, SavedMonitorStore};
 use crate::queues::QueueStore;
 use crate::queues::queue_snapshot_format::{SavedPhoneNumber, SavedQueue, save_queue};
 use crate::slab_table::{GatewayKey, SlabKey, SlabTable};
@@ -69,6 +70,8 @@ stored! {
             }).collect(),
         // Snapshots contain voicemails from cluster version 11 on.
         voicemail: optional message<SavedVoicemailStore> = 30 => save_store(&tenant.voicemail),
+        // Snapshots contain monitoring sessions from cluster version 14 on.
+        monitoring: optional message<SavedMonitorStore> = 110 => tenant.monitoring.save(),
         // Save the old versions of IVR flows that active calls are still running. This field exists
         // since cluster version 14.
         retired_flows: repeated message<SavedRetiredFlow> = 31 => tenant.ivr.retired_flows().iter()
@@ -143,6 +146,7 @@ pub(super) fn restore_tenant(mut saved: SavedTenant, limits: TenantLimits) -> Re
     let regions = regions.map(|row| Ok((row.name.into(), SnapshotValue::restore(row.counts)?)));
     let regions = regions.collect::<Result<_>>()?;
     tenant.voicemail = restore_store(saved.voicemail.unwrap_or_default())?;
+    tenant.monitoring = MonitorStore::restore(saved.monitoring.unwrap_or_default())?;
     let closures = saved.closed_schedules.into_iter().map(|row| (row.schedule, row.until));
     tenant.schedules = ScheduleStore::restore(closures.collect());
     tenant.reply_cache.rows =

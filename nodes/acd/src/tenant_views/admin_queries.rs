@@ -59,10 +59,9 @@ impl Tenant {
             totals.calls_talking += queue.talking();
             *totals.queues.get_or_insert_default() += u32::from(!queue.removed);
         }
-        let ready = self
-            .agents
-            .iter()
-            .filter(|(_, agent)| agent.state() == AgentState::Ready && agent.reachable());
+        let ready = self.agents.iter().filter(|(_, agent)| {
+            agent.state() == AgentState::Ready && agent.reachable() && !agent.is_monitoring()
+        });
         totals.agents_ready = ready.count() as u32;
         totals
     }
@@ -199,6 +198,7 @@ impl TenantView<'_> {
         let legs = call.legs().iter().map(|leg| LegInfo {
             leg: leg.number(),
             party: leg.party.as_deref().unwrap_or("caller").to_owned(),
+            monitor: leg.is_monitor,
             state: match (&leg.desired, leg.answered) {
                 (DesiredLegState::Released { .. }, _) => "ending",
                 (_, true) => "answered",
@@ -217,7 +217,10 @@ impl TenantView<'_> {
                 .assigned_agents()
                 .map(|agent| self.tenant.agents[agent].name().to_string())
                 .collect(),
+            monitors: self.tenant.monitors_of(call),
             callback: call.awaits_callback(),
+            recording_state: call.recording_state_name().to_owned(),
+            recording_id: call.recording_id().map(id_to_hex).unwrap_or_default(),
             kept: call
                 .attributes
                 .as_deref()
@@ -424,6 +427,7 @@ impl TenantView<'_> {
             skills: agent.policy.skills.iter().map(skill).collect(),
             state_ms: agent.state_times(self.now)[..=AgentState::WrapUp as usize].to_vec(),
             capacity: u32::from(agent.policy.capacity),
+            monitoring: self.tenant.monitor_info(agent.name()),
             calls,
             disposition_calls: self
                 .tenant
@@ -507,6 +511,7 @@ impl Tenant {
             (_, AfterCallState::NotReady { reason }) => reason,
             (_, AfterCallState::LoggedOut) => "logged-out",
             (AgentPresence::NotReady { reason, .. }, AfterCallState::Ready) => reason,
+            (AgentPresence::Ready, AfterCallState::Ready) if agent.is_monitoring() => "monitoring",
             (AgentPresence::Ready, AfterCallState::Ready)
                 if agent.assigned().is_empty() && !agent.reachable() =>
             {

@@ -84,6 +84,7 @@ impl Tenant {
             };
         }
         let state = match (assigned.is_empty(), ringing) {
+            (true, _) if self.monitored_call(key).is_some() => LampState::Talks,
             (true, _) => LampState::Free,
             // Show the agent as ringing if their only call is being offered to them. The exception
             // is a callback that is still dialling the customer, because the agent's phone is not

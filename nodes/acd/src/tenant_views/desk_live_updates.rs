@@ -141,6 +141,7 @@ impl Tenant {
         (&agent.policy.team, self.not_ready_reason(agent), self.answered_today(key, agent))
             .hash(&mut fingerprint);
         assigned.for_each(|call| call.hash(&mut fingerprint));
+        self.monitor_info(agent.name()).hash(&mut fingerprint);
         agent.memberships.iter().for_each(|member| member.queue.slot().hash(&mut fingerprint));
         fingerprint.finish()
     }
@@ -166,6 +167,7 @@ impl Tenant {
                 .collect(),
             answered: self.answered_today(key, agent),
             reachable: agent.reachable(),
+            monitoring: self.monitor_info(agent.name()),
         }
     }
 
@@ -237,12 +239,14 @@ impl Tenant {
         )
             .hash(&mut fingerprint);
         (call.awaits_callback(), call.calling_agent.is_some()).hash(&mut fingerprint);
+        call.recording_state_name().hash(&mut fingerprint);
         (
             conversation.map(|conversation| (conversation.since, conversation.held_since)),
             self.current_party_name(call),
         )
             .hash(&mut fingerprint);
         call.assigned_agents().for_each(|agent| self.agents[agent].name().hash(&mut fingerprint));
+        self.monitors_shown_to_agents(call).hash(&mut fingerprint);
         if let Some(known) = call.attributes.as_deref() {
             known
                 .variables
@@ -282,6 +286,7 @@ impl Tenant {
             } else {
                 String::new()
             },
+            recording_state: call.recording_state_name().to_owned(),
             agent: agent.to_string(),
             since_ms: call.arrived_at,
             waits_since_ms: joined_at.unwrap_or_default(),
@@ -303,6 +308,7 @@ impl Tenant {
                 .assigned_agents()
                 .map(|agent| self.agents[agent].name().to_string())
                 .collect(),
+            monitors: self.monitors_shown_to_agents(call),
             callback: call.awaits_callback(),
             calling: call
                 .calling_agent

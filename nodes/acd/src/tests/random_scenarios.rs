@@ -3,6 +3,8 @@
 
 mod command_generator;
 mod config_generator;
+mod monitoring_scenarios;
+mod recorded_calls;
 
 pub(crate) use config_generator::documents;
 
@@ -53,6 +55,8 @@ struct RandomScenario {
     strategy: Option<Strategy>,
     /// True if the replicas are compared after every step.
     verbose: bool,
+    /// True if supervisors monitor calls.
+    has_monitoring: bool,
     /// The bytes that the incremental snapshot in progress must produce.
     expected_snapshot: Option<Vec<u8>>,
     clock: u64,
@@ -87,6 +91,7 @@ impl RandomScenario {
             replica: Tenant::with_limits(small_limits()),
             strategy: None,
             verbose: false,
+            has_monitoring: false,
             expected_snapshot: None,
             clock: 1_000_000,
             version: 0,
@@ -277,6 +282,14 @@ impl RandomScenario {
             command: Kind::AdvanceClock(AdvanceClock {}),
         };
         idle.apply(clock, &mut idle_out).expect("advancing the clock is accepted");
+        // Earlier releases kept this one change, and their logs must replay to the same state.
+        if !cluster_version::Feature::RejectedTransferKeepsSides.is_enabled(before.cluster_version)
+            && let Some(key) = self.tenant.calls.swapped_for_control
+            && before.calls.get(key).map(|it| it.caller_leg)
+                != self.tenant.calls.get(key).map(|it| it.caller_leg)
+        {
+            idle.calls.swap_sides(key);
+        }
         assert_eq!(
             snapshot_without_replies(&idle),
             snapshot_without_replies(&self.tenant),

@@ -4,6 +4,8 @@
 //! - `offer c1`, `answer c1.2`, `said c1.1` and `end c1.1 hangup` are gateway reports.
 //! - `press c1.1 12` reports DTMF digits, and `press c1.1` that the last key is still held.
 //! - `hold c1 a1` and `transfer c1 a1 agent:a2` are agent commands.
+//! - `monitor c1 sam whisper`, `follow a1 sam listen` and `stop-monitoring sam` are a supervisor's.
+//! - `record c1 pause by=kim` controls the recording of a call.
 //! - `wait 20s` fires each deadline on time, `jump 20s` fires them late, and `outage 20s` simulates
 //!   a period without a Raft leader.
 //! - `again` retries the last command, `restart` restores from a snapshot, and `show ..` prints a
@@ -20,6 +22,7 @@ mod show_commands;
 
 use std::collections::BTreeMap;
 
+use super::recording_checker::RecordingChecker;
 use super::timeline_checker::TimelineChecker;
 use super::{live_update_checker::TestUpdateSubscriber, proto_target};
 use crate::tenant_views::describe_order;
@@ -27,10 +30,11 @@ use crate::*;
 use api_types::erasure::PersonNumber;
 use api_types::v1::{
     AdvanceClock, AnswerLeg, AnswerLookUp, AttachGateway, CancelCallback, ChangeCall, ChooseAgents,
-    ClearCall, ConfirmLeg, ConsultCall, ControlCall, DrainGateway, EndLeg, EndSpeech, ExtendWrapUp,
-    Hear, HoldLeg, LogInAgent, LogOutAgent, LoseGateway, MakeAgentNotReady, MakeAgentReady,
-    NumberSearch, OfferCall, PressDigits, PullCall, ReferLeg, RegisterContact, RequestCallback,
-    SetRules, TakeLead, TransferCall, command::Kind, resolve_digits,
+    ClearCall, ConfirmLeg, ConsultCall, ControlCall, ControlRecording, DrainGateway, EndLeg,
+    EndSpeech, ExtendWrapUp, FollowAgentRequest, Hear, HoldLeg, LogInAgent, LogOutAgent,
+    LoseGateway, MakeAgentNotReady, MakeAgentReady, MonitorCallRequest, NumberSearch, OfferCall,
+    PressDigits, PullCall, RecordingControl, ReferLeg, RegisterContact, RequestCallback, SetRules,
+    StopMonitoringRequest, TakeLead, TransferCall, command::Kind, resolve_digits,
 };
 use cluster_version::Feature;
 use script_syntax::*;
@@ -60,6 +64,7 @@ pub(super) struct GoldenScriptRunner {
     /// The events and segments of each call, which only `show timeline` prints.
     timelines: BTreeMap<CallId, Vec<String>>,
     timeline_checker: TimelineChecker,
+    recording_checker: RecordingChecker,
 }
 
 const START: u64 = 1_000_000_000;
@@ -89,6 +94,7 @@ impl GoldenScriptRunner {
             secret_digits: SecretDtmfStore::default(),
             timelines: BTreeMap::new(),
             timeline_checker: TimelineChecker::default(),
+            recording_checker: RecordingChecker::default(),
         }
     }
 
@@ -98,6 +104,10 @@ impl GoldenScriptRunner {
 
     pub(super) fn save(&self) -> Vec<u8> {
         self.tenant.save()
+    }
+
+    pub(super) fn tenant(&self) -> &Tenant {
+        &self.tenant
     }
 
     /// Replaces the tenant on which the script runs.
@@ -286,6 +296,37 @@ impl GoldenScriptRunner {
                     control,
                 }));
             }
+            ["monitor", call, supervisor, mode] => {
+                self.send(Kind::MonitorCall(MonitorCallRequest {
+                    call: parse_call(call),
+                    supervisor: (*supervisor).to_owned(),
+                    mode: parse_monitor_mode(mode),
+                    by: String::new(),
+                }))
+            }
+            ["follow", agent, supervisor, mode] => {
+                self.send(Kind::FollowAgent(FollowAgentRequest {
+                    agent: (*agent).to_owned(),
+                    supervisor: (*supervisor).to_owned(),
+                    mode: parse_monitor_mode(mode),
+                    by: String::new(),
+                }))
+            }
+            ["stop-monitoring", supervisor] => {
+                self.send(Kind::StopMonitoring(StopMonitoringRequest {
+                    supervisor: (*supervisor).to_owned(),
+                    by: String::new(),
+                }))
+            }
+            ["record", call, word] => {
+                let control = RecordingControl::WORDS.iter().find(|known| known.word == *word);
+                self.send(Kind::ControlRecording(ControlRecording {
+                    call: parse_call(call),
+                    agent: setting("agent").to_owned(),
+                    control: control.expect("the recording action is known").value,
+                    by: setting("by").to_owned(),
+                }));
+            }
             ["refer", leg, to] => {
                 let ((call, leg), owner_epoch) = (parse_leg(leg), self.owner_epoch(&settings));
                 let (target, replaces) =
@@ -464,6 +505,7 @@ impl GoldenScriptRunner {
             self.lines.push(format!("refused: {code:?}, {detail}"));
         }
         self.timeline_checker.check(&self.tenant, &out.records);
+        self.recording_checker.check(&self.tenant, &out);
         for record in out.records {
             if let Some(RecordKind::CallEvent(event)) = &record.kind {
                 let line = self.format_record(&record);

@@ -113,28 +113,28 @@ fn successors_of(
     let (mut falls_through, mut can_exit) = (true, false);
     match &step.kind {
         Some(ActionKind::Act(act)) => {
-            (falls_through, can_exit) = (may_return(act), jump_label(Some(act)).is_none())
+            (falls_through, can_exit) = (may_return(act), leaves_flow(act))
         }
         Some(ActionKind::Ask(ask)) => {
             let all =
                 ask.keys.iter().map(|key| key.action.as_ref()).chain([ask.otherwise.as_ref()]);
-            can_exit = ask.extensions > 0
-                || all.flatten().any(|action| jump_label(Some(action)).is_none());
+            can_exit = ask.extensions > 0 || all.flatten().any(leaves_flow);
             falls_through = ask.otherwise.as_ref().is_none_or(may_return)
-                || ask.keys.iter().filter_map(|key| key.action.as_ref()).any(is_voicemail)
+                || ask
+                    .keys
+                    .iter()
+                    .filter_map(|key| key.action.as_ref())
+                    .any(continues_after_choice)
                 || !ask.keep.is_empty()
                 || ask.marks > 0;
         }
         Some(ActionKind::LookUp(lookup)) => {
-            can_exit =
-                lookup.otherwise.as_ref().is_some_and(|action| jump_label(Some(action)).is_none());
+            can_exit = lookup.otherwise.as_ref().is_some_and(leaves_flow);
         }
         Some(ActionKind::Robot(bot)) => {
-            can_exit = voice_bot_step::bot_actions(bot)
-                .flatten()
-                .any(|action| jump_label(Some(action)).is_none());
+            can_exit = voice_bot_step::bot_actions(bot).flatten().any(leaves_flow);
             falls_through = bot.otherwise.as_ref().is_none_or(may_return)
-                || voice_bot_step::bot_actions(bot).flatten().any(is_voicemail);
+                || voice_bot_step::bot_actions(bot).flatten().any(continues_after_choice);
         }
         Some(ActionKind::WaitSeconds(_)) => can_exit = true,
         Some(ActionKind::Say(_) | ActionKind::Set(_)) | None => {}
@@ -148,17 +148,29 @@ fn successors_of(
 }
 
 /// Returns true if the flow may continue with its next step after this action. It does so if a
-/// queue is full or a phone is not answered, and after a voicemail.
+/// queue is full or a phone is not answered, after a voicemail, and after a `recording` action.
 fn may_return(act: &Action) -> bool {
     match &act.kind {
         Some(action::Kind::Go(target)) => !matches!(target.kind, Some(target::Kind::Flow(_))),
-        Some(action::Kind::CallBack(_)) => true,
+        Some(action::Kind::CallBack(_) | action::Kind::Recording(_)) => true,
         _ => false,
     }
 }
 
-fn is_voicemail(act: &Action) -> bool {
-    matches!(&act.kind, Some(action::Kind::Go(Target { kind: Some(target::Kind::Message(_)) })))
+/// Returns true if the flow continues with its next step after a menu option or an intent with this
+/// action.
+fn continues_after_choice(act: &Action) -> bool {
+    matches!(
+        &act.kind,
+        Some(
+            action::Kind::Go(Target { kind: Some(target::Kind::Message(_)) })
+                | action::Kind::Recording(_)
+        )
+    )
+}
+
+fn leaves_flow(act: &Action) -> bool {
+    !matches!(act.kind, Some(action::Kind::Jump(_) | action::Kind::Recording(_)))
 }
 
 /// Returns for each step whether it is reachable from the first step.

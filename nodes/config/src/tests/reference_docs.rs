@@ -93,9 +93,12 @@ fn the_examples_of_other_guides_are_valid_apart_from_references_to_other_pages()
     for (page, is_complete) in [
         ("ivr.md", true),
         ("voicemail.md", true),
+        ("call-monitoring.md", true),
+        ("recording.md", true),
         ("from-asterisk.md", true),
         ("sso.md", true),
         ("lookups.md", false),
+        ("quality.md", false),
         ("voice-bots.md", false),
     ] {
         let files = examples(page);

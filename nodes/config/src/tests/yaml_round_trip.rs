@@ -91,6 +91,7 @@ impl RandomConfigGenerator {
                 return text.chars().take(max_chars).collect();
             }
             TextFormat::Url => &["https://crm.example.net/{number}?phone={caller}#notes"],
+            TextFormat::RecordingPolicy => &["always", "never", "on-demand", "25%"],
             TextFormat::Email => &["a.b+c@example.com", "no@example.net"],
             TextFormat::Host => &["sip.example.net", "192.0.2.1", "::1"],
             TextFormat::Domain => &["example.net", "192.0.2.1", "true"],
@@ -492,6 +493,10 @@ impl RandomConfigGenerator {
             country: ["", "DE"][self.0.usize(0..2)].to_owned(),
             number: self.number(),
             transfer_failed: self.0.bool().then(|| self.target()),
+            recording: self.0.bool().then(|| proto::v1::RecordingDefaults {
+                inbound: "always".to_owned(),
+                ..self.scalar_fields()
+            }),
             results: codes
                 .iter()
                 .filter(|code| code.act() == CodeAct::Result)
@@ -503,8 +508,35 @@ impl RandomConfigGenerator {
         }
     }
 
+    fn evaluation_form(&mut self) -> EvaluationForm {
+        let options = vec![
+            EvaluationOption { name: self.name(), points: 3, ..self.scalar_fields() },
+            EvaluationOption { name: "wrong".into(), points: 0, ..self.scalar_fields() },
+        ];
+        let questions =
+            vec![EvaluationQuestion { name: self.name(), options, ..self.scalar_fields() }];
+        let section = EvaluationSection { name: self.name(), questions, ..self.scalar_fields() };
+        EvaluationForm { name: self.name(), sections: vec![section], ..self.scalar_fields() }
+    }
+
+    fn sampling_rule(&mut self) -> SamplingRule {
+        let mut rule = SamplingRule {
+            name: self.name(),
+            form: self.name(),
+            evaluators: vec![self.name()],
+            ..self.scalar_fields()
+        };
+        rule.min_talk_seconds = rule.min_talk_seconds.min(rule.max_talk_seconds);
+        match rule.percent {
+            0 => SamplingRule { calls_per_agent: 2, ..rule },
+            _ => SamplingRule { calls_per_agent: 0, period: 0, ..rule },
+        }
+    }
+
     fn document(&mut self) -> Document {
-        let kind = match self.0.u8(0..19) {
+        let kind = match self.0.u8(0..21) {
+            19 => document::Kind::EvaluationForm(self.evaluation_form()),
+            20 => document::Kind::SamplingRule(self.sampling_rule()),
             14 => document::Kind::Prompt(self.prompt()),
             15 | 16 => document::Kind::Flow(self.flow()),
             17 => document::Kind::Report(self.report()),

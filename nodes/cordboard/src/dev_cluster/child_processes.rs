@@ -19,7 +19,9 @@ use nix::{
 use serde::Serialize;
 use tokio::process::{Child as Process, Command};
 
-use super::{dev_certificates::DevCertificates, dev_database, port_allocation::DevPorts};
+use super::{
+    dev_certificates::DevCertificates, dev_database, dev_recording, port_allocation::DevPorts,
+};
 use crate::cli_args::DevArgs;
 
 /// Name of the child process that simulates callers and agents. It names the log file and is the
@@ -38,6 +40,9 @@ const GATEWAY_DRAIN_MS: &str = "6000";
 /// Time after SIGTERM at which a child is killed.
 const STOP_TIMEOUT: Duration = Duration::from_secs(8);
 
+/// The names and values of environment variables.
+pub(super) type Environment = Vec<(&'static str, String)>;
+
 /// One child process, whose command line stays the same across restarts.
 #[derive(Debug)]
 pub(crate) struct DevProcess {
@@ -53,9 +58,9 @@ pub(crate) struct DevProcess {
     ws: Option<SocketAddr>,
     pub(crate) pid: u32,
     arguments: Vec<String>,
-    /// The worker's history database. It is passed in the environment, because it may contain a
-    /// password.
-    database: Option<String>,
+    /// The settings of the history database and of recording. They are passed in the environment,
+    /// because a URL may contain a password, and because an earlier release ignores them there.
+    environment: Environment,
     process: Option<Process>,
 }
 
@@ -163,14 +168,18 @@ impl DevProcesses {
             ]));
             arguments.extend(args.gateway_flag.iter().cloned());
             arguments.extend(otlp_arguments(args));
-            let child = DevProcess::new(id, "gateway", http, arguments);
+            let environment = dev_recording::gateway_environment(dir, args, &id);
+            let child =
+                DevProcess { environment, ..DevProcess::new(id, "gateway", http, arguments) };
             all.push(DevProcess { grpc: Some(grpc), sip: Some(sip), ws: Some(ws), ..child });
         }
         let mut desk = Self::desk(&all, &endpoints, certificates, &ports)?;
         desk.arguments.extend(args.desk_flag.iter().cloned());
         all.push(desk);
         let worker = Self::worker(&endpoints, args, certificates, &ports)?;
-        all.push(DevProcess { database: dev_database::url(dir, args), ..worker });
+        let mut environment = dev_recording::worker_environment(dir, args);
+        environment.extend(dev_database::url(dir, args).map(|url| ("CORDBOARD_DATABASE", url)));
+        all.push(DevProcess { environment, ..worker });
         let mut demo = args.demo.then(|| DemoProcess::new(&all, ports.phones()));
         if let Some(demo) = &mut demo {
             demo.arguments.extend(certificates.admin_arguments()?);
@@ -363,7 +372,7 @@ impl DemoProcess {
         {
             bail!("the demo phones are already running");
         }
-        self.process = Some(spawn(dir, DEMO_ID, &self.arguments, None)?);
+        self.process = Some(spawn(dir, DEMO_ID, &self.arguments, &[])?);
         Ok(())
     }
 }
@@ -380,13 +389,13 @@ impl DevProcess {
             ws: None,
             pid: 0,
             arguments,
-            database: None,
+            environment: Environment::new(),
             process: None,
         }
     }
 
     fn start(&mut self, dir: &Path) -> anyhow::Result<()> {
-        let process = spawn(dir, &self.id, &self.arguments, self.database.as_deref())?;
+        let process = spawn(dir, &self.id, &self.arguments, &self.environment)?;
         self.pid = process
             .id()
             .context("the process that was just started has no PID, so it has already exited; see its log in --dir")?;
@@ -412,8 +421,9 @@ impl DevProcess {
 /// Selects the `--node-flag` arguments that the worker process also needs, such as the SMTP and
 /// text-to-speech settings.
 fn worker_flags(node_flags: &[String]) -> Vec<String> {
-    const PREFIXES: [&str; 9] = [
+    const PREFIXES: [&str; 10] = [
         "--database",
+        "--recording-",
         "--log-format",
         "--http-",
         "--smtp-",
@@ -452,7 +462,7 @@ fn spawn<'a>(
     dir: &Path,
     id: &str,
     arguments: impl IntoIterator<Item = &'a String>,
-    database: Option<&str>,
+    environment: &[(&str, String)],
 ) -> anyhow::Result<Process> {
     let path = dir.join(format!("{id}.log"));
     let log = fs::File::options().create(true).append(true).open(&path)?;
@@ -462,7 +472,7 @@ fn spawn<'a>(
     }
     command
         .args(arguments)
-        .envs(database.map(|url| ("CORDBOARD_DATABASE", url)))
+        .envs(environment.iter().cloned())
         .env(crate::EXIT_WITH_PARENT_ENV, "1")
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)

@@ -146,6 +146,9 @@ pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, has_demo:
             format!("sip:5000@{first} (support, hold music) or sip:5001@{first} (sales, ringback)"),
         );
         line("call the IVR menu", format!("sip:5002@{first} (its text-to-speech needs espeak-ng)"));
+        if !args.no_database {
+            line("find a recording", format!("{cordctl} recording list"));
+        }
     }
     line("watch the queues", format!("{cordctl} top"));
     if args.database.is_none() && !args.no_database {

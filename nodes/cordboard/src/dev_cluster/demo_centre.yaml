@@ -57,6 +57,7 @@ route: { agent: anna, queue: support }
 ---
 kind: Queue
 name: support
+recording: always
 strategy: longest-idle
 answer: on-entry
 ring_seconds: 15
@@ -64,6 +65,7 @@ wrap_up_seconds: 5
 ---
 kind: Queue
 name: sales
+recording: always
 strategy: longest-idle
 answer: on-agent
 ring_seconds: 20
@@ -71,9 +73,12 @@ wrap_up_seconds: 0
 ---
 kind: Queue
 name: billing
+recording: always
 ---
 kind: Centre
 name: main
+# The simulated callers never stop, so their recordings would fill the disk.
+recording_retention_days: 7
 breaks: [break, lunch, training]
 dispositions: [solved, call-back, complaint, wrong-number]
 ---

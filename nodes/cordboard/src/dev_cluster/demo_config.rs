@@ -11,11 +11,14 @@ const DEMO_CONFIG: &str = include_str!("demo_centre.yaml");
 
 /// Returns the demo's YAML configuration for a new cluster. It includes the simulated agents if
 /// `phones` gives the port of their phones.
-pub(super) fn for_new_cluster(phones: Option<u16>) -> Vec<SourceFile> {
-    source_file("demo.yaml", [DEMO_CONFIG.to_owned()])
-        .into_iter()
-        .chain(phones.map(demo_command::agent_documents))
-        .collect()
+pub(super) fn for_new_cluster(phones: Option<u16>, can_record: bool) -> Vec<SourceFile> {
+    source_file(
+        "demo.yaml",
+        [if can_record { DEMO_CONFIG.to_owned() } else { without_recording() }],
+    )
+    .into_iter()
+    .chain(phones.map(demo_command::agent_documents))
+    .collect()
 }
 
 /// Returns the YAML files that prepare an existing cluster for the demo. `present` is the cluster's
@@ -38,13 +41,18 @@ pub(super) fn for_existing_cluster(present: &str, phones: u16) -> Vec<SourceFile
         .collect();
     }
     let known: BTreeSet<_> = present.iter().map(|document| kind_and_name(document)).collect();
-    let missing = split_documents(DEMO_CONFIG)
+    // The cluster may have a version without recording, or a retention period of its own.
+    let missing = split_documents(&without_recording())
         .into_iter()
         .filter(|document| !known.contains(&kind_and_name(document)));
     source_file("demo.yaml", missing)
         .into_iter()
         .chain([demo_command::agent_documents(phones)])
         .collect()
+}
+
+fn without_recording() -> String {
+    DEMO_CONFIG.split_inclusive('\n').filter(|line| !line.starts_with("recording")).collect()
 }
 
 /// Returns a simulated agent's YAML document with the port of its SIP contact changed to `port`.
@@ -99,13 +107,19 @@ mod tests {
     fn new_cluster_gets_demo_agents_only_with_demo_phones() {
         let names =
             |files: Vec<SourceFile>| files.into_iter().map(|file| file.name).collect::<Vec<_>>();
-        assert_eq!(names(for_new_cluster(None)), ["demo.yaml"]);
-        assert_eq!(names(for_new_cluster(Some(5_080))), ["demo.yaml", "demo-agents.yaml"]);
+        assert_eq!(names(for_new_cluster(None, true)), ["demo.yaml"]);
+        assert_eq!(names(for_new_cluster(Some(5_080), true)), ["demo.yaml", "demo-agents.yaml"]);
+    }
+
+    #[test]
+    fn demo_records_only_in_a_cluster_that_can() {
+        assert!(join_files(&for_new_cluster(None, true)).contains("\nrecording: always\n"));
+        assert!(!join_files(&for_new_cluster(None, false)).contains("\nrecording"));
     }
 
     #[test]
     fn restart_only_updates_the_contacts_of_moved_demo_phones() {
-        let present = join_files(&for_new_cluster(Some(5_080)));
+        let present = join_files(&for_new_cluster(Some(5_080), true));
         assert!(for_existing_cluster(&present, 5_080).is_empty());
         let own = present
             .replace(

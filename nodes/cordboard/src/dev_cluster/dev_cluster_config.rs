@@ -6,7 +6,8 @@ use std::{fs, path::Path, time::Duration};
 use anyhow::{Context as _, bail};
 use mtls::{ClusterTls, ExpectedServerIdentity};
 use proto::v1::{
-    ApplyRequest, DocumentList, GetDocumentsRequest, SourceFile, admin_client::AdminClient,
+    ApplyReply, ApplyRequest, DocumentList, GetDocumentsRequest, SourceFile,
+    admin_client::AdminClient,
 };
 use tokio::time::{Instant, sleep};
 use tonic::{
@@ -30,6 +31,7 @@ const FILE_BYTES_MAX: u64 = 32 << 20;
 /// Time for which a failed request is retried.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_DELAY: Duration = Duration::from_millis(200);
+const WORKER_RETRY_DELAY: Duration = Duration::from_millis(20);
 /// The configuration version of a cluster that has just been bootstrapped.
 const BOOTSTRAP_VERSION: u64 = 1;
 
@@ -61,6 +63,11 @@ fn is_transient(code: Code) -> bool {
     matches!(code, Code::Unavailable | Code::Aborted)
 }
 
+/// Returns whether documents that record calls were refused because the worker is still starting.
+fn lacks_worker(reply: &ApplyReply) -> bool {
+    reply.errors.iter().any(|error| error.message.contains("--recording-store"))
+}
+
 /// Applies the configuration of the development cluster, and returns true if the demo users exist.
 ///
 /// - If the user gave a file, that file is applied. A default trunk is added if the cluster then
@@ -73,6 +80,7 @@ pub(crate) async fn apply(
     endpoints: &[String],
     file: Option<SourceFile>,
     phones: Option<u16>,
+    can_record: bool,
 ) -> anyhow::Result<bool> {
     let endpoint = endpoints
         .first()
@@ -81,10 +89,10 @@ pub(crate) async fn apply(
     let channel = tls.connect(&endpoint, ExpectedServerIdentity::AnyNode).await?;
     let mut admin = AdminClient::new(channel).max_decoding_message_size(usize::MAX);
     if let Some(file) = file {
-        apply_files(&mut admin, vec![file]).await?;
+        apply_files(&mut admin, vec![file], can_record).await?;
         if get_documents(&mut admin, "Trunk").await?.documents.is_empty() {
             let file = SourceFile { name: "loopback.yaml".into(), text: LOOPBACK_TRUNK.into() };
-            apply_files(&mut admin, vec![file]).await?;
+            apply_files(&mut admin, vec![file], can_record).await?;
         }
         return Ok(false);
     }
@@ -92,12 +100,14 @@ pub(crate) async fn apply(
     // needed, so ask for just the `Centre` documents to keep the response small.
     let current = get_documents(&mut admin, if phones.is_some() { "" } else { "Centre" }).await?;
     let files = match phones {
-        _ if current.version <= BOOTSTRAP_VERSION => demo_config::for_new_cluster(phones),
+        _ if current.version <= BOOTSTRAP_VERSION => {
+            demo_config::for_new_cluster(phones, can_record)
+        }
         Some(phones) => demo_config::for_existing_cluster(&current.yaml, phones),
         None => Vec::new(),
     };
     if !files.is_empty() {
-        apply_files(&mut admin, files).await?;
+        apply_files(&mut admin, files, can_record).await?;
     }
     let anna = GetDocumentsRequest { kind: "Agent".into(), name: "anna".into() };
     Ok(admin.get_documents(anna).await.is_ok())
@@ -117,11 +127,20 @@ async fn get_documents(admin: &mut AdminChannel, kind: &str) -> anyhow::Result<D
     }
 }
 
-async fn apply_files(admin: &mut AdminChannel, files: Vec<SourceFile>) -> anyhow::Result<()> {
+async fn apply_files(
+    admin: &mut AdminChannel,
+    files: Vec<SourceFile>,
+    can_record: bool,
+) -> anyhow::Result<()> {
     let request = ApplyRequest { files, by: "cordboard dev".into(), ..ApplyRequest::default() };
     let deadline = Instant::now() + RETRY_TIMEOUT;
     let reply = loop {
         match admin.apply(request.clone()).await {
+            Ok(reply)
+                if can_record && lacks_worker(reply.get_ref()) && Instant::now() < deadline =>
+            {
+                sleep(WORKER_RETRY_DELAY).await
+            }
             Ok(reply) => break reply.into_inner(),
             // Retry, because the Raft leader may change during startup. Applying the same
             // configuration twice is harmless.

@@ -11,6 +11,7 @@ mod demo_config;
 mod dev_certificates;
 mod dev_cluster_config;
 mod dev_database;
+mod dev_recording;
 mod orphaned_processes;
 mod port_allocation;
 
@@ -45,6 +46,7 @@ pub(crate) async fn run(args: DevArgs) -> anyhow::Result<()> {
     if let Some(url) = &args.database {
         worker::check_database(url).await?;
     }
+    dev_recording::prepare(&dir, &args)?;
     let ports = DevPorts::reserve(&dir, &args)?;
     ports.notices.iter().for_each(|notice| println!("{notice}"));
     let phones = args.demo.then(|| ports.phones());
@@ -81,12 +83,14 @@ async fn serve(
         cluster_readiness::wait_for_leaders(tls, &nodes).await?;
         let node = nodes.first().context("the development cluster has no nodes")?;
         let attach = || dev_database::attach(tls, node, !args.no_database);
-        // Only webhooks need the database first. Other documents are applied as early as possible,
+        // Only these kinds need the database first. Other documents are applied as early as possible,
         // because `cordctl status --wait` does not wait for them.
-        if file.as_ref().is_some_and(|file| file.text.contains("Webhook")) {
+        let kinds = ["Webhook", "EvaluationForm", "SamplingRule"];
+        if file.as_ref().is_some_and(|file| kinds.iter().any(|kind| file.text.contains(kind))) {
             attach().await?;
         }
-        let has_demo = dev_cluster_config::apply(tls, &nodes, file, phones).await?;
+        let can_record = dev_recording::is_enabled(dir, args);
+        let has_demo = dev_cluster_config::apply(tls, &nodes, file, phones, can_record).await?;
         if !args.demo {
             dev_cluster_config::log_out_demo_agents(tls, &nodes).await;
         }

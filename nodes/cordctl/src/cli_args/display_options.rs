@@ -4,7 +4,11 @@
 use clap::Args as Group;
 
 use super::{Args, CliCommand};
-use crate::{cli_error::CliError, output_rendering::OutputFormat};
+use crate::{
+    cli_error::CliError,
+    commands::recording_command::{RecordingCommand, key_command::KeyCommand},
+    output_rendering::OutputFormat,
+};
 
 /// Display options of the list and show commands.
 #[derive(Debug, Clone, Default, Group)]
@@ -40,7 +44,11 @@ impl Args {
         match (&self.command, self.subcommand_name.as_str()) {
             // `flow show` prints a tree, which has no CSV form.
             (CliCommand::Flow(_), "show") => CommandOutputKind::Report,
+            (CliCommand::Evaluation(_), "report") => CommandOutputKind::List,
             (CliCommand::Webhook(_), "deliveries") => CommandOutputKind::List,
+            (CliCommand::Recording(RecordingCommand::Key(KeyCommand::List)), _) => {
+                CommandOutputKind::List
+            }
             (CliCommand::Contact(_), "get") => CommandOutputKind::Object,
             (CliCommand::Contact(_), "report") | (CliCommand::Agent(_), "activity") => {
                 CommandOutputKind::List

@@ -11,9 +11,22 @@ use crate::object_name_lookup::NamedObjectKind;
 pub(crate) type ArgValues = BTreeMap<String, String>;
 
 /// The clap IDs of all arguments that can name a queue, agent or other cluster object.
-const NAME_ARGUMENTS: [&str; 14] = [
-    "name", "names", "id", "queue", "move_to", "agent", "skill", "gateway", "number", "tenant",
-    "context", "with", "to", "what",
+const NAME_ARGUMENTS: [&str; 15] = [
+    "name",
+    "names",
+    "id",
+    "queue",
+    "move_to",
+    "agent",
+    "supervisor",
+    "skill",
+    "gateway",
+    "number",
+    "tenant",
+    "context",
+    "with",
+    "to",
+    "what",
 ];
 
 /// Returns the kind of object, such as a queue or an agent, that a command-line argument names.
@@ -23,11 +36,12 @@ fn object_kind(path: &[String], id: &str, values: &ArgValues) -> Option<NamedObj
     let value = |id: &str| values.get(id).map(|value| value.to_lowercase());
     Some(match (path.as_slice(), id) {
         (["queue", ..], "name") | (_, "queue" | "move_to") => NamedObjectKind::Queue,
-        (["agent", ..], "name") | (_, "agent") => NamedObjectKind::Agent,
+        (["agent", ..], "name") | (_, "agent" | "supervisor") => NamedObjectKind::Agent,
         (["gateway", ..], "id") | (_, "gateway") => NamedObjectKind::Gateway,
         (["node", ..], "id" | "with") | (["shard", "lead"], "to") => NamedObjectKind::Node,
         (["call", ..], "id") => NamedObjectKind::Call,
         (["call", "list"], "number") => NamedObjectKind::NUMBER,
+        (["evaluation", ..], "form") => NamedObjectKind::Document("EvaluationForm"),
         (["schedule", ..], "name") => NamedObjectKind::Document("Schedule"),
         (["webhook", ..], "name") => NamedObjectKind::Document("Webhook"),
         (["tenant", ..], "name") | (_, "tenant") => NamedObjectKind::TENANT,

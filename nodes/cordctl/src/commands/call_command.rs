@@ -2,6 +2,7 @@
 
 pub(crate) mod call_control;
 mod call_list;
+pub(crate) mod call_monitoring;
 mod call_view;
 mod ended_call_search;
 
@@ -18,6 +19,7 @@ use crate::{
 };
 use call_control::CallAction;
 use call_list::CallFilter;
+use call_monitoring::MonitorCommand;
 use call_view::show;
 pub(super) use call_view::{CallView, draw_summary};
 
@@ -71,7 +73,11 @@ pub(crate) enum CallCommand {
     ///
     /// JSON output is one object with the fields of `cordctl call list`, plus the call's `legs`.
     /// The JSON field `traceparent` holds the call's OpenTelemetry trace context, and `record`
-    /// holds the CDR of an ended call.
+    /// holds the CDR of an ended call. For an active call, `recording_state` is `recording`,
+    /// `paused`, `stopped`, `refused` or `null`, and `recording_id` identifies its recording.
+    ///
+    /// The JSON field `monitors` lists the supervisors who monitor the call, each with the fields
+    /// `supervisor`, `mode`, `state`, `call`, `agent`, `following` and `muted`.
     Show {
         /// Call ID (16 hex digits), as shown by `cordctl call list`.
         #[arg(value_parser = call_id)]
@@ -154,6 +160,9 @@ pub(crate) enum CallCommand {
         id: String,
     },
     #[command(flatten)]
+    /// Subcommands with which a supervisor monitors calls.
+    Monitoring(MonitorCommand),
+    #[command(flatten)]
     /// Subcommands that control a call, such as hold and transfer.
     Act(CallAction),
 }
@@ -190,6 +199,9 @@ pub(super) async fn run(
                 async |admin: &mut AdminGrpcClient, request| admin.hang_up_call(request).await;
             let detail = cluster.send(&what, HangUpCallRequest { call: id }, rpc).await?;
             return show(detail, output);
+        }
+        CallCommand::Monitoring(command) => {
+            return call_monitoring::run(command, cluster, output).await;
         }
         CallCommand::Explain { id } => return explain_call::run(id, cluster, output).await,
         CallCommand::Trace { id, whole: full, pcap } => {

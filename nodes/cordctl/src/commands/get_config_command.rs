@@ -60,7 +60,7 @@ impl ValueEnum for DocumentKindArg {
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
         let [singular, plural] = self.0.cli_names;
-        Some(PossibleValue::new(singular).alias(plural).help(self.0.description))
+        Some(PossibleValue::new(singular).aliases([plural, self.0.name]).help(self.0.description))
     }
 }
 

@@ -429,6 +429,10 @@ fn describe_action(act: &Action) -> String {
         },
         Some(action::Kind::Jump(label)) => format!("→ {label}"),
         Some(action::Kind::CallBack(queue)) => format!("→ callback from queue {queue}"),
+        Some(action::Kind::Recording(action)) => {
+            let action = proto::v1::RecordingAction::try_from(*action).unwrap_or_default();
+            format!("{} recording", action.word())
+        }
         Some(action::Kind::HangUp(last)) if last.prompt.is_empty() => "hang up".to_owned(),
         Some(action::Kind::HangUp(last)) => format!("say {} and hang up", last.prompt),
         _ => String::new(),

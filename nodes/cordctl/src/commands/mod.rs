@@ -18,6 +18,7 @@ pub(crate) mod contact_command;
 pub(crate) mod context_command;
 pub(crate) mod database_command;
 pub(crate) mod delete_command;
+pub(crate) mod evaluation_command;
 mod explain_call;
 pub(crate) mod explain_config_field;
 pub(crate) mod forget_command;
@@ -30,6 +31,7 @@ pub(crate) mod man_pages;
 pub(crate) mod node_command;
 pub(crate) mod queue_command;
 mod record_stream;
+pub(crate) mod recording_command;
 pub(crate) mod records_command;
 mod refused_calls;
 pub(crate) mod report_command;
@@ -172,6 +174,9 @@ async fn run(
         CliCommand::Schedule(subcommand) => {
             schedule_command::run(subcommand, &mut cluster()?, output).await
         }
+        CliCommand::Evaluation(command) => {
+            Box::pin(evaluation_command::run(command, &mut cluster()?, output)).await
+        }
         CliCommand::Secret(subcommand) => {
             secret_command::run(subcommand, &mut cluster()?, output).await
         }
@@ -189,6 +194,9 @@ async fn run(
         }
         CliCommand::Voicemail(subcommand) => {
             voicemail_command::run(subcommand, &mut cluster()?, output).await
+        }
+        CliCommand::Recording(subcommand) => {
+            recording_command::run(subcommand, &mut cluster()?, output).await
         }
         CliCommand::Prompt(subcommand) => {
             audio_prompt_command::run(subcommand, &mut cluster()?, output).await

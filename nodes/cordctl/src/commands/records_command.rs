@@ -81,6 +81,8 @@ pub(crate) enum RecordKind {
     /// call events have the `type` value `call_event`.
     #[value(alias = "call_event")]
     CallEvent,
+    /// Start or end of a call recording.
+    Recording,
     /// Record of a change in an agent's state, such as from ready to talking.
     Agent,
     /// Routing decision that offered a call to an agent.
@@ -137,6 +139,7 @@ impl RecordKind {
         match self {
             Self::Call => "call",
             Self::CallEvent => "call_event",
+            Self::Recording => "recording",
             Self::Agent => "agent",
             Self::Decision => "decision",
             Self::Interval => "interval",

@@ -21,6 +21,7 @@ impl RecordBody {
             Self::Agent(activity) => vec![activity.describe()],
             Self::Call(ended) => ended.describe(),
             Self::CallEvent(event) => vec![event.describe()],
+            Self::Recording(recording) => vec![recording.describe()],
             Self::Transfer(transfer) => vec![transfer.describe()],
             Self::Sound(quality) => quality.describe(),
             Self::Result(DispositionView { agent, result, note, .. }) => {
@@ -51,6 +52,7 @@ impl RecordBody {
             Self::Agent(AgentStateChange { call, .. }) => call.as_deref(),
             Self::Call(ended) => ended.call.as_deref(),
             Self::CallEvent(event) => Some(&event.call),
+            Self::Recording(recording) => Some(&recording.call),
             Self::Interval(_) | Self::Audit(_) | Self::Unknown => None,
         }
     }

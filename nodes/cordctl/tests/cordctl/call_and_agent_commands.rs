@@ -21,6 +21,7 @@ fn each_call_action_sends_the_matching_request() {
         "call conference deadbeef anna",
         "call take-back deadbeef anna",
         "call leave deadbeef anna",
+        "call record deadbeef pause",
         "call callback deadbeef --number 555",
         "call cancel-callback deadbeef",
     ] {
@@ -56,14 +57,38 @@ fn each_call_action_sends_the_matching_request() {
             "{expected:?}"
         );
     }
+    assert!(matches!(next(), Action::Recording(to)
+        if to.call == call && to.control() == proto::v1::RecordingControl::Pause && !to.by.is_empty()));
     assert!(matches!(next(), Action::Callback(to) if to.call == call && to.number == "555"));
     assert!(matches!(next(), Action::CancelCallback(to) if to.call == call));
+}
+
+#[test]
+fn monitoring_commands_send_the_supervisor_and_the_mode() {
+    let cluster = start_cluster();
+    for (line, mode) in [
+        ("call monitor deadbeef --as sam", "listen"),
+        ("call monitor deadbeef --as sam --mode whisper", "whisper"),
+        ("call monitor deadbeef --as sam --mode barge", "barge"),
+        ("call take-over deadbeef --as sam", "take-over"),
+    ] {
+        let monitor = cluster.json(line)["monitors"][0].take();
+        assert_eq!(monitor["mode"], mode, "{line}");
+        assert_eq!(monitor["supervisor"], "sam", "{line}");
+        assert_eq!(monitor["call"], "00000000deadbeef", "{line}");
+    }
+    let following = cluster.json("call follow ben --as sam --mode whisper")["monitoring"].take();
+    assert_eq!(following["agent"], "ben");
+    assert_eq!(following["mode"], "whisper");
+    let stopped = cluster.json("call stop-monitoring --as sam");
+    assert!(stopped["supervisor"] == "sam" && stopped["monitoring"].is_null(), "{stopped}");
 }
 
 #[test]
 fn invalid_arguments_are_usage_errors() {
     let cluster = start_cluster();
     for (line, expected) in [
+        ("call record deadbeef mute", "pause"),
         ("call change deadbeef", "--priority"),
         ("call change deadbeef --priority 10", "from 1 (highest) to 9"),
         ("call change deadbeef --boost 2days", "such as 30s"),

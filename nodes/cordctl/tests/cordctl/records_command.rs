@@ -194,6 +194,29 @@ fn invalid_cursor_is_rejected() {
 }
 
 #[test]
+fn start_and_end_of_a_recording_are_printed() {
+    use proto::v1::{RecordingRecord, RecordingSpan, RecordingSpanKind};
+    let start = RecordingRecord {
+        recording: 0xab,
+        started_at_ms: 1_000,
+        trigger: "queue".into(),
+        ..Default::default()
+    };
+    let pause = RecordingSpan { kind: RecordingSpanKind::Pause.into(), ..Default::default() };
+    let end = RecordingRecord { ended_at_ms: 9_000, timeline: vec![pause], ..start.clone() };
+    let records = [start, end]
+        .map(|it| Record { kind: Some(record::Kind::Recording(it)), ..Record::default() });
+    let cluster = start_cluster_with(FakeNode { records: records.into(), ..FakeNode::default() });
+    let text = cluster.text("records --kind recording");
+    assert!(text.contains("recording 00000000000000ab started (trigger: queue)"), "{text}");
+    assert!(text.contains("recording 00000000000000ab ended after"), "{text}");
+    let json = cluster.text("records -o json");
+    let end: Value =
+        serde_json::from_str(json.lines().nth(1).expect("two records")).expect("a JSON document");
+    assert_eq!([&end["type"], &end["timeline"][0]["kind"]], ["recording", "pause"]);
+}
+
+#[test]
 fn call_events_and_timelines_are_printed() {
     use proto::v1::{
         CallDirection, CallEventKind, CallEventRecord, CallRecord, CallSegment, SegmentKind,

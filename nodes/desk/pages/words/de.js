@@ -60,8 +60,9 @@ export const words = {
   },
   reasons: {
     break: 'Pause', rona: 'Anruf verpasst', busy: 'Telefon besetzt', rejected: 'Anruf abgelehnt', unreachable: 'nicht erreichbar', 'logged-in': 'nach Anmeldung',
-    'no-audio': 'kein Ton',
+    'no-audio': 'kein Ton', monitoring: 'hört mit',
   },
+  monitorModes: { MONITOR_MODE_LISTEN: 'Hört mit', MONITOR_MODE_WHISPER: 'Spricht nur mit Ihnen', MONITOR_MODE_BARGE: 'Nimmt am Gespräch teil' },
 
   call: 'Anruf',
   answer: 'Annehmen',

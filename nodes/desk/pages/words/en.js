@@ -59,8 +59,9 @@ export const words = {
   },
   reasons: {
     break: 'break', rona: 'missed call', busy: 'phone busy', rejected: 'declined call', unreachable: 'phone unreachable', 'logged-in': 'after login',
-    'no-audio': 'no audio',
+    'no-audio': 'no audio', monitoring: 'monitoring',
   },
+  monitorModes: { MONITOR_MODE_LISTEN: 'Listening in', MONITOR_MODE_WHISPER: 'Whispering to you', MONITOR_MODE_BARGE: 'Joined the call' },
 
   call: 'Call',
   answer: 'Answer',

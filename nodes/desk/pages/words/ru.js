@@ -60,8 +60,9 @@ export const words = {
   },
   reasons: {
     break: 'перерыв', rona: 'пропущен звонок', busy: 'телефон занят', rejected: 'звонок отклонён', unreachable: 'телефон недоступен', 'logged-in': 'после входа',
-    'no-audio': 'нет звука',
+    'no-audio': 'нет звука', monitoring: 'прослушивание',
   },
+  monitorModes: { MONITOR_MODE_LISTEN: 'Слушает', MONITOR_MODE_WHISPER: 'Подсказывает вам', MONITOR_MODE_BARGE: 'Участвует в разговоре' },
 
   call: 'Звонок',
   answer: 'Ответить',

@@ -11,7 +11,7 @@ use super::{OPENAPI_PATH, PATH_PREFIX, body_response, http_input::JSON};
 use crate::node_client::retry_after_seconds;
 
 /// Each error status with the `code` in its body and its description in the OpenAPI document.
-pub(super) const ERROR_KINDS: [(u16, &str, &str); 14] = [
+pub(super) const ERROR_KINDS: [(u16, &str, &str); 15] = [
     (400, "invalid_argument", "A parameter or the body is unknown, missing or malformed."),
     (401, "unauthenticated", "The token is missing, invalid, expired or revoked."),
     (403, "permission_denied", "The role does not allow this, or the `Origin` header is wrong."),
@@ -21,6 +21,7 @@ pub(super) const ERROR_KINDS: [(u16, &str, &str); 14] = [
     (409, "conflict", "The current state does not allow this, or a feature is not configured."),
     (413, "body_too_large", "The body is too large."),
     (415, "unsupported_media_type", "The `Content-Type` header is missing or not supported."),
+    (416, "range_not_satisfiable", "The `Range` header lies outside the file."),
     (422, "invalid_documents", "The configuration is invalid, and nothing was changed."),
     (429, "limit_reached", "A limit was reached. Wait for the seconds in `Retry-After`."),
     (500, "internal", "The result is unknown. Check whether a change was made before you retry."),
@@ -77,6 +78,12 @@ impl ApiError {
         let names = names.join(", ");
         let message = format!("this path does not support {method} (allowed: {names})");
         Self::new(StatusCode::METHOD_NOT_ALLOWED, message).with_header("allow", names)
+    }
+
+    pub(super) fn range_not_satisfiable(size_bytes: u64) -> Self {
+        let message = format!("the range lies outside the file, which has {size_bytes} bytes");
+        Self::new(StatusCode::RANGE_NOT_SATISFIABLE, message)
+            .with_header("content-range", format!("bytes */{size_bytes}"))
     }
 
     pub(super) fn with_details(self, details: Vec<Value>) -> Self {

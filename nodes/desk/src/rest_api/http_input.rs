@@ -23,6 +23,7 @@ pub(super) const CSV: &str = "text/csv";
 /// What the client sent. Every query parameter is known to the route.
 pub(super) struct HttpInput {
     pub(super) uri: Uri,
+    pub(super) headers: HeaderMap,
     path: Vec<(String, String)>,
     query: Vec<(String, String)>,
     /// The body's media type in lower case, without parameters.
@@ -52,11 +53,12 @@ impl HttpInput {
         check_query_names(route, &query)?;
         let content_type = parts.headers.get(header::CONTENT_TYPE);
         let content_type = media_type(content_type.and_then(|it| it.to_str().ok()).unwrap_or(""));
+        let Parts { uri, headers, .. } = parts;
         let mut input =
-            Self { uri: parts.uri, path, query, content_type, body, wants_other_format: false };
+            Self { uri, headers, path, query, content_type, body, wants_other_format: false };
         if let Some((name, other)) = route.other_format() {
             input.wants_other_format = match input.query_value("format")? {
-                None => quality(&parts.headers, other) > quality(&parts.headers, JSON),
+                None => quality(&input.headers, other) > quality(&input.headers, JSON),
                 Some("json") => false,
                 Some(format) if format == name => true,
                 Some(_) => return Err(ApiError::invalid(format!("format must be json or {name}"))),

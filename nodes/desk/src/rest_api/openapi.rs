@@ -15,6 +15,7 @@ use super::{
     errors::ERROR_KINDS,
     http_input::{JSON, YAML},
     paging::{NEXT_PAGE_TOKEN, PAGE_SIZE, PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX, PAGE_TOKEN},
+    recording_audio::OGG,
     routes::{Input, Location, Route, Shape},
 };
 use schemas::{Schemas, object, reference};
@@ -134,6 +135,15 @@ fn parameters(schemas: &Schemas<'_>, route: &Route) -> Vec<Value> {
         let format = json!({ "type": "string", "enum": ["json", name], "description": text });
         add("format", "query", false, format);
     }
+    if matches!(route.shape, Shape::RecordingAudio) {
+        for (name, text) in [
+            ("Range", "One range of bytes, such as `bytes=0-65535`."),
+            ("If-Range", "An ETag. If the file has changed, `Range` is ignored."),
+            ("If-None-Match", "An ETag. If the file has not changed, the status is 304."),
+        ] {
+            add(name, "header", false, json!({ "type": "string", "description": text }));
+        }
+    }
     all
 }
 
@@ -162,6 +172,7 @@ fn responses(schemas: &mut Schemas<'_>, route: &Route) -> Value {
     let is_document_read = route.is_documents() && route.method == Method::GET;
     let types = match &route.shape {
         Shape::Audio => json!({ WAV: { "schema": { "type": "string", "format": "binary" } } }),
+        Shape::RecordingAudio => content(OGG, json!({ "type": "string", "format": "binary" })),
         Shape::Single(list) => content(JSON, schemas.output_reference(&list.item)),
         Shape::List(_) if route.is_paged_by_desk() => {
             let mut properties = schemas.output_properties(&route.rpc.output());
@@ -193,7 +204,17 @@ fn responses(schemas: &mut Schemas<'_>, route: &Route) -> Value {
         let text = "The configuration version, for `base_version`.";
         success["headers"][VERSION_HEADER] = header(text, "integer");
     }
+    let is_recording = matches!(route.shape, Shape::RecordingAudio);
+    if is_recording {
+        success["headers"]["ETag"] = header("The file's SHA-256 hash, in quotes.", "string");
+    }
     let mut responses = json!({ "200": success });
+    if is_recording {
+        success["description"] = "The requested range of the file.".into();
+        success["headers"]["Content-Range"] = header("The range and the file's size.", "string");
+        responses["206"] = success.clone();
+        responses["304"] = json!({ "description": "The file has not changed." });
+    }
     if route.is_documents() && route.method == Method::PUT {
         success["description"] = "The document was created.".into();
         responses["201"] = success;
@@ -202,6 +223,7 @@ fn responses(schemas: &mut Schemas<'_>, route: &Route) -> Value {
         let is_possible = match status {
             405 => false,
             408 | 413 | 415 => route.has_body(),
+            416 => is_recording,
             422 => route.has_body() && route.is_documents(),
             _ => true,
         };
@@ -221,6 +243,7 @@ fn error_responses() -> Map<String, Value> {
         let extra = match status {
             401 => Some(("WWW-Authenticate", header("The bearer challenge.", "string"))),
             405 => Some(("Allow", header("The methods that the path supports.", "string"))),
+            416 => Some(("Content-Range", header("The size of the file.", "string"))),
             429 | 503 => Some(("Retry-After", header("The seconds to wait.", "integer"))),
             _ => None,
         };

@@ -64,6 +64,7 @@ pub(super) enum Shape {
     List(List),
     Documents,
     Audio,
+    RecordingAudio,
 }
 
 /// The repeated field that holds the items of a response.
@@ -227,7 +228,7 @@ impl Route {
         match &self.shape {
             Shape::List(list) => matches!(list.paging, Paging::Desk(_)),
             Shape::Documents => self.method == Method::GET && !self.template.contains("{name}"),
-            Shape::Object | Shape::Single(_) | Shape::Audio => false,
+            Shape::Object | Shape::Single(_) | Shape::Audio | Shape::RecordingAudio => false,
         }
     }
 
@@ -236,7 +237,11 @@ impl Route {
         match self.shape {
             Shape::List(_) => Some(("csv", CSV)),
             Shape::Documents if self.method == Method::GET => Some(("yaml", YAML)),
-            Shape::Object | Shape::Single(_) | Shape::Documents | Shape::Audio => None,
+            Shape::Object
+            | Shape::Single(_)
+            | Shape::Documents
+            | Shape::Audio
+            | Shape::RecordingAudio => None,
         }
     }
 }
@@ -293,6 +298,7 @@ impl Shape {
         Ok(match option.content() {
             Content::Documents => Self::Documents,
             Content::Audio => Self::Audio,
+            Content::RecordingAudio => Self::RecordingAudio,
             Content::Json if !option.single.is_empty() => Self::Single(list(&option.single)?),
             Content::Json if !option.list.is_empty() => Self::List(list(&option.list)?),
             Content::Json => Self::Object,

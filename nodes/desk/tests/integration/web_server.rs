@@ -1,6 +1,7 @@
 //! Tests the desk server against fake nodes: sessions, rejected requests, and live updates during
 //! node failover.
 
+mod recording_audio;
 mod rest_api;
 
 use std::{

@@ -129,7 +129,7 @@ async fn analyze(db: &Database) {
     }
 }
 
-async fn execute(db: &Database, sql: &str, params: &[Value]) {
+pub(crate) async fn execute(db: &Database, sql: &str, params: &[Value]) {
     let mut tx = db.begin().await.unwrap();
     tx.execute(sql, params).await.unwrap();
     tx.commit().await.unwrap();

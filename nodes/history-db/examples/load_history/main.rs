@@ -5,13 +5,15 @@
 //! for a temporary one, or the `--database` value of an empty one.
 //!
 //! One day of calls is stored as a worker would store it, and SQL copies it to the earlier days.
-//! Ingest is then measured with the next day's calls, so it updates full-size indexes.
+//! Ingest is then measured with the next day's calls, so it updates full-size indexes. Call
+//! recordings are added last, so that they do not affect the other figures.
 #![allow(clippy::print_stdout, reason = "this benchmark prints its results")]
 #![allow(clippy::unwrap_used, reason = "the benchmark aborts if it cannot continue")]
 
 mod call_generator;
 mod day_copies;
 mod query_timing;
+mod recording_search;
 
 use std::time::{Duration, Instant};
 
@@ -19,6 +21,7 @@ use api_types::v1::StoreHistoryTask;
 use history_db::{Database, testing::TestDatabase};
 
 use call_generator::{Centre, DAY_MS, LAST_DAY_MS};
+use query_timing::Timing;
 
 /// The number of records in one transaction while the exporter catches up, less than its 1 MiB.
 const BATCH_RECORDS: usize = 5_000;
@@ -64,12 +67,7 @@ async fn measure(url: &str, centre: &Centre) -> serde_json::Map<String, serde_js
 
     let mut figures = serde_json::Map::new();
     figures.insert("contacts".into(), (centre.days * centre.calls_per_day).into());
-    println!("{:<32}{:>12}{:>12}{:>8}", "query", "median ms", "slowest ms", "rows");
-    for timing in query_timing::measure(&db, centre).await {
-        let [median, slowest] = [timing.median, timing.slowest].map(|it| it.as_secs_f64() * 1e3);
-        println!("{:<32}{median:>12.1}{slowest:>12.1}{:>8}", timing.name, timing.rows);
-        figures.insert(format!("{} ms", timing.name), slowest.ceil().into());
-    }
+    report(query_timing::measure(&db, centre).await, &mut figures);
 
     let contacts = centre.calls_per_day.min(INGEST_CONTACTS_MAX);
     let spent = store_day(&db, centre, LAST_DAY_MS + DAY_MS, contacts).await;
@@ -77,7 +75,21 @@ async fn measure(url: &str, centre: &Centre) -> serde_json::Map<String, serde_js
     println!("ingest: {rate:.0} contacts a second; peak memory of this process: {peak_mib} MiB");
     figures.insert("contacts per second".into(), rate.floor().into());
     figures.insert("peak MiB".into(), peak_mib.into());
+
+    let (recordings, timings) = recording_search::measure(&db, centre).await;
+    figures.insert("recordings".into(), recordings.into());
+    report(timings, &mut figures);
     figures
+}
+
+/// Prints timings as a table, and adds the slowest runs to the figures.
+fn report(timings: Vec<Timing>, figures: &mut serde_json::Map<String, serde_json::Value>) {
+    println!("{:<32}{:>12}{:>12}{:>8}", "query", "median ms", "slowest ms", "rows");
+    for timing in timings {
+        let [median, slowest] = [timing.median, timing.slowest].map(|it| it.as_secs_f64() * 1e3);
+        println!("{:<32}{median:>12.1}{slowest:>12.1}{:>8}", timing.name, timing.rows);
+        figures.insert(format!("{} ms", timing.name), slowest.ceil().into());
+    }
 }
 
 /// Stores the records of a day's first `calls` calls, and returns the time that the database took.

@@ -11,7 +11,7 @@ use history_db::Database;
 
 use crate::call_generator::{Centre, DAY_MS, LAST_DAY_MS, agent_name, dialled_number, queue_name};
 
-const RUNS: u64 = 11;
+pub(crate) const RUNS: u64 = 11;
 /// Days start at this time in UTC, so that a report has busy partial UTC days at both ends.
 const DAY_START_MS: u64 = 11 * 3_600_000;
 
@@ -21,6 +21,13 @@ pub(crate) struct Timing {
     pub(crate) slowest: Duration,
     /// The largest number of rows that a run returned.
     pub(crate) rows: usize,
+}
+
+impl Timing {
+    pub(crate) fn new(name: &'static str, mut times: Vec<Duration>, rows: usize) -> Self {
+        times.sort_unstable();
+        Self { name, median: times[times.len() / 2], slowest: times[times.len() - 1], rows }
+    }
 }
 
 pub(crate) async fn measure(db: &Database, centre: &Centre) -> Vec<Timing> {
@@ -40,9 +47,7 @@ pub(crate) async fn measure(db: &Database, centre: &Centre) -> Vec<Timing> {
             });
         }
         assert!(rows > 0, "the query \"{name}\" found nothing");
-        times.sort_unstable();
-        let (median, slowest) = (times[times.len() / 2], times[times.len() - 1]);
-        timings.push(Timing { name, median, slowest, rows });
+        timings.push(Timing::new(name, times, rows));
     }
     timings
 }

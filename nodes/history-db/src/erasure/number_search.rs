@@ -3,16 +3,20 @@
 //! No index knows where a note or a variable mentions a number, so the tables are scanned in pages.
 //! A `LIKE` pattern of the number's last digits selects candidates, and [`PersonNumber`] decides.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::{
     erasure::{ERASED_CALLS_MAX, PersonNumber, merge_calls},
-    v1::{ErasedCall, FoundCalls, NumberSearch},
+    v1::{ErasedCall, ErasedHistory, FoundCalls, NumberSearch},
 };
 use serde_json::Value as Json;
 
 use super::{parse_call_id, stored_tenant};
-use crate::{Database, Error, Row, Value, ingest::columns};
+use crate::{
+    Database, Error, Row, Value,
+    ingest::columns,
+    recordings::{parse_names, parse_spans, recordings_of_call},
+};
 
 /// The number of rows that one statement examines.
 const PAGE_ROWS: u32 = if cfg!(test) { 3 } else { 20_000 };
@@ -33,7 +37,7 @@ struct TableSearch {
     examine: fn(&PersonNumber, &Row, ErasedCall) -> ErasedCall,
 }
 
-const TABLES: [TableSearch; 4] = [
+const TABLES: [TableSearch; 7] = [
     TableSearch {
         table: "stored_contacts",
         key: "contact_id",
@@ -68,9 +72,45 @@ const TABLES: [TableSearch; 4] = [
         key_prefix: "tenant = $1",
         columns: "call_id, set_at, note",
         candidates: "note LIKE $2",
-        examine: |person, row, found| match person.occurs_in(row.text(2)) {
-            true => found.with_notes(),
-            false => found,
+        examine: examine_note,
+    },
+    TableSearch {
+        table: "stored_evaluation_notes",
+        key: "note_id",
+        key_prefix: "TRUE",
+        columns: "(SELECT call_id FROM stored_evaluations e
+                WHERE e.evaluation_id = stored_evaluation_notes.evaluation_id),
+            (SELECT call_started_at FROM stored_evaluations e
+                WHERE e.evaluation_id = stored_evaluation_notes.evaluation_id), note",
+        candidates: "tenant = $1 AND note LIKE $2",
+        examine: examine_note,
+    },
+    // A recording can outlive its contact.
+    TableSearch {
+        table: "stored_recordings",
+        key: "recording_id",
+        key_prefix: "tenant = $1",
+        columns: "call_id, call_started_at, caller, caller_e164, number, direction, agents",
+        candidates: "(caller LIKE $2 OR caller_e164 LIKE $3 OR number LIKE $2 OR agents LIKE $2)",
+        examine: |person, row, found| ErasedCall {
+            caller: person.is_caller(row.text(2), row.text(3)),
+            number: row.text(5) != "inbound" && person.is(row.text(4)),
+            connected_party: parse_names(row.text(6)).iter().any(|agent| person.is_party(agent)),
+            ..found
+        },
+    },
+    TableSearch {
+        table: "recording_timelines",
+        key: "recording_id",
+        key_prefix: "tenant = $1",
+        columns: "(SELECT call_id FROM stored_recordings r
+                WHERE r.tenant = $1 AND r.recording_id = recording_timelines.recording_id),
+            (SELECT call_started_at FROM stored_recordings r
+                WHERE r.tenant = $1 AND r.recording_id = recording_timelines.recording_id), spans",
+        candidates: "spans LIKE $3",
+        examine: |person, row, found| ErasedCall {
+            targets: parse_spans(row.text(2)).iter().any(|span| person.is_party(&span.party)),
+            ..found
         },
     },
     // An event can outlive its contact. Payloads have so many digits that `$2` would select all.
@@ -85,7 +125,7 @@ const TABLES: [TableSearch; 4] = [
     },
 ];
 
-pub(super) async fn find(db: &Database, search: &NumberSearch) -> Result<FoundCalls, Error> {
+pub(super) async fn find(db: &Database, search: &NumberSearch) -> Result<ErasedHistory, Error> {
     let (person, tenant) = (PersonNumber::new(search), stored_tenant(&search.tenant));
     let (mut by_call, mut truncated) = (BTreeMap::<u64, Vec<ErasedCall>>::new(), false);
     'tables: for table in &TABLES {
@@ -106,17 +146,24 @@ pub(super) async fn find(db: &Database, search: &NumberSearch) -> Result<FoundCa
             }
         }
     }
-    let mut calls = Vec::new();
+    let (mut calls, mut held) = (Vec::new(), BTreeSet::new());
     for (call, found) in by_call {
         let sql = "SELECT started_at FROM stored_contacts WHERE tenant = $1 AND call_id = $2";
-        let arrivals = db.query(sql, &[tenant.into(), columns::call_id(call).into()]).await?;
+        let contacts = db.query(sql, &[tenant.into(), columns::call_id(call).into()]).await?;
+        let recordings = recordings_of_call(db, tenant, call).await?;
         for found in found {
-            let next =
-                arrivals.iter().map(|row| row.time(0)).filter(|ms| *ms > found.from_ms).min();
-            calls.push(found.bounded(search.until_ms, next));
+            let arrivals = contacts.iter().map(|row| row.time(0));
+            let arrivals = arrivals.chain(recordings.iter().map(|it| it.call_started_ms));
+            let next = arrivals.filter(|ms| *ms > found.from_ms).min();
+            let found = found.bounded(search.until_ms, next);
+            held.extend(recordings.iter().filter(|it| it.is_kept_from(&found)).map(|it| it.id));
+            calls.push(found);
         }
     }
-    Ok(FoundCalls { calls: merge_calls(calls), truncated })
+    Ok(ErasedHistory {
+        found: Some(FoundCalls { calls: merge_calls(calls), truncated }),
+        held_recordings: held.into_iter().collect(),
+    })
 }
 
 impl TableSearch {
@@ -156,6 +203,10 @@ impl TableSearch {
         let nothing = ErasedCall::new(parse_call_id(row.text(0))?, row.time(1));
         (self.examine)(person, row, nothing).completed()
     }
+}
+
+fn examine_note(person: &PersonNumber, row: &Row, found: ErasedCall) -> ErasedCall {
+    if person.occurs_in(row.text(2)) { found.with_notes() } else { found }
 }
 
 fn examine_webhook_event(person: &PersonNumber, row: &Row, found: ErasedCall) -> ErasedCall {

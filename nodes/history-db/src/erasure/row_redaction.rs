@@ -71,6 +71,9 @@ pub(super) async fn redact(
             tx.execute(&statement.replace("IDS", &ids), &[]).await?;
         }
     }
+    if let Some(ids) = ids(|call| call.notes_until_ms > 0) {
+        crate::quality::erase_notes(tx, &format!("({ids})")).await?;
+    }
     for (selector, table, column) in PARTY_COLUMNS {
         let Some(ids) = ids(selector) else { continue };
         let sql = format!("SELECT DISTINCT {column} FROM {table} WHERE contact_id IN ({ids})");

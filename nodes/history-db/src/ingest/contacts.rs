@@ -27,13 +27,13 @@ pub(crate) struct NewContact<'a> {
 
 /// Rows that are added as pairs of a column and its value, so that the two cannot get out of step.
 #[derive(Default)]
-struct NamedRows {
-    columns: Vec<&'static str>,
-    rows: Vec<Vec<Value>>,
+pub(crate) struct NamedRows {
+    pub(crate) columns: Vec<&'static str>,
+    pub(crate) rows: Vec<Vec<Value>>,
 }
 
 impl NamedRows {
-    fn push(&mut self, row: Vec<(&'static str, Value)>) {
+    pub(crate) fn push(&mut self, row: Vec<(&'static str, Value)>) {
         if self.rows.is_empty() {
             self.columns = row.iter().map(|(column, _)| *column).collect();
         }

@@ -4,25 +4,25 @@
 use crate::{Database, Dialect, Error, Row, Value};
 
 /// The parameters of one SELECT statement.
-pub(super) struct Statement<'a> {
+pub(crate) struct Statement<'a> {
     db: &'a Database,
     params: Vec<Value>,
 }
 
 impl<'a> Statement<'a> {
     /// Starts a statement whose parameter `$1` is the tenant.
-    pub(super) fn new(db: &'a Database, tenant: &str) -> Self {
+    pub(crate) fn new(db: &'a Database, tenant: &str) -> Self {
         Self { db, params: vec![tenant.into()] }
     }
 
     /// Adds a parameter and returns its placeholder.
-    pub(super) fn bind(&mut self, value: impl Into<Value>) -> String {
+    pub(crate) fn bind(&mut self, value: impl Into<Value>) -> String {
         self.params.push(value.into());
         format!("${}", self.params.len())
     }
 
     /// Adds a list of any length as one parameter, and returns a subquery for the right of `IN`.
-    pub(super) fn bind_list(&mut self, items: &[String]) -> String {
+    pub(crate) fn bind_list(&mut self, items: &[String]) -> String {
         let json = self.bind(serde_json::Value::from(items).to_string());
         match self.db.dialect() {
             Dialect::Sqlite => format!("(SELECT value FROM json_each({json}))"),
@@ -31,14 +31,14 @@ impl<'a> Statement<'a> {
     }
 
     /// Returns the clause that makes SQLite use an index, since it has no statistics to choose by.
-    pub(super) fn indexed_by(&self, index: &str) -> String {
+    pub(crate) fn indexed_by(&self, index: &str) -> String {
         match self.db.dialect() {
             Dialect::Sqlite => format!("INDEXED BY {index}"),
             Dialect::Postgres => String::new(),
         }
     }
 
-    pub(super) async fn query(self, sql: &str) -> Result<Vec<Row>, Error> {
+    pub(crate) async fn query(self, sql: &str) -> Result<Vec<Row>, Error> {
         self.db.query(sql, &self.params).await
     }
 }

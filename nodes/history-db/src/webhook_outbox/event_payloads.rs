@@ -100,6 +100,13 @@ impl Event {
         Some(Self { event_type, subject, occurred_ms: record.at_ms, body })
     }
 
+    /// Returns the one event that comes from a worker instead of a record.
+    pub(super) fn recording_ready(tenant: &str, call_id: &str, data: Json, at_ms: u64) -> Self {
+        let event_type = WebhookEventType::RecordingReady;
+        let body = body(event_type.name(), at_ms, tenant, data);
+        Self { event_type, subject: call_id.to_owned(), occurred_ms: at_ms, body }
+    }
+
     /// Returns the ID of the event's call, unless it is an agent event.
     pub(super) fn call_id(&self) -> Option<&str> {
         (self.event_type != WebhookEventType::AgentStateChanged).then_some(self.subject.as_str())
@@ -225,7 +232,8 @@ mod tests {
             voicemail(1_500),
             voicemail(1_000),
         ];
-        assert_eq!(kinds.len(), WebhookEventType::ALL.len());
+        // The tests of recordings cover the last type, which has no record.
+        assert_eq!(WebhookEventType::ALL[kinds.len()..], [WebhookEventType::RecordingReady]);
         for (event, event_type) in kinds.map(event).iter().zip(WebhookEventType::ALL) {
             assert_eq!(event["type"], event_type.name());
             let (others, mut documented): (BTreeSet<_>, BTreeSet<_>) =

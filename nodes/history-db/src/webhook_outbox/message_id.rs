@@ -26,7 +26,7 @@ pub(super) fn subject_of(id: &str) -> &str {
 }
 
 /// Returns the first 64 bits of the text's SHA-256 in hex.
-pub(super) fn short_hash(text: &str) -> String {
+pub(crate) fn short_hash(text: &str) -> String {
     let hash = digest(&SHA256, text.as_bytes());
     let bytes = hash.as_ref().iter().take(DIGITS / 2);
     format!("{:016x}", bytes.fold(0_u64, |bits, byte| (bits << 8) | u64::from(*byte)))

@@ -32,7 +32,7 @@ pub struct RecordFilter {
 
 impl RecordFilter {
     /// The names of all record kinds.
-    pub const KINDS: [&str; 11] = [
+    pub const KINDS: [&str; 12] = [
         "call",
         "agent",
         "decision",
@@ -44,6 +44,7 @@ impl RecordFilter {
         "message",
         "mail",
         "call_event",
+        "recording",
     ];
 
     /// Parses a list of record kinds. An empty list selects all kinds.
@@ -80,6 +81,7 @@ impl RecordFilter {
             Some(Kind::Message(_)) => "message",
             Some(Kind::Mail(_)) => "mail",
             Some(Kind::CallEvent(_)) => "call_event",
+            Some(Kind::Recording(_)) => "recording",
             // A kind from a later release matches only a filter that selects all kinds.
             None => "",
         };

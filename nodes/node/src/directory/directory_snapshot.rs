@@ -17,6 +17,7 @@ use super::{
     node_registry,
     prompt_audio::TtsResults,
     proposal_deduplication,
+    recording_keys::RecordingKeyStore,
     report_deliveries::ReportDeliveries,
     secret_store::SecretStore,
     staged_config_change::DOCUMENTS_PER_SLICE,
@@ -165,6 +166,7 @@ impl Directory {
             versions: self.config_history.list().rev().cloned().collect(),
             sounds: self.prompt_audio.save(),
             webhooks: self.webhooks.save(),
+            recording_keys: self.recording_keys.save(),
             sso_bindings: self.sso.save(),
             api_tokens: self.api_tokens.save(),
             statistics_gaps: self.statistics_gaps.clone(),
@@ -213,6 +215,7 @@ impl Directory {
         let desk_displays = NoticesAndWallboards::restore(&mut snapshot);
         let report_deliveries = ReportDeliveries::restore(&mut snapshot);
         let webhooks = WebhookRegistry::restore(&mut snapshot);
+        let recording_keys = RecordingKeyStore::restore(&mut snapshot);
         let sso = SsoBindings::restore(&mut snapshot);
         let api_tokens = ApiTokenStore::restore(&mut snapshot);
         let (prune_marks, versions) =
@@ -246,6 +249,7 @@ impl Directory {
             desk_displays,
             report_deliveries,
             webhooks,
+            recording_keys,
             sso,
             api_tokens,
             statistics_gaps: snapshot.statistics_gaps,

@@ -228,6 +228,7 @@ impl Directory {
             .collect();
         view.endpoints = endpoints.to_vec();
         view.rules = self.cluster_version;
+        view.recording_keys = self.recording_keys.public_keys();
     }
 
     /// Executes a log entry and records which parts of the gateways' configuration it changed.

@@ -272,6 +272,13 @@ impl Directory {
                 "the cluster is already configured; restore into a new, empty cluster",
             ));
         }
+        if self.has_recording_keys() {
+            return Err(reject(
+                RejectionCode::WrongState,
+                "the cluster has recording keys, which a restore would replace; restore into a new, \
+                 empty cluster",
+            ));
+        }
         let Ok(mut saved) = prost::Message::decode(restore.snapshot.as_slice())
             .map(|saved: DirectorySnapshot| saved)
         else {
@@ -317,6 +324,7 @@ impl Directory {
                 [saved.statistics_gaps.as_slice(), &restore.statistics_gaps].concat();
         }
         self.webhooks = super::webhook_registry::WebhookRegistry::restore(&mut saved);
+        self.recording_keys = super::recording_keys::RecordingKeyStore::restore(&mut saved);
         if Feature::ApiTokens.is_enabled(self.cluster_version) {
             self.api_tokens = ApiTokenStore::restore(&mut saved);
         }

@@ -22,6 +22,7 @@ use crate::{
     config_distributor::ConfigDistributor,
     email_delivery::{ReportMailer, VoicemailMailer, VoicemailSender},
     erasure_replay::ErasureReplay,
+    evaluation_sampling::EvaluationSampler,
     external_requests::ExternalRequestDispatcher,
     history_export::{HistoryExport, HistoryRetention},
     ivr_http_lookups::HttpLookupRunner,
@@ -33,6 +34,7 @@ use crate::{
     prompt_synthesis::PromptSynthesiser,
     readiness_check::JoinTime,
     record_backfill::RecordBackfill,
+    recording_archive::{self, RecordingTasks},
     services::voicemail_service::VoicemailService,
     tenant_moves::TenantMover,
     webhook_delivery::{WebhookMaintenance, WebhookScheduler, WebhookTasks},
@@ -133,6 +135,9 @@ pub(super) fn spawn(
         metrics: metrics.history.clone(),
     };
     tasks.spawn(retention.run());
+    let sampler =
+        EvaluationSampler { shards: shards.clone(), dispatcher: context.dispatcher.clone() };
+    tasks.spawn(sampler.run());
     let synthesiser = PromptSynthesiser {
         dispatcher: context.dispatcher.clone(),
         audio_store: context.audio_store.clone(),
@@ -156,6 +161,9 @@ pub(super) fn spawn(
     let webhook_tasks = || WebhookTasks::new(config, shards, members, &context.dispatcher);
     let erasures = ErasureReplay::new(shards.clone(), context.dispatcher.clone());
     tasks.spawn(erasures.clone().run());
+    let recordings =
+        RecordingTasks { shards: shards.clone(), dispatcher: context.dispatcher.clone() };
+    tasks.spawn(recording_archive::run(recordings, erasures.clone(), metrics.recordings.clone()));
     tasks.spawn(
         WebhookScheduler { tasks: webhook_tasks(), erasures, metrics: metrics.webhooks.clone() }
             .run(),

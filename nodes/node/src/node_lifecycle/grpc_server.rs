@@ -10,9 +10,10 @@ use proto::v1::{
     admin_server::AdminServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
     cluster_server::ClusterServer, erasure_server::ErasureServer, history_server::HistoryServer,
     messages_server::MessagesServer, node_erasure_server::NodeErasureServer,
-    query_server::QueryServer, secrets_server::SecretsServer, shard_server::ShardServer,
-    sounds_server::SoundsServer, steward_server::StewardServer, tenancy_server::TenancyServer,
-    tokens_server::TokensServer, webhooks_server::WebhooksServer, workers_server::WorkersServer,
+    quality_server::QualityServer, query_server::QueryServer, recordings_server::RecordingsServer,
+    secrets_server::SecretsServer, shard_server::ShardServer, sounds_server::SoundsServer,
+    steward_server::StewardServer, tenancy_server::TenancyServer, tokens_server::TokensServer,
+    webhooks_server::WebhooksServer, workers_server::WorkersServer,
 };
 use tokio::{
     net::TcpListener,
@@ -32,6 +33,7 @@ use crate::{
     node_config::NodeConfig,
     outbound_http_context::OutboundHttpContextBuilder,
     rbac,
+    recording_archive::RecordingTasks,
     refused_calls::RefusedCallReports,
     resource_limits::{self, ResourceLimit},
     services::{
@@ -46,6 +48,8 @@ use crate::{
         history_service::HistoryService,
         internal_query_service::InternalQueryService,
         join_identity_guard::JoinIdentityGuard,
+        quality_service::QualityService,
+        recordings_service::RecordingsService,
         replica_placement_service::ReplicaPlacementService,
         secrets_service::SecretsService,
         session_auth_layer::SessionAuthLayer,
@@ -230,6 +234,12 @@ pub(super) async fn open(
             members.clone(),
             records.stopping(),
         ))
+        .add_service(QualityServer::new(QualityService {
+            history: HistoryService {
+                queries: queries.clone(),
+                dispatcher: context.dispatcher.clone(),
+            },
+        }))
         .add_service(SecretsServer::new(SecretsService { shards: shards.clone() }))
         .add_service(TokensServer::new(TokensService {
             shards: shards.clone(),
@@ -250,6 +260,10 @@ pub(super) async fn open(
         .add_service(WebhooksServer::new(WebhooksService {
             tasks: WebhookTasks::new(config, shards, members, &context.dispatcher),
         }))
+        .add_service(RecordingsServer::new(RecordingsService::new(RecordingTasks {
+            shards: shards.clone(),
+            dispatcher: context.dispatcher.clone(),
+        })))
         .add_service(WorkersServer::new(workers).max_decoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(
             StewardServer::new(placement_service).max_decoding_message_size(MESSAGE_BYTES_MAX),

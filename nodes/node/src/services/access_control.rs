@@ -91,6 +91,17 @@ impl TenantAccessLevel {
         self.require(self.has_agent(name), "that agent")
     }
 
+    /// Requires that the client may monitor calls through the phone of the user `name`. A supervisor
+    /// of teams may use only their own, because another user may have access to more teams.
+    ///
+    /// # Errors
+    ///
+    /// Returns `PermissionDenied` otherwise.
+    pub(super) fn require_to_act_as(&self, name: &str) -> Result<(), Status> {
+        let is_self = matches!(self, Self::Teams(user) if user.name == name);
+        self.require(is_self, "another user's monitoring; name yourself as the supervisor")
+    }
+
     /// Requires access to a queue.
     ///
     /// # Errors
@@ -202,6 +213,15 @@ impl TenantAccessLevel {
                 }
             }
         }
+    }
+
+    /// Removes the supervisors from a call that an agent reads, unless the tenant shows them.
+    pub(super) fn filter_monitors(&self, mut call: CallDetail) -> CallDetail {
+        if matches!(self, Self::Own(_)) {
+            call.monitors.retain(|monitor| monitor.shown_to_agent);
+            call.legs.retain(|leg| !leg.monitor);
+        }
+        call
     }
 
     pub(super) fn filter_calls(&self, calls: &mut Vec<CallInfo>) {

@@ -5,21 +5,23 @@ use history::RecordStore;
 use proto::v1::{
     ActOnCallRequest, AgentInfo, AgentList, ApplyReply, ApplyRequest, CallDetail, CallExplanation,
     CallList, CallTrace, ChangeAgentRequest, ClearCall, DeleteRequest, Document, DocumentList,
-    DrainGatewayRequest, GatewayInfo, GatewayList, GetAgentRequest, GetCallRequest,
-    GetDocumentsRequest, GetQueueRequest, GetStatusRequest, GetVersionChangesRequest,
-    HangUpCallRequest, ListAgentsRequest, ListCallsRequest, ListGatewaysRequest, ListNodesRequest,
-    ListQueuesRequest, ListReportsRequest, ListSchedulesRequest, ListShardsRequest,
-    ListVersionsRequest, NodeList, QueueDetail, QueueInfo, QueueList, RecallRequest, Recollection,
-    ReportList, ResendReportRequest, RestoreVersionRequest, ScheduleInfo, ScheduleList, ShardList,
-    StatsReply, StatsRequest, Status as Overview, StreamRecordsRequest, SwitchQueueRequest,
-    SwitchScheduleRequest, TalliesReply, TalliesRequest, VersionList, WatchStatusRequest,
-    admin_server, ask_reply, ask_request::About, command,
+    DrainGatewayRequest, FollowAgentRequest, GatewayInfo, GatewayList, GetAgentRequest,
+    GetCallRequest, GetDocumentsRequest, GetQueueRequest, GetStatusRequest,
+    GetVersionChangesRequest, HangUpCallRequest, ListAgentsRequest, ListCallsRequest,
+    ListGatewaysRequest, ListNodesRequest, ListQueuesRequest, ListReportsRequest,
+    ListSchedulesRequest, ListShardsRequest, ListVersionsRequest, MonitorCallRequest, NodeList,
+    QueueDetail, QueueInfo, QueueList, RecallRequest, Recollection, ReportList,
+    ResendReportRequest, RestoreVersionRequest, ScheduleInfo, ScheduleList, ShardList, StatsReply,
+    StatsRequest, Status as Overview, StopMonitoringRequest, StreamRecordsRequest,
+    SwitchQueueRequest, SwitchScheduleRequest, TalliesReply, TalliesRequest, VersionList,
+    WatchStatusRequest, admin_server, ask_reply, ask_request::About, command,
 };
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{
     access_control::TenantAccessLevel,
     api_token_guard::ApiTokenGuard,
+    call_monitoring_api,
     call_record_stream::{CallRecordStreams, RecordBatchStream},
     cluster_querier::{ClusterQuerier, validate_call_id},
     cluster_status_stream::{ClusterStatusStream, ClusterStatusStreams},
@@ -231,7 +233,7 @@ impl admin_server::Admin for AdminService {
         let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
         let (_, call) = self.querier.call(&scope, request.into_inner()).await?;
         access.require_call(&call)?;
-        Ok(Response::new(call))
+        Ok(Response::new(access.filter_monitors(call)))
     }
 
     async fn explain_call(
@@ -305,7 +307,29 @@ impl admin_server::Admin for AdminService {
         access.require_call(&detail)?;
         let call = acd_proto_conversion::id_from_hex(&request.call).unwrap_or_default();
         self.querier.submit(shard, command::Kind::ClearCall(ClearCall { call, by })).await?;
-        self.querier.call(&scope, request).await.map(|(_, call)| Response::new(call))
+        let (_, call) = self.querier.call(&scope, request).await?;
+        Ok(Response::new(access.filter_monitors(call)))
+    }
+
+    async fn monitor_call(
+        &self,
+        request: Request<MonitorCallRequest>,
+    ) -> Result<Response<CallDetail>, Status> {
+        call_monitoring_api::monitor_call(&self.querier, request).await.map(Response::new)
+    }
+
+    async fn follow_agent(
+        &self,
+        request: Request<FollowAgentRequest>,
+    ) -> Result<Response<AgentInfo>, Status> {
+        call_monitoring_api::follow_agent(&self.querier, request).await.map(Response::new)
+    }
+
+    async fn stop_monitoring(
+        &self,
+        request: Request<StopMonitoringRequest>,
+    ) -> Result<Response<AgentInfo>, Status> {
+        call_monitoring_api::stop_monitoring(&self.querier, request).await.map(Response::new)
     }
 
     async fn apply(&self, request: Request<ApplyRequest>) -> Result<Response<ApplyReply>, Status> {

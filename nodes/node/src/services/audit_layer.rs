@@ -216,38 +216,47 @@ impl AuditLayer {
         Ok((record, Request::from_parts(parts, body)))
     }
 
-    /// Writes an audit record and returns its random ID, or `None` if the cluster version has no
-    /// audit log.
     async fn write(
         &self,
         record: AuditLine,
         request_record_id: u64,
     ) -> Result<Option<u64>, Status> {
-        let mut name = [0; 8];
-        getrandom::fill(&mut name)
-            .map_err(|_| Status::internal("cannot get random bytes from the operating system"))?;
-        // Avoid 0 as the audit record's ID, because 0 means "none" when one record refers to
-        // another.
-        let name = u64::from_le_bytes(name).max(1);
-        let method = record.method.clone();
-        let request = WriteAuditRequest { line: Some(record), name, of_name: request_record_id };
-        let written = self.shards.write_audit(request, WRITE_TIMEOUT).await.map_err(|error| {
-            let why = unavailable_status(&error);
-            Status::unavailable(format!(
-                "nothing was changed, because the audit log could not be written: {}",
-                why.message()
-            ))
-        })?;
-        let reply = written.map_err(|rejection| audit_rejection_status(&rejection))?;
-        if reply.unaudited {
-            tracing::warn!(
-                method,
-                "a change was not audited: the audit log requires cluster version 4; run `cordctl upgrade finish`"
-            );
-            return Ok(None);
-        }
-        Ok(Some(name))
+        write_record(&self.shards, record, request_record_id, "nothing was changed").await
     }
+}
+
+/// Writes an audit record and returns its random ID, or `None` if the cluster version has no
+/// audit log. An error begins with `consequence`, which says what the failure has prevented.
+pub(super) async fn write_record(
+    shards: &ShardRouter,
+    record: AuditLine,
+    request_record_id: u64,
+    consequence: &str,
+) -> Result<Option<u64>, Status> {
+    let mut name = [0; 8];
+    getrandom::fill(&mut name)
+        .map_err(|_| Status::internal("cannot get random bytes from the operating system"))?;
+    // Avoid 0 as the audit record's ID, because 0 means "none" when one record refers to
+    // another.
+    let name = u64::from_le_bytes(name).max(1);
+    let method = record.method.clone();
+    let request = WriteAuditRequest { line: Some(record), name, of_name: request_record_id };
+    let written = shards.write_audit(request, WRITE_TIMEOUT).await.map_err(|error| {
+        let why = unavailable_status(&error);
+        Status::unavailable(format!(
+            "{consequence}, because the audit log could not be written: {}",
+            why.message()
+        ))
+    })?;
+    let reply = written.map_err(|rejection| audit_rejection_status(&rejection))?;
+    if reply.unaudited {
+        tracing::warn!(
+            method,
+            "a change was not audited: the audit log requires cluster version 4; run `cordctl upgrade finish`"
+        );
+        return Ok(None);
+    }
+    Ok(Some(name))
 }
 
 /// Returns the RPC at this path if its calls are audited.
@@ -271,7 +280,7 @@ fn is_forwarded(request: &Request<Body>) -> bool {
 
 /// Returns the client's IP address. For a browser, the desk web server passes it in a request
 /// header.
-fn client_address(caller: Option<&GrpcCaller>, headers: &HeaderMap) -> String {
+pub(super) fn client_address(caller: Option<&GrpcCaller>, headers: &HeaderMap) -> String {
     let session_caller = caller.filter(|caller| caller.proxy_role.is_some());
     let browser = session_caller
         .and_then(|_| headers.get(BROWSER_ADDRESS_HEADER)?.to_str().ok()?.parse::<IpAddr>().ok());

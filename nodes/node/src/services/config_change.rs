@@ -117,10 +117,15 @@ fn changed_since(base: u64, version: u64) -> DocumentError {
 
 /// Returns the error for a document that cannot work in a cluster without a history database.
 fn missing_database_error(document: &Document) -> Option<DocumentError> {
-    let Some(document::Kind::Webhook(webhook)) = &document.kind else { return None };
+    use document::Kind::{EvaluationForm, SamplingRule, Webhook};
+    if !matches!(document.kind, Some(Webhook(_) | EvaluationForm(_) | SamplingRule(_))) {
+        return None;
+    }
+    let (kind, name) = config::DocumentKind::of(document)?;
+    let noun = config::kind_noun(kind.name);
     Some(DocumentError {
-        document: format!("Webhook {}", webhook.name),
-        message: "webhooks need a history database; start a worker with --database".to_owned(),
+        document: format!("{} {name}", kind.name),
+        message: format!("{noun}s need a history database; start a worker with --database"),
         ..DocumentError::default()
     })
 }
@@ -159,6 +164,7 @@ impl AdminService {
         if !self.dispatcher.has_database() {
             errors.extend(plan.upserts.iter().filter_map(missing_database_error));
         }
+        errors.extend(self.check_recording_worker(&plan.upserts).await);
         errors.extend(Box::pin(self.check_prompt_ownership(&options.editor.author, &plan)).await?);
         if !errors.is_empty() {
             return Ok(ApplyReply { version, errors, ..ApplyReply::default() });

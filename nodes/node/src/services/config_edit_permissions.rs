@@ -4,7 +4,9 @@
 use std::sync::Arc;
 
 use auth::AuthenticatedUser;
-use config::{ConfigChangePlan, ConfigSubmitter, DocumentStore, tenant_name};
+use config::{
+    ConfigChangePlan, ConfigSubmitter, DocumentStore, recording_retention_days, tenant_name,
+};
 use mtls::{AccessRole, GrpcCaller};
 use proto::v1::{Agent, Document, DocumentError, PersonRole, Provider, document};
 use tonic::{Request, metadata::MetadataValue};
@@ -104,6 +106,13 @@ impl ConfigEditPermissions {
                 "a change made by an admin".to_owned(),
             ));
         }
+        let [old_days, new_days] = [before, after].map(|it| it.map_or(0, recording_retention_days));
+        if self.is_operator && old_days != new_days {
+            let message =
+                "only an admin may change the retention period, because it deletes recordings";
+            let allowed = "a change made by an admin".to_owned();
+            return Some(("recording_retention_days", message.to_owned(), allowed));
+        }
         let (before, after) = (before.and_then(access_fields), after.and_then(access_fields));
         let is_privileged = |access: &Option<UserAccessFields<'_>>| {
             let role = access.as_ref().map_or(PersonRole::Unspecified, |access| access.0);
@@ -147,7 +156,7 @@ fn history_retention_days(document: &Document) -> u32 {
 
 #[cfg(test)]
 mod tests {
-    use proto::v1::Centre;
+    use proto::v1::{Centre, Queue};
 
     use super::*;
 
@@ -239,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn operator_cannot_change_the_history_retention() {
+    fn operator_cannot_change_a_retention_period() {
         let centre = |history_retention_days| {
             let centre =
                 Centre { name: "main".into(), history_retention_days, ..Centre::default() };
@@ -253,6 +262,16 @@ mod tests {
         );
         let admin = ConfigEditPermissions::default();
         assert!(denied_fields(&admin, &[centre(400)], vec![centre(1)]).is_empty());
+
+        let queue = |recording_retention_days| {
+            let queue =
+                Queue { name: "sales".into(), recording_retention_days, ..Queue::default() };
+            Document { kind: Some(document::Kind::Queue(queue.into())), ..Document::default() }
+        };
+        assert_eq!(
+            denied_fields(&operator, &[queue(400)], vec![queue(0)]),
+            ["Queue sales: recording_retention_days"]
+        );
     }
 
     #[test]

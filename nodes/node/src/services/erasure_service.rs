@@ -37,7 +37,7 @@ use number_search::ResolvedNumber;
 use personal_data_stores::{Found, StoreError};
 
 /// The copies of personal data that no erasure reaches.
-const REMAINING: [&str; 7] = [
+const REMAINING: [&str; 9] = [
     "Backups of the cluster and of the database that were made earlier. After restoring one, \
      repeat the erasure.",
     "Raft logs and snapshots, until they are compacted, and freed disk space on the nodes and the \
@@ -46,6 +46,9 @@ const REMAINING: [&str; 7] = [
     "Earlier versions of configuration documents, in the configuration history.",
     "The audio of voicemails that were deleted or discarded earlier, for up to a day after they \
      were recorded.",
+    "The encrypted audio of erased call recordings, until a worker has deleted it from the \
+     recording store, and the chunks in the gateways' spools.",
+    "The recordings of other people's calls in which the person took part or was mentioned.",
     "SIP traces in the gateways' memory, until newer calls replace them.",
     "Copies outside the cluster, such as e-mails and webhooks that were already sent.",
 ];
@@ -162,6 +165,7 @@ impl ErasureService {
         let stores = personal_data_stores::all(self);
         let searches = join_all(stores.iter().map(|store| store.find(subject))).await;
         let found: Vec<&Found> = searches.iter().flatten().collect();
+        let legal_holds = personal_data_stores::legal_holds(&found);
         let (tombstone, is_truncated) = self.tombstone(subject, &found).await?;
         let tombstones = if dry_run { Vec::new() } else { self.commit(tombstone).await? };
         let mut reports = Vec::new();
@@ -187,6 +191,7 @@ impl ErasureService {
             let (store, state) = (store.name(), state.into());
             reports.push(StoreErasure { store, state, found: count, detail });
         }
+        reports.extend(legal_holds);
         reports.extend(personal_data_stores::active_calls(subject));
         Ok(reports)
     }

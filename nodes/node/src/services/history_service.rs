@@ -2,8 +2,8 @@
 //!
 //! The node decides what a user may see and validates the request. A worker runs the SQL.
 
-mod page_tokens;
-mod query_planning;
+pub(super) mod page_tokens;
+pub(super) mod query_planning;
 
 use std::time::Duration;
 
@@ -118,7 +118,7 @@ impl history_server::History for HistoryService {
 
 impl HistoryService {
     /// Looks up the settings of the request's tenant, which is `main` unless `scope` names another.
-    async fn planner(
+    pub(super) async fn planner(
         &self,
         scope: TenantScope,
         access: TenantAccessLevel,
@@ -158,7 +158,7 @@ impl HistoryService {
 }
 
 /// Lists the agents, queues and teams to which a user is limited.
-fn visibility(access: &TenantAccessLevel) -> Option<HistoryVisibility> {
+pub(super) fn visibility(access: &TenantAccessLevel) -> Option<HistoryVisibility> {
     match access {
         TenantAccessLevel::All => None,
         TenantAccessLevel::Teams(user) | TenantAccessLevel::Own(user) => Some(HistoryVisibility {

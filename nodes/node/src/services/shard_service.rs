@@ -283,6 +283,10 @@ fn is_allowed_for_clients(submission: &Submission) -> bool {
                     | Kind::ResendMail(_)
                     | Kind::ForgetCaller(_)
                     | Kind::ChooseAgents(_)
+                    | Kind::MonitorCall(_)
+                    | Kind::FollowAgent(_)
+                    | Kind::StopMonitoring(_)
+                    | Kind::ConfirmAudit(_)
                     | Kind::SetRules(_)
                     | Kind::ImportStatistics(_),
                 ),

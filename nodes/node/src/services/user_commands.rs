@@ -34,7 +34,7 @@ impl AdminService {
             access.require_call(&detail)?;
         }
         self.querier.submit(shard, kind).await?;
-        self.querier.call(scope, request).await.map(|(_, call)| call)
+        self.querier.call(scope, request).await.map(|(_, call)| access.filter_monitors(call))
     }
 
     pub(super) async fn run_agent_command(
@@ -92,6 +92,7 @@ fn call_command(
         Action::Transfer(transfer) => ("transfer", Kind::TransferCall(transfer)),
         Action::Consult(consult) => ("consult", Kind::ConsultCall(consult)),
         Action::Control(control) => ("control", Kind::ControlCall(control)),
+        Action::Recording(recording) => ("recording", Kind::ControlRecording(recording)),
         Action::Callback(callback) => ("callback", Kind::RequestCallback(callback)),
         Action::CancelCallback(cancel) => ("cancel_callback", Kind::CancelCallback(cancel)),
         Action::Command(command) => {
@@ -146,11 +147,16 @@ fn validate_command(name: &str, mut kind: Kind, user: &str) -> Result<Kind, Stat
     if !kind.by_people() {
         return Err(invalid_field(name, "is an internal command that clients cannot send"));
     }
+    // Supervisors and payment systems control a recording without naming the agent.
+    let is_agent_optional = matches!(kind, Kind::ControlRecording(_));
     let asked = kind.inner_mut();
     if !user.is_empty() {
         asked.set_by_name("by", Value::Text(user));
     }
     for (at, field) in asked.fields().iter().enumerate() {
+        if is_agent_optional && field.name == "agent" {
+            continue;
+        }
         if let Some(what) = field_error(field, &asked.get(at)) {
             return Err(invalid_field(&format!("{name}.{}", field.name), &what));
         }
@@ -187,8 +193,8 @@ fn invalid_field(field: &str, what: &str) -> Status {
 #[cfg(test)]
 mod tests {
     use proto::v1::{
-        CancelCallback, ChangeCall, Command, ConsultCall, ControlCall, OfferCall, PullCall,
-        RequestCallback, Target, TransferCall, target,
+        CancelCallback, ChangeCall, Command, ConsultCall, ControlCall, ControlRecording, OfferCall,
+        PullCall, RequestCallback, Target, TransferCall, target,
     };
     use tonic::Code;
 
@@ -251,6 +257,10 @@ mod tests {
             (
                 "control.control",
                 Some(Action::Control(ControlCall { call: 1, agent: "a".into(), control: 99 })),
+            ),
+            (
+                "recording.control",
+                Some(Action::Recording(ControlRecording { call: 1, ..Default::default() })),
             ),
             ("callback.call", Some(Action::Callback(RequestCallback::default()))),
             ("cancel_callback.call", Some(Action::CancelCallback(CancelCallback::default()))),

@@ -174,7 +174,7 @@ const USER_ROLES: [AccessRole; 6] = [
 
 /// Maps each row of the permission table in docs/security.md to the gRPC methods that it covers. A
 /// row is identified by its first words.
-const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 21] = [
+const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 28] = [
     ("Use their own desk session", &["Desk/GetSession", "Desk/EndSession", "Desk/WatchDesk"]),
     (
         "View cluster status",
@@ -215,6 +215,24 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 21] = [
         "Search and export the history",
         &["History/SearchContacts", "History/GetContact", "History/ListAgentActivity"],
     ),
+    (
+        "View [quality evaluations]",
+        &["Quality/ListEvaluations", "Quality/GetEvaluation", "Quality/GetEvaluationReport"],
+    ),
+    (
+        "Evaluate calls",
+        &[
+            "Quality/StartEvaluation",
+            "Quality/AnswerEvaluation",
+            "Quality/AddEvaluationNote",
+            "Quality/DeleteEvaluationNote",
+            "Quality/SubmitEvaluation",
+            "Quality/ReopenEvaluation",
+            "Quality/ReassignEvaluation",
+            "Quality/DeleteEvaluation",
+            "Quality/ListEvaluationForms",
+        ],
+    ),
     ("View SIP traces", &["Admin/TraceCall"]),
     (
         "Control agents and calls",
@@ -227,6 +245,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 21] = [
             "Desk/GetDisposition",
         ],
     ),
+    ("[Monitor calls]", &["Admin/MonitorCall", "Admin/FollowAgent", "Admin/StopMonitoring"]),
     ("Open and close schedules", &["Admin/SwitchSchedule", "Admin/SwitchQueue"]),
     ("Broadcast notices", &["Desk/SetNotice", "Desk/ListScreens", "Desk/SetScreen"]),
     (
@@ -263,6 +282,19 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 21] = [
         ],
     ),
     ("Download prompt", &["Sounds/Fetch"]),
+    ("Search [call recordings]", &["Recordings/ListRecordings", "Recordings/GetRecording"]),
+    ("Play and export call recordings", &["Recordings/GetRecordingAudio"]),
+    ("List recording keys", &["Recordings/ListRecordingKeys"]),
+    (
+        "Delete call recordings",
+        &[
+            "Recordings/DeleteRecording",
+            "Recordings/SetLegalHold",
+            "Recordings/ReleaseLegalHold",
+            "Recordings/RotateRecordingKey",
+            "Recordings/ReencryptRecordingKeys",
+        ],
+    ),
     ("Set, list and remove secrets", &["Secrets/Set", "Secrets/List", "Secrets/Remove"]),
     (
         "Create, list and revoke [API tokens]",

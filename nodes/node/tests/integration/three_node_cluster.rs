@@ -26,6 +26,7 @@ mod gateway_config_updates;
 mod ivr_http_lookups;
 mod live_cluster_status;
 mod multi_tenancy;
+mod recordings;
 mod slow_gateway_limits;
 mod sso;
 

@@ -57,6 +57,18 @@ impl ErasedCall {
                 clear_if(self.caller || self.number, &mut event.sip_call_id);
                 clear_external_if(self.connected_party, &mut event.agent);
             }
+            Kind::Recording(recording) => {
+                clear_if(self.caller, &mut recording.caller);
+                clear_if(self.caller, &mut recording.caller_normal);
+                clear_if(self.number, &mut recording.number);
+                // A timeline does not tell a transfer target from a connected party.
+                if self.targets || self.connected_party {
+                    recording.agents.retain(|agent| !is_external_party(agent));
+                    for span in &mut recording.timeline {
+                        clear_external_if(true, &mut span.party);
+                    }
+                }
+            }
             Kind::Message(voicemail) => clear_if(self.caller, &mut voicemail.caller),
             // An SMTP server's error can quote the e-mail.
             Kind::Mail(email) => clear_if(self.caller, &mut email.why),

@@ -144,6 +144,13 @@ impl PersonNumber {
                 found.number =
                     event.direction() != CallDirection::Inbound && self.is(&event.number);
             }
+            Kind::Recording(recording) => {
+                found.caller = self.is_caller(&recording.caller, &recording.caller_normal);
+                found.number = recording.direction != CallDirection::Inbound.word()
+                    && self.is(&recording.number);
+                found.connected_party = recording.agents.iter().any(|agent| self.is_party(agent));
+                found.targets = recording.timeline.iter().any(|span| self.is_party(&span.party));
+            }
             Kind::Message(voicemail) => found.caller = self.is(&voicemail.caller),
             Kind::Transfer(transfer) => {
                 found.targets = self.is_party(&transfer.target);

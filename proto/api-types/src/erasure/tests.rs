@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::v1::{
-    CallEventRecord, CallPart, CallRecord, CallSegment, Country, Kept, NumberSearch, ResultRecord,
-    SoundRecord, StepRecord, TransferRecord,
+    CallEventRecord, CallPart, CallRecord, CallSegment, Country, Kept, NumberSearch,
+    RecordingRecord, RecordingSpan, ResultRecord, SoundRecord, StepRecord, TransferRecord,
 };
 
 const NUMBER: &str = "+4930555123";
@@ -54,6 +54,29 @@ fn search(records: &[Record], next_call_ms: Option<u64>) -> ErasedCalls {
     let mut erased = ErasedCalls::default();
     erased.extend("", &found);
     erased
+}
+
+#[test]
+fn recording_loses_its_customer_or_its_external_parties() {
+    let recording = |caller: &str, party: &str| {
+        let span = |party: &str| RecordingSpan { party: party.into(), ..RecordingSpan::default() };
+        let recording = RecordingRecord {
+            call: 7,
+            call_started_at_ms: 1_000,
+            direction: "inbound".into(),
+            caller: caller.into(),
+            timeline: vec![span("anna"), span(party)],
+            ..RecordingRecord::default()
+        };
+        record(5_000, Kind::Recording(recording))
+    };
+    for (original, expected) in [
+        (recording("030555123", "ben"), recording("", "ben")),
+        (recording("+4940111222", "004930555123"), recording("+4940111222", "")),
+    ] {
+        let erased = search(std::slice::from_ref(&original), None);
+        assert_eq!(erased.redacted(&original), Some(expected));
+    }
 }
 
 #[test]
@@ -142,6 +165,28 @@ fn outbound_call_loses_the_number_in_every_record() {
     let redacted = format!("{:?}", records.map(|it| erased.redacted(&it).expect("it changes")));
     assert!(!redacted.contains("555123"), "{redacted}");
     assert!(redacted.contains("anna") && redacted.contains("\"101\""), "{redacted}");
+}
+
+#[test]
+fn recording_record_loses_the_caller_and_external_parties() {
+    let span = |party: &str| RecordingSpan { party: party.into(), ..RecordingSpan::default() };
+    let recording = |caller: &str, consulted: &str| {
+        let recording = RecordingRecord {
+            call: 7,
+            call_started_at_ms: 1_000,
+            direction: "inbound".into(),
+            caller: caller.into(),
+            timeline: vec![span("anna"), span(consulted)],
+            ..RecordingRecord::default()
+        };
+        record(2_000, Kind::Recording(recording))
+    };
+    for (before, after) in [
+        (recording(NUMBER, "+4940111222"), recording("", "")),
+        (recording("+4940111222", NUMBER), recording("+4940111222", "")),
+    ] {
+        assert_eq!(search(std::slice::from_ref(&before), None).redacted(&before), Some(after));
+    }
 }
 
 #[test]

@@ -79,7 +79,7 @@ impl DispositionAndSecretChecker {
     }
 }
 
-fn has_secret(document: &Document) -> bool {
+pub(super) fn has_secret(document: &Document) -> bool {
     let Some(document::Kind::Flow(flow)) = &document.kind else { return false };
     flow.steps.iter().any(|step| matches!(&step.kind, Some(ActionKind::Ask(ask)) if ask.secret))
 }

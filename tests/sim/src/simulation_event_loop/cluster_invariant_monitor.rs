@@ -273,11 +273,9 @@ impl SimulatedSystem {
             // liveness checks.
             self.monitor.unhealthy_us = self.now_us;
         }
-        if self.now_us > self.monitor.unhealthy_us + RECOVERY_US {
-            self.check_liveness()
-        } else {
-            Ok(())
-        }
+        let has_recovered = self.now_us > self.monitor.unhealthy_us + RECOVERY_US;
+        self.check_captures(has_recovered)?;
+        if has_recovered { self.check_liveness() } else { Ok(()) }
     }
 
     /// Sends read requests to each shard's leader, to a random node, and to any node that has just
@@ -413,6 +411,7 @@ impl SimulatedSystem {
 
     pub(super) fn finish(&mut self) -> InvariantCheckResult {
         self.checker.finish()?;
+        self.check_recording_gaps()?;
         self.check_replicas()?;
         for shard in SHARDS {
             let hash = self.checker.hash(shard);

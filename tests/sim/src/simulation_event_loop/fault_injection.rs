@@ -132,7 +132,7 @@ impl SimulatedSystem {
         self.drain_gateway(self.scenario.gateways, false);
     }
 
-    fn submit_admin_command(&mut self, kind: Kind) {
+    pub(super) fn submit_admin_command(&mut self, kind: Kind) {
         if let Some(gateway) = self.gateways.last_mut().and_then(|slot| slot.gateway.as_mut()) {
             gateway.connection().submit(kind, CommandOriginTag::Nothing);
         }

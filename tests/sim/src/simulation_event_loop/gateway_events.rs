@@ -32,6 +32,9 @@ impl SimulatedSystem {
     /// the shard.
     pub(super) fn kill_gateway(&mut self, gateway_index: usize) {
         let Some(mut gateway) = self.gateways[gateway_index].gateway.take() else { return };
+        if let Some(captures) = &mut self.captures {
+            captures.lose_captures(gateway_index, self.now_us);
+        }
         // The nodes already have the voicemail audio that the killed gateway recorded so far, so
         // those partial voicemails are still reported to the shard.
         let recordings = gateway.abandon_recordings(self.now_us);

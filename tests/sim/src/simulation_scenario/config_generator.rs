@@ -42,6 +42,21 @@ pub(super) fn initial_config(
     (documents, queues)
 }
 
+/// Lets most calls be recorded, and every call be recorded on demand unless its agent forbids it.
+pub(super) fn add_recording_policies(rng: &mut Rng, documents: &mut [Document]) {
+    let mut choose = |policies: &[&str]| policies[rng.usize(0..policies.len())].to_owned();
+    for document in documents {
+        match &mut document.kind {
+            Some(Kind::Queue(queue)) => queue.recording = choose(&["always", "always", "75%"]),
+            Some(Kind::Number(number)) => number.recording = choose(&["on-demand", "50%"]),
+            Some(Kind::Agent(agent)) => {
+                agent.recording = choose(&["", "", "always", "always", "never"])
+            }
+            _ => {}
+        }
+    }
+}
+
 /// Returns a copy of the configuration with one random change. `number` is the random seed that
 /// selects the change.
 pub(crate) fn changed_config(documents: &[Document], number: u64) -> Vec<Document> {

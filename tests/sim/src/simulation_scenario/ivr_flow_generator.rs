@@ -17,6 +17,7 @@ const SURVEY: &str = "survey";
 
 /// The index, among the simulated IVR menus, of the one that asks for a card number.
 pub(crate) const CARD_MENU: usize = 2;
+pub(crate) const CARD_PROMPT: &str = "card";
 pub(crate) const CARD_IS: &str = "card-is";
 /// The card number that every caller enters.
 pub(crate) const CARD: &str = "481516";
@@ -178,7 +179,7 @@ fn menu(rng: &mut Rng, index: usize, queues: &[String], agents: &[String]) -> Fl
 /// queue. In half of the runs, the input is marked as secret.
 fn card(rng: &mut Rng, queues: &[String]) -> Flow {
     let ask = Question {
-        prompt: Some(speech("card")),
+        prompt: Some(speech(CARD_PROMPT)),
         wait_seconds: 4,
         tries: 2,
         keep: "card".into(),

@@ -19,8 +19,12 @@ pub(super) fn scenario(seed: u64, length: SimulationLength) -> SimulationScenari
         SimulationLength::Long => (600 * SECOND, rng.usize(300..700)),
     };
     let agents = rng.usize(3..12);
-    let (documents, queues) =
+    let (mut documents, queues) =
         config_generator::initial_config(&mut rng, &mut derived_rng(seed, 4, 0), agents);
+    // One seed in five records calls. The others show that calls work without recording.
+    if matches!(seed % 10, 0 | 9) {
+        config_generator::add_recording_policies(&mut derived_rng(seed, 6, 0), &mut documents);
+    }
     SimulationScenario {
         seed,
         nodes,

@@ -43,6 +43,17 @@ fn failing_scenario_is_shrunk() {
     assert_eq!(replayed, shrunk.failure);
 }
 
+#[test]
+fn each_recording_mutant_is_caught() {
+    for mutant in Mutant::RECORDING {
+        let scenarios =
+            (1..=200).map(|it| SimulationScenario::generate(it, SimulationLength::Short));
+        let mut scenarios = scenarios.filter(SimulationScenario::records_calls);
+        let failure = scenarios.find_map(|scenario| sim::run(&scenario, Some(mutant)).err());
+        assert_eq!(failure.map(|it| it.invariant), mutant.target_invariant(), "{mutant:?}");
+    }
+}
+
 /// Parses the table in `mutants.md` into a seed and an invariant for each mutant name.
 fn parse_mutant_table() -> BTreeMap<String, (u64, String)> {
     let rows = MUTANTS_PAGE.lines().filter(|line| line.starts_with("| `"));

@@ -99,6 +99,7 @@ fn run_seeds(after: u64, seeds: u64) {
     let (mut calls, mut decisions, mut leaders, mut faults) =
         (0, 0, 0, std::collections::BTreeMap::new());
     let (mut orphaned, mut orphans_failed) = (0, 0);
+    let (mut recordings, mut recording_gaps) = (0, 0);
     let (mut flow_calls, mut steps, mut voicemails, mut cards, mut dispositions) = (0, 0, 0, 0, 0);
     let (
         mut moves_completed,
@@ -118,6 +119,8 @@ fn run_seeds(after: u64, seeds: u64) {
         steps += statistics.steps;
         voicemails += statistics.voicemails;
         cards += statistics.cards;
+        recordings += statistics.recordings;
+        recording_gaps += statistics.recording_gaps;
         dispositions += statistics.dispositions;
         decisions += statistics.decisions;
         leaders += statistics.leaders;
@@ -159,6 +162,10 @@ fn run_seeds(after: u64, seeds: u64) {
         return;
     }
     assert!(orphaned > seeds / 5, "too few calls were left without a gateway");
+    assert!(
+        recordings > 2 * seeds && recording_gaps > 0,
+        "too few call recordings or gaps: {recordings}, {recording_gaps}"
+    );
     assert!(
         moves_completed > seeds / 2 && moves_rolled_back > seeds / 10,
         "too few tenant moves: {moves_completed} completed, {moves_rolled_back} rolled back"

@@ -17,7 +17,7 @@ pub(super) struct Reply {
 }
 
 pub(super) struct CheckedClient {
-    desk: SocketAddr,
+    pub(super) desk: SocketAddr,
     document: Value,
     /// The header lines that authenticate the requests.
     credentials: RefCell<String>,

@@ -18,6 +18,7 @@ stored! {
         contacts: repeated message<SavedSipContact> = 8,
         answered: uint64 = 9,
         assigned: repeated message<SavedAssignedCall> = 21,
+        is_monitoring: bool = 110, // Since cluster version 14.
         rank: required message<SavedAgentReadyOrder> = 22,
         last_call_end: uint64 = 23,
         consecutive_ronas: uint32 = 24,

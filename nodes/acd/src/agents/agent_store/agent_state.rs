@@ -137,6 +137,10 @@ pub(crate) struct AgentSettings {
     pub(crate) phone: String,
     /// The team name, which may be empty. It does not affect routing.
     pub(crate) team: Name,
+    /// The teams whose calls the user may monitor, where an empty list means all. It is `None` if
+    /// the user's role does not allow monitoring.
+    pub(crate) supervised_teams: Option<Box<[String]>>,
+    pub(crate) recording: Option<api_types::RecordingPolicy>,
     pub(crate) forwarding_rules: Vec<ForwardingRule>,
 }
 
@@ -154,6 +158,8 @@ impl AgentSettings {
             number: String::new(),
             phone: String::new(),
             team: "".into(),
+            supervised_teams: None,
+            recording: None,
             forwarding_rules: Vec::new(),
         }
     }
@@ -203,6 +209,8 @@ pub(crate) struct Agent {
     pub(super) after_call: AfterCallState,
     /// The assigned calls, oldest first.
     pub(super) assigned: Vec<AssignedCall>,
+    /// True while the user monitors a call or follows an agent, which blocks offers.
+    pub(super) is_monitoring: bool,
     /// The visible state, derived from the presence and the assigned calls.
     pub(super) state: AgentState,
     /// The time at which `state` began.
@@ -269,6 +277,7 @@ impl Agent {
             presence,
             after_call: AfterCallState::Ready,
             assigned: Vec::new(),
+            is_monitoring: false,
             state: AgentState::LoggedOut,
             since: now,
             counted_until: now,
@@ -329,6 +338,10 @@ impl Agent {
 
     pub(crate) fn rank(&self) -> AgentReadyOrder {
         self.rank
+    }
+
+    pub(crate) fn is_monitoring(&self) -> bool {
+        self.is_monitoring
     }
 
     pub(crate) fn is_logged_out(&self) -> bool {
@@ -404,12 +417,13 @@ impl Agent {
                 .all(|assigned| assigned.stage != AgentCallStage::Reserved && !assigned.is_outbound)
             && self.reachable()
             && !self.removed
+            && !self.is_monitoring
     }
 
     /// Returns true if the agent can receive an internal call from a colleague: the agent has a
     /// reachable phone and no other call. Unlike for queue calls, the agent need not be ready.
     pub(crate) fn is_free(&self) -> bool {
-        self.assigned.is_empty() && self.reachable() && !self.removed
+        self.assigned.is_empty() && self.reachable() && !self.removed && !self.is_monitoring
     }
 
     pub(crate) fn derived_state(&self) -> AgentState {
@@ -439,6 +453,7 @@ impl Agent {
             _ if self.presence == AgentPresence::LoggedOut => AgentAvailability::LoggedOut,
             AgentState::LoggedOut => AgentAvailability::LoggedOut,
             AgentState::NotReady => AgentAvailability::NotReady,
+            AgentState::Ready if self.is_monitoring => AgentAvailability::Talking,
             AgentState::Ready => AgentAvailability::Unreachable,
             AgentState::Reserved => AgentAvailability::Reserved,
             AgentState::Talking | AgentState::Held | AgentState::Consulting => {

@@ -89,6 +89,14 @@ impl Tenant {
         self.queue_members().reindex_agent(key, availability);
     }
 
+    /// Records whether a supervisor is monitoring, and updates their availability in queues. Their
+    /// reported state and their place in the longest-idle order do not change.
+    pub(crate) fn set_monitoring(&mut self, key: AgentKey, is_monitoring: bool) {
+        let availability = self.agents[key].availability();
+        self.agents[key].is_monitoring = is_monitoring;
+        self.queue_members().reindex_agent(key, availability);
+    }
+
     /// Postpones the end of the agent's wrap-up to `at`, unless it already ends later.
     pub(crate) fn postpone_wrap_up_end(&mut self, key: AgentKey, at: Timestamp) {
         if let AgentPresence::WrapUp { until } = &mut self.agents[key].presence {

@@ -1,5 +1,6 @@
 //! The stored data of a call.
 
+use crate::call_recording::CallRecordingState;
 use crate::calls::call_timeline::CallTimeline;
 use crate::calls::{CALLER_LEG, CallLeg, CallState, ConnectedParty, NewCallDetails, QueueEntry};
 use crate::command_dispatch::Diverted;
@@ -73,6 +74,8 @@ pub(crate) struct Call {
     /// The segments and other data for the CDR. It is `None` if the call began before cluster
     /// version 14.
     pub(crate) timeline: Option<Box<CallTimeline>>,
+    /// The call recording, and what flows and users have asked of it.
+    pub(crate) recording: Option<Box<CallRecordingState>>,
     /// The deadline of the call's pending timer.
     pub(crate) timer: Option<Timestamp>,
 }
@@ -118,6 +121,7 @@ impl Call {
             execution: None,
             attributes: None,
             timeline: None,
+            recording: None,
             timer: None,
         }
     }

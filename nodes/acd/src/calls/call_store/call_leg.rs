@@ -13,6 +13,9 @@ pub(crate) struct CallLeg {
     /// The agent's name or the dialled address, or `None` for the caller.
     pub(crate) party: Option<Name>,
     pub(crate) answered: bool,
+    /// True if the party is a supervisor who monitors the call. The call's state does not refer to
+    /// such a leg.
+    pub(crate) is_monitor: bool,
     pub(crate) desired: DesiredLegState,
     pub(super) revision: u64,
     /// The opaque SIP dialog state, or the caller's unanswered INVITE, that another gateway needs
@@ -55,6 +58,11 @@ impl CallLeg {
 
     pub(crate) fn is_released(&self) -> bool {
         matches!(self.desired, DesiredLegState::Released { .. })
+    }
+
+    /// Returns the other legs that this leg's remote party hears.
+    pub(crate) fn heard_legs(&self) -> &[u32] {
+        if let DesiredLegState::Hear(mix) = &self.desired { &mix.legs } else { &[] }
     }
 
     /// Returns true if an outgoing INVITE is pending for this leg.

@@ -6,6 +6,7 @@ pub(crate) mod leg_snapshot_format;
 use api_types::v1::listen::Announcement;
 
 use crate::agents::skills::{SkillRegistry, SkillRequirementsTable};
+use crate::call_recording::SavedCallRecordingState;
 use crate::calls::call_snapshot_format::call_state_snapshot::{
     SavedCallState, restore_state, save_state,
 };
@@ -49,6 +50,7 @@ stored! {
         region: optional string = 41, // Since cluster version 10.
         execution: optional message<SavedFlowExecution> = 43, // Since cluster version 11.
         attributes: optional message<SavedCallAttributes> = 44, // Since cluster version 11.
+        recording: optional message<SavedCallRecordingState> = 100, // Since cluster version 14.
         static_contact_agent: optional uint32 = 50, // Since cluster version 14.
         timeline: optional message<SavedCallTimeline> = 51, // Since cluster version 14.
     }

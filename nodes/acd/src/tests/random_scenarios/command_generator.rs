@@ -39,6 +39,7 @@ impl RandomScenario {
             995..999 => self.clock + self.rng.u64(..60_000),
             _ => self.clock + self.rng.u64(..8_000_000),
         };
+        let command = self.command();
         // `self.clock` sometimes goes backwards, like a real leader's clock. The state machine's
         // own clock must never follow it.
         CommandEntry {
@@ -46,7 +47,7 @@ impl RandomScenario {
             id: CommandId { sender, number },
             acknowledged_below,
             trace,
-            command: self.command(),
+            command: if self.has_monitoring { self.add_monitoring(command) } else { command },
         }
     }
 

@@ -465,6 +465,7 @@ impl RandomScenario {
             skills: if self.rng.u8(..) < 80 { self.skill_requirements() } else { Vec::new() },
             routes: if self.rng.u8(..) < 60 { vec![route] } else { Vec::new() },
             first: if self.rng.u8(..) < 60 { vec![self.number_rule(queues)] } else { Vec::new() },
+            recording: String::new(),
         }
     }
 

@@ -380,6 +380,12 @@ fn agent(name: &str, queues: &[&str], settings: &ScriptLineSettings<'_>) -> Agen
             .into_iter()
             .map(|has| SkillLevel { skill: has.skill, level: has.level })
             .collect(),
+        leads: settings
+            .get("leads")
+            .iter()
+            .flat_map(|it| it.split(','))
+            .map(str::to_owned)
+            .collect(),
         calls_out: text_setting(settings, "calls-out")
             .split(',')
             .filter(|out| !out.is_empty())

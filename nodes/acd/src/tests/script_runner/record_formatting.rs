@@ -1,6 +1,8 @@
 //! Formats CDRs, agent events, routing decisions and other records as output lines of golden test
 //! scripts.
 
+use api_types::v1::{RecordingChannel, RecordingRecord, RecordingSpan, RecordingSpanKind};
+
 use super::{GoldenScriptRunner, START, seconds};
 use crate::calls::CallState;
 use crate::{CallOutcome, CallRecord, Record, RecordKind, SoundRecord, SoundWay};
@@ -210,9 +212,35 @@ impl GoldenScriptRunner {
                 &labelled("agent", &event.agent),
                 &labelled("Call-ID", &event.sip_call_id),
             ]),
+            RecordKind::Recording(recording) => format_recording(recording),
             RecordKind::Audit(_) => panic!("a tenant never writes audit records"),
         }
     }
+}
+
+fn format_recording(record: &RecordingRecord) -> String {
+    let RecordingRecord { call, trigger, direction, .. } = record;
+    if record.ended_at_ms == 0 {
+        return format!("recording of c{call} begins: {trigger}, {direction}");
+    }
+    let span = |span: &RecordingSpan| {
+        let what = match (span.kind(), span.channel()) {
+            (RecordingSpanKind::Party, RecordingChannel::Customer) => format!("left {}", span.leg),
+            (RecordingSpanKind::Party, _) => format!("right {}", span.leg),
+            (kind, _) => {
+                kind.as_str_name().trim_start_matches("RECORDING_SPAN_KIND_").to_lowercase()
+            }
+        };
+        let (from, until) = (seconds(span.from_ms - START), seconds(span.until_ms - START));
+        join_words(&[&format!("{from}-{until}"), &what, &span.detail, &span.party])
+    };
+    join_words(&[
+        &format!("recording of c{call}"),
+        if record.discard { "is discarded" } else { "ends" },
+        &labelled("in", &record.queues.join(" ")),
+        &labelled("with", &record.agents.join(" ")),
+        &format!("[{}]", record.timeline.iter().map(span).collect::<Vec<_>>().join(", ")),
+    ])
 }
 
 /// Formats the direction, segments and survey answers of a CDR.

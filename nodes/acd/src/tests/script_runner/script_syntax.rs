@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use api_types::v1::{
-    Ask, AskedLookUp, AskedMail, Command, Kept, Takeover, command::Kind, takeover::Rang,
+    Ask, AskedLookUp, AskedMail, AuditTask, Command, Kept, MonitorMode, Takeover, command::Kind,
+    takeover::Rang,
 };
 use api_types::{Fields, Form, Value};
 
@@ -30,9 +31,13 @@ pub(super) fn describe_failover(takeover: &Takeover) -> String {
     format!(" (from {} with {dialog_state}{ringing})", takeover.former_sip)
 }
 
-/// Describes an external request: an e-mail, an external routing request or an HTTP lookup.
+/// Describes an external request: an audit record, an e-mail, an external routing request or an HTTP
+/// lookup.
 pub(super) fn describe_request(request: &Ask) -> String {
     let (number, call) = (request.ask, request.call);
+    if let Some(AuditTask { method, subject, outcome, .. }) = &request.audit {
+        return format!("audit {number}: {method}, {subject}, {outcome}");
+    }
     if let Some(AskedMail {
         message,
         to,
@@ -107,6 +112,10 @@ pub(super) fn parse_leg(word: &str) -> (CallId, u32) {
 
 pub(super) fn parse_cause(word: &str) -> i32 {
     EndCause::WORDS.iter().find(|known| known.word == word).expect("the end cause is known").value
+}
+
+pub(super) fn parse_monitor_mode(word: &str) -> i32 {
+    MonitorMode::WORDS.iter().find(|known| known.word == word).expect("the mode is known").value
 }
 
 pub(super) fn milliseconds(word: &str) -> u64 {
@@ -216,6 +225,11 @@ fn fill<'a>(message: &mut dyn Fields, settings: impl Iterator<Item = (&'a str, &
                         || matches!(message.fields()[at].form, Form::Number(_)) =>
                     {
                         message.set(at, Value::Number(number()))
+                    }
+                    // An enum in a oneof is given by its name, as in `act:(recording:start)`.
+                    None if !message.fields()[at].words.is_empty() => {
+                        let word = message.fields()[at].words.iter().find(|it| it.word == value);
+                        message.set(at, Value::Enum(word.expect("the enum value exists").value));
                     }
                     None => message.set(at, Value::Text(value)),
                 }

@@ -38,7 +38,7 @@ reported by the `pruned` field of the `RecordBatch` message. |
 ";
 
 /// The section title in `docs/records.md` for each record type.
-const TITLES: [(&str, &str); 11] = [
+const TITLES: [(&str, &str); 12] = [
     ("call", "Call detail record"),
     ("agent", "Agent state change"),
     ("decision", "Routing decision"),
@@ -50,6 +50,7 @@ const TITLES: [(&str, &str); 11] = [
     ("message", "Voicemail"),
     ("mail", "Voicemail email"),
     ("call_event", "Call event"),
+    ("recording", "Call recording"),
 ];
 
 /// The record fields whose name in JSON output differs from their protobuf name. Each entry pairs
@@ -161,6 +162,7 @@ fn type_of(field: &Member) -> String {
         }
         (_, Some(_)) => "object",
         ("fixed64", _) if field.name == "call" => "call ID",
+        ("fixed64", _) if field.name == "recording" => "16 hexadecimal digits",
         ("fixed64", _) => "integer",
         ("bytes", _) => "hex string",
         ("bool", _) => "boolean",

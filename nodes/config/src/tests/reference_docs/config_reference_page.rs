@@ -83,7 +83,7 @@ impl ConfigReferencePage {
 pub(super) fn page() -> String {
     let mut page = ConfigReferencePage(INTRODUCTION.to_owned());
     let links: Vec<String> = DocumentKind::user_kinds()
-        .map(|kind| format!("[{}](#{})", kind.name, kind.cli_names[0]))
+        .map(|kind| format!("[{}](#{})", kind.name, kind.name.to_lowercase()))
         .collect();
     page.section(
         "## Common fields",
@@ -105,6 +105,7 @@ pub(super) fn page() -> String {
             "Centre" => document_kind_sections::centre(&mut page, kind),
             "Flow" => routing_sections::flow(&mut page, kind),
             "Prompt" => document_kind_sections::prompt(&mut page, kind),
+            "EvaluationForm" => document_kind_sections::evaluation_form(&mut page, kind),
             kind_name => page.kind(
                 kind,
                 &[document_kind_sections::flat_kind(kind_name), scalar_rows(kind_name)].concat(),

@@ -57,7 +57,7 @@ impl RandomConfigGenerator {
     fn flow_step(&mut self) -> FlowStep {
         let when = self.0.bool().then(|| Condition { queue: self.name(), ..self.condition() });
         let mut step = FlowStep { when, ..FlowStep::default() };
-        step.kind = Some(match self.0.u8(0..7) {
+        step.kind = Some(match self.0.u8(0..8) {
             0 => {
                 step.otherwise = self.0.bool().then(|| self.exit_step_action());
                 ActionKind::Say(self.speech())
@@ -80,6 +80,7 @@ impl RandomConfigGenerator {
             }
             4 => ActionKind::LookUp(self.http_lookup()),
             5 => ActionKind::Robot(self.bot_step()),
+            6 => ActionKind::Act(action::Kind::Recording(self.0.i32(1..=3)).into()),
             _ => ActionKind::Ask(self.ask_step()),
         });
         step

@@ -1,10 +1,11 @@
 //! Defines the `cordctl call` subcommands that control a call, such as `hold` and `transfer`, and
 //! converts them into gRPC requests.
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use proto::v1::{
-    CallControl, CancelCallback, ChangeCall, ConsultCall, ControlCall, PullCall, RequestCallback,
-    Target, TransferCall, act_on_call_request::Action, target::Kind,
+    CallControl, CancelCallback, ChangeCall, ConsultCall, ControlCall, ControlRecording, PullCall,
+    RecordingControl, RequestCallback, Target, TransferCall, act_on_call_request::Action,
+    target::Kind,
 };
 
 use super::call_id;
@@ -65,6 +66,15 @@ pub(crate) enum CallAction {
     TakeBack(ActiveCallArgs),
     /// Remove the agent from a conference and leave the other parties connected.
     Leave(ActiveCallArgs),
+    /// Start, stop, pause or resume the recording of a call.
+    Record {
+        /// Call ID (16 hex digits), as shown by `cordctl call list`.
+        #[arg(value_parser = call_id)]
+        id: String,
+        /// What to do with the recording.
+        #[arg(value_enum)]
+        action: RecordAction,
+    },
     /// Convert a waiting call to a queued callback, which disconnects the caller but keeps their
     /// queue position.
     Callback {
@@ -81,6 +91,21 @@ pub(crate) enum CallAction {
         #[arg(value_parser = call_id)]
         id: String,
     },
+}
+
+/// The operations of `cordctl call record`.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum RecordAction {
+    /// Start recording, or continue a stopped recording. The call needs a `recording` policy other
+    /// than `never`.
+    Start,
+    /// Stop recording until it is started again, also after a transfer.
+    Stop,
+    /// Suppress the audio, for example during a card payment. The pause ends with `resume`, or when
+    /// another agent answers a blind transfer.
+    Pause,
+    /// End a pause.
+    Resume,
 }
 
 /// Arguments of a transfer or consultation.
@@ -121,6 +146,7 @@ cordctl call take-back 3c3c5d98088d03c8 anna
 cordctl call leave 3c3c5d98088d03c8 anna
 cordctl call hold 3c3c5d98088d03c8 anna
 cordctl call resume 3c3c5d98088d03c8 anna
+cordctl call record 3c3c5d98088d03c8 pause
 cordctl call callback 3c3c5d98088d03c8 --number 5550199
 cordctl call cancel-callback 3c3c5d98088d03c8
 ";
@@ -165,6 +191,21 @@ impl CallAction {
             Self::Conference(args) => control(args, CallControl::Conference),
             Self::TakeBack(args) => control(args, CallControl::TakeBack),
             Self::Leave(args) => control(args, CallControl::Leave),
+            Self::Record { id, action } => {
+                let control = match action {
+                    RecordAction::Start => RecordingControl::Start,
+                    RecordAction::Stop => RecordingControl::Stop,
+                    RecordAction::Pause => RecordingControl::Pause,
+                    RecordAction::Resume => RecordingControl::Resume,
+                };
+                let request = ControlRecording {
+                    call: call(&id),
+                    agent: String::new(),
+                    control: control.into(),
+                    by: current_user(),
+                };
+                ("record", id, Action::Recording(request))
+            }
             Self::Callback { id, number } => {
                 let callback = RequestCallback { call: call(&id), number };
                 ("callback", id, Action::Callback(callback))

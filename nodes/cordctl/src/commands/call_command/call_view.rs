@@ -1,6 +1,6 @@
 //! Formats a call and its legs as tables and JSON.
 
-use proto::v1::{CallDetail, CallInfo, LegInfo};
+use proto::v1::{CallDetail, CallInfo, LegInfo, MonitorInfo};
 use serde::Serialize;
 
 use crate::{
@@ -37,7 +37,10 @@ struct CallDetailView {
     #[serde(flatten)]
     info: CallView,
     legs: Vec<CallLegView>,
+    monitors: Vec<MonitorView>,
     traceparent: Option<String>,
+    recording_state: Option<String>,
+    recording_id: Option<String>,
     record: Option<CallDetailRecord>,
 }
 
@@ -50,16 +53,34 @@ struct CallLegView {
     revision: u64,
 }
 
+#[derive(Serialize)]
+pub(super) struct MonitorView {
+    supervisor: String,
+    mode: &'static str,
+    state: String,
+    call: Option<String>,
+    agent: String,
+    following: bool,
+    muted: bool,
+}
+
 pub(super) fn show(detail: CallDetail, output: OutputRenderer) -> Result<String, CliError> {
     let detail = CallDetailView {
         info: detail.info.unwrap_or_default().into(),
         legs: detail.legs.into_iter().map(CallLegView::from).collect(),
+        monitors: detail.monitors.into_iter().map(MonitorView::from).collect(),
         traceparent: non_empty(detail.traceparent),
+        recording_state: non_empty(detail.recording_state),
+        recording_id: non_empty(detail.recording_id),
         record: detail.record.map(CallDetailRecord::from),
     };
     output.show_rows(&detail, std::slice::from_ref(&detail.info), |page| {
         draw_summary(page, &detail.info);
         page.pairs([("traceparent", text_cell(detail.traceparent.as_deref().unwrap_or_default()))]);
+        if let Some(state) = &detail.recording_state {
+            let id = detail.recording_id.as_ref().map(|id| format!(" ({id})")).unwrap_or_default();
+            page.pairs([("recording", text_cell(format!("{state}{id}")))]);
+        }
         page.line("");
         page.table(
             ["LEG", "PARTY", "STATE", "DESIRED STATE", "REVISION"],
@@ -73,6 +94,10 @@ pub(super) fn show(detail: CallDetail, output: OutputRenderer) -> Result<String,
                 ]
             }),
         );
+        if !detail.monitors.is_empty() {
+            page.line("");
+            detail.monitors.iter().for_each(|monitor| page.line(monitor.describe()));
+        }
         if let Some(record) = &detail.record {
             page.line("");
             record.describe().into_iter().for_each(|line| page.line(line));
@@ -155,9 +180,26 @@ impl From<CallInfo> for CallView {
     }
 }
 
+impl MonitorView {
+    pub(super) fn describe(&self) -> String {
+        let Self { supervisor, mode, state, agent, .. } = self;
+        let verb = if self.following { "follows" } else { "monitors" };
+        let muted = if self.muted { ", hears nothing during the pause" } else { "" };
+        format!("{supervisor} {verb} {agent}: {mode}, {state}{muted}")
+    }
+}
+
+impl From<MonitorInfo> for MonitorView {
+    fn from(monitor: MonitorInfo) -> Self {
+        let mode = monitor.mode().word();
+        let MonitorInfo { supervisor, state, call, agent, following, muted, .. } = monitor;
+        Self { supervisor, mode, state, call: non_empty(call), agent, following, muted }
+    }
+}
+
 impl From<LegInfo> for CallLegView {
     fn from(leg: LegInfo) -> Self {
-        let LegInfo { leg, party, state, wanted, revision } = leg;
+        let LegInfo { leg, party, state, wanted, revision, .. } = leg;
         Self { leg, party, state, wanted, revision }
     }
 }

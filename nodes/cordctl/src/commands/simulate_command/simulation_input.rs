@@ -149,6 +149,7 @@ pub(super) async fn from_cluster(
                 RecordBody::Agent(activity) => recorded.add_state_change(at_ms, activity, since_ms),
                 RecordBody::Decision(_)
                 | RecordBody::CallEvent(_)
+                | RecordBody::Recording(_)
                 | RecordBody::Transfer(_)
                 | RecordBody::Sound(_)
                 | RecordBody::Result(_)

@@ -15,7 +15,9 @@ use tokio::{net::TcpListener, sync::Mutex};
 use tokio_stream::{StreamExt as _, wrappers::TcpListenerStream};
 use tonic::{Request, Response, Status as GrpcStatus, Streaming};
 
-use sample_responses::{START_MS, agent, call, call_explanation, call_trace, counts, queue};
+use sample_responses::{
+    START_MS, agent, call, call_explanation, call_trace, counts, monitor, queue,
+};
 
 type RpcResult<T> = Result<Response<T>, GrpcStatus>;
 type StatusFrameResult = Result<StatusFrame, GrpcStatus>;
@@ -317,6 +319,7 @@ impl Admin for FakeNode {
             state: "answered".to_owned(),
             wanted: "play music".to_owned(),
             revision: 2,
+            monitor: false,
         };
         Ok(Response::new(CallDetail {
             info: Some(call("waiting")),
@@ -528,6 +531,25 @@ impl Admin for FakeNode {
             return Err(GrpcStatus::unavailable("the leader went away"));
         }
         Ok(Response::new(CallDetail { info: Some(call("talking")), ..CallDetail::default() }))
+    }
+    async fn monitor_call(&self, request: Request<MonitorCallRequest>) -> RpcResult<CallDetail> {
+        let MonitorCallRequest { call: id, supervisor, mode, .. } = request.into_inner();
+        let monitor = MonitorInfo { supervisor, mode, call: format!("{id:016x}"), ..monitor() };
+        let (info, monitors) = (Some(call("talking")), vec![monitor]);
+        Ok(Response::new(CallDetail { info, monitors, ..CallDetail::default() }))
+    }
+    async fn follow_agent(&self, request: Request<FollowAgentRequest>) -> RpcResult<AgentInfo> {
+        let FollowAgentRequest { agent: followed, supervisor, mode, .. } = request.into_inner();
+        let user = agent(&supervisor);
+        let monitor =
+            MonitorInfo { supervisor, mode, agent: followed, following: true, ..monitor() };
+        Ok(Response::new(AgentInfo { monitoring: Some(monitor), ..user }))
+    }
+    async fn stop_monitoring(
+        &self,
+        request: Request<StopMonitoringRequest>,
+    ) -> RpcResult<AgentInfo> {
+        Ok(Response::new(agent(&request.get_ref().supervisor)))
     }
     async fn get_tallies(&self, _: Request<TalliesRequest>) -> RpcResult<TalliesReply> {
         Ok(Response::new(TalliesReply::default()))

@@ -21,6 +21,14 @@ pub(super) fn agent(name: &str) -> AgentInfo {
     }
 }
 
+pub(super) fn monitor() -> MonitorInfo {
+    MonitorInfo {
+        agent: "anna".to_owned(),
+        state: "connecting".to_owned(),
+        ..MonitorInfo::default()
+    }
+}
+
 pub(super) fn queue() -> QueueInfo {
     QueueInfo {
         name: "support".to_owned(),

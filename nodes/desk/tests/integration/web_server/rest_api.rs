@@ -79,7 +79,7 @@ async fn start() -> SocketAddr {
 }
 
 /// Sends a request such as `GET /queues`, and returns the raw response in lower case.
-async fn send(desk: SocketAddr, line: &str, headers: &str, body: &str) -> String {
+pub(super) async fn send(desk: SocketAddr, line: &str, headers: &str, body: &str) -> String {
     let line = line.replacen(' ', " /api/v1", 1);
     let length =
         if body.is_empty() { String::new() } else { format!("content-length: {}\r\n", body.len()) };

@@ -8,7 +8,7 @@ use api_types::{Value, rpc_policies::AuditedRequest};
 use mtls::AccessRole;
 use proto::v1::{
     ActOnCallRequest, AgentChange, ApplyRequest, ChangeAgentRequest, ChangeMessageRequest,
-    ChangeNodeRequest, Command, DeleteRequest, HangUpCallRequest, NodeWish,
+    ChangeNodeRequest, Command, DeleteRequest, HangUpCallRequest, MonitorMode, NodeWish,
     act_on_call_request::Action, command::Kind,
 };
 
@@ -31,6 +31,14 @@ pub(super) fn summarise(request: &AuditedRequest) -> Option<AuditRequestSummary>
         AuditedRequest::AdminChangeAgent(request) => change_agent(request),
         AuditedRequest::AdminHangUpCall(request) => hang_up_call(request),
         AuditedRequest::AdminActOnCall(request) => act_on_call(request),
+        AuditedRequest::AdminMonitorCall(request) => {
+            let call = format!("call {:016x}", request.call);
+            monitor(&call, &request.supervisor, request.mode(), &request.by)
+        }
+        AuditedRequest::AdminFollowAgent(request) => {
+            let agent = format!("agent {}", request.agent);
+            monitor(&agent, &request.supervisor, request.mode(), &request.by)
+        }
         AuditedRequest::AdminApply(request) => apply(request),
         AuditedRequest::AdminDelete(request) => delete(request),
         AuditedRequest::MessagesChange(request) => change_voicemail(request),
@@ -81,6 +89,10 @@ fn act_on_call(request: &ActOnCallRequest) -> AuditRequestSummary {
         "" => format!("call {call:016x}: {action}"),
         agent => format!("call {call:016x}, agent {}: {action}", sanitise(agent)),
     };
+    let control_recording = |request: &proto::v1::ControlRecording| {
+        let action = format!("{} recording", request.control().word());
+        summary(on(request.call, &request.agent, &action), &request.by)
+    };
     match &request.action {
         Some(Action::Pull(pull)) => summary(on(pull.call, &pull.agent, "pull"), &pull.by),
         Some(Action::Change(change)) => summary(on(change.call, "", "change"), &change.by),
@@ -92,6 +104,10 @@ fn act_on_call(request: &ActOnCallRequest) -> AuditRequestSummary {
             let action =
                 control.control().as_str_name().trim_start_matches("CALL_CONTROL_").to_lowercase();
             summary(on(control.call, &control.agent, &action), "")
+        }
+        Some(Action::Recording(recording)) => control_recording(recording),
+        Some(Action::Command(Command { kind: Some(Kind::ControlRecording(recording)) })) => {
+            control_recording(recording)
         }
         Some(Action::Callback(request)) => summary(on(request.call, "", "request callback"), ""),
         Some(Action::CancelCallback(cancel)) => {
@@ -107,6 +123,12 @@ fn act_on_call(request: &ActOnCallRequest) -> AuditRequestSummary {
         }
         Some(Action::Command(_)) | None => summary("nothing", ""),
     }
+}
+
+/// Summarises a request to monitor `subject`, which is a call or an agent.
+fn monitor(subject: &str, supervisor: &str, mode: MonitorMode, by: &str) -> AuditRequestSummary {
+    let mode = if mode == MonitorMode::Unspecified { MonitorMode::Listen } else { mode };
+    summary(format!("{subject}, supervisor {supervisor}: {}", mode.word()), by)
 }
 
 fn apply(request: &ApplyRequest) -> AuditRequestSummary {
@@ -248,6 +270,18 @@ mod tests {
             summary_of("Admin/HangUpCall", &typed).map(|recorded| recorded.subject),
             Some(format!("call {:016x}", 0))
         );
+    }
+
+    #[test]
+    fn recording_control_is_audited_with_its_action() {
+        let control = proto::v1::RecordingControl::Pause.into();
+        let pause = proto::v1::ControlRecording { call: 0xa1, control, ..Default::default() };
+        let command = Command { kind: Some(Kind::ControlRecording(pause.clone())) };
+        for action in [Action::Recording(pause), Action::Command(command)] {
+            let request = ActOnCallRequest { action: Some(action) };
+            let subject = summary_of("Admin/ActOnCall", &request).map(|it| it.subject);
+            assert_eq!(subject.as_deref(), Some("call 00000000000000a1: pause recording"));
+        }
     }
 
     #[test]

@@ -11,9 +11,13 @@ use auth::{
 use config::DocumentStore;
 use mtls::AccessRole;
 use prost::Message as _;
-use proto::v1::{DeskAgent, DeskCall, DeskNews, DeskQueue, MessageInfo, SourceFile};
+use proto::v1::{
+    CallDetail, DeskAgent, DeskCall, DeskNews, DeskQueue, LegInfo, MessageInfo, MonitorInfo,
+    SourceFile,
+};
 
 use super::{live_state_feed::LiveStateFeed, live_update_visibility::LiveUpdateFilter};
+use crate::services::access_control::TenantAccessLevel;
 
 const USERS_YAML: &str = "
 kind: Queue
@@ -71,6 +75,21 @@ fn callback_is_visible_to_queue_agents_until_taken() {
         [received("ben"), received("cleo"), received("anna")],
         [Some("c1".into()), Some("-c1".into()), None]
     );
+}
+
+#[test]
+fn agent_sees_supervisors_in_a_call_only_if_the_tenant_shows_them() {
+    let agent = TenantAccessLevel::of_user(&logged_in("anna"));
+    for shown_to_agent in [false, true] {
+        let call = CallDetail {
+            legs: vec![LegInfo::default(), LegInfo { monitor: true, ..LegInfo::default() }],
+            monitors: vec![MonitorInfo { shown_to_agent, ..MonitorInfo::default() }],
+            ..CallDetail::default()
+        };
+        assert_eq!(TenantAccessLevel::All.filter_monitors(call.clone()), call);
+        let seen = agent.filter_monitors(call);
+        assert_eq!((seen.legs.len(), seen.monitors.len()), (1, usize::from(shown_to_agent)));
+    }
 }
 
 /// Logs in one of the users in [`USERS_YAML`].

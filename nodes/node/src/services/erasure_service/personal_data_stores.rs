@@ -4,8 +4,8 @@
 use std::{collections::BTreeSet, fmt::Display, sync::Arc, time::Duration};
 
 use proto::v1::{
-    AwaitTombstoneRequest, EraseHistoryTask, ErasedCall, ErasureState, ForgetCaller, FoundCalls,
-    StoreErasure, Tombstone, command, erase_history_task::Step,
+    AwaitTombstoneRequest, EraseHistoryTask, ErasedCall, ErasedHistory, ErasureState, ForgetCaller,
+    FoundCalls, StoreErasure, Tombstone, command, erase_history_task::Step,
     node_erasure_client::NodeErasureClient, task, task_result::Output,
 };
 use tokio::time::timeout;
@@ -50,6 +50,8 @@ pub(super) struct Found {
     pub(super) count: usize,
     pub(super) calls: Vec<ErasedCall>,
     pub(super) audio_files: Vec<String>,
+    /// The call recordings that a legal hold keeps from the erasure.
+    pub(super) held_recordings: Vec<u64>,
     /// True if the search stopped at its limit.
     pub(super) truncated: bool,
 }
@@ -86,6 +88,22 @@ pub(super) fn active_calls(subject: &DataSubject) -> Option<StoreErasure> {
         detail: format!(
             "calls that are in progress or waiting for a callback are not erased ({}); repeat the \
              erasure when they have ended",
+            ids.join(", ")
+        ),
+    })
+}
+
+/// Reports the recordings that a legal hold keeps, if there are any.
+pub(super) fn legal_holds(found: &[&Found]) -> Option<StoreErasure> {
+    let held: Vec<u64> = found.iter().flat_map(|it| &it.held_recordings).copied().collect();
+    let ids: Vec<String> = held.iter().take(NAMES_MAX).map(|id| id_to_hex(*id)).collect();
+    (!held.is_empty()).then(|| StoreErasure {
+        store: "legal holds".to_owned(),
+        state: ErasureState::Incomplete.into(),
+        found: held.len() as u64,
+        detail: format!(
+            "call recordings with a legal hold are kept ({}); the erasure is applied to each when \
+             its hold is released",
             ids.join(", ")
         ),
     })
@@ -257,14 +275,14 @@ impl PersonalDataStore for VoicemailObjects<'_> {
     }
 }
 
-/// The SQL database, including the webhook outbox and delivery log.
+/// The SQL database, including call recordings, the webhook outbox and the delivery log.
 struct HistoryDatabase<'a>(&'a ErasureService);
 
 impl HistoryDatabase<'_> {
-    async fn run(&self, step: Step) -> Result<FoundCalls, StoreError> {
+    async fn run(&self, step: Step) -> Result<ErasedHistory, StoreError> {
         let task = task::Kind::EraseHistory(EraseHistoryTask { step: Some(step) });
         match self.0.dispatcher.run_database_task(task, SCAN_TIMEOUT).await {
-            Ok(Output::ErasedHistory(result)) => Ok(result.found.unwrap_or_default()),
+            Ok(Output::ErasedHistory(result)) => Ok(result),
             Ok(_) => Err(unavailable(WorkerTaskError::InvalidResult)),
             Err(error) => Err(database_error(error)),
         }
@@ -287,7 +305,9 @@ impl PersonalDataStore for HistoryDatabase<'_> {
     }
 
     async fn find(&self, subject: &DataSubject) -> Result<Found, StoreError> {
-        self.run(Step::Find(subject.search.clone())).await.map(Found::from)
+        let ErasedHistory { found, held_recordings } =
+            self.run(Step::Find(subject.search.clone())).await?;
+        Ok(Found { held_recordings, ..found.unwrap_or_default().into() })
     }
 
     async fn erase(&self, subject: &DataSubject, all: &[Arc<Tombstone>]) -> Result<(), StoreError> {

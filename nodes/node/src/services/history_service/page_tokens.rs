@@ -16,7 +16,7 @@ pub(super) fn list_name(query: Option<&Query>) -> &'static str {
     }
 }
 
-pub(super) fn encode(list: &str, position: &HistoryPagePosition) -> String {
+pub(in crate::services) fn encode(list: &str, position: &HistoryPagePosition) -> String {
     let mut bytes = position.encode_to_vec();
     let checksum = crc32fast::hash(&[list.as_bytes(), bytes.as_slice()].concat());
     bytes.extend(checksum.to_be_bytes());
@@ -24,7 +24,10 @@ pub(super) fn encode(list: &str, position: &HistoryPagePosition) -> String {
 }
 
 /// Returns `None` for the empty token, which selects the first page.
-pub(super) fn decode(list: &str, token: &str) -> Result<Option<HistoryPagePosition>, String> {
+pub(in crate::services) fn decode(
+    list: &str,
+    token: &str,
+) -> Result<Option<HistoryPagePosition>, String> {
     if token.is_empty() {
         return Ok(None);
     }

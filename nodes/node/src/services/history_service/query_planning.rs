@@ -25,13 +25,13 @@ const REPORT_INTERVAL_MS: u64 = 15 * 60_000;
 const FILTER_BYTES_MAX: usize = 1_024;
 
 /// Builds the tasks for one user's requests.
-pub(super) struct QueryPlanner {
+pub(in crate::services) struct QueryPlanner {
     /// The tenant's name, which is `main` for the default tenant.
-    pub(super) tenant: String,
-    pub(super) time_zone: String,
-    pub(super) country: Option<Country>,
-    pub(super) visibility: Option<HistoryVisibility>,
-    pub(super) now_ms: u64,
+    pub(in crate::services) tenant: String,
+    pub(in crate::services) time_zone: String,
+    pub(in crate::services) country: Option<Country>,
+    pub(in crate::services) visibility: Option<HistoryVisibility>,
+    pub(in crate::services) now_ms: u64,
 }
 
 impl QueryPlanner {
@@ -116,7 +116,12 @@ impl QueryPlanner {
     }
 
     /// Returns the start and the end of a period in Unix milliseconds. An absent bound is 0.
-    fn period(&self, from: &str, until: &str, date: &str) -> Result<(u64, u64), String> {
+    pub(in crate::services) fn period(
+        &self,
+        from: &str,
+        until: &str,
+        date: &str,
+    ) -> Result<(u64, u64), String> {
         check_texts(&[("from", from), ("until", until), ("date", date)])?;
         let calendar = self.calendar();
         let time = |field: &str, text: &str| match text {
@@ -182,11 +187,11 @@ pub(super) fn subject(request: &GetContactReportRequest) -> Result<(&str, &str),
     }
 }
 
-fn list_page_size(requested: u32) -> u32 {
+pub(in crate::services) fn list_page_size(requested: u32) -> u32 {
     if requested == 0 { PAGE_SIZE_DEFAULT } else { requested.min(PAGE_SIZE_MAX) }
 }
 
-fn check_texts(fields: &[(&str, &str)]) -> Result<(), String> {
+pub(in crate::services) fn check_texts(fields: &[(&str, &str)]) -> Result<(), String> {
     let is_invalid = |text: &str| text.len() > FILTER_BYTES_MAX || text.contains('\0');
     match fields.iter().find(|(_, text)| is_invalid(text)) {
         Some((field, _)) => Err(format!(
@@ -196,7 +201,11 @@ fn check_texts(fields: &[(&str, &str)]) -> Result<(), String> {
     }
 }
 
-fn check_choice(field: &str, value: &str, allowed: &[&str]) -> Result<(), String> {
+pub(in crate::services) fn check_choice(
+    field: &str,
+    value: &str,
+    allowed: &[&str],
+) -> Result<(), String> {
     check_texts(&[(field, value)])?;
     if value.is_empty() || allowed.contains(&value) {
         return Ok(());

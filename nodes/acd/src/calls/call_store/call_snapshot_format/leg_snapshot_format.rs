@@ -11,6 +11,7 @@ stored! {
         number: uint32 = 1,
         party: optional string = 2,
         answered: bool = 3,
+        is_monitor: bool = 110, // Since cluster version 14.
         revision: uint64 = 4,
         dialog_state: bytes = 5,
         previous_gateway: optional string = 16,

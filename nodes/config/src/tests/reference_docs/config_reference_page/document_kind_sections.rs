@@ -65,6 +65,7 @@ pub(super) fn flat_kind(kind_name: &str) -> Vec<ReferenceTableRow> {
             row("only", "Report.only", &one_or_more("names", limits::REPORT_NAMES_MAX)),
             row("at", "Report.at", "time of day"),
         ],
+        "SamplingRule" => vec![row("form", "SamplingRule.form", "name").required()],
         "Webhook" => {
             let events = api_types::WebhookEventType::ALL.map(api_types::WebhookEventType::name);
             let events = format!("one or more of {}", quoted(events));
@@ -253,6 +254,24 @@ pub(super) fn trunk(page: &mut ConfigReferencePage, kind: DocumentKind) {
     );
 }
 
+pub(super) fn evaluation_form(page: &mut ConfigReferencePage, kind: DocumentKind) {
+    let sections = list("[sections](#form-section)", limits::FORM_SECTIONS_MAX);
+    let sections = row("sections", "EvaluationForm.sections", &sections).required();
+    page.kind(kind, &[vec![sections], scalar_rows("EvaluationForm")].concat());
+    let questions = list("[questions](#form-question)", limits::FORM_QUESTIONS_MAX);
+    let questions = row("questions", "EvaluationSection.questions", &questions).required();
+    let options = list("[options](#answer-option)", limits::FORM_OPTIONS_MAX);
+    let options = row("options", "EvaluationQuestion.options", &options);
+    for (title, message, items) in [
+        ("Form section", "EvaluationSection", vec![questions]),
+        ("Form question", "EvaluationQuestion", vec![options]),
+        ("Answer option", "EvaluationOption", Vec::new()),
+    ] {
+        let name = row("name", &format!("{message}.name"), "name").required();
+        page.nested(title, message, &[vec![name], scalar_rows(message), items].concat());
+    }
+}
+
 pub(super) fn forwarding(page: &mut ConfigReferencePage, kind: DocumentKind) {
     page.kind(
         kind,
@@ -291,6 +310,7 @@ pub(super) fn centre(page: &mut ConfigReferencePage, kind: DocumentKind) {
     ];
     let rest = vec![
         row("transfer_failed", "Centre.transfer_failed", "[destination](#destinations)"),
+        row("recording", "Centre.recording", "[recording defaults](#recording-defaults)"),
         row("codes", "Centre.codes", &mapping("star code to action", limits::STAR_CODES_MAX))
             .with_values("CodeAct"),
         row("callback_allow", "Centre.callback_allow", &prefixes),
@@ -298,6 +318,7 @@ pub(super) fn centre(page: &mut ConfigReferencePage, kind: DocumentKind) {
         row("sso", "Centre.log_in", "[SSO settings](#single-sign-on)"),
     ];
     page.kind(kind, &[first, scalar_rows("Centre"), rest].concat());
+    page.nested("Recording defaults", "RecordingDefaults", &scalar_rows("RecordingDefaults"));
     let provider = vec![
         row("issuer", "Provider.issuer", "URL").required(),
         row("client", "Provider.client", &text(limits::LOGIN_CHARS_MAX)).required(),

@@ -129,7 +129,7 @@ fn scalar_row(message: &str, field: &Field) -> Option<ReferenceTableRow> {
     };
     let source = format!("{message}.{}", field.name);
     let mut found = row(standard_key(field.name), &source, &value);
-    if source == "Report.mail_to" {
+    if ["Report.mail_to", "SamplingRule.evaluators"].contains(&source.as_str()) {
         found = found.required();
     }
     if matches!(field.form, Form::Enum(_)) {
@@ -159,6 +159,9 @@ fn format_names(format: TextFormat) -> (String, String) {
         TextFormat::StarCode => ("star code", "star codes"),
         TextFormat::Free { max_chars } => {
             return (text(max_chars), format!("texts of up to {max_chars} characters"));
+        }
+        TextFormat::RecordingPolicy => {
+            ("`always`, `never`, `on-demand` or a percentage such as `25%`", "recording policies")
         }
         TextFormat::Url => ("URL", "URLs"),
         TextFormat::Email => ("email address", "email addresses"),

@@ -6,7 +6,8 @@ use std::fmt::Write as _;
 use super::{
     ConfigReferencePage, definition,
     reference_table_rows::{
-        duration, integer, list, lookup, mapping, one_or_more, row, scalar_rows, skills, text,
+        choice, duration, integer, list, lookup, mapping, one_or_more, row, scalar_rows, skills,
+        text,
     },
 };
 use crate::{DocumentKind, limits, routing_rules};
@@ -231,6 +232,7 @@ pub(super) fn actions(page: &mut ConfigReferencePage) {
         row("take-callback", "Action.take_callback", "no value"),
         row("callback", "Action.call_back", "name"),
         row("jump", "Action.jump", "name"),
+        choice("recording", "Action.recording"),
     ];
     for action in &mut rows {
         let allowed = contexts.iter().filter(|(_, keys)| keys.iter().any(|key| *key == action.key));

@@ -1,0 +1,276 @@
+//! The loop of the recording thread. Ten times a second, it collects the captured audio, cuts the
+//! chunks that are due and starts their uploads. It sleeps while no call is recorded.
+
+use std::{
+    collections::HashMap,
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
+
+use media::{CaptureBatch, MediaPlane, RecordingId};
+use proto::v1::RecordingGapCause;
+use tokio::{
+    sync::{mpsc::UnboundedReceiver, oneshot},
+    task::JoinSet,
+    time::{Instant, sleep},
+};
+
+use super::{
+    chunk_builder::ChunkBuilder,
+    chunk_queue::{ChunkQueue, EncryptedChunk},
+    log_throttle::LogThrottle,
+    uploader::Uploader,
+};
+use crate::{
+    cluster_config::SharedDirectory, monotonic_clock::MonotonicClock,
+    observability::metrics::GatewayMetrics,
+};
+
+const TICK: Duration = Duration::from_millis(100);
+/// The time after its end at which a chunk is cut, when the media threads have handed over its audio.
+const CUT_DELAY_MS: u64 = 200;
+/// The maximum number of chunks that are being uploaded or spooled. Further chunks wait in their queue.
+const DELIVERIES_MAX: usize = 1_024;
+
+/// A leg has joined or left a recording.
+pub(super) enum LeaseChange {
+    Acquired { recording: RecordingId, at_ms: u64 },
+    Released { recording: RecordingId, at_ms: u64 },
+}
+
+/// Identifies a capture. A recording that leaves this gateway and returns gets a new number.
+type CaptureId = (RecordingId, u64);
+
+/// A capture whose last chunk has not been cut yet.
+struct OpenCapture {
+    number: u64,
+    leases: usize,
+    builder: ChunkBuilder,
+}
+
+pub(super) struct RecordingLoop {
+    gateway: String,
+    media: MediaPlane,
+    directory: SharedDirectory,
+    clock: MonotonicClock,
+    metrics: Arc<GatewayMetrics>,
+    uploader: Arc<Uploader>,
+    buffer: CaptureBatch,
+    captures: HashMap<RecordingId, OpenCapture>,
+    captures_started: u64,
+    queues: HashMap<CaptureId, ChunkQueue>,
+    /// The deliveries in progress. Each returns its chunk if the chunk was refused.
+    deliveries: JoinSet<(CaptureId, Option<EncryptedChunk>)>,
+    invalid_key_log: LogThrottle,
+    expiry_log: LogThrottle,
+}
+
+impl RecordingLoop {
+    pub(super) fn new(
+        gateway: &str,
+        media: MediaPlane,
+        directory: SharedDirectory,
+        clock: MonotonicClock,
+        metrics: Arc<GatewayMetrics>,
+        uploader: Uploader,
+    ) -> Self {
+        Self {
+            gateway: gateway.to_owned(),
+            media,
+            directory,
+            clock,
+            metrics,
+            uploader: Arc::new(uploader),
+            buffer: CaptureBatch::default(),
+            captures: HashMap::new(),
+            captures_started: 0,
+            queues: HashMap::new(),
+            deliveries: JoinSet::new(),
+            invalid_key_log: LogThrottle::default(),
+            expiry_log: LogThrottle::default(),
+        }
+    }
+
+    /// Runs until `stop` completes, and then for at most `shutdown_timeout` to deliver the last chunks.
+    pub(super) async fn run(
+        mut self,
+        mut changes: UnboundedReceiver<LeaseChange>,
+        mut stop: oneshot::Receiver<()>,
+        shutdown_timeout: Duration,
+    ) {
+        tokio::spawn(Arc::clone(&self.uploader).upload_spool());
+        loop {
+            // A busy loop polls the channel, so that SIP workers need no system call to wake it.
+            let is_idle = self.is_idle();
+            tokio::select! {
+                Some(change) = changes.recv(), if is_idle => self.apply(&change),
+                () = sleep(TICK), if !is_idle => self.tick(&mut changes),
+                _ = &mut stop => break,
+            }
+        }
+        let deadline = Instant::now() + shutdown_timeout;
+        changes.close();
+        self.tick(&mut changes);
+        for capture in self.captures.values_mut().filter(|capture| capture.leases > 0) {
+            capture.builder.set_end(Some(self.clock.now_ms()));
+        }
+        // The spool is emptied too if possible, because a container's disk may not outlive it.
+        while (!self.is_idle() || self.uploader.can_upload_spool()) && Instant::now() < deadline {
+            sleep(TICK).await;
+            self.tick(&mut changes);
+        }
+        if !self.is_idle() || !self.uploader.is_spool_empty() {
+            tracing::warn!(
+                "stopping with recorded audio that is not in the recording store; start a gateway \
+                 with the same --recording-spool to upload it"
+            );
+        }
+    }
+
+    fn is_idle(&self) -> bool {
+        self.captures.is_empty() && self.queues.is_empty()
+    }
+
+    fn tick(&mut self, changes: &mut UnboundedReceiver<LeaseChange>) {
+        let now_ms = self.clock.now_ms();
+        let (media, mut buffer) = (self.media.clone(), std::mem::take(&mut self.buffer));
+        let complete_until_ms = media.collect_captured(&mut buffer, |batch| {
+            // A lease is acquired before its leg is captured, so each packet then finds its capture.
+            while let Ok(change) = changes.try_recv() {
+                self.apply(&change);
+            }
+            self.add_audio(now_ms, batch);
+        });
+        self.buffer = buffer;
+        let due_ms = now_ms.saturating_sub(CUT_DELAY_MS);
+        self.cut_chunks(now_ms, complete_until_ms.map_or(due_ms, |until_ms| until_ms.min(due_ms)));
+        self.finish_deliveries();
+        self.start_deliveries(now_ms);
+        self.metrics.recording.active.set(i64::try_from(self.captures.len()).unwrap_or(i64::MAX));
+    }
+
+    fn apply(&mut self, change: &LeaseChange) {
+        match *change {
+            LeaseChange::Acquired { recording, at_ms } => {
+                let capture = self.captures.entry(recording).or_insert_with(|| {
+                    self.captures_started += 1;
+                    let offset_ms = system_clock_offset_ms(&self.clock);
+                    let builder = ChunkBuilder::new(recording.recording, at_ms, offset_ms);
+                    OpenCapture { number: self.captures_started, leases: 0, builder }
+                });
+                capture.leases += 1;
+                capture.builder.set_end(None);
+            }
+            LeaseChange::Released { recording, at_ms } => {
+                let Some(capture) = self.captures.get_mut(&recording) else { return };
+                capture.leases -= 1;
+                capture.builder.set_end((capture.leases == 0).then_some(at_ms));
+            }
+        }
+    }
+
+    fn add_audio(&mut self, now_ms: u64, batch: &CaptureBatch) {
+        for (packet, payload) in batch.packets() {
+            if let Some(capture) = self.captures.get_mut(&packet.recording) {
+                capture.builder.push(packet, payload);
+            }
+        }
+        let Some(lost) = batch.lost() else { return };
+        tracing::warn!(
+            lost_ms = lost.end - lost.start,
+            "recordings have a gap because the gateway was stalled; check its CPU and memory"
+        );
+        for (recording, capture) in &mut self.captures {
+            let queue = self.queues.entry((*recording, capture.number)).or_default();
+            let (chunks, gap) = capture.builder.skip(&lost);
+            chunks.into_iter().for_each(|chunk| queue.push(now_ms, chunk));
+            if let Some(gap) = gap {
+                self.metrics.recording.add_dropped(&gap);
+                queue.report(gap);
+            }
+        }
+    }
+
+    fn cut_chunks(&mut self, now_ms: u64, complete_until_ms: u64) {
+        self.captures.retain(|recording, capture| {
+            while let Some(chunk) = capture.builder.next_chunk(complete_until_ms) {
+                self.queues.entry((*recording, capture.number)).or_default().push(now_ms, chunk);
+            }
+            !capture.builder.is_finished()
+        });
+    }
+
+    fn finish_deliveries(&mut self) {
+        while let Some(joined) = self.deliveries.try_join_next() {
+            let Ok((id, refused)) = joined else { continue };
+            match (self.queues.get_mut(&id), refused) {
+                (Some(queue), None) => queue.on_delivered(),
+                (Some(queue), Some(chunk)) => {
+                    self.metrics.recording.add_dropped(&queue.on_refused(chunk));
+                }
+                (None, _) => {}
+            }
+        }
+    }
+
+    fn start_deliveries(&mut self, now_ms: u64) {
+        let view = self.directory.load();
+        self.queues.retain(|&id, queue| {
+            let (RecordingId { tenant, recording }, _) = id;
+            if queue.needs_key()
+                && let Some(key) = view.as_ref().and_then(|view| view.recording_keys.get(&tenant))
+                && let Err(error) = queue.set_key(key, recording)
+                && self.invalid_key_log.allows()
+            {
+                tracing::error!(tenant, %error, "cannot encrypt a recording");
+            }
+            while self.deliveries.len() < DELIVERIES_MAX
+                && let Some(encrypted) = queue.encrypt_next(&self.gateway)
+            {
+                match encrypted {
+                    Ok(chunk) => {
+                        let uploader = Arc::clone(&self.uploader);
+                        self.deliveries.spawn(async move {
+                            let is_delivered = uploader.deliver(&chunk).await;
+                            (id, (!is_delivered).then_some(chunk))
+                        });
+                    }
+                    Err(gap) => self.metrics.recording.add_dropped(&gap),
+                }
+            }
+            while let Some(gap) = queue.expire(now_ms) {
+                self.metrics.recording.add_dropped(&gap);
+                if self.expiry_log.allows() {
+                    log_expiry(tenant, gap.cause());
+                }
+            }
+            !queue.is_finished()
+        });
+    }
+}
+
+fn log_expiry(tenant: u32, cause: RecordingGapCause) {
+    match cause {
+        RecordingGapCause::NoKey => tracing::error!(
+            tenant,
+            "dropping recorded audio because the tenant has no recording key; run a worker with \
+             --recording-master-key"
+        ),
+        _ => tracing::error!(
+            tenant,
+            "dropping recorded audio because the recording store and the spool are too slow; check \
+             the store and the disk of --recording-spool"
+        ),
+    }
+}
+
+/// Returns how far the system clock is ahead of the gateway's monotonic clock.
+fn system_clock_offset_ms(clock: &MonotonicClock) -> i64 {
+    // The recording thread can be preempted between two readings, so the best of three is used.
+    let reading = || {
+        let before_ms = clock.now_ms();
+        let system_ms = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64;
+        (clock.now_ms() - before_ms, system_ms - before_ms.cast_signed())
+    };
+    reading().min(reading()).min(reading()).1
+}

@@ -1,0 +1,243 @@
+//! Writes encrypted chunks to the recording store, and to the spool when the store fails or is slow.
+//!
+//! New chunks always go straight to a healthy store. The spool is emptied beside them with a few
+//! uploads of its own, so that a backlog never delays the calls in progress.
+
+use std::{
+    pin::pin,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use bytes::Bytes;
+use object_store::{ObjectStore, ObjectStoreExt as _, path::Path};
+use recording::ChunkName;
+use tokio::time::{sleep, timeout};
+
+use super::{
+    chunk_queue::EncryptedChunk,
+    log_throttle::LogThrottle,
+    spool::{Spool, SpoolEntry},
+};
+use crate::observability::metrics::GatewayMetrics;
+
+/// The time after which a chunk that is still being uploaded is also written to the spool.
+const SLOW_UPLOAD: Duration = Duration::from_secs(1);
+/// The maximum number of concurrent uploads of new chunks. Further chunks are spooled.
+const LIVE_UPLOADS_MAX: usize = 256;
+/// The maximum number of concurrent uploads from the spool.
+const SPOOL_UPLOADS_MAX: usize = 8;
+/// The number of consecutive failures after which the store counts as down. It then gets one new and
+/// one spooled chunk at a time, until an upload succeeds.
+const FAILURES_MAX: usize = 3;
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+pub(super) struct Uploader {
+    store: Arc<dyn ObjectStore>,
+    root: Path,
+    spool: Spool,
+    live_uploads: AtomicUsize,
+    consecutive_failures: AtomicUsize,
+    metrics: Arc<GatewayMetrics>,
+    store_log: LogThrottle,
+    spool_log: LogThrottle,
+}
+
+impl Uploader {
+    pub(super) fn new(
+        store: Arc<dyn ObjectStore>,
+        root: Path,
+        spool: Spool,
+        metrics: Arc<GatewayMetrics>,
+    ) -> Self {
+        Self {
+            store,
+            root,
+            spool,
+            live_uploads: AtomicUsize::new(0),
+            consecutive_failures: AtomicUsize::new(0),
+            metrics,
+            store_log: LogThrottle::default(),
+            spool_log: LogThrottle::default(),
+        }
+    }
+
+    pub(super) fn is_spool_empty(&self) -> bool {
+        self.spool.is_empty()
+    }
+
+    /// Returns true if the spool has chunks and the store is taking them.
+    pub(super) fn can_upload_spool(&self) -> bool {
+        !self.spool.is_empty() && !self.is_store_down()
+    }
+
+    /// Writes a new chunk to the store or to the spool. Returns false if neither takes it.
+    pub(super) async fn deliver(&self, chunk: &EncryptedChunk) -> bool {
+        let mut spooled = None;
+        let uploads_max = if self.is_store_down() { 1 } else { LIVE_UPLOADS_MAX };
+        if self.live_uploads.load(Relaxed) < uploads_max {
+            self.live_uploads.fetch_add(1, Relaxed);
+            // A slow upload is not cancelled. That would not stop a write to a folder, and it would
+            // waste what a congested network has already carried.
+            let mut upload = pin!(self.upload(&chunk.name, chunk.object.clone()));
+            let is_uploaded = match timeout(SLOW_UPLOAD, &mut upload).await {
+                Ok(is_uploaded) => is_uploaded,
+                Err(_) => {
+                    let (is_uploaded, copy) = tokio::join!(upload, self.spool.write(chunk));
+                    spooled = copy.ok();
+                    is_uploaded
+                }
+            };
+            self.live_uploads.fetch_sub(1, Relaxed);
+            if is_uploaded {
+                if let Some(entry) = spooled {
+                    self.spool.remove(entry).await;
+                }
+                return true;
+            }
+        }
+        let entry = match spooled {
+            Some(entry) => Ok(entry),
+            None => self.spool.write(chunk).await,
+        };
+        match entry {
+            Ok(entry) => {
+                self.metrics.recording.chunks_spooled.inc();
+                self.spool.enqueue(entry);
+                true
+            }
+            Err(error) => {
+                if self.spool_log.allows() {
+                    tracing::error!(
+                        %error,
+                        "dropping recorded audio that neither the store nor the spool can take; \
+                         repair the recording store, or raise --recording-spool-mib and free disk space"
+                    );
+                }
+                false
+            }
+        }
+    }
+
+    /// Uploads the spool's chunks for as long as the recording thread runs.
+    pub(super) async fn upload_spool(self: Arc<Self>) {
+        loop {
+            let is_busy = self.live_uploads.load(Relaxed) > LIVE_UPLOADS_MAX / 2;
+            let count = if is_busy || self.is_store_down() { 1 } else { SPOOL_UPLOADS_MAX };
+            let entries = self.spool.take(count).await;
+            let uploads = entries.into_iter().map(|entry| self.upload_spooled(entry));
+            if !futures::future::join_all(uploads).await.contains(&true) {
+                sleep(RETRY_DELAY).await;
+            }
+        }
+    }
+
+    /// Uploads a chunk from the spool. Returns true if the chunk has left the spool. Otherwise it goes
+    /// to the end of the queue, so that a chunk that the store refuses cannot block the others.
+    async fn upload_spooled(&self, entry: SpoolEntry) -> bool {
+        let is_done = match self.spool.read(&entry).await {
+            Ok(object) => self.upload(&entry.name, object).await,
+            Err(error) => {
+                if self.spool_log.allows() {
+                    tracing::error!(
+                        %error,
+                        "cannot read recorded audio from the spool; check the disk of --recording-spool"
+                    );
+                }
+                error.kind() == std::io::ErrorKind::NotFound
+            }
+        };
+        match is_done {
+            true => self.spool.remove(entry).await,
+            false => self.spool.enqueue(entry),
+        }
+        is_done
+    }
+
+    async fn upload(&self, name: &ChunkName, object: Bytes) -> bool {
+        let relative = Path::from(name.to_string());
+        let path: Path = self.root.parts().chain(relative.parts()).collect();
+        let Err(error) = self.store.put(&path, object.into()).await else {
+            self.metrics.recording.chunks_uploaded.inc();
+            if self.consecutive_failures.swap(0, Relaxed) >= FAILURES_MAX {
+                tracing::info!("the recording store is available again");
+            }
+            return true;
+        };
+        self.metrics.recording.upload_errors.inc();
+        self.consecutive_failures.fetch_add(1, Relaxed);
+        if self.store_log.allows() {
+            tracing::error!(
+                %error,
+                "cannot write to the recording store, so recorded audio goes to the spool; check \
+                 --recording-store, its credentials and its free space"
+            );
+        }
+        false
+    }
+
+    fn is_store_down(&self) -> bool {
+        self.consecutive_failures.load(Relaxed) >= FAILURES_MAX
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use object_store::{
+        local::LocalFileSystem,
+        memory::InMemory,
+        throttle::{ThrottleConfig, ThrottledStore},
+    };
+
+    use super::*;
+    use crate::call_recording::spool::tests::chunk;
+
+    fn uploader(store: impl ObjectStore, spool: &std::path::Path) -> Arc<Uploader> {
+        let metrics = Arc::new(GatewayMetrics::new());
+        let spool = Spool::open(spool, 1 << 20, Arc::clone(&metrics)).unwrap();
+        Arc::new(Uploader::new(Arc::new(store), Path::from("root"), spool, metrics))
+    }
+
+    async fn wait_until(condition: impl Fn() -> bool) {
+        let polling = async {
+            while !condition() {
+                sleep(Duration::from_millis(2)).await;
+            }
+        };
+        timeout(Duration::from_secs(20), polling).await.expect("the condition holds in time");
+    }
+
+    #[tokio::test]
+    async fn slow_upload_is_protected_by_a_copy_in_the_spool() {
+        let folder = tempfile::tempdir().unwrap();
+        let slow = ThrottleConfig { wait_put_per_call: SLOW_UPLOAD * 2, ..Default::default() };
+        let uploader = uploader(ThrottledStore::new(InMemory::new(), slow), folder.path());
+        let chunk = chunk(1, 100);
+        let copied = wait_until(|| !uploader.is_spool_empty());
+        assert!(tokio::join!(uploader.deliver(&chunk), copied).0);
+        assert!(uploader.is_spool_empty());
+        assert!(uploader.store.head(&Path::from(format!("root/{}", chunk.name))).await.is_ok());
+    }
+
+    #[tokio::test]
+    async fn refused_chunk_does_not_block_the_spool() {
+        let (store, spool) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let uploader = uploader(LocalFileSystem::new_with_prefix(&store).unwrap(), spool.path());
+        let path = |from_ms| store.path().join(format!("root/{}", chunk(from_ms, 0).name));
+        std::fs::write(store.path().join("root"), "a file where the folder should be").unwrap();
+        for from_ms in 0..20 {
+            assert!(uploader.deliver(&chunk(from_ms, 100)).await);
+        }
+        assert!(uploader.is_store_down() && !uploader.can_upload_spool());
+        std::fs::remove_file(store.path().join("root")).unwrap();
+        // A folder with the first chunk's name makes the store refuse only that chunk.
+        std::fs::create_dir_all(path(0)).unwrap();
+        tokio::spawn(Arc::clone(&uploader).upload_spool());
+        wait_until(|| (1..20).all(|from_ms| path(from_ms).is_file())).await;
+        assert_eq!(std::fs::read(path(19)).unwrap(), [19; 100]);
+        assert!(!uploader.is_spool_empty());
+    }
+}

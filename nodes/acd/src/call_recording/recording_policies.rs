@@ -1,0 +1,160 @@
+//! Combines the recording policies of a call's number, queue, agents and direction.
+
+use api_types::RecordingPolicy;
+use api_types::v1::CallDirection;
+
+use crate::calls::{Call, CallState, ConnectedParty, ConsultationStage};
+use crate::rng::Rng;
+use crate::slab_table::AgentKey;
+use crate::tenant_state_machine::Tenant;
+
+/// What the policies say about a call in its current state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum RecordingDecision {
+    /// A policy is `never`, or the customer has refused consent.
+    Forbidden,
+    /// Only a flow can start a recording.
+    NoPolicy,
+    /// A flow or a user can start a recording.
+    OnDemand,
+    /// The call is recorded. `trigger` names the kind of policy that selected it.
+    Record { trigger: &'static str },
+}
+
+/// The policies of a call that do not depend on its agents.
+struct CallPolicies {
+    number: Option<RecordingPolicy>,
+    queue: Option<RecordingPolicy>,
+    direction: Option<RecordingPolicy>,
+}
+
+impl Tenant {
+    /// Applies the precedence rules: a refusal or any `never` forbids recording. Otherwise the call
+    /// is recorded if its queue, its number or one of its agents selects it. The direction's policy
+    /// counts only if none of those has a policy.
+    pub(super) fn recording_decision(&self, call: &Call) -> RecordingDecision {
+        let policies = self.call_policies(call);
+        if is_forbidden(call, &policies) {
+            return RecordingDecision::Forbidden;
+        }
+        // An agent who dials a star code, for example to hear voicemail, is not assigned to the call.
+        let caller = call.caller_leg().and_then(|leg| leg.party.as_ref());
+        let caller = caller.filter(|name| call.placed_by.as_ref() == Some(*name));
+        let caller = caller.and_then(|name| self.agents.find(name));
+        let barging = self.connected_monitors(call).filter(|monitor| monitor.is_barging());
+        let barging = barging.filter_map(|monitor| self.agents.find(monitor.supervisor));
+        let agents = call.connected_agents().chain(caller).chain(barging);
+        let agents = agents.map(|agent| &self.agents[agent]);
+        // The settings of a deleted agent, queue or number are not part of a snapshot.
+        let agents = agents.filter(|agent| !agent.removed).map(|it| ("agent", it.policy.recording));
+        let mut decision = RecordingDecision::NoPolicy;
+        for (trigger, policy) in
+            [("queue", policies.queue), ("number", policies.number)].into_iter().chain(agents)
+        {
+            match (decide(call, policy, trigger), decision) {
+                (RecordingDecision::Forbidden, _) => return RecordingDecision::Forbidden,
+                (RecordingDecision::NoPolicy, _) | (_, RecordingDecision::Record { .. }) => {}
+                (stronger, _) => decision = stronger,
+            }
+        }
+        match decision {
+            RecordingDecision::NoPolicy => decide(call, policies.direction, "direction"),
+            _ => decision,
+        }
+    }
+
+    /// Returns true if the call must not be recorded, whichever agents take part in it.
+    pub(super) fn is_customer_exempt_from_recording(&self, call: &Call) -> bool {
+        is_forbidden(call, &self.call_policies(call))
+    }
+
+    fn call_policies(&self, call: &Call) -> CallPolicies {
+        let number = self.numbers.get(&*call.number).filter(|number| !number.removed);
+        let queue = call.queue().and_then(|queue| self.queues.get(queue)).filter(|it| !it.removed);
+        let direction = self.centre.recording.as_ref().and_then(|defaults| {
+            RecordingPolicy::parse(match call.recording_direction() {
+                CallDirection::Inbound | CallDirection::Unspecified => &defaults.inbound,
+                CallDirection::Outbound => &defaults.outbound,
+                CallDirection::Internal => &defaults.internal,
+            })
+        });
+        CallPolicies {
+            number: number.and_then(|number| RecordingPolicy::parse(&number.policy.recording)),
+            queue: queue.and_then(|queue| RecordingPolicy::parse(&queue.policy.document.recording)),
+            direction,
+        }
+    }
+}
+
+impl Call {
+    /// Returns the direction whose policy applies. An internal call counts as outbound once it has
+    /// been transferred to an external party.
+    pub(super) fn recording_direction(&self) -> CallDirection {
+        let has_external_party = match &self.state {
+            CallState::Talking(conversation) => {
+                self.calling_agent.is_none()
+                    || matches!(conversation.party, ConnectedParty::External(_))
+            }
+            _ => self.calling_agent.is_none() && !self.parts.is_empty(),
+        };
+        match self.timeline.as_ref().map(|timeline| timeline.direction()).unwrap_or_default() {
+            CallDirection::Internal if has_external_party => CallDirection::Outbound,
+            direction => direction,
+        }
+    }
+
+    /// Returns the parties that have answered the call, with their legs: the party of the
+    /// conversation, and the consulted party.
+    pub(super) fn answered_parties(&self) -> impl Iterator<Item = (&ConnectedParty, u32)> {
+        let conversation = match &self.state {
+            CallState::Talking(conversation) => Some(conversation),
+            _ => None,
+        };
+        let consulted = conversation
+            .and_then(|conversation| conversation.consultation.as_deref())
+            .filter(|consultation| !matches!(consultation.stage, ConsultationStage::Ringing { .. }))
+            .and_then(|consultation| Some((&consultation.party, *consultation.legs.first()?)));
+        conversation.map(|it| (&it.party, it.leg)).into_iter().chain(consulted)
+    }
+
+    /// Returns the agents who can be heard in the call, which excludes those who are only ringing.
+    pub(super) fn connected_agents(&self) -> impl Iterator<Item = AgentKey> {
+        let answered = self.answered_parties().filter_map(|(party, _)| match party {
+            ConnectedParty::Agent(agent) => Some(*agent),
+            ConnectedParty::External(_) => None,
+        });
+        answered.chain(self.calling_agent).chain(self.static_contact_agent)
+    }
+}
+
+fn is_forbidden(call: &Call, policies: &CallPolicies) -> bool {
+    // A call without a timeline began before the cluster could record, so nobody asked for consent.
+    call.timeline.is_none()
+        || call.recording.as_ref().is_some_and(|state| state.is_refused || state.inherits_never)
+        || [policies.number, policies.queue, policies.direction]
+            .contains(&Some(RecordingPolicy::Never))
+}
+
+fn decide(
+    call: &Call,
+    policy: Option<RecordingPolicy>,
+    trigger: &'static str,
+) -> RecordingDecision {
+    match policy {
+        None => RecordingDecision::NoPolicy,
+        Some(RecordingPolicy::Never) => RecordingDecision::Forbidden,
+        Some(RecordingPolicy::Always) => RecordingDecision::Record { trigger },
+        Some(RecordingPolicy::Percent(percent)) if sample_of(call) < u64::from(percent) => {
+            RecordingDecision::Record { trigger }
+        }
+        Some(RecordingPolicy::Percent(_) | RecordingPolicy::OnDemand) => {
+            RecordingDecision::OnDemand
+        }
+    }
+}
+
+/// Returns a number from 0 to 99 that is fixed for the call. All percentages are compared with the
+/// same number, so a call that passes several of them gets no second chance.
+fn sample_of(call: &Call) -> u64 {
+    Rng(Rng(call.id()).next_u64() ^ call.arrived_at).next_u64() % 100
+}

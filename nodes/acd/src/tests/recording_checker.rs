@@ -1,0 +1,92 @@
+//! Checks the records and orders of call recordings. The golden scripts and the random scenarios
+//! run it after every command.
+
+use std::collections::BTreeSet;
+
+use api_types::v1::{RecordingChannel, RecordingRecord, RecordingSpanKind};
+
+use crate::calls::CallState;
+use crate::config_document::{self, key_of};
+use crate::{RecordKind, StateMachineOutput, Tenant, Want};
+
+#[derive(Default)]
+pub(super) struct RecordingChecker {
+    started: BTreeSet<u64>,
+    in_progress: BTreeSet<u64>,
+    /// The triggers, kinds of timeline entry and reasons for a pause that records have listed.
+    pub(super) seen: BTreeSet<String>,
+}
+
+impl RecordingChecker {
+    /// Checks the output of one command, and the tenant's state after it.
+    pub(super) fn check(&mut self, tenant: &Tenant, out: &StateMachineOutput) {
+        if let Err(violation) = tenant.check_recordings_are_current() {
+            panic!("{violation}");
+        }
+        for record in &out.records {
+            if let Some(RecordKind::Recording(recording)) = &record.kind {
+                self.check_record(recording);
+            }
+        }
+        let current: BTreeSet<u64> =
+            tenant.calls.iter().filter_map(|(_, call)| call.recording_id()).collect();
+        assert_eq!(
+            self.in_progress, current,
+            "a recording is in progress until its end is reported"
+        );
+        for (_, order) in &out.orders {
+            let Some(recording) = &order.call_recording else { continue };
+            assert!(self.in_progress.contains(&recording.recording), "{order:?} has no recording");
+            assert!(!matches!(order.want, Some(Want::Gone(_))), "a leg that ends is not recorded");
+        }
+        check_legs(tenant);
+    }
+
+    fn check_record(&mut self, record: &RecordingRecord) {
+        let id = record.recording;
+        if record.ended_at_ms == 0 {
+            assert!(self.started.insert(id), "a recording ID is used only once");
+            self.in_progress.insert(id);
+            self.seen.insert(format!("trigger {}", record.trigger));
+            return;
+        }
+        assert!(self.in_progress.remove(&id), "a recording ends once, after its start");
+        let mut customer_until = record.started_at_ms;
+        for span in &record.timeline {
+            let is_inside = record.started_at_ms <= span.from_ms
+                && span.from_ms < span.until_ms
+                && span.until_ms <= record.ended_at_ms;
+            assert!(is_inside, "a timeline entry is outside its recording: {record:?}");
+            if span.channel() == RecordingChannel::Customer {
+                assert_eq!(span.from_ms, customer_until, "the left channel has a hole: {record:?}");
+                customer_until = span.until_ms;
+            }
+            match span.kind() {
+                RecordingSpanKind::Hold => self.seen.insert("hold".to_owned()),
+                _ => self.seen.insert(span.detail.clone()),
+            };
+        }
+        assert_eq!(customer_until, record.ended_at_ms, "the left channel ends early: {record:?}");
+    }
+}
+
+/// Checks that both parties of a recorded conversation are captured, and that no captured leg
+/// belongs to an agent with `recording: never`.
+fn check_legs(tenant: &Tenant) {
+    for (_, call) in tenant.calls.iter().filter(|(_, call)| call.recording_id().is_some()) {
+        let order_of = |number| call.leg(number).and_then(|leg| call.recording_order(leg));
+        if let CallState::Talking(conversation) = &call.state {
+            let channels =
+                [call.caller_leg, conversation.leg].map(|leg| Some(order_of(leg)?.channel));
+            assert!(channels[0] != channels[1] && !channels.contains(&None), "{channels:?}");
+        }
+        for leg in call.legs() {
+            if order_of(leg.number()).is_none_or(|order| order.paused) {
+                continue;
+            }
+            let key = leg.party.as_ref().and_then(|name| key_of("Agent", name));
+            let agent = key.and_then(|key| config_document::agent(tenant.documents.get(&key)?));
+            assert!(agent.is_none_or(|it| it.recording != "never"), "{agent:?} is recorded");
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! Parses, checks and prints SamplingRule documents.
+
+use proto::v1::{Agent, DocumentError, PersonRole, SamplingRule, document};
+
+use super::{
+    apply_planner::{PendingConfigChange, field_error},
+    yaml_builder::YamlMappingBuilder,
+    yaml_field_reader::{ParseDiagnostics, YamlFieldReader, reject_ineffective},
+};
+
+const AMOUNT_ALLOWED: &str = "either `percent` or `calls_per_agent`";
+
+/// Returns whether a user's role lets them evaluate calls.
+#[must_use]
+pub fn can_evaluate(user: &Agent) -> bool {
+    matches!(user.role(), PersonRole::Supervisor | PersonRole::Admin)
+}
+
+pub(super) fn parse_rule(
+    name: String,
+    fields: &mut YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> SamplingRule {
+    let form = fields.required_name("form", "the name of an EvaluationForm document", diagnostics);
+    let mut rule = SamplingRule { name, form, ..SamplingRule::default() };
+    let errors = diagnostics.errors.len();
+    fields.scalar_fields(&mut rule, diagnostics);
+    let has_errors = diagnostics.errors.len() > errors;
+    let mut report = |field: &str, problem: &str, allowed: &str| {
+        let line = fields.line_of(field).unwrap_or_else(|| fields.line());
+        diagnostics.report(line, field, problem, allowed);
+    };
+    if rule.evaluators.is_empty() && !(has_errors && fields.has("evaluators")) {
+        let allowed = "the names of supervisors or admins";
+        report("evaluators", "the rule needs at least one evaluator", allowed);
+    }
+    if rule.max_talk_seconds > 0 && rule.min_talk_seconds > rule.max_talk_seconds {
+        let allowed = "a value up to `max_talk_seconds`";
+        report("min_talk_seconds", "the minimum exceeds the maximum", allowed);
+    }
+    match (fields.has("percent"), fields.has("calls_per_agent")) {
+        (false, false) => {
+            report("percent", "the rule does not say how many calls to select", AMOUNT_ALLOWED);
+        }
+        (true, true) => {
+            report("percent", "it cannot be combined with calls_per_agent", AMOUNT_ALLOWED);
+        }
+        (true, false) => {
+            let allowed = "only with `calls_per_agent`";
+            reject_ineffective(fields, "period", "the rule has `percent`", allowed, diagnostics);
+        }
+        (false, true) => {}
+    }
+    rule
+}
+
+/// Reports the evaluators of submitted rules whose role does not let them evaluate. If a role
+/// changes later, sampling skips that evaluator.
+pub(super) fn evaluator_errors(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
+    let mut errors = Vec::new();
+    for parsed in change.incoming {
+        let Some(document::Kind::SamplingRule(rule)) = &parsed.document.kind else { continue };
+        for (index, name) in rule.evaluators.iter().enumerate() {
+            let user = change.after.find("Agent", &parsed.document.tenant, name);
+            if let Some(document::Kind::Agent(user)) = user.and_then(|user| user.kind.as_ref())
+                && !can_evaluate(user)
+            {
+                let message = format!("the role of {name} does not allow evaluating calls");
+                let allowed = "a user with the role supervisor or admin".to_owned();
+                errors.push(field_error(parsed, &format!("evaluators[{index}]"), message, allowed));
+            }
+        }
+    }
+    errors
+}
+
+pub(super) fn print_rule(rule: &SamplingRule) -> YamlMappingBuilder {
+    YamlMappingBuilder::document("SamplingRule", &rule.name).text("form", &rule.form)
+}

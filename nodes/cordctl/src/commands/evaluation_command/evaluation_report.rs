@@ -1,0 +1,161 @@
+//! Implements `cordctl evaluation report`.
+
+use clap::Args;
+use proto::v1::{EvaluationReportRow, GetEvaluationReportRequest};
+use serde::Serialize;
+use tonic::transport::Channel;
+
+use super::{SubjectFilter, client, evaluation_views::hundredths};
+use crate::{
+    cli_error::CliError,
+    cluster_connection::ClusterConnection,
+    commands::history_queries::PeriodArgs,
+    list_rendering::TableRow,
+    output_rendering::{OutputRenderer, TenantScope, non_empty},
+    table_columns::TableColumn,
+    time_zone,
+};
+
+/// Report the scores of submitted evaluations.
+///
+/// The period applies to the start of the call. Without --from or --date, it begins 30 days before
+/// its end.
+///
+/// JSON output is an object with the period in `from_ms` and `until_ms`, an array of `rows`, and the
+/// `total` of all matching evaluations. Each row has these fields:
+///
+/// - `date`, `name`: The first day of the interval, and the agent, team, form, evaluator or
+///   `FORM/QUESTION`.
+///
+/// - `evaluations`, `mean_score`: The number of evaluations, and their mean score in percent. For a
+///   question, it is the mean score of its answers.
+///
+/// - `passed`, `pass_rate`: The number of evaluations that passed, and their share from 0 to 1.
+///
+/// - `critical_failures`: The number of evaluations that a critical question failed.
+///
+/// - `not_applicable`: For a question, the number of `n/a` answers.
+#[derive(Debug, Args)]
+pub(crate) struct EvaluationReportArgs {
+    /// Show one row for each agent, team, form, question or evaluator.
+    #[arg(long, value_name = "SUBJECT", default_value = "agent", value_parser = ["agent", "team", "form", "question", "evaluator"])]
+    group_by: String,
+    /// Divide the period into days, weeks or months in the tenant's time zone. Weeks start on Monday.
+    #[arg(long, value_parser = ["day", "week", "month"])]
+    interval: Option<String>,
+    #[command(flatten)]
+    subject: SubjectFilter,
+    #[command(flatten)]
+    period: PeriodArgs,
+}
+
+#[derive(Serialize)]
+struct ReportView {
+    tenant: String,
+    group_by: String,
+    interval: Option<String>,
+    from_ms: u64,
+    until_ms: u64,
+    time_zone: String,
+    rows: Vec<ReportRow>,
+    total: ReportRow,
+}
+
+#[derive(Clone, Serialize)]
+struct ReportRow {
+    date: Option<String>,
+    name: String,
+    evaluations: u64,
+    mean_score: Option<f64>,
+    passed: u64,
+    pass_rate: Option<f64>,
+    critical_failures: u64,
+    not_applicable: u64,
+}
+
+pub(super) async fn run(
+    args: EvaluationReportArgs,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let [from, until, date] = args.period.into_fields();
+    let [agent, team, queue, form, evaluator] = args.subject.into_fields();
+    let mut request = GetEvaluationReportRequest {
+        group_by: args.group_by,
+        interval: args.interval.unwrap_or_default(),
+        agent,
+        team,
+        queue,
+        form,
+        evaluator,
+        from,
+        until,
+        date,
+        ..GetEvaluationReportRequest::default()
+    };
+    let mut rows = Vec::new();
+    let report = loop {
+        let rpc = async |node: &mut Channel, it| client(node).get_evaluation_report(it).await;
+        let mut page = cluster.send_to_service("evaluation report", request.clone(), rpc).await?;
+        rows.extend(std::mem::take(&mut page.rows).into_iter().map(ReportRow::from));
+        if page.next_page_token.is_empty() {
+            break page;
+        }
+        request.page_token = page.next_page_token;
+    };
+    let view = ReportView {
+        tenant: report.tenant,
+        group_by: report.group_by,
+        interval: non_empty(report.interval),
+        from_ms: report.from_ms,
+        until_ms: report.until_ms,
+        time_zone: report.time_zone,
+        rows: output.sorted(rows)?,
+        total: report.total.unwrap_or_default().into(),
+    };
+    output.show_rows(&view, &view.rows, |page| {
+        let mut rows = view.rows.clone();
+        if rows.len() > 1 {
+            rows.push(ReportRow { name: "(total)".to_owned(), ..view.total.clone() });
+        }
+        let [from, until] = [view.from_ms, view.until_ms].map(time_zone::format_timestamp);
+        page.line(format!("From {from} until {until} ({})", time_zone::name()));
+        page.row_table(TenantScope::One, &rows);
+    })
+}
+
+impl TableRow for ReportRow {
+    const COLUMNS: &'static [TableColumn<Self>] = &[
+        TableColumn::text("DATE", |it| it.date.clone().unwrap_or_default()),
+        TableColumn::text("NAME", |it| it.name.clone()),
+        TableColumn::count("EVALUATIONS", |it| Some(it.evaluations)),
+        TableColumn::mean("SCORE", |it| hundredths(it.mean_score)),
+        TableColumn::<Self>::count("PASSED", |it| Some(it.passed)).wide(),
+        TableColumn::percentage("PASS RATE", |it| hundredths(it.pass_rate.map(|rate| rate * 10.0))),
+        TableColumn::count("CRITICAL FAILURES", |it| Some(it.critical_failures)),
+        TableColumn::<Self>::count("NOT APPLICABLE", |it| Some(it.not_applicable)).wide(),
+    ];
+
+    fn has_column(header: &str, rows: &[Self]) -> bool {
+        header != "DATE" || rows.iter().any(|row| row.date.is_some())
+    }
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+}
+
+impl From<EvaluationReportRow> for ReportRow {
+    fn from(row: EvaluationReportRow) -> Self {
+        Self {
+            date: non_empty(row.date),
+            name: row.name,
+            evaluations: row.evaluations,
+            mean_score: row.mean_score,
+            passed: row.passed,
+            pass_rate: row.pass_rate,
+            critical_failures: row.critical_failures,
+            not_applicable: row.not_applicable,
+        }
+    }
+}

@@ -1,0 +1,262 @@
+//! Implements `cordctl recording`, which finds, downloads, deletes and protects stored call
+//! recordings.
+
+mod download;
+mod export;
+mod export_index;
+pub(crate) mod key_command;
+mod recording_views;
+
+use clap::{Args, Subcommand};
+use proto::v1::{
+    CallRecording, DeleteRecordingRequest, GetRecordingRequest, ListRecordingsRequest,
+    ListRecordingsResponse, ReleaseLegalHoldRequest, SetLegalHoldRequest,
+    recordings_client::RecordingsClient,
+};
+use serde_json::json;
+use tonic::transport::Channel;
+
+use super::confirmation_prompt::{confirm, is_interactive};
+use super::history_queries::{self, DATABASE_TIMEOUT, LimitArgs, PeriodArgs};
+use crate::{
+    cli_error::CliError, cluster_connection::ClusterConnection, output_rendering::OutputRenderer,
+};
+use download::AudioFile;
+use recording_views::{RecordingDetailView, RecordingView};
+
+/// Find, download, export and delete call recordings, and manage their keys.
+///
+/// These commands cover one tenant, which is `main` unless you pass --tenant. To start or pause the
+/// recording of a call in progress, use `cordctl call record`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum RecordingCommand {
+    /// Search recordings, newest first.
+    ///
+    /// A recording must match all filters. JSON output is an array with one object for each
+    /// recording, with these fields:
+    ///
+    /// - `id`, `call_id`, `tenant`: The recording's ID, its call and its tenant.
+    ///
+    /// - `state`: `recording` during the call, then `processing`, and `ready` when it can be played.
+    ///
+    /// - `started_at_ms`, `duration_ms`, `direction`, `caller`, `number`, `queues`, `agents`: The
+    ///   recorded part of the call.
+    ///
+    /// - `size_bytes`, `sha256`: The size and hash of the Ogg Opus file.
+    ///
+    /// - `gaps`: The periods whose audio is missing, each with `offset_ms`, `duration_ms` and `cause`.
+    ///
+    /// - `legal_hold`, `error`: The reason for a legal hold, and why processing has failed.
+    List {
+        #[command(flatten)]
+        filter: Box<RecordingFilter>,
+        #[command(flatten)]
+        rows: LimitArgs,
+    },
+    /// Show a recording with its gaps and its timeline of speakers, holds and pauses.
+    ///
+    /// JSON output is one object with the fields of `cordctl recording list`, and with `timeline`.
+    /// CSV output is the timeline.
+    Show(RecordingId),
+    /// Download a recording, with the customer on the left channel and our side on the right.
+    ///
+    /// The download is written to the audit log, and its hash is verified. Gaps play as silence and
+    /// are reported on stderr. JSON output is the recording's object, with the field `file`.
+    Get {
+        #[command(flatten)]
+        recording: RecordingId,
+        /// File to write: FILE.wav for 16-bit PCM, or FILE.ogg for the stored Ogg Opus.
+        #[arg(long, value_name = "FILE", value_parser = AudioFile::parse)]
+        to: AudioFile,
+    },
+    Export(Box<export::ExportArgs>),
+    /// Permanently delete a recording. A recording with a legal hold cannot be deleted.
+    ///
+    /// JSON output is an object with the recording's `id` and the field `done`.
+    Delete {
+        #[command(flatten)]
+        recording: RecordingId,
+        /// Do not ask for confirmation in a terminal.
+        #[arg(long, short)]
+        yes: bool,
+    },
+    /// Place a legal hold, which protects a recording from deletion, retention and `cordctl forget`.
+    ///
+    /// JSON output is an object with the recording's `id` and the field `done`.
+    Hold {
+        #[command(flatten)]
+        recording: RecordingId,
+        /// Why the recording must be kept, such as a case number.
+        #[arg(long, value_name = "TEXT", default_value = "no reason given")]
+        reason: String,
+    },
+    /// Release a legal hold. A recording that is past its retention period is then deleted.
+    ///
+    /// JSON output is an object with the recording's `id` and the field `done`.
+    Release(RecordingId),
+    #[command(subcommand)]
+    Key(key_command::KeyCommand),
+}
+
+/// The argument that names a recording.
+#[derive(Debug, Clone, Copy, Args)]
+pub(crate) struct RecordingId {
+    /// Recording ID, as `cordctl recording list` shows it.
+    #[arg(value_name = "ID", value_parser = hex_id)]
+    id: u64,
+}
+
+/// The filters of `cordctl recording list` and `cordctl recording export`.
+#[derive(Debug, Args)]
+pub(crate) struct RecordingFilter {
+    /// Select the recordings of this call.
+    #[arg(long, value_name = "ID", value_parser = hex_id)]
+    call: Option<u64>,
+    /// Select calls from this complete phone number, in national or international format.
+    #[arg(long, value_name = "NUMBER")]
+    caller: Option<String>,
+    /// Select calls to this complete phone number: a DID, or a number that an agent called.
+    #[arg(long)]
+    number: Option<String>,
+    /// Select calls in which this agent talked.
+    #[arg(long)]
+    agent: Option<String>,
+    /// Select calls that were in this queue.
+    #[arg(long)]
+    queue: Option<String>,
+    /// Select calls in this direction.
+    #[arg(long, value_parser = ["inbound", "outbound", "internal"])]
+    direction: Option<String>,
+    /// Select recordings in which audio is missing.
+    #[arg(long)]
+    with_gaps: bool,
+    /// Select recordings that have a legal hold.
+    #[arg(long)]
+    with_legal_hold: bool,
+    #[command(flatten)]
+    period: PeriodArgs,
+}
+
+pub(crate) const EXAMPLES: &str = "\
+cordctl recording list --agent anna --date yesterday
+cordctl recording get 5f0c1d2e3a4b6978 --to call.wav
+cordctl recording show 5f0c1d2e3a4b6978
+cordctl recording export --to may --queue support --from 2026-05-01 --until 2026-06-01
+cordctl recording hold 5f0c1d2e3a4b6978 --reason case-4711
+cordctl recording list --with-gaps --from=-1d
+cordctl recording export --to request --caller +493055500 --format wav
+cordctl recording release 5f0c1d2e3a4b6978
+cordctl recording delete 5f0c1d2e3a4b6978
+cordctl recording key list
+cordctl recording key rotate
+cordctl recording key reencrypt                         # after giving the workers a new master key
+";
+
+pub(super) async fn run(
+    command: RecordingCommand,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    cluster.extend_timeout(DATABASE_TIMEOUT);
+    let (id, done) = match command {
+        RecordingCommand::List { filter, rows } => {
+            let first_page = filter.into_request();
+            let fetch = async |page_size: u32, page_token: String| {
+                let request = ListRecordingsRequest { page_size, page_token, ..first_page.clone() };
+                let page = fetch_page("recording list", request, cluster).await?;
+                let rows: Vec<_> = page.recordings.iter().map(RecordingView::from).collect();
+                Ok::<_, CliError>((rows, page.next_page_token))
+            };
+            return history_queries::list("recording list", rows, output, fetch).await;
+        }
+        RecordingCommand::Show(RecordingId { id }) => {
+            let recording = fetch(&format!("recording show {id:016x}"), id, cluster).await?;
+            return RecordingDetailView::from(&recording).render(output);
+        }
+        RecordingCommand::Get { recording, to } => {
+            return Box::pin(download::run(recording.id, &to, cluster, output)).await;
+        }
+        RecordingCommand::Export(args) => {
+            return Box::pin(export::run(*args, cluster, output)).await;
+        }
+        RecordingCommand::Key(command) => return key_command::run(&command, cluster, output).await,
+        RecordingCommand::Delete { recording: RecordingId { id }, yes } => {
+            let rpc =
+                async |node: &mut Channel, request| client(node).delete_recording(request).await;
+            let what = format!("recording delete {id:016x}");
+            if !yes && is_interactive() && !confirm(&format!("Delete recording {id:016x}?")) {
+                return Err(CliError::Local(format!("{what}: cancelled; nothing was deleted")));
+            }
+            cluster.send_to_service(&what, DeleteRecordingRequest { id }, rpc).await?;
+            (id, "deleted")
+        }
+        RecordingCommand::Hold { recording: RecordingId { id }, reason } => {
+            let rpc =
+                async |node: &mut Channel, request| client(node).set_legal_hold(request).await;
+            let what = format!("recording hold {id:016x}");
+            cluster.send_to_service(&what, SetLegalHoldRequest { id, reason }, rpc).await?;
+            (id, "held")
+        }
+        RecordingCommand::Release(RecordingId { id }) => {
+            let rpc =
+                async |node: &mut Channel, request| client(node).release_legal_hold(request).await;
+            let what = format!("recording release {id:016x}");
+            cluster.send_to_service(&what, ReleaseLegalHoldRequest { id }, rpc).await?;
+            (id, "released")
+        }
+    };
+    let id = format!("{id:016x}");
+    output.show(&json!({ "id": id, "done": done }), |page| {
+        page.line(format!("recording {id} is {done}"));
+    })
+}
+
+impl RecordingFilter {
+    fn into_request(self) -> ListRecordingsRequest {
+        let [from, until, date] = self.period.into_fields();
+        ListRecordingsRequest {
+            call_id: self.call.unwrap_or_default(),
+            caller: self.caller.unwrap_or_default(),
+            number: self.number.unwrap_or_default(),
+            agent: self.agent.unwrap_or_default(),
+            queue: self.queue.unwrap_or_default(),
+            direction: self.direction.unwrap_or_default(),
+            from,
+            until,
+            date,
+            with_gaps: self.with_gaps,
+            with_legal_hold: self.with_legal_hold,
+            ..ListRecordingsRequest::default()
+        }
+    }
+}
+
+fn client(node: &Channel) -> RecordingsClient<Channel> {
+    RecordingsClient::new(node.clone()).max_decoding_message_size(usize::MAX)
+}
+
+async fn fetch(
+    what: &str,
+    id: u64,
+    cluster: &mut ClusterConnection,
+) -> Result<CallRecording, CliError> {
+    let rpc = async |node: &mut Channel, request| client(node).get_recording(request).await;
+    cluster.send_to_service(what, GetRecordingRequest { id }, rpc).await
+}
+
+async fn fetch_page(
+    what: &str,
+    request: ListRecordingsRequest,
+    cluster: &mut ClusterConnection,
+) -> Result<ListRecordingsResponse, CliError> {
+    let rpc = async |node: &mut Channel, request| client(node).list_recordings(request).await;
+    cluster.send_to_service(what, request, rpc).await
+}
+
+/// Parses the ID of a recording or a call. 0 is not an ID, and as a filter it would select all.
+fn hex_id(text: &str) -> Result<u64, String> {
+    let is_hex = text.len() <= 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    u64::from_str_radix(text, 16).ok().filter(|id| is_hex && *id > 0).ok_or_else(|| {
+        "an ID has up to 16 hex digits; `cordctl recording list` shows the IDs".to_owned()
+    })
+}

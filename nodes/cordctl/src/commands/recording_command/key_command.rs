@@ -1,0 +1,121 @@
+//! Implements `cordctl recording key`, which lists and rotates the keys that encrypt recordings.
+
+use clap::Subcommand;
+use proto::v1::{
+    ListRecordingKeysRequest, RecordingKeyInfo, ReencryptRecordingKeysRequest,
+    RotateRecordingKeyRequest,
+};
+use serde::Serialize;
+use tonic::transport::Channel;
+
+use super::client;
+use crate::{
+    cli_error::CliError, cluster_connection::ClusterConnection, list_rendering::TableRow,
+    output_rendering::OutputRenderer, table_columns::TableColumn,
+};
+
+/// List and rotate the keys that encrypt recordings.
+#[derive(Debug, Subcommand)]
+pub(crate) enum KeyCommand {
+    /// List the versions of the recording keys of all tenants, or of the one in --tenant.
+    ///
+    /// JSON output is an array with one object for each version, with these fields:
+    ///
+    /// - `tenant`, `version`, `created_at_ms`: The key's tenant, version and creation time.
+    ///
+    /// - `state`: `active` for the newest version, `retiring` while a rotation moves recordings away
+    ///   from a version, and then `retired`.
+    ///
+    /// - `master_key_id`: The fingerprint of the master key that encrypts the version.
+    List,
+    /// Create a new version of the tenant's key.
+    ///
+    /// Existing recordings move to it in the background, and their audio is not rewritten. JSON
+    /// output is an object with the fields of `cordctl recording key list`.
+    Rotate {
+        /// Rotate even if the worker cannot decrypt the active version, because its master key is lost.
+        #[arg(long)]
+        force: bool,
+    },
+    /// Encrypt the keys of all tenants, or of the one in --tenant, with the first master key.
+    ///
+    /// Run this after you have put a new master key first in every worker's --recording-master-key.
+    /// The output is that of `cordctl recording key list`. An earlier version whose master key the
+    /// worker lacks is skipped, and still shows that key's fingerprint.
+    Reencrypt,
+}
+
+#[derive(Serialize)]
+struct KeyView {
+    tenant: String,
+    version: u32,
+    state: &'static str,
+    master_key_id: String,
+    created_at_ms: u64,
+}
+
+pub(super) async fn run(
+    command: &KeyCommand,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let list = match command {
+        KeyCommand::List => {
+            let rpc =
+                async |node: &mut Channel, request| client(node).list_recording_keys(request).await;
+            cluster.send_to_service("recording key list", ListRecordingKeysRequest {}, rpc).await?
+        }
+        KeyCommand::Reencrypt => {
+            let rpc = async |node: &mut Channel, request| {
+                client(node).reencrypt_recording_keys(request).await
+            };
+            let request = ReencryptRecordingKeysRequest {};
+            cluster.send_long_running("recording key reencrypt", request, rpc).await?
+        }
+        KeyCommand::Rotate { force } => {
+            // A repeated request adds a second version, which does no harm.
+            let rpc = async |node: &mut Channel, request| {
+                client(node).rotate_recording_key(request).await
+            };
+            let request = RotateRecordingKeyRequest { force: *force };
+            let key =
+                KeyView::from(cluster.send_to_service("recording key rotate", request, rpc).await?);
+            return output.show(&key, |page| {
+                let KeyView { tenant, version, .. } = &key;
+                page.line(format!("tenant {tenant} now records with version {version} of its key"));
+                page.line("Run `cordctl backup save` now: earlier backups lack this version.");
+            });
+        }
+    };
+    output.list(cluster.tenant_scope(), list.keys.into_iter().map(KeyView::from).collect())
+}
+
+impl TableRow for KeyView {
+    const COLUMNS: &'static [TableColumn<Self>] = &[
+        TableColumn::count("VERSION", |it| Some(it.version.into())),
+        TableColumn::state("STATE", |it| it.state.to_owned()),
+        TableColumn::timestamp("CREATED", |it| Some(it.created_at_ms)),
+        TableColumn::text("MASTER KEY", |it| it.master_key_id.clone()),
+    ];
+    const HAS_TENANT: bool = true;
+
+    fn name(&self) -> String {
+        self.version.to_string()
+    }
+
+    fn tenant(&self) -> &str {
+        &self.tenant
+    }
+}
+
+impl From<RecordingKeyInfo> for KeyView {
+    fn from(key: RecordingKeyInfo) -> Self {
+        Self {
+            state: key.state().word(),
+            tenant: key.tenant,
+            version: key.version,
+            master_key_id: key.master_key_id,
+            created_at_ms: key.created_at_ms,
+        }
+    }
+}

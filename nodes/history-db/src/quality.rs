@@ -1,0 +1,152 @@
+//! Stores quality evaluations, reports their scores, and assigns calls by sampling rules.
+//!
+//! Every change holds its tenant's lock, so it never overlaps with another change, with ingest, with
+//! retention or with an erasure.
+
+mod access;
+mod changes;
+mod cleanup;
+mod creation;
+mod evaluation_rows;
+mod form_versions;
+mod handled_calls;
+mod notes;
+mod report;
+mod sampling;
+mod scoring;
+mod search;
+
+use api_types::v1::{
+    QualityRefusal, QualityResult, QualityTask, QualityUser, quality_refusal::Cause,
+    quality_result::Reply, quality_task::Operation,
+};
+
+use crate::{Database, Error, Row, Transaction, Value};
+pub(crate) use cleanup::{delete_for_contacts, delete_unused_forms, erase_notes};
+
+const PENDING: &str = "pending";
+const DRAFT: &str = "draft";
+const SUBMITTED: &str = "submitted";
+const DAY_MS: u64 = 86_400_000;
+
+/// Who sent a request, for which tenant, and when.
+#[derive(Clone, Copy)]
+struct Context<'a> {
+    tenant: &'a str,
+    user: &'a QualityUser,
+    now_ms: u64,
+}
+
+/// Why a request has no result.
+#[derive(Debug, PartialEq)]
+enum Failure {
+    /// The user must correct the request.
+    Refused(Cause, String),
+    Database(Error),
+}
+
+/// The connection on which a function reads.
+enum Reader<'a> {
+    Pool(&'a Database),
+    Transaction(&'a mut Transaction),
+}
+
+impl Database {
+    /// Runs a request that a node has validated, or a round of sampling.
+    pub async fn run_quality_task(&self, task: &QualityTask) -> Result<QualityResult, Error> {
+        match Box::pin(run(self, task)).await {
+            Ok(result) => Ok(result),
+            Err(Failure::Refused(cause, message)) => {
+                Ok(reply(Reply::Refusal(QualityRefusal { cause: cause.into(), message })))
+            }
+            Err(Failure::Database(error)) => Err(error),
+        }
+    }
+}
+
+async fn run(db: &Database, task: &QualityTask) -> Result<QualityResult, Failure> {
+    let (tenant, now_ms) = (task.tenant.as_str(), task.now_ms);
+    let unsupported = || invalid("the worker does not support this request; upgrade the worker");
+    let context = || task.user.as_ref().map(|user| Context { tenant, user, now_ms });
+    let evaluation = match (&task.operation, context()) {
+        (Some(Operation::Sample(round)), _) => {
+            return Ok(reply(Reply::HasMore(sampling::run(db, tenant, now_ms, round).await?)));
+        }
+        (Some(Operation::Search(filter)), Some(context)) => {
+            return Ok(search::run(db, context, filter).await?);
+        }
+        (Some(Operation::Report(query)), Some(context)) => {
+            return report::run(db, context, query).await;
+        }
+        (Some(Operation::Get(id)), Some(context)) => {
+            evaluation_rows::read(&mut Reader::Pool(db), context, *id).await?
+        }
+        (Some(Operation::Start(start)), Some(context)) => {
+            let mut tx = begin(db, tenant).await?;
+            let result = creation::start(&mut tx, context, start).await;
+            finish(tx, result).await?
+        }
+        (Some(Operation::Change(change)), Some(context)) => {
+            let mut tx = begin(db, tenant).await?;
+            let result = changes::apply(&mut tx, context, change).await;
+            finish(tx, result).await?
+        }
+        (None, _) | (_, None) => return Err(unsupported()),
+    };
+    Ok(reply(Reply::Evaluation(evaluation)))
+}
+
+/// Starts a transaction that holds the tenant's lock.
+async fn begin(db: &Database, tenant: &str) -> Result<Transaction, Error> {
+    let mut tx = db.begin().await?;
+    tx.lock_tenants(&[tenant]).await?;
+    Ok(tx)
+}
+
+/// Commits a transaction if its request has succeeded.
+async fn finish<T>(tx: Transaction, result: Result<T, Failure>) -> Result<T, Failure> {
+    match &result {
+        Ok(_) => tx.commit().await?,
+        Err(Failure::Refused(..)) => tx.rollback().await?,
+        Err(Failure::Database(_)) => {}
+    }
+    result
+}
+
+fn reply(reply: Reply) -> QualityResult {
+    QualityResult { reply: Some(reply), next: None }
+}
+
+fn invalid(message: impl Into<String>) -> Failure {
+    Failure::Refused(Cause::InvalidArgument, message.into())
+}
+
+fn conflict(message: impl Into<String>) -> Failure {
+    Failure::Refused(Cause::FailedPrecondition, message.into())
+}
+
+/// Returns the value of the column `due_at`, which is NULL for 0 days.
+fn due_at(now_ms: u64, days: u32) -> Value {
+    (days > 0).then(|| Value::Time(now_ms.saturating_add(u64::from(days) * DAY_MS))).into()
+}
+
+/// Formats IDs for the right of `IN`.
+fn id_list(ids: impl IntoIterator<Item = i64>) -> String {
+    let ids: Vec<String> = ids.into_iter().map(|id| id.to_string()).collect();
+    if ids.is_empty() { "(NULL)".to_owned() } else { format!("({})", ids.join(", ")) }
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self::Database(error)
+    }
+}
+
+impl Reader<'_> {
+    async fn query(&mut self, sql: &str, params: &[Value]) -> Result<Vec<Row>, Error> {
+        match self {
+            Self::Pool(db) => db.query(sql, params).await,
+            Self::Transaction(tx) => tx.query(sql, params).await,
+        }
+    }
+}

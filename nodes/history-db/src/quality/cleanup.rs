@@ -1,0 +1,35 @@
+//! Deletes evaluations and their notes, for users, retention and erasure. The transaction must hold
+//! the tenant's lock, and each `ids` is SQL for the right of `IN`.
+
+use crate::{Error, Transaction};
+
+/// Deletes the evaluations of contacts.
+pub(crate) async fn delete_for_contacts(tx: &mut Transaction, ids: &str) -> Result<(), Error> {
+    delete_evaluations(tx, &evaluations_of(ids)).await
+}
+
+/// Deletes the notes in the evaluations of contacts. Their scores contain nothing about the caller.
+pub(crate) async fn erase_notes(tx: &mut Transaction, ids: &str) -> Result<(), Error> {
+    let evaluations = evaluations_of(ids);
+    let sql = format!("DELETE FROM stored_evaluation_notes WHERE evaluation_id IN {evaluations}");
+    tx.execute(&sql, &[]).await.map(drop)
+}
+
+/// Deletes the versions of forms that no evaluation uses any more.
+pub(crate) async fn delete_unused_forms(tx: &mut Transaction, tenant: &str) -> Result<(), Error> {
+    let sql = "DELETE FROM evaluation_form_versions WHERE tenant = $1 AND NOT EXISTS (
+        SELECT 1 FROM stored_evaluations e
+        WHERE e.form_version = evaluation_form_versions.form_version AND e.tenant = $1)";
+    tx.execute(sql, &[tenant.into()]).await.map(drop)
+}
+
+pub(super) async fn delete_evaluations(tx: &mut Transaction, ids: &str) -> Result<(), Error> {
+    for table in ["stored_evaluation_notes", "stored_evaluation_answers", "stored_evaluations"] {
+        tx.execute(&format!("DELETE FROM {table} WHERE evaluation_id IN {ids}"), &[]).await?;
+    }
+    Ok(())
+}
+
+fn evaluations_of(ids: &str) -> String {
+    format!("(SELECT evaluation_id FROM stored_evaluations WHERE contact_id IN {ids})")
+}

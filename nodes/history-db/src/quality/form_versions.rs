@@ -1,0 +1,50 @@
+//! Keeps each form as it was when an evaluation was created. Evaluations share identical copies.
+
+use api_types::v1::EvaluationForm;
+use prost::Message as _;
+use ring::digest::{SHA256, digest};
+
+use super::Reader;
+use crate::{Error, Transaction};
+
+/// The number of bytes of the form's hash that identify a version.
+const VERSION_BYTES: usize = 8;
+
+/// Stores a form unless it is stored already, and returns its version.
+pub(super) async fn store(
+    tx: &mut Transaction,
+    tenant: &str,
+    form: &EvaluationForm,
+) -> Result<String, Error> {
+    let bytes = form.encode_to_vec();
+    let version = to_hex(&digest(&SHA256, &bytes).as_ref()[..VERSION_BYTES]);
+    let sql = "INSERT INTO evaluation_form_versions (tenant, form_version, definition)
+        VALUES ($1, $2, $3) ON CONFLICT DO NOTHING";
+    tx.execute(sql, &[tenant.into(), version.as_str().into(), to_hex(&bytes).into()]).await?;
+    Ok(version)
+}
+
+pub(super) async fn read(
+    reader: &mut Reader<'_>,
+    tenant: &str,
+    version: &str,
+) -> Result<EvaluationForm, Error> {
+    let sql =
+        "SELECT definition FROM evaluation_form_versions WHERE tenant = $1 AND form_version = $2";
+    let rows = reader.query(sql, &[tenant.into(), version.into()]).await?;
+    let bytes = rows.first().and_then(|row| from_hex(row.text(0)));
+    bytes.and_then(|bytes| EvaluationForm::decode(bytes.as_slice()).ok()).ok_or_else(|| {
+        Error::Statement(format!(
+            "version {version} of an evaluation form is missing or damaged; restore a backup"
+        ))
+    })
+}
+
+fn to_hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn from_hex(text: &str) -> Option<Vec<u8>> {
+    let byte = |at: usize| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
+    (0..text.len()).step_by(2).map(byte).collect()
+}

@@ -1,0 +1,177 @@
+//! Assigns calls to evaluators by sampling rules, exactly once.
+//!
+//! Each rule has a cursor over the contacts' IDs, which commits together with the evaluations that
+//! it has led to. Ingest holds the tenant's lock too, so a contact that is stored later, however old
+//! its call is, always has an ID beyond the cursor. A round can therefore be repeated, or run on
+//! several workers at once.
+
+mod assignment;
+mod quotas;
+mod selection;
+
+use std::collections::BTreeMap;
+
+use api_types::v1::{EvaluationForm, QualityUser, SamplingRound, SamplingRule};
+
+use super::{begin, handled_calls};
+use crate::{
+    Database, Error, Transaction, Value,
+    queries::{signed, unsigned},
+};
+
+/// The most contacts that one transaction considers or assigns, since ingest waits for it.
+const CONTACTS_PER_STEP: usize = if cfg!(test) { 7 } else { 500 };
+/// The most contacts of all tenants among which one transaction looks for them.
+const IDS_PER_STEP: i64 = if cfg!(test) { 10 } else { 50_000 };
+/// The time that an agent has to set a disposition, and that the last calls of a period have to
+/// reach the database.
+const SETTLE_MS: u64 = 15 * 60_000;
+
+const LAST_CONTACT: &str = "SELECT COALESCE(MAX(contact_id), 0) FROM stored_contacts";
+
+/// One rule in one round.
+struct Sampler<'a> {
+    tenant: &'a str,
+    now_ms: u64,
+    rule: &'a SamplingRule,
+    form: &'a EvaluationForm,
+    evaluators: &'a [QualityUser],
+    period_starts_ms: &'a [u64],
+}
+
+/// A rule's row in `sampling_cursors`.
+struct Cursor {
+    contact_id: i64,
+    from_ms: u64,
+    turns: Vec<String>,
+}
+
+/// Takes one bounded step for each rule that has work. Returns true if the round must be repeated.
+pub(super) async fn run(
+    db: &Database,
+    tenant: &str,
+    now_ms: u64,
+    round: &SamplingRound,
+) -> Result<bool, Error> {
+    // These reads keep an idle rule from taking the tenant's lock.
+    let last_id = db.query(LAST_CONTACT, &[]).await?.first().map_or(0, |row| row.int(0));
+    let sql = "SELECT rule, contact_id FROM sampling_cursors WHERE tenant = $1";
+    let rows = db.query(sql, &[tenant.into()]).await?;
+    let mut cursors: BTreeMap<&str, i64> = rows.iter().map(|it| (it.text(0), it.int(1))).collect();
+    let due = quotas::rules_with_due_calls(db, tenant, now_ms).await?;
+
+    let mut has_more = false;
+    for scheduled in &round.rules {
+        let Some(rule) = &scheduled.rule else { continue };
+        let is_idle = cursors.remove(rule.name.as_str()).is_some_and(|cursor| cursor >= last_id)
+            && !due.contains(&rule.name);
+        let form = round.forms.iter().find(|form| form.name == rule.form);
+        let Some(form) = form.filter(|_| !is_idle) else { continue };
+        let (evaluators, period_starts_ms) = (&round.evaluators, &scheduled.period_starts_ms);
+        let sampler = Sampler { tenant, now_ms, rule, form, evaluators, period_starts_ms };
+        let mut tx = begin(db, tenant).await?;
+        has_more |= sampler.step(&mut tx).await?;
+        tx.commit().await?;
+    }
+    for deleted in cursors.into_keys() {
+        let mut tx = begin(db, tenant).await?;
+        for table in ["sampling_cursors", "sampled_calls"] {
+            let sql = format!("DELETE FROM {table} WHERE tenant = $1 AND rule = $2");
+            tx.execute(&sql, &[tenant.into(), deleted.into()]).await?;
+        }
+        tx.commit().await?;
+    }
+    Ok(has_more)
+}
+
+impl Sampler<'_> {
+    /// Considers the next contacts and assigns what is due. Returns true if more work remains.
+    async fn step(&self, tx: &mut Transaction) -> Result<bool, Error> {
+        let last_id = tx.query(LAST_CONTACT, &[]).await?.first().map_or(0, |row| row.int(0));
+        let mut cursor = self.read_cursor(tx, last_id).await?;
+        let (ids, mut has_more) = self.advance(tx, &mut cursor, last_id).await?;
+        let mut calls = handled_calls::read(tx, &ids).await?;
+        calls.retain(|call| {
+            call.ended_at_ms >= cursor.from_ms
+                && self.period_of(call.ended_at_ms).is_some()
+                && selection::matches(self.rule, call)
+        });
+        let seed = selection::seed(tx, self.tenant, &self.rule.name).await?;
+        if self.rule.percent > 0 {
+            calls.retain(|call| selection::is_within_percent(&seed, call, self.rule.percent));
+            self.assign(tx, &mut cursor.turns, &calls).await?;
+        } else {
+            self.keep_lowest_ranks(tx, &seed, &calls).await?;
+        }
+        // A period's selection is final only when the cursor has caught up.
+        if !has_more {
+            has_more = self.assign_ended_periods(tx, &mut cursor.turns).await?;
+        }
+        let sql = "INSERT INTO sampling_cursors (tenant, rule, contact_id, from_ms, turns)
+            VALUES ($1, $2, $3, $4, $5) ON CONFLICT (tenant, rule)
+            DO UPDATE SET contact_id = excluded.contact_id, turns = excluded.turns";
+        let Cursor { contact_id, from_ms, turns } = cursor;
+        let values = [contact_id.into(), signed(from_ms).into(), turns.join(",").into()];
+        tx.execute(sql, &self.key_and(values)).await?;
+        Ok(has_more)
+    }
+
+    /// Reads the rule's cursor. That of a new rule points to the start of the current period.
+    async fn read_cursor(&self, tx: &mut Transaction, last_id: i64) -> Result<Cursor, Error> {
+        let sql = "SELECT contact_id, from_ms, turns FROM sampling_cursors
+            WHERE tenant = $1 AND rule = $2";
+        if let Some(row) = tx.query(sql, &self.key_and([])).await?.first() {
+            let turns = row.text(2).split(',').map(str::to_owned).collect();
+            return Ok(Cursor { contact_id: row.int(0), from_ms: unsigned(row.int(1)), turns });
+        }
+        let from_ms = self.period_of(self.now_ms).map_or(self.now_ms, |(start_ms, _)| start_ms);
+        // `+ 0` keeps the planner from reading all contacts in the order of their IDs.
+        let sql = "SELECT MIN(contact_id + 0) FROM stored_contacts
+            WHERE tenant = $1 AND started_at >= $2";
+        let first = tx.query(sql, &[self.tenant.into(), Value::Time(from_ms)]).await?.pop();
+        let contact_id = first.filter(|row| !row.is_null(0)).map_or(last_id, |row| row.int(0) - 1);
+        Ok(Cursor { contact_id, from_ms, turns: Vec::new() })
+    }
+
+    /// Moves the cursor, and returns the IDs of the tenant's contacts that it has passed and whether
+    /// it could move further at once.
+    async fn advance(
+        &self,
+        tx: &mut Transaction,
+        cursor: &mut Cursor,
+        last_id: i64,
+    ) -> Result<(Vec<i64>, bool), Error> {
+        let until_id = last_id.min(cursor.contact_id + IDS_PER_STEP).max(cursor.contact_id);
+        // `tenant || ''` keeps the planner from preferring a tenant's index to the range of IDs.
+        let sql = format!(
+            "SELECT contact_id, ended_at FROM stored_contacts
+            WHERE contact_id > $2 AND contact_id <= $3 AND tenant || '' = $1
+            ORDER BY contact_id LIMIT {CONTACTS_PER_STEP}"
+        );
+        let range = [self.tenant.into(), cursor.contact_id.into(), until_id.into()];
+        let rows = tx.query(&sql, &range).await?;
+        // A call that ended far in the future, because of a wrong clock, must not hold up the rest.
+        let is_settled = |ended_ms: u64| {
+            self.rule.dispositions.is_empty() || self.now_ms.abs_diff(ended_ms) >= SETTLE_MS
+        };
+        let settled = rows.iter().take_while(|row| is_settled(row.time(1)));
+        let ids: Vec<i64> = settled.map(|row| row.int(0)).collect();
+        let must_wait = ids.len() < rows.len();
+        cursor.contact_id = match must_wait || ids.len() == CONTACTS_PER_STEP {
+            true => ids.last().copied().unwrap_or(cursor.contact_id),
+            false => until_id,
+        };
+        Ok((ids, !must_wait && cursor.contact_id < last_id))
+    }
+
+    /// Returns the start and the end of the period that contains a time.
+    fn period_of(&self, at_ms: u64) -> Option<(u64, u64)> {
+        let next = self.period_starts_ms.partition_point(|start_ms| *start_ms <= at_ms);
+        Some((*self.period_starts_ms.get(next.checked_sub(1)?)?, *self.period_starts_ms.get(next)?))
+    }
+
+    /// Returns the parameters of a statement in which `$1` is the tenant and `$2` is the rule.
+    fn key_and<const N: usize>(&self, values: [Value; N]) -> Vec<Value> {
+        [self.tenant.into(), self.rule.name.as_str().into()].into_iter().chain(values).collect()
+    }
+}

@@ -1,0 +1,331 @@
+//! Records which file holds a recording's audio, and the wrapped key that decrypts it.
+//!
+//! A worker queues the deletion of a file before it writes the file. Publishing the file cancels
+//! that job, so a file that was never published is deleted whatever becomes of its writer.
+
+use api_types::v1::{
+    HistoryVisibility, RecordingGap, RecordingRecord, RecordingSpan, RecordingSpanKind,
+    WebhookSubscription, WrappedDataKey,
+};
+use serde_json::json;
+
+use super::{
+    Job, JobOutcome,
+    jobs::{self, NewJob},
+    json_columns::{format_gaps, format_spans, parse_gaps, parse_spans},
+    parse_id,
+    search::key_condition,
+    with_key,
+};
+use crate::{
+    Database, Error, Row, Transaction, Value, ingest::columns, queries::statement::Statement,
+    value::time_text, webhook_outbox,
+};
+
+/// The most unfinished files of one recording whose failing deletion is retried. A store that
+/// refuses both writing and deleting would otherwise add a job with every attempt.
+const FAILED_DELETIONS_MAX: u64 = 32;
+
+/// The columns that [`FileKey::from_row`] reads.
+const KEY_COLUMNS: &str =
+    "f.recording_id, f.name, f.key_version, f.ephemeral_public_key, f.wrapped_key";
+
+/// What a worker needs to assemble a recording.
+#[derive(Debug, Clone, PartialEq)]
+pub struct AssemblyInput {
+    /// The IDs, the times and the timeline. `ended_at_ms` is 0 if the end has not been reported.
+    pub record: RecordingRecord,
+    /// Set if the recording has a file already.
+    pub current: Option<FileContents>,
+}
+
+/// How complete the audio of a file is.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FileContents {
+    /// The length of the audio.
+    pub duration_ms: u64,
+    /// The periods whose audio is missing.
+    pub gaps: Vec<RecordingGap>,
+    /// What is wrong with the audio and what to do about it, or empty.
+    pub error: String,
+}
+
+/// A file's name and its data key.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FileKey {
+    /// The recording's ID.
+    pub recording: u64,
+    /// The object's name in the recording store.
+    pub name: String,
+    /// The data key.
+    pub key: WrappedDataKey,
+}
+
+/// What a worker needs to read a file.
+#[derive(Debug, Clone, PartialEq)]
+pub struct StoredFile {
+    /// The file's name and key.
+    pub object: FileKey,
+    /// The size of the Ogg Opus file before encryption.
+    pub size_bytes: u64,
+    /// The SHA-256 hash of that file in hexadecimal.
+    pub sha256: String,
+}
+
+/// A file that a worker has written.
+#[derive(Debug, Clone, PartialEq)]
+pub struct AssembledFile {
+    /// How to read it.
+    pub file: StoredFile,
+    /// The end of the audio.
+    pub ended_at_ms: u64,
+    /// Its duration and its gaps.
+    pub contents: FileContents,
+    /// The timeline. Only its periods of speech are stored with the file.
+    pub timeline: Vec<RecordingSpan>,
+}
+
+impl FileContents {
+    /// Returns the total length of the gaps.
+    #[must_use]
+    pub fn gap_ms(&self) -> u64 {
+        self.gaps.iter().map(|gap| gap.until_ms.saturating_sub(gap.from_ms)).sum()
+    }
+}
+
+impl FileKey {
+    fn from_row(row: &Row) -> Self {
+        let key = WrappedDataKey {
+            key_version: u32::try_from(row.int(2)).unwrap_or_default(),
+            ephemeral_public_key: from_hex(row.text(3)),
+            ciphertext: from_hex(row.text(4)),
+        };
+        Self { recording: parse_id(row.text(0)), name: row.text(1).to_owned(), key }
+    }
+
+    /// Returns the tenant, the recording, the name and the three columns of the key.
+    fn params(&self, tenant: &str) -> Vec<Value> {
+        let others = [
+            self.name.as_str().into(),
+            i64::from(self.key.key_version).into(),
+            to_hex(&self.key.ephemeral_public_key).into(),
+            to_hex(&self.key.ciphertext).into(),
+        ];
+        with_key(tenant, self.recording, others)
+    }
+}
+
+impl Database {
+    /// Returns the input of an assembly job, or `None` if the recording has been deleted.
+    pub async fn assembly_input(&self, job: &Job) -> Result<Option<AssemblyInput>, Error> {
+        let sql = "SELECT r.call_id, r.started_at, r.ended_at, r.has_end_record, r.state,
+                r.duration_ms, r.gaps, t.spans, r.file_error
+            FROM stored_recordings r LEFT JOIN recording_timelines t
+                ON t.tenant = r.tenant AND t.recording_id = r.recording_id
+            WHERE r.tenant = $1 AND r.recording_id = $2";
+        let rows = self.query_status(sql, &with_key(&job.tenant, job.recording, [])).await?;
+        Ok(rows.first().map(|row| AssemblyInput {
+            record: RecordingRecord {
+                recording: job.recording,
+                call: parse_id(row.text(0)),
+                started_at_ms: row.time(1),
+                ended_at_ms: if row.bool(3) { row.time(2) } else { 0 },
+                timeline: parse_spans(row.text(7)),
+                ..RecordingRecord::default()
+            },
+            current: (row.text(4) == "ready").then(|| FileContents {
+                duration_ms: row.int(5).cast_unsigned(),
+                gaps: parse_gaps(row.text(6)),
+                error: row.text(8).to_owned(),
+            }),
+        }))
+    }
+
+    /// Announces a file before it is written. It is deleted at `expires_ms` unless it has been
+    /// published. Returns false if the job's lease has been lost.
+    pub async fn announce_recording_file(
+        &self,
+        job: &Job,
+        name: &str,
+        expires_ms: u64,
+        now_ms: u64,
+    ) -> Result<bool, Error> {
+        let mut tx = self.begin_for(&job.tenant).await?;
+        if !jobs::renew(&mut tx, job, now_ms).await? {
+            return tx.rollback().await.map(|()| false);
+        }
+        let key = with_key(&job.tenant, job.recording, []);
+        let failing = "tenant = $1 AND recording_id = $2 AND file <> '' AND attempts > 1";
+        let count =
+            tx.query(&format!("SELECT 1 FROM recording_jobs WHERE {failing}"), &key).await?;
+        if count.len() as u64 >= FAILED_DELETIONS_MAX {
+            let excess = count.len() as u64 + 1 - FAILED_DELETIONS_MAX;
+            let newest = format!("{failing} ORDER BY attempts");
+            tx.delete_some("recording_jobs", &newest, &key, excess).await?;
+        }
+        let deletion = NewJob::for_file(job.recording, name, expires_ms);
+        jobs::replace(&mut tx, &job.tenant, vec![deletion]).await?;
+        tx.commit().await.map(|()| true)
+    }
+
+    /// Makes an announced file the recording's audio, ends the job's run and queues the webhook
+    /// event `recording.ready`. Returns false and changes nothing if it is too late for that.
+    pub async fn publish_recording(
+        &self,
+        job: &Job,
+        assembled: &AssembledFile,
+        outcome: &JobOutcome,
+        webhooks: &[WebhookSubscription],
+        now_ms: u64,
+    ) -> Result<bool, Error> {
+        let (tenant, object) = (job.tenant.as_str(), &assembled.file.object);
+        let mut tx = self.begin_for(tenant).await?;
+        // A deletion that has ever been claimed may have removed the file.
+        let cancel = "DELETE FROM recording_jobs
+            WHERE tenant = $1 AND recording_id = $2 AND file = $3 AND lease = 0";
+        let announced = with_key(tenant, job.recording, [object.name.as_str().into()]);
+        if !jobs::end(&mut tx, job, outcome, now_ms).await?
+            || tx.execute(cancel, &announced).await? == 0
+        {
+            return tx.rollback().await.map(|()| false);
+        }
+        remove(&mut tx, tenant, &[job.recording]).await?;
+        let is_speech = |span: &&RecordingSpan| span.kind() == RecordingSpanKind::Speech;
+        let mut params = object.params(tenant);
+        params.push(format_spans(assembled.timeline.iter().filter(is_speech)).into());
+        let insert = "INSERT INTO recording_files
+            (tenant, recording_id, name, key_version, ephemeral_public_key, wrapped_key, speech)
+            VALUES ($1, $2, $3, $4, $5, $6, $7)";
+        tx.execute(insert, &params).await?;
+        mark_ready(&mut tx, tenant, assembled, webhooks, now_ms).await?;
+        tx.commit().await.map(|()| true)
+    }
+
+    /// Returns the file of a ready recording that the user may see.
+    pub async fn recording_file(
+        &self,
+        tenant: &str,
+        visibility: Option<&HistoryVisibility>,
+        recording: u64,
+    ) -> Result<Option<StoredFile>, Error> {
+        let mut statement = Statement::new(self, tenant);
+        let sql = format!(
+            "SELECT {KEY_COLUMNS}, r.size_bytes, r.sha256 FROM stored_recordings r
+            JOIN recording_files f ON f.tenant = r.tenant AND f.recording_id = r.recording_id
+            WHERE {}",
+            key_condition(&mut statement, visibility, recording)
+        );
+        Ok(statement.query(&sql).await?.first().map(|row| StoredFile {
+            object: FileKey::from_row(row),
+            size_bytes: row.int(5).cast_unsigned(),
+            sha256: row.text(6).to_owned(),
+        }))
+    }
+
+    /// Returns a page of the data keys that a version before `version` wraps, continuing after the
+    /// previous page's last key.
+    pub async fn outdated_data_keys(
+        &self,
+        tenant: &str,
+        version: u32,
+        after: Option<&FileKey>,
+        limit: usize,
+    ) -> Result<Vec<FileKey>, Error> {
+        let sql = format!(
+            "SELECT {KEY_COLUMNS} FROM recording_files f
+            WHERE f.tenant = $1 AND (f.key_version, f.recording_id) > ($2, $3) AND f.key_version < $4
+            ORDER BY f.key_version, f.recording_id LIMIT {limit}"
+        );
+        let (after_version, after_id) = after.map_or((0, String::new()), |file| {
+            (i64::from(file.key.key_version), columns::call_id(file.recording))
+        });
+        let params =
+            [tenant.into(), after_version.into(), after_id.into(), i64::from(version).into()];
+        Ok(self.query(&sql, &params).await?.iter().map(FileKey::from_row).collect())
+    }
+
+    /// Stores data keys that have been wrapped again, except for files that have been replaced.
+    pub async fn replace_data_keys(&self, tenant: &str, files: &[FileKey]) -> Result<(), Error> {
+        let sql = "UPDATE recording_files
+            SET key_version = $4, ephemeral_public_key = $5, wrapped_key = $6
+            WHERE tenant = $1 AND recording_id = $2 AND name = $3 AND key_version + 0 < $4";
+        let mut tx = self.begin_for(tenant).await?;
+        for file in files {
+            tx.execute(sql, &file.params(tenant)).await?;
+        }
+        tx.commit().await
+    }
+}
+
+/// Deletes the data keys of recordings, and queues the deletion of their files.
+pub(super) async fn remove(
+    tx: &mut Transaction,
+    tenant: &str,
+    recordings: &[u64],
+) -> Result<(), Error> {
+    let sql = format!(
+        "DELETE FROM recording_files WHERE tenant = $1 AND recording_id IN {}
+        RETURNING recording_id, name",
+        super::id_list(recordings)
+    );
+    let removed = tx.query(&sql, &[tenant.into()]).await?;
+    let deletions =
+        removed.iter().map(|row| NewJob::for_file(parse_id(row.text(0)), row.text(1), 0));
+    jobs::replace(tx, tenant, deletions.collect()).await
+}
+
+async fn mark_ready(
+    tx: &mut Transaction,
+    tenant: &str,
+    assembled: &AssembledFile,
+    webhooks: &[WebhookSubscription],
+    now_ms: u64,
+) -> Result<(), Error> {
+    let (StoredFile { object, size_bytes, sha256 }, contents) =
+        (&assembled.file, &assembled.contents);
+    let sql = "UPDATE stored_recordings SET state = 'ready', ended_at = $3, duration_ms = $4,
+            gap_ms = $5, gaps = $6, size_bytes = $7, sha256 = $8, file_error = $9
+        WHERE tenant = $1 AND recording_id = $2
+        RETURNING call_id, direction, queue, agent, started_at";
+    let columns = [
+        Value::Time(assembled.ended_at_ms),
+        columns::duration(contents.duration_ms),
+        columns::duration(contents.gap_ms()),
+        format_gaps(&contents.gaps).into(),
+        size_bytes.cast_signed().into(),
+        sha256.as_str().into(),
+        columns::text(&contents.error),
+    ];
+    for row in tx.query(sql, &with_key(tenant, object.recording, columns)).await? {
+        // The phone numbers are left out, because a legal hold may have kept them from an erasure.
+        let data = json!({
+            "recording_id": columns::call_id(object.recording),
+            "call_id": row.text(0),
+            "direction": row.text(1),
+            "queue": row.text(2),
+            "agent": row.text(3),
+            "started_at": time_text(row.time(4)),
+            "duration_ms": contents.duration_ms,
+            "gap_ms": contents.gap_ms(),
+            "size_bytes": size_bytes,
+            "sha256": sha256,
+        });
+        webhook_outbox::enqueue_recording_ready(tx, webhooks, tenant, row.text(0), data, now_ms)
+            .await?;
+    }
+    Ok(())
+}
+
+fn to_hex(bytes: &[u8]) -> String {
+    bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]).filter_map(hex_digit).collect()
+}
+
+fn hex_digit(value: u8) -> Option<char> {
+    char::from_digit(value.into(), 16)
+}
+
+/// Decodes hexadecimal text. Invalid digits are skipped, so the key then fails authentication.
+fn from_hex(text: &str) -> Vec<u8> {
+    let byte = |at: usize| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
+    (0..text.len()).step_by(2).filter_map(byte).collect()
+}

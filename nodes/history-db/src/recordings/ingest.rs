@@ -1,0 +1,218 @@
+//! Stores the records of the start and the end of recordings. They may repeat, arrive in either
+//! order, or be lost.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api_types::{
+    number_key,
+    v1::{Record, RecordingRecord, record::Kind},
+};
+
+use super::{
+    Job, JobKind,
+    deletion::{delete, erases_audio},
+    id_list,
+    jobs::{self, NewJob},
+    json_columns::{format_names, format_spans},
+    parse_id, with_key,
+};
+use crate::{
+    Error, Row, Transaction, Value,
+    erasure::stored_erasures,
+    ingest::{
+        columns::{self, name, stored_ms, stored_name},
+        contacts::NamedRows,
+    },
+    webhook_outbox::short_hash,
+};
+
+/// The time that a gateway usually needs to upload the last chunk.
+const LAST_CHUNK_DELAY_MS: u64 = 300;
+
+/// Updates a row with the record of the end. A ready recording keeps its state and duration until
+/// it is assembled again. The phone numbers stay if a legal hold kept them from an erasure, which
+/// has removed them from the record.
+const APPLY_END: &str = "ON CONFLICT (tenant, recording_id) DO UPDATE SET
+    state = CASE WHEN stored_recordings.state = 'ready' THEN 'ready' ELSE excluded.state END,
+    duration_ms = COALESCE(stored_recordings.duration_ms, excluded.duration_ms),
+    caller = COALESCE(excluded.caller, stored_recordings.caller),
+    caller_e164 = COALESCE(excluded.caller_e164, stored_recordings.caller_e164),
+    caller_key = COALESCE(excluded.caller_key, stored_recordings.caller_key),
+    number = COALESCE(excluded.number, stored_recordings.number),
+    number_key = COALESCE(excluded.number_key, stored_recordings.number_key),
+    started_at = excluded.started_at, ended_at = excluded.ended_at,
+    has_end_record = excluded.has_end_record, is_discarded = excluded.is_discarded,
+    queue = excluded.queue, queues = excluded.queues, queue_set = excluded.queue_set,
+    agent = excluded.agent, agents = excluded.agents";
+
+/// What the database already knows about a recording.
+#[derive(Clone, Copy)]
+enum Known {
+    Deleted,
+    Stored { has_end_record: bool, is_held: bool, has_assembly_job: bool },
+}
+
+/// Stores a batch's recordings. The transaction must hold their tenants' locks.
+pub(crate) async fn store(tx: &mut Transaction, records: &[Record]) -> Result<(), Error> {
+    let mut tenants = BTreeMap::<String, BTreeMap<u64, &RecordingRecord>>::new();
+    for record in records {
+        let Some(Kind::Recording(recording)) = &record.kind else { continue };
+        let of_tenant = tenants.entry(columns::tenant(record)).or_default();
+        let kept = of_tenant.entry(recording.recording).or_insert(recording);
+        if !is_end(kept) {
+            *kept = recording;
+        }
+    }
+    for (tenant, recordings) in &tenants {
+        store_tenant(tx, tenant, recordings).await?;
+    }
+    Ok(())
+}
+
+async fn store_tenant(
+    tx: &mut Transaction,
+    tenant: &str,
+    recordings: &BTreeMap<u64, &RecordingRecord>,
+) -> Result<(), Error> {
+    let known = read_known(tx, tenant, recordings.keys().copied().collect()).await?;
+    let erasures = stored_erasures(tx, recordings.values().map(|it| it.call).collect()).await?;
+    let is_erased = |record: &RecordingRecord| {
+        erasures.iter().any(|(owner, erased)| {
+            owner == tenant && erases_audio(erased, record.call, record.call_started_at_ms)
+        })
+    };
+    let (mut stored, mut unwanted, mut new_jobs) = (Vec::new(), Vec::new(), Vec::new());
+    for (&id, &record) in recordings {
+        let (is_held, may_assemble) = match known.get(&id).copied() {
+            // The gateway has been writing chunks since the deletion.
+            Some(Known::Deleted) => {
+                new_jobs.push(NewJob::for_chunks(id, JobKind::DeleteChunks, 0));
+                continue;
+            }
+            Some(Known::Stored { has_end_record, .. }) if has_end_record || !is_end(record) => {
+                continue;
+            }
+            Some(Known::Stored { is_held, has_assembly_job, .. }) => (is_held, has_assembly_job),
+            None => (false, true),
+        };
+        if !is_held && (record.discard || is_erased(record)) {
+            unwanted.push(id);
+            new_jobs.push(NewJob::for_chunks(id, JobKind::DeleteChunks, 0));
+            continue;
+        }
+        stored.push(record);
+        if may_assemble {
+            let due_ms = match is_end(record) {
+                true => stored_ms(record.ended_at_ms) + LAST_CHUNK_DELAY_MS,
+                false => stored_ms(record.started_at_ms) + Job::ACTIVE_CALL_INTERVAL_MS,
+            };
+            new_jobs.push(NewJob::for_chunks(id, JobKind::Assemble, due_ms));
+        }
+    }
+    delete(tx, tenant, &unwanted).await?;
+    write_rows(tx, tenant, &stored).await?;
+    jobs::replace(tx, tenant, new_jobs).await
+}
+
+async fn read_known(
+    tx: &mut Transaction,
+    tenant: &str,
+    ids: Vec<u64>,
+) -> Result<BTreeMap<u64, Known>, Error> {
+    let sql = "SELECT r.recording_id, FALSE AS is_deleted, r.has_end_record,
+            r.legal_hold IS NOT NULL AS is_held,
+            (SELECT j.kind FROM recording_jobs j
+                WHERE j.recording_id = $2 AND j.tenant = $1 AND j.file = '') AS job
+        FROM stored_recordings r WHERE r.tenant = $1 AND r.recording_id = $2
+        UNION ALL SELECT recording_id, TRUE, FALSE, FALSE, NULL
+        FROM deleted_recordings WHERE tenant = $1 AND recording_id = $2";
+    let keys = ids.into_iter().map(|id| with_key(tenant, id, [])).collect();
+    let known = |row: &Row| match row.bool(1) {
+        true => Known::Deleted,
+        false => Known::Stored {
+            has_end_record: row.bool(2),
+            is_held: row.bool(3),
+            has_assembly_job: row.text(4) == JobKind::Assemble.name(),
+        },
+    };
+    let rows = tx.query_each(sql, keys).await?;
+    Ok(rows.iter().map(|row| (parse_id(row.text(0)), known(row))).collect())
+}
+
+async fn write_rows(
+    tx: &mut Transaction,
+    tenant: &str,
+    records: &[&RecordingRecord],
+) -> Result<(), Error> {
+    if records.is_empty() {
+        return Ok(());
+    }
+    let (mut rows, mut timelines, mut participants) = (NamedRows::default(), vec![], vec![]);
+    for record in records {
+        let id = record.recording;
+        rows.push(recording_row(tenant, record));
+        timelines.push(with_key(tenant, id, [format_spans(&record.timeline).into()]));
+        for (kind, name) in participants_of(record) {
+            let started_at = Value::Time(record.started_at_ms);
+            participants.push(with_key(tenant, id, [started_at, kind.into(), name.into()]));
+        }
+    }
+    tx.upsert_rows("stored_recordings", &rows.columns, rows.rows, APPLY_END).await?;
+
+    let columns = ["tenant", "recording_id", "spans"];
+    let replace = "ON CONFLICT (tenant, recording_id) DO UPDATE SET spans = excluded.spans";
+    tx.upsert_rows("recording_timelines", &columns, timelines, replace).await?;
+
+    let ids = id_list(&records.iter().map(|record| record.recording).collect::<Vec<_>>());
+    let sql =
+        format!("DELETE FROM recording_participants WHERE tenant = $1 AND recording_id IN {ids}");
+    tx.execute(&sql, &[tenant.into()]).await?;
+    let columns = ["tenant", "recording_id", "started_at", "kind", "name"];
+    tx.insert_rows("recording_participants", &columns, participants).await
+}
+
+fn recording_row(tenant: &str, record: &RecordingRecord) -> Vec<(&'static str, Value)> {
+    let started_ms = stored_ms(record.started_at_ms);
+    let ended_ms = is_end(record).then(|| stored_ms(record.ended_at_ms).max(started_ms));
+    let caller =
+        if record.caller_normal.is_empty() { &record.caller } else { &record.caller_normal };
+    let last = |names: &[String]| name(names.last().map_or("", String::as_str));
+    let queue_set: BTreeSet<String> = record.queues.iter().cloned().collect();
+    vec![
+        ("tenant", tenant.into()),
+        ("recording_id", columns::call_id(record.recording).into()),
+        ("call_id", columns::call_id(record.call).into()),
+        ("call_started_at", Value::Time(record.call_started_at_ms)),
+        ("started_at", Value::Time(started_ms)),
+        ("ended_at", ended_ms.map(Value::Time).into()),
+        ("duration_ms", ended_ms.map(|ms| columns::duration(ms - started_ms)).into()),
+        ("has_end_record", is_end(record).into()),
+        ("is_discarded", record.discard.into()),
+        ("state", if is_end(record) { "processing" } else { "recording" }.into()),
+        ("started_by", name(&record.trigger)),
+        ("direction", name(&record.direction)),
+        ("caller", name(&record.caller)),
+        ("caller_e164", name(&record.caller_normal)),
+        ("caller_key", name(&number_key(caller))),
+        ("number", name(&record.number)),
+        ("number_key", name(&number_key(&record.number))),
+        ("queue", last(&record.queues)),
+        ("agent", last(&record.agents)),
+        ("queue_set", short_hash(&format_names(&Vec::from_iter(queue_set))).into()),
+        ("queues", format_names(&record.queues).into()),
+        ("agents", format_names(&record.agents).into()),
+    ]
+}
+
+/// Returns the kind and the name of each row in `recording_participants`.
+fn participants_of(record: &RecordingRecord) -> BTreeSet<(&'static str, String)> {
+    let agents = record.agents.iter().map(|agent| ("agent", agent));
+    let queues = record.queues.iter().map(|queue| ("queue", queue));
+    let unanswered = record.queues.last().filter(|_| record.agents.is_empty());
+    let all = agents.chain(queues).chain(unanswered.map(|queue| ("unanswered", queue)));
+    all.map(|(kind, name)| (kind, stored_name(name))).collect()
+}
+
+const fn is_end(record: &RecordingRecord) -> bool {
+    record.ended_at_ms != 0
+}

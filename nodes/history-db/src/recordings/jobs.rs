@@ -1,0 +1,340 @@
+//! The queue of work in the recording store, which any number of workers share.
+//!
+//! A recording has at most one job for its chunks, and one for each file that must be deleted.
+//! Claiming a job moves its due time to the end of a lease, so the job of a lost worker simply
+//! becomes due again. Every change raises the job's lease number, and a result that carries an
+//! older number is ignored.
+
+use super::{distinct_values, parse_id, with_key};
+use crate::{Database, Error, Row, Transaction, Value, ingest::columns};
+
+/// The length of a job's first lease.
+const LEASE_MS: u64 = 10_000;
+/// A lease grows with each unsuccessful attempt up to this multiple, so that a job which crashes
+/// its worker cannot keep all workers down.
+const LEASE_FACTOR_MAX: u64 = 60;
+/// The most recordings that one transaction queues jobs for.
+const BATCH_ROWS: usize = 1_000;
+
+const COLUMNS: [&str; 5] = ["tenant", "recording_id", "file", "kind", "due_ms"];
+/// Gives an existing job a fresh start, and revokes its lease.
+pub(super) const RESTART: &str = "lease = recording_jobs.lease + 1, waited_ms = 0, attempts = 0, fingerprint = NULL, key_error = NULL";
+/// Selects a job while its holder has the lease. The parameters are those of [`Job::fence`].
+const FENCE: &str = "tenant = $1 AND recording_id = $2 AND file = $3 AND kind = $4 AND lease = $5";
+
+/// What a job does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JobKind {
+    /// Assembles the chunks, and again when more arrive. When it is done, the recording's file
+    /// never changes again and the job becomes [`Self::DeleteChunks`].
+    Assemble,
+    /// Deletes the chunks of a finished or deleted recording.
+    DeleteChunks,
+    /// Deletes a file that is no longer used, or whose assembly did not finish.
+    DeleteFile,
+    /// Deletes the chunks of an unknown recording after a delay. Its record replaces the job.
+    DeleteOrphans,
+}
+
+/// A job that a worker has leased.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Job {
+    /// The tenant's name.
+    pub tenant: String,
+    /// The recording's ID.
+    pub recording: u64,
+    /// What to do.
+    pub kind: JobKind,
+    /// For [`JobKind::DeleteFile`], the object's name.
+    pub file: String,
+    /// The number of runs since the last successful one, including this one.
+    pub attempts: u64,
+    /// What the previous run left for this one.
+    pub state: JobState,
+    lease: i64,
+}
+
+/// What a job remembers between its runs.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct JobState {
+    /// How long the job has waited for chunks or records while the store and the database worked.
+    pub waited_ms: u64,
+    /// Identifies the input of the last successful run.
+    pub fingerprint: String,
+    /// Why the last assembly could not decrypt all chunks, or empty.
+    pub key_error: String,
+}
+
+/// How a run of a job has ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum JobOutcome {
+    /// Nothing remains to be done.
+    Done,
+    /// The job must run again.
+    Again {
+        /// The time until the next run.
+        delay_ms: u64,
+        /// The state for that run.
+        state: JobState,
+        /// If the run failed, the cause and the remedy. The recording shows it.
+        error: Option<String>,
+    },
+}
+
+/// The result of [`Database::due_recording_jobs`].
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct DueJobs {
+    /// The tenants that have a due job.
+    pub tenants: Vec<String>,
+    /// The number of recordings that have ended but are not ready.
+    pub backlog: u64,
+    /// The earliest end among them, or 0.
+    pub backlog_since_ms: u64,
+}
+
+/// A job to be queued.
+pub(super) struct NewJob {
+    recording: u64,
+    file: String,
+    kind: JobKind,
+    due_ms: u64,
+}
+
+impl JobKind {
+    /// All kinds.
+    pub const ALL: [Self; 4] =
+        [Self::Assemble, Self::DeleteChunks, Self::DeleteFile, Self::DeleteOrphans];
+
+    /// Returns the kind's name in the database and in metrics.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Assemble => "assemble",
+            Self::DeleteChunks => "delete_chunks",
+            Self::DeleteFile => "delete_file",
+            Self::DeleteOrphans => "delete_orphans",
+        }
+    }
+}
+
+impl Job {
+    /// How often the holder must renew its lease.
+    pub const RENEWAL_INTERVAL_MS: u64 = LEASE_MS / 4;
+    /// How often a recording without an end is checked for new chunks.
+    pub const ACTIVE_CALL_INTERVAL_MS: u64 = 30 * 60_000;
+
+    /// Returns the parameters of [`FENCE`], followed by others.
+    fn fence<const N: usize>(&self, others: [Value; N]) -> Vec<Value> {
+        let identity = [self.file.as_str().into(), self.kind.name().into(), self.lease.into()];
+        let mut params = with_key(&self.tenant, self.recording, identity);
+        params.extend(others);
+        params
+    }
+
+    fn from_row(tenant: &str, row: &Row) -> Option<Self> {
+        Some(Self {
+            tenant: tenant.to_owned(),
+            recording: parse_id(row.text(0)),
+            file: row.text(1).to_owned(),
+            kind: JobKind::ALL.into_iter().find(|kind| kind.name() == row.text(2))?,
+            lease: row.int(3),
+            attempts: row.int(4).cast_unsigned(),
+            state: JobState {
+                waited_ms: row.int(5).cast_unsigned(),
+                fingerprint: row.text(6).to_owned(),
+                key_error: row.text(7).to_owned(),
+            },
+        })
+    }
+}
+
+impl NewJob {
+    pub(super) const fn for_chunks(recording: u64, kind: JobKind, due_ms: u64) -> Self {
+        Self { recording, file: String::new(), kind, due_ms }
+    }
+
+    pub(super) fn for_file(recording: u64, file: &str, due_ms: u64) -> Self {
+        Self { recording, file: file.to_owned(), kind: JobKind::DeleteFile, due_ms }
+    }
+}
+
+impl Database {
+    /// Finds the tenants that have due jobs, and measures the backlog.
+    pub async fn due_recording_jobs(&self, now_ms: u64) -> Result<DueJobs, Error> {
+        let sql = format!(
+            "{} SELECT value FROM each_value WHERE EXISTS (SELECT 1 FROM recording_jobs
+                WHERE tenant = each_value.value AND kind IN {} AND due_ms <= $1 LIMIT 1 OFFSET 0)",
+            distinct_values("recording_jobs", "tenant", "TRUE"),
+            kind_list(&JobKind::ALL)
+        );
+        let tenants = self.query_status(&sql, &[columns::duration(now_ms)]).await?;
+        let sql =
+            "SELECT COUNT(*), MIN(ended_at) FROM stored_recordings WHERE state = 'processing'";
+        let backlog = self.query_status(sql, &[]).await?;
+        Ok(DueJobs {
+            tenants: tenants.iter().map(|row| row.text(0).to_owned()).collect(),
+            backlog: backlog.first().map_or(0, |row| row.int(0).cast_unsigned()),
+            backlog_since_ms: backlog.first().map_or(0, |row| row.time(1)),
+        })
+    }
+
+    /// Leases up to `limit` due jobs of a tenant. The earlier kinds come first, and within a kind
+    /// the jobs that have been due longest.
+    pub async fn claim_recording_jobs(
+        &self,
+        tenant: &str,
+        kinds: &[JobKind],
+        limit: usize,
+        now_ms: u64,
+    ) -> Result<Vec<Job>, Error> {
+        let mut tx = self.begin_for(tenant).await?;
+        let mut jobs = Vec::new();
+        let lease_end = lease_end("$3", "attempts + 1");
+        let claim = format!(
+            "UPDATE recording_jobs SET lease = lease + 1, attempts = attempts + 1, due_ms = {lease_end}
+            WHERE tenant = $1 AND recording_id = $2 AND file = $4 AND due_ms <= $3
+            RETURNING recording_id, file, kind, lease, attempts, waited_ms, fingerprint, key_error"
+        );
+        for kind in kinds {
+            let due = format!(
+                "SELECT recording_id, file FROM recording_jobs
+                WHERE tenant = $1 AND kind = $2 AND due_ms <= $3 ORDER BY due_ms LIMIT {}",
+                limit - jobs.len()
+            );
+            let params = [tenant.into(), kind.name().into(), columns::duration(now_ms)];
+            for row in tx.query(&due, &params).await? {
+                let others = [columns::duration(now_ms), row.text(1).into()];
+                let rows =
+                    tx.query(&claim, &with_key(tenant, parse_id(row.text(0)), others)).await?;
+                jobs.extend(rows.iter().filter_map(|row| Job::from_row(tenant, row)));
+            }
+        }
+        tx.commit().await?;
+        Ok(jobs)
+    }
+
+    /// Extends a lease. Returns false if it has been lost, so that the work is no longer wanted.
+    pub async fn renew_recording_job(&self, job: &Job, now_ms: u64) -> Result<bool, Error> {
+        let mut tx = self.begin().await?;
+        let is_leased = renew(&mut tx, job, now_ms).await?;
+        tx.commit().await?;
+        Ok(is_leased)
+    }
+
+    /// Records the outcome of a run. Returns false and changes nothing if the lease has been lost.
+    pub async fn end_recording_job(
+        &self,
+        job: &Job,
+        outcome: &JobOutcome,
+        now_ms: u64,
+    ) -> Result<bool, Error> {
+        let mut tx = self.begin_for(&job.tenant).await?;
+        let is_leased = end(&mut tx, job, outcome, now_ms).await?;
+        tx.commit().await?;
+        Ok(is_leased)
+    }
+
+    /// Takes the recordings that have chunks in the store, and queues the deletion of the chunks
+    /// that no job looks after.
+    pub async fn queue_stray_chunks(&self, tenant: &str, recordings: &[u64]) -> Result<(), Error> {
+        let sql = "SELECT $2 AS recording_id,
+                EXISTS (SELECT 1 FROM stored_recordings WHERE tenant = $1 AND recording_id = $2)
+                OR EXISTS (SELECT 1 FROM deleted_recordings WHERE tenant = $1 AND recording_id = $2)
+                AS is_known
+            WHERE NOT EXISTS
+                (SELECT 1 FROM recording_jobs WHERE tenant = $1 AND recording_id = $2 AND file = '')";
+        for recordings in recordings.chunks(BATCH_ROWS) {
+            let mut tx = self.begin_for(tenant).await?;
+            let keys = recordings.iter().map(|id| with_key(tenant, *id, [])).collect();
+            let stray = tx.query_each(sql, keys).await?;
+            let job = |row: &Row| {
+                let kind = if row.bool(1) { JobKind::DeleteChunks } else { JobKind::DeleteOrphans };
+                NewJob::for_chunks(parse_id(row.text(0)), kind, 0)
+            };
+            replace(&mut tx, tenant, stray.iter().map(job).collect()).await?;
+            tx.commit().await?;
+        }
+        Ok(())
+    }
+}
+
+/// Queues jobs in place of any that exist for the same chunks or file.
+pub(super) async fn replace(
+    tx: &mut Transaction,
+    tenant: &str,
+    jobs: Vec<NewJob>,
+) -> Result<(), Error> {
+    let row = |job: NewJob| {
+        let others = [job.file.into(), job.kind.name().into(), columns::duration(job.due_ms)];
+        with_key(tenant, job.recording, others)
+    };
+    let suffix = format!(
+        "ON CONFLICT (recording_id, tenant, file)
+        DO UPDATE SET kind = excluded.kind, due_ms = excluded.due_ms, {RESTART}"
+    );
+    let rows = jobs.into_iter().map(row).collect();
+    tx.upsert_rows("recording_jobs", &COLUMNS, rows, &suffix).await.map(drop)
+}
+
+/// Extends a lease, and returns whether the job still has it.
+pub(super) async fn renew(tx: &mut Transaction, job: &Job, now_ms: u64) -> Result<bool, Error> {
+    let lease_end = lease_end("$6", "attempts");
+    let sql = format!("UPDATE recording_jobs SET due_ms = {lease_end} WHERE {FENCE}");
+    Ok(tx.execute(&sql, &job.fence([columns::duration(now_ms)])).await? == 1)
+}
+
+/// Records the outcome of a run, and returns whether the job still had its lease.
+pub(super) async fn end(
+    tx: &mut Transaction,
+    job: &Job,
+    outcome: &JobOutcome,
+    now_ms: u64,
+) -> Result<bool, Error> {
+    let (sql, params, error) = match outcome {
+        JobOutcome::Done if job.kind == JobKind::Assemble => (
+            format!("UPDATE recording_jobs SET kind = $6, due_ms = $7, {RESTART} WHERE {FENCE}"),
+            job.fence([JobKind::DeleteChunks.name().into(), columns::duration(now_ms)]),
+            None,
+        ),
+        JobOutcome::Done => {
+            (format!("DELETE FROM recording_jobs WHERE {FENCE}"), job.fence([]), None)
+        }
+        JobOutcome::Again { delay_ms, state, error } => (
+            format!(
+                "UPDATE recording_jobs SET lease = lease + 1, due_ms = $6, attempts = $7,
+                    waited_ms = $8, fingerprint = $9, key_error = $10 WHERE {FENCE}"
+            ),
+            job.fence([
+                columns::duration(now_ms.saturating_add(*delay_ms)),
+                columns::duration(if error.is_some() { job.attempts } else { 0 }),
+                columns::duration(state.waited_ms),
+                columns::name(&state.fingerprint),
+                columns::text(&state.key_error),
+            ]),
+            error.as_deref(),
+        ),
+    };
+    if tx.execute(&sql, &params).await? == 0 {
+        return Ok(false);
+    }
+    if job.file.is_empty() {
+        let sql = "UPDATE stored_recordings SET job_error = NULLIF($3, '')
+            WHERE tenant = $1 AND recording_id = $2 AND COALESCE(job_error, '') <> $3";
+        let error = columns::stored_text(error.unwrap_or_default());
+        tx.execute(sql, &with_key(&job.tenant, job.recording, [error.into()])).await?;
+    }
+    Ok(true)
+}
+
+/// Returns the SQL expression for the end of a lease, given those for its start and the attempts.
+fn lease_end(start: &str, attempts: &str) -> String {
+    format!(
+        "{start} + {LEASE_MS} *
+            CASE WHEN {attempts} < {LEASE_FACTOR_MAX} THEN {attempts} ELSE {LEASE_FACTOR_MAX} END"
+    )
+}
+
+fn kind_list(kinds: &[JobKind]) -> String {
+    let quoted: Vec<String> = kinds.iter().map(|kind| format!("'{}'", kind.name())).collect();
+    format!("({})", quoted.join(", "))
+}

@@ -1,0 +1,284 @@
+//! Finds recordings, newest first.
+//!
+//! One filter selects the index ranges to read, and the others are checked for each entry. Each
+//! range yields at most a page of keys, and only the rows of the merged page are returned.
+
+use api_types::v1::{
+    CallRecording, HistoryVisibility, RecordingPage, RecordingSearch, RecordingState,
+};
+
+use super::{
+    json_columns::{parse_gaps, parse_names, parse_spans},
+    parse_id,
+};
+use crate::{Database, Error, Row, Value, ingest::columns, queries::statement::Statement};
+
+const PAGE_SIZE_DEFAULT: u32 = 100;
+const PAGE_SIZE_MAX: u32 = 1_000;
+/// The most agents and queues of a supervisor that get a range each. With more, so many recordings
+/// are visible that reading all of them in order is faster.
+const VISIBLE_RANGES_MAX: usize = 100;
+
+/// The columns that [`recording_from`] reads.
+const COLUMNS: &str = "r.recording_id, r.call_id, r.tenant, r.state, r.started_at, r.duration_ms,
+    r.direction, r.caller, r.number, r.queues, r.agents, r.size_bytes, r.sha256, r.gaps,
+    r.legal_hold, COALESCE(r.job_error, r.file_error)";
+const COLUMN_COUNT: usize = 16;
+
+/// One filter of a search.
+struct Filter {
+    /// The condition on the recording `r`.
+    condition: String,
+    /// The ranges that together hold exactly the matching recordings, unless there are too many.
+    ranges: Option<Vec<IndexRange>>,
+}
+
+/// A range of an index in which recordings are sorted by their start.
+enum IndexRange {
+    /// An index of `stored_recordings r`, and the condition that selects the range.
+    Recordings { index: &'static str, condition: String },
+    /// The rows of `recording_participants` with a kind and a name, which is a placeholder.
+    Participant { kind: &'static str, name: String },
+}
+
+impl Database {
+    /// Returns a page of the recordings that match a search and that the user may see.
+    pub async fn search_recordings(
+        &self,
+        tenant: &str,
+        visibility: Option<&HistoryVisibility>,
+        search: &RecordingSearch,
+    ) -> Result<RecordingPage, Error> {
+        let page_size = match search.page_size {
+            0 => PAGE_SIZE_DEFAULT,
+            size => size.min(PAGE_SIZE_MAX),
+        } as usize;
+        let mut statement = Statement::new(self, tenant);
+        let mut filters = filters(&mut statement, visibility, search);
+        let indexed = filters.iter().position(|filter| filter.ranges.is_some());
+        let ranges = indexed.and_then(|at| filters.remove(at).ranges).unwrap_or_else(|| {
+            vec![IndexRange::Recordings { index: "recordings_by_time", condition: "TRUE".into() }]
+        });
+        if ranges.is_empty() {
+            return Ok(RecordingPage::default());
+        }
+        let others: String = filters.iter().map(|it| format!(" AND {}", it.condition)).collect();
+        let period = period(&mut statement, search);
+        let select = |(number, range): (usize, &IndexRange)| {
+            let (sorted, source) = range.source(&statement, !others.is_empty());
+            format!(
+                "SELECT * FROM (SELECT {sorted}.started_at, {sorted}.recording_id FROM {source}
+                    {others} AND {} ORDER BY 1 DESC, 2 DESC LIMIT {}) range{number}",
+                period.replace('@', sorted),
+                page_size + 1
+            )
+        };
+        let selects: Vec<String> = ranges.iter().enumerate().map(select).collect();
+        let sql = format!(
+            "SELECT {COLUMNS} FROM ({} ORDER BY 1 DESC, 2 DESC LIMIT {}) page
+            CROSS JOIN stored_recordings r WHERE r.tenant = $1 AND r.recording_id = page.recording_id
+            ORDER BY page.started_at DESC, page.recording_id DESC",
+            selects.join(" UNION "),
+            page_size + 1
+        );
+        let rows = statement.query(&sql).await?;
+        let recordings = rows.iter().take(page_size).map(recording_from).collect();
+        Ok(RecordingPage { recordings, has_more: rows.len() > page_size })
+    }
+
+    /// Returns a recording with its timeline, if the user may see it.
+    pub async fn recording(
+        &self,
+        tenant: &str,
+        visibility: Option<&HistoryVisibility>,
+        recording: u64,
+    ) -> Result<Option<CallRecording>, Error> {
+        let mut statement = Statement::new(self, tenant);
+        let sql = format!(
+            "SELECT {COLUMNS}, t.spans, f.speech FROM stored_recordings r
+            LEFT JOIN recording_timelines t ON t.tenant = r.tenant AND t.recording_id = r.recording_id
+            LEFT JOIN recording_files f ON f.tenant = r.tenant AND f.recording_id = r.recording_id
+            WHERE {}",
+            key_condition(&mut statement, visibility, recording)
+        );
+        Ok(statement.query(&sql).await?.first().map(|row| {
+            let mut timeline = parse_spans(row.text(COLUMN_COUNT));
+            timeline.extend(parse_spans(row.text(COLUMN_COUNT + 1)));
+            timeline.sort_by_key(|span| span.from_ms);
+            CallRecording { timeline, ..recording_from(row) }
+        }))
+    }
+}
+
+impl IndexRange {
+    /// Returns the name of the table that gives the order, and the FROM and WHERE clauses.
+    /// `needs_row` is true if further conditions refer to the recording `r`.
+    fn source(&self, statement: &Statement<'_>, needs_row: bool) -> (&'static str, String) {
+        match self {
+            Self::Recordings { index, condition } => {
+                let index = statement.indexed_by(index);
+                ("r", format!("stored_recordings r {index} WHERE r.tenant = $1 AND {condition}"))
+            }
+            Self::Participant { kind, name } => {
+                let index = statement.indexed_by("recording_participants_by_name");
+                let join = match needs_row {
+                    true => {
+                        "CROSS JOIN stored_recordings r
+                        WHERE r.tenant = $1 AND r.recording_id = p.recording_id AND"
+                    }
+                    false => "WHERE",
+                };
+                let range = format!("p.tenant = $1 AND p.kind = '{kind}' AND p.name = {name}");
+                ("p", format!("recording_participants p {index} {join} {range}"))
+            }
+        }
+    }
+}
+
+/// Returns the condition that `r` is the recording with this ID, and that the user may see it.
+pub(super) fn key_condition(
+    statement: &mut Statement<'_>,
+    visibility: Option<&HistoryVisibility>,
+    recording: u64,
+) -> String {
+    let id = statement.bind(columns::call_id(recording));
+    let visible = visibility.map_or_else(|| "TRUE".into(), |it| is_visible(statement, it));
+    format!("r.tenant = $1 AND r.recording_id = {id} AND {visible}")
+}
+
+/// Returns the filters, starting with the one that usually matches the fewest recordings.
+fn filters(
+    statement: &mut Statement<'_>,
+    visibility: Option<&HistoryVisibility>,
+    search: &RecordingSearch,
+) -> Vec<Filter> {
+    let call = (search.call != 0).then(|| columns::call_id(search.call));
+    let direction = Some(&search.direction).filter(|direction| !direction.is_empty()).cloned();
+    let direction = one_of(statement, "recordings_by_direction", "direction", direction.as_slice());
+    // Internal calls are rarely recorded, whereas the other directions can be the majority.
+    let (rare_direction, common_direction) =
+        if search.direction == "internal" { (direction, None) } else { (None, direction) };
+    let filters = [
+        one_of(statement, "recordings_by_call", "call_id", call.as_slice()),
+        one_of(statement, "recordings_by_caller", "caller_key", &search.callers),
+        search
+            .only_with_legal_hold
+            .then(|| partial("recordings_on_hold", "r.legal_hold IS NOT NULL")),
+        took_part(statement, "agent", &search.agent),
+        search.only_with_gaps.then(|| partial("recordings_with_gaps", "r.gap_ms > 0")),
+        rare_direction,
+        one_of(statement, "recordings_by_number", "number_key", &search.numbers),
+        took_part(statement, "queue", &search.queue),
+        visibility.map(|visibility| visible(statement, visibility)),
+        common_direction,
+    ];
+    filters.into_iter().flatten().collect()
+}
+
+/// Matches the recordings that have one of the values in an indexed column.
+fn one_of(
+    statement: &mut Statement<'_>,
+    index: &'static str,
+    column: &str,
+    values: &[String],
+) -> Option<Filter> {
+    let values: Vec<String> = values.iter().map(|value| statement.bind(value.as_str())).collect();
+    let range =
+        |value| IndexRange::Recordings { index, condition: format!("r.{column} = {value}") };
+    (!values.is_empty()).then(|| Filter {
+        condition: format!("r.{column} IN ({})", values.join(", ")),
+        ranges: Some(values.iter().map(range).collect()),
+    })
+}
+
+/// Matches the recordings that a partial index holds.
+fn partial(index: &'static str, condition: &str) -> Filter {
+    let range = IndexRange::Recordings { index, condition: condition.to_owned() };
+    Filter { condition: condition.to_owned(), ranges: Some(vec![range]) }
+}
+
+fn took_part(statement: &mut Statement<'_>, kind: &'static str, name: &str) -> Option<Filter> {
+    let name = (!name.is_empty()).then(|| statement.bind(name))?;
+    Some(Filter {
+        condition: has_participant(&format!("v.kind || '' = '{kind}' AND v.name = {name}")),
+        ranges: Some(vec![IndexRange::Participant { kind, name }]),
+    })
+}
+
+fn visible(statement: &mut Statement<'_>, visibility: &HistoryVisibility) -> Filter {
+    let condition = is_visible(statement, visibility);
+    let agents = visibility.agents.iter().map(|agent| ("agent", agent));
+    let names = agents.chain(visibility.queues.iter().map(|queue| ("unanswered", queue)));
+    let range = |(kind, name): (&'static str, &String)| IndexRange::Participant {
+        kind,
+        name: statement.bind(name.as_str()),
+    };
+    let is_few = visibility.agents.len() + visibility.queues.len() <= VISIBLE_RANGES_MAX;
+    Filter { condition, ranges: is_few.then(|| names.map(range).collect()) }
+}
+
+/// Returns the condition that the user may see the recording `r`. As for contacts, any agent who
+/// took part makes it visible. If it has no agent, so does its last queue.
+fn is_visible(statement: &mut Statement<'_>, visibility: &HistoryVisibility) -> String {
+    let agents = statement.bind_list(&visibility.agents);
+    let queues = statement.bind_list(&visibility.queues);
+    has_participant(&format!(
+        "(v.kind || '' = 'agent' AND v.name IN {agents}
+            OR v.kind || '' = 'unanswered' AND v.name IN {queues})"
+    ))
+}
+
+/// Returns the condition that `r` has a matching participant `v`. To make both engines look it up
+/// by the recording, `condition` must not compare the plain column `kind`, and `OFFSET 0` prevents
+/// a join.
+fn has_participant(condition: &str) -> String {
+    format!(
+        "EXISTS (SELECT 1 FROM recording_participants v
+            WHERE v.tenant = $1 AND v.recording_id = r.recording_id AND {condition} LIMIT 1 OFFSET 0)"
+    )
+}
+
+/// Returns the bounds of the sort key, with `@` in place of the table's name. An index range has
+/// only one upper bound, so the result has only the tighter one.
+fn period(statement: &mut Statement<'_>, search: &RecordingSearch) -> String {
+    let from = format!("@.started_at >= {}", statement.bind(Value::Time(search.from_ms)));
+    let is_continued = search.after_started_at_ms != 0 || search.after_id != 0;
+    if is_continued && (search.until_ms == 0 || search.after_started_at_ms < search.until_ms) {
+        let started = statement.bind(Value::Time(search.after_started_at_ms));
+        let id = statement.bind(columns::call_id(search.after_id));
+        format!("{from} AND (@.started_at, @.recording_id) < ({started}, {id})")
+    } else if search.until_ms != 0 {
+        format!("{from} AND @.started_at < {}", statement.bind(Value::Time(search.until_ms)))
+    } else {
+        from
+    }
+}
+
+fn recording_from(row: &Row) -> CallRecording {
+    let text = |column| row.text(column).to_owned();
+    let state = match row.text(3) {
+        "recording" => RecordingState::Recording,
+        "processing" => RecordingState::Processing,
+        "ready" => RecordingState::Ready,
+        _ => RecordingState::Unspecified,
+    };
+    CallRecording {
+        id: parse_id(row.text(0)),
+        call_id: parse_id(row.text(1)),
+        tenant: text(2),
+        state: state.into(),
+        started_at_ms: row.time(4),
+        duration_ms: row.int(5).cast_unsigned(),
+        direction: text(6),
+        caller: text(7),
+        number: text(8),
+        queues: parse_names(row.text(9)),
+        agents: parse_names(row.text(10)),
+        size_bytes: row.int(11).cast_unsigned(),
+        sha256: text(12),
+        gaps: parse_gaps(row.text(13)),
+        legal_hold: text(14),
+        error: text(15),
+        ..CallRecording::default()
+    }
+}

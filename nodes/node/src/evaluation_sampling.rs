@@ -1,0 +1,174 @@
+//! Has a worker apply the tenants' sampling rules. Only the directory's leader does this.
+//!
+//! The history database holds each rule's progress, so rounds may overlap or be repeated, and a new
+//! leader needs to know nothing about its predecessor's.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use config::{DocumentStore, TenantCalendar};
+use proto::v1::{
+    QualityTask, SamplingPeriod, SamplingRound, SamplingRule, ScheduledSamplingRule,
+    quality_result::Reply, quality_task::Operation, task::Kind, task_result::Output,
+};
+use tokio::time::{Instant, sleep};
+
+use crate::{
+    directory::Directory,
+    monotonic_clock::now_us,
+    quality_documents::{evaluators, form, has_rules, rules_by_tenant},
+    shard_router::ShardRouter,
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
+};
+
+const DAY_MS: u64 = 24 * 3_600_000;
+/// The pause between two rounds, unless a rule has more calls to consider.
+const ROUND_INTERVAL: Duration = Duration::from_secs(3);
+/// The time limit for one step of each of a tenant's rules.
+const TASK_TIMEOUT: Duration = Duration::from_secs(120);
+/// The shortest time between two warnings about failed rounds.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+/// How long after its end a call can still be sampled, for example after an outage.
+const LOOK_BACK_MS: u64 = 35 * DAY_MS;
+/// How far a shard's clock can be ahead of this node's without its calls being ignored.
+const LOOK_AHEAD_MS: u64 = DAY_MS;
+
+/// The background task that starts the rounds of sampling.
+pub(crate) struct EvaluationSampler {
+    pub(crate) shards: ShardRouter,
+    pub(crate) dispatcher: TaskDispatcher,
+}
+
+impl EvaluationSampler {
+    pub(crate) async fn run(self) {
+        // A tenant stays here until a round without rules has removed their state from the database.
+        let mut tenants = BTreeSet::<String>::new();
+        let (mut pause, mut next_warning) = (ROUND_INTERVAL, Instant::now());
+        loop {
+            sleep(std::mem::replace(&mut pause, ROUND_INTERVAL)).await;
+            let Some(documents) = self.documents_as_leader(!tenants.is_empty()).await else {
+                tenants.clear();
+                continue;
+            };
+            let mut rules = rules_by_tenant(&documents);
+            tenants.extend(rules.keys().cloned());
+            for tenant in tenants.clone() {
+                let rules = rules.remove(&tenant).unwrap_or_default();
+                let (is_last, started) = (rules.is_empty(), Instant::now());
+                match self.sample(task(&documents, &tenant, rules, now_us() / 1_000)).await {
+                    // Leave at least half of the database's time to the export.
+                    Ok(true) => {
+                        pause = Duration::ZERO;
+                        sleep(started.elapsed()).await;
+                    }
+                    Ok(false) if is_last => _ = tenants.remove(&tenant),
+                    Err(error) if Instant::now() >= next_warning => {
+                        let tenant = config::tenant_name(&tenant);
+                        tracing::warn!(tenant, %error, "cannot apply the sampling rules; retrying");
+                        next_warning = Instant::now() + WARNING_INTERVAL;
+                    }
+                    Ok(false) | Err(_) => {}
+                }
+            }
+        }
+    }
+
+    /// Returns the configuration if this node leads the directory and has something to do.
+    async fn documents_as_leader(&self, had_rules: bool) -> Option<Arc<DocumentStore>> {
+        let queries = self.shards.queries();
+        let has_rules = |it: &Directory| has_rules(it.document_store());
+        // The local read comes first, so that a cluster without rules sends no Raft messages.
+        if !had_rules && !queries.read_local_directory(has_rules).await? {
+            return None;
+        }
+        queries.read_directory_as_leader(|it| Arc::clone(it.document_store())).await.ok()
+    }
+
+    /// Runs a task, and returns true if it should be repeated at once.
+    async fn sample(&self, task: QualityTask) -> Result<bool, WorkerTaskError> {
+        let running = self.dispatcher.run_database_task(Kind::Quality(task.into()), TASK_TIMEOUT);
+        match Box::pin(running).await? {
+            Output::QualityResult(result) => match result.reply {
+                Some(Reply::HasMore(has_more)) => Ok(has_more),
+                _ => Err(WorkerTaskError::InvalidResult),
+            },
+            _ => Err(WorkerTaskError::InvalidResult),
+        }
+    }
+}
+
+fn task(
+    documents: &DocumentStore,
+    tenant: &str,
+    rules: Vec<SamplingRule>,
+    now_ms: u64,
+) -> QualityTask {
+    let form_names: BTreeSet<&str> = rules.iter().map(|rule| rule.form.as_str()).collect();
+    let forms = form_names.into_iter().filter_map(|name| form(documents, tenant, name)).collect();
+    let names = rules.iter().flat_map(|rule| &rule.evaluators).map(String::as_str);
+    let evaluators = evaluators(documents, tenant, names.collect::<BTreeSet<_>>());
+    let tenant = config::tenant_name(tenant);
+    let calendar = TenantCalendar::new(&documents.zone_of(tenant), now_ms);
+    let schedule = |rule: SamplingRule| ScheduledSamplingRule {
+        period_starts_ms: period_starts(&calendar, &rule, now_ms),
+        rule: Some(rule),
+    };
+    let round =
+        SamplingRound { rules: rules.into_iter().map(schedule).collect(), forms, evaluators };
+    let operation = Some(Operation::Sample(round));
+    QualityTask { tenant: tenant.to_owned(), now_ms, user: None, operation }
+}
+
+fn period_starts(calendar: &TenantCalendar, rule: &SamplingRule, now_ms: u64) -> Vec<u64> {
+    let unit = if rule.percent > 0 { SamplingPeriod::Day } else { rule.period() };
+    let mut starts = Vec::new();
+    for (_, start_ms) in calendar.intervals(unit, now_ms.saturating_sub(LOOK_BACK_MS), u64::MAX) {
+        starts.push(start_ms);
+        if start_ms > now_ms + LOOK_AHEAD_MS {
+            break;
+        }
+    }
+    starts
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::v1::{QualityUser, SourceFile};
+
+    use super::*;
+
+    const CONFIG: &str = "\
+--- { kind: Centre, name: main, zone: Europe/Berlin }
+--- { kind: Agent, name: anna, team: north }
+--- { kind: Agent, name: boris, team: south }
+--- { kind: Agent, name: clara, team: north, tenant: acme }
+--- { kind: Agent, name: lead, role: supervisor, leads: [north] }
+--- { kind: Agent, name: root, role: admin }
+--- { kind: Agent, name: stranger, role: admin, tenant: acme }
+--- { kind: EvaluationForm, name: basics, sections: [{ name: all, questions: [{ name: polite }] }] }
+--- { kind: SamplingRule, name: weekly, form: basics, calls_per_agent: 2, evaluators: [lead, root, boris, stranger] }
+";
+    /// Midnight in Berlin at the start of Monday, 2026-03-30. The week before was an hour short.
+    const MONDAY_MS: u64 = 1_774_821_600_000;
+
+    #[test]
+    fn round_has_local_periods_defaults_and_the_tenants_own_evaluators() {
+        let parsed = config::parse(&[SourceFile { name: "f".into(), text: CONFIG.into() }]);
+        let parsed = parsed.expect("the documents are valid").into_iter();
+        let documents: DocumentStore = parsed.map(|it| Arc::unwrap_or_clone(it.document)).collect();
+        let rules = rules_by_tenant(&documents).remove("").expect("the tenant main has a rule");
+        let task = task(&documents, "", rules, MONDAY_MS + 1);
+        let Some(Operation::Sample(round)) = task.operation else { panic!("it is not a round") };
+
+        assert_eq!(task.tenant, "main");
+        assert_eq!(round.forms[0].sections[0].questions[0].weight, 1);
+        assert_eq!(round.rules[0].rule.as_ref().map(|rule| rule.due_days), Some(7));
+        let week_ms = 7 * DAY_MS;
+        let last_starts = [MONDAY_MS - week_ms + 3_600_000, MONDAY_MS, MONDAY_MS + week_ms];
+        assert!(round.rules[0].period_starts_ms.ends_with(&last_starts), "{:?}", round.rules);
+        let limits = |user: QualityUser| (user.name, user.visibility.map(|it| it.agents));
+        assert_eq!(
+            round.evaluators.into_iter().map(limits).collect::<Vec<_>>(),
+            [("lead".to_owned(), Some(vec!["anna".to_owned()])), ("root".to_owned(), None)]
+        );
+    }
+}

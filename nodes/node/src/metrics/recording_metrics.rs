@@ -1,0 +1,59 @@
+//! Metrics about stored call recordings and their keys.
+
+use prometheus_client::{
+    metrics::{counter::Counter, family::Family, gauge::Gauge},
+    registry::Registry,
+};
+
+use super::gauge_value;
+
+/// The state of the recordings' background work, as the leader of shard 0 sees it.
+#[derive(Debug, Clone, Default)]
+pub struct RecordingMetrics {
+    backlog: Gauge,
+    delay: Gauge,
+    /// The number of tenants that cannot use their recording key.
+    pub(crate) keys_unavailable: Gauge,
+    failures: Family<[(&'static str, &'static str); 1], Counter>,
+}
+
+impl RecordingMetrics {
+    pub(super) fn register(&self, registry: &mut Registry) {
+        registry.register(
+            "recording_backlog",
+            "Recordings of ended calls that cannot be played yet. Only the leader of shard 0 \
+             reports this metric",
+            self.backlog.clone(),
+        );
+        registry.register(
+            "recording_delay_seconds",
+            "How long the oldest recording in the backlog has waited, or how long no worker has \
+             reported the backlog. Only the leader of shard 0 reports this metric",
+            self.delay.clone(),
+        );
+        registry.register(
+            "recording_keys_unavailable",
+            "Tenants whose recording key has not been created, or needs a master key that a worker \
+             lacks. Only the leader of shard 0 reports this metric",
+            self.keys_unavailable.clone(),
+        );
+        registry.register(
+            "recording_failures",
+            "Failures of the background work on recordings. The `operation` label is `process`, \
+             `expire`, `rewrap` or `create_key`",
+            self.failures.clone(),
+        );
+    }
+
+    pub(crate) fn set_backlog(&self, recordings: u64) {
+        self.backlog.set(gauge_value(recordings));
+    }
+
+    pub(crate) fn set_delay(&self, delay_ms: u64) {
+        self.delay.set(gauge_value(delay_ms / 1_000));
+    }
+
+    pub(crate) fn count_failures(&self, operation: &'static str, count: u64) {
+        self.failures.get_or_create_owned(&[("operation", operation)]).inc_by(count);
+    }
+}

@@ -1,0 +1,102 @@
+//! Looks up the evaluation forms, sampling rules and evaluators in the configuration.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use config::{ConfigKey, DocumentKind, DocumentStore};
+use proto::v1::{
+    Agent, Document, EvaluationForm, HistoryVisibility, QualityUser, SamplingRule, document,
+};
+
+/// Returns the forms of a tenant (empty for `main`) with their titles.
+pub(crate) fn forms<'a>(
+    documents: &'a DocumentStore,
+    tenant: &'a str,
+) -> impl Iterator<Item = (&'a EvaluationForm, &'a str)> {
+    of_kind(documents, "EvaluationForm").filter_map(move |document| match &document.kind {
+        Some(document::Kind::EvaluationForm(form)) if document.tenant == tenant => {
+            Some((form, document.title.as_str()))
+        }
+        _ => None,
+    })
+}
+
+/// Returns a form of a tenant (empty for `main`) with its defaults filled in.
+pub(crate) fn form(documents: &DocumentStore, tenant: &str, name: &str) -> Option<EvaluationForm> {
+    let document::Kind::EvaluationForm(form) = find(documents, "EvaluationForm", tenant, name)?
+    else {
+        return None;
+    };
+    Some(with_defaults(form))
+}
+
+pub(crate) fn with_defaults<T: api_types::Fields + Clone>(message: &T) -> T {
+    let mut message = message.clone();
+    api_types::fill_defaults(&mut message);
+    message
+}
+
+/// Returns those of the named users of a tenant (empty for `main`) whose role lets them evaluate,
+/// each with the agents that they are limited to.
+pub(crate) fn evaluators<'a>(
+    documents: &DocumentStore,
+    tenant: &str,
+    names: impl IntoIterator<Item = &'a str>,
+) -> Vec<QualityUser> {
+    let users =
+        names.into_iter().filter_map(|name| match find(documents, "Agent", tenant, name)? {
+            document::Kind::Agent(user) if config::can_evaluate(user) => Some(user),
+            _ => None,
+        });
+    let users: Vec<&Agent> = users.collect();
+    let teams = users.iter().flat_map(|user| &user.leads);
+    let mut members: BTreeMap<&String, Vec<String>> = teams.map(|it| (it, Vec::new())).collect();
+    if !members.is_empty() {
+        for document in of_kind(documents, "Agent").filter(|document| document.tenant == tenant) {
+            if let Some(document::Kind::Agent(agent)) = &document.kind
+                && let Some(team) = members.get_mut(&agent.team)
+            {
+                team.push(agent.name.clone());
+            }
+        }
+    }
+    let evaluator = |user: &Agent| {
+        let agents = user.leads.iter().filter_map(|team| members.get(team)).flatten();
+        let limits = HistoryVisibility { agents: agents.cloned().collect(), ..Default::default() };
+        let visibility = (!user.leads.is_empty()).then_some(limits);
+        QualityUser { name: user.name.clone(), visibility, is_admin: false }
+    };
+    users.into_iter().map(evaluator).collect()
+}
+
+pub(crate) fn has_rules(documents: &DocumentStore) -> bool {
+    of_kind(documents, "SamplingRule").next().is_some()
+}
+
+/// Returns the rules of each tenant (empty for `main`) with their defaults filled in.
+pub(crate) fn rules_by_tenant(documents: &DocumentStore) -> BTreeMap<String, Vec<SamplingRule>> {
+    let mut rules = BTreeMap::<_, Vec<_>>::new();
+    for document in of_kind(documents, "SamplingRule") {
+        if let Some(document::Kind::SamplingRule(rule)) = &document.kind {
+            rules.entry(document.tenant.clone()).or_default().push(with_defaults(rule));
+        }
+    }
+    rules
+}
+
+fn of_kind<'a>(
+    documents: &'a DocumentStore,
+    kind: &str,
+) -> impl Iterator<Item = &'a Arc<Document>> + use<'a> {
+    DocumentKind::from_name(kind).into_iter().flat_map(|kind| documents.of_kind(kind))
+}
+
+fn find<'a>(
+    documents: &'a DocumentStore,
+    kind: &str,
+    tenant: &str,
+    name: &str,
+) -> Option<&'a document::Kind> {
+    let key = ConfigKey::new(DocumentKind::from_name(kind)?, tenant, name.to_owned());
+    // An agent's key has no tenant.
+    documents.get(&key).filter(|document| document.tenant == tenant)?.kind.as_ref()
+}

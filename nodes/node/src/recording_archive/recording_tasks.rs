@@ -1,0 +1,155 @@
+//! Runs recording tasks on workers, and commits the keys that they create.
+
+use std::time::Duration;
+
+use proto::v1::{
+    ChangeRecordingKeys, RecordingKey, RecordingProgress, RecordingResult, RecordingTask,
+    Rejection, TenantRecordingKeys, change_recording_keys::Change, directory_entry,
+    recording_task::Operation, task, task_result::Output,
+};
+
+use crate::{
+    directory::RecordingTenant,
+    monotonic_clock::now_us,
+    shard_router::{ShardRouter, ShardUnavailable},
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
+};
+
+/// Timeout for the frequent query for due tenants. No work starts while a stalled worker holds it.
+const POLL_TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout for a task that a user waits for.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+/// Timeout for a task that starts jobs, which the worker continues in the background.
+const PROCESS_TIMEOUT: Duration = Duration::from_secs(30);
+/// Timeout for one batch of expiry or key rotation.
+const BATCH_TIMEOUT: Duration = Duration::from_secs(120);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Runs recording tasks for the background work and for the `Recordings` service.
+#[derive(Clone)]
+pub(crate) struct RecordingTasks {
+    pub(crate) shards: ShardRouter,
+    pub(crate) dispatcher: TaskDispatcher,
+}
+
+/// Why a tenant's key was not changed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum KeyChangeError {
+    #[error("{0}")]
+    Worker(#[from] WorkerTaskError),
+    #[error("{0}")]
+    Unavailable(ShardUnavailable),
+    #[error("{}", .0.detail)]
+    Rejected(Rejection),
+}
+
+/// Builds a task that may access all of a tenant's recordings. Only `list_due` has no tenant.
+pub(crate) fn task_for(tenant: Option<&RecordingTenant>, operation: Operation) -> RecordingTask {
+    RecordingTask {
+        tenant: tenant.map(|tenant| tenant.name.clone()).unwrap_or_default(),
+        tenant_number: tenant.map_or(0, |tenant| tenant.number),
+        keys: tenant.map(|tenant| tenant.keys.clone()).unwrap_or_default(),
+        now_ms: now_us() / 1_000,
+        operation: Some(operation),
+        ..RecordingTask::default()
+    }
+}
+
+impl RecordingTasks {
+    pub(crate) async fn run(
+        &self,
+        task: RecordingTask,
+    ) -> Result<RecordingResult, WorkerTaskError> {
+        let time_limit = match task.operation {
+            Some(Operation::ListDue(_)) => POLL_TIMEOUT,
+            Some(Operation::Process(_)) => PROCESS_TIMEOUT,
+            Some(Operation::Expire(_) | Operation::RewrapDataKeys(_)) => BATCH_TIMEOUT,
+            _ => REQUEST_TIMEOUT,
+        };
+        let task = task::Kind::Recording(task);
+        match Box::pin(self.dispatcher.run_database_task(task, time_limit)).await? {
+            Output::RecordingResult(result) => Ok(result),
+            _ => Err(WorkerTaskError::InvalidResult),
+        }
+    }
+
+    /// Runs a task whose result is `progress`.
+    pub(super) async fn run_batch(
+        &self,
+        task: RecordingTask,
+    ) -> Result<RecordingProgress, WorkerTaskError> {
+        self.run(task).await?.progress.ok_or(WorkerTaskError::InvalidResult)
+    }
+
+    /// Creates the tenant's first key, or its next version.
+    pub(crate) async fn add_key(
+        &self,
+        tenant: &RecordingTenant,
+    ) -> Result<RecordingKey, KeyChangeError> {
+        let operation = Operation::CreateKey(tenant.active_version() + 1);
+        let created = self.run(task_for(Some(tenant), operation)).await?;
+        let key = created.key.ok_or(WorkerTaskError::InvalidResult)?;
+        self.commit(tenant, Change::Add(key.clone())).await?;
+        Ok(key)
+    }
+
+    /// Returns the tenant's keys as a worker encrypts them with its first master key. The error is
+    /// `Permanent` if the worker lacks one of their master keys.
+    pub(super) async fn reencrypted_keys(
+        &self,
+        tenant: &RecordingTenant,
+    ) -> Result<Vec<RecordingKey>, WorkerTaskError> {
+        let keys = self.run(task_for(Some(tenant), Operation::RewrapPrivateKeys(true))).await?.keys;
+        if keys.len() == tenant.keys.len() { Ok(keys) } else { Err(WorkerTaskError::InvalidResult) }
+    }
+
+    /// Like `reencrypted_keys`, for one version.
+    pub(crate) async fn reencrypted_key(
+        &self,
+        tenant: &RecordingTenant,
+        key: &RecordingKey,
+    ) -> Result<RecordingKey, WorkerTaskError> {
+        let with_one_key = RecordingTenant { keys: vec![key.clone()], ..tenant.clone() };
+        self.reencrypted_keys(&with_one_key).await?.pop().ok_or(WorkerTaskError::InvalidResult)
+    }
+
+    /// Encrypts the tenant's keys with the workers' first master key, and returns them. An earlier
+    /// version whose master key is missing stays as it is, so that a lost key blocks nothing.
+    pub(crate) async fn reencrypt_keys(
+        &self,
+        tenant: &RecordingTenant,
+    ) -> Result<Vec<RecordingKey>, KeyChangeError> {
+        let mut keys = Vec::new();
+        for key in &tenant.keys {
+            keys.push(match self.reencrypted_key(tenant, key).await {
+                Err(WorkerTaskError::Permanent(_)) if tenant.keys.last() != Some(key) => {
+                    key.clone()
+                }
+                result => result?,
+            });
+        }
+        if keys != tenant.keys {
+            let list = TenantRecordingKeys { keys: keys.clone(), ..TenantRecordingKeys::default() };
+            self.commit(tenant, Change::Reencrypt(list)).await?;
+        }
+        Ok(keys)
+    }
+
+    pub(super) async fn commit(
+        &self,
+        tenant: &RecordingTenant,
+        change: Change,
+    ) -> Result<(), KeyChangeError> {
+        let change = ChangeRecordingKeys { tenant: tenant.number, change: Some(change) };
+        let entry = directory_entry::Kind::ChangeRecordingKeys(change);
+        let outcome = Box::pin(self.shards.propose(entry, COMMIT_TIMEOUT)).await;
+        outcome.map_err(KeyChangeError::Unavailable)?.map_err(KeyChangeError::Rejected)
+    }
+
+    /// Reads a tenant's current keys, if this node leads the directory.
+    pub(super) async fn tenant_as_leader(&self, name: &str) -> Option<RecordingTenant> {
+        let name = name.to_owned();
+        let queries = self.shards.queries();
+        queries.read_directory_as_leader(move |it| it.recording_tenant(&name)).await.ok()?
+    }
+}

@@ -1,0 +1,269 @@
+//! The `Quality` gRPC service, which manages evaluations and reports their scores.
+//!
+//! The node identifies the user and validates the request. A worker checks the user's access to the
+//! evaluation and runs the SQL.
+
+mod task_planning;
+
+use std::{sync::Arc, time::Duration};
+
+use auth::AuthenticatedUser;
+use mtls::{AccessRole, GrpcCaller};
+use proto::v1::{
+    AddEvaluationNoteRequest, AnswerEvaluationRequest, DeleteEvaluationNoteRequest,
+    DeleteEvaluationRequest, Evaluation, EvaluationChange, EvaluationFormList, EvaluationList,
+    EvaluationReport, GetEvaluationReportRequest, GetEvaluationRequest, ListEvaluationFormsRequest,
+    ListEvaluationsRequest, QualityRefusal, QualityTask, QualityUser, ReassignEvaluationRequest,
+    ReopenEvaluationRequest, StartEvaluationRequest, SubmitEvaluationRequest,
+    evaluation_change::Action, quality_refusal::Cause, quality_result::Reply, quality_server,
+    quality_task::Operation, task::Kind, task_result::Output,
+};
+use tonic::{Code, Request, Response, Status};
+
+use super::{
+    access_control::TenantAccessLevel,
+    grpc_errors::database_status,
+    history_service::{HistoryService, page_tokens},
+    tenant_scope::TenantScope,
+};
+use crate::{rbac, task_dispatcher::WorkerTaskError};
+use task_planning::{LIST, REPORT, TaskPlanner};
+
+/// The time that a worker has to run a request.
+const TASK_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The implementation of the `Quality` gRPC service.
+pub(crate) struct QualityService {
+    pub(crate) history: HistoryService,
+}
+
+/// The sender of a request.
+struct Requester {
+    scope: TenantScope,
+    access: TenantAccessLevel,
+    name: String,
+    is_admin: bool,
+}
+
+type RpcResult<T> = Result<Response<T>, Status>;
+
+#[tonic::async_trait]
+impl quality_server::Quality for QualityService {
+    async fn list_evaluation_forms(
+        &self,
+        request: Request<ListEvaluationFormsRequest>,
+    ) -> RpcResult<EvaluationFormList> {
+        let planner = self.planner(Requester::of(&request, "")?).await?;
+        Ok(Response::new(planner.forms()))
+    }
+
+    async fn list_evaluations(
+        &self,
+        request: Request<ListEvaluationsRequest>,
+    ) -> RpcResult<EvaluationList> {
+        let (requester, request) = (Requester::of(&request, "")?, request.into_inner());
+        requester.require_filter(&request.agent)?;
+        let planner = self.planner(requester).await?;
+        let search = planner.search(request).map_err(Status::invalid_argument)?;
+        match self.run(&planner, Operation::Search(search), LIST).await? {
+            (Reply::List(page), next_page_token) => {
+                Ok(Response::new(EvaluationList { next_page_token, ..page }))
+            }
+            _ => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+
+    async fn get_evaluation(
+        &self,
+        request: Request<GetEvaluationRequest>,
+    ) -> RpcResult<Evaluation> {
+        let planner = self.planner(Requester::of(&request, "")?).await?;
+        self.evaluation(&planner, Operation::Get(request.get_ref().id)).await
+    }
+
+    async fn start_evaluation(
+        &self,
+        request: Request<StartEvaluationRequest>,
+    ) -> RpcResult<Evaluation> {
+        let planner = self.planner(Requester::of(&request, &request.get_ref().by)?).await?;
+        let start = planner.start(request.into_inner()).map_err(Status::invalid_argument)?;
+        self.evaluation(&planner, Operation::Start(start)).await
+    }
+
+    async fn answer_evaluation(
+        &self,
+        request: Request<AnswerEvaluationRequest>,
+    ) -> RpcResult<Evaluation> {
+        let requester = Requester::of(&request, &request.get_ref().by)?;
+        let AnswerEvaluationRequest { id, base_version, answers, .. } = request.into_inner();
+        self.change(requester, id, base_version, |_| task_planning::answer(answers)).await
+    }
+
+    async fn add_evaluation_note(
+        &self,
+        request: Request<AddEvaluationNoteRequest>,
+    ) -> RpcResult<Evaluation> {
+        let requester = Requester::of(&request, &request.get_ref().by)?;
+        let request = request.into_inner();
+        self.change(requester, request.id, 0, |_| task_planning::add_note(request)).await
+    }
+
+    async fn delete_evaluation_note(
+        &self,
+        request: Request<DeleteEvaluationNoteRequest>,
+    ) -> RpcResult<Evaluation> {
+        let DeleteEvaluationNoteRequest { id, note_id, ref by } = *request.get_ref();
+        self.change(Requester::of(&request, by)?, id, 0, |_| Ok(Action::DeleteNote(note_id))).await
+    }
+
+    async fn submit_evaluation(
+        &self,
+        request: Request<SubmitEvaluationRequest>,
+    ) -> RpcResult<Evaluation> {
+        let SubmitEvaluationRequest { id, base_version, ref by } = *request.get_ref();
+        let requester = Requester::of(&request, by)?;
+        self.change(requester, id, base_version, |_| Ok(Action::Submit(true))).await
+    }
+
+    async fn reopen_evaluation(
+        &self,
+        request: Request<ReopenEvaluationRequest>,
+    ) -> RpcResult<Evaluation> {
+        let ReopenEvaluationRequest { id, base_version, ref by } = *request.get_ref();
+        let requester = Requester::of(&request, by)?;
+        self.change(requester, id, base_version, |_| Ok(Action::Reopen(true))).await
+    }
+
+    async fn reassign_evaluation(
+        &self,
+        request: Request<ReassignEvaluationRequest>,
+    ) -> RpcResult<Evaluation> {
+        let requester = Requester::of(&request, &request.get_ref().by)?;
+        let request = request.into_inner();
+        self.change(requester, request.id, request.base_version, |it| it.reassign(&request)).await
+    }
+
+    async fn delete_evaluation(
+        &self,
+        request: Request<DeleteEvaluationRequest>,
+    ) -> RpcResult<Evaluation> {
+        let DeleteEvaluationRequest { id, base_version, ref by } = *request.get_ref();
+        let requester = Requester::of(&request, by)?;
+        self.change(requester, id, base_version, |_| Ok(Action::Delete(true))).await
+    }
+
+    async fn get_evaluation_report(
+        &self,
+        request: Request<GetEvaluationReportRequest>,
+    ) -> RpcResult<EvaluationReport> {
+        let (requester, request) = (Requester::of(&request, "")?, request.into_inner());
+        requester.require_filter(&request.agent)?;
+        let (planner, interval) = (self.planner(requester).await?, request.interval.clone());
+        let query = planner.report(request).map_err(Status::invalid_argument)?;
+        match self.run(&planner, Operation::Report(query), REPORT).await? {
+            (Reply::Report(page), next_page_token) => Ok(Response::new(EvaluationReport {
+                interval,
+                time_zone: planner.history.time_zone,
+                next_page_token,
+                ..page
+            })),
+            _ => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+}
+
+impl QualityService {
+    async fn planner(&self, requester: Requester) -> Result<TaskPlanner, Status> {
+        let Requester { scope, access, name, is_admin } = requester;
+        let document_tenant = scope.record_name().unwrap_or_default().to_owned();
+        let mut history = self.history.planner(scope, access).await?;
+        let read = self.history.queries.read_local_directory(|it| Arc::clone(it.document_store()));
+        let documents = read.await.ok_or_else(|| {
+            Status::unavailable("this node has not loaded the cluster configuration yet; try again")
+        })?;
+        let user = QualityUser { name, visibility: history.visibility.take(), is_admin };
+        Ok(TaskPlanner { history, documents, document_tenant, user })
+    }
+
+    async fn change(
+        &self,
+        requester: Requester,
+        id: u64,
+        base_version: u32,
+        action: impl FnOnce(&TaskPlanner) -> Result<Action, String>,
+    ) -> RpcResult<Evaluation> {
+        let planner = self.planner(requester).await?;
+        let action = Some(action(&planner).map_err(Status::invalid_argument)?);
+        let change = EvaluationChange { id, base_version, action };
+        self.evaluation(&planner, Operation::Change(change)).await
+    }
+
+    async fn evaluation(
+        &self,
+        planner: &TaskPlanner,
+        operation: Operation,
+    ) -> RpcResult<Evaluation> {
+        match self.run(planner, operation, LIST).await? {
+            (Reply::Evaluation(evaluation), _) => Ok(Response::new(evaluation)),
+            _ => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+
+    /// Runs an operation on a worker. Returns its reply and the token for the next page of `list`.
+    async fn run(
+        &self,
+        planner: &TaskPlanner,
+        operation: Operation,
+        list: &str,
+    ) -> Result<(Reply, String), Status> {
+        let task = Kind::Quality(Box::new(QualityTask {
+            tenant: planner.history.tenant.clone(),
+            now_ms: planner.history.now_ms,
+            user: Some(planner.user.clone()),
+            operation: Some(operation),
+        }));
+        let output = Box::pin(self.history.dispatcher.run_database_task(task, TASK_TIMEOUT)).await;
+        let Output::QualityResult(result) = output.map_err(database_status)? else {
+            return Err(database_status(WorkerTaskError::InvalidResult));
+        };
+        let token = result.next.as_ref().map(|next| page_tokens::encode(list, next));
+        match result.reply {
+            Some(Reply::Refusal(refusal)) => Err(refusal_status(refusal)),
+            Some(reply) => Ok((reply, token.unwrap_or_default())),
+            None => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+}
+
+impl Requester {
+    /// Identifies the sender. The name `claimed` counts only in a cluster without mTLS.
+    fn of<T>(request: &Request<T>, claimed: &str) -> Result<Self, Status> {
+        let (name, is_admin) = match request.extensions().get::<Arc<AuthenticatedUser>>() {
+            Some(user) => (user.name.clone(), user.role == AccessRole::Admin),
+            None => {
+                let caller = request.extensions().get::<GrpcCaller>();
+                let is_admin =
+                    caller.is_none_or(|it| !it.auth_required || it.role() == AccessRole::Admin);
+                (rbac::requester_name(request, claimed), is_admin)
+            }
+        };
+        let (scope, access) = (TenantScope::of(request)?, TenantAccessLevel::of(request));
+        Ok(Self { scope, access, name, is_admin })
+    }
+
+    /// Requires access to the agent that a filter names, so that a refusal is not an empty result.
+    fn require_filter(&self, agent: &str) -> Result<(), Status> {
+        if agent.is_empty() { Ok(()) } else { self.access.require_agent(agent) }
+    }
+}
+
+fn refusal_status(refusal: QualityRefusal) -> Status {
+    let code = match refusal.cause() {
+        Cause::InvalidArgument => Code::InvalidArgument,
+        Cause::NotFound => Code::NotFound,
+        Cause::PermissionDenied => Code::PermissionDenied,
+        Cause::FailedPrecondition => Code::FailedPrecondition,
+        Cause::AlreadyExists => Code::AlreadyExists,
+    };
+    Status::new(code, refusal.message)
+}

@@ -1,0 +1,252 @@
+//! The `Recordings` gRPC service, which finds, plays, deletes and protects stored call recordings,
+//! and manages their keys.
+//!
+//! The node decides what a user may access, and a worker does the rest. Audio passes through the
+//! node's memory one block at a time.
+
+mod key_management;
+mod playback_audit;
+mod search;
+
+use proto::v1::{
+    CallRecording, DeleteRecordingRequest, GetRecordingAudioRequest, GetRecordingRequest,
+    HistoryVisibility, LegalHoldChange, ListRecordingKeysRequest, ListRecordingsRequest,
+    ListRecordingsResponse, RecordingAudioBlock, RecordingKeyInfo, RecordingKeyList,
+    RecordingRange, RecordingResult, RecordingState, RecordingTask, ReencryptRecordingKeysRequest,
+    ReleaseLegalHoldRequest, RotateRecordingKeyRequest, SetLegalHoldRequest,
+    recording_task::Operation, recordings_client::RecordingsClient, recordings_server,
+};
+use tonic::{Request, Response, Status};
+
+use super::{
+    access_control::TenantAccessLevel,
+    grpc_errors::{database_status, not_found_status},
+    history_service::{self, HistoryService},
+    tenant_scope::TenantScope,
+};
+use crate::{
+    directory::RecordingTenant,
+    recording_archive::{RecordingTasks, task_for},
+    task_dispatcher::WorkerTaskError,
+};
+use playback_audit::PlaybackAudit;
+
+/// Maximum size of one block of audio in bytes.
+const BLOCK_BYTES_MAX: u32 = 1 << 20;
+/// Maximum length of the reason for a legal hold in characters.
+const REASON_CHARS_MAX: usize = 200;
+
+/// The implementation of the `Recordings` gRPC service.
+pub(crate) struct RecordingsService {
+    tasks: RecordingTasks,
+    history: HistoryService,
+    playbacks: PlaybackAudit,
+}
+
+/// The recordings that a request may access.
+struct RecordingAccess {
+    tenant: RecordingTenant,
+    visibility: Option<HistoryVisibility>,
+}
+
+#[tonic::async_trait]
+impl recordings_server::Recordings for RecordingsService {
+    async fn list_recordings(
+        &self,
+        request: Request<ListRecordingsRequest>,
+    ) -> Result<Response<ListRecordingsResponse>, Status> {
+        let access = self.access(&request).await?;
+        let (scope, level) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let planner = self.history.planner(scope, level).await?;
+        let search = search::plan(&planner, request.into_inner());
+        let result =
+            self.run(&access, Operation::Search(search.map_err(Status::invalid_argument)?));
+        Ok(Response::new(search::response(result.await?.page.unwrap_or_default())))
+    }
+
+    async fn get_recording(
+        &self,
+        request: Request<GetRecordingRequest>,
+    ) -> Result<Response<CallRecording>, Status> {
+        let (access, id) = (self.access(&request).await?, request.get_ref().id);
+        self.run_on(&access, id, Operation::Get(id)).await.map(Response::new)
+    }
+
+    async fn get_recording_audio(
+        &self,
+        request: Request<GetRecordingAudioRequest>,
+    ) -> Result<Response<RecordingAudioBlock>, Status> {
+        let &GetRecordingAudioRequest { id, offset, length, ref sha256, .. } = request.get_ref();
+        if length > BLOCK_BYTES_MAX {
+            let why = format!("length: a block has at most {BLOCK_BYTES_MAX} bytes");
+            return Err(Status::invalid_argument(why));
+        }
+        let access = self.access(&request).await?;
+        let recording = self.run_on(&access, id, Operation::Get(id)).await?;
+        check_playable(&recording, sha256)?;
+        let CallRecording { size_bytes, sha256, .. } = recording;
+        let mut data = Vec::new();
+        if length > 0 && offset < size_bytes {
+            self.playbacks.record(&request, &access.tenant.name).await?;
+            let range = RecordingRange { id, offset, length, sha256: sha256.clone() };
+            data = self.run(&access, Operation::Read(range)).await?.audio;
+        }
+        Ok(Response::new(RecordingAudioBlock { size_bytes, sha256, data }))
+    }
+
+    async fn delete_recording(
+        &self,
+        request: Request<DeleteRecordingRequest>,
+    ) -> Result<Response<CallRecording>, Status> {
+        let (access, id) = (self.access(&request).await?, request.get_ref().id);
+        let recording = self.run_on(&access, id, Operation::Delete(id)).await?;
+        if !recording.legal_hold.is_empty() {
+            return Err(Status::failed_precondition(format!(
+                "recording {id:016x} has a legal hold, so it was not deleted; release the hold \
+                 first with `cordctl recording release {id:016x}`"
+            )));
+        }
+        Ok(Response::new(recording))
+    }
+
+    async fn set_legal_hold(
+        &self,
+        request: Request<SetLegalHoldRequest>,
+    ) -> Result<Response<CallRecording>, Status> {
+        let (id, reason) = (request.get_ref().id, request.get_ref().reason.trim().to_owned());
+        if !(1..=REASON_CHARS_MAX).contains(&reason.chars().count())
+            || reason.contains(char::is_control)
+        {
+            return Err(Status::invalid_argument(format!(
+                "reason: a legal hold needs a reason, such as a case number, on one line of at \
+                 most {REASON_CHARS_MAX} characters"
+            )));
+        }
+        let access = self.access(&request).await?;
+        let change = Operation::SetLegalHold(LegalHoldChange { id, reason });
+        self.run_on(&access, id, change).await.map(Response::new)
+    }
+
+    async fn release_legal_hold(
+        &self,
+        request: Request<ReleaseLegalHoldRequest>,
+    ) -> Result<Response<CallRecording>, Status> {
+        let (access, id) = (self.access(&request).await?, request.get_ref().id);
+        let change = Operation::SetLegalHold(LegalHoldChange { id, reason: String::new() });
+        self.run_on(&access, id, change).await.map(Response::new)
+    }
+
+    async fn list_recording_keys(
+        &self,
+        request: Request<ListRecordingKeysRequest>,
+    ) -> Result<Response<RecordingKeyList>, Status> {
+        let remote = |channel, request| async move {
+            RecordingsClient::new(channel).list_recording_keys(request).await
+        };
+        self.at_leader(request, |scope| self.list_keys(scope), remote).await
+    }
+
+    async fn rotate_recording_key(
+        &self,
+        request: Request<RotateRecordingKeyRequest>,
+    ) -> Result<Response<RecordingKeyInfo>, Status> {
+        let remote = |channel, request| async move {
+            RecordingsClient::new(channel).rotate_recording_key(request).await
+        };
+        let force = request.get_ref().force;
+        self.at_leader(request, |scope| self.rotate_key(scope, force), remote).await
+    }
+
+    async fn reencrypt_recording_keys(
+        &self,
+        request: Request<ReencryptRecordingKeysRequest>,
+    ) -> Result<Response<RecordingKeyList>, Status> {
+        let remote = |channel, request| async move {
+            let client = RecordingsClient::new(channel);
+            client.max_decoding_message_size(usize::MAX).reencrypt_recording_keys(request).await
+        };
+        self.at_leader(request, |scope| self.reencrypt_keys(scope), remote).await
+    }
+}
+
+impl RecordingsService {
+    pub(crate) fn new(tasks: RecordingTasks) -> Self {
+        let (queries, dispatcher) = (tasks.shards.queries().clone(), tasks.dispatcher.clone());
+        let playbacks = PlaybackAudit::new(tasks.shards.clone());
+        Self { tasks, history: HistoryService { queries, dispatcher }, playbacks }
+    }
+
+    async fn access<T>(&self, request: &Request<T>) -> Result<RecordingAccess, Status> {
+        let name = tenant_name(&TenantScope::of(request)?);
+        let visibility = history_service::visibility(&TenantAccessLevel::of(request));
+        let read = self.tasks.shards.queries().read_local_directory(move |directory| {
+            directory.recording_tenant(&name).ok_or_else(|| no_such_tenant(&name))
+        });
+        let tenant = read.await.ok_or_else(|| {
+            Status::unavailable("this node has not loaded the cluster configuration yet; try again")
+        })??;
+        Ok(RecordingAccess { tenant, visibility })
+    }
+
+    async fn run(
+        &self,
+        access: &RecordingAccess,
+        operation: Operation,
+    ) -> Result<RecordingResult, Status> {
+        let visibility = access.visibility.clone();
+        let task = RecordingTask { visibility, ..task_for(Some(&access.tenant), operation) };
+        self.tasks.run(task).await.map_err(worker_status)
+    }
+
+    /// Runs an operation whose result is the recording with this ID, or none.
+    async fn run_on(
+        &self,
+        access: &RecordingAccess,
+        id: u64,
+        operation: Operation,
+    ) -> Result<CallRecording, Status> {
+        let page = self.run(access, operation).await?.page.unwrap_or_default();
+        page.recordings.into_iter().next().ok_or_else(|| {
+            Status::not_found(format!(
+                "the tenant {} has no recording {id:016x} that you may access; `cordctl recording \
+                 list` shows the IDs",
+                access.tenant.name
+            ))
+        })
+    }
+}
+
+/// Returns the name of the one tenant that a request covers.
+fn tenant_name(scope: &TenantScope) -> String {
+    config::tenant_name(scope.record_name().unwrap_or_default()).to_owned()
+}
+
+fn no_such_tenant(name: &str) -> Status {
+    not_found_status("tenant", name, "tenant list")
+}
+
+fn check_playable(recording: &CallRecording, expected_sha256: &str) -> Result<(), Status> {
+    let why = match recording.state() {
+        RecordingState::Ready if [recording.sha256.as_str(), ""].contains(&expected_sha256) => {
+            return Ok(());
+        }
+        RecordingState::Ready => "has been assembled again with late audio; download it again",
+        RecordingState::Recording => "is still in progress; try again after the call",
+        RecordingState::Processing | RecordingState::Unspecified => match &*recording.error {
+            "" => "is being processed; try again in a few seconds",
+            error => &format!("could not be processed yet: {error}"),
+        },
+    };
+    Err(Status::failed_precondition(format!("recording {:016x} {why}", recording.id)))
+}
+
+fn worker_status(error: WorkerTaskError) -> Status {
+    match error {
+        // The request is valid, but a key is missing or a file is damaged.
+        WorkerTaskError::Permanent(why) => Status::failed_precondition(why),
+        WorkerTaskError::TimedOut => Status::deadline_exceeded(
+            "the history database or the recording store did not answer in time; try again",
+        ),
+        other => database_status(other),
+    }
+}

@@ -1,0 +1,227 @@
+//! Assembles a recording's chunks into a stereo Ogg Opus file.
+//!
+//! `mixer` sorts the packets by leg. Each `rtp_stream` orders and decodes its packets, and its
+//! `playout_clock` gives them their positions. `dtmf_removal` and `speech_detection` examine each
+//! leg before the legs of a channel are summed. `coverage` works out the gaps. Only the last few
+//! seconds of audio are in memory.
+//!
+//! Times in these modules are relative to the start of the recording. They count samples at 16 kHz
+//! unless their names end in `_ms`.
+
+mod coverage;
+mod dtmf_removal;
+mod mixer;
+mod playout_clock;
+mod rtp_stream;
+mod speech_detection;
+#[cfg(test)]
+mod tests;
+mod time_ranges;
+
+use api_types::v1::{
+    RecordingChunk, RecordingGap, RecordingGapCause, RecordingRecord, RecordingSpan,
+    RecordingSpanKind,
+};
+
+use self::coverage::Coverage;
+pub use self::coverage::{CLOCK_SKEW_TOLERANCE_MS, EDGE_TOLERANCE_MS};
+use self::mixer::Mixer;
+use self::time_ranges::TimeRanges;
+use crate::ChunkName;
+use crate::opus_file::{OpusFileWriter, SAMPLES_PER_MS};
+
+/// The longest audio of one recording: 24 hours. The rest of a longer call is listed as a gap.
+pub const DURATION_MS_MAX: u64 = 24 * 3_600_000;
+/// The most `SPEECH` entries of a timeline. Beyond it, the entries that are closest are merged.
+const SPEECH_SPANS_MAX: usize = 5_000;
+
+/// Turns the chunks of one recording into its file. It takes the chunks in the order of their names.
+pub struct Assembler {
+    record: RecordingRecord,
+    origin: Origin,
+    duration_ms: i64,
+    latest_from_ms: u64,
+    coverage: Coverage,
+    mixer: Mixer,
+    writer: OpusFileWriter,
+}
+
+/// What is known about an assembled recording.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Assembly {
+    /// The length of the audio.
+    pub duration_ms: u64,
+    /// The periods whose audio is missing, in order and without overlaps. Every other moment is
+    /// covered by an intact chunk or a pause, except for [`EDGE_TOLERANCE_MS`] and
+    /// [`CLOCK_SKEW_TOLERANCE_MS`].
+    pub gaps: Vec<RecordingGap>,
+    /// The record's timeline and the `SPEECH` entries, ordered by their start.
+    pub timeline: Vec<RecordingSpan>,
+    /// True if there is a capture, and every capture has ended with no chunk outstanding.
+    pub captures_complete: bool,
+    /// True if a late chunk or a restored key could still fill a gap.
+    pub may_improve: bool,
+}
+
+/// Why a recording cannot be assembled. Bad chunks are never the cause: they become gaps.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AssemblyError {
+    /// The record has no end.
+    #[error("the recording has not ended yet; assemble it after the call")]
+    NotEnded,
+    /// The caller did not sort the chunks.
+    #[error("the chunk {0} is out of order; sort the chunks by name")]
+    OutOfOrder(ChunkName),
+    /// The Opus encoder refused its input.
+    #[error("the Opus encoder failed: {0}; please report this as a bug")]
+    Encoder(&'static str),
+}
+
+/// The start of a recording in Unix milliseconds, which converts between absolute and relative times.
+#[derive(Clone, Copy, Debug)]
+struct Origin(u64);
+
+impl std::fmt::Debug for Assembler {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Assembler({:016x})", self.record.recording)
+    }
+}
+
+impl Assembler {
+    /// Starts to assemble the recording that has this record of its end.
+    pub fn new(record: &RecordingRecord) -> Result<Assembler, AssemblyError> {
+        if record.ended_at_ms == 0 {
+            return Err(AssemblyError::NotEnded);
+        }
+        let origin = Origin(record.started_at_ms);
+        // A change of leader can put the end before the start, because node clocks differ.
+        let end_ms = origin.relative_ms(record.ended_at_ms).max(0);
+        let duration_ms = end_ms.min(DURATION_MS_MAX as i64);
+        let mut pauses_ms = TimeRanges::default();
+        for span in record.timeline.iter().filter(|span| span.kind() == RecordingSpanKind::Pause) {
+            let until_ms = if span.until_ms == 0 { record.ended_at_ms } else { span.until_ms };
+            pauses_ms.insert(origin.relative_ms(span.from_ms)..origin.relative_ms(until_ms));
+        }
+        let mixer = Mixer::new(duration_ms, &pauses_ms);
+        let mut coverage = Coverage::new(origin, end_ms, pauses_ms);
+        coverage.add_unusable(duration_ms..end_ms, RecordingGapCause::NotCaptured);
+        let writer = OpusFileWriter::new(record.recording as u32, duration_ms as u64)
+            .map_err(AssemblyError::Encoder)?;
+        let record = record.clone();
+        Ok(Assembler { record, origin, duration_ms, latest_from_ms: 0, coverage, mixer, writer })
+    }
+
+    /// Takes the next chunk, and appends the completed part of the file to `ogg`.
+    pub fn push_chunk(
+        &mut self,
+        name: &ChunkName,
+        chunk: &RecordingChunk,
+        ogg: &mut Vec<u8>,
+    ) -> Result<(), AssemblyError> {
+        if chunk.from_ms < self.latest_from_ms {
+            return Err(AssemblyError::OutOfOrder(*name));
+        }
+        self.latest_from_ms = chunk.from_ms;
+        let period_ms =
+            self.origin.relative_ms(chunk.from_ms)..self.origin.relative_ms(chunk.until_ms);
+        self.encode(period_ms.start, ogg)?;
+        let capture = self.coverage.add_chunk(name, chunk);
+        for track in &chunk.tracks {
+            if let Err(cause) = self.mixer.add_track(capture, period_ms.start, track) {
+                self.coverage.add_unusable(period_ms.clone(), cause);
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the place of a chunk that exists but cannot be decrypted, so that its gap has a cause.
+    pub fn push_unreadable_chunk(&mut self, name: &ChunkName, cause: RecordingGapCause) {
+        self.coverage.add_unreadable_chunk(name, cause);
+    }
+
+    /// Appends the rest of the file to `ogg`.
+    pub fn finish(mut self, ogg: &mut Vec<u8>) -> Result<Assembly, AssemblyError> {
+        self.encode(i64::MAX, ogg)?;
+        let mut timeline = self.speech_spans();
+        self.writer.finish(ogg).map_err(AssemblyError::Encoder)?;
+        timeline.splice(..0, self.record.timeline);
+        timeline.sort_by_key(|span| span.from_ms);
+        let gaps = self.coverage.gaps();
+        let may_improve = gaps.iter().any(|gap| {
+            matches!(gap.cause(), RecordingGapCause::NotReceived | RecordingGapCause::NoKey)
+        });
+        Ok(Assembly {
+            duration_ms: self.duration_ms as u64,
+            gaps,
+            timeline,
+            captures_complete: self.coverage.are_captures_complete(),
+            may_improve,
+        })
+    }
+
+    /// Encodes the audio that no packet arriving after `received_until_ms` can change.
+    fn encode(&mut self, received_until_ms: i64, ogg: &mut Vec<u8>) -> Result<(), AssemblyError> {
+        while let Some(frame) = self.mixer.next_frame(received_until_ms) {
+            self.writer.push(&frame, ogg).map_err(AssemblyError::Encoder)?;
+        }
+        Ok(())
+    }
+
+    fn speech_spans(&self) -> Vec<RecordingSpan> {
+        let mut legs = self.mixer.speech();
+        let mut bridged = ms_to_samples(1_000);
+        while legs.iter().map(|(_, speech)| speech.len()).sum::<usize>() > SPEECH_SPANS_MAX {
+            legs.iter_mut().for_each(|(_, speech)| speech.bridge(bridged));
+            bridged *= 2;
+        }
+        let mut spans = Vec::new();
+        for ((channel, leg), speech) in legs {
+            let is_party = |span: &&RecordingSpan| {
+                (span.kind(), span.channel(), span.leg) == (RecordingSpanKind::Party, channel, leg)
+            };
+            let parties: Vec<_> = self.record.timeline.iter().filter(is_party).collect();
+            for range in speech.iter() {
+                let [from_ms, until_ms] =
+                    [range.start, range.end].map(|at| self.origin.unix_ms(at / SAMPLES_PER_MS));
+                let party = parties.iter().rfind(|party| party.from_ms < until_ms);
+                let party = party.or(parties.first()).map(|span| span.party.clone());
+                spans.push(RecordingSpan {
+                    kind: RecordingSpanKind::Speech.into(),
+                    from_ms,
+                    until_ms,
+                    party: party.unwrap_or_default(),
+                    channel: channel.into(),
+                    leg,
+                    ..RecordingSpan::default()
+                });
+            }
+        }
+        spans
+    }
+}
+
+impl Origin {
+    /// The limit of about 35 years keeps all arithmetic on relative times from overflowing.
+    fn relative_ms(self, unix_ms: u64) -> i64 {
+        (i128::from(unix_ms) - i128::from(self.0)).clamp(-1 << 40, 1 << 40) as i64
+    }
+
+    fn unix_ms(self, relative_ms: i64) -> u64 {
+        self.0.saturating_add_signed(relative_ms)
+    }
+}
+
+/// Returns true if this build has the `g729` feature.
+pub fn can_decode_g729() -> bool {
+    media::decoding::SampleRate::of(media::Codec::G729).is_some()
+}
+
+const fn ms_to_samples(ms: i64) -> i64 {
+    ms.saturating_mul(SAMPLES_PER_MS)
+}
+
+/// Returns the mean square of the samples.
+fn power(samples: &[i16]) -> f32 {
+    let squares: i64 = samples.iter().map(|sample| i64::from(*sample).pow(2)).sum();
+    squares as f32 / samples.len().max(1) as f32
+}

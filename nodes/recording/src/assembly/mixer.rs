@@ -1,0 +1,214 @@
+//! Turns the tracks of chunks into frames of stereo audio.
+//!
+//! Each leg has one buffer that all its streams write to, so a leg is never heard twice. The legs of
+//! a channel are then summed.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
+
+use api_types::v1::{RecordingChannel, RecordingGapCause, RecordingTrack};
+use media::Codec;
+
+use super::dtmf_removal::ToneFinder;
+use super::ms_to_samples;
+use super::playout_clock::DELAY_MAX;
+use super::rtp_stream::{Packet, RtpStream};
+use super::speech_detection::SpeechDetector;
+use super::time_ranges::TimeRanges;
+use crate::opus_file::{FRAME_SAMPLES, StereoFrame};
+
+/// Packets are decoded if they arrived up to this long after the frame that is being mixed. A delayed
+/// packet may belong to that frame, and a DTMF tone is only recognised some time after its start.
+const DECODE_AHEAD: i64 = DELAY_MAX + ms_to_samples(500);
+/// A stream without packets for this long is forgotten.
+const STREAM_IDLE: i64 = ms_to_samples(5_000);
+/// A capture counts as receiving a leg between two packets that are at most this far apart.
+const RECEPTION_PAUSE_MAX: i64 = ms_to_samples(1_000);
+/// Limits on memory. Audio beyond them is listed as a gap.
+const LEGS_MAX: usize = 1_000;
+const STREAMS_MAX: usize = 256;
+const STREAMS_PER_LEG_MAX: usize = 32;
+const QUEUED_BYTES_MAX: usize = 32 << 20;
+/// The leg number of the prompts and music that the gateway played.
+const PLAYBACK_LEG: u32 = 0;
+
+pub(super) type LegKey = (RecordingChannel, u32);
+
+pub(super) struct Mixer {
+    /// The start of the next frame.
+    position: i64,
+    end: i64,
+    pauses: TimeRanges,
+    legs: BTreeMap<LegKey, Leg>,
+    /// The audio of the packet that was decoded last.
+    decoded: Vec<i16>,
+}
+
+#[derive(Default)]
+struct Leg {
+    /// The streams by capture index, SSRC and payload type.
+    streams: BTreeMap<(usize, u32, u8), (RtpStream, ToneFinder)>,
+    /// When each capture received packets of this leg.
+    reception: BTreeMap<usize, TimeRanges>,
+    /// The audio from the start of the next frame.
+    audio: VecDeque<i16>,
+    tones: TimeRanges,
+    speech: SpeechDetector,
+}
+
+impl Mixer {
+    pub(super) fn new(duration_ms: i64, pauses_ms: &TimeRanges) -> Mixer {
+        let pauses = pauses_ms.iter().map(|ms| ms_to_samples(ms.start)..ms_to_samples(ms.end));
+        Mixer {
+            position: 0,
+            end: ms_to_samples(duration_ms),
+            pauses: pauses.collect(),
+            legs: BTreeMap::new(),
+            decoded: Vec::new(),
+        }
+    }
+
+    /// Queues a track of the chunk that starts at `from_ms`, or returns why its audio is missing.
+    pub(super) fn add_track(
+        &mut self,
+        capture: usize,
+        from_ms: i64,
+        track: &RecordingTrack,
+    ) -> Result<(), RecordingGapCause> {
+        let mut packets = split_packets(track, from_ms).ok_or(RecordingGapCause::Damaged)?;
+        packets.retain(|packet| (-DELAY_MAX..self.end + DELAY_MAX).contains(&packet.arrival));
+        if packets.is_empty() {
+            return Ok(());
+        }
+        let codec = codec_named(&track.codec).ok_or(RecordingGapCause::UnsupportedCodec)?;
+        let streams = self.legs.values().flat_map(|leg| leg.streams.values());
+        let (stream_count, queued_bytes) = streams
+            .fold((0, 0), |(count, bytes), (stream, _)| (count + 1, bytes + stream.queued_bytes()));
+        let key = (track.channel(), track.leg);
+        let is_known = self.legs.contains_key(&key);
+        if queued_bytes > QUEUED_BYTES_MAX || (!is_known && self.legs.len() == LEGS_MAX) {
+            return Err(RecordingGapCause::NotCaptured);
+        }
+        let leg = self.legs.entry(key).or_default();
+        let is_full = stream_count >= STREAMS_MAX || leg.streams.len() >= STREAMS_PER_LEG_MAX;
+        let (stream, _) = match leg.streams.entry((capture, track.ssrc, codec.payload_type())) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(_) if is_full => return Err(RecordingGapCause::NotCaptured),
+            Entry::Vacant(entry) => {
+                let stream = RtpStream::new(codec).ok_or(RecordingGapCause::UnsupportedCodec)?;
+                entry.insert((stream, ToneFinder::default()))
+            }
+        };
+        let reception = leg.reception.entry(capture).or_default();
+        for packet in packets {
+            reception.insert(packet.arrival..packet.arrival + 1);
+            stream.push(packet);
+        }
+        reception.bridge(RECEPTION_PAUSE_MAX);
+        Ok(())
+    }
+
+    /// Returns the next frame, unless packets that arrive after `received_until_ms` could change it
+    /// or the recording has ended.
+    pub(super) fn next_frame(&mut self, received_until_ms: i64) -> Option<StereoFrame> {
+        let frame = self.position..self.position + FRAME_SAMPLES as i64;
+        let decode_until = frame.end + DECODE_AHEAD;
+        if frame.start >= self.end || decode_until + DELAY_MAX > ms_to_samples(received_until_ms) {
+            return None;
+        }
+        let mut sums = [[0i32; FRAME_SAMPLES]; 2];
+        for ((channel, _), leg) in &mut self.legs {
+            leg.decode(frame.start, decode_until, &mut self.decoded);
+            let Some(mut audio) = leg.take_frame() else { continue };
+            let muted = (self.pauses.within(frame.clone()))
+                .chain(leg.tones.within(frame.clone()))
+                .chain(std::iter::once(self.end.min(frame.end)..frame.end));
+            for range in muted {
+                audio[(range.start - frame.start) as usize..(range.end - frame.start) as usize]
+                    .fill(0);
+            }
+            leg.speech.push(frame.start, &audio);
+            let sum = &mut sums[usize::from(*channel != RecordingChannel::Customer)];
+            sum.iter_mut().zip(audio).for_each(|(sum, sample)| *sum += i32::from(sample));
+        }
+        self.position = frame.end;
+        Some(
+            sums.map(|sum| sum.map(|sample| sample.clamp(i16::MIN.into(), i16::MAX.into()) as i16)),
+        )
+    }
+
+    /// Returns when each party spoke.
+    pub(super) fn speech(&self) -> Vec<(LegKey, TimeRanges)> {
+        let parties = self.legs.iter().filter(|((_, number), _)| *number != PLAYBACK_LEG);
+        parties.map(|(key, leg)| (*key, leg.speech.spans(self.end).without(&self.pauses))).collect()
+    }
+}
+
+impl Leg {
+    /// Decodes the packets that arrived before `until` into the buffer, which begins at `start`.
+    fn decode(&mut self, start: i64, until: i64, decoded: &mut Vec<i16>) {
+        for ((capture, ..), (stream, tone_finder)) in &mut self.streams {
+            while let Some(position) = stream.decode_next(until, decoded) {
+                tone_finder.push(position, decoded, &mut self.tones);
+                // When two gateways have the leg, the one that took over the call is heard.
+                if self.reception.range(capture + 1..).any(|(_, newer)| newer.contains(position)) {
+                    continue;
+                }
+                let samples = decoded.get((start - position).max(0) as usize..).unwrap_or_default();
+                let offset = (position - start).max(0) as usize;
+                self.audio.resize(self.audio.len().max(offset + samples.len()), 0);
+                self.audio.range_mut(offset..).zip(samples).for_each(|(old, new)| *old = *new);
+            }
+        }
+        self.streams.retain(|_, (stream, _)| !stream.is_idle_since(start - STREAM_IDLE));
+        self.tones.remove_ended(start);
+        self.reception.retain(|_, reception| {
+            reception.remove_ended(start);
+            reception.len() > 0
+        });
+    }
+
+    /// Removes the next frame from the buffer. Returns `None` if the buffer is empty.
+    fn take_frame(&mut self) -> Option<[i16; FRAME_SAMPLES]> {
+        if self.audio.is_empty() {
+            self.audio.shrink_to_fit();
+            return None;
+        }
+        let mut frame = [0; FRAME_SAMPLES];
+        let samples = self.audio.drain(..self.audio.len().min(FRAME_SAMPLES));
+        frame.iter_mut().zip(samples).for_each(|(slot, sample)| *slot = sample);
+        Some(frame)
+    }
+}
+
+/// Returns a track's packets, or `None` if the track contradicts itself.
+fn split_packets(track: &RecordingTrack, from_ms: i64) -> Option<Vec<Packet>> {
+    let count = track.arrivals_ms.len();
+    let counts =
+        [&track.sequence_numbers, &track.rtp_timestamps, &track.payload_lengths].map(Vec::len);
+    if counts != [count; 3] || track.channel() == RecordingChannel::Unspecified {
+        return None;
+    }
+    let mut payloads = &track.payloads[..];
+    let packet = |index: usize| {
+        let arrival_ms = from_ms + i64::from(track.arrivals_ms[index]);
+        Some(Packet {
+            arrival: ms_to_samples(arrival_ms),
+            sequence: track.sequence_numbers[index] as u16,
+            timestamp: track.rtp_timestamps[index],
+            payload: payloads.split_off(..track.payload_lengths[index] as usize)?.into(),
+        })
+    };
+    (0..count).map(packet).collect()
+}
+
+fn codec_named(name: &str) -> Option<Codec> {
+    match name.to_ascii_uppercase().as_str() {
+        "PCMU" => Some(Codec::Pcmu),
+        "PCMA" => Some(Codec::Pcma),
+        "G722" => Some(Codec::G722),
+        "OPUS" => Some(Codec::Opus),
+        "G729" => Some(Codec::G729),
+        _ => None,
+    }
+}

@@ -1,0 +1,122 @@
+//! Maps one stream's RTP timestamps to positions in the recording.
+//!
+//! Timestamps give the spacing of the packets, and arrival times give the offset. The network only
+//! ever adds delay, so the best estimate of the offset comes from the fastest of the packets that
+//! follow. As in an adaptive jitter buffer, small corrections wait for silence.
+
+use super::ms_to_samples;
+use super::rtp_stream::Packet;
+
+/// How far ahead the estimate looks, and the longest network delay that is undone.
+pub(super) const DELAY_MAX: i64 = ms_to_samples(3_000);
+/// An error up to this size is left alone.
+const ERROR_IGNORED: i64 = ms_to_samples(10);
+/// An error beyond this size is corrected even during speech.
+const ERROR_MAX: i64 = ms_to_samples(30);
+/// Audio moves to a later position only if packets arrive at their natural pace for this long, within
+/// `PACE_JITTER_MAX`. Otherwise they may just have been held up.
+const PACE_SPAN_MIN: i64 = ms_to_samples(200);
+const PACE_JITTER_MAX: i64 = ms_to_samples(60);
+/// The most consecutive lost packets across which timestamps are trusted without a check.
+const LOST_PACKETS_MAX: u16 = 3;
+
+pub(super) struct PlayoutClock {
+    units_per_ms: i64,
+    previous: Option<PlacedPacket>,
+}
+
+struct PlacedPacket {
+    sequence: u16,
+    timestamp: u32,
+    position: i64,
+    length: i64,
+}
+
+/// Where the arrival times say that a packet belongs.
+struct Estimate {
+    position: i64,
+    is_paced: bool,
+}
+
+impl PlayoutClock {
+    pub(super) fn new(units_per_ms: u32) -> PlayoutClock {
+        PlayoutClock { units_per_ms: units_per_ms.into(), previous: None }
+    }
+
+    /// Returns the position of the next packet, which has `length` samples.
+    pub(super) fn place<'a>(
+        &mut self,
+        packet: &Packet,
+        length: i64,
+        is_quiet: bool,
+        following: impl Iterator<Item = &'a Packet> + Clone,
+    ) -> i64 {
+        let estimate = self.estimate(packet, length, following);
+        let position = self.corrected(packet, &estimate, is_quiet).unwrap_or(estimate.position);
+        let position = position.max(packet.arrival - DELAY_MAX);
+        let (sequence, timestamp) = (packet.sequence, packet.timestamp);
+        self.previous = Some(PlacedPacket { sequence, timestamp, position, length });
+        position
+    }
+
+    /// Continues from the previous packet. Returns `None` if the estimate should be used instead.
+    fn corrected(&self, packet: &Packet, estimate: &Estimate, is_quiet: bool) -> Option<i64> {
+        let previous = self.previous.as_ref()?;
+        let step = self.samples_between(previous.timestamp, packet.timestamp);
+        let expected = previous.position + step;
+        let error = estimate.position - expected;
+        let packets = packet.sequence.wrapping_sub(previous.sequence);
+        let starts_talkspurt = !is_continuous(step, packets, previous.length);
+        if step <= 0 || error > DELAY_MAX {
+            None
+        } else if error > ERROR_IGNORED && estimate.is_paced {
+            (!is_quiet && !starts_talkspurt && error <= ERROR_MAX).then_some(expected)
+        } else if error >= -ERROR_IGNORED {
+            Some(expected)
+        } else if starts_talkspurt || expected > packet.arrival + ERROR_MAX {
+            None
+        } else if is_quiet {
+            // The next packet will overwrite this one, so at most this packet is lost.
+            Some(estimate.position.max(expected - previous.length))
+        } else {
+            Some(expected)
+        }
+    }
+
+    fn estimate<'a>(
+        &self,
+        packet: &Packet,
+        length: i64,
+        following: impl Iterator<Item = &'a Packet> + Clone,
+    ) -> Estimate {
+        // The estimate stops at a break in the timestamps, which may be silence or a jump.
+        let talkspurt = following
+            .take_while(|next| next.arrival <= packet.arrival + DELAY_MAX)
+            .scan((packet.sequence, packet.timestamp), |(sequence, timestamp), next| {
+                let step = self.samples_between(*timestamp, next.timestamp);
+                let packets = next.sequence.wrapping_sub(*sequence);
+                (*sequence, *timestamp) = (next.sequence, next.timestamp);
+                let distance = self.samples_between(packet.timestamp, next.timestamp);
+                is_continuous(step, packets, length).then_some((next.arrival, distance))
+            });
+        let position = talkspurt
+            .clone()
+            .fold(packet.arrival, |best, (arrival, distance)| best.min(arrival - distance));
+        let mut punctual = std::iter::once((packet.arrival, 0))
+            .chain(talkspurt)
+            .filter(|(arrival, distance)| arrival - distance <= position + PACE_JITTER_MAX)
+            .map(|(arrival, _)| arrival);
+        let first = punctual.next().unwrap_or(packet.arrival);
+        Estimate { position, is_paced: punctual.any(|arrival| arrival >= first + PACE_SPAN_MIN) }
+    }
+
+    fn samples_between(&self, earlier: u32, later: u32) -> i64 {
+        ms_to_samples(i64::from(later.wrapping_sub(earlier) as i32)) / self.units_per_ms
+    }
+}
+
+/// Returns whether a timestamp advanced by no more than `packets` packets of `length` samples explain.
+fn is_continuous(step: i64, packets: u16, length: i64) -> bool {
+    let packets = if packets > LOST_PACKETS_MAX + 1 { 1 } else { packets };
+    step > 0 && step <= length * i64::from(packets)
+}

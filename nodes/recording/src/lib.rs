@@ -1,0 +1,37 @@
+//! The stored form of call recordings (ADR 0076). This crate does no I/O, except that it asks the
+//! operating system for random bytes.
+//!
+//! The operator's [`MasterKey`] encrypts each tenant's private keys ([`TenantKeys`]). A tenant's
+//! public key wraps one data key for each capture ([`ChunkEncryptor`]) and for each finished file
+//! ([`FileEncryptor`]). [`ChunkName`] and [`FileName`] name the objects in the recording store.
+//!
+//! [`Assembler`] turns the chunks into a stereo Ogg Opus file and lists its gaps, and [`WavDecoder`]
+//! converts that file to PCM.
+
+mod assembly;
+mod chunk_encryption;
+mod cipher;
+mod encryption_error;
+#[cfg(test)]
+mod encryption_tests;
+mod file_encryption;
+mod hpke;
+mod master_key;
+mod object_names;
+mod ogg;
+mod opus_file;
+mod tenant_keys;
+mod wav_decoder;
+
+pub use assembly::{
+    Assembler, Assembly, AssemblyError, CLOCK_SKEW_TOLERANCE_MS, DURATION_MS_MAX,
+    EDGE_TOLERANCE_MS, can_decode_g729,
+};
+pub use chunk_encryption::{CHUNK_BYTES_MAX, CHUNK_MS, ChunkDecryptor, ChunkEncryptor};
+pub use encryption_error::EncryptionError;
+pub use file_encryption::{EncryptedFile, FileDecryptor, FileEncryptor, SEGMENT_BYTES};
+pub use master_key::{MasterKey, MasterKeys};
+pub use object_names::{ChunkName, FileName};
+pub use opus_file::SAMPLE_RATE_HZ;
+pub use tenant_keys::TenantKeys;
+pub use wav_decoder::{DecodeError, WavDecoder};

@@ -1,0 +1,143 @@
+//! Decodes a recording's Ogg Opus file to a WAV file, as a stream.
+
+use opus_rs::multistream::{ChannelMappingTable, MultistreamDecoder};
+
+use crate::ogg::Page;
+use crate::opus_file::{
+    CHANNEL_MAPPING, FRAME_SAMPLES, PRE_SKIP_SAMPLES, SAMPLE_RATE_HZ, SAMPLES_PER_MS,
+    identification_header,
+};
+
+const CHANNELS: u16 = 2;
+/// The size of one sample of both channels.
+const BLOCK_BYTES: u16 = 2 * CHANNELS;
+
+/// Converts a file that [`crate::Assembler`] wrote to 16-bit stereo PCM at [`SAMPLE_RATE_HZ`]. The
+/// output is about 15 times as large as the input, and up to 200 times for silence.
+pub struct WavDecoder {
+    /// The bytes that do not make a complete page yet.
+    input: Vec<u8>,
+    next_page: u32,
+    has_ended: bool,
+    decoder: Option<Box<MultistreamDecoder>>,
+    samples_to_skip: usize,
+    remaining_samples: u64,
+}
+
+/// Why a file cannot be decoded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DecodeError {
+    /// The file has a different format.
+    #[error(
+        "the audio is not in a recording format that this version knows; upgrade cordctl, or save \
+         the recording as an .ogg file"
+    )]
+    UnknownFormat,
+    /// A page is damaged or out of order.
+    #[error("the recording's audio is damaged; download it again")]
+    Damaged,
+    /// The file is shorter than the recording.
+    #[error("the recording's audio ends too early; download it again")]
+    Truncated,
+}
+
+impl std::fmt::Debug for WavDecoder {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "WavDecoder(page {})", self.next_page)
+    }
+}
+
+impl WavDecoder {
+    /// Takes the recording's duration, so that the WAV header can be written first.
+    pub fn new(duration_ms: u64) -> WavDecoder {
+        WavDecoder {
+            input: Vec::new(),
+            next_page: 0,
+            has_ended: false,
+            decoder: None,
+            samples_to_skip: PRE_SKIP_SAMPLES,
+            remaining_samples: duration_ms.saturating_mul(SAMPLES_PER_MS as u64),
+        }
+    }
+
+    /// Takes the next bytes of the Ogg file, and appends the next bytes of the WAV file to `wav`.
+    pub fn push(&mut self, ogg: &[u8], wav: &mut Vec<u8>) -> Result<(), DecodeError> {
+        let mut input = std::mem::take(&mut self.input);
+        input.extend_from_slice(ogg);
+        let mut consumed = 0;
+        while let Some(page) = Page::parse(&input[consumed..]).map_err(|_| self.invalid_page())? {
+            self.decode_page(&page, wav)?;
+            consumed += page.size_bytes;
+        }
+        input.drain(..consumed);
+        self.input = input;
+        Ok(())
+    }
+
+    /// Checks that the file was complete. [`Self::push`] has already appended all of the audio.
+    pub fn finish(self, _wav: &mut Vec<u8>) -> Result<(), DecodeError> {
+        if !self.has_ended || self.remaining_samples > 0 {
+            return Err(DecodeError::Truncated);
+        }
+        if self.input.is_empty() { Ok(()) } else { Err(DecodeError::Damaged) }
+    }
+
+    fn invalid_page(&self) -> DecodeError {
+        if self.next_page == 0 { DecodeError::UnknownFormat } else { DecodeError::Damaged }
+    }
+
+    fn decode_page(&mut self, page: &Page<'_>, wav: &mut Vec<u8>) -> Result<(), DecodeError> {
+        if page.sequence != self.next_page || self.has_ended {
+            return Err(DecodeError::Damaged);
+        }
+        match page.sequence {
+            0 if page.packets != [identification_header()] => {
+                return Err(DecodeError::UnknownFormat);
+            }
+            0 => {
+                let decoder = ChannelMappingTable::parse(1, CHANNELS as u8, &CHANNEL_MAPPING)
+                    .and_then(|table| MultistreamDecoder::new(SAMPLE_RATE_HZ as i32, table).ok());
+                self.decoder = decoder.map(Box::new);
+                write_header(self.remaining_samples, wav);
+            }
+            // The second page holds only comments.
+            1 => {}
+            _ => page.packets.iter().try_for_each(|packet| self.decode_packet(packet, wav))?,
+        }
+        (self.next_page, self.has_ended) = (page.sequence.saturating_add(1), page.is_last);
+        Ok(())
+    }
+
+    fn decode_packet(&mut self, packet: &[u8], wav: &mut Vec<u8>) -> Result<(), DecodeError> {
+        let decoder = self.decoder.as_mut().ok_or(DecodeError::UnknownFormat)?;
+        let mut audio = [[0.0; CHANNELS as usize]; FRAME_SAMPLES];
+        if decoder.decode(packet, FRAME_SAMPLES, audio.as_flattened_mut()) != Ok(FRAME_SAMPLES) {
+            return Err(DecodeError::Damaged);
+        }
+        let audio = &audio[std::mem::take(&mut self.samples_to_skip)..];
+        let length = self.remaining_samples.min(audio.len() as u64);
+        self.remaining_samples -= length;
+        for sample in audio[..length as usize].as_flattened() {
+            // The cast from float to integer saturates.
+            wav.extend_from_slice(&((sample * 32_768.0) as i16).to_le_bytes());
+        }
+        Ok(())
+    }
+}
+
+/// Writes the RIFF header. Beyond 4 GiB, about 18 hours, the sizes have their highest value, which
+/// tells players to read to the end of the file.
+fn write_header(samples: u64, wav: &mut Vec<u8>) {
+    const PCM: u16 = 1;
+    let data_bytes = u32::try_from(samples.saturating_mul(BLOCK_BYTES.into())).unwrap_or(u32::MAX);
+    wav.extend(b"RIFF");
+    wav.extend(data_bytes.saturating_add(36).to_le_bytes());
+    wav.extend(b"WAVEfmt ");
+    wav.extend(16u32.to_le_bytes());
+    wav.extend([PCM, CHANNELS].map(u16::to_le_bytes).as_flattened());
+    wav.extend(SAMPLE_RATE_HZ.to_le_bytes());
+    wav.extend((SAMPLE_RATE_HZ * u32::from(BLOCK_BYTES)).to_le_bytes());
+    wav.extend([BLOCK_BYTES, 16].map(u16::to_le_bytes).as_flattened());
+    wav.extend(b"data");
+    wav.extend(data_bytes.to_le_bytes());
+}

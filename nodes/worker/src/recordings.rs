@@ -1,0 +1,140 @@
+//! Runs the tasks that assemble, find, read and delete call recordings (ADR 0076).
+//!
+//! The crate `history-db` holds the index and the queue of jobs, and the crate `recording` knows
+//! the formats. This module moves data between them and the recording store.
+
+mod assembly_job;
+mod deletion_jobs;
+mod file_writer;
+mod job_runner;
+mod key_rotation;
+mod playback;
+mod recording_config;
+mod recording_error;
+mod recording_metrics;
+mod recording_store;
+mod task_context;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use history_db::Database;
+use object_storage::NetworkSettings;
+use proto::v1::{
+    CallRecording, RecordingExpiry, RecordingPage, RecordingProgress, RecordingResult,
+    RecordingTask, recording_task::Operation,
+};
+use recording::MasterKeys;
+
+pub use self::recording_config::{RecordingConfig, create_master_key_file};
+pub(crate) use self::recording_metrics::RecordingMetrics;
+use self::{
+    job_runner::JobRunner,
+    recording_error::RecordingError,
+    recording_store::RecordingStore,
+    task_context::{Resources, TaskContext},
+};
+
+/// A worker's access to call recordings. Dropping it stops the running jobs.
+pub(crate) struct RecordingArchive {
+    resources: Arc<Resources>,
+    jobs: JobRunner,
+}
+
+impl RecordingArchive {
+    /// Reads the master keys and opens the store. Returns `None` if neither is configured.
+    pub(crate) fn open(
+        config: &RecordingConfig,
+        database: Option<&Database>,
+        network: NetworkSettings<'_>,
+        metrics: RecordingMetrics,
+    ) -> anyhow::Result<Option<Self>> {
+        let Some(location) = config.store_location(database.is_some())? else { return Ok(None) };
+        let master_keys = config.read_master_keys()?;
+        let store = RecordingStore::open(location, network)?;
+        let (master_key, threads) = (master_keys.current().fingerprint(), config.threads());
+        tracing::info!(master_key, threads, "this worker processes call recordings");
+        Ok(database.map(|it| Self::new(it.clone(), store, master_keys, threads, metrics)))
+    }
+
+    fn new(
+        database: Database,
+        store: RecordingStore,
+        master_keys: MasterKeys,
+        threads: usize,
+        metrics: RecordingMetrics,
+    ) -> Self {
+        let resources = Resources::new(database, store, master_keys, threads, metrics);
+        Self { resources: Arc::new(resources), jobs: JobRunner::new(threads) }
+    }
+
+    pub(crate) async fn run(&self, task: RecordingTask) -> Result<RecordingResult, RecordingError> {
+        let context = Arc::new(TaskContext::new(Arc::clone(&self.resources), task));
+        let (task, Resources { database, master_keys, .. }) = (&context.task, &*self.resources);
+        let (tenant, visibility) = (task.tenant.as_str(), task.visibility.as_ref());
+        let mut result = RecordingResult::default();
+        match &task.operation {
+            Some(Operation::ListDue(_)) => {
+                let due = database.due_recording_jobs(context.now_ms()).await?;
+                result.due_tenants = due.tenants;
+                (result.backlog, result.backlog_since_ms) = (due.backlog, due.backlog_since_ms);
+            }
+            Some(Operation::Process(_)) => {
+                result.progress = Some(self.jobs.process(&context).await?);
+            }
+            Some(Operation::CreateKey(version)) => {
+                let (number, now_ms) = (task.tenant_number, context.now_ms());
+                result.key = Some(master_keys.create_tenant_key(number, *version, now_ms)?);
+            }
+            Some(Operation::RewrapDataKeys(_)) => {
+                result.progress = Some(key_rotation::rewrap_data_keys(&context).await?);
+            }
+            Some(Operation::RewrapPrivateKeys(_)) => {
+                let keys = task.keys.iter().map(|key| master_keys.rewrap_tenant_key(key));
+                result.keys = keys.collect::<Result<_, _>>()?;
+            }
+            Some(Operation::Search(search)) => {
+                result.page = Some(database.search_recordings(tenant, visibility, search).await?);
+            }
+            Some(Operation::Get(id)) => {
+                result.page = page_of(database.recording(tenant, visibility, *id).await?);
+            }
+            Some(Operation::Read(range)) => result.audio = playback::read(&context, range).await?,
+            Some(Operation::Delete(id)) => {
+                result.page = page_of(database.delete_recording(tenant, visibility, *id).await?);
+            }
+            Some(Operation::SetLegalHold(change)) => {
+                result.page = page_of(database.set_legal_hold(tenant, visibility, change).await?);
+            }
+            Some(Operation::Expire(rules)) => {
+                result.progress = Some(expire(&context, rules).await?)
+            }
+            None => {
+                let reason = "the worker does not support this recording task; upgrade the worker";
+                return Err(RecordingError::Temporary(reason.to_owned()));
+            }
+        }
+        Ok(result)
+    }
+}
+
+/// Deletes a batch of expired recordings. After the last batch, it looks for stray chunks.
+async fn expire(
+    context: &TaskContext,
+    rules: &RecordingExpiry,
+) -> Result<RecordingProgress, RecordingError> {
+    let (task, Resources { database, store, .. }) = (&context.task, &*context.resources);
+    let mut progress = database.expire_recordings(&task.tenant, rules, context.now_ms()).await?;
+    if !progress.has_more {
+        match store.recordings_with_chunks(task.tenant_number).await {
+            Ok(recordings) => database.queue_stray_chunks(&task.tenant, &recordings).await?,
+            Err(error) => (progress.failed, progress.error) = (1, error.to_string()),
+        }
+    }
+    Ok(progress)
+}
+
+fn page_of(recording: Option<CallRecording>) -> Option<RecordingPage> {
+    Some(RecordingPage { recordings: recording.into_iter().collect(), has_more: false })
+}

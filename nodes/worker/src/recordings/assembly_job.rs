@@ -1,0 +1,216 @@
+//! Decides when a recording is assembled, whether the new file replaces an earlier one, and how
+//! long the chunks are kept.
+//!
+//! A recording is published soon after its end, with gaps if chunks are missing. While late chunks
+//! or a restored key could fill a gap, the job keeps the chunks and looks for changes.
+
+use std::fmt::Write as _;
+
+use history_db::recordings::{
+    AssembledFile, AssemblyInput, FileContents, Job, JobOutcome, JobState,
+};
+use proto::v1::{RecordingChunk, RecordingGap, RecordingGapCause, RecordingRecord};
+use recording::ChunkDecryptor;
+use sha2::{Digest as _, Sha256};
+
+use super::{
+    RecordingError, TaskContext,
+    file_writer::{self, WrittenFile},
+    job_runner::{JobResult, retry_delay_ms},
+    recording_store::StoredChunk,
+};
+
+/// How long chunks wait for the missing ones, not counting outages of the store or the database.
+pub(super) const CHUNK_RETENTION_MS: u64 = 7 * 24 * 3_600_000;
+/// How long after the end the first assembly waits for chunks that are being uploaded.
+const UPLOAD_GRACE_MS: u64 = 4_000;
+const UPLOAD_POLL_MS: u64 = 300;
+/// The bounds of the delay between two looks for late chunks, which doubles each time.
+const RECHECK_DELAY_MIN_MS: u64 = 2_000;
+const RECHECK_DELAY_MAX_MS: u64 = 3_600_000;
+/// Marks the fingerprint of chunks that have been seen but not assembled.
+const SEEN: &str = "seen ";
+/// The number of final chunks among which a readable one is sought.
+const LAST_CHUNKS_TRIED: usize = 8;
+
+/// A file that is ready to be published.
+pub(super) struct NewFile {
+    pub(super) assembled: AssembledFile,
+    /// False if it replaces an earlier file.
+    pub(super) is_first: bool,
+}
+
+pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, RecordingError> {
+    let resources = &context.resources;
+    let Some(input) = resources.database.assembly_input(job).await? else {
+        return Ok(JobOutcome::Done.into());
+    };
+    let chunks = resources.store.list_chunks(context.task.tenant_number, job.recording).await?;
+    let awaits_key = !job.state.key_error.is_empty();
+    if job.state.fingerprint == fingerprint(context, &chunks, awaits_key) {
+        return Ok(wait_for_changes(job, job.state.clone()).into());
+    }
+
+    let mut record = input.record.clone();
+    if record.ended_at_ms == 0 {
+        // Gateways write chunks even during silence and pauses, so a call without new ones is over.
+        let fingerprint = format!("{SEEN}{}", fingerprint(context, &chunks, false));
+        if job.state.fingerprint != fingerprint {
+            let state = JobState { fingerprint, ..JobState::default() };
+            return Ok(again(Job::ACTIVE_CALL_INTERVAL_MS, state).into());
+        }
+        record.ended_at_ms = estimate_end(context, &record, &chunks).await?;
+    } else if context.now_ms() < record.ended_at_ms + UPLOAD_GRACE_MS
+        && !is_upload_complete(context, &chunks).await?
+    {
+        return Ok(again(UPLOAD_POLL_MS, job.state.clone()).into());
+    }
+
+    match file_writer::write(context, job, &record, &chunks).await? {
+        Some(written) => Ok(conclude(context, job, &input, &record, &chunks, written)),
+        // The lease is lost, so the outcome will be ignored.
+        None => Ok(again(0, job.state.clone()).into()),
+    }
+}
+
+/// Decides whether to publish a file, and whether the chunks are still needed.
+fn conclude(
+    context: &TaskContext,
+    job: &Job,
+    input: &AssemblyInput,
+    record: &RecordingRecord,
+    chunks: &[StoredChunk],
+    written: WrittenFile,
+) -> JobResult {
+    let error = describe_defects(input, chunks, &written);
+    let WrittenFile { file, assembly, unreadable } = written;
+    let key_error = unreadable.key_error.map(|error| error.to_string()).unwrap_or_default();
+    let start_ms = record.started_at_ms;
+    let contents = FileContents { duration_ms: assembly.duration_ms, gaps: assembly.gaps, error };
+    let is_worse = match &input.current {
+        None => !key_error.is_empty() && unreadable.count == chunks.len(),
+        // Chunks may have vanished, or this worker may lack a key. Only the period that both files
+        // cover is compared.
+        Some(current) => {
+            let end_ms = start_ms + contents.duration_ms.min(current.duration_ms);
+            missing_ms(&contents.gaps, end_ms) > missing_ms(&current.gaps, end_ms)
+        }
+    };
+    // A damaged chunk can be restored from a backup, another build may have the missing codec, and
+    // an estimated end can be corrected.
+    let lacks_codec =
+        contents.gaps.iter().any(|gap| gap.cause() == RecordingGapCause::UnsupportedCodec);
+    let keeps_chunks = assembly.may_improve
+        || is_worse
+        || unreadable.count > 0
+        || lacks_codec
+        || input.record.ended_at_ms == 0;
+    let fingerprint = fingerprint(context, chunks, !key_error.is_empty());
+    let state = JobState { waited_ms: job.state.waited_ms, fingerprint, key_error };
+    let outcome = if keeps_chunks { wait_for_changes(job, state) } else { JobOutcome::Done };
+    if is_worse || input.current.as_ref() == Some(&contents) {
+        return outcome.into();
+    }
+    let ended_at_ms = record.ended_at_ms.max(start_ms);
+    let assembled = AssembledFile { file, ended_at_ms, contents, timeline: assembly.timeline };
+    JobResult { outcome, file: Some(NewFile { assembled, is_first: input.current.is_none() }) }
+}
+
+/// Schedules the next look at the chunks, or gives up on them. Chunks that lack a key are never
+/// given up.
+fn wait_for_changes(job: &Job, mut state: JobState) -> JobOutcome {
+    if !state.key_error.is_empty() {
+        let error = Some(state.key_error.clone());
+        return JobOutcome::Again { delay_ms: retry_delay_ms(job), state, error };
+    }
+    if state.waited_ms >= CHUNK_RETENTION_MS {
+        return JobOutcome::Done;
+    }
+    let delay_ms = state.waited_ms.clamp(RECHECK_DELAY_MIN_MS, RECHECK_DELAY_MAX_MS);
+    state.waited_ms += delay_ms;
+    again(delay_ms, state)
+}
+
+const fn again(delay_ms: u64, state: JobState) -> JobOutcome {
+    JobOutcome::Again { delay_ms, state, error: None }
+}
+
+/// Returns what the operator should know about a file's audio, or nothing.
+fn describe_defects(input: &AssemblyInput, chunks: &[StoredChunk], file: &WrittenFile) -> String {
+    let has_gap = |cause| file.assembly.gaps.iter().any(|gap| gap.cause() == cause);
+    let unreadable = &file.unreadable;
+    if let Some(error) = unreadable.key_error.as_ref().or(unreadable.damage.as_ref()) {
+        let (count, total) = (unreadable.count, chunks.len());
+        format!("{count} of {total} chunks cannot be read: {error}")
+    } else if chunks.is_empty() && has_gap(RecordingGapCause::NotReceived) {
+        "no audio has arrived; check that all gateways and workers have the same --recording-store"
+            .to_owned()
+    } else if has_gap(RecordingGapCause::UnsupportedCodec) {
+        "a leg used a codec that workers cannot decode; to recover G.729 audio, run workers with \
+         the g729 feature within seven days"
+            .to_owned()
+    } else if input.record.ended_at_ms == 0 {
+        "the end of the call was not reported, so the recording ends with its last chunk and its \
+         timeline is incomplete; check whether the export of the history has lost records"
+            .to_owned()
+    } else {
+        String::new()
+    }
+}
+
+/// Returns the total length of the gaps before a time.
+fn missing_ms(gaps: &[RecordingGap], until_ms: u64) -> u64 {
+    gaps.iter().map(|gap| gap.until_ms.min(until_ms).saturating_sub(gap.from_ms)).sum()
+}
+
+/// Returns a hash that changes with the chunks and the codecs, and `with_keys` also with the keys.
+fn fingerprint(context: &TaskContext, chunks: &[StoredChunk], with_keys: bool) -> String {
+    let mut hash = Sha256::new_with_prefix([u8::from(recording::can_decode_g729())]);
+    for StoredChunk { name, size_bytes, modified_ms } in chunks {
+        hash.update(format!("{name} {size_bytes} {modified_ms}\n"));
+    }
+    for key in context.task.keys.iter().filter(|_| with_keys) {
+        hash.update([u8::from(context.resources.master_keys.rewrap_tenant_key(key).is_ok())]);
+    }
+    hash.finalize().iter().take(16).fold(String::new(), |mut text, byte| {
+        // Writing to a String cannot fail.
+        let _ = write!(text, "{byte:02x}");
+        text
+    })
+}
+
+/// Returns true if the gateway that had the call at its end has uploaded all of its chunks.
+async fn is_upload_complete(
+    context: &TaskContext,
+    chunks: &[StoredChunk],
+) -> Result<bool, RecordingError> {
+    let Some(last) = chunks.last() else { return Ok(false) };
+    let of_capture = chunks.iter().filter(|chunk| chunk.name.capture == last.name.capture);
+    Ok(of_capture.count() as u64 > u64::from(last.name.sequence)
+        && read(context, last).await?.is_some_and(|chunk| chunk.is_last))
+}
+
+/// Returns the end of the last chunk, for a recording whose end has not been reported.
+async fn estimate_end(
+    context: &TaskContext,
+    record: &RecordingRecord,
+    chunks: &[StoredChunk],
+) -> Result<u64, RecordingError> {
+    let mut end_ms = chunks.last().map_or(0, |chunk| chunk.name.from_ms);
+    for stored in chunks.iter().rev().take(LAST_CHUNKS_TRIED) {
+        if let Some(chunk) = read(context, stored).await? {
+            end_ms = chunk.until_ms;
+            break;
+        }
+    }
+    Ok(end_ms.min(context.now_ms()).max(record.started_at_ms + 1))
+}
+
+/// Reads a chunk, or returns `None` if it cannot be decrypted.
+async fn read(
+    context: &TaskContext,
+    chunk: &StoredChunk,
+) -> Result<Option<RecordingChunk>, RecordingError> {
+    let object = context.resources.store.read_chunk(chunk.name).await?;
+    Ok(ChunkDecryptor::new(context.keys()).decrypt(&chunk.name, &object).ok())
+}

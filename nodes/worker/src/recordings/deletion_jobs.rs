@@ -1,0 +1,56 @@
+//! The jobs that delete objects from the recording store. Each is safe to repeat.
+
+use history_db::recordings::{Job, JobOutcome, JobState};
+use recording::FileName;
+
+use super::{RecordingError, TaskContext, assembly_job::CHUNK_RETENTION_MS};
+
+/// The time after which a folder of chunks is checked again, in case a gateway is still writing.
+const RECHECK_DELAY_MS: u64 = 60_000;
+/// The step in which orphaned chunks wait for their record.
+const ORPHAN_STEP_MS: u64 = 24 * 3_600_000;
+
+/// Deletes a recording's chunks until a second look finds none. The task `expire` finds later ones.
+pub(super) async fn delete_chunks(
+    context: &TaskContext,
+    job: &Job,
+) -> Result<JobOutcome, RecordingError> {
+    let store = &context.resources.store;
+    let deleted = store.delete_chunks(context.task.tenant_number, job.recording).await?;
+    let is_done = deleted == 0 && job.state.waited_ms > 0;
+    Ok(if is_done { JobOutcome::Done } else { wait(job, RECHECK_DELAY_MS) })
+}
+
+/// Deletes the chunks of a recording that has no row. Its record may still be on its way, so the
+/// job waits first. It does so in steps, because a period without the database must not count.
+pub(super) async fn delete_orphans(
+    context: &TaskContext,
+    job: &Job,
+) -> Result<JobOutcome, RecordingError> {
+    if job.state.waited_ms < CHUNK_RETENTION_MS {
+        return Ok(wait(job, ORPHAN_STEP_MS));
+    }
+    let store = &context.resources.store;
+    let chunks = store.delete_chunks(context.task.tenant_number, job.recording).await?;
+    if chunks > 0 {
+        let recording = format!("{:016x}", job.recording);
+        tracing::warn!(recording, chunks, "deleted the chunks of a recording that has no record");
+    }
+    Ok(JobOutcome::Done)
+}
+
+pub(super) async fn delete_file(
+    context: &TaskContext,
+    job: &Job,
+) -> Result<JobOutcome, RecordingError> {
+    // Any other name cannot have been written by a worker.
+    if let Some(name) = FileName::parse(&job.file) {
+        context.resources.store.delete_file(&name).await?;
+    }
+    Ok(JobOutcome::Done)
+}
+
+fn wait(job: &Job, delay_ms: u64) -> JobOutcome {
+    let state = JobState { waited_ms: job.state.waited_ms + delay_ms, ..JobState::default() };
+    JobOutcome::Again { delay_ms, state, error: None }
+}

@@ -1,0 +1,229 @@
+//! Leases due jobs and runs them in the background.
+//!
+//! A job can take much longer than the `process` task that starts it, so it belongs to the worker
+//! and not to the task. It renews its lease while it runs, and stops if the lease is lost.
+
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use history_db::recordings::{Job, JobKind, JobOutcome};
+use proto::v1::RecordingProgress;
+use recording::FileName;
+use tokio::{
+    sync::{Semaphore, mpsc},
+    task::JoinSet,
+    time::{Instant, sleep, timeout_at},
+};
+
+use super::{
+    RecordingError, TaskContext,
+    assembly_job::{self, NewFile},
+    deletion_jobs,
+};
+
+/// How long a `process` task starts jobs and waits for their results.
+const PROCESS_TIME: Duration = Duration::from_secs(2);
+/// The assemblies that may run beyond the number of threads. They read or write while others compute.
+const EXTRA_ASSEMBLIES: usize = 2;
+/// The most deletions that run at a time.
+const DELETIONS_MAX: usize = 16;
+const DELETIONS: &[JobKind] = &[JobKind::DeleteChunks, JobKind::DeleteFile, JobKind::DeleteOrphans];
+/// The delay after a job's first failure. It doubles with each further one.
+const RETRY_DELAY_MIN_MS: u64 = 1_000;
+const RETRY_DELAY_MAX_MS: u64 = 5 * 60_000;
+
+/// Whether a run has succeeded, or else why not.
+type RunReport = Result<(), String>;
+
+/// The jobs of one worker. Dropping it aborts them, and their leases then expire.
+pub(super) struct JobRunner {
+    /// Each group has slots of its own, so that neither kind of backlog holds up the other.
+    assemblies: JobGroup,
+    deletions: JobGroup,
+    running: Mutex<JoinSet<()>>,
+}
+
+struct JobGroup {
+    kinds: &'static [JobKind],
+    slots: Arc<Semaphore>,
+}
+
+/// What a run has produced.
+pub(super) struct JobResult {
+    pub(super) outcome: JobOutcome,
+    /// A file to publish together with the outcome.
+    pub(super) file: Option<NewFile>,
+}
+
+impl From<JobOutcome> for JobResult {
+    fn from(outcome: JobOutcome) -> Self {
+        Self { outcome, file: None }
+    }
+}
+
+impl JobRunner {
+    pub(super) fn new(threads: usize) -> Self {
+        let group = |kinds, slots| JobGroup { kinds, slots: Arc::new(Semaphore::new(slots)) };
+        Self {
+            assemblies: group(&[JobKind::Assemble], threads + EXTRA_ASSEMBLIES),
+            deletions: group(DELETIONS, DELETIONS_MAX),
+            running: Mutex::default(),
+        }
+    }
+
+    /// Starts a tenant's due jobs, and reports those that end within a short time.
+    pub(super) async fn process(
+        &self,
+        context: &Arc<TaskContext>,
+    ) -> Result<RecordingProgress, RecordingError> {
+        let deadline = Instant::now() + PROCESS_TIME;
+        let (sender, mut reports) = mpsc::unbounded_channel();
+        let (assemblies, deletions) = tokio::join!(
+            self.start_jobs(&self.assemblies, context, sender.clone(), deadline),
+            self.start_jobs(&self.deletions, context, sender, deadline),
+        );
+        let has_more = assemblies? | deletions?;
+        let mut progress = RecordingProgress { has_more, ..RecordingProgress::default() };
+        while let Ok(Some(report)) = timeout_at(deadline, reports.recv()).await {
+            match report {
+                Ok(()) => progress.done += 1,
+                Err(error) => (progress.failed, progress.error) = (progress.failed + 1, error),
+            }
+        }
+        Ok(progress)
+    }
+
+    /// Waits until the jobs that have been started have ended.
+    #[cfg(test)]
+    pub(super) async fn finish_running(&self) {
+        let next = || {
+            std::future::poll_fn(|cx| self.running.lock().expect("it is intact").poll_join_next(cx))
+        };
+        while let Some(ended) = next().await {
+            ended.expect("no job panics");
+        }
+    }
+
+    /// Leases a job for each slot that becomes free before the deadline. Returns false if no more
+    /// jobs are due.
+    async fn start_jobs(
+        &self,
+        group: &JobGroup,
+        context: &Arc<TaskContext>,
+        reports: mpsc::UnboundedSender<RunReport>,
+        deadline: Instant,
+    ) -> Result<bool, RecordingError> {
+        let (database, tenant) = (&context.resources.database, &context.task.tenant);
+        while Instant::now() < deadline {
+            let waiting = timeout_at(deadline, Arc::clone(&group.slots).acquire_owned());
+            let Ok(Ok(first)) = waiting.await else { break };
+            let mut slots = vec![first];
+            slots.extend(std::iter::from_fn(|| Arc::clone(&group.slots).try_acquire_owned().ok()));
+            let jobs = database
+                .claim_recording_jobs(tenant, group.kinds, slots.len(), context.now_ms())
+                .await?;
+            let is_drained = jobs.len() < slots.len();
+
+            let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+            while running.try_join_next().is_some() {}
+            for (job, slot) in jobs.into_iter().zip(slots) {
+                let (context, reports) = (Arc::clone(context), reports.clone());
+                running.spawn(async move {
+                    if let Some(report) = Box::pin(run(&context, &job)).await {
+                        // The task that started the job may have ended.
+                        let _ = reports.send(report);
+                    }
+                    drop(slot);
+                });
+            }
+            if is_drained {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+/// Returns the delay before a failed job runs again.
+pub(super) fn retry_delay_ms(job: &Job) -> u64 {
+    (RETRY_DELAY_MIN_MS << job.attempts.saturating_sub(1).min(20)).min(RETRY_DELAY_MAX_MS)
+}
+
+/// Runs a job and records its outcome. Returns `None` if the job was taken over or cancelled.
+async fn run(context: &TaskContext, job: &Job) -> Option<RunReport> {
+    let work = async {
+        match job.kind {
+            JobKind::Assemble => assembly_job::run(context, job).await,
+            JobKind::DeleteChunks => {
+                deletion_jobs::delete_chunks(context, job).await.map(Into::into)
+            }
+            JobKind::DeleteFile => deletion_jobs::delete_file(context, job).await.map(Into::into),
+            JobKind::DeleteOrphans => {
+                deletion_jobs::delete_orphans(context, job).await.map(Into::into)
+            }
+        }
+    };
+    let result = tokio::select! {
+        result = work => result,
+        () = keep_lease(context, job) => return None,
+    };
+    let result = result.unwrap_or_else(|error| {
+        let (state, error) = (job.state.clone(), Some(error.to_string()));
+        JobOutcome::Again { delay_ms: retry_delay_ms(job), state, error }.into()
+    });
+    let report = match (record(context, job, &result).await, result.outcome) {
+        (Ok(false), _) => return None,
+        (Err(error), _) => Err(error.to_string()),
+        (Ok(true), JobOutcome::Again { error: Some(error), .. }) => Err(error),
+        (Ok(true), _) => Ok(()),
+    };
+    context.resources.metrics.jobs_of(job.kind, report.is_ok()).inc();
+    // An outage fails every job again and again, so the log thins out.
+    if let Err(error) = &report
+        && job.attempts.is_power_of_two()
+    {
+        let recording = format!("{:016x}", job.recording);
+        tracing::warn!(job = job.kind.name(), recording, error, "a recording job failed; retrying");
+    }
+    Some(report)
+}
+
+/// Stores a run's result. Returns false if the job has lost its lease.
+async fn record(
+    context: &TaskContext,
+    job: &Job,
+    result: &JobResult,
+) -> Result<bool, history_db::Error> {
+    let (resources, outcome, now_ms) = (&context.resources, &result.outcome, context.now_ms());
+    let Some(NewFile { assembled, is_first }) = &result.file else {
+        return resources.database.end_recording_job(job, outcome, now_ms).await;
+    };
+    let webhooks = &context.task.subscriptions;
+    let is_published =
+        resources.database.publish_recording(job, assembled, outcome, webhooks, now_ms).await?;
+    if is_published && *is_first {
+        resources.metrics.ready.inc();
+        resources.metrics.audio_seconds.inc_by(assembled.contents.duration_ms as f64 / 1e3);
+        resources.metrics.gap_seconds.inc_by(assembled.contents.gap_ms() as f64 / 1e3);
+    }
+    if !is_published && let Some(name) = FileName::parse(&assembled.file.object.name) {
+        // If this worker was suspended for long, the file's deletion job has already run.
+        // Otherwise that job makes up for a failure here.
+        let _ = resources.store.delete_file(&name).await;
+    }
+    Ok(is_published)
+}
+
+/// Renews a job's lease, and returns when it has been lost. The job continues while the database is
+/// down, because it cannot record a result without its lease.
+async fn keep_lease(context: &TaskContext, job: &Job) {
+    loop {
+        sleep(Duration::from_millis(Job::RENEWAL_INTERVAL_MS)).await;
+        let database = &context.resources.database;
+        if database.renew_recording_job(job, context.now_ms()).await == Ok(false) {
+            return;
+        }
+    }
+}

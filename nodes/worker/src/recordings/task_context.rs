@@ -1,0 +1,77 @@
+//! What a recording task, and the jobs that it starts, work with.
+
+use std::{
+    sync::{Arc, OnceLock},
+    time::Instant,
+};
+
+use history_db::Database;
+use proto::v1::RecordingTask;
+use recording::{MasterKeys, TenantKeys};
+use tokio::{sync::Semaphore, task::spawn_blocking};
+
+use super::{RecordingError, RecordingMetrics, RecordingStore};
+
+/// What all of a worker's recording tasks share.
+pub(super) struct Resources {
+    pub(super) database: Database,
+    pub(super) store: RecordingStore,
+    pub(super) master_keys: MasterKeys,
+    pub(super) metrics: RecordingMetrics,
+    /// One permit for each thread that may compute at a time.
+    threads: Arc<Semaphore>,
+}
+
+/// One task with its tenant's keys and its clock.
+pub(super) struct TaskContext {
+    pub(super) resources: Arc<Resources>,
+    pub(super) task: RecordingTask,
+    received: Instant,
+    keys: OnceLock<TenantKeys>,
+}
+
+impl Resources {
+    pub(super) fn new(
+        database: Database,
+        store: RecordingStore,
+        master_keys: MasterKeys,
+        threads: usize,
+        metrics: RecordingMetrics,
+    ) -> Self {
+        Self { database, store, master_keys, metrics, threads: Arc::new(Semaphore::new(threads)) }
+    }
+
+    /// Runs CPU-bound work on a blocking thread, so that it delays no other task. Callers take
+    /// turns, so a long recording does not hold up a short one.
+    pub(super) async fn compute<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, RecordingError> {
+        let stopping = || RecordingError::Temporary("the worker is stopping".to_owned());
+        let permit = Arc::clone(&self.threads).acquire_owned().await.map_err(|_| stopping())?;
+        let seconds = self.metrics.compute_seconds.clone();
+        let computing = spawn_blocking(move || {
+            let (_permit, started) = (permit, Instant::now());
+            let result = work();
+            seconds.inc_by(started.elapsed().as_secs_f64());
+            result
+        });
+        computing.await.map_err(|_| stopping())
+    }
+}
+
+impl TaskContext {
+    pub(super) fn new(resources: Arc<Resources>, task: RecordingTask) -> Self {
+        Self { resources, task, received: Instant::now(), keys: OnceLock::new() }
+    }
+
+    /// Returns the time by the node's clock, so that the clocks of workers need not agree on leases.
+    pub(super) fn now_ms(&self) -> u64 {
+        self.task.now_ms.saturating_add(self.received.elapsed().as_millis() as u64)
+    }
+
+    pub(super) fn keys(&self) -> &TenantKeys {
+        let RecordingTask { tenant_number, keys, .. } = &self.task;
+        self.keys.get_or_init(|| TenantKeys::new(&self.resources.master_keys, *tenant_number, keys))
+    }
+}

@@ -1,0 +1,92 @@
+//! The values of the `recording` setting, and which configuration documents can cause recording.
+
+use std::fmt;
+
+use crate::v1::{Action, FlowStep, RecordingAction, action, document::Kind, flow_step};
+
+/// Says which calls of a number, queue, agent or direction are recorded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RecordingPolicy {
+    /// Every call is recorded.
+    Always,
+    /// No call is recorded, whatever other policies say.
+    Never,
+    /// A call is recorded when a user starts the recording.
+    OnDemand,
+    /// This share of calls, from 1 to 100 percent, is recorded. The others are recorded on demand.
+    Percent(u8),
+}
+
+impl RecordingPolicy {
+    /// Parses the value of a `recording` setting. Returns `None` if it is empty or invalid.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        match text {
+            "" => None,
+            "always" => Some(Self::Always),
+            "never" => Some(Self::Never),
+            "on-demand" => Some(Self::OnDemand),
+            _ => {
+                let percent = text.strip_suffix('%')?.trim_end().parse().ok()?;
+                (1..=100).contains(&percent).then_some(Self::Percent(percent))
+            }
+        }
+    }
+}
+
+impl fmt::Display for RecordingPolicy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Always => f.write_str("always"),
+            Self::Never => f.write_str("never"),
+            Self::OnDemand => f.write_str("on-demand"),
+            Self::Percent(percent) => write!(f, "{percent}%"),
+        }
+    }
+}
+
+impl Kind {
+    /// Returns the recording policies that the document sets.
+    pub fn recording_policies(&self) -> impl Iterator<Item = RecordingPolicy> {
+        let settings: [&str; 3] = match self {
+            Self::Number(number) => [&number.recording, "", ""],
+            Self::Queue(queue) => [&queue.recording, "", ""],
+            Self::Agent(agent) => [&agent.recording, "", ""],
+            Self::Centre(centre) => match &centre.recording {
+                Some(defaults) => [&defaults.inbound, &defaults.outbound, &defaults.internal],
+                None => [""; 3],
+            },
+            _ => [""; 3],
+        };
+        settings.into_iter().filter_map(RecordingPolicy::parse)
+    }
+
+    /// Returns the YAML path of the first field with which the document can cause a call to be
+    /// recorded, such as `recording` or `steps[2]`. No call is recorded without such a document.
+    #[must_use]
+    pub fn field_that_records(&self) -> Option<String> {
+        if let Self::Flow(flow) = self {
+            return flow.steps.iter().position(starts_recording).map(|at| format!("steps[{at}]"));
+        }
+        let records = self.recording_policies().any(|policy| policy != RecordingPolicy::Never);
+        records.then(|| "recording".to_owned())
+    }
+}
+
+fn starts_recording(step: &FlowStep) -> bool {
+    let is_start = |action: &Action| {
+        action.kind == Some(action::Kind::Recording(RecordingAction::Start as i32))
+    };
+    match &step.kind {
+        Some(flow_step::Kind::Act(action)) => is_start(action),
+        Some(flow_step::Kind::Say(_)) => step.otherwise.iter().any(is_start),
+        Some(flow_step::Kind::Ask(ask)) => {
+            ask.keys.iter().flat_map(|key| &key.action).chain(&ask.otherwise).any(is_start)
+        }
+        Some(flow_step::Kind::LookUp(lookup)) => lookup.otherwise.iter().any(is_start),
+        Some(flow_step::Kind::Robot(bot)) => {
+            bot.intents.iter().flat_map(|intent| &intent.action).chain(&bot.otherwise).any(is_start)
+        }
+        Some(flow_step::Kind::WaitSeconds(_) | flow_step::Kind::Set(_)) | None => false,
+    }
+}
