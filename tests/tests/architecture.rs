@@ -19,6 +19,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("api-types", &["cluster-version"]),
     ("proto", &["api-types"]),
     ("spoken-values", &[]),
+    ("test-loopback", &[]),
     ("acd", &["cluster-version", "api-types", "spoken-values"]),
     ("config", &["cluster-version", "acd", "proto", "api-types"]),
     ("simulator", &["acd", "api-types"]),
@@ -51,6 +52,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             // The `node` crate may use the `worker` crate, but only in integration tests. The test
             // `node_does_not_link_external_clients` checks that it is not a regular dependency.
             "worker",
+            "test-loopback",
         ],
     ),
     (
@@ -79,12 +81,22 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "telemetry",
             "proto",
             "mtls",
+            "test-loopback",
         ],
     ),
-    ("desk", &["telemetry", "proto", "mtls", "api-types", "config"]),
+    ("desk", &["telemetry", "proto", "mtls", "api-types", "config", "test-loopback"]),
     (
         "cordctl",
-        &["config", "simulator", "proto", "mtls", "api-types", "object-storage", "recording"],
+        &[
+            "config",
+            "simulator",
+            "proto",
+            "mtls",
+            "api-types",
+            "object-storage",
+            "recording",
+            "test-loopback",
+        ],
     ),
     (
         "cordboard",

@@ -380,7 +380,7 @@ async fn bot_failure_returns_the_caller_to_the_flow() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn forbidden_and_unreachable_bot_urls_are_reported() {
     let fixture = VoiceBotCallFixture::start().await;
-    let closed_port = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+    let closed_port = test_loopback::unused_address();
     let own = [fixture.cluster.endpoints()[0].clone(), fixture.gateway.http().unwrap().to_string()];
     let refused = own.map(|own| (format!("ws://{own}/"), "refused"));
     let others = [

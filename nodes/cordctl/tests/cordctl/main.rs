@@ -19,7 +19,6 @@ mod time_zones;
 use std::{
     fs,
     io::Write as _,
-    net::TcpListener,
     process::{Command, Output, Stdio},
     sync::Arc,
     time::{Duration, Instant},
@@ -92,11 +91,7 @@ fn stderr(output: &Output) -> String {
 
 /// Returns a loopback address on which nothing listens.
 fn unused_endpoint() -> String {
-    TcpListener::bind("127.0.0.1:0")
-        .expect("a local port is free")
-        .local_addr()
-        .expect("the listener has an address")
-        .to_string()
+    test_loopback::unused_address().to_string()
 }
 
 const READ_COMMANDS: [&str; 19] = [

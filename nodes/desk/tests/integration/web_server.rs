@@ -4,11 +4,7 @@
 mod recording_audio;
 mod rest_api;
 
-use std::{
-    net::{SocketAddr, TcpListener},
-    pin::Pin,
-    time::Duration,
-};
+use std::{net::SocketAddr, pin::Pin, time::Duration};
 
 use desk::DeskConfig;
 use futures::{Stream, StreamExt as _, stream};
@@ -23,6 +19,7 @@ use proto::v1::{
 };
 use serde_json::{Value, json};
 use telemetry::LogFormat;
+use test_loopback::unused_address;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
@@ -168,11 +165,6 @@ impl Desk for FakeNode {
     }
 }
 
-fn free_address() -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a loopback port is free");
-    listener.local_addr().expect("the socket has a local address")
-}
-
 /// A fake node on its own runtime, so that dropping it closes its connections.
 struct RunningFakeNode(Option<Runtime>);
 
@@ -211,7 +203,7 @@ fn config(nodes: &[SocketAddr]) -> DeskConfig {
     DeskConfig {
         id: "d1".into(),
         nodes: nodes.iter().map(ToString::to_string).collect(),
-        web: free_address(),
+        web: unused_address(),
         origin: None,
         tls_certificate: None,
         tls_key: None,
@@ -310,7 +302,7 @@ async fn next_full_update(page: &mut WebSocketStream<TcpStream>) -> Value {
 
 #[tokio::test]
 async fn session_token_appears_only_in_the_cookie() {
-    let at = free_address();
+    let at = unused_address();
     let _node = start_node("n1", at);
     let desk = start_desk(&[at]).await;
     let (head, refused) = post(
@@ -348,7 +340,7 @@ async fn session_token_appears_only_in_the_cookie() {
 
 #[tokio::test]
 async fn only_a_valid_session_gets_turn_credentials() {
-    let at = free_address();
+    let at = unused_address();
     let _node = start_node("n1", at);
     let secret = tempfile::NamedTempFile::new().expect("a temporary file is created");
     std::fs::write(&secret, "shared-turn-secret").expect("the write succeeds");
@@ -376,7 +368,7 @@ async fn only_a_valid_session_gets_turn_credentials() {
 
 #[tokio::test]
 async fn sso_login_completes_only_in_the_originating_browser() {
-    let at = free_address();
+    let at = unused_address();
     let _node = start_node("n1", at);
     let desk = start_desk(&[at]).await;
     let (_, list) = post(desk, "Desk/ListLogIns", &json!({}), &same_origin_headers(desk, "")).await;
@@ -413,7 +405,7 @@ async fn sso_login_completes_only_in_the_originating_browser() {
 
 #[tokio::test]
 async fn cross_origin_and_internal_requests_are_rejected() {
-    let at = free_address();
+    let at = unused_address();
     let _node = start_node("n1", at);
     let desk = start_desk(&[at]).await;
     let cookie = format!("cordboard={TOKEN}");
@@ -421,7 +413,7 @@ async fn cross_origin_and_internal_requests_are_rejected() {
         async |method: &str, headers: String| post(desk, method, &json!({}), &headers).await.0;
     assert!(send("Desk/GetSession", same_origin_headers(desk, "")).await.contains(" 401 "));
     assert!(
-        send("Desk/GetSession", same_origin_headers(free_address(), &cookie))
+        send("Desk/GetSession", same_origin_headers(unused_address(), &cookie))
             .await
             .contains(" 403 "),
         "a cross-origin request is forbidden"
@@ -445,7 +437,7 @@ async fn cross_origin_and_internal_requests_are_rejected() {
 
 #[tokio::test]
 async fn oversized_or_unauthorized_upload_is_rejected_unread() {
-    let desk = start_desk(&[free_address()]).await;
+    let desk = start_desk(&[unused_address()]).await;
     let file = |from, cookie| {
         same_origin_headers(from, cookie).replace("application/json", "application/octet-stream")
     };
@@ -453,7 +445,7 @@ async fn oversized_or_unauthorized_upload_is_rejected_unread() {
     let cases = [
         (file(desk, &cookie), " 400 ", "is larger than 200 MB"),
         (file(desk, ""), " 401 ", "log in first"),
-        (file(free_address(), &cookie), " 403 ", "the Origin header"),
+        (file(unused_address(), &cookie), " 403 ", "the Origin header"),
         (
             file(desk, &cookie).replace("application/octet-stream", "multipart/form-data"),
             " 400 ",
@@ -479,7 +471,7 @@ async fn oversized_or_unauthorized_upload_is_rejected_unread() {
 
 #[tokio::test]
 async fn draining_desk_reports_not_ready_but_keeps_serving() {
-    let (at, health) = (free_address(), free_address());
+    let (at, health) = (unused_address(), unused_address());
     let _node = start_node("n1", at);
     let config = DeskConfig { http: Some(health), drain_ms: u64::from(u32::MAX), ..config(&[at]) };
     let web = config.web;
@@ -509,7 +501,7 @@ async fn draining_desk_reports_not_ready_but_keeps_serving() {
 
 #[tokio::test]
 async fn live_updates_fail_over_and_resend_the_full_state() {
-    let (first, second) = (free_address(), free_address());
+    let (first, second) = (unused_address(), unused_address());
     let one = start_node("n1", first);
     let desk = start_desk(&[first, second]).await;
     let mut page = watch(desk, &format!("cordboard={TOKEN}")).await;

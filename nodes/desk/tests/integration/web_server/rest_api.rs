@@ -98,7 +98,7 @@ async fn failures_have_the_right_status_and_headers() {
     let desk = start().await;
     let cookie = format!("cookie: cordboard={TOKEN}");
     let (foreign, own) = (
-        same_origin_headers(free_address(), &cookie[8..]),
+        same_origin_headers(unused_address(), &cookie[8..]),
         same_origin_headers(desk, &cookie[8..]),
     );
     let too_long = format!("{BEARER}\r\ncontent-length: {}", (256 << 10) + 1);

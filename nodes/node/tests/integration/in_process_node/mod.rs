@@ -1,7 +1,7 @@
 //! Runs a node on its own runtime within the test process, so that its connections close when it
 //! stops, as with a real process.
 
-use std::{net::TcpListener, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use node::NodeConfig;
 use tempfile::TempDir;
@@ -76,13 +76,7 @@ impl InProcessNode {
 
 /// Returns `count` free loopback addresses.
 pub(crate) fn free_addresses(count: usize) -> Vec<String> {
-    // Keep all listeners open until every port is known, so that the ports are distinct.
-    let held: Vec<_> = (0..count)
-        .map(|_| TcpListener::bind("127.0.0.1:0").expect("a loopback port is free"))
-        .collect();
-    held.iter()
-        .map(|held| held.local_addr().expect("the socket has a local address").to_string())
-        .collect()
+    (0..count).map(|_| test_loopback::unused_address().to_string()).collect()
 }
 
 pub(crate) async fn wait_until<T>(what: &str, mut check: impl AsyncFnMut() -> Option<T>) -> T {
