@@ -53,6 +53,7 @@ former: ## Check out and build an earlier release in target/former: make former 
 nightly: packages build former ## Run the slow tests: long simulations, every injected fault, upgrades, Kubernetes and an hour of random faults
 	tests/packages.sh linphone
 	tests/packages.sh ffmpeg
+	tests/packages.sh firefox
 	$(MAKE) former FORMER=$(PREVIOUS)
 	CORDBOARD_PREVIOUS=$(CURDIR)/target/former/$(PREVIOUS)/target/release/cordboard tests/cargo.sh nextest run --workspace --tests --locked --run-ignored only
 	$(CARGO) nextest run --release --locked -p tests --test e2e leader_stability::
@@ -100,8 +101,8 @@ k8s: image ## Test docs/kubernetes.md on a real Kubernetes cluster: install, cal
 manifests: ## Regenerate the manifests in k8s/ from the Helm chart
 	k8s/python.sh k8s/manifests.py --write
 
-bundle: packages ## Rebuild the desk's JavaScript bundle in nodes/desk/bundle
-	npm --prefix tests/browser run --silent bundle -- --write
+bundle: packages ## Regenerate the web application's API types and its bundle in nodes/desk/bundle
+	npm --prefix nodes/desk run --silent bundle -- --write
 
 image: build ## Build an OCI image with cordboard and cordctl: target/image/cordboard.tar
 	$(IMAGE_BUILDER)

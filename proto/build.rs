@@ -11,6 +11,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "quality",
         "cluster",
         "sounds",
+        "flows",
         "messages",
         "desk",
         "worker",

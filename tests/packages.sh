@@ -11,6 +11,8 @@ wanted=(sipp:sip-tester baresip:baresip-core promtool:prometheus gcc:gcc ip:ipro
 [ "${1:-}" = linphone ] && wanted+=(linphonec:linphone-cli)
 # FFmpeg checks that other players can decode call recordings.
 [ "${1:-}" = ffmpeg ] && wanted+=(ffmpeg:ffmpeg)
+# Firefox is the second browser in which an agent logs in and takes a call. Its Web Audio needs a sound server.
+[ "${1:-}" = firefox ] && wanted+=(firefox-esr:firefox-esr pulseaudio:pulseaudio)
 # The Kubernetes test needs a container runtime, an image registry and related tools.
 [ "${1:-}" = kubernetes ] && wanted+=(containerd:containerd docker-registry:docker-registry iptables:iptables
     openssl:openssl skopeo:skopeo)
@@ -42,11 +44,12 @@ fi
 if [ -n "${need_nextest:-}" ]; then
     cargo install --locked cargo-nextest
 fi
-# Install the npm packages that drive the browser tests.
-browser=$(dirname "$0")/browser
-if ! cmp -s "$browser/package-lock.json" "$browser/node_modules/installed.json"; then
-    npm ci --prefix "$browser" --silent --no-audit --no-fund
-    cp "$browser/package-lock.json" "$browser/node_modules/installed.json"
-fi
+# Install the npm packages of the browser tests and of the web application.
+for folder in "$(dirname "$0")"/{browser,../nodes/desk}; do
+    if ! cmp -s "$folder/package-lock.json" "$folder/node_modules/installed.json"; then
+        npm ci --prefix "$folder" --silent --no-audit --no-fund
+        cp "$folder/package-lock.json" "$folder/node_modules/installed.json"
+    fi
+done
 # cargo-deny is built without optimisation, because compiling it takes longer than all its runs.
 command -v cargo-deny >/dev/null || CARGO_PROFILE_DEV_DEBUG=false cargo install --quiet --locked --debug cargo-deny@0.20.2

@@ -39,8 +39,8 @@ for file in "${changed[@]}"; do
         k8s/*) checks[python]=1 checks[chart]=1 ;;
         tests/openapi/* | tests/robot/* | tests/servers/*) checks[python]=1 ;;
         tests/browser/*) checks[javascript]=1 ;;
-        nodes/desk/pages/* | nodes/desk/bundle/* | nodes/desk/types.d.ts) checks[javascript]=1 packages[desk]=1 ;;
-        proto/*.proto) packages[proto]=1 packages[api-types]=1 ;;
+        nodes/desk/pages/* | nodes/desk/bundle/* | nodes/desk/tools/* | nodes/desk/*.json) checks[javascript]=1 packages[desk]=1 ;;
+        proto/*.proto) packages[proto]=1 packages[api-types]=1 checks[javascript]=1 ;;
         tests/tests/e2e/*.rs)
             module=${file#tests/tests/e2e/}
             e2e_filter+=" or test(/^${module%%[./]*}::/)" packages[tests]=1

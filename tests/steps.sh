@@ -47,7 +47,7 @@ check_chart() {
 
 check_javascript() {
     npm --prefix tests/browser run --silent lint
-    npm --prefix tests/browser run --silent bundle
+    npm --prefix nodes/desk run --silent bundle
     npm --prefix tests/browser test --silent
 }
 

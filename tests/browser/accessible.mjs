@@ -29,7 +29,7 @@ export async function assertNoOverflow(page, label) {
     await page.setViewportSize({ width, height: 720 });
     if (SCREENSHOT_FOLDER) await page.screenshot({ path: `${SCREENSHOT_FOLDER}/${label}-${width}.png`, fullPage: true });
     assert.ok(await page.locator('html').evaluate((html) => html.scrollWidth) <= width, `${label} is wider than ${width} pixels`);
-    const overflowing = await page.locator('.card, .tile').evaluateAll((cards) => cards.filter((card) => card.scrollWidth > card.clientWidth).map((card) => card.ariaLabel));
+    const overflowing = await page.locator('.card, .wallboard-tile').evaluateAll((cards) => cards.filter((card) => card.scrollWidth > card.clientWidth).map((card) => card.ariaLabel));
     assert.deepEqual(overflowing, [], `${label} at ${width} pixels`);
   }
 }

@@ -1,17 +1,11 @@
 // Unit tests of the call timeline, which need no browser: node --test.
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { callTimeline } from '../../nodes/desk/pages/call-timeline.js';
-import { words } from '../../nodes/desk/pages/words/en.js';
+import { callTimeline, contactTimeline } from '../../nodes/desk/pages/contacts/call-timeline.ts';
 
-const labels = {
-  w: words,
-  agent: (/** @type {string} */ name) => (name === 'anna' ? 'Anna' : name),
-  queue: (/** @type {string} */ name) => name,
-  duration: (/** @type {number} */ ms) => `${ms / 1000}s`,
-};
-const cdr = { number: '5000', offered_ms: 0, ended_ms: 60000, outcome: 'CALL_OUTCOME_COMPLETED', steps: [], kept: [], parts: [] };
-const lines = (/** @type {Record<string, any>[]} */ records) => callTimeline(records, labels).map(([, text]) => text);
+const names = { agent: (/** @type {string} */ name) => (name === 'anna' ? 'Anna' : name), queue: (/** @type {string} */ name) => name };
+const cdr = { number: '5000', offered_ms: 0, ended_ms: 60000, outcome: 'CALL_OUTCOME_COMPLETED', steps: [], kept: [], parts: [], segments: [] };
+const lines = (/** @type {Record<string, any>[]} */ records) => callTimeline(records, names).map(([, text]) => text);
 
 /** @type {(kind: string, from: number, until: number, agent: string, target: string, result: string) => object} */
 const segment = (kind, from, until, agent, target, result) => ({ kind: `SEGMENT_KIND_${kind}`, from_ms: from * 1000, until_ms: until * 1000, agent, target, result });
@@ -36,10 +30,10 @@ test('the timeline shows a declined offer, a hold, a consultation, a conference 
     'Offered to ben (support)',
     'ben: declined the call',
     'Offered to Anna (support)',
-    'Connected to Anna, 55s',
-    'Put on hold, 20s',
-    'Consultation with clara, 50s',
-    'Conference with clara, 30s',
+    'Connected to Anna, 0:55',
+    'Put on hold, 0:20',
+    'Consultation with clara, 0:50',
+    'Conference with clara, 0:30',
     'Call ended: Completed (disconnected by petra)',
   ]);
 });
@@ -48,5 +42,25 @@ test('a CDR without segments keeps its consultation record and shows who hung up
   assert.deepEqual(lines([
     { at_ms: 9000, transfer: { kind: 'consult', target: 'clara', result: 'no-answer' } },
     { at_ms: 60000, call: { ...cdr, ended_by: 'caller' } },
-  ]), ['Dialled 5000', `${words.transferTo} clara: no answer`, 'Call ended: Completed (the caller hung up)']);
+  ]), ['Dialled 5000', 'Transfer to clara: no answer', 'Call ended: Completed (the caller hung up)']);
+});
+
+test('a contact’s timeline adds the IVR steps of the same call, and the recording’s pauses and gaps', () => {
+  /** @type {(kind: string, from: number, until: number, fields: object) => object} */
+  const stored = (kind, from, until, fields) => (
+    { kind, started_at_ms: from * 1000, ended_at_ms: until * 1000, duration_ms: (until - from) * 1000, queue: 'support', agent: '', target: '', result: 'completed', ...fields });
+  const contact = {
+    number: '5002', started_at_ms: 0, ended_at_ms: 60000, outcome: 'completed', ended_by: 'caller', surveys: [{ score: 4, answered_at_ms: 60000 }],
+    segments: [stored('ivr', 0, 8, { target: 'front' }), stored('queue', 8, 10, {}), stored('ring', 8, 10, { agent: 'anna', result: 'answered' }), stored('talk', 10, 60, { agent: 'anna' })],
+  };
+  const recording = { timeline: [{ kind: 'RECORDING_SPAN_KIND_PAUSE', from_ms: 20000, until_ms: 30000, party: 'anna' }], gaps: [{ from_ms: 40000, until_ms: 42000 }] };
+  const texts = (/** @type {number} */ offeredMs) => {
+    const events = [{ call: { ...cdr, offered_ms: offeredMs, steps: [{ from_ms: 0, flow: 'front', step: 2, pressed: '1' }] } }];
+    return contactTimeline(contact, events, [recording], names).map(([, text]) => text);
+  };
+  assert.deepEqual(texts(0), [
+    'Dialled 5002', 'IVR front, step 2: 1', 'Waited in support, 0:02', 'Offered to Anna', 'Connected to Anna, 0:50',
+    'Recording paused (Anna), 0:10', 'Audio missing, 0:02', 'CSAT: 4', 'Call ended: Completed (the caller hung up)',
+  ]);
+  assert.equal(texts(99000)[1], 'IVR front, 0:08', 'another call with the same ID must not lend its steps');
 });

@@ -1,39 +1,91 @@
-// An end-to-end test of the desk in a real browser: node desk.mjs http://127.0.0.1:PORT DOWNLOADS. It expects a caller waiting in
+// An end-to-end test of the desk in a real browser: node desk.mjs http://127.0.0.1:PORT. It expects a caller waiting in
 // `support`, and anna's phone to answer automatically. It exits with 0 on success.
 import assert from 'node:assert/strict';
 import { assertAccessible, assertNoOverflow } from './accessible.mjs';
 import { requestStep, launchWithTone, logIn, waitVisible, runScenario, visit } from './people.mjs';
-import { sine } from './sine.mjs';
 
-const [home = '', downloads = ''] = process.argv.slice(2);
+const [home = ''] = process.argv.slice(2);
 const browser = await launchWithTone(700);
-const logInAs = async (/** @type {string} */ name) => logIn(await visit(browser, home), name);
+const logInAs = async (/** @type {string} */ name) => logIn(await visit(browser, home), name, `${name.split('@')[0]}-secret`);
+/** A queue title that looks like a spreadsheet formula and contains HTML. */
+const UNSAFE_TITLE = '=1+1 <b>Übel</b>';
 
 await runScenario(async () => {
   const loginPage = await logIn(await visit(browser, home), 'anna', 'wrong');
   await waitVisible(loginPage.getByRole('alert').getByText('Incorrect username or password.'));
   await assertAccessible(loginPage, 'log-in');
+  await loginPage.close();
 
   const petra = await logInAs('petra');
   const calls = petra.getByRole('region', { name: 'Calls' }).first();
   const caller = calls.getByRole('row', { name: /4930123/ });
   await waitVisible(caller.getByText('Support'));
+
+  // Alerts. Petra's browser notifications are collected instead of shown.
+  await petra.evaluate(() => {
+    Reflect.set(window, 'notifications', []);
+    Reflect.set(window, 'Notification', class {
+      static permission = 'granted';
+      static requestPermission = async () => 'granted';
+      constructor(/** @type {string} */ _title, /** @type {{ body: string }} */ { body }) { Reflect.get(window, 'notifications').push(body); }
+    });
+  });
+  await petra.getByRole('button', { name: 'Alert thresholds' }).click();
+  await petra.getByLabel('Waiting calls: Warning').fill('1');
+  await petra.getByLabel('Waiting calls: Critical').fill('0');
+  await petra.getByLabel('Show browser notifications').check();
+  await petra.getByRole('button', { name: 'Save' }).click();
+  await waitVisible(petra.getByRole('alert').getByText('The critical level must not be reached before the warning level.'));
+  await assertAccessible(petra, 'alert-thresholds');
+  await petra.getByLabel('Waiting calls: Critical').fill('5');
+  await petra.getByRole('button', { name: 'Save' }).click();
+  const alerts = petra.getByRole('list', { name: 'Alerts' });
+  await waitVisible(alerts.getByText('Support: 1 or more calls waiting'));
+  await waitVisible(petra.getByRole('row', { name: /^Support warning 1/ }));
   await assertAccessible(petra, 'supervisor');
+  await petra.getByLabel('Only rows with alerts').check();
+  await waitVisible(petra.getByRole('heading', { name: 'Queues: 1' }));
+  await petra.getByLabel('Only rows with alerts').uncheck();
+  await alerts.getByRole('button', { name: /^Dismiss: Support/ }).click();
+  await alerts.waitFor({ state: 'hidden' });
+
   await caller.getByRole('button', { name: /Actions/ }).click();
   await petra.getByRole('button', { name: 'Move to queue' }).click();
   await petra.getByRole('dialog').getByLabel('Queue').selectOption('sales');
   await petra.getByRole('dialog').getByRole('button', { name: 'Move' }).click();
   await waitVisible(caller.getByText('Sales'));
+  await waitVisible(alerts.getByText('Sales: 1 or more calls waiting'));
+  assert.deepEqual(await petra.evaluate(() => Reflect.get(window, 'notifications')), ['Support: 1 or more calls waiting', 'Sales: 1 or more calls waiting']);
+
+  // Users of other teams and tenants do not see the caller.
+  const tom = await logInAs('tom');
+  await waitVisible(tom.getByRole('rowheader', { name: UNSAFE_TITLE }));
+  await waitVisible(tom.getByRole('region', { name: 'Business hours' }).getByText('Office'));
+  await waitVisible(tom.getByText('There are no active calls.'));
+  assert.equal(await tom.getByRole('button', { name: /Close temporarily/ }).count(), 0, 'a team supervisor cannot close a schedule');
+  await tom.getByRole('link', { name: 'Wallboard' }).click();
+  await waitVisible(tom.getByRole('region', { name: UNSAFE_TITLE }));
+  assert.equal(await tom.getByRole('button', { name: 'Wallboard links' }).count(), 0, 'a team supervisor cannot manage wallboard links');
+  await tom.close();
+  const ada = await logInAs('ada@acme');
+  await waitVisible(ada.getByRole('rowheader', { name: 'Acme orders' }));
+  assert.deepEqual(await ada.getByRole('rowheader').allTextContents(), ['Acme orders', 'ada']);
+  await ada.close();
 
   const support = petra.getByRole('region', { name: 'Queues' }).getByRole('row', { name: /Support/ });
   await support.getByRole('button', { name: /Actions/ }).click();
-  await petra.getByRole('button', { name: 'Close temporarily' }).click();
+  await support.getByRole('button', { name: 'Close temporarily' }).click();
   await petra.getByRole('dialog').getByRole('button', { name: 'Close' }).click();
   await waitVisible(support.getByText(/Closed until/));
   await requestStep('a caller finds it closed');
   await support.getByRole('button', { name: /Actions/ }).click();
-  await petra.getByRole('button', { name: 'Reopen' }).click();
+  await support.getByRole('button', { name: 'Reopen' }).click();
   await waitVisible(support.getByRole('cell', { name: 'Open', exact: true }));
+  await petra.getByRole('button', { name: 'Close temporarily: Office' }).click();
+  await petra.getByRole('dialog').getByRole('button', { name: 'Close' }).click();
+  await waitVisible(petra.getByText(/Closed manually until/));
+  await petra.getByRole('button', { name: 'Reopen: Office' }).click();
+  await waitVisible(petra.getByRole('button', { name: 'Close temporarily: Office' }));
 
   const anna = await logInAs('anna');
   const status = anna.getByRole('region', { name: 'My status' });
@@ -76,6 +128,8 @@ await runScenario(async () => {
   await broadcast.getByRole('button', { name: 'Dismiss' }).click();
   await broadcast.waitFor({ state: 'detached' });
 
+  // The wallboard uses the settings that an earlier release stored, and passes them on in its links.
+  await petra.evaluate(() => localStorage.setItem('wall', '{"waiting":[0,10],"longest":[60,180],"level":[80,60],"queues":"Sales, long"}'));
   await petra.getByRole('link', { name: 'Wallboard' }).click();
   await waitVisible(petra.getByRole('region', { name: 'Sales' }));
   await petra.getByRole('button', { name: 'Wallboard links' }).click();
@@ -85,8 +139,13 @@ await runScenario(async () => {
   await assertAccessible(petra, 'wallboard-links');
   const wallboard = await visit(browser, link);
   await waitVisible(wallboard.getByRole('region', { name: 'Sales' }));
+  await waitVisible(wallboard.getByRole('heading', { name: 'Premium customers and key accounts of all regions warning' }));
+  assert.equal(await wallboard.getByRole('heading', { level: 2 }).count(), 2);
   assert.equal(await wallboard.getByRole('navigation').count(), 0, 'a wallboard link must not show the navigation');
   await assertAccessible(wallboard, 'shared-wallboard');
+  const cutOff = await wallboard.locator('.wallboard-tile, .wallboard-agents li')
+    .evaluateAll((boxes) => boxes.filter((box) => box.scrollWidth > box.clientWidth || box.scrollHeight > box.clientHeight + 1).map((box) => box.textContent));
+  assert.deepEqual(cutOff, [], 'the wallboard must show whole names');
   await requestStep('the desk dies');
   await waitVisible(wallboard.getByText(/Connection lost\. Last updated at/));
   await assertAccessible(wallboard, 'stale');
@@ -96,68 +155,11 @@ await runScenario(async () => {
   await waitVisible(wallboard.getByText('This wallboard link has been revoked.'));
   await petra.getByRole('button', { name: 'Close' }).click();
   await assertAccessible(petra, 'wallboard');
-  await petra.getByRole('link', { name: 'Reports' }).click();
-  await waitVisible(petra.getByRole('table'));
-  await waitVisible(petra.getByRole('region', { name: 'Dispositions, breaks and IVR' }).getByRole('row', { name: 'Solved 1' }));
-  const report = petra.getByRole('region', { name: 'Reports' });
-  await waitVisible(report.getByRole('row', { name: /=1\+1 <b>Übel<\/b>/ }));
-  for (const kind of ['csv', 'xlsx']) {
-    const [file] = await Promise.all([petra.waitForEvent('download'), report.getByRole('button', { name: `Export as ${kind}` }).click()]);
-    await file.saveAs(`${downloads}/report.${kind}`);
-  }
-  await report.getByLabel('From').fill(new Date(Date.now() - 86400000).toISOString().slice(0, 10));
-  await report.getByLabel('Compare with').selectOption('1 week earlier');
-  await report.getByLabel('Group by').selectOption('15 minutes');
-  await waitVisible(report.getByRole('rowheader', { name: /\d\d:(00|15|30|45)$/ }));
-  await waitVisible(report.getByRole('img', { name: /Answered: .*:00 1/ }));
-  await assertAccessible(petra, 'reports');
-  await petra.getByRole('link', { name: 'Call history' }).click();
-  await petra.getByPlaceholder('Number, agent, queue or outcome').fill('030-123');
-  await waitVisible(petra.getByRole('heading', { name: 'Call history: 1' }));
-  await waitVisible(petra.getByText(/Call history is available from/));
-  await petra.getByRole('button', { name: /Call details/ }).click();
-  await waitVisible(petra.getByRole('region', { name: 'Call details' }).getByText(/Connected to Anna Lindqvist/));
-  await assertAccessible(petra, 'contacts');
 
   const otto = await logInAs('otto');
   await waitVisible(otto.getByRole('row', { name: /Support/ }));
   assert.equal(await otto.getByRole('button', { name: /Actions/ }).count(), 0, 'a user without permission must see no Actions button');
-  await otto.getByRole('link', { name: 'Configuration' }).click();
-  await otto.getByRole('combobox', { name: 'Documents' }).selectOption('Prompt');
-  await otto.getByRole('button', { name: 'hello', exact: true }).click();
-  await otto.getByRole('button', { name: 'Play: hello en' }).click();
-  await waitVisible(otto.locator('audio'));
-  const upload = async (/** @type {string} */ name, /** @type {Buffer} */ buffer) => {
-    const [chooser] = await Promise.all([otto.waitForEvent('filechooser'), otto.getByRole('button', { name: 'Upload audio' }).click()]);
-    await chooser.setFiles({ name, buffer, mimeType: 'audio/wav' });
-    await otto.getByRole('dialog').getByLabel('Language').selectOption('de');
-    await otto.getByRole('dialog').getByRole('button', { name: 'Upload' }).click();
-  };
-  await upload('<b>letter</b>.wav', Buffer.from('Dear all,'));
-  await waitVisible(otto.getByRole('alert').getByText(/Error: <b>letter<\/b>\.wav: is .*, not an audio file/));
-  // This file exceeds the size limit for all other requests.
-  await upload('hallo.wav', sine(440, 5));
-  await otto.getByRole('button', { name: 'Save', disabled: false }).click();
-  await otto.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
-  await waitVisible(otto.getByRole('button', { name: 'Play: hello de' }));
-  await assertAccessible(otto, 'prompt');
-  await otto.getByRole('combobox', { name: 'Documents' }).selectOption('Queue');
-  await otto.getByRole('button', { name: 'Sales', exact: true }).click();
-  const text = otto.getByRole('textbox', { name: 'YAML', exact: true });
-  await waitVisible(otto.getByRole('heading', { name: 'Queues: sales' }));
-  const before = await text.inputValue();
-  await text.fill(before.replace('title: Sales', 'title: Sales\nring_seconds: 900'));
-  await otto.getByRole('button', { name: 'Preview changes' }).click();
-  await waitVisible(otto.getByRole('alert').getByText(/ring_seconds: "900" is out of range/));
-  await text.fill(before.replace('title: Sales', 'title: New business'));
-  await otto.getByRole('button', { name: 'Preview changes' }).click();
-  await waitVisible(otto.getByText('New business', { exact: true }));
-  await assertAccessible(otto, 'configuration');
-  await otto.getByRole('button', { name: 'Save' }).click();
-  await otto.getByLabel('Comment for the version history').fill('a better name');
-  await otto.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
-  await waitVisible(otto.getByText(/Saved as version/));
-  await waitVisible(otto.getByRole('region', { name: 'Version history' }).getByText(/otto · a better name/));
+  await otto.close();
 
   // Anna reloads the page while no node responds.
   await anna.route('**/api/**', (route) => route.abort());
@@ -169,14 +171,13 @@ await runScenario(async () => {
   // Check the layout in German and Russian, whose labels are longer.
   for (const [locale, password] of /** @type {const} */ ([['de-AT', 'Passwort'], ['ru', 'Пароль']])) {
     const page = await visit(browser, home, locale);
-    await page.locator('#name').fill('otto');
-    await page.getByLabel(password).fill('otto-secret');
+    await page.getByRole('textbox').first().fill('petra');
+    await page.getByLabel(password).fill('petra-secret');
     await page.keyboard.press('Enter');
-    const selectors = { lead: 'tbody tr', wall: '.tile', reports: '.curve', contacts: 'tbody tr', configuration: '.inbox li', desk: '.own .state' };
-    for (const [view, selector] of Object.entries(selectors)) {
-      await page.locator(`nav [href="#${view}"]`).click();
-      await waitVisible(page.locator(`[data-view="${view}"] main ${selector}`));
-      await assertNoOverflow(page, `${view}-${locale}`);
+    for (const [section, selector] of Object.entries({ supervisor: 'tbody tr', wallboard: '.wallboard-tile', desk: '.agent-state' })) {
+      await page.locator(`nav [href="#${section}"]`).click();
+      await waitVisible(page.locator(`[data-section="${section}"] main ${selector}`));
+      await assertNoOverflow(page, `${section}-${locale}`);
     }
     await page.close();
   }

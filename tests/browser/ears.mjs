@@ -14,42 +14,45 @@ export const withMicrophone = (tone) => [
  * @param {import('playwright-core').BrowserContext} context
  */
 export function giveEars(context) {
-  return context.addInitScript(() => {
-    const players = new Set();
-    const Player = window.Audio;
-    window.Audio = class extends Player {
-      constructor() {
-        super();
-        players.add(this);
-      }
-    };
-    // Disable audio processing, which would suppress the tone as noise.
-    const { mediaDevices } = navigator;
-    const open = mediaDevices?.getUserMedia.bind(mediaDevices);
-    if (open) {
-      mediaDevices.getUserMedia = (/** @type {any} */ constraints) => (
-        open({ audio: { ...constraints.audio, echoCancellation: false, noiseSuppression: false, autoGainControl: false } }));
+  return context.addInitScript(instrumentAudio);
+}
+
+/** Runs in a page before its own scripts, and defines the function `loudness` there. */
+export function instrumentAudio() {
+  const players = new Set();
+  const Player = window.Audio;
+  window.Audio = class extends Player {
+    constructor() {
+      super();
+      players.add(this);
     }
-    // Measures the current amplitude of one frequency in the played audio, where 1 is full scale.
-    Reflect.set(window, 'loudness', async (/** @type {number} */ hz) => {
-      const context = new AudioContext();
-      const analyser = new AnalyserNode(context, { fftSize: 16_384 });
-      const streams = [...players].map(({ srcObject }) => srcObject).filter(Boolean);
-      streams.forEach((stream) => context.createMediaStreamSource(stream).connect(analyser));
-      await new Promise((done) => setTimeout(done, 600));
-      const samples = new Float32Array(analyser.fftSize);
-      analyser.getFloatTimeDomainData(samples);
-      const radiansPerSample = (2 * Math.PI * hz) / context.sampleRate;
-      const sum = (/** @type {(at: number) => number} */ wave) => samples.reduce((total, sample, index) => total + sample * wave(radiansPerSample * index), 0);
-      void context.close();
-      return (2 * Math.hypot(sum(Math.cos), sum(Math.sin))) / samples.length;
-    });
+  };
+  // Disable audio processing, which would suppress the tone as noise.
+  const { mediaDevices } = navigator;
+  const open = mediaDevices?.getUserMedia.bind(mediaDevices);
+  if (open) {
+    mediaDevices.getUserMedia = (/** @type {any} */ constraints) => (
+      open({ audio: { ...constraints.audio, echoCancellation: false, noiseSuppression: false, autoGainControl: false } }));
+  }
+  // Measures the current amplitude of one frequency in the played audio, where 1 is full scale.
+  Reflect.set(window, 'loudness', async (/** @type {number} */ hz) => {
+    const context = new AudioContext();
+    const analyser = new AnalyserNode(context, { fftSize: 16_384 });
+    const streams = [...players].map(({ srcObject }) => srcObject).filter(Boolean);
+    streams.forEach((stream) => context.createMediaStreamSource(stream).connect(analyser));
+    await new Promise((done) => setTimeout(done, 600));
+    const samples = new Float32Array(analyser.fftSize);
+    analyser.getFloatTimeDomainData(samples);
+    const radiansPerSample = (2 * Math.PI * hz) / context.sampleRate;
+    const sum = (/** @type {(at: number) => number} */ wave) => samples.reduce((total, sample, index) => total + sample * wave(radiansPerSample * index), 0);
+    void context.close();
+    return (2 * Math.hypot(sum(Math.cos), sum(Math.sin))) / samples.length;
   });
 }
 
 /**
  * Waits until the page plays this frequency and not a neighbouring one.
- * @param {import('playwright-core').Page} page
+ * @param {{ evaluate(measure: (hertz: number) => Promise<number>, hertz: number): Promise<number> }} page a page of Playwright or Puppeteer
  * @param {number} hertz
  */
 export async function hears(page, hertz) {

@@ -30,12 +30,12 @@ async function logInAs(page, name) {
 const waitForAlert = (page, text) => page.getByRole('alert').getByText(text).waitFor();
 
 try {
-  const anna = await startLogin(`${home}/#wall`);
+  const anna = await startLogin(`${home}/#wallboard`);
   console.log('please: away');
   await once(process.stdin, 'data');
   await logInAs(anna, 'anna');
   await anna.getByRole('region', { name: 'Support' }).waitFor();
-  assert.equal(anna.url(), `${home}/#wall`, 'the login must return to the requested page, without the authorization code in the URL');
+  assert.equal(anna.url(), `${home}/#wallboard`, 'the login must return to the requested page, without the authorization code in the URL');
   const cookies = await anna.context().cookies(home);
   assert.deepEqual(cookies.map(({ name, httpOnly, sameSite }) => [name, httpOnly, sameSite]), [['cordboard', true, 'Strict']]);
   await anna.reload();

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 
-import { startRenewal } from '../../nodes/desk/pages/session-renewal.js';
+import { startRenewal } from '../../nodes/desk/pages/shell/session-renewal.ts';
 
 const MINUTE_MS = 60_000;
 

@@ -132,8 +132,8 @@ await runScenario(async () => {
   await button(boris, 'Log out').click();
   await waitVisible(button(boris, 'Log in'));
   const petra = await logIn(boris, 'petra');
-  await petra.getByRole('link', { name: 'Call history' }).click();
-  await petra.getByRole('row', { name: /5000/ }).last().getByRole('button', { name: /Call details/ }).click();
-  await waitVisible(region(petra, 'Call details').getByText('IVR front, step 1: 1'));
+  await petra.getByRole('link', { name: 'Contacts' }).click();
+  await petra.getByRole('row', { name: /5000/ }).last().getByRole('link').click();
+  await waitVisible(region(petra, 'Timeline').getByText('IVR front, step 1: 1'));
   await assertAccessible(petra, 'call-details');
 });

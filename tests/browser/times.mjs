@@ -1,13 +1,12 @@
 // Measures the desk's rendering times in a real browser for `make load`: node times.mjs http://127.0.0.1:PORT first|changes. It prints JSON
 // and makes no assertions.
-/* global document, MutationObserver, requestAnimationFrame */
 import { launchWithTone, logIn, waitVisible, runScenario, visit } from './people.mjs';
 
 const [home = '', mode] = process.argv.slice(2);
 const [LOADS, CPU_SLOWDOWN, WATCH_MS] = [9, 4, 90000];
 
 /**
- * Measures the time from loading a page with an empty cache until a frame that contains the `selector` selector has been drawn.
+ * Measures the time from loading a page with an empty cache until a frame that contains `selector` has been drawn.
  * @param {import('playwright-core').Page} page
  * @param {string} selector
  */
@@ -43,8 +42,8 @@ const measureUpdateLatency = (ms) => new Promise((done) => {
 
 await runScenario(async () => {
   const browser = await launchWithTone(700);
-  const log_in = mode === 'first' && await measureFirstPaint(await visit(browser, 'about:blank'), '.login');
+  const log_in = mode === 'first' && await measureFirstPaint(await visit(browser, 'about:blank'), '.login-card');
   const page = await logIn(await visit(browser, home), log_in ? 'desk0@t0' : 'lead@t0', 'secret');
   await waitVisible(page.getByText('Live'));
-  console.log(JSON.stringify(log_in ? { log_in, desk: await measureFirstPaint(page, '.people li') } : await page.evaluate(measureUpdateLatency, WATCH_MS)));
+  console.log(JSON.stringify(log_in ? { log_in, desk: await measureFirstPaint(page, '.agent-directory li') } : await page.evaluate(measureUpdateLatency, WATCH_MS)));
 });

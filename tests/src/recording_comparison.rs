@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::{
     call_fixture::CallParticipant,
-    condition_polling::{unix_ms, wait_for},
+    condition_polling::{DEFAULT_TIMEOUT, unix_ms, wait_with_timeout},
     dev_cluster::DevCluster,
     test_tones,
 };
@@ -70,7 +70,8 @@ pub fn exchange_tones(
     agent.wait_to_hear(&[customer], &[])?;
     let began = [customer, agent].map(|it| it.rtp.playing_since_ms().unwrap_or_default());
     let until_ms = began[0].max(began[1]) + u64::try_from(duration.as_millis())?;
-    wait_for("the tones have been sent", || (unix_ms() >= until_ms).then_some(()))?;
+    let is_over = || (unix_ms() >= until_ms).then_some(());
+    wait_with_timeout("the tones have been sent", duration + DEFAULT_TIMEOUT, is_over)?;
     Ok([Channel::Customer, Channel::Agent].map(|channel| {
         let index = channel as usize;
         SentTone { channel, hz: hz[index], period_ms: began[index]..until_ms }

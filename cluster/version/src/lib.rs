@@ -139,6 +139,12 @@ features! {
     CallbackDialPolicy = 14,
     /// An agent can set the disposition code of a specific recent call, including an outbound call.
     CallDispositions = 14,
+    /// Dispositions and break reasons may be free text instead of names.
+    FreeTextLabels = 14,
+    /// An answered outbound call is followed by wrap-up.
+    OutboundWrapUp = 14,
+    /// A call keeps its agents' notes, and an outbound call the E.164 form of the dialled number.
+    DeskCallDetails = 14,
     /// If a failover interrupts DTMF input, the IVR asks the caller to enter it again.
     InputRestart = 14,
     /// Every IVR step and star code follows the same rules for type-ahead, the `#` terminator and
@@ -171,6 +177,9 @@ features! {
     /// Single sign-on identifies a user by the issuer and subject of the ID token, instead of by
     /// another of its claims.
     SsoBindings = 14,
+    /// The directory stores login passwords. Logged-in users and API tokens no longer receive SIP
+    /// password digests, and a document that they apply without a password keeps the stored one.
+    LoginPasswords = 14,
     /// Restoring a backup also restores statistics, the audit log, the configuration history,
     /// wallboard links and SSO user bindings.
     FullRestore = 14,

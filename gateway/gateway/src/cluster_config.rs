@@ -34,6 +34,8 @@ pub(crate) struct ClusterConfigView {
     pub(crate) at_ms: u64,
     numbers: DidTable,
     credentials: HashMap<String, sip::DigestHa1>,
+    /// The tenant of each agent who has no SIP password, and can use only the browser phone.
+    passwordless_agents: HashMap<String, u32>,
     /// The prompts of all tenants.
     pub(crate) prompts: PromptCatalog,
     settings: Arc<ClusterSettings>,
@@ -125,6 +127,7 @@ impl ClusterConfigView {
             at_ms: 0,
             numbers: DidTable::default(),
             credentials: HashMap::default(),
+            passwordless_agents: HashMap::default(),
             prompts: PromptCatalog::default(),
             settings: Arc::new(ClusterSettings::new(secret, v1::DirectoryView::default())),
         }
@@ -137,6 +140,10 @@ impl ClusterConfigView {
         }
         for agent in &update.agents_gone {
             self.credentials.remove(agent);
+            self.passwordless_agents.remove(agent);
+        }
+        for agent in std::mem::take(&mut update.passwordless_agents) {
+            self.passwordless_agents.insert(agent.agent, agent.shard);
         }
         for route in std::mem::take(&mut update.numbers) {
             self.numbers.insert(route.number, route.shard, &self.settings.countries);
@@ -144,6 +151,7 @@ impl ClusterConfigView {
         for (agent, ha1) in
             std::mem::take(&mut update.credentials).into_iter().filter_map(credential)
         {
+            self.passwordless_agents.remove(&agent);
             self.credentials.insert(agent, ha1);
         }
         for prompt in std::mem::take(&mut update.prompts) {
@@ -324,7 +332,8 @@ impl sip::DidAndAuthLookup for ClusterConfigView {
 
     fn temporary_login(&self, user: &str) -> Option<sip::TemporarySipLogin> {
         let (agent, until_seconds) = mtls::phone_credentials::parse_user(user)?;
-        let tenant = self.credentials.get(agent)?.tenant;
+        let tenant = self.credentials.get(agent).map(|ha1| ha1.tenant);
+        let tenant = tenant.or_else(|| self.passwordless_agents.get(agent).copied())?;
         let ha1 = sip::DigestHa1::from_password(
             user,
             &self.realm,
@@ -399,6 +408,21 @@ mod tests {
         assert!(!view.trunk_allows("198.51.100.1".parse().unwrap()));
         assert!(view.credential("a1").is_some());
         assert!(view.credential("broken").is_none());
+    }
+
+    #[test]
+    fn agent_without_a_sip_password_has_only_a_browser_phone_login() {
+        let agent = v1::Credential { agent: "anna".into(), shard: 4, ..Default::default() };
+        let header = v1::DirectoryView { secret: vec![7; 32], version: 1, ..Default::default() };
+        let view =
+            full_view(v1::DirectoryView { passwordless_agents: vec![agent], ..header.clone() });
+        let user = mtls::phone_credentials::user("anna", 1_766_620_800);
+        assert_eq!(view.temporary_login(&user).map(|login| login.ha1.tenant), Some(4));
+        assert!(view.credential("anna").is_none());
+        let removal =
+            v1::DirectoryView { version: 2, since: 1, agents_gone: vec!["anna".into()], ..header };
+        let view = ClusterConfigView::updated(Some(&view), removal).unwrap().unwrap();
+        assert!(view.temporary_login(&user).is_none());
     }
 
     #[test]

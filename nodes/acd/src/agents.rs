@@ -13,11 +13,12 @@ pub(crate) mod dispositions;
 mod sip_registrations;
 pub(crate) mod skills;
 pub(crate) mod static_contact;
+mod wrap_up;
 
 pub(crate) use agent_store::agent_state::{
     AfterCallState, Agent, AgentCallStage, AgentPresence, AgentReadyOrder, AgentSettings,
-    AgentState, AssignedCall, ForwardingRule, QueueMembership, ReadyPoolEntry, SipContact,
-    WorkloadStats,
+    AgentState, AssignedCall, AwaitedDisposition, ForwardingRule, QueueMembership, ReadyPoolEntry,
+    RecentCall, SipContact, WorkloadStats,
 };
 pub(crate) use agent_store::{AgentStore, agent_snapshot_format};
 pub(crate) use call_assignment::MissedOfferReason;
@@ -74,6 +75,7 @@ impl Tenant {
         let key = self.agents.agent_key(name)?;
         let agent = &self.agents[key];
         check_stays_logged_in(agent)?;
+        self.check_no_disposition_due(key)?;
         if *agent.presence() != AgentPresence::Ready {
             self.set_presence(key, AgentPresence::Ready, "asked", 0, None, out);
         } else if *agent.after_call() != AfterCallState::Ready {
@@ -137,17 +139,11 @@ impl Tenant {
         seconds: u32,
     ) -> Result<CommandAccepted, CommandRejection> {
         let key = self.agents.agent_key(name)?;
-        let max_ms = self.agents[key]
-            .memberships
-            .iter()
-            .map(|member| self.queues[member.queue].policy.wrap_up_ms_max())
-            .max();
         let agent = &self.agents[key];
         if !agent.is_in_wrap_up() {
             return wrong_state("the agent is not in wrap-up");
         }
-        let max_ms =
-            max_ms.unwrap_or(u64::from(crate::tenant_limits::WRAP_UP_SECONDS_MAX_DEFAULT) * 1000);
+        let max_ms = self.wrap_up_ms_max(agent);
         let requested_end = self.now.saturating_add(u64::from(seconds) * 1000);
         self.postpone_wrap_up_end(key, requested_end.min(agent.since().saturating_add(max_ms)));
         Ok(CommandAccepted)

@@ -18,6 +18,7 @@ pub(crate) mod call_timeline;
 mod call_timeouts;
 mod connected_calls;
 mod consultations;
+pub(crate) mod desk_details;
 mod dtmf_dispatch;
 mod in_call_star_codes;
 mod leg_orders;
@@ -142,6 +143,13 @@ impl Tenant {
             .as_ref()
             .map(|agent_call| self.agents.agent_key(&agent_call.agent))
             .transpose()?;
+        let identity = agent.map_or(identity.clone(), |agent| self.agent_identity(agent, identity));
+        let (identity, agent, agent_call) = match agent {
+            Some(agent) if self.is_test_caller(agent) => {
+                (self.test_caller_identity(agent, identity), None, None)
+            }
+            _ => (identity, agent, agent_call),
+        };
         let emergency = agent_call.as_ref().is_some_and(|agent_call| agent_call.emergency);
         if self.calls.len() >= self.limits.calls_max && !emergency {
             return Err(CommandRejection::new(
@@ -150,7 +158,6 @@ impl Tenant {
             ));
         }
         self.check_dialog_state(&dialog_state)?;
-        let identity = agent.map_or(identity.clone(), |agent| self.agent_identity(agent, identity));
         let key = self.calls.insert(Call::new(id, gateway, identity, self.now));
         let event = self.begin_timeline(key, sip_call_id, agent.zip(agent_call.as_ref()), out);
         if let (Some(agent), Some(agent_call)) = (agent, agent_call) {

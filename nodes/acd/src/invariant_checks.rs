@@ -179,6 +179,10 @@ impl Tenant {
                     || agent.is_in_wrap_up(),
                 "agent {name}: an after-call state is pending without a call or wrap-up"
             );
+            ensure!(
+                agent.awaited_disposition.is_none() || agent.is_in_wrap_up(),
+                "agent {name}: a disposition is awaited outside wrap-up"
+            );
             if agent.removed {
                 ensure!(
                     !agent.assigned().is_empty() && agent.memberships.is_empty(),

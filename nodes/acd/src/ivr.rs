@@ -9,6 +9,7 @@ mod dtmf_input;
 pub(crate) mod dtmf_masking;
 mod flow_execution;
 mod flow_lookahead;
+pub(crate) mod flow_progress;
 mod http_lookups;
 pub(crate) mod ivr_snapshot_format;
 mod ivr_store;

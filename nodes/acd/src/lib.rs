@@ -103,6 +103,7 @@ pub use config_document::{
     Target, Tier, TimedRoute, Trunk, Window, Zone, ZoneChange, order_of, ranks_individual_agents,
 };
 pub use ivr::dtmf_masking::SecretDtmfStore;
+pub use ivr::flow_progress::{FlowProgress, FlowWait};
 pub use snapshot::TenantRestoreError;
 pub use state_machine_output::{
     AgentRecord, Ask, CallOutcome, CallPart, CallRecord, Candidate, DecisionRecord, Exclusion,

@@ -2,17 +2,31 @@
 
 mod admin_queries;
 mod blf_presence;
+mod call_parties;
 mod desk_live_updates;
 mod schedule_status;
 
 pub use desk_live_updates::{LiveUpdateChanges, LiveUpdateCursor};
 
-use api_types::v1::{Alert, Gone, Hear, Heard, Order, RecordingChannel, order::Want};
+use api_types::v1::{
+    Alert, CallDirection, Gone, Hear, Heard, Order, RecordingChannel, order::Want,
+};
 
 use crate::config_document::Srtp;
 use crate::ivr::dtmf_masking::is_placeholder;
 use crate::tenant_state_machine::Tenant;
 use crate::{CallId, Timestamp};
+
+/// Returns the value of `CallInfo.direction`.
+#[must_use]
+pub fn direction_name(direction: CallDirection) -> &'static str {
+    match direction {
+        CallDirection::Unspecified => "",
+        CallDirection::Inbound => "inbound",
+        CallDirection::Outbound => "outbound",
+        CallDirection::Internal => "internal",
+    }
+}
 
 /// A read-only view of a tenant at a given time. The view has its own clock, so that reported wait
 /// times keep growing even though the tenant's clock advances only when a command is applied.

@@ -184,6 +184,7 @@ mod tests {
             documents: Arc::new(["crm", "cbt_1"].map(admin).into_iter().collect()),
             revoked_sessions: RevokedSessions::default(),
             desk_displays: NoticesAndWallboards::default(),
+            login_passwords: crate::LoginPasswords::default(),
             sso: SsoBindings::default(),
             api_tokens,
             keys: TokenSigningKeys::derive(&[7; 32]),
@@ -230,11 +231,13 @@ mod tests {
         }
     }
 
-    #[test]
-    fn session_of_an_agent_named_like_a_token_is_not_a_token() {
+    #[tokio::test]
+    async fn session_of_an_agent_named_like_a_token_is_not_a_token() {
         let (authenticator, ..) = with_token();
-        let (_, session) =
-            authenticator.log_in("cbt_1", "secret", None, NOW).expect("the password is correct");
+        let (_, session) = authenticator
+            .log_in("cbt_1", "secret", None, NOW)
+            .await
+            .expect("the password is correct");
         let user = authenticator.authenticate(&session, NOW).expect("the session is valid");
         assert!(user.name == "cbt_1" && !user.is_api_token());
         assert!((0..10).all(|_| authenticator.count_api_request(&user, NOW).is_ok()));

@@ -6,15 +6,18 @@
 //! while shards have no leader. Every request is checked again, so a role change takes effect
 //! immediately. The result is an [`AuthenticatedUser`].
 //!
-//! [`RevokedSessions`], [`SsoBindings`], [`NoticesAndWallboards`] and [`ApiTokenStore`] are
-//! replicated tables. The directory in the crate `node` owns them and changes them when it applies
-//! a log entry, so their methods must be deterministic.
+//! [`RevokedSessions`], [`LoginPasswords`], [`SsoBindings`], [`NoticesAndWallboards`] and
+//! [`ApiTokenStore`] are replicated tables. The directory in the crate `node` owns them and changes
+//! them when it applies a log entry, so their methods must be deterministic.
 
 mod api_token_rate_limit;
 mod api_token_store;
 mod api_tokens;
+mod login_passwords;
 mod login_rate_limit;
 mod notices_and_wallboards;
+mod password_hashing;
+mod password_login;
 mod revoked_sessions;
 mod session_tokens;
 mod sso_bindings;
@@ -23,6 +26,7 @@ mod sso_state;
 mod wallboards;
 
 use std::{
+    borrow::Cow,
     collections::{BTreeMap, BTreeSet},
     fmt,
     net::IpAddr,
@@ -30,7 +34,7 @@ use std::{
 };
 
 use cluster_version::Feature;
-use config::{ConfigKey, DocumentKind, DocumentStore, tenant_name};
+use config::{ConfigKey, DocumentKind, DocumentStore};
 use mtls::AccessRole;
 use proto::v1::{Agent, ApiToken, Centre, Document, PersonRole, Provider, Queue, Team, document};
 use tonic::Status;
@@ -38,12 +42,14 @@ use tonic::Status;
 use api_token_rate_limit::ApiTokenRateLimiter;
 pub use api_token_store::ApiTokenStore;
 pub use api_tokens::{generate_api_token, is_api_token_name};
+pub use login_passwords::LoginPasswords;
 use login_rate_limit::{LoginError, LoginRateLimiter};
 pub use notices_and_wallboards::NoticesAndWallboards;
+use password_hashing::PasswordHashPool;
+pub use password_login::password_fingerprint;
 pub use revoked_sessions::{
     CLOCK_SKEW_MS, RevokedSessions, SESSION_LIFETIME_MS, SINGLE_REVOCATIONS_MAX,
 };
-use session_tokens::verify_password;
 pub use session_tokens::{SessionClaims, TokenSigningKeys};
 pub use sso_bindings::SsoBindings;
 pub use sso_login::SsoAgentMatch;
@@ -56,6 +62,7 @@ pub use wallboards::wallboard_token;
 pub struct Authenticator {
     snapshot: Arc<RwLock<Option<Arc<AuthConfigSnapshot>>>>,
     rate_limiter: LoginRateLimiter,
+    hash_pool: PasswordHashPool,
     api_token_rate_limiter: ApiTokenRateLimiter,
     on_rate_limited: fn(),
 }
@@ -71,6 +78,8 @@ pub struct AuthConfigSnapshot {
     /// The links that open a wallboard (a read-only statistics display) without a login, and the
     /// notices that supervisors have posted to agents.
     pub desk_displays: NoticesAndWallboards,
+    /// The passwords that replace those in the documents for logging in.
+    pub login_passwords: LoginPasswords,
     /// The SSO accounts that are bound to agents.
     pub sso: SsoBindings,
     /// The API tokens.
@@ -121,6 +130,7 @@ impl Authenticator {
         Self {
             snapshot: Arc::default(),
             rate_limiter: LoginRateLimiter::default(),
+            hash_pool: PasswordHashPool::default(),
             api_token_rate_limiter: ApiTokenRateLimiter::default(),
             on_rate_limited,
         }
@@ -146,32 +156,6 @@ impl Authenticator {
             )));
         }
         Ok(snapshot)
-    }
-
-    /// Verifies a name and password, and returns the user with a session token. The name may
-    /// include a tenant, as in `anna@acme`.
-    pub fn log_in(
-        &self,
-        name: &str,
-        password: &str,
-        from: Option<IpAddr>,
-        now_ms: u64,
-    ) -> Result<(AuthenticatedUser, String), Status> {
-        let snapshot = self.current()?;
-        let (name, tenant) = name.rsplit_once('@').unwrap_or((name, config::MAIN_TENANT));
-        let check = || {
-            let found =
-                snapshot.find(name).filter(|document| tenant_name(&document.tenant) == tenant);
-            // Check the password even for an unknown user, so that timing does not reveal which
-            // users exist.
-            let agent = found.as_deref().and_then(agent_in);
-            verify_password(agent, name, password).then_some(found).flatten()
-        };
-        let found = self
-            .rate_limiter
-            .attempt(name, from, now_ms, check)
-            .map_err(|error| self.login_error(error))?;
-        snapshot.begin_session(found, name, now_ms)
     }
 
     /// Returns the tenant's OIDC provider, or `None` if its users log in only with passwords.
@@ -245,10 +229,10 @@ impl Authenticator {
             .filter(|claims| claims.is_valid_at(now_ms))
             .ok_or_else(session_ended)?;
         let found = snapshot.find(&claims.name).ok_or_else(session_ended)?;
-        let is_signed_by_us = snapshot.keys.verify(token, &claims, &found);
-        if !is_signed_by_us
-            || snapshot.revoked_sessions.is_revoked(&claims.name, claims.epoch, claims.id)
-        {
+        // A token from before the user had a login password is signed for the whole document.
+        let is_signed_by_us = snapshot.keys.verify(token, &claims, &snapshot.signed_part(&found))
+            || snapshot.keys.verify(token, &claims, &found);
+        if !is_signed_by_us || snapshot.has_ended(&claims, now_ms) {
             return Err(session_ended());
         }
         Ok(snapshot.user(claims, found))
@@ -265,7 +249,8 @@ impl Authenticator {
             return Ok(None);
         }
         let Some(claims) = user.session.renewed(now_ms) else { return Ok(None) };
-        let token = self.current()?.keys.sign(&claims, &user.document);
+        let snapshot = self.current()?;
+        let token = snapshot.keys.sign(&claims, &snapshot.signed_part(&user.document));
         Ok(Some((claims, token)))
     }
 
@@ -307,10 +292,11 @@ impl Authenticator {
             let digests = |document: &Document| {
                 agent_in(document).map(|it| (it.ha1_md5.clone(), it.ha1_sha256.clone()))
             };
-            found.tenant == user.tenant && digests(found) == digests(&user.document)
+            found.tenant == user.tenant
+                && (snapshot.login_password(found).is_some()
+                    || digests(found) == digests(&user.document))
         });
-        let is_valid = claims.is_valid_at(now_ms)
-            && !snapshot.revoked_sessions.is_revoked(&claims.name, claims.epoch, claims.id);
+        let is_valid = claims.is_valid_at(now_ms) && !snapshot.has_ended(&claims, now_ms);
         let found = found.filter(|_| is_valid).ok_or_else(session_ended)?;
         Ok(snapshot.user(claims, found))
     }
@@ -359,8 +345,25 @@ impl AuthConfigSnapshot {
         now_ms: u64,
     ) -> Result<(AuthenticatedUser, String), Status> {
         let claims = SessionClaims::new(name, self.revoked_sessions.epoch(name), now_ms)?;
-        let token = self.keys.sign(&claims, &found);
+        let token = self.keys.sign(&claims, &self.signed_part(&found));
         Ok((self.user(claims, found), token))
+    }
+
+    /// Returns the part of a user's document that session tokens are signed for. It includes the
+    /// document's password only while that password logs in, so that a new SIP password does not end
+    /// the sessions of a user who has a login password.
+    fn signed_part<'a>(&self, document: &'a Document) -> Cow<'a, Document> {
+        match self.login_password(document) {
+            Some(_) => {
+                Cow::Owned(Document { tenant: document.tenant.clone(), ..Document::default() })
+            }
+            None => Cow::Borrowed(document),
+        }
+    }
+
+    fn has_ended(&self, claims: &SessionClaims, now_ms: u64) -> bool {
+        self.revoked_sessions.is_revoked(&claims.name, claims.epoch, claims.id)
+            && !self.revoked_sessions.is_in_grace_period(&claims.name, claims.id, now_ms)
     }
 
     fn user(&self, claims: SessionClaims, document: Arc<Document>) -> AuthenticatedUser {
@@ -502,6 +505,11 @@ impl AuthenticatedUser {
             name.to_owned(),
         ))?;
         if let Some(document::Kind::Team(team)) = &document.kind { Some(team) } else { None }
+    }
+
+    /// Returns the dialling rules of the tenant's country, if it has one.
+    pub fn country(&self) -> Option<proto::v1::Country> {
+        self.documents.country_of(&self.tenant)
     }
 
     /// Returns the time zone of the user's tenant.

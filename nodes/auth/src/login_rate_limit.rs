@@ -56,27 +56,27 @@ pub(crate) enum LoginError {
 #[derive(Clone, Default)]
 pub(crate) struct LoginRateLimiter(Arc<Mutex<HashMap<RateLimitKey, u64>>>);
 
+/// A password attempt that has been counted as a failure in advance.
+pub(crate) struct ChargedAttempt {
+    trusted: RateLimitKey,
+    limits: Vec<(RateLimitKey, TokenBucketLimit)>,
+}
+
 impl LoginRateLimiter {
-    /// Runs the password check `check` unless a rate limit is reached, and counts a failed login if
-    /// it returns `None`.
-    pub(crate) fn attempt<T>(
+    /// Counts a password attempt as a failure, or returns an error if a limit is reached. Counting
+    /// it before the slow password check keeps parallel attempts within the limits.
+    pub(crate) fn charge_attempt(
         &self,
         name: &str,
         from: Option<IpAddr>,
         now_ms: u64,
-        check: impl FnOnce() -> Option<T>,
-    ) -> Result<T, LoginError> {
+    ) -> Result<ChargedAttempt, LoginError> {
         let name: String = name.chars().take(NAME_CHARS_MAX).collect();
         let from = network(from.unwrap_or(IpAddr::V6(Ipv6Addr::UNSPECIFIED)));
-        let (trusted, both) = (
-            RateLimitKey::TrustedAddress(name.clone(), from),
-            RateLimitKey::UserAndAddress(name.clone(), from),
-        );
-        // Hold the lock during the password check, which is fast, so that parallel attempts cannot
-        // exceed the limit.
+        let trusted = RateLimitKey::TrustedAddress(name.clone(), from);
         let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut limits = vec![
-            (both.clone(), USER_AND_ADDRESS_LIMIT),
+            (RateLimitKey::UserAndAddress(name.clone(), from), USER_AND_ADDRESS_LIMIT),
             (RateLimitKey::Address(from), ADDRESS_LIMIT),
         ];
         if buckets.get(&trusted).is_none_or(|until_ms| *until_ms <= now_ms) {
@@ -90,15 +90,24 @@ impl LoginRateLimiter {
         if wait_ms > 0 {
             return Err(LoginError::RateLimited { seconds: wait_ms.div_ceil(1_000) });
         }
-        if let Some(found) = check() {
-            buckets.remove(&both);
-            put(&mut buckets, trusted, now_ms + TRUSTED_ADDRESS_MS);
-            return Ok(found);
+        for (key, limit) in &limits {
+            charge(&mut buckets, key.clone(), *limit, now_ms);
         }
-        for (key, limit) in limits {
-            charge(&mut buckets, key, limit, now_ms);
+        Ok(ChargedAttempt { trusted, limits })
+    }
+
+    /// Refunds an attempt whose password was correct, forgets the user's earlier failures at its
+    /// address, and trusts that address.
+    pub(crate) fn record_success(&self, attempt: ChargedAttempt, now_ms: u64) {
+        let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        for (key, limit) in attempt.limits {
+            if matches!(key, RateLimitKey::UserAndAddress(..)) {
+                buckets.remove(&key);
+            } else if let Some(full_at_ms) = buckets.get_mut(&key) {
+                *full_at_ms = full_at_ms.saturating_sub(limit.refill_ms);
+            }
         }
-        Err(LoginError::BadCredentials)
+        put(&mut buckets, attempt.trusted, now_ms + TRUSTED_ADDRESS_MS);
     }
 
     /// Charges an SSO login attempt to the IP address's limit on failed logins, or returns an error
@@ -182,8 +191,9 @@ mod tests {
 
     fn failed_login(limiter: &LoginRateLimiter, name: &str, from: u32, now_ms: u64) -> LoginError {
         limiter
-            .attempt(name, address(from), now_ms, || None::<()>)
-            .expect_err("a login with a wrong password fails")
+            .charge_attempt(name, address(from), now_ms)
+            .err()
+            .unwrap_or(LoginError::BadCredentials)
     }
 
     fn valid_login(
@@ -192,7 +202,9 @@ mod tests {
         from: u32,
         now_ms: u64,
     ) -> Result<(), LoginError> {
-        limiter.attempt(name, address(from), now_ms, || Some(()))
+        let attempt = limiter.charge_attempt(name, address(from), now_ms)?;
+        limiter.record_success(attempt, now_ms);
+        Ok(())
     }
 
     #[test]

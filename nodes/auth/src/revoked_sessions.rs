@@ -12,6 +12,9 @@ pub const CLOCK_SKEW_MS: u64 = 600_000;
 /// The maximum number of a user's sessions that can be revoked one by one. If the limit is
 /// exceeded, all of that user's sessions are revoked instead, which keeps the list small.
 pub const SINGLE_REVOCATIONS_MAX: usize = 16;
+/// How long the session in which a user changed their password stays valid, in milliseconds. The
+/// browser's other requests use the old token until the reply with the new one arrives.
+const GRACE_PERIOD_MS: u64 = 30_000;
 
 /// Revoked sessions by agent name. A clone is an immutable snapshot.
 #[derive(Debug, Default, Clone, PartialEq)]
@@ -52,12 +55,30 @@ impl RevokedSessions {
             .entry(name.clone())
             .or_insert_with(|| EndedSessions { name, ..EndedSessions::default() });
         row.until_ms = now_ms + SESSION_LIFETIME_MS + CLOCK_SKEW_MS;
+        if session == 0 || session == row.grace_session {
+            (row.grace_session, row.grace_until_ms) = (0, 0);
+        }
         if session != 0 && row.sessions.len() < SINGLE_REVOCATIONS_MAX {
             row.sessions.push(session);
         } else {
             row.before = now_ms.max(row.before + 1);
             row.sessions.clear();
         }
+    }
+
+    /// Revokes all of the user's sessions, but `session` only after a short grace period.
+    pub fn revoke_with_grace(&mut self, name: &str, session: u64, now_ms: u64) {
+        self.revoke(name.to_owned(), 0, now_ms);
+        if let Some(row) = Arc::make_mut(&mut self.0).get_mut(name) {
+            (row.grace_session, row.grace_until_ms) = (session, now_ms + GRACE_PERIOD_MS);
+        }
+    }
+
+    /// Returns whether a revoked session is still accepted after a password change.
+    pub(crate) fn is_in_grace_period(&self, name: &str, session: u64, now_ms: u64) -> bool {
+        self.0
+            .get(name)
+            .is_some_and(|row| row.grace_session == session && now_ms < row.grace_until_ms)
     }
 
     /// Removes the revocations whose sessions have all expired.

@@ -1,6 +1,7 @@
 //! Identifies the client that submits configuration changes, and restricts a tenant's user to that
 //! tenant's configuration.
 
+use cluster_version::Feature;
 use proto::v1::DocumentError;
 
 use super::{
@@ -36,6 +37,13 @@ impl ConfigSubmitter {
             Self::Cluster => true,
             Self::Tenant(own) => own == tenant,
         }
+    }
+
+    /// Returns whether this client receives password digests when it reads documents. If not, the
+    /// documents that it applies without a password keep the stored one.
+    #[must_use]
+    pub const fn sees_password_digests(&self, cluster_version: u32) -> bool {
+        matches!(self, Self::Cluster) || !Feature::LoginPasswords.is_enabled(cluster_version)
     }
 
     /// Reports and drops the submitted documents that belong to a tenant that this client may not

@@ -21,9 +21,7 @@ pub fn effective_document(store: &DocumentStore, document: &Arc<Document>) -> Ar
     let tenant = document.tenant.as_str();
     let of = match &document.kind {
         Some(Of::Schedule(schedule)) if schedule.zone.is_empty() => {
-            let zone = tenant_settings(store, tenant)
-                .map(|centre| centre.zone.clone())
-                .unwrap_or_default();
+            let zone = tenant_zone(store, tenant).to_owned();
             Of::Schedule(proto::v1::Schedule { zone, ..schedule.clone() })
         }
         Some(Of::Agent(agent)) if !agent.team.is_empty() || agent.calls_out == [NATIONAL] => {
@@ -44,6 +42,33 @@ pub fn effective_document(store: &DocumentStore, document: &Arc<Document>) -> Ar
     };
     let (tenant, title) = (document.tenant.clone(), document.title.clone());
     Arc::new(Document { kind: Some(of), tenant, title, standard_keys: document.standard_keys })
+}
+
+/// Returns the [effective](effective_document) documents with which a simulation routes a tenant's
+/// calls: the tenant's own, and the time zones and trunks that all tenants share.
+#[must_use]
+pub fn effective_documents(store: &DocumentStore, tenant: &str) -> Vec<Document> {
+    let applies = |document: &&Arc<Document>| match &document.kind {
+        Some(Of::Zone(_) | Of::Trunk(_)) => true,
+        Some(Of::TenantItself(itself)) => itself.name == crate::tenant_name(tenant),
+        _ => document.tenant == tenant,
+    };
+    let documents = store.documents().filter(applies);
+    documents.map(|document| Arc::unwrap_or_clone(effective_document(store, document))).collect()
+}
+
+/// Returns the name of a tenant's time zone, which is empty if it has none.
+#[must_use]
+pub fn tenant_zone<'a>(store: &'a DocumentStore, tenant: &'a str) -> &'a str {
+    tenant_settings(store, tenant).map_or("", |centre| &centre.zone)
+}
+
+/// Returns a phone number in E.164 format, if it is international or the dialling rules of the
+/// tenant's country recognise it.
+#[must_use]
+pub fn e164_number(store: &DocumentStore, tenant: &str, number: &str) -> Option<String> {
+    let by_country = tenant_country(store, tenant).and_then(|country| country.to_e164(number));
+    by_country.or_else(|| number.starts_with('+').then(|| number.to_owned()))
 }
 
 /// Returns the documents whose inherited settings or E.164 numbers must be recomputed because one

@@ -45,9 +45,11 @@ mod scheduled_report_yaml;
 mod secret_references;
 mod sip_credentials;
 mod sso;
+mod stored_passwords;
 mod tenant_calendar;
 mod tenant_settings_parser;
 mod time_syntax;
+mod time_zone_offsets;
 mod time_zones;
 mod trunks;
 mod url_templates;
@@ -80,7 +82,9 @@ pub use country_dial_plans::{country_of_number, find_country};
 pub use document_deletion::{draining_queues, plan_queue_drain, plan_removal};
 pub use document_kinds::{DocumentKind, DocumentKindInfo, DocumentScope, kind_noun};
 pub use document_store::DocumentStore;
-pub use effective_config::{dependent_documents, effective_document};
+pub use effective_config::{
+    dependent_documents, e164_number, effective_document, effective_documents, tenant_zone,
+};
 pub use json_templates::expand_json;
 pub use local_time_parser::{format_local_minute, parse_local_time};
 pub use recording_retention::{recording_retention, recording_retention_days};
@@ -88,7 +92,9 @@ pub use report_schedule::{ReportPeriod, ReportSchedule};
 pub use sampling_rules::can_evaluate;
 pub use scheduled_report_yaml::report_subject_kind;
 pub use secret_references::{SecretReference, secrets_in_use};
+pub use stored_passwords::remove_password_digests;
 pub use tenant_calendar::TenantCalendar;
+pub use time_zone_offsets::TimeZone;
 pub use time_zones::{FROM_SECONDS, TO_SECONDS, time_zones, tzdb_version};
 pub use url_templates::{check_secure_url, expand_url};
 pub use webhooks::signing_keys;
@@ -196,7 +202,7 @@ pub struct ConfigChangePlan {
 
 /// Parses files into documents, or returns every error that can be found within single documents.
 pub fn parse(files: &[SourceFile]) -> Result<Vec<ParsedDocument>, Vec<DocumentError>> {
-    let (documents, errors) = parse_files(files, &ConfigSubmitter::Cluster);
+    let (documents, errors) = parse_files(files, &ConfigSubmitter::Cluster, false);
     if errors.is_empty() { Ok(documents) } else { Err(sort_errors(errors, files)) }
 }
 
@@ -262,8 +268,12 @@ fn parse_restricted(
     cluster_version: u32,
     files: &[SourceFile],
 ) -> (Vec<ParsedDocument>, Vec<DocumentError>) {
-    let (mut documents, mut errors) = parse_files(files, author);
+    let keeps_passwords = !author.sees_password_digests(cluster_version);
+    let (mut documents, mut errors) = parse_files(files, author, keeps_passwords);
     author.restrict_to_tenant(stored, &mut documents, &mut errors);
+    if keeps_passwords {
+        errors.extend(documents.iter_mut().filter_map(|it| stored_passwords::keep(stored, it)));
+    }
     if !Feature::StandardKeys.is_enabled(cluster_version) {
         // Clear the `standard_keys` flag, which records that a document uses the new YAML key
         // names, until the cluster upgrade is finished. Nodes on the previous release would discard
@@ -281,6 +291,7 @@ fn parse_restricted(
 fn parse_files(
     files: &[SourceFile],
     author: &ConfigSubmitter,
+    keeps_passwords: bool,
 ) -> (Vec<ParsedDocument>, Vec<DocumentError>) {
     let mut documents = Vec::new();
     let mut errors = Vec::new();
@@ -294,6 +305,7 @@ fn parse_files(
             errors: &mut errors,
             lines: Vec::new(),
             standard_keys: false,
+            keeps_passwords,
         };
         if bytes > limits::TEXT_BYTES_MAX {
             let allowed = format!("up to {} bytes in one apply", limits::TEXT_BYTES_MAX);
@@ -344,6 +356,7 @@ fn version_errors(
     let too_new = too_new
         .chain(queue_parser::unsupported_field(&sourced.document, cluster_version))
         .chain(tenant_settings_parser::unsupported_host_name(&sourced.document, cluster_version))
+        .chain(tenant_settings_parser::unsupported_label(&sourced.document, cluster_version))
         .chain(trunks::unsupported_field(&sourced.document, cluster_version))
         .chain(tenant_settings_parser::unsupported_field(&sourced.document, cluster_version))
         .chain(ivr_flow_parser::unsupported_csat_scale(&sourced.document, cluster_version))

@@ -192,6 +192,18 @@ pub fn is_name(text: &str) -> bool {
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-+".contains(&byte))
 }
 
+/// Maximum length of a disposition or a break reason, in characters.
+pub const DISPOSITION_CHARS_MAX: usize = 64;
+
+/// The syntax of dispositions and break reasons, as shown in error messages.
+pub const LABEL_ALLOWED: &str = "one line of 1 to 64 characters";
+
+/// Returns whether `text` is a valid disposition or break reason.
+pub fn is_label(text: &str) -> bool {
+    let is_invalid = |it: char| it.is_control() || matches!(it, '\u{2028}' | '\u{2029}');
+    (1..=DISPOSITION_CHARS_MAX).contains(&text.chars().count()) && !text.contains(is_invalid)
+}
+
 /// The format of phone numbers, as shown in errors.
 pub const NUMBER_ALLOWED: &str = "1 to 64 letters, digits and . _ - + * #, such as +493012345";
 

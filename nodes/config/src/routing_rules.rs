@@ -22,7 +22,8 @@ use super::{
 
 /// The YAML keys that name a call destination. They are the same in queue rules, IVR steps and call
 /// forwarding.
-const DESTINATION_KEYS: [&str; 6] = ["queue", "agent", "number", "sip", "flow", "voicemail"];
+pub(super) const DESTINATION_KEYS: [&str; 6] =
+    ["queue", "agent", "number", "sip", "flow", "voicemail"];
 /// The actions that an overflow rule may use.
 pub(super) const OVERFLOW_ACTIONS: [&str; 16] = [
     "queue",

@@ -16,7 +16,8 @@ use super::{
     yaml_printer::print_texts,
     yaml_tree::YamlNode,
     yaml_value_readers::{
-        read_enum, read_integer, read_name, read_one_or_more, read_phone_number, read_text,
+        read_enum, read_integer, read_label, read_name, read_one_or_more, read_phone_number,
+        read_text,
     },
 };
 
@@ -130,6 +131,7 @@ pub(super) fn read_formatted(
     type FormatValidator = fn(&str) -> Result<String, String>;
     let (check, allowed): (FormatValidator, &str) = match format {
         TextFormat::Name => return read_name(node, path, diagnostics),
+        TextFormat::Label => return read_label(node, path, diagnostics),
         TextFormat::PhoneNumber => return read_phone_number(node, path, diagnostics),
         TextFormat::Free { max_chars } => {
             return read_free_text(node, path, max_chars, diagnostics);

@@ -73,6 +73,10 @@ pub(super) fn parse_digests(
             "one or the other; remove the digests to set a new password",
         );
     }
+    // Where omitting the password keeps it, an empty one removes it.
+    if password.is_empty() && diagnostics.keeps_passwords {
+        return (Vec::new(), Vec::new());
+    }
     if password.is_empty() || password.chars().count() > limits::PASSWORD_CHARS_MAX {
         diagnostics.report(
             line,

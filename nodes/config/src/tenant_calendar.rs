@@ -10,6 +10,9 @@ use proto::v1::SamplingPeriod;
 
 use super::time_syntax;
 
+/// The UTC offset of every time zone is a multiple of this.
+const QUARTER_HOUR_MS: usize = 15 * 60_000;
+
 /// Converts between Unix milliseconds and the days of one time zone.
 #[derive(Debug, Clone)]
 pub struct TenantCalendar {
@@ -66,6 +69,22 @@ impl TenantCalendar {
         self.intervals(SamplingPeriod::Day, from_ms, until_ms)
     }
 
+    /// Returns the name and the start of each local hour that overlaps a period, which must start on
+    /// a quarter hour. The names run from `1 00:00` on Monday to `7 23:00` on Sunday.
+    #[must_use]
+    pub fn hours_of_week(&self, from_ms: u64, until_ms: u64) -> Vec<(String, u64)> {
+        let hour = |at_ms: u64| {
+            let local = self.local_time(at_ms);
+            ((local.weekday().to_monday_one_offset(), local.hour()), at_ms)
+        };
+        let mut hours: Vec<_> = (from_ms..until_ms).step_by(QUARTER_HOUR_MS).map(hour).collect();
+        hours.dedup_by_key(|(hour, _)| *hour);
+        hours
+            .into_iter()
+            .map(|((day, hour), at_ms)| (format!("{day} {hour:02}:00"), at_ms))
+            .collect()
+    }
+
     /// Returns the first date and the start of each day, week or month that overlaps a period. Weeks
     /// start on Monday, and an unspecified unit means days.
     pub fn intervals(
@@ -102,8 +121,12 @@ impl TenantCalendar {
     }
 
     fn date_at(&self, at_ms: u64) -> Date {
+        self.local_time(at_ms).date()
+    }
+
+    fn local_time(&self, at_ms: u64) -> DateTime {
         let at = i64::try_from(at_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-        self.zone.to_datetime(at.unwrap_or(Timestamp::MAX)).date()
+        self.zone.to_datetime(at.unwrap_or(Timestamp::MAX))
     }
 
     fn start_of(&self, date: Date) -> Option<u64> {
@@ -173,6 +196,22 @@ mod tests {
                 start("2026-04-01", "2026-03-31T22:00:00Z")
             ]
         );
+    }
+
+    #[test]
+    fn hours_of_the_week_follow_the_local_clock() {
+        let hours = |zone: &str, from: &str| {
+            let (from_ms, calendar) = (ms(from), TenantCalendar::new(zone, 0));
+            let hours = calendar.hours_of_week(from_ms, from_ms + 3 * 3_600_000).into_iter();
+            let text = |(name, at_ms)| format!("{name} at {}", (at_ms - from_ms) / 60_000);
+            hours.map(text).collect::<Vec<_>>().join(", ")
+        };
+        // The hour from 02:00 is skipped in spring, and occurs twice in autumn.
+        let spring = hours("Europe/Berlin", "2026-03-29T00:00:00Z");
+        assert_eq!(spring, "7 01:00 at 0, 7 03:00 at 60, 7 04:00 at 120");
+        assert_eq!(hours("Europe/Berlin", "2026-10-25T00:00:00Z"), "7 02:00 at 0, 7 03:00 at 120");
+        let nepal = hours("Asia/Kathmandu", "2026-03-29T18:00:00Z");
+        assert_eq!(nepal, "7 23:00 at 0, 1 00:00 at 15, 1 01:00 at 75, 1 02:00 at 135");
     }
 
     #[test]

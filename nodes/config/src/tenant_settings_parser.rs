@@ -14,7 +14,9 @@ use super::{
     yaml_field_reader::{ParseDiagnostics, QuotedInput, YamlFieldReader, path_segment},
     yaml_key_aliases::{former_action, standard_action},
     yaml_tree::YamlValue,
-    yaml_value_readers::{read_entries, read_name, read_one_or_more, read_single_entry, read_text},
+    yaml_value_readers::{
+        read_entries, read_label, read_name, read_one_or_more, read_single_entry, read_text,
+    },
 };
 
 pub(super) fn parse_centre(
@@ -102,6 +104,27 @@ pub(super) fn unsupported_host_name(
     (!feature.is_enabled(cluster_version)).then(|| (format!("egress_allow[{at}]"), feature.since()))
 }
 
+/// Returns the path and the required cluster version of the first disposition or break reason that
+/// is not a name, if `cluster_version` does not support free text yet.
+pub(super) fn unsupported_label(
+    document: &Document,
+    cluster_version: u32,
+) -> Option<(String, u32)> {
+    let feature = Feature::FreeTextLabels;
+    let Some(Kind::Centre(centre)) = &document.kind else { return None };
+    let is_free_text = |label: &String| !label.is_empty() && !limits::is_name(label);
+    let listed = |field: &str, labels: &[String]| {
+        labels.iter().position(is_free_text).map(|at| format!("{field}[{at}]"))
+    };
+    let code = centre.codes.iter().find(|code| is_free_text(&code.reason));
+    let path = listed("breaks", &centre.breaks)
+        .or_else(|| {
+            listed(if document.standard_keys { "dispositions" } else { "results" }, &centre.results)
+        })
+        .or_else(|| code.map(|code| format!("codes.{}", path_segment(&code.code))))?;
+    (!feature.is_enabled(cluster_version)).then_some((path, feature.since()))
+}
+
 /// Parses the star codes (feature codes that agents dial) and their actions, such as `"*13": ready`
 /// and `"*14": { not-ready: lunch }`.
 fn parse_star_codes(
@@ -185,7 +208,10 @@ fn parse_star_codes(
                 );
                 continue;
             }
-            _ => read_name(action_entry.node, &path, diagnostics).unwrap_or_default(),
+            _ if argument_kind == "schedule" => {
+                read_name(action_entry.node, &path, diagnostics).unwrap_or_default()
+            }
+            _ => read_label(action_entry.node, &path, diagnostics).unwrap_or_default(),
         };
         if argument_kind == "disposition" && !dispositions.contains(&reason) {
             let allowed = format!("the centre's dispositions: {}", dispositions.join(", "));

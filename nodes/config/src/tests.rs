@@ -5,6 +5,7 @@ use proto::v1::{AnswerMode, StartState, document};
 use super::*;
 
 mod cross_document_errors;
+mod dispositions;
 mod document_deletion;
 mod document_store_indexes;
 mod field_diffs;

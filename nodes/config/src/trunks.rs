@@ -193,7 +193,9 @@ fn parse_login(node: YamlNode, diagnostics: &mut ParseDiagnostics<'_>) -> Option
     let realm = sip_credentials::parse_login_field("realm", &mut fields, diagnostics);
     let line = fields.line();
     let is_complete = fields.has("password") || (fields.has("ha1_md5") && fields.has("ha1_sha256"));
-    if !is_complete {
+    let is_kept =
+        diagnostics.keeps_passwords && !fields.has("ha1_md5") && !fields.has("ha1_sha256");
+    if !is_complete && !is_kept {
         diagnostics.report(
             line,
             "login.password",

@@ -30,6 +30,8 @@ pub(super) struct ParseDiagnostics<'a> {
     /// Whether the current document uses the new name of a renamed YAML key, such as `voicemail`
     /// instead of `message`. It is then also printed with the new names.
     pub(super) standard_keys: bool,
+    /// Whether a document that omits its password keeps the stored one. See `stored_passwords`.
+    pub(super) keeps_passwords: bool,
 }
 
 impl ParseDiagnostics<'_> {

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use api_types::EnumValue;
 
 use super::{
-    limits::{NAME_ALLOWED, NUMBER_ALLOWED, is_name, is_phone_number},
+    limits::{LABEL_ALLOWED, NAME_ALLOWED, NUMBER_ALLOWED, is_label, is_name, is_phone_number},
     time_syntax,
     yaml_field_reader::{ParseDiagnostics, QuotedInput, YamlFieldReader, path_segment},
     yaml_tree::{YamlEntry, YamlNode, YamlValue},
@@ -121,6 +121,21 @@ pub(super) fn read_name(
         format_args!("{} is not a valid name", QuotedInput(&text)),
         NAME_ALLOWED,
     );
+    None
+}
+
+/// Reads a disposition or a break reason, without the spaces around it.
+pub(super) fn read_label(
+    node: YamlNode,
+    path: &str,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> Option<String> {
+    let (text, line) = read_text(node, path, diagnostics)?;
+    if is_label(text.trim()) {
+        return Some(text.trim().to_owned());
+    }
+    let message = format_args!("{} is not a valid label", QuotedInput(&text));
+    diagnostics.report(line, path, message, LABEL_ALLOWED);
     None
 }
 

@@ -56,6 +56,9 @@ pub(crate) enum CordboardCommand {
         /// Directory to write the man pages to.
         dir: PathBuf,
     },
+    /// Parse an uploaded spreadsheet. The desk runs this command for each import.
+    #[command(name = desk::IMPORT_PARSER_COMMAND, hide = true)]
+    ParseImport,
     /// Enlarge the nodes' PersistentVolumeClaims. The Helm chart runs this command in a Job.
     #[command(hide = true)]
     ExpandVolumes(ExpandVolumesArgs),
@@ -139,7 +142,8 @@ pub(crate) struct DevArgs {
     /// configuration.
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
-    /// Generate calls with simulated callers and agents. Cannot be combined with --config.
+    /// Generate calls with simulated callers and agents, and fill an empty history database with
+    /// four weeks of generated calls. Cannot be combined with --config.
     #[arg(long, conflicts_with = "config")]
     pub(crate) demo: bool,
     /// OTLP endpoint for traces from the nodes and gateways.

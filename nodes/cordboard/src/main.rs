@@ -31,6 +31,8 @@ use crate::cli_args::{CordboardCommand, DevCommand, NodeArgs};
 /// Number of Tokio threads in a `cordboard worker` process. The second thread lets the worker
 /// answer pings from the cluster nodes while a busy task occupies the first.
 const WORKER_THREADS: usize = 2;
+/// Maximum memory of the process that parses a spreadsheet for the desk, in bytes.
+const IMPORT_PARSER_BYTES_MAX: u64 = 320 << 20;
 
 fn main() -> ExitCode {
     if std::env::var_os(EXIT_WITH_PARENT_ENV).is_some() {
@@ -76,6 +78,7 @@ fn main() -> ExitCode {
             raise_open_files_limit();
             run_async(WORKER_THREADS, || worker::run(*config, stop_signal()))
         }
+        CordboardCommand::ParseImport => run_import_parser(),
         CordboardCommand::Recover(args) => quorum_recovery::run(&args),
         CordboardCommand::Completion { shell } => {
             man_pages::print_completion(shell);
@@ -113,6 +116,18 @@ async fn run_node(args: NodeArgs, stop: impl Future<Output = ()>) -> anyhow::Res
         if args.embedded_worker { worker::embed(&args.executor)? } else { Vec::new() };
     let config = node::NodeConfig { voicemail_store: args.executor.voicemail_store, ..args.config };
     Box::pin(node::run(config, embedded_worker, stop)).await
+}
+
+/// Runs the desk's spreadsheet parser with limited memory, and without core dumps, which would
+/// contain the file's personal data.
+fn run_import_parser() -> anyhow::Result<()> {
+    for (resource, limit) in
+        [(Resource::RLIMIT_DATA, IMPORT_PARSER_BYTES_MAX), (Resource::RLIMIT_CORE, 0)]
+    {
+        let limit = limit.min(getrlimit(resource)?.0);
+        setrlimit(resource, limit, limit)?;
+    }
+    desk::run_import_parser()
 }
 
 /// Installs a panic hook that ends the process when any thread panics, so that the cluster fails

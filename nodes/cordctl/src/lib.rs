@@ -10,8 +10,6 @@
 //! - `call_statistics` and `record_views` format statistics, CDRs and events.
 //! - `cli_error` defines all exit codes.
 //! - `backup_store` stores backups remotely.
-//! - `text_encoding` decodes text files, and `spreadsheet_import` converts tables into YAML
-//!   configuration.
 
 mod backup_store;
 pub mod call_statistics;
@@ -26,9 +24,7 @@ pub mod local_time_parsing;
 pub mod object_name_lookup;
 pub mod output_rendering;
 mod record_views;
-mod spreadsheet_import;
 pub mod table_columns;
-mod text_encoding;
 pub mod time_formats;
 pub mod time_zone;
 

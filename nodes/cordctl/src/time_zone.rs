@@ -6,24 +6,14 @@
 
 use std::{env, fs, path::Path, sync::LazyLock};
 
-use proto::v1::{Document, Schedule, document};
+pub use config::TimeZone;
 
-use crate::time_formats::{DAY_SECONDS, MS_PER_SECOND, format_ms};
+use crate::time_formats::format_ms;
 
 /// Path of the symbolic link whose target names the system's time zone.
 const LOCALTIME_PATH: &str = "/etc/localtime";
 const TIMEZONE_PATH: &str = "/etc/timezone";
 const UTC: &str = "UTC";
-
-/// A time zone and its history of UTC offsets.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TimeZone {
-    name: String,
-    /// Offset in seconds east of UTC before the first transition.
-    initial_offset: i64,
-    /// Transitions in ascending order, as (Unix seconds, new offset).
-    transitions: Vec<(i64, i64)>,
-}
 
 static LOCAL: LazyLock<TimeZone> = LazyLock::new(|| match env::var("TZ") {
     Ok(name) => TimeZone::from_name(iana_name(&name)).unwrap_or_else(|| {
@@ -42,12 +32,16 @@ pub fn local() -> &'static TimeZone {
 
 /// Returns the name of the user's time zone.
 pub fn name() -> &'static str {
-    &LOCAL.name
+    LOCAL.name()
 }
 
 /// Formats Unix milliseconds as a date and time in the user's time zone.
 pub fn format_timestamp(ms: u64) -> String {
-    LOCAL.format_timestamp(ms)
+    format_in_zone(&LOCAL, ms)
+}
+
+fn format_in_zone(zone: &TimeZone, ms: u64) -> String {
+    format_ms(zone.to_local_ms(ms), "%Y-%m-%d %H:%M:%S")
 }
 
 fn system_zone() -> Option<TimeZone> {
@@ -68,82 +62,17 @@ fn iana_name(name: &str) -> &str {
     if name.is_empty() { UTC } else { name }
 }
 
-impl TimeZone {
-    /// Returns the UTC time zone.
-    pub fn utc() -> Self {
-        Self { name: UTC.to_owned(), initial_offset: 0, transitions: Vec::new() }
-    }
-
-    /// Looks up a time zone by its IANA name.
-    pub fn from_name(name: &str) -> Option<Self> {
-        if [UTC, "Etc/UTC", "UTC0"].contains(&name) {
-            return Some(Self::utc());
-        }
-        let schedule = Schedule { zone: name.to_owned(), ..Schedule::default() };
-        let schedule_document =
-            Document { kind: Some(document::Kind::Schedule(schedule)), ..Document::default() };
-        let Some(document::Kind::Zone(zone)) = config::time_zones(&[schedule_document]).pop()?.kind
-        else {
-            return None;
-        };
-        let transitions = zone
-            .changes
-            .iter()
-            .map(|change| (change.at_seconds, change.offset_seconds.into()))
-            .collect();
-        Some(Self {
-            name: zone.name,
-            initial_offset: zone.first_offset_seconds.into(),
-            transitions,
-        })
-    }
-
-    /// Creates a time zone from transitions in ascending order, given as (Unix seconds, new offset).
-    /// Returns `None` if there are none.
-    pub(crate) fn from_transitions(name: &str, transitions: Vec<(i64, i64)>) -> Option<Self> {
-        let initial_offset = transitions.first()?.1;
-        Some(Self { name: name.to_owned(), initial_offset, transitions })
-    }
-
-    /// Returns the offset in seconds east of UTC at the given Unix time.
-    pub(crate) fn offset(&self, at: i64) -> i64 {
-        let known = self.transitions.partition_point(|(from, _)| *from <= at);
-        known.checked_sub(1).map_or(self.initial_offset, |last| self.transitions[last].1)
-    }
-
-    /// Converts Unix milliseconds to local wall-clock milliseconds since 1970.
-    pub fn to_local_ms(&self, ms: u64) -> u64 {
-        let seconds = i64::try_from(ms / MS_PER_SECOND).unwrap_or(i64::MAX);
-        ms.saturating_add_signed(self.offset(seconds) * MS_PER_SECOND as i64)
-    }
-
-    /// Converts a local time, given as wall-clock seconds since 1970, to Unix seconds.
-    ///
-    /// If daylight saving makes the time occur twice, the first occurrence is used. If a one-hour
-    /// clock change skips it, 02:30 is treated as 03:30.
-    pub fn to_unix_seconds(&self, clock: i64) -> i64 {
-        let to_unix = |offset: i64| clock - offset;
-        let (early, late) =
-            (to_unix(self.offset(clock - DAY_SECONDS)), to_unix(self.offset(clock + DAY_SECONDS)));
-        let matches_clock = |at: i64| at + self.offset(at) == clock;
-        if !matches_clock(early) && matches_clock(late) { late } else { early }
-    }
-
-    fn format_timestamp(&self, ms: u64) -> String {
-        format_ms(self.to_local_ms(ms), "%Y-%m-%d %H:%M:%S")
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time_formats::MS_PER_SECOND;
 
     #[test]
     fn times_use_the_offset_in_effect_at_that_time() {
         let berlin = TimeZone::from_name("Europe/Berlin").expect("the time zone is known");
-        assert_eq!(berlin.format_timestamp(1_700_000_000_000), "2023-11-14 23:13:20");
-        assert_eq!(berlin.format_timestamp(1_690_000_000_000), "2023-07-22 06:26:40");
-        assert_eq!(TimeZone::utc().format_timestamp(1_700_000_000_000), "2023-11-14 22:13:20");
+        assert_eq!(format_in_zone(&berlin, 1_700_000_000_000), "2023-11-14 23:13:20");
+        assert_eq!(format_in_zone(&berlin, 1_690_000_000_000), "2023-07-22 06:26:40");
+        assert_eq!(format_in_zone(&TimeZone::utc(), 1_700_000_000_000), "2023-11-14 22:13:20");
         assert_eq!(TimeZone::from_name("Europe/Nowhere"), None);
     }
 

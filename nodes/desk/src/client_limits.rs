@@ -34,6 +34,12 @@ const TRACKED_KEYS_MAX: usize = 100_000;
 pub(crate) const REQUEST_BYTES_MAX: usize = 256 << 10;
 /// Maximum time to receive an API request body.
 pub(crate) const BODY_TIMEOUT: Duration = Duration::from_secs(15);
+/// Maximum size of an imported file, and of an `Admin/Apply` request.
+pub(crate) const LARGE_REQUEST_BYTES_MAX: usize = 8 << 20;
+/// Maximum time to receive a body above `REQUEST_BYTES_MAX`, or an imported file.
+pub(crate) const LARGE_BODY_TIMEOUT: Duration = Duration::from_secs(60);
+/// Maximum number of concurrent requests with such a body.
+const LARGE_REQUESTS_MAX: usize = 4;
 
 pub(crate) const REQUEST_WINDOW: Duration = Duration::from_secs(10);
 const LOGIN_WINDOW: Duration = Duration::from_secs(60);
@@ -68,6 +74,9 @@ impl ClientLimitKind {
 pub(crate) struct ClientLimits {
     connections: Arc<Semaphore>,
     requests: Arc<Semaphore>,
+    large_requests: Arc<Semaphore>,
+    /// Held while an imported file is parsed, so that only one parser process runs at a time.
+    import_parser: tokio::sync::Mutex<()>,
     /// Hashes user names and session tokens, so that they are never stored.
     hasher: RandomState,
     /// The session tokens that a node has accepted. Only these get a rate limit of their own,
@@ -88,6 +97,8 @@ impl Default for ClientLimits {
         Self {
             connections: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
             requests: Arc::new(Semaphore::new(REQUESTS_MAX)),
+            large_requests: Arc::new(Semaphore::new(LARGE_REQUESTS_MAX)),
+            import_parser: tokio::sync::Mutex::default(),
             hasher: RandomState::new(),
             valid_tokens: Mutex::default(),
             sessions: RateLimiter::new(REQUESTS_PER_SESSION_MAX, REQUEST_WINDOW),
@@ -184,6 +195,16 @@ impl ClientLimits {
     /// Acquires a slot for an API request. Hold the permit until the request ends.
     pub(crate) fn acquire_request(&self) -> Result<OwnedSemaphorePermit, ClientLimitKind> {
         Arc::clone(&self.requests).try_acquire_owned().map_err(|_| ClientLimitKind::Requests)
+    }
+
+    /// Acquires a slot for a request with a large body. Hold the permit until the request ends.
+    pub(crate) fn acquire_large_request(&self) -> Result<OwnedSemaphorePermit, ClientLimitKind> {
+        Arc::clone(&self.large_requests).try_acquire_owned().map_err(|_| ClientLimitKind::Requests)
+    }
+
+    /// Waits until no other imported file is being parsed.
+    pub(crate) async fn wait_for_import_parser(&self) -> tokio::sync::MutexGuard<'_, ()> {
+        self.import_parser.lock().await
     }
 
     /// Counts a login attempt, and fails if a login rate limit is exceeded.

@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 
 use axum::{
-    body::{Body, to_bytes},
+    body::{Body, HttpBody as _, to_bytes},
     http::{HeaderValue, Method, Request, StatusCode, header, uri::PathAndQuery},
     response::Response,
 };
@@ -17,21 +17,24 @@ use tonic::{Code, Status};
 
 use crate::{
     WebServerState, audio_upload,
-    client_limits::{BODY_TIMEOUT, REQUEST_BYTES_MAX},
+    client_limits::{BODY_TIMEOUT, LARGE_BODY_TIMEOUT, LARGE_REQUEST_BYTES_MAX, REQUEST_BYTES_MAX},
     login,
     metrics::ApiRequestOutcome,
     node_client::{GrpcRequest, GrpcResponse, retry_after_seconds},
     protobuf_json::{self, PACKAGE},
-    session_cookies,
+    session_cookies, spreadsheet_upload,
 };
 
 /// Path prefix of all API requests.
 pub(crate) const PATH_PREFIX: &str = "/api/";
+/// The only method whose JSON body may be large, because imports and bulk edits have many documents.
+const APPLY: &str = "Admin/Apply";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
-const PUBLIC_SERVICES: [&str; 10] = [
+const PUBLIC_SERVICES: [&str; 11] = [
     "Admin",
     "Desk",
     "Erasure",
+    "Flows",
     "History",
     "Messages",
     "Quality",
@@ -73,6 +76,8 @@ async fn proxy(
 ) -> Result<Response, Status> {
     let (parts, body) = request.into_parts();
     let name = parts.uri.path().strip_prefix(PATH_PREFIX).unwrap_or_default();
+    let imported_kind = name.strip_prefix(spreadsheet_upload::PATH_PREFIX);
+    let name = if imported_kind.is_some() { spreadsheet_upload::METHOD } else { name };
     let unknown = || {
         Status::unimplemented(
             "unknown API method; use /api/SERVICE/METHOD, such as /api/Admin/ListQueues",
@@ -84,7 +89,7 @@ async fn proxy(
         .get(header::CONTENT_TYPE)
         .and_then(|kind| kind.to_str().ok())
         .unwrap_or_default();
-    let is_upload = name == audio_upload::METHOD;
+    let is_upload = name == audio_upload::METHOD || imported_kind.is_some();
     let content_type = if is_upload { audio_upload::CONTENT_TYPE } else { "application/json" };
     // Require a POST with a JSON or binary content type. This prevents CSRF even without the Origin
     // check, because an HTML form on another site cannot send those types.
@@ -124,14 +129,21 @@ async fn proxy(
         session,
         browser: Some(address),
     };
+    let query = parts.uri.query().unwrap_or_default();
+    if let Some(kind) = imported_kind {
+        let reply = spreadsheet_upload::import(desk, grpc_request, kind, query, body).await;
+        desk.limits.note_token_result(token, unknown_token, reply.as_ref().err());
+        return Ok(json_response(StatusCode::OK, reply?));
+    }
+    let is_large = name == APPLY && body.size_hint().lower() > REQUEST_BYTES_MAX as u64;
+    let _slot = if is_large { Some(desk.admit_large_request(&grpc_request).await?) } else { None };
     let (result, cleared_cookie) = if is_upload {
-        let query = parts.uri.query().unwrap_or_default();
         (audio_upload::upload(&desk.nodes, &grpc_request, query, body).await, None)
     } else {
         let (message, cleared_cookie) = login::prepare_request(
             desk,
             name,
-            read_body(&method, body).await?,
+            read_body(&method, body, is_large).await?,
             &parts.headers,
             address,
         )?;
@@ -155,10 +167,14 @@ async fn proxy(
 }
 
 /// Reads a JSON request body and encodes it as the method's protobuf input.
-async fn read_body(method: &MethodDescriptor, body: Body) -> Result<Bytes, Status> {
-    let body = timeout(BODY_TIMEOUT, to_bytes(body, REQUEST_BYTES_MAX)).await;
+async fn read_body(method: &MethodDescriptor, body: Body, is_large: bool) -> Result<Bytes, Status> {
+    let (time_max, bytes_max) = match is_large {
+        true => (LARGE_BODY_TIMEOUT, LARGE_REQUEST_BYTES_MAX),
+        false => (BODY_TIMEOUT, REQUEST_BYTES_MAX),
+    };
+    let body = timeout(time_max, to_bytes(body, bytes_max)).await;
     let body = body.ok().and_then(Result::ok).ok_or_else(|| {
-        let kib = REQUEST_BYTES_MAX >> 10;
+        let kib = bytes_max >> 10;
         Status::invalid_argument(format!(
             "the request body is larger than {kib} KiB or was not received completely"
         ))

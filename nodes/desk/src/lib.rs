@@ -17,6 +17,7 @@ mod node_client;
 mod protobuf_json;
 mod rest_api;
 mod session_cookies;
+mod spreadsheet_upload;
 mod static_assets;
 mod tls;
 mod turn_credentials;
@@ -31,14 +32,18 @@ use std::{
 };
 
 use anyhow::Context as _;
-use tokio::net::TcpListener;
+use axum::http::uri::PathAndQuery;
+use prost::Message as _;
+use proto::v1::GetDocumentsRequest;
+use tokio::{net::TcpListener, sync::OwnedSemaphorePermit};
 
 pub use cli_options::DeskConfig;
 use client_limits::{ClientLimitKind, ClientLimits};
 use metrics::DeskMetrics;
-use node_client::NodeConnectionPool;
+use node_client::{GrpcRequest, NodeConnectionPool};
 use protobuf_json::ProtoDescriptors;
 use session_cookies::OriginPolicy;
+pub use spreadsheet_upload::{IMPORT_PARSER_COMMAND, run_import_parser};
 use static_assets::StaticAssets;
 use tls::ReloadingTlsAcceptor;
 use turn_credentials::TurnCredentialIssuer;
@@ -71,6 +76,24 @@ impl WebServerState {
     fn too_many_requests(&self, limit: ClientLimitKind) -> tonic::Status {
         self.metrics.record_limit_reached(limit);
         tonic::Status::resource_exhausted("too many requests; try again in 10 seconds")
+    }
+
+    /// Reserves memory for a large request body before it is read. The user of `request` must be
+    /// allowed to read the configuration, so that nobody else can occupy the few slots.
+    async fn admit_large_request(
+        &self,
+        request: &GrpcRequest,
+    ) -> Result<OwnedSemaphorePermit, tonic::Status> {
+        let centre = GetDocumentsRequest { kind: "Centre".to_owned(), name: String::new() };
+        let probe = GrpcRequest {
+            path: PathAndQuery::from_static("/cordboard.v1.Admin/GetDocuments"),
+            message: centre.encode_to_vec().into(),
+            is_mutating: false,
+            session: request.session.clone(),
+            browser: request.browser,
+        };
+        self.nodes.send(&probe).await?.into_single_message().await?;
+        self.limits.acquire_large_request().map_err(|limit| self.too_many_requests(limit))
     }
 }
 

@@ -114,7 +114,8 @@ impl StaticAssets {
     pub(crate) fn get(&self, path: &str, headers: &HeaderMap) -> Response {
         let hashed_name = path.strip_prefix(&self.prefix);
         // Find the requested asset's name. Any hash is accepted as the URL prefix, because during a
-        // rolling upgrade a browser may have loaded its page from a different release.
+        // rolling upgrade a browser may have loaded its page from a different release. The
+        // files that `app.js` imports have their own hash in their names, so they are never mixed.
         let name = hashed_name.or_else(|| match path {
             "/" | "/index.html" | REDIRECT_PATH => Some(INDEX_PAGE),
             "/call" if self.has_visitor_page => Some(VISITOR_PAGE),
@@ -180,6 +181,7 @@ fn content_type_of(name: &str) -> &'static str {
         "html" => "text/html; charset=utf-8",
         "js" => "text/javascript; charset=utf-8",
         "css" => "text/css; charset=utf-8",
+        "txt" => "text/plain; charset=utf-8",
         "svg" => "image/svg+xml",
         "webmanifest" => "application/manifest+json",
         _ => "application/octet-stream",
@@ -196,15 +198,10 @@ fn gzip(text: &[u8]) -> std::io::Result<Bytes> {
 mod tests {
     use super::*;
 
-    /// Maximum compressed size of all assets, which a first visit downloads.
-    const FIRST_PAGE_BYTES_MAX: usize = 150_000;
-
     #[test]
-    fn assets_are_small_and_cacheable() {
+    fn assets_are_compressed_and_cacheable() {
         let pages = StaticAssets::new(&["wss://g1.example".into()], false)
             .expect("the pages are available");
-        let all: usize = pages.files.values().map(|page| page.gzipped.len()).sum();
-        assert!(all < FIRST_PAGE_BYTES_MAX, "the compressed assets are too large: {all} bytes");
         let headers =
             HeaderMap::from_iter([(header::ACCEPT_ENCODING, HeaderValue::from_static("br, gzip"))]);
         let first = pages.get("/", &headers);

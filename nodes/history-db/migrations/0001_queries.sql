@@ -11,6 +11,9 @@ CREATE INDEX contacts_by_queue ON stored_contacts (tenant, queue, started_at, co
     WHERE queue IS NOT NULL;
 CREATE INDEX contacts_by_disposition ON stored_contacts (tenant, disposition, started_at, contact_id)
     WHERE disposition IS NOT NULL;
+-- The agent report counts dispositions in this index alone, without reading the contacts.
+CREATE INDEX contact_dispositions_by_time ON stored_contacts (tenant, started_at, agent, disposition, team)
+    WHERE disposition IS NOT NULL;
 
 -- The agents and queues of a contact other than those in its own row, such as before a transfer.
 CREATE TABLE contact_participants (
@@ -47,6 +50,8 @@ CREATE TABLE contact_totals (
     repeat_calls BIGINT NOT NULL,
     csat_responses BIGINT NOT NULL,
     csat_sum BIGINT NOT NULL,
+    abandoned BIGINT NOT NULL,
+    wait_ms BIGINT NOT NULL,
     tenant TEXT COLLATE "C" NOT NULL,
     subject TEXT COLLATE "C" NOT NULL, -- `tenant`, `queue`, `agent` or `team`.
     name TEXT COLLATE "C" NOT NULL,

@@ -5,6 +5,7 @@
 //! in the transaction that stores each contact.
 
 mod agent_activity;
+mod agent_report;
 mod contact_details;
 mod contact_report;
 mod contact_search;
@@ -27,6 +28,7 @@ impl Database {
             Some(Query::Contact(request)) => contact_details::run(self, task, request).await,
             Some(Query::Activity(filter)) => agent_activity::run(self, task, filter).await,
             Some(Query::Report(query)) => contact_report::run(self, task, query).await,
+            Some(Query::AgentReport(filter)) => agent_report::run(self, task, filter).await,
             None => Err(Error::InvalidRequest(
                 "the worker does not support this query; upgrade the worker".into(),
             )),

@@ -11,6 +11,7 @@ mod directory_snapshot;
 mod directory_state_machine;
 mod gateway_config_view;
 mod history_database;
+mod login_passwords;
 mod node_registry;
 mod notices_and_wallboards;
 mod prompt_audio;
@@ -27,7 +28,7 @@ mod webhook_registry;
 
 use std::sync::Arc;
 
-use auth::{ApiTokenStore, NoticesAndWallboards, RevokedSessions, SsoBindings};
+use auth::{ApiTokenStore, LoginPasswords, NoticesAndWallboards, RevokedSessions, SsoBindings};
 use cluster_version::Feature;
 use config::{DocumentStore, PrunableDocuments};
 pub use config_history::ConfigHistory;
@@ -37,6 +38,7 @@ pub use directory_snapshot::DirectorySnapshotWriter;
 pub use directory_state_machine::DirectoryStateMachine;
 pub use gateway_config_view::GatewayConfigRevision;
 use gateway_config_view::{GatewayConfigChangeLog, GatewayConfigPart};
+pub(crate) use login_passwords::{OPERATOR_REFUSAL, is_privileged};
 pub use node_registry::{disk_rejection_reason, removed_node_message};
 pub use prompt_audio::{PendingTtsSynthesis, RequiredPromptAudio};
 use proto::v1::{
@@ -80,6 +82,7 @@ pub struct Directory {
     report_deliveries: ReportDeliveries,
     webhooks: webhook_registry::WebhookRegistry,
     recording_keys: recording_keys::RecordingKeyStore,
+    login_passwords: LoginPasswords,
     sso: SsoBindings,
     api_tokens: ApiTokenStore,
     /// The periods whose call statistics are missing because a restore from a backup could not
@@ -185,6 +188,7 @@ impl Directory {
             Some(Kind::SetScreen(set)) => self.set_wallboard(set),
             Some(Kind::NoteReport(note)) => self.record_report_attempt(&note),
             Some(Kind::ResendReport(resend)) => self.resend_report(&resend),
+            Some(Kind::SetLoginPassword(set)) => self.set_login_password(set),
             Some(Kind::BindSso(binding)) => self.bind_sso(binding),
             Some(Kind::CreateApiToken(token)) => self.create_api_token(token),
             Some(Kind::RevokeApiToken(revoke)) => self.revoke_api_token(&revoke),
@@ -283,6 +287,7 @@ impl Directory {
             self.sso.remove_agents(&removed);
             self.prune_tts_results();
         }
+        self.lock_login_passwords(&removed);
         if touching.iter().any(|document| report_deliveries::is_report(document)) {
             self.sync_report_deliveries();
         }

@@ -23,6 +23,7 @@ mod config_validation_limiter;
 pub(crate) mod desk_service;
 mod display_names;
 pub(crate) mod erasure_service;
+pub(crate) mod flows_service;
 pub mod gateway_config_streams;
 mod gateway_drain;
 mod grpc_errors;

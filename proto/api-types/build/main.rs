@@ -9,7 +9,7 @@ mod rpc_policy_codegen;
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const FILES: [&str; 18] = [
+const FILES: [&str; 19] = [
     "says",
     "document",
     "shard",
@@ -18,6 +18,7 @@ const FILES: [&str; 18] = [
     "admin",
     "cluster",
     "sounds",
+    "flows",
     "messages",
     "desk",
     "worker",

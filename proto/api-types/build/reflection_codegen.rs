@@ -188,6 +188,7 @@ fn form_code(field: &FieldDescriptor, says: &DynamicMessage) -> GeneratedCode {
                 "AS_DIALLED" => "PhoneNumber",
                 "AS_CODE" => "StarCode",
                 "AS_TEXT" if max > 0 => &format!("Free {{ max_chars: {max} }}"),
+                "AS_LABEL" => "Label",
                 "AS_URL" => "Url",
                 "AS_EMAIL" => "Email",
                 "AS_HOST" => "Host",

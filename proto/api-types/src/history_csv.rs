@@ -90,6 +90,8 @@ const REPORT_COLUMNS: &[Column<ContactReportRow>] = &[
     ("repeat_call_rate", |it| or_empty(it.repeat_call_rate)),
     ("csat_responses", |it| it.csat_responses.to_string()),
     ("csat", |it| or_empty(it.csat)),
+    ("abandoned", |it| it.abandoned.to_string()),
+    ("mean_wait_ms", |it| or_empty(it.mean_wait_ms)),
 ];
 
 impl CsvPage {
@@ -197,6 +199,6 @@ mod tests {
             ..ContactReportRow::default()
         };
         let report = ContactReport { rows: vec![row], ..ContactReport::default() };
-        assert_eq!(CsvPage::report(&report).lines(), "sales,0,0,0,0,0,,,0,0,,0,4.25\r\n");
+        assert_eq!(CsvPage::report(&report).lines(), "sales,0,0,0,0,0,,,0,0,,0,4.25,0,\r\n");
     }
 }

@@ -90,6 +90,8 @@ pub enum TextFormat {
         /// The maximum length in characters.
         max_chars: usize,
     },
+    /// One line of 1 to 64 characters in any language, such as a disposition.
+    Label,
     /// An HTTP or HTTPS URL, which may contain placeholders in braces.
     Url,
     /// An email address.

@@ -7,7 +7,7 @@ const phone = new Phone({ agent, user, password, urls: gateways.split(',').map((
 let lastReported = '';
 phone.addEventListener('change', () => {
   const { state, call } = phone;
-  const current = JSON.stringify({ event: state, caller: call?.caller, answered: call?.answered, bad: call?.qualityProblem });
+  const current = JSON.stringify({ event: state, caller: call?.caller, answered: call?.answered, qualityProblem: call?.qualityProblem });
   if (current !== lastReported) report(JSON.parse(current));
   lastReported = current;
 });

@@ -313,9 +313,9 @@ test('a network change triggers an ICE restart', async () => {
   activeGateway().respond(busy, 491);
   const invite = await activeGateway().waitFor('INVITE');
   assert.match(invite.body, /a=ice-ufrag:[12]/);
-  assert.equal(phone.call?.qualityProblem, 'the connection is interrupted');
+  assert.equal(phone.call?.qualityProblem, 'disconnected');
   activeGateway().respond(invite, 200, [['contact', '<sip:leg@gateway>']], sdp('caller'));
-  await until(() => phone.call?.qualityProblem !== 'the connection is interrupted');
+  await until(() => phone.call?.qualityProblem !== 'disconnected');
   assert.deepEqual([peers.at(-1), peer.connectionState], [peer, 'connected']);
   await hangUpRemotely(dialog);
 });

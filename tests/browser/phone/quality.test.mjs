@@ -30,18 +30,19 @@ test('good audio reports no problem', () => {
 test('packet loss, jitter and delay are reported while they last', () => {
   const expected = (problem) => ['', '', '', problem, problem, problem];
   const lost = verdicts((until) => ({ inbound: { packetsLost: (until - 2) * 10 } }));
-  assert.deepEqual([lost.slice(0, 6), lost.at(-1)], [expected('sound is lost on the way'), '']);
+  assert.deepEqual([lost.slice(0, 6), lost.at(-1)], [expected('packetLoss'), '']);
   const gaps = verdicts((until, poll) => ({ inbound: { concealedSamples: poll * 1_000 + (until - 2) * 9_600 } }));
-  assert.deepEqual([gaps.slice(0, 6), gaps.at(-1)], [expected('sound comes unevenly'), '']);
-  assert.deepEqual(verdicts((until, poll) => ({ inbound: { jitter: poll > until ? 0 : 0.08 } })).slice(0, 8), [...expected('sound comes unevenly'), 'sound comes unevenly', '']);
-  assert.equal(verdicts(() => ({ remoteInbound: { fractionLost: 0.1 } })).at(-1), 'sound is lost on the way', 'loss reported by the remote party counts too');
-  assert.equal(verdicts(() => ({ pair: { currentRoundTripTime: 0.7 } })).at(-1), 'sound comes late');
-  assert.equal(verdicts(() => ({ remoteInbound: { roundTripTime: 0.7 } })).at(-1), 'sound comes late');
+  assert.deepEqual([gaps.slice(0, 6), gaps.at(-1)], [expected('jitter'), '']);
+  assert.deepEqual(verdicts((until, poll) => ({ inbound: { jitter: poll > until ? 0 : 0.08 } })).slice(0, 8), [...expected('jitter'), 'jitter', '']);
+  assert.equal(verdicts(() => ({ remoteInbound: { fractionLost: 0.1 } })).at(-1), 'packetLoss', 'loss reported by the remote party counts too');
+  assert.equal(verdicts(() => ({ pair: { currentRoundTripTime: 0.7 } })).at(-1), 'highLatency');
+  assert.equal(verdicts(() => ({ remoteInbound: { roundTripTime: 0.7 } })).at(-1), 'highLatency');
 });
 
 test('a microphone without input is reported as silent unless it is muted', () => {
   const silent = () => ({ source: { totalAudioEnergy: 0.02 } });
-  assert.deepEqual([verdicts(silent).at(6), verdicts(silent).at(-1), verdicts(silent, false).at(-1)], ['', 'the microphone is silent', '']);
+  assert.deepEqual([verdicts(silent).at(6), verdicts(silent).at(-1), verdicts(silent, false).at(-1)], ['', 'silentMicrophone', '']);
+  assert.equal(verdicts(() => ({ source: { totalAudioEnergy: undefined } })).at(-1), '', 'Firefox does not report the energy');
   const quality = new QualityMonitor();
-  assert.equal(Array.from({ length: 5 }, () => quality.evaluate([], true)).at(-1), 'the microphone is silent', 'no microphone is connected');
+  assert.equal(Array.from({ length: 5 }, () => quality.evaluate([], true)).at(-1), 'silentMicrophone', 'no microphone is connected');
 });

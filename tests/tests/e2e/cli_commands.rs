@@ -349,6 +349,7 @@ fn control_calls(cli: &Cli, phones: &Phones, call: &str) -> anyhow::Result<()> {
     cli.wait("call list --ended", json!([{ "call": call }]))?;
     cli.expect("agent logout anna", json!({ "state": "logged-out" }))?;
     cli.run("agent reset-sso anna")?;
+    cli.expect("agent set-password anna --clear", json!({ "name": "anna", "done": "cleared" }))?;
     Ok(())
 }
 

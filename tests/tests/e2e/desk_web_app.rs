@@ -1,6 +1,15 @@
 //! Tests the desk web application in a real browser with agents, supervisors and SSO. The browser
 //! steps are in `tests/browser/*.mjs`, and this module provides the cluster and the phones.
 
+mod admin;
+mod agent;
+mod contacts;
+mod ivr;
+mod monitoring;
+mod passwords;
+mod reports;
+mod shell;
+
 use std::{
     fs,
     io::{BufRead as _, BufReader, Write as _},
@@ -11,7 +20,6 @@ use std::{
 };
 
 use anyhow::{Context as _, bail, ensure};
-use calamine::{Data, Reader as _};
 use tests::{
     condition_polling::wait_for,
     dev_cluster::{DevCluster, DevClusterOptions},
@@ -24,8 +32,8 @@ use tests::{
     turn_server::{TurnServer, TurnTransport},
 };
 
-/// A queue title that looks like a spreadsheet formula and contains HTML. Web pages and exported
-/// reports must show it as plain text.
+/// A queue title that looks like a spreadsheet formula and contains HTML. Web pages must show it
+/// as plain text.
 const UNSAFE_TITLE: &str = "=1+1 <b>Übel</b>";
 
 /// Runs a Node.js browser test script from `tests/browser`. The script can ask the Rust test to
@@ -73,38 +81,23 @@ fn run_browser_script(
     Ok(())
 }
 
-/// Checks the exported XLSX and CSV reports with third-party parsers.
-fn check_exports(downloads: &Path) -> anyhow::Result<()> {
-    let mut workbook = calamine::open_workbook_auto(downloads.join("report.xlsx"))?;
-    let sheet = workbook.worksheet_range("Cordboard")?;
-    let answered = |name: &str| sheet.rows().find(|row| row[0] == name).map(|row| row[2].clone());
-    let expected = [Data::String("Answered".into()), Data::Float(1.0), Data::Float(0.0)];
-    ensure!(["Queues", "Sales", UNSAFE_TITLE].map(answered) == expected.map(Some), "{sheet:?}");
-    ensure!(workbook.worksheet_formula("Cordboard")?.is_empty());
-    let rows = csv::Reader::from_path(downloads.join("report.csv"))?
-        .records()
-        .collect::<Result<Vec<_>, _>>()?;
-    let answered = |name: &str| rows.iter().find(|row| &row[0] == name).map(|row| &row[2]);
-    ensure!(
-        ["Sales", &format!("'{UNSAFE_TITLE}")].map(answered) == [Some("1"), Some("0")],
-        "{rows:?}"
-    );
-    Ok(())
-}
-
 fn config_yaml(phone: std::net::SocketAddr) -> String {
     format!(
         "kind: Queue\nname: support\ntitle: Support\n---\nkind: Queue\nname: sales\ntitle: Sales\nscript: Ask for the size of the firm.\n---\n\
          kind: Queue\nname: odd\ntitle: {UNSAFE_TITLE}\n---\n\
          kind: Queue\nname: long\ntitle: Premium customers and key accounts of all regions\n---\n\
-         kind: Prompt\nname: hello\ntext: {{ en: Hello., de: Hallo. }}\n---\n\
+         kind: Schedule\nname: office\ntitle: Office\nhours: mon-fri 09:00-17:00\n---\n\
+         kind: Team\nname: north\nqueues: [odd]\n---\n\
+         kind: Tenant\nname: acme\n---\nkind: Queue\nname: orders\ntitle: Acme orders\ntenant: acme\n---\n\
+         kind: Agent\nname: ada\ntenant: acme\npassword: ada-secret\nrole: supervisor\n---\n\
+         kind: Agent\nname: tom\npassword: tom-secret\nrole: supervisor\nleads: [north]\n---\n\
          kind: Number\nname: \"5000\"\nroute: {{ queue: support }}\n---\n\
          kind: Centre\nname: main\nbreaks: [lunch, training]\nresults: [Solved, Complaint]\n\
          screen_pop: https://crm.example/?phone={{caller}}\n---\n\
          kind: Agent\nname: anna\ntitle: Anna Lindqvist\npassword: anna-secret\ncontact: sip:anna@{phone}\n\
          queues: [support, sales]\n---\n\
          kind: Agent\nname: petra\ntitle: Petra Voss\npassword: petra-secret\nrole: supervisor\n---\n\
-         kind: Agent\nname: otto\npassword: otto-secret\nrole: operator\nqueues: [odd]\n"
+         kind: Agent\nname: otto\npassword: otto-secret\nrole: operator\nteam: north\n"
     )
 }
 
@@ -116,46 +109,29 @@ fn agent_answers_caller_moved_by_supervisor() -> anyhow::Result<()> {
     let (anna, caller) = (phone(CallAnswerPolicy::Answer)?, phone(CallAnswerPolicy::Reject(603))?);
     let mut cluster = DevCluster::start_on(
         ports.clone(),
-        DevClusterOptions::with_config(&config_yaml(anna.address)),
+        DevClusterOptions {
+            nodes: 1,
+            gateways: 1,
+            ..DevClusterOptions::with_config(&config_yaml(anna.address))
+        },
     )?;
     let call = caller.call(cluster.sip(1), "5000", "+4930123");
     cluster.query_until(&["queue", "show", "support"], |queue| {
         queue["waiting"].as_array().is_some_and(|it| it.len() == 1)
     })?;
-    let downloads = cluster.dir().to_owned();
-    run_browser_script(&mut cluster, "desk", &downloads.to_string_lossy(), |cluster, request| {
-        match request {
-            "a caller finds it closed" => {
-                let late = caller.call(cluster.sip(1), "5000", "+4989777");
-                caller
-                    .wait(&late, "the call to the closed queue ends", |call| {
-                        matches!(call.state, TestCallState::Ended(_))
-                    })
-                    .map(drop)
-            }
-            "the desk dies" => cluster.kill("d1"),
-            "the desk is back" => cluster.restart("d1"),
-            other => bail!("{other}?"),
+    run_browser_script(&mut cluster, "desk", "", |cluster, request| match request {
+        "a caller finds it closed" => {
+            let late = caller.call(cluster.sip(1), "5000", "+4989777");
+            caller
+                .wait(&late, "the call to the closed queue ends", |call| {
+                    matches!(call.state, TestCallState::Ended(_))
+                })
+                .map(drop)
         }
+        "the desk dies" => cluster.kill("d1"),
+        "the desk is back" => cluster.restart("d1"),
+        other => bail!("{other}?"),
     })?;
-    check_exports(&downloads)?;
-    let prompts = cluster.query(&["prompt", "list"])?;
-    let output = |at: usize| (prompts[at]["language"].as_str(), prompts[at]["text"].as_str());
-    ensure!(
-        [output(0), output(1)] == [(Some("de"), None), (Some("en"), Some("Hello."))],
-        "{prompts}"
-    );
-    let saved = downloads.join("kept.wav");
-    ensure!(
-        cluster
-            .cordctl(&["prompt", "save", "hello", &saved.to_string_lossy(), "--language=de"])?
-            .status
-            .success()
-    );
-    ensure!(
-        fs::metadata(saved)?.len().abs_diff(5 * 16_000) < 1_600,
-        "the saved prompt must contain five seconds of audio"
-    );
     let audit = cluster.query(&["audit"])?.to_string();
     ensure!(audit.contains("queue support: close") && audit.contains("petra"), "{audit}");
     let closed = cluster.query(&["queue", "close", "sales", "--until", "tomorrow 9:00"])?;

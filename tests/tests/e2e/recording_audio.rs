@@ -94,6 +94,30 @@ fn recording_matches_the_call_through_hold_transfer_and_crashes() -> anyhow::Res
 }
 
 #[test]
+#[ignore = "talks for five minutes; `make nightly` runs it"]
+fn five_minute_call_can_be_played_within_ten_seconds() -> anyhow::Result<()> {
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let mut it = CallFixture::start_with_gateways(ports, 1, RECORD_ALL)?;
+    let (call, anna_call) = it.connect_to_anna()?;
+    let id = it.call_id()?;
+    let mut sent = Vec::<SentTone>::new();
+    for (hertz, length) in [([300, 1_300], Duration::from_secs(300)), ([600, 1_600], SHORT)] {
+        let parties = [(&mut it.customer, call.as_str()), (&mut it.anna, anna_call.as_str())];
+        sent.extend(exchange_tones(parties, hertz, length)?);
+    }
+    let hung_up_ms = unix_ms();
+    it.hang_up(&call, &it.anna, &anna_call)?;
+    wait_with_timeout("the recording is ready", Duration::from_secs(10), || {
+        let rows = it.cluster.query(&["recording", "list", "--call", &id]).ok()?;
+        (rows[0]["state"] == "ready").then_some(())
+    })?;
+    eprintln!("the recording was ready {} ms after the call", unix_ms() - hung_up_ms);
+    let recording = download(&it.cluster, &id, DEFAULT_TIMEOUT, |_| true)?;
+    ensure!(recording.gaps.is_empty(), "{}", recording.details);
+    sent.iter().try_for_each(|tone| recording.check(tone))
+}
+
+#[test]
 #[ignore = "installs SeaweedFS and waits for its outages; `make nightly` runs it"]
 fn recordings_survive_a_slow_down_and_full_s3_server() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);

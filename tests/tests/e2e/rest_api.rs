@@ -282,6 +282,7 @@ fn read_history(Centre { api, .. }: &Centre, call: &str) -> anyhow::Result<()> {
         "/activities/0/agent",
         "anna",
     )?;
+    api.check("GET /reports/agents?from=yesterday&agent=anna", "/rows/0/sessions", 1)?;
     let dispositions = format!("GET /statistics/dispositions?{SINCE}");
     api.check(&dispositions, "/rows/0/name", "sold")?;
     let started = api.expect(200, &search)?["contacts"][2]["started_at"].take();

@@ -41,10 +41,11 @@ kind: Number\nname: '5000'\nroute: { flow: zebra-flow }\n---\n\
 kind: Tenant\nname: acme\n---\nkind: Queue\nname: own\ntenant: acme\n";
 
 /// The gRPC services that the desk web server exposes as an HTTP API. It must refuse all others.
-const SERVICES: [&str; 10] = [
+const SERVICES: [&str; 11] = [
     "Admin",
     "Desk",
     "Erasure",
+    "Flows",
     "History",
     "Messages",
     "Quality",
@@ -93,9 +94,11 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Admin/GetStats", json!({ "subject": "queue" })),
         ("Admin/GetStats", json!({ "subject": "agent", "name": "zebra-agent" })),
         ("Admin/GetTallies", json!({ "of": "results" })),
+        ("Desk/ListRecentCalls", json!({})),
         ("History/SearchContacts", json!({})),
         ("History/SearchContacts", json!({ "queue": "zebra-queue" })),
         ("History/ListAgentActivity", json!({})),
+        ("History/GetAgentReport", json!({ "from": "yesterday" })),
         ("History/GetContactReport", json!({ "from": "yesterday" })),
         ("Quality/ListEvaluationForms", json!({})),
         ("Quality/ListEvaluations", json!({})),
@@ -115,6 +118,11 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Desk/BeginLogIn", json!({ "tenant": "main" })),
         ("Desk/EndSession", json!({ "name": "zebra-agent" })),
         ("Desk/ResetSso", json!({ "name": "zebra-agent" })),
+        ("Desk/SetPassword", json!({ "name": "zebra-agent", "password": "taken-over" })),
+        ("Desk/SetPassword", json!({ "name": "zebra-agent", "clear": true })),
+        ("Desk/GetPasswordStatus", json!({ "name": "zebra-agent" })),
+        ("Desk/AwaitPassword", json!({ "name": "zebra-agent" })),
+        ("Desk/ChangePassword", json!({})),
         ("Desk/SetNotice", json!({ "text": "hello" })),
         ("Desk/SetScreen", json!({ "name": "zebra-screen", "end": true })),
         ("Erasure/Forget", json!({ "number": "+49 30 12 34 9" })),
@@ -137,6 +145,10 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Recordings/ListRecordingKeys", json!({})),
         ("Recordings/RotateRecordingKey", json!({})),
         ("Recordings/ReencryptRecordingKeys", json!({})),
+        ("Flows/TestFlow", json!({ "flow": "zebra-flow" })),
+        ("Flows/TestFlow", apply("kind: Flow\nname: own\nsteps: [{ queue: nowhere }]")),
+        ("Flows/TestFlow", apply("kind: Flow\nname: own\ntenant: main\nsteps: [{ flow: no }]")),
+        ("Flows/PreviewSpeech", json!({})),
         ("Sounds/ListPrompts", json!({ "tenant": "main" })),
         ("Tokens/CreateToken", json!({ "name": "own", "role": "viewer" })),
         ("Tokens/ListTokens", json!({})),
@@ -366,7 +378,9 @@ fn team_supervisor_sees_only_that_teams_history() -> anyhow::Result<()> {
         ("ListAgentActivity", json!({ "agent": "zebra-agent" }), " 403 "),
         ("GetContactReport", json!({ "from": "yesterday" }), "\"sales\""),
         ("GetContactReport", json!({ "queue": "zebra-queue" }), " 403 "),
-        ("GetContactReport", json!({ "group_by": "day" }), " 403 "),
+        ("GetContactReport", json!({ "group_by": "day" }), " 200 "),
+        ("GetAgentReport", json!({ "from": "yesterday" }), "\"anna\""),
+        ("GetAgentReport", json!({ "agent": "zebra-agent" }), " 403 "),
     ] {
         let path = format!("/api/History/{method}");
         let (head, body) = http_client::post(desk, &path, &cookie, &request.to_string())?;

@@ -110,10 +110,11 @@ impl Tenant {
     ) {
         debug_assert!(!self.calls[call].is_ended(), "an ended call cannot occupy an agent");
         let (id, is_calling_agent) = (self.calls[call].id(), self.calls[call].is_from(key));
-        let is_customer_call =
-            !self.calls[call].is_internal() && self.calls[call].static_contact_agent != Some(key);
+        let is_customer_call = self.calls[call].is_outbound()
+            || !self.calls[call].is_internal()
+                && self.calls[call].static_contact_agent != Some(key);
         if stage != AgentCallStage::Reserved && is_customer_call {
-            self.add_recent_call(key, id);
+            self.add_recent_call(key, call);
         }
         self.transition_agent(key, "", id, out, |agent| {
             match agent.assigned.iter_mut().find(|assigned| assigned.call == call) {

@@ -6,6 +6,7 @@ use cluster_version::Feature;
 
 use super::recording_policies::RecordingDecision;
 use super::recording_state::{CallRecordingState, ManualPause, RecordingRequest};
+use crate::calls::{Call, CallState};
 use crate::command_dispatch::{CommandAccepted, CommandRejection, invalid, wrong_state};
 use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::StateMachineOutput;
@@ -128,7 +129,7 @@ impl Tenant {
     ) -> Result<CommandAccepted, CommandRejection> {
         match control {
             RecordingControl::Start => {
-                self.check_recording_allowed(key)?;
+                self.recording_obstacle(&self.calls[key]).map_or(Ok(()), wrong_state)?;
                 self.edit_recording_state(key, |it| it.start(RecordingRequest::StartedByUser));
             }
             RecordingControl::Stop => self.edit_recording_state(key, |state| state.stop(by)),
@@ -145,23 +146,30 @@ impl Tenant {
         Ok(CommandAccepted)
     }
 
-    fn check_recording_allowed(&self, key: CallKey) -> Result<(), CommandRejection> {
-        let call = &self.calls[key];
+    /// Returns true if the call is connected and a user may start its recording.
+    pub(crate) fn can_start_recording(&self, call: &Call) -> bool {
+        matches!(call.state, CallState::Talking(_))
+            && Feature::CallRecording.is_enabled(self.cluster_version)
+            && self.recording_obstacle(call).is_none()
+    }
+
+    /// Returns the reason why a user may not start the call's recording.
+    fn recording_obstacle(&self, call: &Call) -> Option<&'static str> {
         match self.recording_decision(call) {
             _ if call.recording.as_ref().is_some_and(|state| state.is_refused) => {
-                wrong_state("the call cannot be recorded, because the caller has refused consent")
+                Some("the call cannot be recorded, because the caller has refused consent")
             }
-            RecordingDecision::Forbidden => wrong_state(
+            RecordingDecision::Forbidden => Some(
                 "the call cannot be recorded, because its number, queue, agent or direction has \
                  `recording: never`",
             ),
-            RecordingDecision::NoPolicy if call.active_recording().is_none() => wrong_state(
+            RecordingDecision::NoPolicy if call.active_recording().is_none() => Some(
                 "the call has no recording policy; set `recording: on-demand` on its Queue, Number \
                  or Agent, or on the Centre",
             ),
             RecordingDecision::NoPolicy
             | RecordingDecision::OnDemand
-            | RecordingDecision::Record { .. } => Ok(()),
+            | RecordingDecision::Record { .. } => None,
         }
     }
 

@@ -15,6 +15,7 @@ use crate::slab_table::{AgentKey, CallKey};
 use crate::state_machine_output::{CallOutcome, StateMachineOutput};
 use crate::tenant_limits::{CAPACITY_MAX, STAR_CODE_RESULT_MS};
 use crate::tenant_state_machine::Tenant;
+use api_types::v1::CallDirection;
 use cluster_version::Feature;
 
 /// The star codes (feature codes) that apply if the tenant's configuration defines none.
@@ -66,9 +67,7 @@ impl Tenant {
         }
         self.agents[agent].counts.calls_made += 1;
         self.calls[key].calling_agent = Some(agent);
-        if self.external_address(&target).is_some() {
-            self.add_recent_call(agent, self.calls[key].id());
-        }
+        self.keep_dialled_e164(key, e164);
         self.assign_call(agent, key, AgentCallStage::Talking, out);
         self.transfer_to(key, &[(target, 0)], TransferKind::Dialled, None, out);
     }
@@ -114,6 +113,29 @@ impl Tenant {
                 caller: name,
                 caller_e164: None,
                 caller_name: self.empty_name.clone(),
+                ..identity
+            },
+        }
+    }
+
+    /// Returns true if the agent's calls count as customers' calls.
+    pub(super) fn is_test_caller(&self, agent: AgentKey) -> bool {
+        let document =
+            key_of("Agent", self.agents[agent].name()).and_then(|key| self.documents.get(&key));
+        document.and_then(|it| config_document::agent(it)).is_some_and(|agent| agent.test_caller)
+    }
+
+    /// Presents a test caller's `number` as the caller ID, if the account has one.
+    pub(super) fn test_caller_identity(
+        &self,
+        agent: AgentKey,
+        identity: NewCallDetails,
+    ) -> NewCallDetails {
+        match self.agents[agent].policy.number.as_str() {
+            "" => identity,
+            number => NewCallDetails {
+                caller: number.into(),
+                caller_e164: number.starts_with('+').then(|| number.into()),
                 ..identity
             },
         }
@@ -257,8 +279,10 @@ impl Tenant {
             CodeAct::NotReady => self.make_agent_not_ready(&name, &code.reason, out),
             CodeAct::EndWrapUp if self.agents[agent].is_in_wrap_up() => {
                 if self.agents[agent].assigned().is_empty() {
-                    self.end_wrap_up(agent, "asked", out);
-                    Ok(CommandAccepted)
+                    self.check_no_disposition_due(agent).map(|()| {
+                        self.end_wrap_up(agent, "asked", out);
+                        CommandAccepted
+                    })
                 } else {
                     self.make_agent_ready(&name, out)
                 }
@@ -320,7 +344,8 @@ impl Tenant {
         ringing.min_by_key(|call| (self.calls[*call].arrived_at, self.calls[*call].id()))
     }
 
-    /// Frees the agent who placed a call once that call has ended. The agent gets no wrap-up time.
+    /// Frees the agent on the caller's side of a call that has ended. The agent gets no wrap-up
+    /// time.
     pub(crate) fn free_calling_agent(&mut self, key: CallKey, out: &mut StateMachineOutput) {
         if let Some(agent) =
             self.calls[key].calling_agent.take().filter(|agent| self.agents.get(*agent).is_some())
@@ -376,6 +401,21 @@ impl Call {
     /// Returns true if an agent placed the call and it never joined a queue.
     pub(crate) fn is_internal(&self) -> bool {
         self.placed_by.is_some() && self.queue_entry().is_none()
+    }
+
+    /// Returns the call's direction, which is unknown if an agent placed the call before cluster
+    /// version 14.
+    pub(crate) fn direction(&self) -> CallDirection {
+        match &self.timeline {
+            Some(timeline) => timeline.direction(),
+            None if self.placed_by.is_none() => CallDirection::Inbound,
+            None => CallDirection::Unspecified,
+        }
+    }
+
+    /// Returns true if an agent dialled an external party.
+    pub(crate) fn is_outbound(&self) -> bool {
+        self.direction() == CallDirection::Outbound
     }
 
     fn is_ringing(&self) -> bool {

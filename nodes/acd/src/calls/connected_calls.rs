@@ -143,13 +143,17 @@ impl Tenant {
         if let ConnectedParty::Agent(agent_key) = party
             && self.calls[key].is_internal()
         {
-            // An internal call has no wrap-up and does not count in queue statistics.
+            // A call that an agent placed does not count in queue statistics.
             if self.calls[key].calling_agent.is_none() {
                 let row = &mut self.agents[agent_key];
                 row.day.outbound_ms += handle_ms;
                 row.counts.made_ms += talk_ms;
             }
-            self.unassign_call(agent_key, key, "", out);
+            if self.calls[key].is_outbound() {
+                self.wrap_up_outbound_call(agent_key, key, out);
+            } else {
+                self.unassign_call(agent_key, key, "", out);
+            }
         } else if let ConnectedParty::Agent(agent_key) = party {
             self.sticky_agents.record(&caller, &agent, now, self.limits.sticky_callers_max);
             let has_sliding_window = self.queues.longest_window(&self.agents[agent_key]) > 0;
@@ -171,7 +175,7 @@ impl Tenant {
                 }
             }
             row.last_conversation = queue.map(|queue| (queue, handle_ms));
-            self.finish_agent_conversation(agent_key, key, wrap_up_seconds, out);
+            self.wrap_up_call(agent_key, key, wrap_up_seconds, out);
             self.count_handle_time(agent_key);
         }
     }

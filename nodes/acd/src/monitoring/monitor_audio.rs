@@ -6,7 +6,7 @@
 //!    on hold, in a queue or in an IVR flow is therefore not heard.
 //! 2. The agent hears a supervisor who whispers or barges.
 //! 3. Whoever hears the agent also hears a supervisor who barges.
-//! 4. While recording is paused for payment data, a supervisor hears nothing.
+//! 4. While recording is paused for payment data, a supervisor hears nothing and is not heard.
 //! 5. Nobody hears a supervisor whose phone holds the call.
 //!
 //! A leg gets a new order only if its mix changes, so listening and whispering never touch the
@@ -62,12 +62,13 @@ impl Tenant {
     /// Returns the legs that do not hear what the rules say, each with its correct mix.
     pub(super) fn outdated_mixes(&self, key: CallKey) -> Vec<(u32, AudioMix)> {
         let call = &self.calls[key];
-        let monitors: Vec<ConnectedMonitor<'_>> = self.connected_monitors(call).collect();
         let is_paused = self.is_recording_paused(key);
+        let monitors: Vec<ConnectedMonitor<'_>> =
+            self.connected_monitors(call).filter(|_| !is_paused).collect();
         let outdated = call.legs().iter().filter_map(|leg| {
             let DesiredLegState::Hear(mix) = &leg.desired else { return None };
             let sources = match monitors.iter().find(|it| it.leg.number() == leg.number()) {
-                Some(ConnectedMonitor { agent_leg: Some(agent), .. }) if !is_paused => {
+                Some(ConnectedMonitor { agent_leg: Some(agent), .. }) => {
                     let mut sources = sources_of_party(call, agent, &monitors);
                     sources.retain(|source| *source != leg.number());
                     sources.insert(0, agent.number());

@@ -69,6 +69,7 @@ impl Tenant {
                     "leg {} hears a supervisor who does not barge: {session:?}",
                     party.number()
                 );
+                ensure!(!self.is_recording_paused(key), "a supervisor is heard during a pause");
             }
         }
         ensure!(self.monitors_of(call).len() <= MONITORS_PER_CALL_MAX, "too many supervisors");

@@ -68,14 +68,16 @@ impl CallerIdIndex {
     /// Returns the name of the configured caller or region that matches the call's caller ID. The
     /// longest prefix wins.
     pub(crate) fn lookup(&self, call: &Call, cluster_version: u32) -> Option<&str> {
+        self.lookup_number(call.caller(), call.caller_e164.as_deref(), cluster_version)
+    }
+
+    fn lookup_number(&self, raw: &str, e164: Option<&str>, cluster_version: u32) -> Option<&str> {
         if self.is_empty() {
             return None;
         }
-        let raw = &**call.caller();
         let names = if !Feature::CallerIdNormalisation.is_enabled(cluster_version) {
             self.exact.get(raw)
         } else {
-            let e164 = call.caller_e164.as_deref();
             let exact_match = self.exact.get(if raw.is_empty() { WITHHELD } else { raw });
             let exact_match = exact_match.or_else(|| self.exact.get(e164?));
             // A number without a plus sign may be foreign or national, so only a whole number
@@ -181,6 +183,17 @@ impl Tenant {
             return None;
         };
         Some(caller.title.as_str()).filter(|title| !title.is_empty())
+    }
+
+    /// Returns the display name of the configured `Caller` whom an outbound call has dialled.
+    pub(crate) fn called_party_title(&self, call: &Call) -> Option<&str> {
+        if !call.is_outbound() {
+            return None;
+        }
+        let callers = &self.callers.callers;
+        let name =
+            callers.lookup_number(&call.number, call.dialled_e164(), self.cluster_version)?;
+        Some(&config_document::caller(self.documents.get(&key_of("Caller", name)?)?)?.title)
     }
 
     /// Returns the value of an IVR variable. `caller-name` falls back to the display name of the

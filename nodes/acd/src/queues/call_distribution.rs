@@ -123,7 +123,9 @@ impl Tenant {
         by: &str,
         out: &mut StateMachineOutput,
     ) -> Result<CommandAccepted, CommandRejection> {
-        let next = self.best_call(self.agents.agent_key(agent)?);
+        let key = self.agents.agent_key(agent)?;
+        self.check_no_disposition_due(key)?;
+        let next = self.best_call(key);
         let (_, call) = next.ok_or_else(|| {
             CommandRejection::new(RejectionCode::WrongState, "no call is waiting for this agent")
         })?;

@@ -411,6 +411,7 @@ impl TenantView<'_> {
             skill: self.tenant.skills.names()[usize::from(*skill)].to_string(),
             level: u32::from(*level),
         };
+        let disposition_calls = self.tenant.disposition_calls(agent);
         AgentInfo {
             name: agent.name().to_string(),
             state: agent.state().name().to_owned(),
@@ -429,13 +430,11 @@ impl TenantView<'_> {
             capacity: u32::from(agent.policy.capacity),
             monitoring: self.tenant.monitor_info(agent.name()),
             calls,
-            disposition_calls: self
-                .tenant
-                .calls
-                .disposition_calls(agent)
-                .into_iter()
-                .map(id_to_hex)
+            disposition_queues: disposition_calls
+                .iter()
+                .map(|call| agent.queue_of_recent_call(*call).to_owned())
                 .collect(),
+            disposition_calls: disposition_calls.into_iter().map(id_to_hex).collect(),
             ..AgentInfo::default()
         }
     }
@@ -477,6 +476,7 @@ impl TenantView<'_> {
             gateway: self.tenant.gateways[call.gateway()].id().to_string(),
             outcome: outcome.to_owned(),
             caller_normal: call.caller_e164.as_deref().unwrap_or_default().to_owned(),
+            direction: super::direction_name(call.direction()).to_owned(),
             ..CallInfo::default()
         }
     }

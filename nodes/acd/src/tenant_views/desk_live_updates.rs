@@ -4,9 +4,9 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use api_types::v1::{DeskAgent, DeskCall, DeskNews, DeskQueue, MessageInfo};
+use api_types::v1::{DeskAgent, DeskCall, DeskNews, DeskNote, DeskQueue, MessageInfo};
 
-use super::id_to_hex;
+use super::{direction_name, id_to_hex};
 use crate::agents::{Agent, AgentCallStage};
 use crate::call_statistics::Counts;
 use crate::calls::{Call, CallState, ConnectedParty};
@@ -142,6 +142,7 @@ impl Tenant {
             .hash(&mut fingerprint);
         assigned.for_each(|call| call.hash(&mut fingerprint));
         self.monitor_info(agent.name()).hash(&mut fingerprint);
+        self.disposition_due(agent).hash(&mut fingerprint);
         agent.memberships.iter().for_each(|member| member.queue.slot().hash(&mut fingerprint));
         fingerprint.finish()
     }
@@ -167,6 +168,7 @@ impl Tenant {
                 .collect(),
             answered: self.answered_today(key, agent),
             reachable: agent.reachable(),
+            disposition_due: self.disposition_due(agent).map(id_to_hex).unwrap_or_default(),
             monitoring: self.monitor_info(agent.name()),
         }
     }
@@ -239,7 +241,9 @@ impl Tenant {
         )
             .hash(&mut fingerprint);
         (call.awaits_callback(), call.calling_agent.is_some()).hash(&mut fingerprint);
-        call.recording_state_name().hash(&mut fingerprint);
+        (call.recording_state_name(), self.can_start_recording(call)).hash(&mut fingerprint);
+        (call.notes(), self.called_party_title(call)).hash(&mut fingerprint);
+        self.visit_parties(call, |party| party.hash(&mut fingerprint));
         (
             conversation.map(|conversation| (conversation.since, conversation.held_since)),
             self.current_party_name(call),
@@ -273,7 +277,7 @@ impl Tenant {
             call: id_to_hex(call.id()),
             state: self.call_state_name(call).to_owned(),
             number: call.number.to_string(),
-            number_title: String::new(),
+            number_title: self.called_party_title(call).unwrap_or_default().to_owned(),
             caller: call.caller().to_string(),
             caller_title: known
                 .and_then(|known| known.value(CALLER_NAME))
@@ -310,6 +314,19 @@ impl Tenant {
                 .collect(),
             monitors: self.monitors_shown_to_agents(call),
             callback: call.awaits_callback(),
+            direction: direction_name(call.direction()).to_owned(),
+            placed_by: call.placed_by.as_deref().unwrap_or_default().to_owned(),
+            parties: self.desk_parties(call),
+            notes: call
+                .notes()
+                .iter()
+                .map(|note| DeskNote {
+                    agent: note.agent.to_string(),
+                    title: String::new(),
+                    text: note.text.clone(),
+                })
+                .collect(),
+            can_record: self.can_start_recording(call),
             calling: call
                 .calling_agent
                 .and_then(|key| self.agents.get(key))

@@ -217,9 +217,9 @@ fn supervisor_gets_no_calls_while_monitoring() {
 fn pause_and_secret_question_mute_the_supervisor() {
     let mut centre = Centre::monitored("whisper");
     centre.run("record c1 pause");
-    centre.assert_audio("1<2 2<1,3 3<");
+    centre.assert_audio("1<2 2<1 3<");
     centre.run("press c1.3 6 \n restart");
-    centre.assert_audio("1<2,3 2<1,3 3<");
+    centre.assert_audio("1<2 2<1 3<");
     assert!(centre.session("sam").is_some_and(|session| session.muted));
     centre.run("record c1 resume");
     centre.assert_audio("1<2,3 2<1,3 3<1,2");

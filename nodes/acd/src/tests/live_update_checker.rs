@@ -36,6 +36,10 @@ impl TestUpdateSubscriber {
         changes
     }
 
+    pub(super) fn call(&self, id: &str) -> Option<&DeskCall> {
+        self.rows.calls.get(id)
+    }
+
     /// Compares the state accumulated from incremental updates with a full scan of the tenant.
     ///
     /// # Panics

@@ -178,7 +178,7 @@ fn assert_generated(page: &str, expected: &str) {
     } else {
         assert!(
             fs::read_to_string(&path).is_ok_and(|text| text == expected),
-            "docs/{page} is out of date; run `UPDATE_GOLDEN=1 cargo test -p config reference`"
+            "{page} is out of date; run `UPDATE_GOLDEN=1 cargo test -p config reference`"
         );
     }
 }
@@ -186,6 +186,10 @@ fn assert_generated(page: &str, expected: &str) {
 #[test]
 fn the_configuration_reference_is_up_to_date() {
     assert_generated("configuration-reference.md", &config_reference_page::page());
+    assert_generated(
+        "../nodes/desk/pages/config/schema.json",
+        &config_reference_page::form_schema(),
+    );
 }
 
 #[test]

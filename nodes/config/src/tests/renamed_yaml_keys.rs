@@ -149,7 +149,7 @@ fn a_diff_uses_one_name_for_both_sides() {
 #[test]
 fn errors_use_the_name_that_was_written() {
     for (text, expected) in [
-        ("kind: Centre\nname: c\ndispositions: [a b]\n", "3: Centre c: dispositions[0]:"),
+        ("kind: Centre\nname: c\ndispositions: [[a]]\n", "3: Centre c: dispositions[0]:"),
         ("kind: Centre\nname: c\nsso: { client: desk }\n", "3: Centre c: sso.issuer:"),
         ("kind: Flow\nname: f\nsteps:\n- { ask: welcome, csat: 1 }\n", "4: Flow f: steps[0].csat:"),
         ("kind: Flow\nname: f\nsteps:\n- { bot: x, keep: a }\n", "4: Flow f: steps[0].bot:"),

@@ -90,6 +90,7 @@ impl RandomConfigGenerator {
                 let text = "Good day!\nAsk for the # of the order: it is \"on\" the bill.\n";
                 return text.chars().take(max_chars).collect();
             }
+            TextFormat::Label => &["sold", "Wrong number", "Продажа", "No: \"a\", [b] #1", "true"],
             TextFormat::Url => &["https://crm.example.net/{number}?phone={caller}#notes"],
             TextFormat::RecordingPolicy => &["always", "never", "on-demand", "25%"],
             TextFormat::Email => &["a.b+c@example.com", "no@example.net"],

@@ -129,6 +129,7 @@ pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, has_demo:
                     "http://{desk}, as agent anna (anna-secret) or supervisor petra (petra-secret)"
                 ),
             );
+            line("manage the centre", format!("http://{desk}, as admin (admin-secret)"));
             // Print the URL of the test call page with `localhost` instead of 127.0.0.1. The
             // browser treats the two as different origins, so this page gets its own browser phone
             // instead of sharing the agent page's.

@@ -1,4 +1,4 @@
-# The demo centre of `cordboard dev`: four phone numbers, three queues, an IVR menu and a few agents.
+# The demo centre of `cordboard dev`: four phone numbers, three queues, an IVR menu, two teams and a few users.
 kind: Number
 name: "5000"
 route: { queue: support }
@@ -79,19 +79,22 @@ kind: Centre
 name: main
 # The simulated callers never stop, so their recordings would fill the disk.
 recording_retention_days: 7
-breaks: [break, lunch, training]
-dispositions: [solved, call-back, complaint, wrong-number]
+breaks: [break, Lunch, Training, Team meeting]
+dispositions: [Solved, Call back, Complaint, Wrong number]
 ---
 kind: Agent
 name: anna
 title: Anna Lindqvist
 password: anna-secret
+team: north
+skills: { german: 80 }
 queues: [{ name: support }, { name: sales }, { name: billing }]
 ---
 kind: Agent
 name: boris
 title: Boris Petrov
 password: boris-secret
+team: north
 queues: [{ name: support }]
 ---
 kind: Agent
@@ -100,10 +103,50 @@ title: Petra Voss
 password: petra-secret
 role: supervisor
 ---
+kind: Agent
+name: admin
+title: Alex Morgan
+password: admin-secret
+role: admin
+---
+kind: Team
+name: north
+title: Team North
+---
+kind: Team
+name: south
+title: Team South
+---
+kind: Skill
+name: german
+---
+kind: Calendar
+name: holidays
+title: Public holidays
+dates: { 1 Jan: closed, good-friday: closed, easter-monday: closed, 24 Dec: 9:00-12:00, 25 Dec: closed }
+---
+kind: Schedule
+name: weekdays
+# An example of business hours. No route uses it.
+hours: [Mon-Fri 8:00-18:00]
+calendars: [holidays]
+---
+kind: Caller
+name: key-customer
+title: Northwind Bakery
+numbers: ["+442079460042"]
+priority: 1
+---
+kind: Region
+name: london
+numbers: ["+4420*"]
+---
 # The test page /call places its calls with this account.
 kind: Agent
 name: visitor
 password: visitor-secret
+test_caller: true
+number: "+442079460000"
 ---
 kind: Trunk
 name: loopback

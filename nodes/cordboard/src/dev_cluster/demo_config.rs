@@ -8,17 +8,20 @@ use proto::v1::SourceFile;
 use crate::demo_command;
 
 const DEMO_CONFIG: &str = include_str!("demo_centre.yaml");
+pub(super) const DEMO_QUALITY: &str = include_str!("demo_quality.yaml");
 
 /// Returns the demo's YAML configuration for a new cluster. It includes the simulated agents if
 /// `phones` gives the port of their phones.
 pub(super) fn for_new_cluster(phones: Option<u16>, can_record: bool) -> Vec<SourceFile> {
-    source_file(
-        "demo.yaml",
-        [if can_record { DEMO_CONFIG.to_owned() } else { without_recording() }],
-    )
-    .into_iter()
-    .chain(phones.map(demo_command::agent_documents))
-    .collect()
+    // A cluster that can record also has the history database that evaluations need.
+    let documents = match can_record {
+        true => vec![DEMO_CONFIG.to_owned(), DEMO_QUALITY.to_owned()],
+        false => vec![without_recording()],
+    };
+    source_file("demo.yaml", documents)
+        .into_iter()
+        .chain(phones.map(demo_command::agent_documents))
+        .collect()
 }
 
 /// Returns the YAML files that prepare an existing cluster for the demo. `present` is the cluster's
@@ -115,6 +118,7 @@ mod tests {
     fn demo_records_only_in_a_cluster_that_can() {
         assert!(join_files(&for_new_cluster(None, true)).contains("\nrecording: always\n"));
         assert!(!join_files(&for_new_cluster(None, false)).contains("\nrecording"));
+        assert!(!join_files(&for_new_cluster(None, false)).contains("EvaluationForm"));
     }
 
     #[test]

@@ -63,9 +63,11 @@ fn is_transient(code: Code) -> bool {
     matches!(code, Code::Unavailable | Code::Aborted)
 }
 
-/// Returns whether documents that record calls were refused because the worker is still starting.
+/// Returns whether documents that record or evaluate calls were refused because the worker is still
+/// starting.
 fn lacks_worker(reply: &ApplyReply) -> bool {
-    reply.errors.iter().any(|error| error.message.contains("--recording-store"))
+    let flags = ["--recording-store", "a worker with --database"];
+    reply.errors.iter().any(|error| flags.iter().any(|flag| error.message.contains(flag)))
 }
 
 /// Applies the configuration of the development cluster, and returns true if the demo users exist.

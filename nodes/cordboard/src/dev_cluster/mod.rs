@@ -8,6 +8,7 @@ mod child_processes;
 mod cluster_readiness;
 mod control_socket;
 mod demo_config;
+mod demo_history;
 mod dev_certificates;
 mod dev_cluster_config;
 mod dev_database;
@@ -49,6 +50,11 @@ pub(crate) async fn run(args: DevArgs) -> anyhow::Result<()> {
     dev_recording::prepare(&dir, &args)?;
     let ports = DevPorts::reserve(&dir, &args)?;
     ports.notices.iter().for_each(|notice| println!("{notice}"));
+    if let Some(url) = dev_database::url(&dir, &args).filter(|_| args.demo)
+        && demo_history::fill_if_empty(&url).await?
+    {
+        println!("The history database now has four weeks of generated calls.");
+    }
     let phones = args.demo.then(|| ports.phones());
 
     let certificates = DevCertificates::prepare(&dir, args.open)?;

@@ -12,7 +12,7 @@ use proto::v1::{
 use serde::Serialize;
 use tonic::transport::Channel;
 
-use super::agent_activity;
+use super::{agent_activity, login_password};
 use crate::{
     call_statistics::times_by_state,
     cli_error::CliError,
@@ -71,6 +71,7 @@ pub(crate) enum AgentCommand {
         /// Agent name.
         name: String,
     },
+    SetPassword(login_password::SetPasswordArgs),
     #[command(flatten)]
     /// Subcommands that change an agent's state.
     Change(AgentAction),
@@ -160,6 +161,8 @@ cordctl agent logout anna
 cordctl agent activity anna --from monday
 cordctl agent activity --kind session --date yesterday --all -o csv > logins.csv
 cordctl agent reset-sso anna
+cordctl agent set-password anna
+cordctl agent set-password anna --clear
 cordctl agent next anna
 cordctl agent extend-wrap-up anna 2m
 cordctl agent disposition anna sold
@@ -197,6 +200,7 @@ pub(super) async fn run(
         AgentCommand::List(filter) => list(&filter, cluster, output).await,
         AgentCommand::Show { name } => show(name, cluster, output).await,
         AgentCommand::Activity(args) => agent_activity::run(*args, cluster, output).await,
+        AgentCommand::SetPassword(args) => login_password::run(args, cluster, output).await,
         AgentCommand::ResetSso { name } => {
             let rpc = async |channel: &mut Channel, request| {
                 DeskClient::new(channel.clone()).reset_sso(request).await

@@ -12,11 +12,11 @@ use clap::Args;
 use config::limits::TEXT_BYTES_MAX;
 use encoding_rs::Encoding;
 use proto::v1::SourceFile;
+use spreadsheet_import::text_encoding::{self, parse_encoding};
 
 use crate::{
     cli_error::{CliError, pluralize},
     output_rendering::sanitize,
-    text_encoding::{self, parse_encoding},
 };
 
 /// The configuration files that `cordctl apply` or `cordctl diff` reads.

@@ -6,6 +6,9 @@ use std::path::PathBuf;
 use clap::Args;
 use encoding_rs::Encoding;
 use proto::v1::{ApplyReply, GetDocumentsRequest};
+use spreadsheet_import::{
+    ExistingDocuments, ImportDrafts, ImportFile, ImportKind, text_encoding::parse_encoding,
+};
 
 use super::{apply_command, config_files, confirmation_prompt};
 use crate::{
@@ -14,8 +17,6 @@ use crate::{
     cluster_connection::{AdminGrpcClient, ClusterConnection},
     local_time_parsing::this_year,
     output_rendering::{OutputFormat, OutputRenderer, sanitize, sanitize_lines},
-    spreadsheet_import::{self, ExistingDocuments, ImportDrafts, ImportFile, ImportKind},
-    text_encoding::parse_encoding,
 };
 
 /// Import agents, known callers, phone numbers, regions or holidays from a spreadsheet or

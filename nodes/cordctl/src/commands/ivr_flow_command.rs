@@ -5,11 +5,13 @@ use std::{collections::BTreeMap, path::PathBuf};
 
 use clap::Subcommand;
 use proto::v1::{
-    Action, Centre, Document, Flow as Steps, FlowStep, Number, Question, Speech, action, document,
-    flow_step, target,
+    Action, Document, Flow as Steps, FlowStep, Question, Speech, action, document, flow_step,
+    target,
 };
 use serde::Serialize;
-use simulator::what_if_analysis::{IvrTestCall, IvrTraceEntry, IvrTraceEvent, simulate_flow};
+use simulator::what_if_analysis::{
+    IvrTestCall, IvrTraceEntry, IvrTraceEvent, add_test_number, simulate_flow,
+};
 
 use super::{config_files, record_stream::RecordStream, simulate_command::simulation_config};
 use crate::{
@@ -103,10 +105,6 @@ cordctl flow try front -f menu.yaml --caller +493012345
 cordctl flow stats front --from monday
 ";
 
-/// Placeholder phone number that `cordctl flow try` routes to the IVR flow, so that the simulated
-/// caller has something to dial.
-const PLACEHOLDER_NUMBER: &str = "flow-try";
-
 #[derive(Serialize)]
 struct FlowEventView {
     after_ms: u64,
@@ -133,24 +131,29 @@ pub(super) async fn run(
                     &config_files::read("flow try", &file)?,
                 )?;
             }
-            let (number, tenant) = number_to_dial(&name, &mut documents)?;
-            documents.retain(|document| document.tenant == tenant);
-            let zone = zone(&documents);
+            let (tenant, is_number) = find_tenant(&name, &documents)?;
+            let store: config::DocumentStore = documents.into_iter().collect();
+            let mut documents =
+                simulation_config::for_shard(&config::effective_documents(&store, &tenant));
+            let number = if is_number { None } else { add_test_number(&mut documents, &name) };
             let at = at
-                .map(|at| config::parse_local_time(&at, &zone, now_ms()))
+                .map(|at| {
+                    config::parse_local_time(&at, config::tenant_zone(&store, &tenant), now_ms())
+                })
                 .transpose()
                 .map_err(CliError::Usage)?;
             let test_call = IvrTestCall {
-                number,
-                caller_normal: if caller.starts_with('+') { caller.clone() } else { String::new() },
+                number: number.unwrap_or(name),
+                caller_normal: config::e164_number(&store, &tenant, &caller).unwrap_or_default(),
                 caller,
                 at: at.unwrap_or_else(now_ms),
-                dtmf_inputs: press.into(),
             };
-            let events = simulate_flow(simulation_config::for_shard(&documents), test_call)
-                .map_err(|rejection| CliError::InvalidSimulation {
-                    what: "flow try",
-                    errors: vec![rejection.to_string()],
+            let events =
+                simulate_flow(documents, test_call, press.into()).map_err(|rejection| {
+                    CliError::InvalidSimulation {
+                        what: "flow try",
+                        errors: vec![rejection.to_string()],
+                    }
                 })?;
             let events: Vec<FlowEventView> = events.into_iter().map(FlowEventView::from).collect();
             output.show(&events, |page| {
@@ -165,21 +168,12 @@ pub(super) async fn run(
     }
 }
 
-fn zone(documents: &[Document]) -> String {
-    let centre = |document: &Document| match &document.kind {
-        Some(document::Kind::Centre(centre)) => Some(Centre::clone(centre)),
-        _ => None,
-    };
-    documents.iter().find_map(centre).map(|centre| centre.zone).unwrap_or_default()
-}
-
-/// Returns the phone number to dial in a simulated call, and its tenant. `name` is either a phone
-/// number or an IVR flow. For a flow, a placeholder number that routes to the flow is added to
-/// `documents` and returned. If several tenants have the flow, the default tenant's is used.
-fn number_to_dial(name: &str, documents: &mut Vec<Document>) -> Result<(String, String), CliError> {
+/// Returns the tenant that has the phone number or IVR flow `name`, and whether it is a phone number.
+/// If several tenants have the flow, the default tenant's is used.
+fn find_tenant(name: &str, documents: &[Document]) -> Result<(String, bool), CliError> {
     let is_number = |document: &&Document| matches!(&document.kind, Some(document::Kind::Number(number)) if number.name == name);
     if let Some(document) = documents.iter().find(is_number) {
-        return Ok((name.to_owned(), document.tenant.clone()));
+        return Ok((document.tenant.clone(), true));
     }
     let is_flow = |document: &&Document| matches!(&document.kind, Some(document::Kind::Flow(flow)) if flow.name == name);
     let Some(tenant) =
@@ -192,14 +186,7 @@ fn number_to_dial(name: &str, documents: &mut Vec<Document>) -> Result<(String, 
                 .to_owned(),
         });
     };
-    let number =
-        Number { name: PLACEHOLDER_NUMBER.to_owned(), flow: name.to_owned(), ..Number::default() };
-    documents.push(Document {
-        kind: Some(document::Kind::Number(number)),
-        tenant: tenant.clone(),
-        ..Document::default()
-    });
-    Ok((PLACEHOLDER_NUMBER.to_owned(), tenant))
+    Ok((tenant, false))
 }
 
 impl FlowEventView {
@@ -217,9 +204,12 @@ impl FlowEventView {
 impl From<IvrTraceEntry> for FlowEventView {
     fn from(entry: IvrTraceEntry) -> Self {
         let (event, what) = match entry.event {
-            IvrTraceEvent::PromptsPlayed(parts) => ("hears", parts.join(", ")),
+            IvrTraceEvent::PromptsPlayed { parts, .. } => ("hears", parts.join(", ")),
             IvrTraceEvent::DigitsSent(keys) => ("presses", keys),
-            IvrTraceEvent::InputTimeout => ("is silent", String::new()),
+            IvrTraceEvent::InputTimeout
+            | IvrTraceEvent::Waited
+            | IvrTraceEvent::LookupEnded { .. }
+            | IvrTraceEvent::BotEnded { .. } => ("is silent", String::new()),
             IvrTraceEvent::VoicemailRecorded => ("speaks", "and it is recorded".to_owned()),
             IvrTraceEvent::TargetRang(who) => {
                 ("is put through", format!("to {who}, who does not answer"))

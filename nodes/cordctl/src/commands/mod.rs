@@ -27,6 +27,7 @@ pub(crate) mod get_config_command;
 mod history_queries;
 pub(crate) mod import_command;
 pub(crate) mod ivr_flow_command;
+mod login_password;
 pub(crate) mod man_pages;
 pub(crate) mod node_command;
 pub(crate) mod queue_command;

@@ -8,7 +8,7 @@ import { RtcSession } from './rtc-session.js';
 import { startTimer, sleep } from './timers.js';
 import { TRANSACTION_TIMEOUT_MS } from './transactions.js';
 
-/** @import { MediaFailure, QualityProblem, Dialog, CallContext, SavedCall, Message, ServerTransaction } from '../../phone.d.ts' */
+/** @import { MediaFailure, QualityProblem, Dialog, CallContext, SavedCall, Message, ServerTransaction } from './types.d.ts' */
 
 /** The retransmission timers T1 and T2 (RFC 3261 13.3.1.4). */
 const T1_MS = 500;
@@ -200,7 +200,7 @@ export class Call {
     const { userAgent, onChange } = this.context;
     const problem = this.#quality.evaluate(await this.#rtc.stats(), !this.muted);
     const [previous, { disconnected }] = [this.qualityProblem, this.#rtc];
-    this.qualityProblem = disconnected || !userAgent.registered ? 'the connection is interrupted' : problem;
+    this.qualityProblem = disconnected || !userAgent.registered ? 'disconnected' : problem;
     if (this.qualityProblem !== previous) onChange();
     if (disconnected && userAgent.registered && this.confirmed) await this.#renegotiate();
   }

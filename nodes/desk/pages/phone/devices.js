@@ -1,6 +1,6 @@
 // Selects microphones and speakers, saves the selection, and falls back to another device when one is unplugged.
 
-/** @import { DeviceSelection } from '../../phone.d.ts' */
+/** @import { DeviceSelection } from './types.d.ts' */
 
 const STORAGE_KEY = 'cordboard-devices';
 

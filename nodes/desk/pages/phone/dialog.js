@@ -2,7 +2,7 @@
 
 import { Message, parseAddress, headerParam } from './message.js';
 
-/** @import { Dialog, HeaderList } from '../../phone.d.ts' */
+/** @import { Dialog, HeaderList } from './types.d.ts' */
 
 /** Returns the remote target from a message's Contact header. @param {Message} message @param {string} fallback */
 const remoteTarget = (message, fallback) => parseAddress(message.getAll('contact')[0] ?? '')?.uri ?? fallback;

@@ -3,7 +3,7 @@
 import { splitList, randomToken } from './message.js';
 import { hex, md5 } from './md5.js';
 
-/** @import { Challenge, Credentials, Message } from '../../phone.d.ts' */
+/** @import { Challenge, Credentials, Message } from './types.d.ts' */
 
 /** Returns the strongest supported challenge of a 401 response. @param {Message} response */
 export function selectChallenge(response) {

@@ -8,7 +8,7 @@ const TOKEN = /^[\w\-.!%*+`'~]+$/;
 /** The compact header names (RFC 3261 7.3.3). */
 const COMPACT_NAMES = new Map(Object.entries({ c: 'content-type', f: 'from', i: 'call-id', l: 'content-length', m: 'contact', t: 'to', v: 'via' }));
 
-/** @import { HeaderList, StartLine } from '../../phone.d.ts' */
+/** @import { HeaderList, StartLine } from './types.d.ts' */
 
 /** A SIP message. It is a response if it has a status, and otherwise a request. */
 export class Message {

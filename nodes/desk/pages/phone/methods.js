@@ -1,6 +1,6 @@
 // The SIP methods that the phone supports, and its response to all others (RFC 3261 8.2.1).
 
-/** @import { ServerTransaction } from '../../phone.d.ts' */
+/** @import { ServerTransaction } from './types.d.ts' */
 
 const SUPPORTED = ['INVITE', 'ACK', 'CANCEL', 'BYE', 'OPTIONS', 'NOTIFY'];
 /** The other methods in the IANA registry. */

@@ -16,7 +16,7 @@ const ALARM_DELAY_MS = 1_000;
 /** A phone that has not connected to a gateway within this time is reported as lost. */
 const CONNECT_TIMEOUT_MS = 5_000;
 
-/** @import { DeviceSelection, MediaFailure, SavedCall, PhoneLogin, SavedPhone, ServerTransaction, PhoneState } from '../../phone.d.ts' */
+/** @import { DeviceSelection, MediaFailure, SavedCall, PhoneLogin, SavedPhone, ServerTransaction, PhoneState } from './types.d.ts' */
 
 /**
  * The browser phone. It emits `change` when its visible state changes, `callfailed` with the number and SIP status when an outgoing

@@ -1,6 +1,6 @@
 // Detects audio quality problems from a call's connection statistics (W3C webrtc-stats).
 
-/** @import { QualityProblem } from '../../phone.d.ts' */
+/** @import { QualityProblem } from './types.d.ts' */
 
 /** The number of polls over which quality is evaluated. */
 const WINDOW_POLLS = 3;
@@ -29,18 +29,19 @@ export class QualityMonitor {
     /** @param {string} type */
     const findReport = (type) => stats.find((report) => report.type === type && (report.kind === 'audio' || report.nominated)) ?? {};
     const [inbound, remoteInbound] = [findReport('inbound-rtp'), findReport('remote-inbound-rtp')];
-    const energy = findReport('media-source').totalAudioEnergy ?? -1;
-    this.#silentPolls = unmuted && (energy < 0 || energy === this.#energy) ? this.#silentPolls + 1 : 0;
+    // There is no source without a microphone. Firefox reports a source, but not its energy.
+    const { type: hasSource, totalAudioEnergy: energy = NaN } = findReport('media-source');
+    this.#silentPolls = unmuted && (!hasSource || energy === this.#energy) ? this.#silentPolls + 1 : 0;
     this.#energy = energy;
     const audiblyConcealed = inbound.concealedSamples - inbound.silentConcealedSamples;
     const counters = [inbound.packetsLost, inbound.packetsReceived, audiblyConcealed, inbound.totalSamplesReceived]
       .map((count) => count || 0);
     this.#polls = [...this.#polls, counters].slice(-WINDOW_POLLS);
     const [lost = 0, received = 0, concealed = 0, played = 0] = counters.map((count, index) => count - (this.#polls[0]?.[index] ?? 0));
-    if (this.#silentPolls >= SILENT_POLLS) return 'the microphone is silent';
-    if (lost > (lost + received) * LOSS_RATIO_MAX || remoteInbound.fractionLost > LOSS_RATIO_MAX) return 'sound is lost on the way';
-    if (received > 0 && (inbound.jitter > JITTER_SECONDS_MAX || concealed > played * LOSS_RATIO_MAX)) return 'sound comes unevenly';
+    if (this.#silentPolls >= SILENT_POLLS) return 'silentMicrophone';
+    if (lost > (lost + received) * LOSS_RATIO_MAX || remoteInbound.fractionLost > LOSS_RATIO_MAX) return 'packetLoss';
+    if (received > 0 && (inbound.jitter > JITTER_SECONDS_MAX || concealed > played * LOSS_RATIO_MAX)) return 'jitter';
     return remoteInbound.roundTripTime > ROUND_TRIP_SECONDS_MAX || findReport('candidate-pair').currentRoundTripTime > ROUND_TRIP_SECONDS_MAX
-      ? 'sound comes late' : '';
+      ? 'highLatency' : '';
   }
 }

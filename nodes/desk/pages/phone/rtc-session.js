@@ -2,7 +2,7 @@
 
 import { sleep } from './timers.js';
 
-/** @import { MediaFailure } from '../../phone.d.ts' */
+/** @import { MediaFailure } from './types.d.ts' */
 
 /** The time limit for ICE gathering. The remote party learns any later candidates from their connectivity checks. */
 const ICE_GATHERING_TIMEOUT_MS = 500;

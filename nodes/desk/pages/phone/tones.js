@@ -1,6 +1,6 @@
 // Synthesizes the phone's ringtone and call progress tones, so that no audio files are needed.
 
-/** @import { Devices, Tone } from '../../phone.d.ts' */
+/** @import { Devices, Tone } from './types.d.ts' */
 
 /** @type {Record<string, Tone>} */
 const TONES = {

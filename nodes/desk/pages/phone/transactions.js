@@ -4,7 +4,7 @@
 import { Message, randomToken } from './message.js';
 import { startTimer } from './timers.js';
 
-/** @import { ClientTransaction, HeaderList, ResponseHandler } from '../../phone.d.ts' */
+/** @import { ClientTransaction, HeaderList, ResponseHandler } from './types.d.ts' */
 
 /** The transaction timeout of 64*T1, used for timers B, F, H, L and M. */
 export const TRANSACTION_TIMEOUT_MS = 32_000;

@@ -3,7 +3,7 @@
 
 import { startTimer } from './timers.js';
 
-/** @import { TransportCallbacks } from '../../phone.d.ts' */
+/** @import { TransportCallbacks } from './types.d.ts' */
 
 /** If a gateway has not accepted the connection within this time, the next one is tried in parallel. */
 const CONNECT_STAGGER_MS = 1_000;

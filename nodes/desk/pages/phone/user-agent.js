@@ -7,7 +7,7 @@ import { startTimer } from './timers.js';
 import { TransactionLayer } from './transactions.js';
 import { Transport } from './transport.js';
 
-/** @import { UserAgentCallbacks, Credentials, Message, ResponseHandler, UserAgentConfig } from '../../phone.d.ts' */
+/** @import { UserAgentCallbacks, Credentials, Message, ResponseHandler, UserAgentConfig } from './types.d.ts' */
 
 /** The requested registration lifetime. Closing the connection ends the registration immediately. */
 const EXPIRES_SECONDS = 600;

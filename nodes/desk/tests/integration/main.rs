@@ -2,5 +2,4 @@
 //!
 //! The tests share one executable, because each additional one has to be compiled and linked.
 
-mod typescript_declarations;
 mod web_server;

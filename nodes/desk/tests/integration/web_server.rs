@@ -119,6 +119,41 @@ impl Desk for FakeNode {
         Err(Status::unimplemented("nobody calls"))
     }
 
+    async fn change_password(
+        &self,
+        _: Request<proto::v1::ChangePasswordRequest>,
+    ) -> Result<Response<Session>, Status> {
+        Err(Status::unimplemented("the fake node has no login passwords"))
+    }
+
+    async fn set_password(
+        &self,
+        _: Request<proto::v1::SetPasswordRequest>,
+    ) -> Result<Response<proto::v1::SetPasswordReply>, Status> {
+        Err(Status::unimplemented("the fake node has no login passwords"))
+    }
+
+    async fn get_password_status(
+        &self,
+        _: Request<proto::v1::GetPasswordStatusRequest>,
+    ) -> Result<Response<proto::v1::PasswordStatus>, Status> {
+        Err(Status::unimplemented("the fake node has no login passwords"))
+    }
+
+    async fn await_password(
+        &self,
+        _: Request<proto::v1::AwaitPasswordRequest>,
+    ) -> Result<Response<proto::v1::AwaitPasswordReply>, Status> {
+        Err(Status::unimplemented("the fake node has no login passwords"))
+    }
+
+    async fn list_recent_calls(
+        &self,
+        _: Request<proto::v1::ListRecentCallsRequest>,
+    ) -> Result<Response<proto::v1::RecentCallList>, Status> {
+        Err(Status::unimplemented("nobody calls"))
+    }
+
     async fn reset_sso(
         &self,
         _: Request<ResetSsoRequest>,

@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use api_types::v1::{
-    ContactReportDay, ContactReportQuery, ContactSearchQuery, HistoryPagePosition,
-    HistoryQueryTask, HistoryVisibility, ListAgentActivityRequest, SearchContactsRequest,
-    history_query_result::Reply, history_query_task::Query,
+    ContactReportDay, ContactReportQuery, ContactSearchQuery, GetAgentReportRequest,
+    HistoryPagePosition, HistoryQueryTask, HistoryVisibility, ListAgentActivityRequest,
+    SearchContactsRequest, history_query_result::Reply, history_query_task::Query,
 };
 use history_db::Database;
 
@@ -43,6 +43,7 @@ pub(crate) async fn measure(db: &Database, centre: &Centre) -> Vec<Timing> {
                 Some(Reply::Contacts(page)) => page.contacts.len(),
                 Some(Reply::Activity(page)) => page.activities.len(),
                 Some(Reply::Report(page)) => page.rows.len(),
+                Some(Reply::AgentReport(page)) => page.rows.len(),
                 Some(Reply::Contact(_)) | None => 0,
             });
         }
@@ -94,6 +95,10 @@ fn tasks(centre: &Centre, run: u64) -> Vec<(&'static str, HistoryQueryTask)> {
             ..task(Query::Report(ContactReportQuery { subject, name, days }))
         }
     };
+    let agent_report = HistoryQueryTask {
+        query: Some(Query::AgentReport(GetAgentReportRequest::default())),
+        ..report("agent", "", 0)
+    };
     let after = Some(HistoryPagePosition { started_ms: day_ms, ..Default::default() });
     let visibility = Some(HistoryVisibility {
         agents: (0..20).map(agent_name).collect(),
@@ -118,5 +123,6 @@ fn tasks(centre: &Centre, run: u64) -> Vec<(&'static str, HistoryQueryTask)> {
         ("month by team", report("team", "", 0)),
         ("month by day", report("tenant", "", 30)),
         ("month of an agent by day", report("agent", &agent, 30)),
+        ("month's agent report", agent_report),
     ]
 }

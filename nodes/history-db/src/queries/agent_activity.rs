@@ -12,11 +12,11 @@ use api_types::v1::{
 use super::{cut_page, statement::Statement, unsigned};
 use crate::{Database, Error, Row, Value, value::TIME_MS_MAX};
 
-const SESSION: &str = "session";
+pub(super) const SESSION: &str = "session";
 const BREAK: &str = "break";
 /// These conditions must match those of the partial indexes in `0001_queries.sql`.
 const IS_LOGGED_OUT: &str = "state IN ('logged-out', 'absent')";
-const IS_BREAK: &str = "state = 'not-ready'";
+pub(super) const IS_BREAK: &str = "state = 'not-ready'";
 
 /// Where the starts of sessions are found.
 #[derive(Clone, Copy)]

@@ -100,7 +100,7 @@ fn select(
     format!("SELECT {group}, {sums} FROM contact_totals WHERE {conditions} GROUP BY {group}")
 }
 
-/// Returns the date of the day that contains a time.
+/// Returns the name of the day or hour that contains a time.
 fn day_of(query: &ContactReportQuery, at_ms: u64) -> &str {
     let started = query.days.partition_point(|day| day.from_ms <= at_ms);
     query.days.get(started.saturating_sub(1)).map_or("", |day| &day.date)
@@ -135,5 +135,7 @@ fn metrics(name: String, counters: &Counters) -> ContactReportRow {
         repeat_call_rate: ratio(count(Counter::RepeatCalls), Counter::Identified),
         csat_responses: count(Counter::CsatResponses),
         csat: ratio(count(Counter::CsatSum), Counter::CsatResponses),
+        abandoned: count(Counter::Abandoned),
+        mean_wait_ms: count(Counter::WaitMs).checked_div(count(Counter::Answered)),
     }
 }

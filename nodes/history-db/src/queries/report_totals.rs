@@ -10,7 +10,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::{number_key, v1::CallRecord};
+use api_types::{
+    number_key,
+    v1::{CallOutcome, CallRecord},
+};
 
 use super::{signed, unsigned};
 use crate::{
@@ -29,7 +32,7 @@ pub(super) const DAY_MS: u64 = 24 * 3_600_000;
 const REPEAT_WINDOW_MS: u64 = 7 * DAY_MS;
 
 /// The columns of `contact_totals` that hold counters, in the order of [`Counter`].
-pub(super) const COUNTER_COLUMNS: [&str; 10] = [
+pub(super) const COUNTER_COLUMNS: [&str; 12] = [
     "contacts",
     "answered",
     "response_ms",
@@ -40,6 +43,8 @@ pub(super) const COUNTER_COLUMNS: [&str; 10] = [
     "repeat_calls",
     "csat_responses",
     "csat_sum",
+    "abandoned",
+    "wait_ms",
 ];
 
 const LAST_CALL_COLUMNS: [&str; 9] = [
@@ -70,6 +75,9 @@ pub(super) enum Counter {
     RepeatCalls,
     CsatResponses,
     CsatSum,
+    Abandoned,
+    /// The sum of the times that the answered calls waited in queues.
+    WaitMs,
 }
 
 pub(super) type Counters = [u64; COUNTER_COLUMNS.len()];
@@ -167,6 +175,9 @@ impl<'a> Batch<'a> {
             // The limit keeps a record with an absurd time from overflowing the sum.
             let response_ms = first.from_ms.saturating_sub(call.offered_ms).min(u32::MAX.into());
             counts.extend([(Counter::Answered, 1), (Counter::ResponseMs, response_ms)]);
+            counts.push((Counter::WaitMs, call.waited_ms.min(u32::MAX.into())));
+        } else if call.outcome() == CallOutcome::Abandoned {
+            counts.push((Counter::Abandoned, 1));
         }
         if let Some(caller) = caller {
             counts.extend(self.add_to_series(tenant, caller, &attribution, !parts.is_empty()));

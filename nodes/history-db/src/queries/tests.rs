@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use api_types::v1::{
     AgentRecord, CallDirection, CallOutcome, CallPart, CallRecord, CallSegment, ContactRecord,
     ContactReport, ContactReportDay, ContactReportQuery, ContactReportRow, ContactSearchQuery,
-    ExpireHistoryTask, GetContactRequest, HistoryQueryTask, HistoryVisibility, Kept,
-    ListAgentActivityRequest, Record, ResultRecord, SearchContactsRequest, SegmentKind,
-    StoreHistoryTask, SurveyAnswer, history_query_result::Reply, history_query_task::Query,
-    record::Kind,
+    ExpireHistoryTask, GetAgentReportRequest, GetContactRequest, HistoryQueryTask,
+    HistoryVisibility, Kept, ListAgentActivityRequest, Record, ResultRecord, SearchContactsRequest,
+    SegmentKind, StoreHistoryTask, SurveyAnswer, history_query_result::Reply,
+    history_query_task::Query, record::Kind,
 };
 
 use super::report_totals::DAY_MS;
@@ -304,6 +304,8 @@ async fn check_report(tenant: Tenant) {
     calls[0].surveys = vec![survey("sales", "anna", 2)];
     calls[5].surveys = vec![survey("support", "anna", 5)];
     calls[8].set_direction(CallDirection::Outbound);
+    // Only the wait of an answered call counts.
+    (calls[4].waited_ms, calls[5].waited_ms) = (10_000, 21_000);
     calls[9].segments[1].agent.clear();
     // The second batch repeats a call of the first, which must not count twice.
     tenant.store_calls(&calls[..1]).await;
@@ -348,6 +350,7 @@ async fn check_report(tenant: Tenant) {
     let total = queues.total.expect("the report has a total");
     assert_eq!((total.contacts, total.identified, total.csat_responses), (9, 6, 2));
     assert_eq!(total.first_response_ms, Some(80_000 / 7));
+    assert_eq!((total.abandoned, total.mean_wait_ms), (1, Some(3_000)));
     let rates = (total.first_contact_resolution, total.repeat_call_rate, total.csat);
     assert_eq!(rates, (Some(0.6667), Some(0.5), Some(3.5)));
 
@@ -381,6 +384,12 @@ async fn check_report(tenant: Tenant) {
             "2026-12-02: 1 calls, 1 answered, 0 of 0 resolved, 1 repeats by 1",
         ]
     );
+
+    // Periods with the same name, such as the same hour of two weeks, form one row.
+    let days = vec![day("2 23:00", at(0, 23)), day("other", at(1, 0)), day("2 23:00", at(7, 23))];
+    let hours =
+        report(ContactReportQuery { days, ..by("tenant") }, at(0, 23), at(8, 0), None).await;
+    assert_eq!(hours.rows.iter().map(|row| row.contacts).collect::<Vec<_>>(), [2, 5]);
 
     let before_ms_by_tenant = [(tenant.name.to_owned(), at(10, 0))].into();
     assert_eq!(tenant.db.expire(&ExpireHistoryTask { before_ms_by_tenant }).await, Ok(false));
@@ -465,4 +474,58 @@ async fn check_agent_activity(tenant: Tenant) {
     assert_eq!(list(|_, filter| filter.kind = "break".into()).await, [all[0], all[2], all[5]]);
     assert_eq!(list(|task, _| task.from_ms = START_MS + 75 * MINUTE_MS).await, all[..3]);
     assert_eq!(list(|task, _| task.until_ms = START_MS + 75 * MINUTE_MS).await, all[3..]);
+    Box::pin(check_agent_report(tenant)).await;
+}
+
+/// Checks the totals of the sessions and breaks that `check_agent_activity` has stored.
+async fn check_agent_report(tenant: Tenant) {
+    let at = |minute: u64| START_MS + minute * MINUTE_MS;
+    let calls = [(1, 65, "anna"), (2, 110, "anna"), (3, 120, "anna"), (4, 130, "boris")]
+        .map(|(id, minute, agent)| call(id, "+4930111", at(minute), &[("sales", agent)]));
+    tenant.store_calls(&calls).await;
+    // The second disposition of call 2 replaces its first.
+    let set = [(1, "sold"), (2, "lost"), (2, "sold"), (3, "lost"), (4, "sold")];
+    tenant
+        .store((140..).zip(set).map(|(minute, (id, code))| disposition(id, at(minute), code)))
+        .await;
+
+    let report = async |change: fn(&mut HistoryQueryTask, &mut GetAgentReportRequest)| {
+        let mut filter = GetAgentReportRequest::default();
+        let mut task = tenant.task(Query::AgentReport(filter.clone()));
+        change(&mut task, &mut filter);
+        task.query = Some(Query::AgentReport(filter));
+        let mut lines = Vec::new();
+        for page in tenant.pages(task).await {
+            let Reply::AgentReport(page) = page else { panic!("the reply is not an agent report") };
+            for row in page.rows {
+                let [logged_in, on_break] =
+                    [row.logged_in_ms, row.break_ms].map(|ms| ms / MINUTE_MS);
+                let mut parts =
+                    vec![format!("{} {}x{logged_in}-{on_break}", row.agent, row.sessions)];
+                for it in row.breaks {
+                    parts.push(format!(
+                        "{} {}x{}",
+                        it.reason,
+                        it.count,
+                        it.duration_ms / MINUTE_MS
+                    ));
+                }
+                for it in row.dispositions {
+                    parts.push(format!("{} {}", it.disposition, it.count));
+                }
+                lines.push(parts.join(", "));
+            }
+        }
+        lines
+    };
+    let anna = "anna 2x260-52, coffee 1x20, login 1x2, lunch 1x30, lost 1, sold 2";
+    let boris = "boris 1x240-0, sold 1";
+    assert_eq!(report(|_, _| {}).await, [anna, boris]);
+    assert_eq!(report(|task, _| task.visibility = Some(supervisor())).await, [anna]);
+    assert_eq!(report(|_, filter| filter.agent = "boris".into()).await, [boris]);
+    assert_eq!(report(|_, filter| filter.team = "north".into()).await, [anna]);
+    let later = report(|task, _| task.from_ms = START_MS + 115 * MINUTE_MS).await;
+    assert_eq!(later, ["anna 1x120-20, coffee 1x20, lost 1", "boris 0x0-0, sold 1"]);
+    let earlier = report(|task, _| task.until_ms = START_MS + 75 * MINUTE_MS).await;
+    assert_eq!(earlier, ["anna 1x140-2, login 1x2, sold 1", "boris 1x240-0"]);
 }

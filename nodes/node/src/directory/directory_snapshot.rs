@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use auth::{ApiTokenStore, NoticesAndWallboards, RevokedSessions, SsoBindings};
+use auth::{ApiTokenStore, LoginPasswords, NoticesAndWallboards, RevokedSessions, SsoBindings};
 use cluster_version::Feature;
 use config::{ConfigKey, DocumentStore, PrunableDocuments};
 use prost::Message as _;
@@ -167,6 +167,7 @@ impl Directory {
             sounds: self.prompt_audio.save(),
             webhooks: self.webhooks.save(),
             recording_keys: self.recording_keys.save(),
+            login_passwords: self.login_passwords.save(),
             sso_bindings: self.sso.save(),
             api_tokens: self.api_tokens.save(),
             statistics_gaps: self.statistics_gaps.clone(),
@@ -216,6 +217,7 @@ impl Directory {
         let report_deliveries = ReportDeliveries::restore(&mut snapshot);
         let webhooks = WebhookRegistry::restore(&mut snapshot);
         let recording_keys = RecordingKeyStore::restore(&mut snapshot);
+        let login_passwords = LoginPasswords::restore(&mut snapshot);
         let sso = SsoBindings::restore(&mut snapshot);
         let api_tokens = ApiTokenStore::restore(&mut snapshot);
         let (prune_marks, versions) =
@@ -250,6 +252,7 @@ impl Directory {
             report_deliveries,
             webhooks,
             recording_keys,
+            login_passwords,
             sso,
             api_tokens,
             statistics_gaps: snapshot.statistics_gaps,

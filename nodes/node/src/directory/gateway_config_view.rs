@@ -340,6 +340,11 @@ fn add_to_view(view: &mut DirectoryView, document: &Document, tenants: &BTreeMap
                 ha1_sha256: agent.ha1_sha256.clone(),
             })
         }
+        Some(document::Kind::Agent(agent)) => view.passwordless_agents.push(Credential {
+            agent: agent.name.clone(),
+            shard: shard(),
+            ..Credential::default()
+        }),
         // Gateways do not need the other kinds, such as queues and IVR flows.
         _ => {}
     }

@@ -18,6 +18,7 @@ impl Directory {
             documents: Arc::clone(&self.documents),
             revoked_sessions: self.revoked_sessions.clone(),
             desk_displays: self.desk_displays.clone(),
+            login_passwords: self.login_passwords.clone(),
             sso: self.sso.clone(),
             api_tokens: self.api_tokens.clone(),
             cluster_version: self.cluster_version,

@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use auth::{ApiTokenStore, NoticesAndWallboards, SsoBindings};
+use auth::{ApiTokenStore, LoginPasswords, NoticesAndWallboards, SsoBindings};
 use cluster_version::Feature;
 use proto::v1::{
     ConfigVersion, DirectorySnapshot, Document, MoveStep, MoveTenant, Rejection, RejectionCode,
@@ -327,6 +327,9 @@ impl Directory {
         self.recording_keys = super::recording_keys::RecordingKeyStore::restore(&mut saved);
         if Feature::ApiTokens.is_enabled(self.cluster_version) {
             self.api_tokens = ApiTokenStore::restore(&mut saved);
+        }
+        if Feature::LoginPasswords.is_enabled(self.cluster_version) {
+            self.login_passwords = LoginPasswords::restore(&mut saved);
         }
         self.restore_tts_results(std::mem::take(&mut saved.sounds));
         self.documents = Arc::new(saved.documents.into_iter().collect());

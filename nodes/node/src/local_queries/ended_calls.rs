@@ -4,7 +4,9 @@
 use std::time::{Duration, Instant};
 
 use history::EndedCallFilter;
-use proto::v1::{CallInfo, CallList, CallOutcome, CallRecord, ListCallsRequest, NotLeader};
+use proto::v1::{
+    CallDirection, CallInfo, CallList, CallOutcome, CallRecord, ListCallsRequest, NotLeader,
+};
 
 use super::LocalReplicaQueries;
 use crate::acd_proto_conversion;
@@ -62,7 +64,9 @@ impl LocalReplicaQueries {
 
 pub(super) fn ended_call_info(call: &CallRecord) -> CallInfo {
     let waited_until = if call.answered_ms > 0 { call.answered_ms } else { call.ended_ms };
+    let direction = if call.made_by.is_empty() { CallDirection::Inbound } else { call.direction() };
     CallInfo {
+        direction: acd::tenant_views::direction_name(direction).to_owned(),
         call: acd_proto_conversion::id_to_hex(call.call),
         state: "ended".into(),
         number: call.number.clone(),

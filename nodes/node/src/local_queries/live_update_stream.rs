@@ -190,12 +190,23 @@ fn add_display_names(
     update.queues.iter_mut().for_each(|queue| queue.title = title("Queue", &queue.name));
     update.messages.iter_mut().for_each(|message| tenant.clone_into(&mut message.tenant));
     for (call, known) in update.calls.iter_mut().zip(callers) {
-        call.number_title = title("Number", &call.number);
+        let is_outbound = call.direction == "outbound";
+        if !is_outbound {
+            call.number_title = title("Number", &call.number);
+        }
         // Use the caller's display name from the configuration, if there is one. It replaces any
         // name that an IVR HTTP lookup found.
         let known = known.map(|(kind, name)| title(kind, &name)).unwrap_or_default();
         if !known.is_empty() {
             call.caller_title = known;
         }
+        for party in &mut call.parties {
+            party.title = match party.role.as_str() {
+                "customer" if is_outbound => call.number_title.clone(),
+                "customer" if call.placed_by.is_empty() => call.caller_title.clone(),
+                _ => title("Agent", &party.agent),
+            };
+        }
+        call.notes.iter_mut().for_each(|note| note.title = title("Agent", &note.agent));
     }
 }

@@ -8,12 +8,13 @@ use cluster::{PeerMessage, peer_transport::PeerService};
 use mtls::AuthorizationLayer;
 use proto::v1::{
     admin_server::AdminServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
-    cluster_server::ClusterServer, erasure_server::ErasureServer, history_server::HistoryServer,
-    messages_server::MessagesServer, node_erasure_server::NodeErasureServer,
-    quality_server::QualityServer, query_server::QueryServer, recordings_server::RecordingsServer,
-    secrets_server::SecretsServer, shard_server::ShardServer, sounds_server::SoundsServer,
-    steward_server::StewardServer, tenancy_server::TenancyServer, tokens_server::TokensServer,
-    webhooks_server::WebhooksServer, workers_server::WorkersServer,
+    cluster_server::ClusterServer, erasure_server::ErasureServer, flows_server::FlowsServer,
+    history_server::HistoryServer, messages_server::MessagesServer,
+    node_erasure_server::NodeErasureServer, quality_server::QualityServer,
+    query_server::QueryServer, recordings_server::RecordingsServer, secrets_server::SecretsServer,
+    shard_server::ShardServer, sounds_server::SoundsServer, steward_server::StewardServer,
+    tenancy_server::TenancyServer, tokens_server::TokensServer, webhooks_server::WebhooksServer,
+    workers_server::WorkersServer,
 };
 use tokio::{
     net::TcpListener,
@@ -44,6 +45,7 @@ use crate::{
         cluster_service::ClusterService,
         desk_service::DeskService,
         erasure_service::ErasureService,
+        flows_service::FlowsService,
         gateway_config_streams::GatewayConfigStreams,
         history_service::HistoryService,
         internal_query_service::InternalQueryService,
@@ -257,6 +259,10 @@ pub(super) async fn open(
             dispatcher: context.dispatcher.clone(),
         }))
         .add_service(SoundsServer::new(audio_service))
+        .add_service(FlowsServer::new(FlowsService::new(
+            shards.clone(),
+            context.dispatcher.clone(),
+        )))
         .add_service(WebhooksServer::new(WebhooksService {
             tasks: WebhookTasks::new(config, shards, members, &context.dispatcher),
         }))

@@ -350,6 +350,7 @@ impl admin_server::Admin for AdminService {
         request: Request<GetDocumentsRequest>,
     ) -> Result<Response<DocumentList>, Status> {
         let scope = TenantScope::of(&request)?;
+        let reader = super::config_edit_permissions::submitter_of(&request);
         let filter = request.into_inner();
         let directory = self.querier.documents(filter.clone()).await?;
         let is_visible = |document: &Document| {
@@ -359,7 +360,10 @@ impl admin_server::Admin for AdminService {
                 && scope.record_name().is_none_or(|tenant| document.tenant == tenant)
                 && matches_filter(document, &filter)
         };
-        let documents: Vec<_> = directory.documents.into_iter().filter(is_visible).collect();
+        let mut documents: Vec<_> = directory.documents.into_iter().filter(is_visible).collect();
+        if !reader.sees_password_digests(directory.rules) {
+            documents.iter_mut().for_each(config::remove_password_digests);
+        }
         if documents.is_empty() && !filter.name.is_empty() {
             return Err(not_found_status("document", &filter.name, "get"));
         }

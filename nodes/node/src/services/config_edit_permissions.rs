@@ -11,7 +11,7 @@ use mtls::{AccessRole, GrpcCaller};
 use proto::v1::{Agent, Document, DocumentError, PersonRole, Provider, document};
 use tonic::{Request, metadata::MetadataValue};
 
-use crate::grpc_metadata::ROLE_HEADER;
+use crate::{directory, grpc_metadata::ROLE_HEADER};
 
 /// The permissions of a user who changes the configuration. The default value may change every
 /// configuration document.
@@ -28,9 +28,7 @@ impl ConfigEditPermissions {
     /// the request is forwarded, the leader cannot see the client's certificate and relies on this
     /// metadata.
     pub(super) fn of<T>(request: &mut Request<T>) -> Self {
-        let user = request.extensions().get::<Arc<AuthenticatedUser>>();
-        let author = user
-            .map_or(ConfigSubmitter::Cluster, |user| ConfigSubmitter::Tenant(user.tenant.clone()));
+        let author = submitter_of(request);
         let caller = request.extensions().get::<GrpcCaller>().filter(|caller| caller.auth_required);
         let is_operator = match caller.map(GrpcCaller::role) {
             Some(AccessRole::Node) => request
@@ -115,8 +113,7 @@ impl ConfigEditPermissions {
         }
         let (before, after) = (before.and_then(access_fields), after.and_then(access_fields));
         let is_privileged = |access: &Option<UserAccessFields<'_>>| {
-            let role = access.as_ref().map_or(PersonRole::Unspecified, |access| access.0);
-            matches!(role, PersonRole::Supervisor | PersonRole::Auditor | PersonRole::Admin)
+            access.as_ref().is_some_and(|access| directory::is_privileged(access.0))
         };
         let escalates = self.is_operator
             && before != after
@@ -128,6 +125,12 @@ impl ConfigEditPermissions {
             ("role", message, "a change made by an admin".to_owned())
         })
     }
+}
+
+/// Returns whether a request comes from a user of one tenant or from a client with a certificate.
+pub(super) fn submitter_of<T>(request: &Request<T>) -> ConfigSubmitter {
+    let user = request.extensions().get::<Arc<AuthenticatedUser>>();
+    user.map_or(ConfigSubmitter::Cluster, |user| ConfigSubmitter::Tenant(user.tenant.clone()))
 }
 
 /// The fields that grant a user access: role, supervised teams, password digests and SSO name.

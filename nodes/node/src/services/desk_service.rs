@@ -6,9 +6,11 @@
 //! subscribers.
 
 mod agent_call_details;
+mod agent_call_history;
 mod browser_update_streams;
 mod live_state_feed;
 mod live_update_visibility;
+mod login_passwords;
 mod notices_and_wallboards;
 mod sso_login;
 #[cfg(test)]
@@ -95,7 +97,8 @@ impl DeskService {
     async fn log_in(self, request: Request<LogInRequest>) -> Result<Response<Session>, Status> {
         let from = browser_address(&request);
         let LogInRequest { name, password } = request.into_inner();
-        let (user, token) = self.authenticator.log_in(name.trim(), &password, from, now_ms())?;
+        let (user, token) =
+            self.authenticator.log_in(name.trim(), &password, from, now_ms()).await?;
         let until_ms = user.session.until_ms;
         self.session(&user, token, until_ms).map(Response::new)
     }
@@ -128,12 +131,14 @@ impl DeskService {
             title: user.title().to_owned(),
             role,
             team: user.team().to_owned(),
+            supervised_teams: user.supervised_teams().to_vec(),
             until_ms,
             phone: self.authenticator.phone_credentials(user, until_ms)?,
             breaks: centre.map(|centre| centre.breaks.clone()).unwrap_or_default(),
             results: centre.map(|centre| centre.results.clone()).unwrap_or_default(),
             zone: user.zone(),
             queues: user.queue_titles().collect(),
+            queue_dispositions: agent_call_details::queue_dispositions(user),
         })
     }
 
@@ -199,7 +204,12 @@ impl DeskService {
             "/cordboard.v1.Desk/GetSession" => unary!(get_session),
             "/cordboard.v1.Desk/EndSession" => unary!(end_session),
             "/cordboard.v1.Desk/ResetSso" => unary!(reset_sso),
+            "/cordboard.v1.Desk/ChangePassword" => unary!(change_password),
+            "/cordboard.v1.Desk/SetPassword" => unary!(set_password),
+            "/cordboard.v1.Desk/GetPasswordStatus" => unary!(get_password_status),
+            "/cordboard.v1.Desk/AwaitPassword" => unary!(await_password),
             "/cordboard.v1.Desk/GetDisposition" => unary!(get_disposition),
+            "/cordboard.v1.Desk/ListRecentCalls" => unary!(list_recent_calls),
             "/cordboard.v1.Desk/GetCallCard" => unary!(get_call_card),
             "/cordboard.v1.Desk/SetNotice" => unary!(set_notice),
             "/cordboard.v1.Desk/ListScreens" => unary!(list_screens),

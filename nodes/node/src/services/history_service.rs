@@ -8,10 +8,10 @@ pub(super) mod query_planning;
 use std::time::Duration;
 
 use proto::v1::{
-    ContactRecord, ContactReport, GetContactReportRequest, GetContactRequest, HistoryQueryTask,
-    HistoryVisibility, ListAgentActivityRequest, ListAgentActivityResponse, SearchContactsRequest,
-    SearchContactsResponse, history_query_result::Reply, history_server, task::Kind,
-    task_result::Output,
+    AgentReport, ContactRecord, ContactReport, GetAgentReportRequest, GetContactReportRequest,
+    GetContactRequest, HistoryQueryTask, HistoryVisibility, ListAgentActivityRequest,
+    ListAgentActivityResponse, SearchContactsRequest, SearchContactsResponse,
+    history_query_result::Reply, history_server, task::Kind, task_result::Output,
 };
 use tonic::{Request, Response, Status};
 
@@ -26,7 +26,7 @@ use crate::{
     monotonic_clock::now_us,
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
-use query_planning::QueryPlanner;
+use query_planning::{HOUR_OF_WEEK, QueryPlanner};
 
 /// The time that a worker has to answer a query.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(15);
@@ -43,8 +43,16 @@ impl history_server::History for HistoryService {
         &self,
         request: Request<SearchContactsRequest>,
     ) -> Result<Response<SearchContactsResponse>, Status> {
-        let planner = self.planner(TenantScope::of(&request)?, TenantAccessLevel::of(&request));
-        let task = planner.await?.search(request.into_inner()).map_err(Status::invalid_argument)?;
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let mut request = request.into_inner();
+        if let TenantAccessLevel::Own(user) = &access {
+            if request.agent.is_empty() {
+                request.agent.clone_from(&user.name);
+            }
+            access.require_agent(&request.agent)?;
+        }
+        let planner = self.contact_planner(scope, access).await?;
+        let task = planner.search(request).map_err(Status::invalid_argument)?;
         match self.run(task).await? {
             (Some(Reply::Contacts(page)), next_page_token) => {
                 Ok(Response::new(SearchContactsResponse { next_page_token, ..page }))
@@ -57,8 +65,8 @@ impl history_server::History for HistoryService {
         &self,
         request: Request<GetContactRequest>,
     ) -> Result<Response<ContactRecord>, Status> {
-        let planner = self.planner(TenantScope::of(&request)?, TenantAccessLevel::of(&request));
-        let (planner, request) = (planner.await?, request.into_inner());
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let (planner, request) = (self.contact_planner(scope, access).await?, request.into_inner());
         let task = planner.contact(&request).map_err(Status::invalid_argument)?;
         match self.run(task).await? {
             (Some(Reply::Contact(contact)), _) => Ok(Response::new(contact)),
@@ -97,20 +105,41 @@ impl history_server::History for HistoryService {
         let request = request.into_inner();
         let (subject, name) =
             query_planning::subject(&request).map_err(Status::invalid_argument)?;
-        if subject == query_planning::WHOLE_TENANT {
-            access
-                .require_whole_tenant("the whole tenant's report; name a queue, agent or team")?;
-        } else if !name.is_empty() {
+        if !name.is_empty() {
             access.require_statistics(subject, name)?;
         }
         let planner = self.planner(scope, access).await?;
         let task = planner.report(&request).map_err(Status::invalid_argument)?;
         match self.run(task).await? {
             (Some(Reply::Report(page)), next_page_token) => Ok(Response::new(ContactReport {
+                // The worker does not tell hours from days.
+                group_by: if request.group_by == HOUR_OF_WEEK {
+                    request.group_by
+                } else {
+                    page.group_by
+                },
                 time_zone: planner.time_zone,
                 next_page_token,
                 ..page
             })),
+            _ => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+
+    async fn get_agent_report(
+        &self,
+        request: Request<GetAgentReportRequest>,
+    ) -> Result<Response<AgentReport>, Status> {
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let request = request.into_inner();
+        if !request.agent.is_empty() {
+            access.require_agent(&request.agent)?;
+        }
+        let planner = self.planner(scope, access).await?;
+        match self.run(planner.agent_report(request).map_err(Status::invalid_argument)?).await? {
+            (Some(Reply::AgentReport(page)), next_page_token) => {
+                Ok(Response::new(AgentReport { next_page_token, ..page }))
+            }
             _ => Err(database_status(WorkerTaskError::InvalidResult)),
         }
     }
@@ -142,6 +171,21 @@ impl HistoryService {
             Status::unavailable("this node has not loaded the cluster configuration yet; try again")
         })??;
         Ok(QueryPlanner { visibility: visibility(&access), ..planner })
+    }
+
+    /// Returns the planner for reading contacts. Unlike a supervisor, an agent does not see the
+    /// unanswered calls of their queues.
+    async fn contact_planner(
+        &self,
+        scope: TenantScope,
+        access: TenantAccessLevel,
+    ) -> Result<QueryPlanner, Status> {
+        let is_agent = matches!(access, TenantAccessLevel::Own(_));
+        let mut planner = self.planner(scope, access).await?;
+        if let Some(visibility) = planner.visibility.as_mut().filter(|_| is_agent) {
+            visibility.queues.clear();
+        }
+        Ok(planner)
     }
 
     /// Runs a query on a worker. Returns its reply and the token of the next page.

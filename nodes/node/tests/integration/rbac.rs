@@ -174,7 +174,7 @@ const USER_ROLES: [AccessRole; 6] = [
 
 /// Maps each row of the permission table in docs/security.md to the gRPC methods that it covers. A
 /// row is identified by its first words.
-const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 28] = [
+const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 31] = [
     ("Use their own desk session", &["Desk/GetSession", "Desk/EndSession", "Desk/WatchDesk"]),
     (
         "View cluster status",
@@ -211,9 +211,10 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 28] = [
             "Admin/GetTallies",
         ],
     ),
+    ("Search and export the history", &["History/SearchContacts", "History/GetContact"]),
     (
-        "Search and export the history",
-        &["History/SearchContacts", "History/GetContact", "History/ListAgentActivity"],
+        "View the activity and reports of all agents",
+        &["History/ListAgentActivity", "History/GetAgentReport"],
     ),
     (
         "View [quality evaluations]",
@@ -243,6 +244,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 28] = [
             "Messages/Change",
             "Messages/ListenTo",
             "Desk/GetDisposition",
+            "Desk/ListRecentCalls",
         ],
     ),
     ("[Monitor calls]", &["Admin/MonitorCall", "Admin/FollowAgent", "Admin/StopMonitoring"]),
@@ -269,6 +271,8 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 28] = [
             "Cluster/RaiseRules",
             "Cluster/MoveTenant",
             "Sounds/Keep",
+            "Flows/TestFlow",
+            "Flows/PreviewSpeech",
         ],
     ),
     (
@@ -302,6 +306,8 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 28] = [
     ),
     ("Back up and restore", &["Backup/Save", "Backup/Confirm", "Backup/Restore"]),
     ("Detach the history database", &["Cluster/DetachDatabase"]),
+    ("Change their own [password]", &["Desk/ChangePassword", "Desk/GetPasswordStatus"]),
+    ("Reset a user's password", &["Desk/SetPassword"]),
     ("Reset a user's SSO binding", &["Desk/ResetSso"]),
     ("Erase a person's data", &["Erasure/Forget"]),
     ("Read the audit log", &["AuditTrail/List"]),

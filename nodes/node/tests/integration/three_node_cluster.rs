@@ -16,6 +16,7 @@ use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::{StreamExt as _, wrappers::ReceiverStream};
 use tonic::transport::Channel;
 
+mod agent_calls;
 mod agent_desktop_api;
 mod api_tokens;
 mod call_actions;
@@ -25,6 +26,7 @@ mod external_routing;
 mod gateway_config_updates;
 mod ivr_http_lookups;
 mod live_cluster_status;
+mod login_passwords;
 mod multi_tenancy;
 mod recordings;
 mod slow_gateway_limits;

@@ -4,12 +4,13 @@
 use std::collections::VecDeque;
 
 use acd::{
-    Command, CommandEntry, CommandId, CommandRejection, Document, EndCause, StateMachineOutput,
-    Tenant, Want,
+    Command, CommandEntry, CommandId, CommandRejection, Document, EndCause, FlowProgress, FlowWait,
+    StateMachineOutput, Tenant, Want,
 };
 use api_types::v1::{
-    AdvanceClock, AttachGateway, ConfirmLeg, EndLeg, EndRecording, EndSpeech, Hear, OfferCall,
-    PressDigits, RecordingEnd, SetRules, command::Kind, listen::Announcement,
+    AdvanceClock, AnswerLookUp, AttachGateway, ConfirmLeg, EndLeg, EndRecording, EndRobot,
+    EndSpeech, FlowTestInput, Hear, Number, OfferCall, PressDigits, RecordingEnd, SetRules,
+    command::Kind, listen::Announcement,
 };
 
 use super::acd_commands::{GATEWAY, INCARNATION};
@@ -24,6 +25,8 @@ const STEPS_MAX: usize = 1_000;
 const CALL_DURATION_MS_MAX: u64 = 600_000;
 /// Length of a simulated voicemail.
 const VOICEMAIL_LENGTH_MS: u64 = 10_000;
+/// A placeholder phone number that routes to the flow under test.
+const TEST_NUMBER: &str = "flow-try";
 
 /// The test call for an IVR flow simulation.
 #[derive(Debug, Clone, Default)]
@@ -36,8 +39,15 @@ pub struct IvrTestCall {
     pub caller_normal: String,
     /// Start of the call in Unix milliseconds.
     pub at: Timestamp,
-    /// The DTMF digits to send, one entry for each menu or input step.
-    pub dtmf_inputs: VecDeque<String>,
+}
+
+/// The state of a test call that is advanced one input at a time.
+#[derive(Debug, Clone, PartialEq)]
+pub struct IvrWalk {
+    /// What has happened so far.
+    pub trace: Vec<IvrTraceEntry>,
+    /// The steps that the call has reached, and the input that it waits for.
+    pub progress: FlowProgress,
 }
 
 /// One event in the trace of a simulated IVR call, with its time.
@@ -53,13 +63,30 @@ pub struct IvrTraceEntry {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum IvrTraceEvent {
     /// The caller hears these prompts.
-    PromptsPlayed(Vec<String>),
+    PromptsPlayed {
+        /// The prompt names, and the values that are read aloud as `=FORMAT:VALUE`.
+        parts: Vec<String>,
+        /// The language, which is empty for the tenant's default.
+        language: String,
+    },
     /// The caller sends these DTMF digits.
     DigitsSent(String),
     /// The caller records a voicemail.
     VoicemailRecorded,
     /// The caller gives no input until the timeout.
     InputTimeout,
+    /// A `wait` step ends.
+    Waited,
+    /// An HTTP lookup ends.
+    LookupEnded {
+        /// Whether it returned any values.
+        ok: bool,
+    },
+    /// A voice bot session ends.
+    BotEnded {
+        /// The bot's intent, which is empty if the bot failed.
+        intent: String,
+    },
     /// This target is called and does not answer.
     TargetRang(String),
     /// The caller enters this queue.
@@ -74,6 +101,7 @@ struct IvrFlowSimulator {
     started_at: Timestamp,
     now: Timestamp,
     last_command_number: u64,
+    steps_left: usize,
     announcement: Option<Announcement>,
     /// True if the caller has heard a prompt since their last DTMF input. Until then they send
     /// nothing more, so that a pause can end their previous entry.
@@ -88,7 +116,18 @@ struct IvrFlowSimulator {
     trace: Vec<IvrTraceEntry>,
 }
 
-/// Simulates the test call until it enters a queue or ends.
+/// Adds a phone number that routes to an IVR flow, so that a test call has something to dial.
+/// Returns the number, or `None` if `documents` has no such flow.
+pub fn add_test_number(documents: &mut Vec<Document>, flow: &str) -> Option<String> {
+    documents.iter().find(|document| matches!(document, Document::Flow(it) if it.name == flow))?;
+    let name = TEST_NUMBER.to_owned();
+    let number = Number { name: name.clone(), flow: flow.to_owned(), ..Number::default() };
+    documents.push(Document::Number(number));
+    Some(name)
+}
+
+/// Simulates the test call until it enters a queue or ends. `dtmf_inputs` has one entry for each
+/// menu or input step. Once they are used up, the caller is silent.
 ///
 /// # Errors
 ///
@@ -96,74 +135,126 @@ struct IvrFlowSimulator {
 pub fn simulate_flow(
     documents: Vec<Document>,
     test_call: IvrTestCall,
+    mut dtmf_inputs: VecDeque<String>,
 ) -> Result<Vec<IvrTraceEntry>, CommandRejection> {
-    let IvrTestCall { number, caller, caller_normal, at, mut dtmf_inputs } = test_call;
-    let direct = documents
-        .iter()
-        .any(|document| matches!(document, Document::Number(it) if it.name == number && !it.agent.is_empty()));
-    let mut simulation = IvrFlowSimulator {
-        tenant: Tenant::new(),
-        out: StateMachineOutput::default(),
-        started_at: at,
-        now: at,
-        last_command_number: 0,
-        announcement: None,
-        is_prompted: true,
-        recording: None,
-        ringing: Vec::new(),
-        direct,
-        end_reason: None,
-        trace: Vec::new(),
-    };
-    simulation.apply(Kind::SetRules(SetRules { version: acd::LATEST_VERSION }))?;
-    simulation.apply(Kind::AttachGateway(AttachGateway {
-        gateway: GATEWAY.to_owned(),
-        incarnation: INCARNATION,
-        sip: GATEWAY.to_owned(),
-    }))?;
-    simulation
-        .apply(acd::configuration(1, documents.into_iter().map(with_ready_agent).collect()))?;
-    simulation.apply(Kind::OfferCall(OfferCall {
-        call: CALL,
-        gateway: GATEWAY.to_owned(),
-        incarnation: INCARNATION,
-        number,
-        caller,
-        caller_normal,
-        ..OfferCall::default()
-    }))?;
-    // Confirm the caller's leg, as a gateway would. The ACD rejects this if the IVR flow has
-    // already ended the call, which is harmless.
-    let _ = simulation.apply(Kind::ConfirmLeg(ConfirmLeg {
-        call: CALL,
-        leg: CALLER,
-        ..ConfirmLeg::default()
-    }));
-    for _ in 0..STEPS_MAX {
-        if !simulation.step(&mut dtmf_inputs) {
-            break;
-        }
+    let mut simulation = IvrFlowSimulator::start(documents, test_call)?;
+    while let Some(due) = simulation.run_until_waiting() {
+        let input = if simulation.is_prompted { dtmf_inputs.pop_front() } else { None };
+        simulation.press_or_time_out(input.unwrap_or_default(), due);
     }
     Ok(simulation.trace)
 }
 
+/// Simulates the test call until it enters a queue, ends, or waits for more than the given inputs.
+///
+/// # Errors
+///
+/// Returns the ACD's rejection if the configuration in `documents` is invalid.
+pub fn walk_flow(
+    documents: Vec<Document>,
+    test_call: IvrTestCall,
+    inputs: Vec<FlowTestInput>,
+) -> Result<IvrWalk, CommandRejection> {
+    let mut simulation = IvrFlowSimulator::start(documents, test_call)?;
+    let mut inputs = inputs.into_iter();
+    while let Some(due) = simulation.run_until_waiting() {
+        let progress = simulation.tenant.flow_progress(CALL);
+        let wait = progress.waiting.as_ref().map_or(FlowWait::Timer, |(wait, _)| *wait);
+        let input =
+            if wait == FlowWait::Timer { Some(FlowTestInput::default()) } else { inputs.next() };
+        match input {
+            Some(input) => simulation.provide_input(wait, input, due),
+            None => return Ok(IvrWalk { trace: simulation.trace, progress }),
+        }
+    }
+    let progress = FlowProgress { waiting: None, ..simulation.tenant.flow_progress(CALL) };
+    Ok(IvrWalk { trace: simulation.trace, progress })
+}
+
+/// The result of one step of the simulation.
+enum StepOutcome {
+    Advanced,
+    /// The flow waits for an input, at most until this time.
+    Waiting(Timestamp),
+    Finished,
+}
+
 impl IvrFlowSimulator {
-    /// Simulates the next prompt, recording, ring or DTMF input of the IVR call, and returns
-    /// whether the call continues.
-    fn step(&mut self, dtmf_inputs: &mut VecDeque<String>) -> bool {
+    fn start(documents: Vec<Document>, test_call: IvrTestCall) -> Result<Self, CommandRejection> {
+        let IvrTestCall { number, caller, caller_normal, at } = test_call;
+        let direct = documents
+        .iter()
+        .any(|document| matches!(document, Document::Number(it) if it.name == number && !it.agent.is_empty()));
+        let mut simulation = Self {
+            steps_left: STEPS_MAX,
+            tenant: Tenant::new(),
+            out: StateMachineOutput::default(),
+            started_at: at,
+            now: at,
+            last_command_number: 0,
+            announcement: None,
+            is_prompted: true,
+            recording: None,
+            ringing: Vec::new(),
+            direct,
+            end_reason: None,
+            trace: Vec::new(),
+        };
+        simulation.apply(Kind::SetRules(SetRules { version: acd::LATEST_VERSION }))?;
+        simulation.apply(Kind::AttachGateway(AttachGateway {
+            gateway: GATEWAY.to_owned(),
+            incarnation: INCARNATION,
+            sip: GATEWAY.to_owned(),
+        }))?;
+        simulation
+            .apply(acd::configuration(1, documents.into_iter().map(with_ready_agent).collect()))?;
+        simulation.apply(Kind::OfferCall(OfferCall {
+            call: CALL,
+            gateway: GATEWAY.to_owned(),
+            incarnation: INCARNATION,
+            number,
+            caller,
+            caller_normal,
+            ..OfferCall::default()
+        }))?;
+        // Confirm the caller's leg, as a gateway would. The ACD rejects this if the IVR flow has
+        // already ended the call, which is harmless.
+        let _ = simulation.apply(Kind::ConfirmLeg(ConfirmLeg {
+            call: CALL,
+            leg: CALLER,
+            ..ConfirmLeg::default()
+        }));
+        Ok(simulation)
+    }
+
+    /// Runs the call until its flow waits for an input, and returns when that wait times out.
+    /// Returns `None` if the simulation is over.
+    fn run_until_waiting(&mut self) -> Option<Timestamp> {
+        loop {
+            self.steps_left = self.steps_left.checked_sub(1)?;
+            match self.step() {
+                StepOutcome::Advanced => {}
+                StepOutcome::Waiting(due) => return Some(due),
+                StepOutcome::Finished => return None,
+            }
+        }
+    }
+
+    /// Simulates the next prompt, recording or ring of the IVR call.
+    fn step(&mut self) -> StepOutcome {
         if let Some(reason) = self.end_reason.take() {
             self.add_trace_entry(IvrTraceEvent::Ended(reason));
-            return false;
+            return StepOutcome::Finished;
         }
-        if let Some(played) = self.announcement.take() {
+        if let Some(Announcement { parts, language, number, .. }) = self.announcement.take() {
             // An empty announcement only asks the gateway to confirm a pause.
-            if !played.parts.is_empty() {
+            if !parts.is_empty() {
                 self.is_prompted = true;
-                self.add_trace_entry(IvrTraceEvent::PromptsPlayed(played.parts));
+                self.add_trace_entry(IvrTraceEvent::PromptsPlayed { parts, language });
             }
-            let end = EndSpeech { call: CALL, leg: CALLER, tenure: 0, number: played.number };
+            let end = EndSpeech { call: CALL, leg: CALLER, tenure: 0, number };
             let _ = self.apply(Kind::EndSpeech(end));
-            return true;
+            return StepOutcome::Advanced;
         }
         if let Some(number) = self.recording.take() {
             self.add_trace_entry(IvrTraceEvent::VoicemailRecorded);
@@ -179,7 +270,7 @@ impl IvrFlowSimulator {
                 why: reason,
             };
             let _ = self.apply(Kind::EndRecording(end));
-            return true;
+            return StepOutcome::Advanced;
         }
         let info = self.tenant.view_at(self.now).call(CALL).and_then(|detail| detail.info);
         // Do not report an agent whom a queue rings. The queue's choice depends on live agent
@@ -191,35 +282,63 @@ impl IvrFlowSimulator {
             let cause = EndCause::NoAnswer.into();
             let _ =
                 self.apply(Kind::EndLeg(EndLeg { call: CALL, leg, cause, ..EndLeg::default() }));
-            return true;
+            return StepOutcome::Advanced;
         }
-        let Some(call) = info else { return false };
+        let Some(call) = info else { return StepOutcome::Finished };
         if call.state != "in-flow" {
             self.add_trace_entry(IvrTraceEvent::Queued(call.queue));
-            return false;
+            return StepOutcome::Finished;
         }
-        let due =
-            self.tenant.next_deadline().filter(|due| *due < self.started_at + CALL_DURATION_MS_MAX);
-        let Some(due) = due else { return false };
-        let input = if self.is_prompted { dtmf_inputs.pop_front() } else { None };
-        match input.filter(|digits| !digits.is_empty()) {
-            Some(digits) => {
-                self.is_prompted = false;
-                self.add_trace_entry(IvrTraceEvent::DigitsSent(digits.clone()));
-                let _ = self.apply(Kind::PressDigits(PressDigits {
+        // A voice bot's time limit may exceed the call's, but the bot usually decides earlier.
+        let is_at_bot =
+            || matches!(self.tenant.flow_progress(CALL).waiting, Some((FlowWait::Bot { .. }, _)));
+        let is_in_time = |due: &Timestamp| *due < self.started_at + CALL_DURATION_MS_MAX;
+        let due = self.tenant.next_deadline().filter(|due| is_in_time(due) || is_at_bot());
+        due.map_or(StepOutcome::Finished, StepOutcome::Waiting)
+    }
+
+    /// Gives the flow what it waits for. `due` is when the wait times out.
+    fn provide_input(&mut self, wait: FlowWait, input: FlowTestInput, due: Timestamp) {
+        let FlowTestInput { dtmf, variables: values, intent } = input;
+        match wait {
+            FlowWait::Dtmf => self.press_or_time_out(dtmf, due),
+            FlowWait::Timer => self.advance_clock(due, IvrTraceEvent::Waited),
+            FlowWait::Lookup { request } => {
+                let ok = !values.is_empty();
+                self.add_trace_entry(IvrTraceEvent::LookupEnded { ok });
+                let answer = AnswerLookUp { call: CALL, ask: request, ok, values };
+                let _ = self.apply(Kind::AnswerLookUp(answer));
+            }
+            FlowWait::Bot { session: number } => {
+                self.add_trace_entry(IvrTraceEvent::BotEnded { intent: intent.clone() });
+                let end = EndRobot {
                     call: CALL,
                     leg: CALLER,
-                    digits,
-                    tenure: 0,
-                }));
-            }
-            None => {
-                self.now = self.now.max(due);
-                self.add_trace_entry(IvrTraceEvent::InputTimeout);
-                let _ = self.apply(Kind::AdvanceClock(AdvanceClock {}));
+                    number,
+                    intent,
+                    values,
+                    ..EndRobot::default()
+                };
+                let _ = self.apply(Kind::EndRobot(end));
             }
         }
-        true
+    }
+
+    /// Sends DTMF digits or, if there are none, stays silent until `due`.
+    fn press_or_time_out(&mut self, digits: String, due: Timestamp) {
+        if digits.is_empty() {
+            return self.advance_clock(due, IvrTraceEvent::InputTimeout);
+        }
+        self.is_prompted = false;
+        self.add_trace_entry(IvrTraceEvent::DigitsSent(digits.clone()));
+        let press = PressDigits { call: CALL, leg: CALLER, digits, tenure: 0 };
+        let _ = self.apply(Kind::PressDigits(press));
+    }
+
+    fn advance_clock(&mut self, due: Timestamp, event: IvrTraceEvent) {
+        self.now = self.now.max(due);
+        self.add_trace_entry(event);
+        let _ = self.apply(Kind::AdvanceClock(AdvanceClock {}));
     }
 
     fn add_trace_entry(&mut self, event: IvrTraceEvent) {
@@ -278,9 +397,7 @@ fn with_ready_agent(document: Document) -> Document {
 
 #[cfg(test)]
 mod tests {
-    use api_types::v1::{
-        Flow, FlowStep, Number, Question, Speech, SpeechPart, SpokenAs, flow_step,
-    };
+    use api_types::v1::{Flow, FlowStep, Question, Speech, SpeechPart, SpokenAs, flow_step};
 
     use super::*;
 
@@ -304,14 +421,11 @@ mod tests {
             Document::Flow(Flow { name: "f".to_owned(), steps }),
             Document::Number(Number { name: "1".into(), flow: "f".into(), ..Number::default() }),
         ];
-        let call = IvrTestCall {
-            number: "1".to_owned(),
-            at: 1_000_000,
-            dtmf_inputs: ["123".to_owned(), "45".to_owned()].into(),
-            ..IvrTestCall::default()
-        };
-        let trace = simulate_flow(documents, call).expect("the configuration is valid");
-        let heard = IvrTraceEvent::PromptsPlayed(vec!["=digits:123".into(), "=digits:45".into()]);
+        let call = IvrTestCall { number: "1".to_owned(), at: 1_000_000, ..IvrTestCall::default() };
+        let inputs = ["123".to_owned(), "45".to_owned()].into();
+        let trace = simulate_flow(documents, call, inputs).expect("the configuration is valid");
+        let parts = vec!["=digits:123".into(), "=digits:45".into()];
+        let heard = IvrTraceEvent::PromptsPlayed { parts, language: String::new() };
         assert!(trace.iter().any(|entry| entry.event == heard), "{trace:?}");
     }
 }

@@ -2,7 +2,8 @@
 
 use crate::agents::{
     AfterCallState, Agent, AgentCallStage, AgentPresence, AgentReadyOrder, AgentSettings,
-    AgentState, AssignedCall, QueueMembership, ReadyPoolEntry, SipContact, WorkloadStats,
+    AgentState, AssignedCall, AwaitedDisposition, QueueMembership, ReadyPoolEntry, RecentCall,
+    SipContact, WorkloadStats,
 };
 use crate::queues::AgentSelectionRank;
 use crate::queues::queue_snapshot_format::SavedCallCounts;
@@ -30,7 +31,8 @@ stored! {
         pool_entries: repeated message<SavedReadyPoolEntry> = 33,
         timer: optional uint64 = 34,
         last_call: fixed64 = 35, // Since cluster version 10.
-        recent_calls: repeated fixed64 = 36, // Since cluster version 14.
+        recent_calls: repeated message<SavedRecentCall> = 38, // Since cluster version 14.
+        awaited_disposition: optional message<SavedAwaitedDisposition> = 39, // Since cluster version 14.
         logout_at: optional uint64 = 37, // Since cluster version 14.
     }
     save(row) {
@@ -129,6 +131,21 @@ stored! {
         call: uint32 = 1,
         stage: uint32 = 2,
         is_outbound: bool = 3, // Since cluster version 8.
+    }
+}
+
+stored! {
+    RecentCall as SavedRecentCall {
+        call: fixed64 = 1,
+        queue: optional string = 2,
+        has_disposition: bool = 3,
+    }
+}
+
+stored! {
+    AwaitedDisposition as SavedAwaitedDisposition {
+        call: fixed64 = 1,
+        usual_end: uint64 = 2,
     }
 }
 

@@ -55,6 +55,23 @@ pub(crate) struct AssignedCall {
     pub(crate) is_outbound: bool,
 }
 
+/// A call whose disposition the agent can set.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct RecentCall {
+    pub(crate) call: CallId,
+    /// The call's queue while this agent handled it.
+    pub(crate) queue: Option<Name>,
+    pub(crate) has_disposition: bool,
+}
+
+/// A required disposition for which an agent's wrap-up has been prolonged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct AwaitedDisposition {
+    pub(crate) call: CallId,
+    /// The time at which the wrap-up would have ended otherwise.
+    pub(crate) usual_end: Timestamp,
+}
+
 /// The agent state that supervisors and reports show. The discriminants index the per-state time
 /// counters and are stored in snapshots.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -224,9 +241,10 @@ pub(crate) struct Agent {
     pub(crate) last_call_end: Timestamp,
     /// The ID of the last customer call, or 0 if there was none.
     pub(crate) last_call: CallId,
-    /// The IDs of the agent's most recent customer and outbound calls, oldest first. The agent can
-    /// still set a disposition (outcome code) for these calls.
-    pub(crate) recent_calls: Vec<CallId>,
+    /// The agent's most recent customer and outbound calls, oldest first.
+    pub(crate) recent_calls: Vec<RecentCall>,
+    /// It is set only during wrap-up.
+    pub(crate) awaited_disposition: Option<AwaitedDisposition>,
     /// The time of the automatic logout of an agent whose browser has disconnected and who has no
     /// other phone.
     pub(crate) logout_at: Option<Timestamp>,
@@ -285,6 +303,7 @@ impl Agent {
             last_call_end: 0,
             last_call: 0,
             recent_calls: Vec::new(),
+            awaited_disposition: None,
             logout_at: None,
             consecutive_ronas: 0,
             contacts: Vec::new(),

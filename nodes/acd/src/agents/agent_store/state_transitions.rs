@@ -47,6 +47,9 @@ impl Tenant {
         let Agent { presence, after_call, assigned, rank, .. } = &mut *agent;
         change(AgentStateChange { presence, after_call, assigned, rank });
         agent.state = agent.derived_state();
+        if agent.presence != previous {
+            agent.awaited_disposition = None;
+        }
         if agent.state != from || agent.presence != previous {
             agent.since = now;
             let record = AgentRecord {
@@ -101,6 +104,17 @@ impl Tenant {
     pub(crate) fn postpone_wrap_up_end(&mut self, key: AgentKey, at: Timestamp) {
         if let AgentPresence::WrapUp { until } = &mut self.agents[key].presence {
             *until = at.max(*until);
+        }
+        if let Some(awaited) = &mut self.agents[key].awaited_disposition {
+            awaited.usual_end = at.max(awaited.usual_end);
+        }
+        self.set_agent_timer(key);
+    }
+
+    /// Brings the end of the agent's wrap-up forward to `at`, unless it already ends earlier.
+    pub(crate) fn advance_wrap_up_end(&mut self, key: AgentKey, at: Timestamp) {
+        if let AgentPresence::WrapUp { until } = &mut self.agents[key].presence {
+            *until = at.min(*until);
         }
         self.set_agent_timer(key);
     }

@@ -2,6 +2,7 @@
 
 use crate::call_recording::CallRecordingState;
 use crate::calls::call_timeline::CallTimeline;
+use crate::calls::desk_details::DeskDetails;
 use crate::calls::{CALLER_LEG, CallLeg, CallState, ConnectedParty, NewCallDetails, QueueEntry};
 use crate::command_dispatch::Diverted;
 use crate::ivr::{CallAttributes, FlowExecution};
@@ -76,6 +77,7 @@ pub(crate) struct Call {
     pub(crate) timeline: Option<Box<CallTimeline>>,
     /// The call recording, and what flows and users have asked of it.
     pub(crate) recording: Option<Box<CallRecordingState>>,
+    pub(crate) desk_details: Option<Box<DeskDetails>>,
     /// The deadline of the call's pending timer.
     pub(crate) timer: Option<Timestamp>,
 }
@@ -122,6 +124,7 @@ impl Call {
             attributes: None,
             timeline: None,
             recording: None,
+            desk_details: None,
             timer: None,
         }
     }

@@ -12,6 +12,7 @@ use crate::calls::call_snapshot_format::call_state_snapshot::{
 };
 use crate::calls::call_snapshot_format::leg_snapshot_format::SavedCallLeg;
 use crate::calls::call_timeline::SavedCallTimeline;
+use crate::calls::desk_details::SavedDeskDetails;
 use crate::calls::{
     AgentPreference, CALLER_LEG, Call, CallState, CallbackRequest, PreferredAgent, QueueEntry,
 };
@@ -53,6 +54,7 @@ stored! {
         recording: optional message<SavedCallRecordingState> = 100, // Since cluster version 14.
         static_contact_agent: optional uint32 = 50, // Since cluster version 14.
         timeline: optional message<SavedCallTimeline> = 51, // Since cluster version 14.
+        desk_details: optional message<SavedDeskDetails> = 52, // Since cluster version 14.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `save_call` replaces with the call's table index.

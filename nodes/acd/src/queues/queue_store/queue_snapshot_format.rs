@@ -43,6 +43,11 @@ stored! {
         busy_delay_seconds: uint32 = 9 => row.policy.document.busy_delay_seconds,
         unreachable_delay_seconds: uint32 = 10 => row.policy.document.unreachable_delay_seconds,
         music: string = 11 => row.policy.document.music.clone(),
+        // These are saved only for a deleted queue, so that other snapshots keep their bytes.
+        after_talk: string = 32 =>
+            if row.removed { row.policy.document.after_talk.clone() } else { String::new() },
+        short_talk_seconds: uint32 = 33 =>
+            if row.removed { row.policy.document.short_talk_seconds } else { 0 },
     }
     restore(saved) {
         // Start with the few queue settings that are saved with the queue itself. Unless the queue
@@ -84,6 +89,8 @@ impl SavedQueue {
             busy_delay_seconds: self.busy_delay_seconds,
             unreachable_delay_seconds: self.unreachable_delay_seconds,
             music: self.music.clone(),
+            after_talk: self.after_talk.clone(),
+            short_talk_seconds: self.short_talk_seconds,
             ..Default::default()
         }
     }

@@ -254,6 +254,10 @@ impl RandomScenario {
     fn fill_scalars(&mut self, message: &mut dyn Fields) {
         for (at, field) in message.fields().iter().enumerate() {
             match &field.form {
+                Form::Bool if field.name == "require_disposition" => {
+                    let is_supported = field.since <= self.tenant.cluster_version;
+                    message.set(at, Value::Bool(is_supported && self.rng.bool()));
+                }
                 Form::Number(_) => message.set(at, Value::Number(self.rng.u64(0..5))),
                 Form::Bool => message.set(at, Value::Bool(self.rng.bool())),
                 // Use only enum values that the cluster version supports, because a real cluster
@@ -279,6 +283,9 @@ impl RandomScenario {
     fn queue(&mut self, name: &str, queues: &[String], agents: &[String]) -> Queue {
         let mut queue = Queue { name: name.to_owned(), ..Queue::default() };
         self.fill_scalars(&mut queue);
+        if self.tenant.cluster_version >= 14 && self.rng.bool() {
+            queue.dispositions = vec!["lost".to_owned()];
+        }
         if let Some(strategy) = self.strategy {
             queue.strategy = strategy.into();
         }
@@ -632,6 +639,7 @@ impl RandomScenario {
                 1 => vec!["+497".to_owned(), "+493".to_owned()],
                 _ => Vec::new(),
             },
+            test_caller: self.tenant.cluster_version >= 14 && self.rng.u8(..) < 20,
             ..Agent::default()
         }
     }

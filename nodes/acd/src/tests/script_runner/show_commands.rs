@@ -1,7 +1,7 @@
 //! The `show` commands of golden scripts, which print read-only views of the tenant.
 
 use super::{GoldenScriptRunner, START, parse_call, seconds};
-use crate::tenant_views::{LiveUpdateChanges, describe_order, id_from_hex};
+use crate::tenant_views::{LiveUpdateChanges, describe_order, id_from_hex, id_to_hex};
 use api_types::v1::ListCallsRequest;
 use api_types::{Fields as _, Value};
 
@@ -17,8 +17,12 @@ impl GoldenScriptRunner {
             let (name, state, at, until) =
                 (row.name, row.state, since(row.since_ms), since(row.until_ms));
             let (reason, answered, calls) = (row.reason, row.answered, calls.join(" "));
+            let due = match row.disposition_due.as_str() {
+                "" => String::new(),
+                call => format!("; disposition due for {}", script_call_name(call)),
+            };
             self.desk_updates.push(format!(
-                "{name} {state} ({reason}) since {at} until {until}; {calls}; answered {answered}"
+                "{name} {state} ({reason}) since {at} until {until}; {calls}; answered {answered}{due}"
             ));
         }
         for row in updates.queues {
@@ -48,6 +52,27 @@ impl GoldenScriptRunner {
         ];
         self.desk_updates
             .extend(removed.concat().into_iter().map(|removed| format!("{removed} is gone")));
+    }
+
+    /// Prints what the web application shows on the card of a call.
+    fn show_card(&mut self, call: &str) {
+        let card = self.desk.call(&id_to_hex(parse_call(call))).expect("the call is in progress");
+        let can_record = if card.can_record { ", can be recorded" } else { "" };
+        let head = [
+            card.direction.as_str(),
+            "to",
+            &card.number,
+            &card.number_title,
+            &card.recording_state,
+        ];
+        let head: Vec<&str> = head.into_iter().filter(|word| !word.is_empty()).collect();
+        self.lines.push(format!("{}{can_record}", head.join(" ")));
+        for party in &card.parties {
+            let name = if party.agent.is_empty() { &party.number } else { &party.agent };
+            self.lines.push(format!("{} {name}: {}", party.role, party.state));
+        }
+        let notes = card.notes.iter().map(|note| format!("note by {}: {}", note.agent, note.text));
+        self.lines.extend(notes);
     }
 
     pub(super) fn show(&mut self, what: &[&str]) {
@@ -204,6 +229,7 @@ impl GoldenScriptRunner {
             // `show desk` prints the live updates that the agent web application has received since
             // the previous `show desk`.
             ["desk"] => self.lines.append(&mut self.desk_updates),
+            ["card", call] => self.show_card(call),
             ["messages"] => {
                 for voicemail in self.tenant.list_voicemails(0) {
                     self.lines.push(format!("{}: {}", voicemail.id, voicemail.sounds.join(" ")));

@@ -1,20 +1,22 @@
-//! Generates `docs/configuration-reference.md` from the comments in `document.proto`.
+//! Generates `docs/configuration-reference.md`, and the schema of the web application's forms, from
+//! the comments and options in `document.proto`.
 //!
 //! A simple field is listed automatically if it declares its range and default with the custom
-//! protobuf option `says`. For any other YAML key, add a table row with its name and syntax to
+//! protobuf option `says`. For any other YAML key, add a table row with its name and type to
 //! `document_kind_sections` or `routing_sections`.
 
 mod document_kind_sections;
+mod form_schema;
 mod reference_table_rows;
 mod routing_sections;
+mod value_types;
 
 use std::fmt::Write as _;
 
 use super::{definition, list_values, quoted, table_row};
 use crate::{DocumentKind, DocumentScope, limits, yaml_key_aliases::ALIASES};
-use reference_table_rows::{
-    ReferenceTableRow, described, lookup, requirement, row, scalar_rows, text,
-};
+use reference_table_rows::{ReferenceTableRow, described, lookup, requirement, row, scalar_rows};
+use value_types::{name, text, words};
 
 const INTRODUCTION: &str = "\
 # Configuration reference
@@ -26,25 +28,46 @@ This reference lists every kind of YAML configuration document and all of its fi
 and dates. A field whose Default column is blank is optional, and its description says what happens if it is unset.
 ";
 
-/// The Markdown of the reference page that is being generated.
-struct ConfigReferencePage(String);
+/// The reference page that is being generated.
+struct ConfigReferencePage {
+    markdown: String,
+    /// The rows of each section, by the section's anchor.
+    sections: Vec<(String, Vec<ReferenceTableRow>)>,
+}
 
 impl ConfigReferencePage {
     fn section(&mut self, heading: &str, introduction: &str, rows: &[ReferenceTableRow]) {
-        let _ = write!(self.0, "\n{heading}\n\n{introduction}\n");
+        let _ = write!(self.markdown, "\n{heading}\n\n{introduction}\n");
         if !rows.is_empty() {
-            self.0.push_str("\n| Field | Value | Default | Description |\n|---|---|---|---|\n");
+            self.markdown
+                .push_str("\n| Field | Value | Default | Description |\n|---|---|---|---|\n");
         }
-        for ReferenceTableRow { key, value, default, description, .. } in rows {
-            self.0.push_str(&table_row(&[&format!("`{key}`"), value, default, description]));
+        for row in rows {
+            let default = match &row.default {
+                _ if row.is_required => "required".to_owned(),
+                Some(default) => format!("`{default}`"),
+                None => String::new(),
+            };
+            let description = format!("{}{}", row.description, requirement(row.since));
+            let cells = [&format!("`{}`", row.key), &row.value.phrase(), &default, &description];
+            self.markdown.push_str(&table_row(&cells.map(String::as_str)));
         }
+        self.form_section(
+            &heading.trim_start_matches(['#', ' ']).to_lowercase().replace(' ', "-"),
+            rows,
+        );
         let mut listed: Vec<&str> = Vec::new();
         for (key, values) in rows.iter().filter_map(|row| Some((&row.key, row.values?))) {
             if !listed.contains(&values.name) {
                 listed.push(values.name);
-                self.0.push_str(&list_values(key, values));
+                self.markdown.push_str(&list_values(key, values));
             }
         }
+    }
+
+    /// Adds a section to the schema only, for a mapping that the page describes in a sentence.
+    fn form_section(&mut self, id: &str, rows: &[ReferenceTableRow]) {
+        self.sections.push((id.to_owned(), rows.to_vec()));
     }
 
     /// Writes the Markdown subsection that documents a nested YAML mapping. Its introduction is the
@@ -81,7 +104,16 @@ impl ConfigReferencePage {
 }
 
 pub(super) fn page() -> String {
-    let mut page = ConfigReferencePage(INTRODUCTION.to_owned());
+    generate().markdown
+}
+
+pub(super) fn form_schema() -> String {
+    form_schema::to_json(&generate().sections)
+}
+
+fn generate() -> ConfigReferencePage {
+    let mut page = ConfigReferencePage { markdown: INTRODUCTION.to_owned(), sections: Vec::new() };
+    let kinds = words(DocumentKind::user_kinds().map(|kind| kind.name));
     let links: Vec<String> = DocumentKind::user_kinds()
         .map(|kind| format!("[{}](#{})", kind.name, kind.name.to_lowercase()))
         .collect();
@@ -89,10 +121,10 @@ pub(super) fn page() -> String {
         "## Common fields",
         "Every document has the fields below, except that Tenant and Trunk documents have no `tenant` field.",
         &[
-            described("kind", &links.join(", "), "The type of the document.").required(),
-            described("name", "name", "The name by which other documents refer to this document.").required(),
-            row("title", "Document.title", &text(limits::TITLE_CHARS_MAX)),
-            row("tenant", "Document.tenant", "name"),
+            described("kind", kinds.worded(&links.join(", ")), "The type of the document.").required(),
+            described("name", name(), "The name by which other documents refer to this document.").required(),
+            row("title", "Document.title", text(limits::TITLE_CHARS_MAX)),
+            row("tenant", "Document.tenant", name()),
         ],
     );
     for kind in DocumentKind::user_kinds() {
@@ -122,5 +154,5 @@ pub(super) fn page() -> String {
     let introduction = "The former names of the YAML keys below are still accepted. A YAML mapping cannot contain \
                         both the former and the current name of a key.";
     page.section("## Renamed keys", &format!("{introduction}\n\n{}", renamed.join("\n")), &[]);
-    page.0
+    page
 }

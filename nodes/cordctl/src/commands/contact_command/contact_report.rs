@@ -40,11 +40,14 @@ use crate::{
 ///   series, and their share of `identified`.
 ///
 /// - `csat_responses`, `csat`: The number of survey answers, and their mean score.
+///
+/// - `abandoned`, `mean_wait_ms`: The number of calls whose caller hung up before an agent answered,
+///   and the mean time that an answered call waited in queues.
 #[derive(Debug, Args)]
 pub(crate) struct ContactReportArgs {
-    /// Show one row for each queue, agent, team or day. The default is the subject of the filter,
-    /// or else `queue`.
-    #[arg(long, value_name = "SUBJECT", value_parser = ["queue", "agent", "team", "day"])]
+    /// Show one row for each queue, agent, team, day or hour of the week (`1 09:00` is on Monday).
+    /// The default is the subject of the filter, or else `queue`.
+    #[arg(long, value_name = "SUBJECT", value_parser = ["queue", "agent", "team", "day", "hour-of-week"])]
     group_by: Option<String>,
     /// Count only this queue's calls.
     #[arg(long, conflicts_with_all = ["agent", "team"])]
@@ -85,6 +88,8 @@ struct ReportRow {
     repeat_call_rate: Option<f64>,
     csat_responses: u64,
     csat: Option<f64>,
+    abandoned: u64,
+    mean_wait_ms: Option<u64>,
 }
 
 pub(super) async fn run(
@@ -155,6 +160,8 @@ impl TableRow for ReportRow {
         TableColumn::percentage("REPEAT CALL RATE", |it| scaled(it.repeat_call_rate, 1_000.0)),
         TableColumn::mean("CSAT", |it| scaled(it.csat, 100.0)),
         TableColumn::<Self>::count("CSAT RESPONSES", |it| Some(it.csat_responses)).wide(),
+        TableColumn::<Self>::count("ABANDONED", |it| Some(it.abandoned)).wide(),
+        TableColumn::<Self>::duration("MEAN WAIT", |it| it.mean_wait_ms).wide(),
     ];
 
     fn name(&self) -> String {
@@ -178,6 +185,8 @@ impl From<ContactReportRow> for ReportRow {
             repeat_call_rate: row.repeat_call_rate,
             csat_responses: row.csat_responses,
             csat: row.csat,
+            abandoned: row.abandoned,
+            mean_wait_ms: row.mean_wait_ms,
         }
     }
 }

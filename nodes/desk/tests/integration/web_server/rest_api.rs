@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use proto::v1::{
-    ContactRecord, ContactReport, GetContactReportRequest, GetContactRequest,
-    ListAgentActivityRequest, ListAgentActivityResponse, SearchContactsRequest,
+    AgentReport, ContactRecord, ContactReport, GetAgentReportRequest, GetContactReportRequest,
+    GetContactRequest, ListAgentActivityRequest, ListAgentActivityResponse, SearchContactsRequest,
     SearchContactsResponse,
     history_server::{History, HistoryServer},
 };
@@ -64,6 +64,13 @@ impl History for FakeHistory {
         &self,
         _: Request<GetContactReportRequest>,
     ) -> Result<Response<ContactReport>, Status> {
+        Err(Status::unavailable("the database is down"))
+    }
+
+    async fn get_agent_report(
+        &self,
+        _: Request<GetAgentReportRequest>,
+    ) -> Result<Response<AgentReport>, Status> {
         Err(Status::unavailable("the database is down"))
     }
 }

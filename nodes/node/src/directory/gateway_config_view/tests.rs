@@ -65,6 +65,7 @@ impl GatewayConfigModel {
         self.agents.extend(
             std::mem::take(&mut update.credentials)
                 .into_iter()
+                .chain(std::mem::take(&mut update.passwordless_agents))
                 .map(|agent| (agent.agent.clone(), agent)),
         );
         if !update.names_only {

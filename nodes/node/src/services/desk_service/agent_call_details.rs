@@ -1,22 +1,20 @@
 //! Builds the details that the desk web application shows an agent for a call: the call script, the
-//! screen-pop URL and the caller's earlier calls.
+//! screen-pop URL, the customer's earlier calls and the disposition.
 
 use auth::AuthenticatedUser;
-use futures::future::join_all;
 use proto::v1::{
-    CallCard, CallDetail, CallInfo, Contact, Disposition, GetCallCardRequest, GetCallRequest,
-    GetDispositionRequest, Kept, ListCallsRequest, ResultRecord, ask_reply, ask_request::About,
-    record::Kind,
+    CallCard, CallDetail, CallInfo, Disposition, GetCallCardRequest, GetCallRequest,
+    GetDispositionRequest, Kept, QueueDispositions,
 };
 use tonic::{Request, Response, Status};
 
 use super::{
     super::{access_control::TenantAccessLevel, tenant_scope::TenantScope},
-    DeskService, logged_in,
+    DeskService,
+    agent_call_history::latest_disposition,
+    logged_in,
 };
 
-/// Maximum number of earlier calls shown for a caller.
-const EARLIER_CALLS_MAX: u32 = 5;
 /// The character that starts a call variable's value when it is masked because it is sensitive,
 /// such as a PIN.
 const MASK: char = '•';
@@ -51,87 +49,31 @@ impl DeskService {
         let (scope, user) = (TenantScope::of(&request)?, logged_in(&request)?);
         let query = request.into_inner().call;
         let (tenant, agent) = self.querier.agent(&scope, user.name.clone()).await?;
-        let Some(call) =
-            agent.disposition_calls.into_iter().rfind(|call| query.is_empty() || *call == query)
-        else {
+        let calls = &agent.disposition_calls;
+        let Some(at) = calls.iter().rposition(|call| query.is_empty() || *call == query) else {
             return Ok(Response::new(Disposition::default()));
         };
-        let mut latest = Disposition { call, ..Disposition::default() };
-        let records = self.dispositions(tenant, &latest.call).await?;
-        for own in records.into_iter().filter(|record| record.agent == user.name) {
-            // Update the call's disposition code, unless this record contains only a note. A record
-            // with neither a code nor a note clears both.
-            if !own.result.is_empty() || own.note.is_empty() {
-                latest.result = own.result;
-            }
-            latest.note = own.note;
-        }
-        Ok(Response::new(latest))
+        let call = calls[at].clone();
+        let records = self.records_of(tenant, &call).await?;
+        let (result, note) = latest_disposition(&records, Some(&user.name));
+        let queue = agent.disposition_queues.get(at).and_then(|name| user.queue(name));
+        let centre = user.tenant_settings();
+        let own = queue.map(|queue| &queue.dispositions).filter(|own| !own.is_empty());
+        let choices = own.or(centre.map(|centre| &centre.results)).cloned().unwrap_or_default();
+        let required = !choices.is_empty()
+            && (queue.is_some_and(|queue| queue.require_disposition)
+                || centre.is_some_and(|centre| centre.require_disposition));
+        Ok(Response::new(Disposition { call, result, note, choices, required }))
     }
+}
 
-    /// Returns the dispositions that have been set for a call, oldest first.
-    async fn dispositions(&self, tenant: u32, call: &str) -> Result<Vec<ResultRecord>, Status> {
-        let query = About::Explain(GetCallRequest { call: call.to_owned() });
-        let ask_reply::About::Explain(explanation) = self.querier.query(tenant, query).await?
-        else {
-            return Ok(Vec::new());
-        };
-        let results = explanation.records.into_iter().filter_map(|record| match record.kind {
-            Some(Kind::Result(result)) => Some(result),
-            _ => None,
-        });
-        Ok(results.collect())
-    }
-
-    async fn earlier_calls(
-        &self,
-        tenant: u32,
-        of: &CallInfo,
-        user: &AuthenticatedUser,
-    ) -> Result<Vec<Contact>, Status> {
-        let number = if of.caller_normal.is_empty() { &of.caller } else { &of.caller_normal };
-        if !number.bytes().any(|byte| byte.is_ascii_digit()) {
-            return Ok(Vec::new());
-        }
-        let caller = number.clone();
-        let list = ListCallsRequest {
-            ended: true,
-            limit: EARLIER_CALLS_MAX,
-            caller,
-            ..ListCallsRequest::default()
-        };
-        let ask_reply::About::Calls(list) = self.querier.query(tenant, About::Calls(list)).await?
-        else {
-            return Ok(Vec::new());
-        };
-        // Keep only calls from exactly this phone number. The search also returns longer numbers
-        // that contain it.
-        let same = list
-            .calls
-            .into_iter()
-            .filter(|call| call.caller_normal == *number || call.caller == *number);
-        Ok(join_all(same.map(|call| self.earlier_call(tenant, call, user))).await)
-    }
-
-    async fn earlier_call(&self, tenant: u32, call: CallInfo, user: &AuthenticatedUser) -> Contact {
-        // Get the earlier call's latest disposition. If that fails, show the call without one.
-        let result = self
-            .dispositions(tenant, &call.call)
-            .await
-            .unwrap_or_default()
-            .pop()
-            .unwrap_or_default();
-        Contact {
-            agent_title: user.title_of("Agent", &call.agent).to_owned(),
-            call: call.call,
-            ended_ms: call.ended_ms,
-            agent: call.agent,
-            queue: call.queue,
-            outcome: call.outcome,
-            result: result.result,
-            note: result.note,
-        }
-    }
+/// Lists the queues that have their own dispositions.
+pub(super) fn queue_dispositions(user: &AuthenticatedUser) -> Vec<QueueDispositions> {
+    let lists = user.queue_titles().filter_map(|(queue, _)| {
+        let dispositions = user.queue(&queue)?.dispositions.clone();
+        (!dispositions.is_empty()).then_some(QueueDispositions { queue, dispositions })
+    });
+    lists.collect()
 }
 
 /// Fills in the screen-pop URL template. Returns an empty string if a value is missing or masked.
@@ -141,6 +83,7 @@ fn screen_pop(template: &str, call: &CallDetail, info: &CallInfo, agent: &str) -
         (!value.starts_with(MASK)).then(|| value.clone())
     };
     let value = |name: &str| match name {
+        "caller" if info.direction == "outbound" => Some(info.number.clone()),
         "caller" => Some(info.caller.clone()),
         "number" => Some(info.number.clone()),
         "agent" => Some(agent.to_owned()),

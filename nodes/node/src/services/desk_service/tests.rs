@@ -102,6 +102,7 @@ fn logged_in(name: &str) -> Arc<AuthenticatedUser> {
         documents: Arc::new(plan.upserts.into_iter().collect()),
         revoked_sessions: RevokedSessions::default(),
         desk_displays: NoticesAndWallboards::default(),
+        login_passwords: auth::LoginPasswords::default(),
         sso: SsoBindings::default(),
         api_tokens: auth::ApiTokenStore::default(),
         keys: TokenSigningKeys::derive(&[7; 32]),

@@ -4,21 +4,23 @@
 use api_types::number_spellings;
 use config::TenantCalendar;
 use proto::v1::{
-    ContactReportDay, ContactReportQuery, ContactSearchQuery, Country, GetContactReportRequest,
-    GetContactRequest, HistoryQueryTask, HistoryVisibility, ListAgentActivityRequest,
-    SearchContactsRequest, history_query_task::Query,
+    ContactReportDay, ContactReportQuery, ContactSearchQuery, Country, GetAgentReportRequest,
+    GetContactReportRequest, GetContactRequest, HistoryQueryTask, HistoryVisibility,
+    ListAgentActivityRequest, SearchContactsRequest, history_query_task::Query,
 };
 
 use super::page_tokens;
 
-/// The subject of a report by day that has no filter.
-pub(super) const WHOLE_TENANT: &str = "tenant";
+/// The subject of a report by time that has no filter.
+const WHOLE_TENANT: &str = "tenant";
+/// The value of `group_by` that adds up the same hour of all weeks.
+pub(super) const HOUR_OF_WEEK: &str = "hour-of-week";
 
 const PAGE_SIZE_DEFAULT: u32 = 100;
 const PAGE_SIZE_MAX: u32 = 1_000;
 /// A report is computed again for each page, so its pages are as large as a response allows.
 const REPORT_PAGE_SIZE_MAX: u32 = 10_000;
-/// The maximum number of rows of a report by day.
+/// The maximum number of days in a report by time.
 const REPORT_DAYS_MAX: usize = 400;
 /// The interval for which the database keeps totals.
 const REPORT_INTERVAL_MS: u64 = 15 * 60_000;
@@ -80,29 +82,48 @@ impl QueryPlanner {
         self.task(Query::Activity(filter), period, size, &token)
     }
 
+    pub(super) fn agent_report(
+        &self,
+        filter: GetAgentReportRequest,
+    ) -> Result<HistoryQueryTask, String> {
+        check_texts(&[("agent", &filter.agent), ("team", &filter.team)])?;
+        let GetAgentReportRequest { from, until, date, .. } = &filter;
+        let from = if from.is_empty() && date.is_empty() { "today" } else { from.as_str() };
+        let period = self.period(from, until, date)?;
+        let (size, token) = (list_page_size(filter.page_size), filter.page_token.clone());
+        self.task(Query::AgentReport(filter), period, size, &token)
+    }
+
     pub(super) fn report(
         &self,
         request: &GetContactReportRequest,
     ) -> Result<HistoryQueryTask, String> {
         let GetContactReportRequest { from, until, date, .. } = request;
-        let (subject, name) = subject(request)?;
+        let (subject, name) = match subject(request)? {
+            // The visibility then limits the report to the user's queues.
+            (WHOLE_TENANT, _) if self.visibility.is_some() => ("queue", ""),
+            subject => subject,
+        };
         let from = if from.is_empty() && date.is_empty() { "today" } else { from.as_str() };
         let (from_ms, until_ms) = self.period(from, until, date)?;
         let until_ms = if until_ms == 0 { self.now_ms.max(from_ms) + 1 } else { until_ms };
         let from_ms = from_ms - from_ms % REPORT_INTERVAL_MS;
         let until_ms = until_ms.next_multiple_of(REPORT_INTERVAL_MS);
         let mut days = Vec::new();
-        if request.group_by == "day" {
-            let calendar = self.calendar();
-            let all = calendar.days(from_ms, until_ms).take(REPORT_DAYS_MAX + 1);
-            days.extend(all.map(|(date, from_ms)| ContactReportDay { date, from_ms }));
+        if matches!(request.group_by.as_str(), "day" | HOUR_OF_WEEK) {
+            days.extend(self.calendar().days(from_ms, until_ms).take(REPORT_DAYS_MAX + 1));
         }
         if days.len() > REPORT_DAYS_MAX {
             return Err(format!(
-                "from: a report by day can cover at most {REPORT_DAYS_MAX} days; request a shorter \
+                "from: a report by time can cover at most {REPORT_DAYS_MAX} days; request a shorter \
                  period"
             ));
         }
+        if request.group_by == HOUR_OF_WEEK {
+            days = self.calendar().hours_of_week(from_ms, until_ms);
+        }
+        let days =
+            days.into_iter().map(|(date, from_ms)| ContactReportDay { date, from_ms }).collect();
         let size = match request.page_size {
             0 => REPORT_PAGE_SIZE_MAX,
             size => size.min(REPORT_PAGE_SIZE_MAX),
@@ -169,20 +190,20 @@ pub(super) fn subject(request: &GetContactReportRequest) -> Result<(&str, &str),
     let GetContactReportRequest { group_by, queue, agent, team, .. } = request;
     let filters = [("queue", queue.as_str()), ("agent", agent.as_str()), ("team", team.as_str())];
     check_texts(&filters)?;
-    check_choice("group_by", group_by, &["queue", "agent", "team", "day"])?;
+    check_choice("group_by", group_by, &["queue", "agent", "team", "day", HOUR_OF_WEEK])?;
     let mut filters = filters.into_iter().filter(|(_, name)| !name.is_empty());
     match (filters.next(), filters.next(), group_by.as_str()) {
         (Some((first, _)), Some((second, _)), _) => {
             Err(format!("{second}: it cannot be combined with {first}; set only one of them"))
         }
-        (Some(filter), None, "" | "day") => Ok(filter),
+        (Some(filter), None, "" | "day" | HOUR_OF_WEEK) => Ok(filter),
         (Some(filter), None, group_by) if filter.0 == group_by => Ok(filter),
         (Some((subject, _)), None, group_by) => Err(format!(
             "group_by: the report of one {subject} cannot be grouped by {group_by}; group it by \
              day, or remove the filter"
         )),
         (None, _, "") => Ok(("queue", "")),
-        (None, _, "day") => Ok((WHOLE_TENANT, "")),
+        (None, _, "day" | HOUR_OF_WEEK) => Ok((WHOLE_TENANT, "")),
         (None, _, group_by) => Ok((group_by, "")),
     }
 }
@@ -261,6 +282,18 @@ mod tests {
     }
 
     #[test]
+    fn a_report_by_time_covers_the_queues_of_a_team_supervisor() {
+        let planner = QueryPlanner { visibility: Some(HistoryVisibility::default()), ..planner() };
+        let (group_by, date) = (HOUR_OF_WEEK.into(), "today".into());
+        let task =
+            planner.report(&GetContactReportRequest { group_by, date, ..Default::default() });
+        let task = task.expect("the request is valid");
+        let Some(Query::Report(query)) = task.query else { panic!("the task is not a report") };
+        assert_eq!((query.subject.as_str(), task.visibility.is_some()), ("queue", true));
+        assert_eq!((query.days.len(), query.days[1].date.as_str()), (24, "5 01:00"));
+    }
+
+    #[test]
     fn an_invalid_request_names_its_field() {
         let contact = GetContactRequest { call_id: "+1".into(), contact_id: 0 };
         for (field, result) in [
@@ -279,6 +312,10 @@ mod tests {
             ("group_by", report(|it| (it.group_by, it.queue) = ("agent".into(), "sales".into()))),
             ("agent", report(|it| (it.queue, it.agent) = ("sales".into(), "anna".into()))),
             ("from", report(|it| (it.group_by, it.from) = ("day".into(), "2020-01-01".into()))),
+            (
+                "from",
+                report(|it| (it.group_by, it.from) = (HOUR_OF_WEEK.into(), "2020-01-01".into())),
+            ),
         ] {
             let error = result.expect_err(field);
             assert!(error.starts_with(&format!("{field}: ")), "{error}");

@@ -100,18 +100,18 @@ async fn log_in(cluster: &ThreeNodeCluster, index: usize, name: &str) -> Session
 }
 
 /// The state that the desk web application would display, built from the stream of live updates.
-struct MockAgentDesktop {
+pub(super) struct MockAgentDesktop {
     updates: Streaming<DeskNews>,
-    agents: BTreeMap<String, DeskAgent>,
+    pub(super) agents: BTreeMap<String, DeskAgent>,
     queues: BTreeMap<String, DeskQueue>,
-    calls: BTreeMap<String, DeskCall>,
+    pub(super) calls: BTreeMap<String, DeskCall>,
     voicemails: BTreeMap<u64, MessageInfo>,
     notices: Vec<String>,
     at_ms: u64,
 }
 
 impl MockAgentDesktop {
-    async fn open(
+    pub(super) async fn open(
         cluster: &ThreeNodeCluster,
         index: usize,
         session: &Session,
@@ -137,7 +137,7 @@ impl MockAgentDesktop {
         page
     }
 
-    async fn wait_until(&mut self, what: &str, condition: impl Fn(&Self) -> bool) {
+    pub(super) async fn wait_until(&mut self, what: &str, condition: impl Fn(&Self) -> bool) {
         let seen = timeout(TEST_TIMEOUT, async {
             while !condition(self) {
                 let update = self

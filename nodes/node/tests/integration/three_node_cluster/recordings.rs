@@ -39,14 +39,14 @@ struct WorkerArgs {
 }
 
 /// A separate worker with a SQLite database and a folder as its store.
-struct TestWorker {
+pub(super) struct TestWorker {
     stop: oneshot::Sender<()>,
     ended: JoinHandle<anyhow::Result<()>>,
 }
 
 impl TestWorker {
     /// Starts a worker with these master keys, and waits until every running node can use it.
-    async fn start(cluster: &ThreeNodeCluster, master_keys: &[&str]) -> Self {
+    pub(super) async fn start(cluster: &ThreeNodeCluster, master_keys: &[&str]) -> Self {
         let path = |name: &str| cluster.dir.path().join(name);
         std::fs::create_dir_all(path("store")).expect("the store is created");
         let running = || (0..3).filter(|index| cluster.nodes[*index].running.is_some());
@@ -79,7 +79,7 @@ impl TestWorker {
         Self { stop, ended }
     }
 
-    async fn stop(self) {
+    pub(super) async fn stop(self) {
         let _ = self.stop.send(());
         self.ended.await.expect("the worker does not panic").expect("the worker stops cleanly");
     }
@@ -90,7 +90,7 @@ async fn client(cluster: &ThreeNodeCluster, index: usize) -> RecordingsClient<Ch
     RecordingsClient::connect(endpoint).await.expect("the node is running")
 }
 
-fn code<T>(result: Result<Response<T>, Status>) -> Code {
+pub(super) fn code<T>(result: Result<Response<T>, Status>) -> Code {
     result.err().map_or(Code::Ok, |status| status.code())
 }
 
@@ -98,7 +98,7 @@ fn audio(id: u64, offset: u64) -> GetRecordingAudioRequest {
     GetRecordingAudioRequest { id, offset, length: 1 << 20, ..Default::default() }
 }
 
-async fn log_in(cluster: &ThreeNodeCluster, name: &str) -> Session {
+pub(super) async fn log_in(cluster: &ThreeNodeCluster, name: &str) -> Session {
     let request = LogInRequest { name: name.into(), password: "secret".into() };
     desk(cluster, 0).await.log_in(request).await.expect("the login succeeds").into_inner()
 }

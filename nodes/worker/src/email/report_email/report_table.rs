@@ -1,6 +1,6 @@
 //! Defines the columns and rows of a scheduled report. The columns match the web application's
-//! reports (`nodes/desk/pages/figures.js`). Totals are computed from counts, because ratios cannot
-//! be summed.
+//! reports (`nodes/desk/pages/reports/metrics.ts`). Totals are computed from counts, because
+//! ratios cannot be summed.
 
 use proto::v1::{Counts, Report, ReportOf, StatsReply};
 
@@ -18,8 +18,8 @@ pub(super) enum ReportValueFormat {
 /// A column of a scheduled report.
 #[derive(Debug)]
 pub(super) struct ReportColumn {
-    /// The name of the same column in the web application (`nodes/desk/pages/figures.js`). Only
-    /// tests use it, to compare the two definitions.
+    /// The name of the same column in the web application (`nodes/desk/pages/reports/metrics.ts`).
+    /// Only tests use it, to compare the two definitions.
     #[cfg_attr(
         not(test),
         expect(
@@ -164,33 +164,28 @@ mod tests {
 
     #[test]
     fn columns_match_the_desk() {
-        let page = include_str!("../../../../desk/pages/figures.js");
-        let (_, figures) = page.split_once("FIGURES = {").expect("figures.js defines FIGURES");
-        let (figures, _) =
-            figures.split_once("\n};").expect("the FIGURES object has a closing brace");
-        let lines = figures.lines().filter_map(|line| line.trim().split_once(": { kind: '"));
+        let page = include_str!("../../../../desk/pages/reports/metrics.ts");
+        let (_, metrics) = page.split_once("METRICS = {").expect("metrics.ts defines METRICS");
+        let (metrics, _) = metrics.split_once("\n}").expect("METRICS has a closing brace");
         let groups = [
-            ("calls", CALL_SUBJECTS),
-            ("all", ALL),
-            ("people", AGENT_SUBJECTS),
-            ("['queue', ...people]", HANDLE_TIME_SUBJECTS),
+            ("CALL_SUBJECTS", CALL_SUBJECTS),
+            ("SUBJECTS", ALL),
+            ("AGENT_SUBJECTS", AGENT_SUBJECTS),
+            ("HANDLE_TIME_SUBJECTS", HANDLE_TIME_SUBJECTS),
         ];
-        let desk_columns: Vec<_> = lines
+        let desk_columns: Vec<_> = metrics
+            .lines()
+            .filter_map(|line| line.trim().split_once(": { format: '"))
             .map(|(name, rest)| {
-                let (kind, rest) =
-                    rest.split_once("', of: ").expect("each column lists its report subjects");
-                let of = groups
-                    .into_iter()
-                    .find(|(label, _)| rest.starts_with(&format!("{label}, ")))
-                    .expect(rest)
-                    .1;
-                (name, kind, of)
+                let (format, rest) = rest.split_once("', subjects: ").expect(rest);
+                let group = groups.iter().find(|(label, _)| rest.starts_with(&format!("{label},")));
+                (name, format, group.expect(rest).1)
             })
             .collect();
         let label = |value_format| match value_format {
             ReportValueFormat::Count => "count",
             ReportValueFormat::Time => "time",
-            ReportValueFormat::Ratio => "share",
+            ReportValueFormat::Ratio => "ratio",
         };
         let report_columns: Vec<_> = COLUMNS
             .iter()

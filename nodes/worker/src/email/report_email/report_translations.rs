@@ -139,18 +139,18 @@ mod tests {
 
     #[test]
     fn desk_takes_its_titles_from_the_catalogue() {
-        for (code, page) in [
-            ("en", include_str!("../../../../desk/pages/words/en.js")),
-            ("de", include_str!("../../../../desk/pages/words/de.js")),
-            ("ru", include_str!("../../../../desk/pages/words/ru.js")),
-        ] {
-            let import = format!("import statistics from '../../../translations/{code}.json'");
-            let columns = COLUMN_KEYS.map(|key| format!("    {key}: [statistics.columns.{key}, '"));
-            let others =
-                ["subjects", "all", "seconds"].map(|key| format!("  {key}: statistics.{key},"));
-            for start in columns.iter().chain(&others).chain([&import]) {
-                assert!(page.lines().any(|line| line.starts_with(start)), "{code}: {start}");
-            }
+        let page = include_str!("../../../../desk/pages/reports/metric-labels.ts");
+        let imports = ["en", "de", "ru"]
+            .map(|code| format!("import {code} from '../../../translations/{code}.json'"));
+        let exports = [
+            "const catalogue = inUserLanguage([en, de, ru]);",
+            "export const subjectTitles: Record<Subject, string> = catalogue.subjects;",
+            "export const metricTitles: Record<MetricName, string> = catalogue.columns;",
+            "export const totalTitle = catalogue.all;",
+            "export const secondsUnit = catalogue.seconds;",
+        ];
+        for start in imports.iter().map(String::as_str).chain(exports) {
+            assert!(page.lines().any(|line| line.starts_with(start)), "{start}");
         }
     }
 }

@@ -4,31 +4,58 @@
 use std::ops::RangeInclusive;
 
 use api_types::{
-    Field, Form, TextFormat, Value,
+    Field, Form, Value,
     proto_docs::{Definition, Member},
 };
 
-use super::{definition, quoted};
+use super::{
+    definition,
+    value_types::{ValueType, formatted, limited_text, mapping, one_or_more, words},
+};
 use crate::{limits, time_syntax::DisplayDuration, yaml_key_aliases::standard_key};
 
+/// The `says` fields that name other documents, with the kind of those documents.
+const REFERENCES: [(&str, &str); 16] = [
+    ("Agent.leads", "Team"),
+    ("Agent.team", "Team"),
+    ("Caller.agent", "Agent"),
+    ("Caller.language", "Skill"),
+    ("Caller.queue", "Queue"),
+    ("Centre.transfer_prompt", "Prompt"),
+    ("Queue.after_talk", "Flow"),
+    ("Queue.greeting", "Prompt"),
+    ("Queue.music", "Prompt"),
+    ("Queue.schedule", "Schedule"),
+    ("Queue.while_waiting", "Flow"),
+    ("SamplingRule.agents", "Agent"),
+    ("SamplingRule.evaluators", "Agent"),
+    ("SamplingRule.queues", "Queue"),
+    ("SamplingRule.teams", "Team"),
+    ("Schedule.calendars", "Calendar"),
+];
+
 /// The table row that documents one YAML key.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(super) struct ReferenceTableRow {
     pub(super) key: String,
-    pub(super) value: String,
-    pub(super) default: String,
+    pub(super) value: ValueType,
+    pub(super) is_required: bool,
+    /// The default, as it is written in YAML.
+    pub(super) default: Option<String>,
     pub(super) description: String,
+    /// The cluster version that introduced the key.
+    pub(super) since: u32,
     /// The field's protobuf enum, if any, whose values are described below the Markdown table.
     pub(super) values: Option<&'static Definition>,
 }
 
 impl ReferenceTableRow {
     pub(super) fn with_default(self, default: &str) -> Self {
-        Self { default: format!("`{default}`"), ..self }
+        Self { default: Some(default.to_owned()), ..self }
     }
 
     pub(super) fn required(self) -> Self {
-        Self { default: "required".to_owned(), ..self }
+        Self { is_required: true, ..self }
     }
 
     pub(super) fn with_values(self, name: &str) -> Self {
@@ -64,25 +91,28 @@ pub(super) fn requirement(since: u32) -> String {
 
 /// Builds the documentation table row for the YAML key `key`. Its description is the `.proto`
 /// comment of the field `source`, which is written as `Message.field`.
-pub(super) fn row(key: &str, source: &str, value: &str) -> ReferenceTableRow {
+pub(super) fn row(key: &str, source: &str, value: ValueType) -> ReferenceTableRow {
     let (member, field) = lookup(source);
     assert!(!member.comment.is_empty(), "{source} needs a comment");
-    described(key, value, &format!("{}{}", member.comment, requirement(field.since)))
+    ReferenceTableRow { since: field.since, ..described(key, value, member.comment) }
 }
 
 /// Returns a reference table row with an explicit description, for a YAML key that has no protobuf
 /// field of its own.
-pub(super) fn described(key: &str, value: &str, description: &str) -> ReferenceTableRow {
+pub(super) fn described(key: &str, value: ValueType, description: &str) -> ReferenceTableRow {
     ReferenceTableRow {
         key: key.to_owned(),
-        value: value.to_owned(),
+        value,
+        is_required: false,
+        default: None,
         description: description.to_owned(),
-        ..ReferenceTableRow::default()
+        since: 0,
+        values: None,
     }
 }
 
 pub(super) fn integer(key: &str, source: &str, range: &RangeInclusive<u32>) -> ReferenceTableRow {
-    let found = row(key, source, &format!("{} to {}", range.start(), range.end()));
+    let found = row(key, source, ValueType::Integer(range.clone()));
     match lookup(source).1.default_number {
         0 => found,
         default => found.with_default(&default.to_string()),
@@ -90,15 +120,7 @@ pub(super) fn integer(key: &str, source: &str, range: &RangeInclusive<u32>) -> R
 }
 
 pub(super) fn duration(key: &str, source: &str, range: &RangeInclusive<u32>) -> ReferenceTableRow {
-    let found = row(
-        key,
-        source,
-        &format!(
-            "duration, {} to {}",
-            DisplayDuration(*range.start()),
-            DisplayDuration(*range.end())
-        ),
-    );
+    let found = row(key, source, ValueType::Seconds(range.clone()));
     match lookup(source).1.default_number {
         0 => found,
         default => found.with_default(&DisplayDuration(default).to_string()),
@@ -108,7 +130,7 @@ pub(super) fn duration(key: &str, source: &str, range: &RangeInclusive<u32>) -> 
 /// Returns the reference table row for a YAML key whose value is a protobuf enum.
 pub(super) fn choice(key: &str, source: &str) -> ReferenceTableRow {
     let (member, field) = lookup(source);
-    row(key, source, &quoted(field.words.iter().map(|enum_value| enum_value.word)))
+    row(key, source, words(field.words.iter().map(|enum_value| enum_value.word)))
         .with_values(member.type_name)
 }
 
@@ -119,16 +141,20 @@ pub(super) fn scalar_rows(message: &str) -> Vec<ReferenceTableRow> {
 }
 
 fn scalar_row(message: &str, field: &Field) -> Option<ReferenceTableRow> {
+    let source = format!("{message}.{}", field.name);
+    let reference = REFERENCES.iter().find(|(known, _)| *known == source);
+    let reference = reference.map(|(_, kind)| ValueType::Reference(kind));
     let value = match &field.form {
-        Form::Number(range) => format!("{} to {}", range.start(), range.end()),
-        Form::Bool => "boolean".to_owned(),
-        Form::Enum(enum_values) => quoted(enum_values.iter().map(|enum_value| enum_value.word)),
-        Form::Text(format) => format_names(*format).0,
-        Form::List { format, max_items, .. } => one_or_more(&format_names(*format).1, *max_items),
+        Form::Number(range) => ValueType::Integer(range.clone()),
+        Form::Bool => ValueType::Boolean,
+        Form::Enum(enum_values) => words(enum_values.iter().map(|enum_value| enum_value.word)),
+        Form::Text(format) => reference.unwrap_or_else(|| (*format).into()),
+        Form::List { format, max_items, .. } => {
+            one_or_more(reference.unwrap_or_else(|| (*format).into()), *max_items)
+        }
         Form::Custom => return None,
     };
-    let source = format!("{message}.{}", field.name);
-    let mut found = row(standard_key(field.name), &source, &value);
+    let mut found = row(standard_key(field.name), &source, value);
     if ["Report.mail_to", "SamplingRule.evaluators"].contains(&source.as_str()) {
         found = found.required();
     }
@@ -150,66 +176,20 @@ fn scalar_row(message: &str, field: &Field) -> Option<ReferenceTableRow> {
     Some(if default.is_empty() { found } else { found.with_default(&default) })
 }
 
-/// Returns what the configuration reference calls a value in this format, in the singular and the
-/// plural, such as "phone number" and "phone numbers".
-fn format_names(format: TextFormat) -> (String, String) {
-    let (singular, plural) = match format {
-        TextFormat::Name => ("name", "names"),
-        TextFormat::PhoneNumber => ("phone number", "phone numbers"),
-        TextFormat::StarCode => ("star code", "star codes"),
-        TextFormat::Free { max_chars } => {
-            return (text(max_chars), format!("texts of up to {max_chars} characters"));
-        }
-        TextFormat::RecordingPolicy => {
-            ("`always`, `never`, `on-demand` or a percentage such as `25%`", "recording policies")
-        }
-        TextFormat::Url => ("URL", "URLs"),
-        TextFormat::Email => ("email address", "email addresses"),
-        TextFormat::Host => ("host name or IP address", "host names or IP addresses"),
-        TextFormat::Domain => ("domain name or IPv4 address", "domain names or IPv4 addresses"),
-        TextFormat::NetworkOrHost => {
-            ("IP address, CIDR block or host name", "IP addresses, CIDR blocks or host names")
-        }
-        TextFormat::Network => ("IP address or CIDR block", "IP addresses or CIDR blocks"),
-    };
-    (singular.to_owned(), plural.to_owned())
-}
-
-/// Returns the phrase "list of up to `max` `items`", which describes a field's value in the
-/// configuration reference.
-pub(super) fn list(items: &str, max: usize) -> String {
-    format!("list of up to {max} {items}")
-}
-
-/// Returns the reference table's description of a YAML list that may also be written as a single
-/// item without brackets.
-pub(super) fn one_or_more(items: &str, max: usize) -> String {
-    format!("one or more {items}, up to {max}")
-}
-
-pub(super) fn mapping(entries: &str, max: usize) -> String {
-    format!("mapping of {entries}, up to {max} entries")
-}
-
-pub(super) fn text(max: usize) -> String {
-    format!("text, up to {max} characters")
-}
-
 pub(super) fn skills(source: &str) -> ReferenceTableRow {
-    let entries = format!(
-        "skill to level ({} to {})",
-        limits::SKILL_LEVEL.start(),
-        limits::SKILL_LEVEL.end()
-    );
-    row("skills", source, &mapping(&entries, limits::SKILL_LEVELS_MAX))
+    let level = ValueType::Integer(limits::SKILL_LEVEL);
+    let phrase = format!("level ({})", level.phrase());
+    let levels =
+        mapping(ValueType::Reference("Skill"), level.worded(&phrase), limits::SKILL_LEVELS_MAX);
+    row("skills", source, levels)
 }
 
 pub(super) fn credentials(message: &str, purpose: &str) -> Vec<ReferenceTableRow> {
     let description =
         format!("{purpose} Only hashes of the password are stored, not the password itself.");
     vec![
-        described("password", &text(limits::PASSWORD_CHARS_MAX), &description),
-        row("ha1_md5", &format!("{message}.ha1_md5"), "32 hex digits"),
-        row("ha1_sha256", &format!("{message}.ha1_sha256"), "64 hex digits"),
+        described("password", limited_text("password", limits::PASSWORD_CHARS_MAX), &description),
+        row("ha1_md5", &format!("{message}.ha1_md5"), formatted("hex", "32 hex digits")),
+        row("ha1_sha256", &format!("{message}.ha1_sha256"), formatted("hex", "64 hex digits")),
     ]
 }

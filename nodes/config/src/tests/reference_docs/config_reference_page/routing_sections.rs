@@ -3,25 +3,40 @@
 
 use std::fmt::Write as _;
 
+use api_types::TextFormat;
+
 use super::{
     ConfigReferencePage, definition,
     reference_table_rows::{
-        choice, duration, integer, list, lookup, mapping, one_or_more, row, scalar_rows, skills,
-        text,
+        choice, described, duration, integer, lookup, row, scalar_rows, skills,
+    },
+    value_types::{
+        ValueType::{self, Boolean, Decimal, Empty, Integer, Milliseconds, Reference},
+        action, condition, destination, dtmf_key, either, formatted, hang_up, list, mapping, name,
+        one_or_more, section, text, url, words,
     },
 };
-use crate::{DocumentKind, limits, routing_rules};
+use crate::{DocumentKind, ivr_flow_parser::FLOW_ACTIONS, limits, routing_rules};
+
+fn variable() -> ValueType {
+    formatted("name", "variable name")
+}
+
+fn speech() -> ValueType {
+    let formats = definition("SpokenAs").members.iter().filter(|it| !it.comment.is_empty());
+    let spoken_variable = mapping(words(formats.map(|format| format.name)), variable(), 1);
+    let part = either([Reference("Prompt"), spoken_variable])
+        .worded("prompt names or variables as `{ FORMAT: VARIABLE }`");
+    one_or_more(part, limits::SPEECH_PARTS_MAX)
+}
 
 pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
-    let speech = one_or_more(
-        "prompt names or variables as `{ FORMAT: VARIABLE }`",
-        limits::SPEECH_PARTS_MAX,
-    );
     let otherwise =
-        |message: &str| row("otherwise", &format!("{message}.otherwise"), "[action](#actions)");
+        |message: &str| row("otherwise", &format!("{message}.otherwise"), action(&FLOW_ACTIONS));
     page.kind(
         kind,
-        &[row("steps", "Flow.steps", &list("[steps](#flow-step)", limits::STEPS_MAX)).required()],
+        &[row("steps", "Flow.steps", list(section("flow-step", "step"), limits::STEPS_MAX))
+            .required()],
     );
     page.section(
         "### Flow step",
@@ -30,17 +45,17 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             definition("FlowStep").comment
         ),
         &[
-            row("label", "FlowStep.label", "name"),
-            row("when", "FlowStep.when", "[condition](#conditions)"),
-            row("say", "FlowStep.say", &speech).with_values("SpokenAs"),
+            row("label", "FlowStep.label", name()),
+            row("when", "FlowStep.when", condition()),
+            row("say", "FlowStep.say", speech()).with_values("SpokenAs"),
             otherwise("FlowStep"),
-            row("ask", "FlowStep.ask", "see [Ask step](#ask-step)"),
+            row("ask", "FlowStep.ask", section("ask-step", "Ask step")),
             duration("wait", "FlowStep.wait_seconds", &limits::POSITIVE_DURATION_SECONDS),
-            row("set", "FlowStep.set", "see [Set step](#set-step)"),
-            row("http-lookup", "FlowStep.look_up", "see [HTTP lookup step](#http-lookup-step)"),
-            row("bot", "FlowStep.robot", "see [Voice bot step](#voice-bot-step)"),
+            row("set", "FlowStep.set", section("set-step", "Set step")),
+            row("http-lookup", "FlowStep.look_up", section("http-lookup-step", "HTTP lookup step")),
+            row("bot", "FlowStep.robot", section("voice-bot-step", "Voice bot step")),
             duration("ring", "FlowStep.ring_seconds", &limits::RING_SECONDS),
-            row("press-a-key", "FlowStep.key", "boolean").with_default("false"),
+            row("press-a-key", "FlowStep.key", Boolean).with_default("false"),
         ],
     );
     let digits = format!("{}-{}", limits::ANSWER_DIGITS.start(), limits::ANSWER_DIGITS.end());
@@ -48,24 +63,31 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
         "Ask step",
         "Question",
         &[
-            row("ask", "Question.prompt", &speech).required(),
+            row("ask", "Question.prompt", speech()).required(),
             row(
                 "keys",
                 "Question.keys",
-                "mapping of DTMF key (`0` to `9`, `*`, `#`) to [action](#actions) or `again`",
+                mapping(dtmf_key(), either([action(&FLOW_ACTIONS), words(["again"])]), None),
             ),
             integer("extensions", "Question.extensions", &limits::EXTENSION_DIGITS),
-            row("keep", "Question.keep", "name"),
-            row("digits", "Question.digits_max", &format!("a count or a range within {digits}"))
-                .with_default(&digits),
-            row("secret", "Question.secret", "boolean").with_default("false"),
+            row("keep", "Question.keep", name()),
+            row(
+                "digits",
+                "Question.digits_max",
+                formatted("range", &format!("a count or a range within {digits}")),
+            )
+            .with_default(&digits),
+            row("secret", "Question.secret", Boolean).with_default("false"),
             row(
                 "csat",
                 "Question.marks",
-                &format!(
-                    "a highest score from {} to {}, or a range from 0",
-                    limits::CSAT_SCALE.start(),
-                    limits::CSAT_SCALE.end()
+                formatted(
+                    "range",
+                    &format!(
+                        "a highest score from {} to {}, or a range from 0",
+                        limits::CSAT_SCALE.start(),
+                        limits::CSAT_SCALE.end()
+                    ),
                 ),
             ),
             duration("wait", "Question.wait_seconds", &limits::ASK_SECONDS),
@@ -80,67 +102,82 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             integer("priority", "FlowSet.priority", &limits::PRIORITY),
             duration("boost", "FlowSet.boost_seconds", &limits::POSITIVE_DURATION_SECONDS),
             skills("FlowSet.skills"),
-            row("language", "FlowSet.language", "language code, such as `de`"),
+            row(
+                "language",
+                "FlowSet.language",
+                formatted("language", "language code, such as `de`"),
+            ),
             row(
                 "data",
                 "FlowSet.data",
-                &mapping("variable name to text", limits::CALL_VARIABLES_MAX),
+                mapping(variable(), formatted("free", "text"), limits::CALL_VARIABLES_MAX),
             ),
         ],
     );
-    let within = format!(
-        "duration, {}ms to {}ms",
-        limits::HTTP_LOOKUP_MS.start(),
-        limits::HTTP_LOOKUP_MS.end()
-    );
+    page.form_section("secret-header", &[described("secret", name(), "").required()]);
+    let header_value =
+        either([formatted("free", "text"), section("secret-header", "")]).worded("value");
     page.nested(
         "HTTP lookup step",
         "LookUp",
         &[
-            row("http-lookup", "LookUp.url", "URL").required(),
-            row("method", "LookUp.method", "`GET`, `POST`, `PUT`").with_default("GET"),
-            row("headers", "LookUp.headers", &mapping("header name to value", limits::HEADERS_MAX)),
+            row("http-lookup", "LookUp.url", url()).required(),
+            row("method", "LookUp.method", words(["GET", "POST", "PUT"])).with_default("GET"),
+            row(
+                "headers",
+                "LookUp.headers",
+                mapping(formatted("header", "header name"), header_value, limits::HEADERS_MAX),
+            ),
             row(
                 "send",
                 "LookUp.send",
-                &mapping("body field to variable name", limits::CALL_VARIABLES_MAX),
+                mapping(formatted("free", "body field"), variable(), limits::CALL_VARIABLES_MAX),
             ),
-            row("body", "LookUp.body", &text(limits::BODY_CHARS_MAX)),
-            row("oauth", "LookUp.oauth", "[OAuth client](#oauth-client)"),
-            row("within", "LookUp.within_ms", &within)
+            row("body", "LookUp.body", text(limits::BODY_CHARS_MAX)),
+            row("oauth", "LookUp.oauth", section("oauth-client", "OAuth client")),
+            row("within", "LookUp.within_ms", Milliseconds(limits::HTTP_LOOKUP_MS))
                 .with_default(&format!("{}ms", lookup("LookUp.within_ms").1.default_number)),
             row(
                 "keep",
                 "LookUp.keep",
-                &mapping("variable name to JSON path", limits::CALL_VARIABLES_MAX),
+                mapping(
+                    variable(),
+                    formatted("json-path", "JSON path"),
+                    limits::CALL_VARIABLES_MAX,
+                ),
             )
             .required(),
             otherwise("LookUp"),
         ],
     );
     let oauth = vec![
-        row("token_url", "OAuthClient.token_url", "URL").required(),
-        row("client", "OAuthClient.client", &text(limits::LOGIN_CHARS_MAX)).required(),
-        row("secret", "OAuthClient.secret", "name").required(),
+        row("token_url", "OAuthClient.token_url", url()).required(),
+        row("client", "OAuthClient.client", text(limits::LOGIN_CHARS_MAX)).required(),
+        row("secret", "OAuthClient.secret", name()).required(),
     ];
     page.nested("OAuth client", "OAuthClient", &[oauth, scalar_rows("OAuthClient")].concat());
     page.nested(
         "Voice bot step",
         "Robot",
         &[
-            row("bot", "Robot.url", "`wss://` or `ws://` URL").required(),
+            row("bot", "Robot.url", formatted("websocket-url", "`wss://` or `ws://` URL"))
+                .required(),
             row(
                 "send",
                 "Robot.send",
-                &mapping("parameter name to variable name", limits::CALL_VARIABLES_MAX),
+                mapping(
+                    formatted("free", "parameter name"),
+                    variable(),
+                    limits::CALL_VARIABLES_MAX,
+                ),
             ),
             duration("wait", "Robot.wait_seconds", &limits::BOT_WAIT_SECONDS),
             duration("at-most", "Robot.at_most_seconds", &limits::BOT_SECONDS),
-            row("keep", "Robot.keep", &one_or_more("names", limits::CALL_VARIABLES_MAX)),
+            row("keep", "Robot.keep", one_or_more(name(), limits::CALL_VARIABLES_MAX)),
             row(
                 "intents",
                 "Robot.intents",
-                &mapping("intent to [action](#actions)", limits::INTENTS_MAX),
+                mapping(formatted("free", "intent"), action(&FLOW_ACTIONS), limits::INTENTS_MAX),
             ),
             otherwise("Robot"),
         ],
@@ -148,14 +185,13 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
 }
 
 pub(super) fn conditions(page: &mut ConfigReferencePage) {
-    let states =
-        "one or more of `ready`, `not-ready`, `wrap-up`, `ringing`, `talking`, `unreachable`";
+    let states = words(["ready", "not-ready", "wrap-up", "ringing", "talking", "unreachable"]);
     page.section(
         "## Conditions",
         definition("Condition").comment,
         &[
             integer("waiting-over", "Condition.waiting_over", &limits::WAITING_OVER),
-            row("some-wait", "Condition.some_wait", "boolean"),
+            row("some-wait", "Condition.some_wait", Boolean),
             duration(
                 "estimate-over",
                 "Condition.estimate_over_seconds",
@@ -164,18 +200,22 @@ pub(super) fn conditions(page: &mut ConfigReferencePage) {
             row(
                 "waiting-per-agent-over",
                 "Condition.waiting_per_agent_over_percent",
-                "0.01 to 9999.99",
+                Decimal(0.01..=9_999.99),
             ),
-            row("nobody", "Condition.nobody", states),
-            row("of", "Condition.queue", "name"),
-            row("open", "Condition.open", "name"),
-            row("closed", "Condition.closed", "name"),
-            row("region", "Condition.region", "name"),
-            row("caller", "Condition.caller", "name"),
+            row("nobody", "Condition.nobody", one_or_more(states, None)),
+            row("of", "Condition.queue", Reference("Queue")),
+            row("open", "Condition.open", Reference("Schedule")),
+            row("closed", "Condition.closed", Reference("Schedule")),
+            row("region", "Condition.region", Reference("Region")),
+            row("caller", "Condition.caller", Reference("Caller")),
             row(
                 "kept",
                 "Condition.kept",
-                &mapping("variable name to one or more values", limits::CALL_VARIABLES_MAX),
+                mapping(
+                    variable(),
+                    one_or_more(formatted("free", "values"), None),
+                    limits::CALL_VARIABLES_MAX,
+                ),
             ),
         ],
     );
@@ -187,21 +227,21 @@ pub(super) fn destinations(page: &mut ConfigReferencePage) {
         "A destination says where a call goes, and is a YAML mapping with exactly one of the fields below. A \
          destination can be used wherever a queue rule or an IVR step expects an action.",
         &[
-            row("queue", "Target.queue", "name"),
-            row("agent", "Target.agent", "name"),
-            row("number", "Target.number", "phone number"),
-            row("sip", "Target.sip", "SIP URI"),
-            row("flow", "Target.flow", "name"),
-            row("voicemail", "Target.message", "[voicemail box](#voicemail-box)"),
+            row("queue", "Target.queue", Reference("Queue")),
+            row("agent", "Target.agent", Reference("Agent")),
+            row("number", "Target.number", TextFormat::PhoneNumber.into()),
+            row("sip", "Target.sip", formatted("sip-uri", "SIP URI")),
+            row("flow", "Target.flow", Reference("Flow")),
+            row("voicemail", "Target.message", section("voicemail-box", "voicemail box")),
         ],
     );
     page.nested(
         "Voicemail box",
         "Mailbox",
         &[
-            row("queue", "Mailbox.queue", "name"),
-            row("agent", "Mailbox.agent", "name"),
-            row("greeting", "Mailbox.greeting", "name"),
+            row("queue", "Mailbox.queue", Reference("Queue")),
+            row("agent", "Mailbox.agent", Reference("Agent")),
+            row("greeting", "Mailbox.greeting", Reference("Prompt")),
         ],
     );
 }
@@ -212,26 +252,27 @@ pub(super) fn actions(page: &mut ConfigReferencePage) {
         ("overflow rules (`overflow`)", &routing_rules::OVERFLOW_ACTIONS),
         ("a queue's DTMF menu (`keys`)", &routing_rules::DTMF_ACTIONS),
         ("a queue's `leave` and `closed` fields", &routing_rules::EXIT_ACTIONS),
-        ("IVR flows", &crate::ivr_flow_parser::FLOW_ACTIONS),
+        ("IVR flows", &FLOW_ACTIONS),
     ];
     let mut rows = [
-        row(
-            "hang-up",
-            "Action.hang_up",
-            "no value, a prompt's name, or [hang-up settings](#hang-up-settings)",
-        ),
-        row("move-to", "Action.move_to", "name"),
-        row("forward", "Action.forward", "[destination](#destinations)"),
-        row("add-queue", "Action.add_queue", "name"),
+        row("hang-up", "Action.hang_up", hang_up(Empty)),
+        row("move-to", "Action.move_to", Reference("Queue")),
+        row("forward", "Action.forward", destination(&[], None)),
+        row("add-queue", "Action.add_queue", Reference("Queue")),
         integer("open-tier", "Action.open_tier", &limits::DELAYED_TIER),
-        row("relax", "Action.relax", "`{ SKILL: LEVEL }`"),
+        row(
+            "relax",
+            "Action.relax",
+            mapping(Reference("Skill"), Integer(limits::RELAXED_LEVEL), 1)
+                .worded("`{ SKILL: LEVEL }`"),
+        ),
         integer("priority", "Action.priority", &limits::PRIORITY),
         duration("boost", "Action.boost_seconds", &limits::POSITIVE_DURATION_SECONDS),
-        row("announce", "Action.announce", "name"),
-        row("offer-callback", "Action.offer_callback", "no value"),
-        row("take-callback", "Action.take_callback", "no value"),
-        row("callback", "Action.call_back", "name"),
-        row("jump", "Action.jump", "name"),
+        row("announce", "Action.announce", Reference("Prompt")),
+        row("offer-callback", "Action.offer_callback", Empty),
+        row("take-callback", "Action.take_callback", Empty),
+        row("callback", "Action.call_back", Reference("Queue")),
+        row("jump", "Action.jump", name()),
         choice("recording", "Action.recording"),
     ];
     for action in &mut rows {
@@ -253,7 +294,7 @@ pub(super) fn actions(page: &mut ConfigReferencePage) {
         "Hang-up settings",
         "HangUp",
         &[
-            row("prompt", "HangUp.prompt", "name"),
+            row("prompt", "HangUp.prompt", Reference("Prompt")),
             integer("sip_status", "HangUp.sip_status", &limits::SIP_STATUS),
         ],
     );

@@ -1,0 +1,139 @@
+use std::{collections::BTreeMap, time::Instant};
+
+use proto::v1::{Agent, document};
+
+use super::*;
+use crate::{
+    ApiTokenStore, LoginPasswords, NoticesAndWallboards, RevokedSessions, SsoBindings,
+    TokenSigningKeys,
+};
+
+const NOW: u64 = 1_766_620_800_000;
+
+/// Returns a snapshot with the agent `anna`, who has this SIP password unless it is empty.
+fn snapshot(sip_password: &str, login_hash: &str) -> AuthConfigSnapshot {
+    let mut agent = Agent { name: "anna".into(), ..Agent::default() };
+    if !sip_password.is_empty() {
+        (agent.ha1_md5, agent.ha1_sha256) =
+            config::hash_password("anna", config::REALM, sip_password);
+    }
+    let anna = Document { kind: Some(document::Kind::Agent(agent)), ..Document::default() };
+    let mut login_passwords = LoginPasswords::default();
+    if !login_hash.is_empty() {
+        let (agent, hash) = ("anna".into(), login_hash.into());
+        login_passwords.insert(LoginPassword {
+            agent,
+            hash,
+            set_at_ms: NOW,
+            tenant: String::new(),
+        });
+    }
+    AuthConfigSnapshot {
+        documents: Arc::new([anna].into_iter().collect()),
+        revoked_sessions: RevokedSessions::default(),
+        desk_displays: NoticesAndWallboards::default(),
+        login_passwords,
+        sso: SsoBindings::default(),
+        api_tokens: ApiTokenStore::default(),
+        keys: TokenSigningKeys::derive(&[7; 32]),
+        cluster_version: cluster_version::LATEST_VERSION,
+        tenants: BTreeMap::new(),
+    }
+}
+
+fn authenticator(snapshot: AuthConfigSnapshot) -> Authenticator {
+    let authenticator = Authenticator::new(|| ());
+    authenticator.update(snapshot);
+    authenticator
+}
+
+#[tokio::test]
+async fn login_password_replaces_the_sip_password_and_its_sessions_outlast_it() -> Result<(), Status>
+{
+    let auth = authenticator(snapshot("sip", ""));
+    auth.log_in("anna", "sip", None, NOW).await?;
+    let hash = auth.hash_new_password("correct horse").await?;
+    auth.update(snapshot("sip", &hash));
+    for (name, password) in [("anna", "sip"), ("anna", ""), ("anna@acme", "correct horse")] {
+        let refused = auth.log_in(name, password, None, NOW).await.expect_err(password);
+        assert_eq!(refused.code(), Code::Unauthenticated);
+    }
+    let (user, token) = auth.log_in("anna", "correct horse", None, NOW).await?;
+    auth.update(snapshot("another", &hash));
+    auth.authenticate(&token, NOW)?;
+    auth.reload(&user, NOW).map(drop)
+}
+
+#[tokio::test]
+async fn no_password_logs_in_to_a_locked_account() -> Result<(), Status> {
+    let auth = authenticator(snapshot("sip", ""));
+    let mut locked = snapshot("sip", &auth.hash_new_password("correct horse").await?);
+    assert!(locked.login_passwords.lock("anna", NOW));
+    auth.update(locked);
+    for password in ["sip", "correct horse", "!", ""] {
+        let refused = auth.log_in("anna", password, None, NOW).await.expect_err(password);
+        assert_eq!(refused.code(), Code::Unauthenticated);
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn only_the_changing_session_gets_a_grace_period() -> Result<(), Status> {
+    let auth = authenticator(snapshot("sip", ""));
+    let (user, changing) = auth.log_in("anna", "sip", None, NOW).await?;
+    let (_, other) = auth.log_in("anna", "sip", None, NOW).await?;
+    let change = auth.prepare_password_change(&user, "sip", "correct horse", None, NOW).await?;
+    let fingerprint = password_fingerprint(&change.hash);
+    assert!(auth.log_in_after_password_change("anna", &fingerprint, NOW)?.is_none());
+
+    let mut changed = snapshot("sip", &change.hash);
+    changed.revoked_sessions.revoke_with_grace("anna", change.session, NOW);
+    let mut revoked_sessions = changed.revoked_sessions.clone();
+    auth.update(changed);
+    let replacement = auth.log_in_after_password_change("anna", &fingerprint, NOW)?;
+    let (_, replacement) = replacement.expect("the node has the new password");
+    let valid_at = |now_ms| {
+        [&changing, &other, &replacement].map(|token| auth.authenticate(token, now_ms).is_ok())
+    };
+    assert_eq!(valid_at(NOW + 1_000), [true, false, true]);
+    assert_eq!(valid_at(NOW + 60_000), [false, false, true]);
+
+    revoked_sessions.revoke("anna".into(), 0, NOW + 1);
+    auth.update(AuthConfigSnapshot { revoked_sessions, ..snapshot("sip", &change.hash) });
+    assert_eq!(valid_at(NOW + 1_000), [false; 3], "a reset also ends the grace period");
+    Ok(())
+}
+
+#[tokio::test]
+async fn wrong_current_passwords_count_as_failed_logins() -> Result<(), Status> {
+    let auth = authenticator(snapshot("sip", ""));
+    let (user, _) = auth.log_in("anna", "sip", None, NOW).await?;
+    let guess = || auth.prepare_password_change(&user, "guess", "correct horse", None, NOW);
+    for _ in 0..10 {
+        assert_eq!(guess().await.map_err(|status| status.code()), Err(Code::PermissionDenied));
+    }
+    assert_eq!(guess().await.map_err(|status| status.code()), Err(Code::ResourceExhausted));
+    let refused = auth.log_in("anna", "sip", None, NOW).await.expect_err("the limit is shared");
+    assert_eq!(refused.code(), Code::ResourceExhausted);
+    Ok(())
+}
+
+#[tokio::test]
+async fn sso_only_user_cannot_give_themselves_a_password() -> Result<(), Status> {
+    let auth = authenticator(snapshot("", ""));
+    let (user, _) = auth.log_in_as("", "anna", NOW)?;
+    let change = auth.prepare_password_change(&user, "", "correct horse", None, NOW).await;
+    assert_eq!(change.map_err(|status| status.code()), Err(Code::FailedPrecondition));
+    Ok(())
+}
+
+#[tokio::test]
+async fn every_failed_login_takes_the_time_of_a_hash() {
+    let auth = authenticator(snapshot("sip", ""));
+    for name in ["anna", "nobody"] {
+        let started = Instant::now();
+        auth.log_in(name, "wrong", None, NOW).await.expect_err("the password is wrong");
+        // No machine makes two passes over 19 MiB in a millisecond; a SIP digest takes microseconds.
+        assert!(started.elapsed().as_millis() >= 1, "{name}");
+    }
+}

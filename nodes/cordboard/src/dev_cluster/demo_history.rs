@@ -1,0 +1,123 @@
+//! Fills an empty history database with four weeks of generated calls for `cordboard dev --demo`.
+//!
+//! The records pass through the normal ingest, so searches and reports agree. They have an export
+//! cursor of their own, which no shard uses.
+
+mod agent_shifts;
+mod call_generator;
+mod call_records;
+mod evaluations;
+
+use std::time::SystemTime;
+
+use anyhow::Context as _;
+use history_db::Database;
+use proto::v1::StoreHistoryTask;
+
+/// Takes the place of a cluster ID in the export cursor.
+const CURSOR_OWNER: &str = "generated-demo-history";
+const SECOND_MS: u64 = 1_000;
+const MINUTE_MS: u64 = 60 * SECOND_MS;
+const HOUR_MS: u64 = 60 * MINUTE_MS;
+const DAY_MS: u64 = 24 * HOUR_MS;
+
+/// Generates the history unless the database has or once had generated calls, or has real ones.
+/// Returns whether it did. The worker must not be running, because it locks a SQLite file.
+pub(super) async fn fill_if_empty(url: &str) -> anyhow::Result<bool> {
+    let database = Database::open(&url.parse().context("invalid --database")?)?;
+    let now_ms = u64::try_from(SystemTime::UNIX_EPOCH.elapsed()?.as_millis())?;
+    Box::pin(fill(&database, now_ms)).await.context("cannot generate the demo's history")
+}
+
+async fn fill(database: &Database, now_ms: u64) -> anyhow::Result<bool> {
+    // A task without a cursor only reads the stored one.
+    let mut task = StoreHistoryTask { cluster: CURSOR_OWNER.into(), ..Default::default() };
+    let has_contacts = !database.query("SELECT 1 FROM contacts LIMIT 1", &[]).await?.is_empty();
+    if has_contacts || !database.store(&task).await?.is_empty() {
+        return Ok(false);
+    }
+    // One transaction ensures that an interrupted start leaves no partial history.
+    (task.cursor, task.records) = (now_ms.to_string(), call_generator::generate(now_ms));
+    database.store(&task).await?;
+    evaluations::add(database, &task.records, now_ms).await?;
+    Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use history_db::testing::TestDatabase;
+    use proto::v1::record::Kind;
+
+    use super::*;
+
+    /// Wednesday, 2026-12-02, 14:00 UTC.
+    const NOW_MS: u64 = 1_796_220_000_000;
+
+    async fn check_history(url: &str) -> anyhow::Result<()> {
+        let database = Database::open(&url.parse()?)?;
+        assert!(Box::pin(fill(&database, NOW_MS)).await?);
+        let count = async |rows: &str| -> anyhow::Result<i64> {
+            Ok(database.query(&format!("SELECT COUNT(*) FROM {rows}"), &[]).await?[0].int(0))
+        };
+        let contacts = count("contacts").await?;
+        assert!((2_000..5_000).contains(&contacts), "{contacts}");
+        let marked = "contacts WHERE sip_call_id LIKE '%@generated.invalid' \
+                      AND variables LIKE '%generated%'";
+        assert_eq!(count(marked).await?, contacts);
+        let abandoned = count("contacts WHERE outcome = 'abandoned'").await?;
+        assert!((contacts / 50..contacts / 5).contains(&abandoned), "{abandoned} of {contacts}");
+        for rows in [
+            "contacts WHERE direction = 'outbound' AND team <> ''",
+            "contacts WHERE transfers > 0",
+            "contacts WHERE disposition = 'Complaint'",
+            "contacts WHERE caller = '+441632960000'",
+            "stored_surveys",
+            "stored_agent_states WHERE reason = 'Lunch'",
+            "stored_evaluations WHERE state = 'submitted'",
+            "stored_evaluations WHERE state = 'pending'",
+        ] {
+            assert!(count(rows).await? > 0, "{rows}");
+        }
+        let still_logged_in =
+            "stored_agent_states WHERE ended_at IS NULL AND state <> 'logged-out'";
+        assert_eq!(count(still_logged_in).await?, 0);
+
+        assert!(!Box::pin(fill(&database, NOW_MS + DAY_MS)).await?);
+        assert_eq!(count("contacts").await?, contacts);
+        Ok(())
+    }
+
+    #[tokio::test]
+    async fn history_is_marked_and_generated_once() -> anyhow::Result<()> {
+        Box::pin(check_history(TestDatabase::sqlite().url())).await
+    }
+
+    #[tokio::test]
+    #[ignore = "starts a PostgreSQL server"]
+    async fn history_is_generated_in_postgres() -> anyhow::Result<()> {
+        Box::pin(check_history(TestDatabase::postgres().url())).await
+    }
+
+    #[test]
+    fn history_uses_the_dispositions_and_break_reasons_of_the_demo_centre() {
+        let listed = |key: &str, value: &str| {
+            let mut lines = include_str!("demo_centre.yaml").lines();
+            lines.any(|line| line.starts_with(key) && line.contains(value))
+        };
+        for record in call_generator::generate(NOW_MS) {
+            match record.kind {
+                Some(Kind::Result(set)) => assert!(listed("dispositions:", &set.result), "{set:?}"),
+                Some(Kind::Agent(state)) => assert!(listed("breaks:", &state.reason), "{state:?}"),
+                _ => {}
+            }
+        }
+    }
+
+    #[test]
+    fn history_ends_before_now_at_any_hour() {
+        for now_ms in [0, 3, 9, 13].map(|hours| NOW_MS + hours * HOUR_MS) {
+            let records = call_generator::generate(now_ms);
+            assert!(records.iter().all(|record| record.at_ms < now_ms), "{now_ms}");
+        }
+    }
+}

@@ -1,0 +1,76 @@
+// The Configuration section: an overview, and a page for each kind of setting.
+import type { ComponentType, VNode } from 'preact';
+import { useLayoutEffect } from 'preact/hooks';
+import { useApp } from '../shell/app-context.ts';
+import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
+import { Icon } from '../ui/icon.tsx';
+import { ApplyYamlPage } from './apply-yaml-page.tsx';
+import { CentreSettingsPage, DispositionsPage, RecordingPolicyPage } from './centre-pages.tsx';
+import type { DocumentFormProps } from './document-form.tsx';
+import { DocumentPages } from './document-pages.tsx';
+import { t } from './messages.ts';
+import { PromptForm } from './prompt-form.tsx';
+import { groupTitles, pageSummaries, pageTitles } from './titles.ts';
+import { TokensPage } from './tokens-page.tsx';
+import { VersionHistory } from './version-history.tsx';
+import { WebhookForm } from './webhook-form.tsx';
+
+type Page = {
+  id: keyof typeof pageSummaries,
+  /** Whether the page concerns the whole cluster, and is therefore only for users of the default tenant. */
+  isClusterWide?: boolean,
+} & ({ kind: string, Form?: ComponentType<DocumentFormProps> } | { View: ComponentType });
+
+const GROUPS: [title: string, pages: Page[]][] = [
+  [groupTitles.routing, [
+    { id: 'numbers', kind: 'Number' }, { id: 'queues', kind: 'Queue' }, { id: 'schedules', kind: 'Schedule' }, { id: 'calendars', kind: 'Calendar' },
+    { id: 'prompts', kind: 'Prompt', Form: PromptForm }, { id: 'callers', kind: 'Caller' }, { id: 'regions', kind: 'Region' },
+  ]],
+  [groupTitles.agents, [{ id: 'teams', kind: 'Team' }, { id: 'skills', kind: 'Skill' }, { id: 'dispositions', View: DispositionsPage }, { id: 'forwardings', kind: 'Forwarding' }]],
+  [groupTitles.quality, [
+    { id: 'recording', View: RecordingPolicyPage }, { id: 'evaluation-forms', kind: 'EvaluationForm' }, { id: 'sampling-rules', kind: 'SamplingRule' }, { id: 'reports', kind: 'Report' },
+  ]],
+  [groupTitles.system, [
+    { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', isClusterWide: true }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
+    { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory, isClusterWide: true },
+  ]],
+];
+
+/** The kinds that have sections of their own. */
+const OTHER_SECTIONS = new Map([['flows', 'ivr'], ['agents', 'users']]);
+
+export default function ConfigurationPage(): VNode {
+  const [{ session }, [, id = '', ...rest]] = [useApp(), useRoute().path];
+  const otherSection = OTHER_SECTIONS.get(id);
+  const redirect = otherSection && routeTo([otherSection, ...rest]);
+  useLayoutEffect(() => { if (redirect) replaceRoute(redirect); }, [redirect]);
+  const groups = GROUPS.map(([title, pages]) => ({ title, pages: pages.filter((page) => !page.isClusterWide || !session.tenant) }));
+  const current = groups.flatMap(({ pages }) => pages).find((page) => page.id === id);
+  const navigation = (
+    <nav class={current ? 'admin-navigation' : 'admin-overview'} aria-label={t.configuration}>
+      {groups.map(({ title, pages }) => (
+        <div key={title} class={current ? undefined : 'card'}>
+          <h2>{title}</h2>
+          <ul>
+            {pages.map((page) => (
+              <li key={page.id}>
+                <a href={routeTo(['configuration', page.id])} aria-current={page === current ? 'page' : undefined}>{pageTitles[page.id]}</a>
+                {!current && <p class="muted">{pageSummaries[page.id]}</p>}
+              </li>
+            ))}
+          </ul>
+        </div>
+      ))}
+    </nav>
+  );
+  if (!current) return <div class="page"><h1>{t.configuration}</h1>{navigation}</div>;
+  return (
+    <div class="page admin-configuration">
+      {navigation}
+      <div class="stack">
+        {!rest.length && <a class="admin-back admin-narrow-only" href={routeTo(['configuration'])}><Icon name="left" />{t.configuration}</a>}
+        {'View' in current ? <current.View /> : <DocumentPages kind={current.kind} basePath={['configuration', current.id]} Form={current.Form} />}
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,60 @@
+// The order of the fields in each kind's form. A field that is not listed here appears in the last group, "More settings".
+import type { ConfigMapping } from '../config/values.ts';
+import type { groupTitles } from './titles.ts';
+
+export interface FormLayout {
+  /** The fields that are always visible. If unset, all are. */
+  primary?: string[];
+  /** The collapsed groups. */
+  groups?: Partial<Record<keyof typeof groupTitles, string[]>>;
+  /** The fields with which a new document starts. */
+  initial?: ConfigMapping;
+  /** The fields that a copy of a document must not have, because they identify the original. */
+  notCopied?: string[];
+}
+
+export const FORM_LAYOUTS: Record<string, FormLayout> = {
+  Agent: {
+    primary: ['role', 'team', 'extension', 'leads', 'queues', 'skills'],
+    groups: {
+      phone: ['password', 'phone', 'contact', 'srtp', 'ring_all_contacts', 'capacity'],
+      externalCalls: ['calls_out', 'number', 'calls_out_max', 'minutes_out_max'],
+      voicemailAndRecording: ['mail_to', 'recording'],
+    },
+    notCopied: ['ha1_md5', 'ha1_sha256', 'extension', 'phone', 'contact', 'sso_name', 'mail_to', 'number'],
+  },
+  Queue: {
+    primary: ['strategy', 'ring_seconds', 'wrap_up_seconds', 'service_level_seconds', 'schedule', 'closed', 'skills'],
+    groups: {
+      waiting: ['music', 'answer', 'while_waiting', 'announcements', 'callback', 'keys'],
+      overflow: ['waiting_max', 'wait_seconds_max', 'closing', 'join', 'overflow', 'leave'],
+      desk: ['script', 'screen_pop', 'dispositions', 'require_disposition', 'wrap_up_max_seconds', 'short_talk_seconds', 'after_talk'],
+      voicemailAndRecording: ['greeting', 'mail_to', 'recording', 'recording_retention_days'],
+      missedCalls: ['short_abandon_seconds', 'rona', 'rona_delay_seconds', 'rona_max', 'busy_delay_seconds', 'unreachable_delay_seconds'],
+      distribution: ['sticky', 'tiers', 'idle_since', 'window', 'order', 'ring_max', 'ring_one_tier', 'progressive', 'steps', 'chooser', 'ageing_permille', 'reorder'],
+    },
+    notCopied: ['going'],
+  },
+  Number: { primary: ['route'] },
+  Schedule: { primary: ['zone', 'hours', 'dates', 'calendars'], initial: { hours: ['mon-fri 09:00-17:00'] } },
+  Prompt: { primary: [] },
+  Caller: { primary: ['numbers', 'refuse', 'priority', 'queue'], notCopied: ['numbers'] },
+  Forwarding: { initial: { rules: [{ when: 'no-answer', to: [{}] }] }, notCopied: ['agent'] },
+  Trunk: { primary: ['addresses', 'hosts', 'login', 'registration'] },
+  Webhook: { primary: ['url', 'secret', 'events'] },
+  EvaluationForm: { primary: ['pass_percent', 'sections'], initial: { sections: [{ questions: [{}] }] } },
+  SamplingRule: {
+    primary: ['form', 'percent', 'calls_per_agent', 'period', 'due_days', 'evaluators'],
+    groups: { filters: ['direction', 'recording', 'min_talk_seconds', 'max_talk_seconds', 'dispositions', 'queues', 'teams', 'agents'] },
+  },
+  Centre: {
+    primary: ['zone', 'country', 'language', 'number', 'emergency'],
+    groups: {
+      desk: ['screen_pop', 'offline_logout_seconds', 'show_monitoring', 'codes'],
+      transfers: ['outside', 'target_ring_seconds', 'hops_max', 'blind_code', 'consult_code', 'transfer_prompt', 'transfer_failed'],
+      callbacks: ['callback_digits_min', 'callback_allow', 'callback_allow_premium'],
+      retention: ['history_retention_days', 'messages_days'],
+      security: ['sso', 'egress_allow', 'egress_deny', 'names'],
+    },
+  },
+};

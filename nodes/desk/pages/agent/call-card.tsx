@@ -1,0 +1,101 @@
+// The card of one of the agent's active calls.
+import { Fragment, type VNode } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { rpc } from '../api/client.ts';
+import type { DeskAgent, DeskCall } from '../api/types.ts';
+import { labelOf } from '../i18n.ts';
+import { useApp } from '../shell/app-context.ts';
+import { Button } from '../ui/button.tsx';
+import { withErrorToast } from '../ui/errors.tsx';
+import { useQuery } from '../ui/hooks.ts';
+import { Timer } from '../ui/timer.tsx';
+import { CallContext, ColleagueNotes, Participants } from './call-context.tsx';
+import { CallControls, RecordingControls } from './call-controls.tsx';
+import { incomingCallDetails, isOutgoing, isRingingFor, otherParty, placedBy } from './call-details.ts';
+import type { Handover } from './dial-targets.ts';
+import { directionLabels, monitorModeLabels, t } from './messages.ts';
+import { isInThisTab } from './microphone-permission.ts';
+import { phoneTexts, qualityProblemLabels } from './phone-messages.ts';
+import { stateLabels } from './state-messages.ts';
+
+interface ActiveCallProps {
+  call: DeskCall;
+  agent: DeskAgent;
+  /** Lets the agent choose the target of a transfer or consultation. */
+  onHandover: (handover: Handover) => void;
+}
+
+export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode {
+  const { session, live, phone } = useApp();
+  const usesBrowserPhone: boolean = isInThisTab(phone);
+  const isPlacedByAgent = placedBy(call) === agent.name;
+  const isRinging = isRingingFor(call, agent);
+  const isDialling = isPlacedByAgent && !call.talks_since_ms && call.state !== 'in-flow';
+  // A consulted agent hangs up only their own leg, which the server cannot do for an external phone.
+  const isConsulted = ['conference', 'consulting'].includes(call.state) && call.agent !== agent.name;
+  const hasCustomer = call.direction === 'outbound' || !isPlacedByAgent;
+
+  // Time in the IVR is not wait time. The server says when a call joined its queue only until it is answered.
+  const queuedAtMs = useRef(call.steps.length ? 0 : call.since_ms);
+  if (call.waits_since_ms) queuedAtMs.current = call.waits_since_ms;
+  const reachedAgentAtMs = isRinging ? agent.since_ms : call.talks_since_ms;
+  const waitMs = queuedAtMs.current && reachedAgentAtMs ? reachedAgentAtMs - queuedAtMs.current : undefined;
+
+  // Each queue has its own script, so the context is loaded again after a transfer.
+  const context = useQuery(async () => hasCustomer ? rpc('Desk/GetCallCard', { call: call.call }) : undefined, [call.call, call.queue, hasCustomer]);
+  const [failedAtMs, reloadContext] = [context.error ? live.updatedAtMs : 0, context.reload];
+  useEffect(() => {
+    if (failedAtMs) reloadContext();
+  }, [failedAtMs, reloadContext]);
+
+  function answer(): void {
+    phone?.answer();
+    // Browsers open a window only in response to a user action. Nodes accept only web URLs as screen pops.
+    if (context.data?.screen_pop) open(context.data.screen_pop, '_blank', 'noopener,noreferrer');
+  }
+
+  function hangUp(): void {
+    if (phone?.call) phone.hangUp();
+    else void withErrorToast(() => rpc('Admin/HangUpCall', { call: call.call }));
+  }
+
+  function warning(): string {
+    if (!isRinging) return labelOf(qualityProblemLabels, phone?.call?.qualityProblem ?? '');
+    if (!usesBrowserPhone) return t.answerOnPhone;
+    // An answered call counts as ringing until its audio has connected.
+    return phone?.call?.answered ? t.connectingAudio : '';
+  }
+
+  const party = otherParty(call, agent.name, live);
+  const details = isOutgoing(call, agent.name) ? [] : incomingCallDetails(call, waitMs, session.queues[call.queue]);
+  return (
+    <section class="card agent-call" data-state={isRinging ? 'ringing' : agent.state} aria-label={t.call}>
+      <header class="agent-call-header">
+        <div class="agent-call-party">
+          <h2>{party.name}</h2>
+          <p class="muted">{[party.number, call.region, labelOf(directionLabels, call.direction)].filter(Boolean).join(' · ')}</p>
+        </div>
+        <div class="agent-call-clock">
+          <Timer sinceMs={isRinging ? agent.since_ms : call.talks_since_ms || call.since_ms} />
+          <p class="muted">{isRinging || isDialling ? t.ringing : call.state === 'conference' ? t.conference : labelOf(stateLabels, agent.state)}</p>
+        </div>
+        <div class="buttons">
+          {isRinging && phone?.state === 'ringing' && <Button key="answer" icon="phone" variant="primary" shortcut="a" onClick={answer}>{phoneTexts.answer}</Button>}
+          {(usesBrowserPhone || !(isRinging || isConsulted)) && (
+            <Button key="hang-up" icon="hangUp" variant="danger" shortcut="e" onClick={hangUp}>{isRinging && !isPlacedByAgent ? phoneTexts.decline : phoneTexts.hangUp}</Button>
+          )}
+        </div>
+      </header>
+      {!isRinging && <CallControls call={call} agent={agent} isDialling={isDialling} onHandover={onHandover} />}
+      <RecordingControls call={call} isConnected={!isRinging && !isDialling} />
+      <p class="warning-box agent-notice" role="status">{warning()}</p>
+      <p class="info-box agent-notice" role="status">
+        {call.monitors.map(({ supervisor, mode }) => `${labelOf(monitorModeLabels, mode)}: ${live.agents.get(supervisor)?.title || supervisor}`).join(' · ')}
+      </p>
+      <Participants call={call} />
+      <ColleagueNotes call={call} />
+      {details.length > 0 && <dl class="details">{details.map(([label, value], index) => <Fragment key={index}><dt>{label}</dt><dd>{value}</dd></Fragment>)}</dl>}
+      {context.data && <CallContext card={context.data} />}
+    </section>
+  );
+}

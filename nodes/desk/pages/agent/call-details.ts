@@ -1,0 +1,42 @@
+// Describes a call from the point of view of one agent.
+import type { LiveState } from '../api/live-state.ts';
+import type { DeskAgent, DeskCall } from '../api/types.ts';
+import { formatDuration } from '../ui/format.ts';
+import { common } from '../ui/messages.ts';
+import { t } from './messages.ts';
+
+/** Returns the agent who dialled the call, if any. During an upgrade, nodes of the previous release send only `calling`. */
+export function placedBy(call: DeskCall): string {
+  return call.placed_by || call.calling;
+}
+
+/** Returns true if the agent's other party is the one that was dialled. This includes an outbound call that a colleague has handed over. */
+export function isOutgoing(call: DeskCall, agent: string): boolean {
+  return call.direction === 'outbound' || placedBy(call) === agent;
+}
+
+/** Returns whether the call is ringing on the agent's phone. A consulted agent's phone rings for a call that is connected to another agent. */
+export function isRingingFor(call: DeskCall, agent: DeskAgent): boolean {
+  return agent.state === 'reserved' && !(call.talks_since_ms && call.agent === agent.name);
+}
+
+/** Returns the other party's name, and their number if it differs from the name. */
+export function otherParty(call: DeskCall, agent: string, live: Pick<LiveState, 'agents' | 'queues'>): { name: string, number: string } {
+  const [title, number] = isOutgoing(call, agent)
+    ? [call.number_title || (live.agents.get(call.number) ?? live.queues.get(call.number))?.title, call.number]
+    : [call.caller_title, call.caller];
+  return { name: title || number || t.unknownNumber, number: title ? number : '' };
+}
+
+/** Returns the labelled details of an incoming call, most important first. The wait time is left out if it is unknown. */
+export function incomingCallDetails(call: DeskCall, waitMs: number | undefined, queueTitle: string | undefined): [label: string, value: string][] {
+  const variables = call.kept.map((pair): [string, string] => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)]);
+  const details: [string, string][] = [
+    ...variables,
+    [t.dialledNumber, call.number_title || call.number],
+    [common.queue, queueTitle || call.queue],
+    [t.waitTime, waitMs === undefined ? '' : formatDuration(waitMs)],
+    [t.ivrPath, call.steps.join(' → ')],
+  ];
+  return details.filter(([, value]) => value);
+}

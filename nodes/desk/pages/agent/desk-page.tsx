@@ -1,0 +1,96 @@
+// The agent's page: status, active calls, dispositions, callbacks, voicemail, call history, dial pad and directory.
+import type { VNode } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { can } from '../api/client.ts';
+import type { DeskAgent } from '../api/types.ts';
+import { useApp, useLiveState, usePhone } from '../shell/app-context.ts';
+import { sectionTitles } from '../shell/messages.ts';
+import { common } from '../ui/messages.ts';
+import { CAN_PICK_UP, isWithCaller } from './agent-state.tsx';
+import { ActiveCall } from './call-card.tsx';
+import { isRingingFor, otherParty } from './call-details.ts';
+import { DialPad } from './dial-pad.tsx';
+import type { Handover } from './dial-targets.ts';
+import { Directory } from './directory.tsx';
+import { DispositionForms } from './disposition-forms.tsx';
+import { Callbacks, Voicemails } from './inbox.tsx';
+import { t } from './messages.ts';
+import { isInThisTab, useMicrophoneDenied } from './microphone-permission.ts';
+import { MyQueues } from './my-queues.tsx';
+import { PhoneStatus } from './phone-status.tsx';
+import { RecentCalls, useRecentCalls } from './recent-calls.tsx';
+import { StatusCard } from './status-card.tsx';
+import { TodayCard } from './today-card.tsx';
+
+export default function DeskPage(): VNode {
+  const live = useLiveState();
+  return (
+    <div class="page agent-desk">
+      <h1 class="visually-hidden">{sectionTitles.desk}</h1>
+      {live.updatedAtMs ? <Desk /> : <p class="muted" role="status">{common.loading}</p>}
+    </div>
+  );
+}
+
+function Desk(): VNode {
+  const [{ session }, live, phone, isMicrophoneDenied] = [useApp(), useLiveState(), usePhone(), useMicrophoneDenied()];
+  const agent = live.agents.get(session.name);
+  const calls = [...live.calls.values()].filter((call) => call.agent === session.name || agent?.calls.includes(call.call));
+  const recentCalls = useRecentCalls(`${agent?.state} ${calls.length} ${phone?.state === 'ready'}`);
+  const canWork = can(session, 'Admin/ChangeAgent');
+  const canBecomeReady = canWork && !isMicrophoneDenied && !agent?.disposition_due;
+  const canPickUp = canBecomeReady && CAN_PICK_UP.includes(agent?.state ?? '');
+
+  const [handover, setHandover] = useState<Handover>();
+  const searchField = useRef<HTMLInputElement>(null);
+  const isConnected = isWithCaller(agent);
+  useLayoutEffect(() => setHandover(undefined), [isConnected]);
+  const startHandover = (chosen: Handover): void => {
+    setHandover(chosen);
+    searchField.current?.focus();
+  };
+
+  const ringingCall = agent && calls.find((call) => isRingingFor(call, agent));
+  useRingingTitle(ringingCall && otherParty(ringingCall, session.name, live).name);
+
+  return (
+    <>
+      <div class="stack">
+        {agent && <StatusCard agent={agent} canBecomeReady={canBecomeReady} />}
+        <PhoneStatus />
+        {agent && <MyQueues agent={agent} canPickUp={canPickUp} />}
+        {agent && <TodayCard agent={agent} />}
+      </div>
+      <div class="stack">
+        {agent && calls.length ? <>{calls.map((call) => <ActiveCall key={call.call} call={call} agent={agent} onHandover={startHandover} />)}</> : <NoActiveCall agent={agent} />}
+        {canWork && <DispositionForms agent={agent} calls={calls} recentCalls={recentCalls.data ?? []} />}
+        {agent && <Callbacks agent={agent} canPickUp={canPickUp} />}
+        {agent && canWork && <Voicemails agent={agent} />}
+        {can(session, 'Desk/ListRecentCalls') && <RecentCalls query={recentCalls} />}
+      </div>
+      <div class="stack">
+        {isInThisTab(phone) && <DialPad phone={phone} isHidden={calls.length > 0} />}
+        <Directory agent={agent} handover={handover} onFinished={() => setHandover(undefined)} searchField={searchField} />
+      </div>
+    </>
+  );
+}
+
+function NoActiveCall({ agent }: { agent: DeskAgent | undefined }): VNode {
+  return (
+    <section class="card agent-idle">
+      <h2>{t.noActiveCall}</h2>
+      <p class="muted">{agent?.state === 'ready' ? t.waitingForCall : agent?.state === 'wrap-up' ? t.finishWrapUp : t.setReady}</p>
+    </section>
+  );
+}
+
+/** Shows the caller in the tab's title while a call rings. */
+function useRingingTitle(caller: string | undefined): void {
+  useLayoutEffect(() => {
+    if (!caller) return undefined;
+    document.title = `${t.ringing}: ${caller}`;
+    // The browser phone changes the title too, so the previous title may be out of date.
+    return () => { document.title = `${sectionTitles.desk} – Cordboard`; };
+  }, [caller]);
+}

@@ -1,0 +1,56 @@
+// Starts the browser phone if the user has one.
+import type { Session } from '../api/types.ts';
+import { defineMessages } from '../i18n.ts';
+import { Phone } from '../phone/phone.js';
+import { showError } from '../ui/errors.tsx';
+
+const t = defineMessages({
+  needsHttps: ['The browser phone requires HTTPS. Open this page over HTTPS or use an external phone.', 'Das Browser-Telefon benötigt HTTPS. Öffnen Sie die Seite über HTTPS oder verwenden Sie ein externes Telefon.', 'Для веб-телефона нужен HTTPS. Откройте страницу по HTTPS или используйте внешний телефон.'],
+  noAudio: ['The call ended because there was no audio connection.', 'Der Anruf wurde beendet, weil keine Audioverbindung bestand.', 'Звонок завершён, так как не было аудиосоединения.'],
+  busy: ['The line is busy.', 'Besetzt.', 'Занято.'],
+  noAnswer: ['No answer.', 'Keine Antwort.', 'Нет ответа.'],
+  unknownNumber: ['This number does not exist.', 'Diese Rufnummer ist nicht vergeben.', 'Номер не существует.'],
+  forbidden: ['You do not have permission to call this number.', 'Sie sind nicht berechtigt, diese Nummer anzurufen.', 'У вас нет прав для звонка на этот номер.'],
+  callFailed: ['The call failed.', 'Der Anruf ist fehlgeschlagen.', 'Не удалось выполнить звонок.'],
+});
+
+/** The gateways' WebSocket URLs, which the desk server writes into the page. */
+const GATEWAY_URLS = document.querySelector('meta[name="phones"]')?.getAttribute('content')?.split(' ').filter(Boolean) ?? [];
+
+/** The reason shown for a failed call, by SIP status code (RFC 3261 section 21). */
+const FAILURE_REASONS: Record<number, string> = {
+  403: t.forbidden, 404: t.unknownNumber, 484: t.unknownNumber, 604: t.unknownNumber, 408: t.noAnswer, 480: t.noAnswer, 486: t.busy, 600: t.busy, 603: t.busy,
+};
+
+/** Returns the storage key that records that an agent uses an external phone. */
+const externalPhoneKey = (agent: string): string => `own-phone ${agent}`;
+
+export function startSoftphone(session: Session): Phone | undefined {
+  if (!session.phone || !GATEWAY_URLS.length) return undefined;
+  if (!navigator.mediaDevices) {
+    showError(t.needsHttps);
+    return undefined;
+  }
+  const phone = new Phone({ ...session.phone, agent: session.name, urls: GATEWAY_URLS });
+  phone.addEventListener('mediafailed', () => showError(t.noAudio));
+  phone.addEventListener('callfailed', (event) => {
+    const { number, status } = (event as CustomEvent<{ number: string, status: number }>).detail;
+    showError(`${number}: ${FAILURE_REASONS[status] ?? t.callFailed}`);
+  });
+  if (!localStorage.getItem(externalPhoneKey(session.name))) phone.start();
+  // Stop the phone in the agent's other tabs too, because one of them would otherwise take it over.
+  addEventListener('storage', ({ key, newValue }) => key === externalPhoneKey(session.name) && newValue && phone.stop());
+  return phone;
+}
+
+/** Turns off the browser phone in this browser. Calls ring on the phone that registered last, so an agent with an external phone needs this. */
+export function switchToExternalPhone(phone: Phone): void {
+  localStorage.setItem(externalPhoneKey(phone.agent), 'yes');
+  void phone.stop();
+}
+
+/** Turns on the browser phone, or moves it to this tab together with its call. */
+export function switchToBrowserPhone(phone: Phone): void {
+  localStorage.removeItem(externalPhoneKey(phone.agent));
+  phone.start({ take: true });
+}

@@ -1,0 +1,52 @@
+// The agent's own status, with the buttons that change it.
+import type { VNode } from 'preact';
+import { can } from '../api/client.ts';
+import type { DeskAgent } from '../api/types.ts';
+import { useApp } from '../shell/app-context.ts';
+import { Button } from '../ui/button.tsx';
+import { withErrorToast } from '../ui/errors.tsx';
+import { formatTimestamp } from '../ui/format.ts';
+import { Icon } from '../ui/icon.tsx';
+import { MenuButton } from '../ui/menu.tsx';
+import { changeAgent, isWithCaller, makeReady, startBreak, StateBadge, StateTimer } from './agent-state.tsx';
+import { t } from './messages.ts';
+
+const WRAP_UP_EXTENSION_SECONDS = 60;
+/** The break reason that is used when the contact centre has configured none. */
+const DEFAULT_BREAK_REASON = 'break';
+
+export function StatusCard({ agent, canBecomeReady }: { agent: DeskAgent, canBecomeReady: boolean }): VNode {
+  const { session, phone } = useApp();
+  const [isReady, isLoggedOut, isInWrapUp] = [agent.state === 'ready', agent.state === 'logged-out', agent.state === 'wrap-up'];
+  const hasNoPhone = !agent.reachable && !isLoggedOut && (!phone || phone.state === 'off');
+  const takeBreak = (reason: string): unknown => withErrorToast(() => startBreak(agent, reason));
+  const breakButton = { icon: 'coffee', shortcut: 'b', 'aria-pressed': agent.state === 'not-ready', children: t.break } as const;
+  // During a call or wrap-up, the reason is that of the break that follows.
+  const isBreakPending = agent.reason !== '' && (isInWrapUp || isWithCaller(agent));
+  const detail = isLoggedOut ? t.loggedOutOfQueues
+    : isBreakPending ? `${t.nextStatusBreak}${session.breaks.includes(agent.reason) ? ` (${agent.reason})` : ''}`
+      : isInWrapUp ? t.nextStatusReady : `${t.since} ${formatTimestamp(agent.since_ms)}`;
+  return (
+    <section class="card agent-status" aria-label={t.myStatus}>
+      {/* A user who has just logged in to the desk would be confused by the heading "Logged out". */}
+      {isLoggedOut
+        ? <span class="agent-state" data-state="logged-out"><Icon name="power" />{t.notReady}</span>
+        : <StateBadge agent={isBreakPending ? { ...agent, reason: '' } : agent} />}
+      {!isLoggedOut && <StateTimer agent={agent} />}
+      <p class="muted">{detail}</p>
+      <p class="warning-box agent-notice" role="status">{agent.disposition_due ? t.dispositionRequired : hasNoPhone && t.noPhone}</p>
+      {can(session, 'Admin/ChangeAgent') && (
+        <div class="buttons">
+          <Button icon="check" variant={isReady ? 'success' : undefined} shortcut="r" aria-pressed={isReady} disabled={!canBecomeReady}
+            onClick={() => withErrorToast(() => makeReady(agent))}>{t.ready}</Button>
+          {session.breaks.length
+            ? <MenuButton {...breakButton} items={() => session.breaks.map((reason) => ({ label: reason, onSelect: () => takeBreak(reason) }))} />
+            : <Button {...breakButton} onClick={() => takeBreak(DEFAULT_BREAK_REASON)} />}
+          {isInWrapUp && !agent.disposition_due && (
+            <Button onClick={() => withErrorToast(() => changeAgent(agent.name, 'EXTEND_WRAP_UP', { seconds: WRAP_UP_EXTENSION_SECONDS }))}>{t.extendWrapUp}</Button>
+          )}
+        </div>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,45 @@
+// The agent's statistics for today.
+import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { rpc } from '../api/client.ts';
+import { serverTime } from '../api/server-clock.ts';
+import type { Counts, DeskAgent } from '../api/types.ts';
+import { useApp } from '../shell/app-context.ts';
+import { dateOf, startOfDay } from '../ui/days.ts';
+import { formatNumber, formatRoundedDuration } from '../ui/format.ts';
+import { t } from './messages.ts';
+
+export function TodayCard({ agent: { name, state, answered } }: { agent: DeskAgent }): VNode {
+  const { zone } = useApp().session;
+  const [counts, setCounts] = useState<Counts>();
+  // A call's durations are counted only after it ends, so they are not loaded again during the call.
+  const idleState = ['ready', 'not-ready', 'logged-out'].includes(state) ? `${state} ${answered}` : '';
+  const [isFirstLoad, setFirstLoad] = useState(true);
+  const trigger = idleState || (isFirstLoad ? 'first' : '');
+  useEffect(() => {
+    if (!trigger) return undefined;
+    let isCurrent = true;
+    rpc('Admin/GetStats', { subject: 'agent', name, from_ms: startOfDay(dateOf(serverTime(), zone), zone) }).then(({ rows }) => {
+      if (!isCurrent) return;
+      setCounts(rows[0]?.counts);
+      setFirstLoad(false);
+    }, () => undefined);
+    return () => { isCurrent = false; };
+  }, [name, zone, trigger]);
+  const handleTimeMs = counts?.answered ? (counts.talk_ms + counts.hold_ms + counts.wrap_up_ms) / counts.answered : 0;
+  return (
+    <section class="card agent-today" aria-label={t.today}>
+      <h2>{t.today}</h2>
+      <dl class="details">
+        <dt>{t.answered}</dt><dd>{formatNumber(answered)}</dd>
+        {counts && (
+          <>
+            <dt>{t.talkTime}</dt><dd>{formatRoundedDuration(counts.talk_ms)}</dd>
+            <dt>{t.averageHandleTime}</dt><dd>{formatRoundedDuration(handleTimeMs)}</dd>
+            <dt>{t.missed}</dt><dd>{formatNumber(counts.rona + (counts.declined ?? 0))}</dd>
+          </>
+        )}
+      </dl>
+    </section>
+  );
+}

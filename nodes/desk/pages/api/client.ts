@@ -1,0 +1,82 @@
+// The client for the desk's API, which calls gRPC methods by name with JSON bodies, and for the REST API.
+import { METHOD_ROLES } from './roles.ts';
+import type { Methods, Session, StreamingMethods } from './types.ts';
+
+/** A request, in which every field may be omitted. */
+export type Request<T> = T extends (infer Item)[] ? Request<Item>[] : T extends object ? { [Key in keyof T]?: Request<T[Key]> } : T;
+
+/** A failed API request. `code` is the name of the gRPC status code, such as `PermissionDenied`. */
+export class ApiError extends Error {
+  constructor(readonly code: string, message: string) {
+    super(message);
+  }
+}
+
+/** The request timeout, which is longer than the desk server needs to find a responding node. */
+const REQUEST_TIMEOUT_MS = 25_000;
+const HTTP_STATUS_CODES: Record<number, string> = {
+  400: 'InvalidArgument', 401: 'Unauthenticated', 403: 'PermissionDenied', 404: 'NotFound', 409: 'FailedPrecondition', 422: 'InvalidArgument', 429: 'ResourceExhausted',
+};
+
+/** The token from a wallboard link, which is sent instead of a session cookie. */
+let bearerToken = '';
+
+export function setBearerToken(token: string): void {
+  bearerToken = token;
+}
+
+/** Returns whether the user's role may call a method. The nodes make the actual decision; this only hides what would be refused. */
+export function can(session: Session, method: keyof typeof METHOD_ROLES): boolean {
+  return METHOD_ROLES[method].split(' ').includes(session.role);
+}
+
+/** Opens a WebSocket for live updates. */
+export function openSocket(path: string): WebSocket {
+  const url = `${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}${path}`;
+  return bearerToken ? new WebSocket(url, ['cordboard', bearerToken]) : new WebSocket(url);
+}
+
+/** Like `fetch`, but every failure is an `ApiError`. */
+export async function send(path: string, options: RequestInit & { headers?: Record<string, string> } = {}): Promise<Response> {
+  const headers = { ...options.headers, ...(bearerToken && { authorization: `Bearer ${bearerToken}` }) };
+  const response = await fetch(path, { ...options, headers }).catch(connectionLost);
+  if (response.ok) return response;
+  const body = await response.json().catch(() => ({}));
+  const isRest = path.startsWith('/api/v1/');
+  throw new ApiError((isRest ? HTTP_STATUS_CODES[response.status] : body.code) ?? 'Unavailable', body.message ?? '');
+}
+
+function connectionLost(): never {
+  throw new ApiError('Unavailable', '');
+}
+
+function post(method: string, request: object): Promise<Response> {
+  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+  return send(`/api/${method}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(request), signal });
+}
+
+export async function rpc<Method extends keyof Methods>(method: Method, request?: Request<Methods[Method][0]>): Promise<Methods[Method][1]> {
+  return (await post(method, request ?? {})).json().catch(connectionLost);
+}
+
+/** Calls a server-streaming method and returns all of its messages. */
+export async function rpcStream<Method extends keyof StreamingMethods>(
+  method: Method, request?: Request<StreamingMethods[Method][0]>,
+): Promise<StreamingMethods[Method][1][]> {
+  const text = await (await post(method, request ?? {})).text().catch(connectionLost);
+  const lines = text.split('\n').filter(Boolean).map((line) => JSON.parse(line));
+  const last = lines.at(-1);
+  if (last && Object.keys(last).join() === 'code,message') throw new ApiError(last.code, last.message);
+  return lines;
+}
+
+/** Uploads a file, without a timeout, and returns the JSON response. `path` follows `/api/`. */
+export async function upload<Reply>(path: string, file: Blob): Promise<Reply> {
+  const response = await send(`/api/${path}`, { method: 'POST', headers: { 'content-type': 'application/octet-stream' }, body: file });
+  return response.json().catch(connectionLost);
+}
+
+/** Converts a call ID from the 16 hexadecimal digits used in rows to the decimal form used in commands. */
+export function decimalCallId(call: string): string {
+  return BigInt(`0x${call}`).toString();
+}

@@ -1,0 +1,3169 @@
+// Generated from proto/cordboard/v1 by `make bundle`. Do not edit.
+
+/** The request and the response of each method. */
+export interface Methods {
+  'Admin/GetStatus': [GetStatusRequest, Status];
+  'Admin/ListNodes': [ListNodesRequest, NodeList];
+  'Admin/ListShards': [ListShardsRequest, ShardList];
+  'Admin/ListGateways': [ListGatewaysRequest, GatewayList];
+  'Admin/ListQueues': [ListQueuesRequest, QueueList];
+  'Admin/GetQueue': [GetQueueRequest, QueueDetail];
+  'Admin/ListAgents': [ListAgentsRequest, AgentList];
+  'Admin/GetAgent': [GetAgentRequest, AgentInfo];
+  'Admin/ChangeAgent': [ChangeAgentRequest, AgentInfo];
+  'Admin/ListCalls': [ListCallsRequest, CallList];
+  'Admin/GetCall': [GetCallRequest, CallDetail];
+  'Admin/ExplainCall': [GetCallRequest, CallExplanation];
+  'Admin/TraceCall': [GetCallRequest, CallTrace];
+  'Admin/HangUpCall': [HangUpCallRequest, CallDetail];
+  'Admin/MonitorCall': [MonitorCallRequest, CallDetail];
+  'Admin/FollowAgent': [FollowAgentRequest, AgentInfo];
+  'Admin/StopMonitoring': [StopMonitoringRequest, AgentInfo];
+  'Admin/Apply': [ApplyRequest, ApplyReply];
+  'Admin/Delete': [DeleteRequest, ApplyReply];
+  'Admin/GetDocuments': [GetDocumentsRequest, DocumentList];
+  'Admin/ListSchedules': [ListSchedulesRequest, ScheduleList];
+  'Admin/SwitchSchedule': [SwitchScheduleRequest, ScheduleInfo];
+  'Admin/SwitchQueue': [SwitchQueueRequest, QueueInfo];
+  'Admin/ListVersions': [ListVersionsRequest, VersionList];
+  'Admin/GetVersionChanges': [GetVersionChangesRequest, ApplyReply];
+  'Admin/RestoreVersion': [RestoreVersionRequest, ApplyReply];
+  'Admin/ActOnCall': [ActOnCallRequest, CallDetail];
+  'Admin/GetStats': [StatsRequest, StatsReply];
+  'Admin/GetTallies': [TalliesRequest, TalliesReply];
+  'Admin/ListReports': [ListReportsRequest, ReportList];
+  'Admin/ResendReport': [ResendReportRequest, ReportList];
+  'Admin/DrainGateway': [DrainGatewayRequest, GatewayInfo];
+  'Desk/LogIn': [LogInRequest, Session];
+  'Desk/ListLogIns': [ListLogInsRequest, LogInList];
+  'Desk/BeginLogIn': [BeginLogInRequest, BegunLogIn];
+  'Desk/EndLogIn': [EndLogInRequest, Session];
+  'Desk/GetSession': [GetSessionRequest, Session];
+  'Desk/EndSession': [EndSessionRequest, SessionsEnded];
+  'Desk/ResetSso': [ResetSsoRequest, ResetSsoReply];
+  'Desk/ChangePassword': [ChangePasswordRequest, Session];
+  'Desk/SetPassword': [SetPasswordRequest, SetPasswordReply];
+  'Desk/GetPasswordStatus': [GetPasswordStatusRequest, PasswordStatus];
+  'Desk/AwaitPassword': [AwaitPasswordRequest, AwaitPasswordReply];
+  'Desk/GetCallCard': [GetCallCardRequest, CallCard];
+  'Desk/GetDisposition': [GetDispositionRequest, Disposition];
+  'Desk/ListRecentCalls': [ListRecentCallsRequest, RecentCallList];
+  'Desk/SetNotice': [SetNoticeRequest, SetNoticeReply];
+  'Desk/ListScreens': [ListScreensRequest, ScreenList];
+  'Desk/SetScreen': [SetScreenRequest, ScreenList];
+  'Erasure/Forget': [ForgetRequest, ForgetReply];
+  'Flows/TestFlow': [TestFlowRequest, TestFlowReply];
+  'History/SearchContacts': [SearchContactsRequest, SearchContactsResponse];
+  'History/GetContact': [GetContactRequest, ContactRecord];
+  'History/ListAgentActivity': [ListAgentActivityRequest, ListAgentActivityResponse];
+  'History/GetContactReport': [GetContactReportRequest, ContactReport];
+  'History/GetAgentReport': [GetAgentReportRequest, AgentReport];
+  'Messages/ListMessages': [ListMessagesRequest, MessageList];
+  'Messages/Change': [ChangeMessageRequest, MessageInfo];
+  'Messages/ResendEmail': [ResendEmailRequest, MessageList];
+  'Messages/Record': [RecordedPiece, SoundKept];
+  'Quality/ListEvaluationForms': [ListEvaluationFormsRequest, EvaluationFormList];
+  'Quality/ListEvaluations': [ListEvaluationsRequest, EvaluationList];
+  'Quality/GetEvaluation': [GetEvaluationRequest, Evaluation];
+  'Quality/StartEvaluation': [StartEvaluationRequest, Evaluation];
+  'Quality/AnswerEvaluation': [AnswerEvaluationRequest, Evaluation];
+  'Quality/AddEvaluationNote': [AddEvaluationNoteRequest, Evaluation];
+  'Quality/DeleteEvaluationNote': [DeleteEvaluationNoteRequest, Evaluation];
+  'Quality/SubmitEvaluation': [SubmitEvaluationRequest, Evaluation];
+  'Quality/ReopenEvaluation': [ReopenEvaluationRequest, Evaluation];
+  'Quality/ReassignEvaluation': [ReassignEvaluationRequest, Evaluation];
+  'Quality/DeleteEvaluation': [DeleteEvaluationRequest, Evaluation];
+  'Quality/GetEvaluationReport': [GetEvaluationReportRequest, EvaluationReport];
+  'Recordings/ListRecordings': [ListRecordingsRequest, ListRecordingsResponse];
+  'Recordings/GetRecording': [GetRecordingRequest, CallRecording];
+  'Recordings/GetRecordingAudio': [GetRecordingAudioRequest, RecordingAudioBlock];
+  'Recordings/DeleteRecording': [DeleteRecordingRequest, CallRecording];
+  'Recordings/SetLegalHold': [SetLegalHoldRequest, CallRecording];
+  'Recordings/ReleaseLegalHold': [ReleaseLegalHoldRequest, CallRecording];
+  'Recordings/ListRecordingKeys': [ListRecordingKeysRequest, RecordingKeyList];
+  'Recordings/RotateRecordingKey': [RotateRecordingKeyRequest, RecordingKeyInfo];
+  'Recordings/ReencryptRecordingKeys': [ReencryptRecordingKeysRequest, RecordingKeyList];
+  'Sounds/Keep': [SoundPiece, SoundKept];
+  'Sounds/Store': [SoundPiece, SoundKept];
+  'Sounds/ListPrompts': [ListPromptsRequest, ListPromptsReply];
+  'Tokens/CreateToken': [CreateTokenRequest, CreatedToken];
+  'Tokens/ListTokens': [ListTokensRequest, TokenList];
+  'Tokens/RevokeToken': [RevokeTokenRequest, RevokedToken];
+  'Tokens/AwaitToken': [AwaitTokenRequest, AwaitTokenReply];
+  'Webhooks/ListWebhooks': [ListWebhooksRequest, WebhookList];
+  'Webhooks/ListWebhookDeliveries': [ListWebhookDeliveriesRequest, WebhookDeliveryList];
+  'Webhooks/ReplayWebhook': [ReplayWebhookRequest, ReplayWebhookReply];
+  'Webhooks/TestWebhook': [TestWebhookRequest, WebhookTestResult];
+  'Webhooks/EnableWebhook': [EnableWebhookRequest, EnableWebhookReply];
+}
+
+/** The request and the streamed message of each server-streaming method. */
+export interface StreamingMethods {
+  'Admin/StreamRecords': [StreamRecordsRequest, RecordBatch];
+  'Admin/WatchStatus': [WatchStatusRequest, StatusFrame];
+  'Desk/WatchDesk': [WatchDeskRequest, DeskNews];
+  'Flows/PreviewSpeech': [PreviewSpeechRequest, SoundPiece];
+  'Messages/ListenTo': [ListenToRequest, SoundPiece];
+  'Sounds/Fetch': [FetchSoundRequest, SoundPiece];
+  'Sounds/SpeakName': [SpeakNameRequest, SoundPiece];
+}
+
+export interface ActOnCallRequest {
+  pull?: PullCall;
+  change?: ChangeCall;
+  transfer?: TransferCall;
+  consult?: ConsultCall;
+  control?: ControlCall;
+  recording?: ControlRecording;
+  callback?: RequestCallback;
+  cancel_callback?: CancelCallback;
+  command?: Command;
+}
+
+export interface Action {
+  open_tier?: number;
+  relax?: SkillDemand;
+  add_queue?: string;
+  move_to?: string;
+  priority?: number;
+  boost_seconds?: number;
+  offer_callback?: boolean;
+  forward?: Target;
+  hang_up?: HangUp;
+  announce?: string;
+  take_callback?: boolean;
+  go?: Target;
+  jump?: string;
+  call_back?: string;
+  recording?: RecordingAction;
+}
+
+export interface AddEvaluationNoteRequest {
+  id: number;
+  text: string;
+  offset_ms?: number;
+  question: string;
+  by: string;
+}
+
+export type AdvanceClock = { [key: string]: never };
+
+export interface Agent {
+  name: string;
+  contact: string;
+  queues: Membership[];
+  start: StartState;
+  wrap_up_seconds: number;
+  ha1_md5: string;
+  ha1_sha256: string;
+  capacity: number;
+  skills: SkillLevel[];
+  ring_all_contacts: boolean;
+  number: string;
+  srtp: Srtp;
+  extension: string;
+  calls_out: string[];
+  calls_out_max: number;
+  minutes_out_max: number;
+  team: string;
+  phone: string;
+  recording: string;
+  mail_to: string[];
+  role: PersonRole;
+  leads: string[];
+  sso_name: string;
+  test_caller: boolean;
+}
+
+export interface AgentActivity {
+  tenant: string;
+  agent: string;
+  team: string;
+  kind: string;
+  reason: string;
+  started_at_ms: number;
+  ended_at_ms: number;
+  duration_ms: number;
+  break_ms: number;
+}
+
+export interface AgentBreakTotal {
+  reason: string;
+  count: number;
+  duration_ms: number;
+}
+
+export type AgentChange = 'AGENT_CHANGE_UNSPECIFIED' | 'AGENT_CHANGE_LOG_IN' | 'AGENT_CHANGE_LOG_OUT' | 'AGENT_CHANGE_READY' | 'AGENT_CHANGE_NOT_READY' | 'AGENT_CHANGE_EXTEND_WRAP_UP';
+
+export interface AgentDispositionTotal {
+  disposition: string;
+  count: number;
+}
+
+export interface AgentInfo {
+  name: string;
+  state: string;
+  reason: string;
+  in_state_ms: number;
+  call: string;
+  queues: string[];
+  contacts: string[];
+  calls_answered: number;
+  skills: SkillLevel[];
+  state_ms: number[];
+  capacity: number;
+  calls: string[];
+  monitoring?: MonitorInfo;
+  tenant: string;
+  title: string;
+  disposition_calls: string[];
+  disposition_queues: string[];
+}
+
+export interface AgentList {
+  agents: AgentInfo[];
+}
+
+export interface AgentRecord {
+  agent: string;
+  from: string;
+  to: string;
+  reason: string;
+  call: number | string;
+  spent_ms: number;
+  team: string;
+}
+
+export interface AgentReport {
+  rows: AgentReportRow[];
+  next_page_token: string;
+}
+
+export interface AgentReportRow {
+  agent: string;
+  sessions: number;
+  logged_in_ms: number;
+  break_ms: number;
+  breaks: AgentBreakTotal[];
+  dispositions: AgentDispositionTotal[];
+}
+
+export interface Announcement {
+  kind: AnnouncementKind;
+  prompt: string;
+  after_seconds: number;
+  every_seconds: number;
+}
+
+export type AnnouncementKind = 'ANNOUNCEMENT_KIND_UNSPECIFIED' | 'ANNOUNCEMENT_KIND_PROMPT' | 'ANNOUNCEMENT_KIND_POSITION' | 'ANNOUNCEMENT_KIND_ESTIMATE';
+
+export interface AnswerEvaluationRequest {
+  id: number;
+  base_version: number;
+  answers: EvaluationAnswer[];
+  by: string;
+}
+
+export interface AnswerLeg {
+  call: number | string;
+  leg: number;
+  passport: string;
+  tenure: number;
+}
+
+export interface AnswerLookUp {
+  call: number | string;
+  ask: number;
+  ok: boolean;
+  values: Kept[];
+}
+
+export type AnswerMode = 'ANSWER_MODE_UNSPECIFIED' | 'ANSWER_MODE_ON_ENTRY' | 'ANSWER_MODE_ON_AGENT' | 'ANSWER_MODE_EARLY_MUSIC';
+
+export interface ApplyReply {
+  version: number;
+  changes: DocumentChange[];
+  errors: DocumentError[];
+  warnings: DocumentError[];
+}
+
+export interface ApplyRequest {
+  files: SourceFile[];
+  dry_run: boolean;
+  by: string;
+  note: string;
+  prune: boolean;
+  remove: number;
+  base: number;
+}
+
+export interface AttachGateway {
+  gateway: string;
+  incarnation: number;
+  sip: string;
+}
+
+export interface Audit {
+  who: string;
+  role: string;
+  method: string;
+  subject: string;
+  outcome: string;
+  of: number;
+  from: string;
+  name: number;
+  of_name: number;
+}
+
+export interface AuditRecord {
+  number: number;
+  at_ms: number;
+  what?: Audit;
+  before: string;
+  hash: string;
+}
+
+export type AwaitPasswordReply = { [key: string]: never };
+
+export interface AwaitPasswordRequest {
+  name: string;
+  fingerprint: string;
+}
+
+export type AwaitTokenReply = { [key: string]: never };
+
+export interface AwaitTokenRequest {
+  tenant: string;
+  name: string;
+  exists: boolean;
+}
+
+export interface BeginLogInRequest {
+  tenant: string;
+  back: string;
+}
+
+export interface BegunLogIn {
+  url: string;
+  state: string;
+}
+
+export interface Calendar {
+  name: string;
+  dates: DateHours[];
+}
+
+export interface CallCard {
+  script: string;
+  screen_pop: string;
+  contacts: Contact[];
+}
+
+export type CallControl = 'CALL_CONTROL_UNSPECIFIED' | 'CALL_CONTROL_HOLD' | 'CALL_CONTROL_RESUME' | 'CALL_CONTROL_COMPLETE' | 'CALL_CONTROL_SWAP' | 'CALL_CONTROL_CONFERENCE' | 'CALL_CONTROL_TAKE_BACK' | 'CALL_CONTROL_LEAVE';
+
+export interface CallDetail {
+  info?: CallInfo;
+  legs: LegInfo[];
+  traceparent: string;
+  record?: CallRecord;
+  hands: string[];
+  monitors: MonitorInfo[];
+  callback: boolean;
+  recording_state: string;
+  recording_id: string;
+  kept: Kept[];
+}
+
+export type CallDirection = 'CALL_DIRECTION_UNSPECIFIED' | 'CALL_DIRECTION_INBOUND' | 'CALL_DIRECTION_OUTBOUND' | 'CALL_DIRECTION_INTERNAL';
+
+export type CallEventKind = 'CALL_EVENT_KIND_UNSPECIFIED' | 'CALL_EVENT_KIND_OFFERED' | 'CALL_EVENT_KIND_RINGING' | 'CALL_EVENT_KIND_ANSWERED';
+
+export interface CallEventRecord {
+  call: number | string;
+  kind: CallEventKind;
+  caller: string;
+  caller_normal: string;
+  number: string;
+  queue: string;
+  agent: string;
+  direction: CallDirection;
+  sip_call_id: string;
+}
+
+export interface CallExplanation {
+  info?: CallInfo;
+  records: Record[];
+}
+
+export interface CallInfo {
+  call: string;
+  state: string;
+  number: string;
+  caller: string;
+  queue: string;
+  agent: string;
+  age_ms: number;
+  waited_ms: number;
+  gateway: string;
+  outcome: string;
+  tenant: string;
+  caller_normal: string;
+  ended_ms: number;
+  direction: string;
+}
+
+export interface CallList {
+  calls: CallInfo[];
+  refused: RefusedCall[];
+  since_ms: number;
+  rest?: SearchCursor;
+}
+
+export type CallOutcome = 'CALL_OUTCOME_UNSPECIFIED' | 'CALL_OUTCOME_COMPLETED' | 'CALL_OUTCOME_ABANDONED' | 'CALL_OUTCOME_REFUSED' | 'CALL_OUTCOME_FAILED';
+
+export interface CallPart {
+  agent: string;
+  queue: string;
+  from_ms: number;
+  until_ms: number;
+  hold_ms: number;
+  ring_ms: number;
+  team: string;
+}
+
+export interface CallRecord {
+  call: number | string;
+  number: string;
+  caller: string;
+  queue: string;
+  agent: string;
+  offered_ms: number;
+  answered_ms: number;
+  ended_ms: number;
+  outcome: CallOutcome;
+  ended_by: string;
+  offers: number;
+  gateway: string;
+  parts: CallPart[];
+  priority: number;
+  callback: boolean;
+  skills: string;
+  waited_ms: number;
+  made_by: string;
+  caller_normal: string;
+  closed_by: string;
+  team: string;
+  region: string;
+  steps: StepRecord[];
+  kept: Kept[];
+  language: string;
+  sip_call_id: string;
+  segments: CallSegment[];
+  direction: CallDirection;
+  surveys: SurveyAnswer[];
+  segments_omitted: number;
+}
+
+export interface CallRecording {
+  id: number;
+  call_id: number | string;
+  tenant: string;
+  state: RecordingState;
+  started_at_ms: number;
+  duration_ms: number;
+  direction: string;
+  caller: string;
+  number: string;
+  queues: string[];
+  agents: string[];
+  size_bytes: number;
+  sha256: string;
+  gaps: RecordingGap[];
+  timeline: RecordingSpan[];
+  legal_hold: string;
+  error: string;
+}
+
+export interface CallSegment {
+  kind: SegmentKind;
+  from_ms: number;
+  until_ms: number;
+  queue: string;
+  agent: string;
+  target: string;
+  result: string;
+  within_threshold: boolean;
+  short_abandon: boolean;
+  requeued: boolean;
+}
+
+export interface CallTrace {
+  info?: CallInfo;
+  traceparent: string;
+  records: Record[];
+  gateways: Recollection[];
+}
+
+export interface Callback {
+  on: boolean;
+  attempts_max: number;
+  retry_seconds: number;
+  expiry_seconds: number;
+  ring_seconds: number;
+}
+
+export interface Caller {
+  name: string;
+  numbers: string[];
+  priority: number;
+  boost_seconds: number;
+  agent: string;
+  queue: string;
+  refuse?: HangUp;
+  normals: string[];
+  language: string;
+  title: string;
+}
+
+export interface CancelCallback {
+  call: number | string;
+  by: string;
+}
+
+export interface Candidate {
+  agent: string;
+  figure: number;
+}
+
+export interface Centre {
+  name: string;
+  zone: string;
+  number: string;
+  outside: Presentation;
+  transfer_failed?: Target;
+  hops_max: number;
+  target_ring_seconds: number;
+  blind_code: string;
+  consult_code: string;
+  recording_code: string;
+  recording?: RecordingDefaults;
+  transfer_prompt: string;
+  callback_digits_min: number;
+  egress_deny: string[];
+  egress_allow: string[];
+  emergency: string[];
+  names: string[];
+  codes: StarCode[];
+  show_monitoring: boolean;
+  country: string;
+  breaks: string[];
+  results: string[];
+  require_disposition: boolean;
+  language: string;
+  messages_days: number;
+  log_in?: Provider;
+  screen_pop: string;
+  callback_allow: string[];
+  callback_allow_premium: string[];
+  offline_logout_seconds: number;
+  recording_retention_days: number;
+  history_retention_days: number;
+}
+
+export interface ChangeAgentRequest {
+  name: string;
+  change: AgentChange;
+  reason: string;
+  seconds: number;
+  command?: Command;
+}
+
+export interface ChangeCall {
+  call: number | string;
+  priority: number;
+  boost_seconds: number;
+  move_to: string;
+  by: string;
+}
+
+export interface ChangeDocuments {
+  from_version: number;
+  version: number;
+  upserts: Document[];
+  removals: DocumentKey[];
+}
+
+export interface ChangeMessage {
+  message: number;
+  state: MessageState;
+  agent: string;
+  by: string;
+}
+
+export interface ChangeMessageRequest {
+  change?: ChangeMessage;
+}
+
+export interface ChangePasswordRequest {
+  current_password: string;
+  new_password: string;
+}
+
+export interface ChooseAgents {
+  call: number | string;
+  ask: number;
+  agents: string[];
+}
+
+export interface Chooser {
+  endpoint: string;
+  deadline_ms: number;
+}
+
+export interface ClearCall {
+  call: number | string;
+  by: string;
+}
+
+export type ClientAuthMethod = 'CLIENT_AUTH_METHOD_UNSPECIFIED' | 'CLIENT_AUTH_METHOD_BASIC' | 'CLIENT_AUTH_METHOD_POST';
+
+export interface CloseQueue {
+  queue: string;
+  until_ms: number;
+  by: string;
+}
+
+export interface CloseSchedule {
+  schedule: string;
+  until_ms: number;
+  by: string;
+}
+
+export type ClosingPolicy = 'CLOSING_POLICY_UNSPECIFIED' | 'CLOSING_POLICY_STAY' | 'CLOSING_POLICY_GO';
+
+export type CodeAct = 'CODE_ACT_UNSPECIFIED' | 'CODE_ACT_LOG_IN' | 'CODE_ACT_LOG_OUT' | 'CODE_ACT_READY' | 'CODE_ACT_NOT_READY' | 'CODE_ACT_END_WRAP_UP' | 'CODE_ACT_PICK_UP' | 'CODE_ACT_LISTEN' | 'CODE_ACT_WHISPER' | 'CODE_ACT_BARGE' | 'CODE_ACT_TAKE_OVER' | 'CODE_ACT_FOLLOW' | 'CODE_ACT_STOP_MONITORING' | 'CODE_ACT_CLOSE' | 'CODE_ACT_OPEN' | 'CODE_ACT_RESULT' | 'CODE_ACT_MESSAGES';
+
+export interface Command {
+  configure?: Configure;
+  attach_gateway?: AttachGateway;
+  lose_gateway?: LoseGateway;
+  offer_call?: OfferCall;
+  answer_leg?: AnswerLeg;
+  confirm_leg?: ConfirmLeg;
+  end_leg?: EndLeg;
+  press_digits?: PressDigits;
+  clear_call?: ClearCall;
+  register_contact?: RegisterContact;
+  log_in_agent?: LogInAgent;
+  log_out_agent?: LogOutAgent;
+  make_agent_ready?: MakeAgentReady;
+  make_agent_not_ready?: MakeAgentNotReady;
+  advance_clock?: AdvanceClock;
+  take_lead?: TakeLead;
+  set_rules?: SetRules;
+  extend_wrap_up?: ExtendWrapUp;
+  pull_call?: PullCall;
+  choose_agents?: ChooseAgents;
+  change_call?: ChangeCall;
+  transfer_call?: TransferCall;
+  consult_call?: ConsultCall;
+  control_call?: ControlCall;
+  control_recording?: ControlRecording;
+  request_callback?: RequestCallback;
+  cancel_callback?: CancelCallback;
+  monitor_call?: MonitorCallRequest;
+  follow_agent?: FollowAgentRequest;
+  stop_monitoring?: StopMonitoringRequest;
+  confirm_audit?: ConfirmAudit;
+  drain_gateway?: DrainGateway;
+  refer_leg?: ReferLeg;
+  hold_leg?: HoldLeg;
+  change_documents?: ChangeDocuments;
+  take_next?: TakeNext;
+  close_schedule?: CloseSchedule;
+  give_result?: GiveResult;
+  end_speech?: EndSpeech;
+  answer_look_up?: AnswerLookUp;
+  end_recording?: EndRecording;
+  change_message?: ChangeMessage;
+  end_robot?: EndRobot;
+  end_mail?: EndMail;
+  resend_mail?: ResendMail;
+  close_queue?: CloseQueue;
+  resolve_digits?: ResolveDigits;
+  set_disposition?: SetDisposition;
+  import_statistics?: ImportStatistics;
+  forget_caller?: ForgetCaller;
+}
+
+export interface CommandSettled {
+  leg: number;
+  command: string;
+  took_ms: number;
+  rejected: string;
+}
+
+export interface Condition {
+  waiting_over: number;
+  some_wait: boolean;
+  estimate_over_seconds: number;
+  waiting_per_agent_over_percent: number;
+  nobody?: Staff;
+  closed: string;
+  open: string;
+  region: string;
+  caller: string;
+  queue: string;
+  kept: KeptIs[];
+}
+
+export interface ConfigVersion {
+  number: number;
+  at_ms: number;
+  by: string;
+  note: string;
+  documents: number;
+}
+
+export interface Configure {
+  version: number;
+  documents: Document[];
+}
+
+export interface ConfirmAudit {
+  ask: number;
+}
+
+export interface ConfirmLeg {
+  call: number | string;
+  leg: number;
+  passport: string;
+  tenure: number;
+}
+
+export interface ConsultCall {
+  call: number | string;
+  agent: string;
+  target?: Target;
+}
+
+export interface Contact {
+  call: string;
+  ended_ms: number;
+  agent: string;
+  agent_title: string;
+  queue: string;
+  outcome: string;
+  result: string;
+  note: string;
+  direction: string;
+  party: string;
+  duration_ms: number;
+}
+
+export interface ContactDisposition {
+  agent: string;
+  disposition: string;
+  note: string;
+  set_at_ms: number;
+}
+
+export interface ContactRecord {
+  contact_id: number;
+  call_id: string;
+  tenant: string;
+  direction: string;
+  caller: string;
+  caller_e164: string;
+  number: string;
+  queue: string;
+  agent: string;
+  team: string;
+  outcome: string;
+  ended_by: string;
+  started_at_ms: number;
+  answered_at_ms: number;
+  ended_at_ms: number;
+  duration_ms: number;
+  wait_ms: number;
+  talk_ms: number;
+  hold_ms: number;
+  transfers: number;
+  callback: boolean;
+  language: string;
+  sip_call_id: string;
+  disposition: string;
+  segments: ContactSegment[];
+  dispositions: ContactDisposition[];
+  surveys: ContactSurvey[];
+  variables: { [key: string]: string };
+}
+
+export interface ContactReport {
+  tenant: string;
+  group_by: string;
+  from_ms: number;
+  until_ms: number;
+  time_zone: string;
+  rows: ContactReportRow[];
+  total?: ContactReportRow;
+  next_page_token: string;
+}
+
+export interface ContactReportRow {
+  name: string;
+  contacts: number;
+  answered: number;
+  identified: number;
+  first_contacts: number;
+  resolved: number;
+  first_contact_resolution?: number;
+  first_response_ms?: number;
+  repeat_callers: number;
+  repeat_calls: number | string;
+  repeat_call_rate?: number;
+  csat_responses: number;
+  csat?: number;
+  abandoned: number;
+  mean_wait_ms?: number;
+}
+
+export interface ContactSegment {
+  kind: string;
+  started_at_ms: number;
+  ended_at_ms: number;
+  duration_ms: number;
+  queue: string;
+  agent: string;
+  target: string;
+  result: string;
+}
+
+export interface ContactSurvey {
+  queue: string;
+  agent: string;
+  score: number;
+  answered_at_ms: number;
+}
+
+export interface ControlCall {
+  call: number | string;
+  agent: string;
+  control: CallControl;
+}
+
+export interface ControlRecording {
+  call: number | string;
+  agent: string;
+  control: RecordingControl;
+  by: string;
+}
+
+export interface Country {
+  name: string;
+  code: number;
+  international: string[];
+  national: string;
+  digits_min: number;
+  digits_max: number;
+}
+
+export interface Counts {
+  offered: number;
+  answered: number;
+  abandoned: number;
+  abandoned_short: number;
+  within_threshold: number;
+  overflowed: number;
+  refused: number;
+  transferred_in: number;
+  transferred_out: number;
+  callbacks_asked: number;
+  callbacks_done: number;
+  rona: number;
+  wait_ms: number;
+  abandon_ms: number;
+  talk_ms: number;
+  hold_ms: number;
+  wrap_up_ms: number;
+  ring_ms: number;
+  repeated_callers: number;
+  waits?: Histogram;
+  handles?: Histogram;
+  state_ms: number[];
+  abandoned_within_threshold: number;
+  out_of_hours: number;
+  calls_made: number;
+  made_ms: number;
+  calls_out_refused: number;
+  marks: number;
+  marks_sum: number;
+  declined: number;
+  undecided: number;
+}
+
+export interface CreateTokenRequest {
+  name: string;
+  role: string;
+  expires_at_ms: number;
+  requests_per_minute: number;
+  by: string;
+}
+
+export interface CreatedToken {
+  token: string;
+  info?: TokenInfo;
+}
+
+export interface DateHours {
+  year: number;
+  month: number;
+  day: number;
+  hours: Hours[];
+  to_month: number;
+  to_day: number;
+  feast: Feast;
+  feast_days: number;
+}
+
+export interface DecisionRecord {
+  call: number | string;
+  queue: string;
+  strategy: string;
+  chosen: string;
+  candidates: Candidate[];
+  candidates_total: number;
+  exclusions: Exclusion[];
+  waited_ms: number;
+  position: number;
+  tie_break: string;
+  also: string[];
+  rules: number;
+  tier: number;
+  skills: string;
+  cause: string;
+}
+
+export interface Deed {
+  call: number | string;
+  what: string;
+  kind: DeedKind;
+  from_us: number;
+  until_us: number;
+  id: number;
+  parent: number;
+  fault: string;
+  leg: number;
+  command: string;
+  sip_status: number;
+  candidates: number;
+  sip_call_id: string;
+}
+
+export type DeedKind = 'DEED_KIND_OWN' | 'DEED_KIND_ASKED' | 'DEED_KIND_ASKING';
+
+export interface DeleteEvaluationNoteRequest {
+  id: number;
+  note_id: number;
+  by: string;
+}
+
+export interface DeleteEvaluationRequest {
+  id: number;
+  base_version: number;
+  by: string;
+}
+
+export interface DeleteRecordingRequest {
+  id: number;
+}
+
+export interface DeleteRequest {
+  kind: string;
+  names: string[];
+  dry_run: boolean;
+  by: string;
+  tenant: string;
+  move_to: string;
+  note: string;
+}
+
+export interface DeskAgent {
+  name: string;
+  title: string;
+  team: string;
+  state: string;
+  reason: string;
+  since_ms: number;
+  until_ms: number;
+  calls: string[];
+  monitoring?: MonitorInfo;
+  queues: string[];
+  answered: number;
+  reachable: boolean;
+  disposition_due: string;
+}
+
+export interface DeskCall {
+  call: string;
+  state: string;
+  number: string;
+  number_title: string;
+  caller: string;
+  caller_title: string;
+  region: string;
+  queue: string;
+  agent: string;
+  since_ms: number;
+  waits_since_ms: number;
+  talks_since_ms: number;
+  priority: number;
+  kept: string[];
+  steps: string[];
+  held: string;
+  recording_state: string;
+  hands: string[];
+  monitors: MonitorInfo[];
+  callback: boolean;
+  calling: string;
+  direction: string;
+  placed_by: string;
+  parties: DeskParty[];
+  notes: DeskNote[];
+  can_record: boolean;
+}
+
+export interface DeskNews {
+  whole: boolean;
+  at_ms: number;
+  agents: DeskAgent[];
+  agents_gone: string[];
+  queues: DeskQueue[];
+  queues_gone: string[];
+  calls: DeskCall[];
+  calls_gone: string[];
+  messages: MessageInfo[];
+  messages_gone: number[];
+  notices?: DeskNotices;
+}
+
+export interface DeskNote {
+  agent: string;
+  title: string;
+  text: string;
+}
+
+export interface DeskNotice {
+  by: string;
+  title: string;
+  text: string;
+  at_ms: number;
+  until_ms: number;
+}
+
+export interface DeskNotices {
+  notices: DeskNotice[];
+}
+
+export interface DeskParty {
+  role: string;
+  agent: string;
+  number: string;
+  title: string;
+  state: string;
+}
+
+export interface DeskQueue {
+  name: string;
+  title: string;
+  waiting: number;
+  offered: number;
+  talking: number;
+  longest_since_ms: number;
+  agents_ready: number;
+  agents_logged_in: number;
+  open: boolean;
+  callbacks: number;
+  came: number;
+  answered: number;
+  abandoned: number;
+  service_level: number;
+  estimate_ms: number;
+  closed_until_ms: number;
+  answered_in_time: number;
+  service_level_calls: number;
+  overdue_at_ms: number[];
+}
+
+export interface Disposition {
+  call: string;
+  result: string;
+  note: string;
+  choices: string[];
+  required: boolean;
+}
+
+export interface Document {
+  number?: Number;
+  queue?: Queue;
+  agent?: Agent;
+  trunk?: Trunk;
+  skill?: Skill;
+  schedule?: Schedule;
+  zone?: Zone;
+  caller?: Caller;
+  forwarding?: Forwarding;
+  centre?: Centre;
+  tenant_itself?: Tenant;
+  calendar?: Calendar;
+  region?: Region;
+  team?: Team;
+  country?: Country;
+  prompt?: Prompt;
+  flow?: Flow;
+  report?: Report;
+  webhook?: Webhook;
+  evaluation_form?: EvaluationForm;
+  sampling_rule?: SamplingRule;
+  tenant: string;
+  title: string;
+  standard_keys: boolean;
+}
+
+export interface DocumentChange {
+  action: string;
+  kind: string;
+  name: string;
+  fields: FieldChange[];
+  tenant: string;
+}
+
+export interface DocumentError {
+  file: string;
+  line: number;
+  field: string;
+  message: string;
+  allowed: string;
+  document: string;
+}
+
+export interface DocumentKey {
+  kind: string;
+  name: string;
+  tenant: string;
+}
+
+export interface DocumentList {
+  version: number;
+  yaml: string;
+  documents: Document[];
+}
+
+export interface DrainGateway {
+  gateway: string;
+  incarnation: number;
+  undo: boolean;
+  by: string;
+}
+
+export interface DrainGatewayRequest {
+  id: string;
+  undo: boolean;
+  by: string;
+}
+
+export type DtmfMode = 'DTMF_MODE_UNSPECIFIED' | 'DTMF_MODE_AUTO' | 'DTMF_MODE_RFC4733' | 'DTMF_MODE_INBAND' | 'DTMF_MODE_INFO' | 'DTMF_MODE_AUTO_INFO';
+
+export type EnableWebhookReply = { [key: string]: never };
+
+export interface EnableWebhookRequest {
+  name: string;
+}
+
+export type EndCause = 'END_CAUSE_UNSPECIFIED' | 'END_CAUSE_HANGUP' | 'END_CAUSE_CANCELLED' | 'END_CAUSE_BUSY' | 'END_CAUSE_REJECTED' | 'END_CAUSE_NO_ANSWER' | 'END_CAUSE_UNREACHABLE' | 'END_CAUSE_MEDIA' | 'END_CAUSE_ORDERED' | 'END_CAUSE_FAILED' | 'END_CAUSE_LOST' | 'END_CAUSE_MOVED' | 'END_CAUSE_NO_MEDIA';
+
+export interface EndLeg {
+  call: number | string;
+  leg: number;
+  cause: EndCause;
+  sip_status: number;
+  tenure: number;
+  moved_to: string[];
+  sound?: Sound;
+}
+
+export interface EndLogInRequest {
+  state: string;
+  code: string;
+  issuer: string;
+}
+
+export interface EndMail {
+  message: number;
+  ask: number;
+  to: string;
+  state: MailState;
+  why: string;
+}
+
+export interface EndRecording {
+  call: number | string;
+  leg: number;
+  tenure: number;
+  number: number;
+  sound: string;
+  length_ms: number;
+  why: RecordingEnd;
+}
+
+export interface EndRobot {
+  call: number | string;
+  leg: number;
+  tenure: number;
+  number: number;
+  intent: string;
+  values: Kept[];
+  fault: string;
+}
+
+export interface EndSessionRequest {
+  name: string;
+}
+
+export interface EndSpeech {
+  call: number | string;
+  leg: number;
+  tenure: number;
+  number: number;
+}
+
+export type ErasureState = 'ERASURE_STATE_UNSPECIFIED' | 'ERASURE_STATE_SEARCHED' | 'ERASURE_STATE_ERASED' | 'ERASURE_STATE_INCOMPLETE' | 'ERASURE_STATE_NOT_CONFIGURED';
+
+export interface Evaluation {
+  id: number;
+  tenant: string;
+  version: number;
+  state: string;
+  call_id: string;
+  contact_id: number;
+  call_started_at_ms: number;
+  call_duration_ms: number;
+  agent: string;
+  team: string;
+  queue: string;
+  form: string;
+  form_version: string;
+  evaluator: string;
+  rule: string;
+  created_at_ms: number;
+  due_at_ms: number;
+  overdue: boolean;
+  submitted_at_ms: number;
+  submitted_by: string;
+  score?: number;
+  critical_failure: boolean;
+  passed?: boolean;
+  details?: EvaluationDetails;
+}
+
+export interface EvaluationAnswer {
+  question: string;
+  answer: string;
+}
+
+export interface EvaluationDetails {
+  form?: EvaluationForm;
+  answers: ScoredAnswer[];
+  sections: SectionScore[];
+  notes: EvaluationNote[];
+  recording_id: string;
+  recording_offset_ms: number;
+}
+
+export interface EvaluationForm {
+  name: string;
+  sections: EvaluationSection[];
+  pass_percent: number;
+}
+
+export interface EvaluationFormInfo {
+  form?: EvaluationForm;
+  title: string;
+}
+
+export interface EvaluationFormList {
+  forms: EvaluationFormInfo[];
+}
+
+export interface EvaluationList {
+  evaluations: Evaluation[];
+  next_page_token: string;
+}
+
+export interface EvaluationNote {
+  id: number;
+  offset_ms?: number;
+  question: string;
+  text: string;
+  author: string;
+  created_at_ms: number;
+}
+
+export interface EvaluationOption {
+  name: string;
+  text: string;
+  points: number;
+}
+
+export interface EvaluationQuestion {
+  name: string;
+  text: string;
+  weight: number;
+  critical: boolean;
+  allow_not_applicable: boolean;
+  options: EvaluationOption[];
+}
+
+export interface EvaluationReport {
+  tenant: string;
+  group_by: string;
+  interval: string;
+  from_ms: number;
+  until_ms: number;
+  time_zone: string;
+  rows: EvaluationReportRow[];
+  total?: EvaluationReportRow;
+  next_page_token: string;
+}
+
+export interface EvaluationReportRow {
+  date: string;
+  name: string;
+  evaluations: number;
+  mean_score?: number;
+  passed: number;
+  pass_rate?: number;
+  critical_failures: number;
+  not_applicable: number;
+}
+
+export interface EvaluationSection {
+  name: string;
+  text: string;
+  weight: number;
+  questions: EvaluationQuestion[];
+}
+
+export interface Exclusion {
+  reason: string;
+  agents: number;
+}
+
+export interface ExtendWrapUp {
+  agent: string;
+  seconds: number;
+}
+
+export type Feast = 'FEAST_UNSPECIFIED' | 'FEAST_EASTER' | 'FEAST_ORTHODOX_EASTER';
+
+export interface FetchSoundRequest {
+  sound: string;
+}
+
+export interface FieldChange {
+  field: string;
+  before: string;
+  after: string;
+}
+
+export interface Flow {
+  name: string;
+  steps: FlowStep[];
+}
+
+export interface FlowKey {
+  key: string;
+  again: boolean;
+  action?: Action;
+}
+
+export interface FlowSet {
+  priority: number;
+  boost_seconds: number;
+  skills: SkillDemand[];
+  language: string;
+  data: Kept[];
+}
+
+export interface FlowStep {
+  label: string;
+  when?: Condition;
+  say?: Speech;
+  ask?: Question;
+  act?: Action;
+  wait_seconds?: number;
+  set?: FlowSet;
+  look_up?: LookUp;
+  robot?: Robot;
+  ring_seconds: number;
+  key: boolean;
+  otherwise?: Action;
+}
+
+export interface FlowTestEvent {
+  after_ms: number;
+  kind: string;
+  detail: string;
+  prompts: string[];
+  language: string;
+}
+
+export interface FlowTestInput {
+  dtmf: string;
+  variables: Kept[];
+  intent: string;
+}
+
+export interface FollowAgentRequest {
+  agent: string;
+  supervisor: string;
+  mode: MonitorMode;
+  by: string;
+}
+
+export interface ForgetCaller {
+  voicemails: number[];
+  sticky_entries: StickyEntry[];
+}
+
+export interface ForgetReply {
+  tenant: string;
+  number: string;
+  stores: StoreErasure[];
+  complete: boolean;
+  documents: string[];
+  remaining: string[];
+  warning: string;
+}
+
+export interface ForgetRequest {
+  number: string;
+  dry_run: boolean;
+}
+
+export interface ForwardRule {
+  when: ForwardWhen;
+  after_seconds: number;
+  targets: ForwardTarget[];
+  group: boolean;
+}
+
+export interface ForwardTarget {
+  target?: Target;
+  seconds: number;
+}
+
+export type ForwardWhen = 'FORWARD_WHEN_UNSPECIFIED' | 'FORWARD_WHEN_ALWAYS' | 'FORWARD_WHEN_BUSY' | 'FORWARD_WHEN_NO_ANSWER' | 'FORWARD_WHEN_UNREACHABLE';
+
+export interface Forwarding {
+  name: string;
+  agent: string;
+  rules: ForwardRule[];
+}
+
+export interface GatewayInfo {
+  id: string;
+  sip: string;
+  up: boolean;
+  legs: number;
+  since_ms: number;
+  calls: number;
+  draining: boolean;
+}
+
+export interface GatewayList {
+  gateways: GatewayInfo[];
+}
+
+export interface GetAgentReportRequest {
+  agent: string;
+  team: string;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
+}
+
+export interface GetAgentRequest {
+  name: string;
+}
+
+export interface GetCallCardRequest {
+  call: string;
+}
+
+export interface GetCallRequest {
+  call: string;
+}
+
+export interface GetContactReportRequest {
+  group_by: string;
+  queue: string;
+  agent: string;
+  team: string;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
+}
+
+export interface GetContactRequest {
+  call_id: string;
+  contact_id: number;
+}
+
+export interface GetDispositionRequest {
+  call: string;
+}
+
+export interface GetDocumentsRequest {
+  kind: string;
+  name: string;
+}
+
+export interface GetEvaluationReportRequest {
+  group_by: string;
+  interval: string;
+  agent: string;
+  team: string;
+  queue: string;
+  form: string;
+  evaluator: string;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
+}
+
+export interface GetEvaluationRequest {
+  id: number;
+}
+
+export interface GetPasswordStatusRequest {
+  name: string;
+}
+
+export interface GetQueueRequest {
+  name: string;
+  limit: number;
+}
+
+export interface GetRecordingAudioRequest {
+  id: number;
+  offset: number;
+  length: number;
+  sha256: string;
+  starts_download: boolean;
+}
+
+export interface GetRecordingRequest {
+  id: number;
+}
+
+export type GetSessionRequest = { [key: string]: never };
+
+export type GetStatusRequest = { [key: string]: never };
+
+export interface GetVersionChangesRequest {
+  from: number;
+  to: number;
+}
+
+export interface GiveResult {
+  agent: string;
+  result: string;
+  note: string;
+}
+
+export interface HangUp {
+  prompt: string;
+  sip_status: number;
+}
+
+export interface HangUpCallRequest {
+  call: string;
+}
+
+export interface Histogram {
+  buckets: number[];
+}
+
+export interface HistoryExportStatus {
+  error: string;
+  lag_ms: number;
+  buffer_percent: number;
+  refused_workers: number;
+}
+
+export interface HoldLeg {
+  call: number | string;
+  leg: number;
+  tenure: number;
+  held: boolean;
+}
+
+export interface Hours {
+  weekdays: number[];
+  from_minute: number;
+  to_minute: number;
+}
+
+export interface HttpHeader {
+  name: string;
+  value: string;
+  secret: string;
+}
+
+export type HttpMethod = 'HTTP_METHOD_UNSPECIFIED' | 'HTTP_METHOD_GET' | 'HTTP_METHOD_POST' | 'HTTP_METHOD_PUT';
+
+export interface IceServer {
+  urls: string[];
+  username: string;
+  credential: string;
+}
+
+export type IdleSince = 'IDLE_SINCE_UNSPECIFIED' | 'IDLE_SINCE_READY' | 'IDLE_SINCE_LAST_CALL';
+
+export interface ImportStatistics {
+  backup_ms: number;
+  chunk: number;
+  records: string;
+  until_ms: number;
+}
+
+export interface Intent {
+  name: string;
+  action?: Action;
+}
+
+export interface IntervalRecord {
+  subject: string;
+  name: string;
+  from_ms: number;
+  until_ms: number;
+  counts?: Counts;
+  tenant: string;
+  team: string;
+}
+
+export interface JoinRule {
+  when?: Condition;
+  action?: Action;
+}
+
+export interface Kept {
+  name: string;
+  value: string;
+}
+
+export interface KeptIs {
+  name: string;
+  values: string[];
+}
+
+export interface KeyAction {
+  key: string;
+  action?: Action;
+}
+
+export interface KeyTally {
+  key: string;
+  count: number;
+}
+
+export interface LegInfo {
+  leg: number;
+  party: string;
+  state: string;
+  monitor: boolean;
+  wanted: string;
+  revision: number;
+}
+
+export interface ListAgentActivityRequest {
+  agent: string;
+  team: string;
+  kind: string;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
+}
+
+export interface ListAgentActivityResponse {
+  activities: AgentActivity[];
+  next_page_token: string;
+}
+
+export interface ListAgentsRequest {
+  queue: string;
+}
+
+export interface ListCallsRequest {
+  queue: string;
+  ended: boolean;
+  limit: number;
+  refused: boolean;
+  caller: string;
+  agent: string;
+  from_ms: number;
+  until_ms: number;
+  search?: SearchCursor;
+}
+
+export type ListEvaluationFormsRequest = { [key: string]: never };
+
+export interface ListEvaluationsRequest {
+  agent: string;
+  team: string;
+  queue: string;
+  form: string;
+  evaluator: string;
+  call_id: string;
+  state: string;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
+}
+
+export type ListGatewaysRequest = { [key: string]: never };
+
+export interface ListLogInsRequest {
+  tenant: string;
+}
+
+export interface ListMessagesRequest {
+  message: number;
+}
+
+export type ListNodesRequest = { [key: string]: never };
+
+export interface ListPromptsReply {
+  prompts: PromptRow[];
+}
+
+export interface ListPromptsRequest {
+  tenant: string;
+}
+
+export type ListQueuesRequest = { [key: string]: never };
+
+export type ListRecentCallsRequest = { [key: string]: never };
+
+export type ListRecordingKeysRequest = { [key: string]: never };
+
+export interface ListRecordingsRequest {
+  call_id: number | string;
+  caller: string;
+  number: string;
+  agent: string;
+  queue: string;
+  direction: string;
+  from: string;
+  until: string;
+  date: string;
+  with_gaps: boolean;
+  with_legal_hold: boolean;
+  page_size: number;
+  page_token: string;
+}
+
+export interface ListRecordingsResponse {
+  recordings: CallRecording[];
+  next_page_token: string;
+}
+
+export type ListReportsRequest = { [key: string]: never };
+
+export interface ListSchedulesRequest {
+  name: string;
+  at_ms: number;
+  at: string;
+}
+
+export type ListScreensRequest = { [key: string]: never };
+
+export type ListShardsRequest = { [key: string]: never };
+
+export type ListTokensRequest = { [key: string]: never };
+
+export type ListVersionsRequest = { [key: string]: never };
+
+export interface ListWebhookDeliveriesRequest {
+  name: string;
+  state: WebhookDeliveryState;
+  call_id: string;
+  page_size: number;
+  page_token: string;
+}
+
+export type ListWebhooksRequest = { [key: string]: never };
+
+export interface ListenToRequest {
+  message: number;
+}
+
+export interface LogInAgent {
+  agent: string;
+}
+
+export interface LogInList {
+  providers: ProviderInfo[];
+}
+
+export interface LogInRequest {
+  name: string;
+  password: string;
+}
+
+export interface LogOutAgent {
+  agent: string;
+}
+
+export interface LookUp {
+  url: string;
+  method: HttpMethod;
+  headers: HttpHeader[];
+  send: NamedPath[];
+  within_ms: number;
+  keep: NamedPath[];
+  otherwise?: Action;
+  body: string;
+  oauth?: OAuthClient;
+}
+
+export interface LoseGateway {
+  gateway: string;
+  incarnation: number;
+}
+
+export interface MailRecord {
+  message: number;
+  call: number | string;
+  to: string;
+  state: MailState;
+  tries: number;
+  why: string;
+}
+
+export type MailState = 'MAIL_STATE_UNSPECIFIED' | 'MAIL_STATE_WAITING' | 'MAIL_STATE_SENT' | 'MAIL_STATE_REFUSED' | 'MAIL_STATE_GIVEN_UP';
+
+export interface Mailbox {
+  queue: string;
+  agent: string;
+  greeting: string;
+}
+
+export interface MakeAgentNotReady {
+  agent: string;
+  reason: string;
+}
+
+export interface MakeAgentReady {
+  agent: string;
+}
+
+export interface Membership {
+  queue: string;
+  tier: number;
+  weight: number;
+}
+
+export interface MessageInfo {
+  id: number;
+  tenant: string;
+  queue: string;
+  agent: string;
+  caller: string;
+  left_ms: number;
+  length_ms: number;
+  state: MessageState;
+  by: string;
+  sounds: string[];
+  call: number | string;
+  mails: MessageMail[];
+  caller_name: string;
+}
+
+export interface MessageList {
+  messages: MessageInfo[];
+}
+
+export interface MessageMail {
+  to: string;
+  state: MailState;
+  tries: number;
+  due_ms: number;
+  ask: number;
+  why: string;
+  resent_ms: number;
+}
+
+export interface MessageRecord {
+  message: number;
+  call: number | string;
+  queue: string;
+  agent: string;
+  caller: string;
+  left_ms: number;
+  length_ms: number;
+  state: MessageState;
+  taken_by: string;
+  by: string;
+}
+
+export type MessageState = 'MESSAGE_STATE_UNSPECIFIED' | 'MESSAGE_STATE_NEW' | 'MESSAGE_STATE_TAKEN' | 'MESSAGE_STATE_CALLED_BACK' | 'MESSAGE_STATE_DONE' | 'MESSAGE_STATE_DELETED';
+
+export interface Moment {
+  at_us: number;
+  message?: SipMessage;
+  order?: OrderHeard;
+  command?: CommandSettled;
+}
+
+export interface MonitorCallRequest {
+  call: number | string;
+  supervisor: string;
+  mode: MonitorMode;
+  by: string;
+}
+
+export interface MonitorInfo {
+  supervisor: string;
+  mode: MonitorMode;
+  state: string;
+  call: string;
+  agent: string;
+  following: boolean;
+  muted: boolean;
+  shown_to_agent: boolean;
+}
+
+export type MonitorMode = 'MONITOR_MODE_UNSPECIFIED' | 'MONITOR_MODE_LISTEN' | 'MONITOR_MODE_WHISPER' | 'MONITOR_MODE_BARGE' | 'MONITOR_MODE_TAKE_OVER';
+
+export interface NamedPath {
+  name: string;
+  path: string;
+}
+
+export interface NodeInfo {
+  id: string;
+  grpc: string;
+  up: boolean;
+  leads: number;
+  replicas: number;
+  version: string;
+  uptime_ms: number;
+}
+
+export interface NodeList {
+  nodes: NodeInfo[];
+}
+
+export interface Number {
+  name: string;
+  queue: string;
+  agent: string;
+  direct_seconds: number;
+  priority: number;
+  boost_seconds: number;
+  skills: SkillDemand[];
+  routes: TimedRoute[];
+  flow: string;
+  recording: string;
+  first: JoinRule[];
+}
+
+export type NumberForm = 'NUMBER_FORM_UNSPECIFIED' | 'NUMBER_FORM_AS_DIALLED' | 'NUMBER_FORM_INTERNATIONAL' | 'NUMBER_FORM_NATIONAL';
+
+export interface OAuthClient {
+  token_url: string;
+  client: string;
+  secret: string;
+  scope: string;
+  audience: string;
+  resource: string;
+  auth_method: ClientAuthMethod;
+}
+
+export interface OfferCall {
+  call: number | string;
+  gateway: string;
+  incarnation: number;
+  number: string;
+  caller: string;
+  caller_name: string;
+  passport: string;
+  agent: string;
+  emergency: boolean;
+  instead_call: number | string;
+  instead_leg: number;
+  caller_normal: string;
+  dialled_normal: string;
+  source_address: string;
+  sip_call_id: string;
+}
+
+export interface OrderHeard {
+  leg: number;
+  want: string;
+}
+
+export interface OverflowStep {
+  after_seconds: number;
+  when?: Condition;
+  action?: Action;
+}
+
+export interface PasswordStatus {
+  login_password_set_at_ms: number;
+  has_sip_password: boolean;
+}
+
+export type PersonRole = 'PERSON_ROLE_UNSPECIFIED' | 'PERSON_ROLE_AGENT' | 'PERSON_ROLE_VIEWER' | 'PERSON_ROLE_SUPERVISOR' | 'PERSON_ROLE_OPERATOR' | 'PERSON_ROLE_ADMIN' | 'PERSON_ROLE_AUDITOR';
+
+export interface PhoneLogin {
+  user: string;
+  password: string;
+  ice_servers: IceServer[];
+}
+
+export type Presentation = 'PRESENTATION_UNSPECIFIED' | 'PRESENTATION_CALLER' | 'PRESENTATION_COMPANY' | 'PRESENTATION_HIDDEN';
+
+export interface PressDigits {
+  call: number | string;
+  leg: number;
+  digits: string;
+  tenure: number;
+}
+
+export interface PreviewSpeechRequest {
+  text: string;
+  language: string;
+}
+
+export type ProgressiveMode = 'PROGRESSIVE_MODE_UNSPECIFIED' | 'PROGRESSIVE_MODE_CUMULATIVE' | 'PROGRESSIVE_MODE_REPLACE';
+
+export interface ProgressiveStep {
+  agents: number;
+  seconds: number;
+}
+
+export interface Prompt {
+  name: string;
+  wordings: Wording[];
+}
+
+export interface PromptRow {
+  name: string;
+  language: string;
+  text: string;
+  sound: string;
+  length_ms: number;
+  is_made: boolean;
+  fault: string;
+}
+
+export interface Provider {
+  issuer: string;
+  client: string;
+  secret: string;
+  claim: string;
+  domain: string;
+  title: string;
+  trust_email: boolean;
+  discovery_url: string;
+}
+
+export interface ProviderInfo {
+  title: string;
+}
+
+export interface PullCall {
+  call: number | string;
+  agent: string;
+  by: string;
+}
+
+export interface Question {
+  prompt?: Speech;
+  wait_seconds: number;
+  tries: number;
+  extensions: number;
+  keys: FlowKey[];
+  otherwise?: Action;
+  keep: string;
+  digits_min: number;
+  digits_max: number;
+  secret: boolean;
+  marks: number;
+  csat_from_zero: boolean;
+}
+
+export interface Queue {
+  name: string;
+  strategy: Strategy;
+  answer: AnswerMode;
+  ring_seconds: number;
+  wrap_up_seconds: number;
+  waiting_max: number;
+  wait_seconds_max: number;
+  busy_delay_seconds: number;
+  unreachable_delay_seconds: number;
+  music: string;
+  idle_since: IdleSince;
+  window: Window;
+  window_minutes: number;
+  rona: RonaPolicy;
+  rona_delay_seconds: number;
+  rona_max: number;
+  ageing_permille: number;
+  tiers: Tier[];
+  skills: SkillDemand[];
+  ring_max: number;
+  ring_one_tier: boolean;
+  steps: ProgressiveStep[];
+  progressive: ProgressiveMode;
+  order: Strategy;
+  chooser?: Chooser;
+  sticky?: Sticky;
+  overflow: OverflowStep[];
+  join: JoinRule[];
+  leave?: Condition;
+  leave_action?: Action;
+  schedule: string;
+  closed?: Action;
+  closing: ClosingPolicy;
+  keys: KeyAction[];
+  announcements: Announcement[];
+  callback?: Callback;
+  short_abandon_seconds: number;
+  service_level_seconds: number;
+  wrap_up_max_seconds: number;
+  reorder: boolean;
+  short_talk_seconds: number;
+  going: boolean;
+  while_waiting: string;
+  after_talk: string;
+  recording: string;
+  greeting: string;
+  recording_retention_days: number;
+  mail_to: string[];
+  script: string;
+  screen_pop: string;
+  dispositions: string[];
+  require_disposition: boolean;
+}
+
+export interface QueueDetail {
+  info?: QueueInfo;
+  waiting: WaitingCall[];
+  agents: AgentInfo[];
+}
+
+export interface QueueDispositions {
+  queue: string;
+  dispositions: string[];
+}
+
+export interface QueueInfo {
+  name: string;
+  waiting: number;
+  offered: number;
+  talking: number;
+  agents_ready: number;
+  agents_logged_in: number;
+  agents_total: number;
+  longest_wait_ms: number;
+  calls_offered: number;
+  calls_answered: number;
+  calls_abandoned: number;
+  strategy: string;
+  estimate_low_ms: number;
+  estimate_high_ms: number;
+  callbacks: number;
+  open: boolean;
+  now?: Counts;
+  tenant: string;
+  title: string;
+  closed_until_ms: number;
+}
+
+export interface QueueList {
+  queues: QueueInfo[];
+}
+
+export interface ReassignEvaluationRequest {
+  id: number;
+  base_version: number;
+  evaluator: string;
+  due_days: number;
+  by: string;
+}
+
+export interface RecentCallList {
+  contacts: Contact[];
+}
+
+export interface Recollection {
+  question: number;
+  gateway: string;
+  sip: string;
+  since_ms: number;
+  moments: Moment[];
+  fault: string;
+  deeds: Deed[];
+  version: string;
+}
+
+export interface Record {
+  at_ms: number;
+  call?: CallRecord;
+  agent?: AgentRecord;
+  decision?: DecisionRecord;
+  interval?: IntervalRecord;
+  transfer?: TransferRecord;
+  audit?: AuditRecord;
+  sound?: SoundRecord;
+  result?: ResultRecord;
+  message?: MessageRecord;
+  mail?: MailRecord;
+  call_event?: CallEventRecord;
+  recording?: RecordingRecord;
+  tenant: string;
+  imported: boolean;
+}
+
+export interface RecordBatch {
+  records: Record[];
+  cursor: string;
+  pruned: boolean;
+}
+
+export interface RecordedPiece {
+  shard: number;
+  of?: EndRecording;
+  samples: string;
+  last: boolean;
+  kept: number;
+  skipped: number;
+}
+
+export type RecordingAction = 'RECORDING_ACTION_UNSPECIFIED' | 'RECORDING_ACTION_START' | 'RECORDING_ACTION_STOP' | 'RECORDING_ACTION_REFUSE';
+
+export interface RecordingAudioBlock {
+  size_bytes: number;
+  sha256: string;
+  data: string;
+}
+
+export type RecordingChannel = 'RECORDING_CHANNEL_UNSPECIFIED' | 'RECORDING_CHANNEL_CUSTOMER' | 'RECORDING_CHANNEL_AGENT';
+
+export type RecordingControl = 'RECORDING_CONTROL_UNSPECIFIED' | 'RECORDING_CONTROL_START' | 'RECORDING_CONTROL_STOP' | 'RECORDING_CONTROL_PAUSE' | 'RECORDING_CONTROL_RESUME';
+
+export interface RecordingDefaults {
+  inbound: string;
+  outbound: string;
+  internal: string;
+}
+
+export type RecordingEnd = 'RECORDING_END_UNSPECIFIED' | 'RECORDING_END_ORDERED' | 'RECORDING_END_SILENCE' | 'RECORDING_END_FULL' | 'RECORDING_END_LOST' | 'RECORDING_END_FAILED';
+
+export interface RecordingGap {
+  from_ms: number;
+  until_ms: number;
+  cause: RecordingGapCause;
+}
+
+export type RecordingGapCause = 'RECORDING_GAP_CAUSE_UNSPECIFIED' | 'RECORDING_GAP_CAUSE_NOT_RECEIVED' | 'RECORDING_GAP_CAUSE_SPOOL_FULL' | 'RECORDING_GAP_CAUSE_DAMAGED' | 'RECORDING_GAP_CAUSE_NO_KEY' | 'RECORDING_GAP_CAUSE_UNSUPPORTED_CODEC' | 'RECORDING_GAP_CAUSE_NOT_CAPTURED';
+
+export interface RecordingKeyInfo {
+  tenant: string;
+  version: number;
+  state: RecordingKeyState;
+  master_key_id: string;
+  created_at_ms: number;
+}
+
+export interface RecordingKeyList {
+  keys: RecordingKeyInfo[];
+}
+
+export type RecordingKeyState = 'RECORDING_KEY_STATE_UNSPECIFIED' | 'RECORDING_KEY_STATE_ACTIVE' | 'RECORDING_KEY_STATE_RETIRING' | 'RECORDING_KEY_STATE_RETIRED';
+
+export interface RecordingRecord {
+  recording: number;
+  call: number | string;
+  call_started_at_ms: number;
+  started_at_ms: number;
+  ended_at_ms: number;
+  trigger: string;
+  direction: string;
+  caller: string;
+  caller_normal: string;
+  number: string;
+  queues: string[];
+  agents: string[];
+  timeline: RecordingSpan[];
+  discard: boolean;
+  spans_omitted: number;
+}
+
+export interface RecordingSpan {
+  kind: RecordingSpanKind;
+  from_ms: number;
+  until_ms: number;
+  party: string;
+  channel: RecordingChannel;
+  leg: number;
+  detail: string;
+}
+
+export type RecordingSpanKind = 'RECORDING_SPAN_KIND_UNSPECIFIED' | 'RECORDING_SPAN_KIND_PARTY' | 'RECORDING_SPAN_KIND_HOLD' | 'RECORDING_SPAN_KIND_PAUSE' | 'RECORDING_SPAN_KIND_MONITOR' | 'RECORDING_SPAN_KIND_SPEECH';
+
+export type RecordingState = 'RECORDING_STATE_UNSPECIFIED' | 'RECORDING_STATE_RECORDING' | 'RECORDING_STATE_PROCESSING' | 'RECORDING_STATE_READY';
+
+export type ReencryptRecordingKeysRequest = { [key: string]: never };
+
+export interface ReferLeg {
+  call: number | string;
+  leg: number;
+  tenure: number;
+  target?: Target;
+  replaces: string;
+  with_call: number | string;
+  with_leg: number;
+}
+
+export interface RefusedCall {
+  number: string;
+  source: string;
+  trunk: string;
+  reason: string;
+  sip_status: number;
+  times: number;
+  first_ms: number;
+  last_ms: number;
+  gateway: string;
+}
+
+export interface Region {
+  name: string;
+  numbers: string[];
+}
+
+export interface RegisterContact {
+  agent: string;
+  contact: string;
+  expires_seconds: number;
+  gateway: string;
+  path: string;
+  flow: boolean;
+  formerly: string;
+  reg_id: number;
+}
+
+export interface ReleaseLegalHoldRequest {
+  id: number;
+}
+
+export interface ReopenEvaluationRequest {
+  id: number;
+  base_version: number;
+  by: string;
+}
+
+export interface ReplayWebhookReply {
+  replayed: number;
+}
+
+export interface ReplayWebhookRequest {
+  name: string;
+  id: string;
+  failed: boolean;
+  from_ms: number;
+}
+
+export interface Report {
+  name: string;
+  of: ReportOf;
+  only: string[];
+  every: ReportEvery;
+  at: string;
+  mail_to: string[];
+}
+
+export type ReportEvery = 'REPORT_EVERY_UNSPECIFIED' | 'REPORT_EVERY_DAY' | 'REPORT_EVERY_WEEK';
+
+export interface ReportList {
+  mails: ReportMail[];
+}
+
+export interface ReportMail {
+  tenant: string;
+  report: string;
+  to: string;
+  since_ms: number;
+  day: number;
+  state: MailState;
+  tries: number;
+  due_ms: number;
+  begun_ms: number;
+  why: string;
+}
+
+export type ReportOf = 'REPORT_OF_UNSPECIFIED' | 'REPORT_OF_QUEUE' | 'REPORT_OF_NUMBER' | 'REPORT_OF_AGENT' | 'REPORT_OF_TEAM' | 'REPORT_OF_REGION';
+
+export interface RequestCallback {
+  call: number | string;
+  number: string;
+}
+
+export interface ResendEmailRequest {
+  message: number;
+  all: boolean;
+}
+
+export interface ResendMail {
+  message: number;
+}
+
+export interface ResendReportRequest {
+  name: string;
+}
+
+export type ResetSsoReply = { [key: string]: never };
+
+export interface ResetSsoRequest {
+  name: string;
+}
+
+export interface ResolveDigits {
+  call: number | string;
+  digit?: RevealedDigit;
+  matches?: SecretMatches;
+  lost?: boolean;
+}
+
+export interface RestoreVersionRequest {
+  number: number;
+  dry_run: boolean;
+  by: string;
+  note: string;
+}
+
+export interface ResultRecord {
+  call: number | string;
+  agent: string;
+  result: string;
+  team: string;
+  note: string;
+}
+
+export interface RevealedDigit {
+  reference: string;
+  digit: string;
+}
+
+export interface RevokeTokenRequest {
+  name: string;
+  by: string;
+}
+
+export interface RevokedToken {
+  unconfirmed_nodes: string[];
+}
+
+export interface Robot {
+  url: string;
+  send: Kept[];
+  wait_seconds: number;
+  at_most_seconds: number;
+  keep: string[];
+  intents: Intent[];
+  otherwise?: Action;
+}
+
+export type RonaPolicy = 'RONA_POLICY_UNSPECIFIED' | 'RONA_POLICY_NOT_READY' | 'RONA_POLICY_STAY_READY';
+
+export interface RotateRecordingKeyRequest {
+  force: boolean;
+}
+
+export type SamplingDirection = 'SAMPLING_DIRECTION_UNSPECIFIED' | 'SAMPLING_DIRECTION_INBOUND' | 'SAMPLING_DIRECTION_OUTBOUND' | 'SAMPLING_DIRECTION_INTERNAL';
+
+export type SamplingPeriod = 'SAMPLING_PERIOD_UNSPECIFIED' | 'SAMPLING_PERIOD_DAY' | 'SAMPLING_PERIOD_WEEK' | 'SAMPLING_PERIOD_MONTH';
+
+export type SamplingRecording = 'SAMPLING_RECORDING_UNSPECIFIED' | 'SAMPLING_RECORDING_PRESENT' | 'SAMPLING_RECORDING_ABSENT';
+
+export interface SamplingRule {
+  name: string;
+  form: string;
+  evaluators: string[];
+  percent: number;
+  calls_per_agent: number;
+  period: SamplingPeriod;
+  due_days: number;
+  queues: string[];
+  teams: string[];
+  agents: string[];
+  direction: SamplingDirection;
+  dispositions: string[];
+  min_talk_seconds: number;
+  max_talk_seconds: number;
+  recording: SamplingRecording;
+}
+
+export interface Schedule {
+  name: string;
+  zone: string;
+  hours: Hours[];
+  dates: DateHours[];
+  seasons: Season[];
+  calendars: string[];
+}
+
+export interface ScheduleInfo {
+  name: string;
+  title: string;
+  open: boolean;
+  because: string;
+  until_ms: number;
+  closed_until_ms: number;
+  ways: ScheduleWay[];
+  at_ms: number;
+  tenant: string;
+}
+
+export interface ScheduleList {
+  schedules: ScheduleInfo[];
+}
+
+export interface ScheduleWay {
+  number: string;
+  goes: string;
+}
+
+export interface ScoredAnswer {
+  question: string;
+  answer: string;
+  score?: number;
+  critical_failure: boolean;
+}
+
+export interface ScreenLink {
+  name: string;
+  token: string;
+  by: string;
+  at_ms: number;
+}
+
+export interface ScreenList {
+  screens: ScreenLink[];
+}
+
+export interface SearchContactsRequest {
+  caller: string;
+  number: string;
+  agent: string;
+  queue: string;
+  disposition: string;
+  direction: string;
+  outcome: string;
+  min_duration_ms: number;
+  max_duration_ms: number;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
+}
+
+export interface SearchContactsResponse {
+  contacts: ContactRecord[];
+  next_page_token: string;
+}
+
+export interface SearchCursor {
+  shard: number;
+  index: number;
+}
+
+export interface Season {
+  from_month: number;
+  from_day: number;
+  to_month: number;
+  to_day: number;
+  hours: Hours[];
+}
+
+export interface SecretMatches {
+  references: string;
+  patterns: string[];
+}
+
+export interface SectionScore {
+  name: string;
+  score?: number;
+}
+
+export type SegmentKind = 'SEGMENT_KIND_UNSPECIFIED' | 'SEGMENT_KIND_IVR' | 'SEGMENT_KIND_QUEUE' | 'SEGMENT_KIND_RING' | 'SEGMENT_KIND_TALK' | 'SEGMENT_KIND_HOLD' | 'SEGMENT_KIND_CONSULT' | 'SEGMENT_KIND_TRANSFER' | 'SEGMENT_KIND_CONFERENCE';
+
+export interface Session {
+  token: string;
+  name: string;
+  tenant: string;
+  title: string;
+  role: string;
+  team: string;
+  supervised_teams: string[];
+  until_ms: number;
+  phone?: PhoneLogin;
+  breaks: string[];
+  results: string[];
+  zone: string;
+  queues: { [key: string]: string };
+  queue_dispositions: QueueDispositions[];
+}
+
+export type SessionsEnded = { [key: string]: never };
+
+export interface SetDisposition {
+  agent: string;
+  call_id: number | string;
+  result: string;
+  note: string;
+}
+
+export interface SetLegalHoldRequest {
+  id: number;
+  reason: string;
+}
+
+export type SetNoticeReply = { [key: string]: never };
+
+export interface SetNoticeRequest {
+  text: string;
+  until_ms: number;
+}
+
+export interface SetPasswordReply {
+  unconfirmed_nodes: string[];
+}
+
+export interface SetPasswordRequest {
+  name: string;
+  password: string;
+  clear: boolean;
+}
+
+export interface SetRules {
+  version: number;
+}
+
+export interface SetScreenRequest {
+  name: string;
+  end: boolean;
+}
+
+export interface ShardInfo {
+  id: number;
+  leader: string;
+  replicas: string[];
+  term: number;
+  committed: number;
+  applied: number;
+  role: string;
+  config_version: number;
+}
+
+export interface ShardList {
+  shards: ShardInfo[];
+}
+
+export interface SipMessage {
+  transport: string;
+  far: string;
+  sent: boolean;
+  text: string;
+}
+
+export type SipTransport = 'SIP_TRANSPORT_UNSPECIFIED' | 'SIP_TRANSPORT_UDP' | 'SIP_TRANSPORT_TCP' | 'SIP_TRANSPORT_TLS';
+
+export interface Skill {
+  name: string;
+}
+
+export interface SkillDemand {
+  skill: string;
+  level: number;
+}
+
+export interface SkillLevel {
+  skill: string;
+  level: number;
+}
+
+export interface Sound {
+  received?: SoundWay;
+  sent?: SoundWay;
+  round_trip_ms: number;
+  unreached: boolean;
+}
+
+export interface SoundKept {
+  sound: string;
+  length_ms: number;
+}
+
+export interface SoundPiece {
+  data: string;
+  extension: string;
+}
+
+export interface SoundRecord {
+  call: number | string;
+  party: string;
+  sound?: Sound;
+}
+
+export interface SoundWay {
+  packets: number;
+  told: boolean;
+  lost: number;
+  jitter_ms: number;
+}
+
+export interface SourceFile {
+  name: string;
+  text: string;
+}
+
+export interface SpeakNameRequest {
+  name: string;
+  language: string;
+}
+
+export interface Speech {
+  parts: SpeechPart[];
+}
+
+export interface SpeechPart {
+  prompt: string;
+  spoken: SpokenAs;
+  value: string;
+}
+
+export type SpokenAs = 'SPOKEN_AS_UNSPECIFIED' | 'SPOKEN_AS_NUMBER' | 'SPOKEN_AS_DIGITS' | 'SPOKEN_AS_MONEY' | 'SPOKEN_AS_TIME' | 'SPOKEN_AS_DATE' | 'SPOKEN_AS_MINUTES' | 'SPOKEN_AS_NAME';
+
+export type Srtp = 'SRTP_UNSPECIFIED' | 'SRTP_WITH_TLS' | 'SRTP_NO' | 'SRTP_OFFERED' | 'SRTP_REQUIRED';
+
+export interface Staff {
+  ready: boolean;
+  not_ready: boolean;
+  wrap_up: boolean;
+  ringing: boolean;
+  talking: boolean;
+  unreachable: boolean;
+}
+
+export interface StarCode {
+  code: string;
+  act: CodeAct;
+  reason: string;
+}
+
+export interface StartEvaluationRequest {
+  call_id: string;
+  contact_id: number;
+  form: string;
+  agent: string;
+  evaluator: string;
+  due_days: number;
+  by: string;
+}
+
+export type StartState = 'START_STATE_UNSPECIFIED' | 'START_STATE_READY' | 'START_STATE_NOT_READY' | 'START_STATE_LOGGED_OUT';
+
+export interface StatsReply {
+  rows: IntervalRecord[];
+  at_ms: number;
+  complete: boolean;
+}
+
+export interface StatsRequest {
+  subject: string;
+  name: string;
+  from_ms: number;
+  until_ms: number;
+  intervals: boolean;
+  together: boolean;
+}
+
+export interface Status {
+  cluster: string;
+  config_version: number;
+  nodes_up: number;
+  nodes_total: number;
+  shards_led: number;
+  shards_total: number;
+  gateways_up: number;
+  gateways_total: number;
+  calls_waiting: number;
+  calls_talking: number;
+  agents_ready: number;
+  agents_total: number;
+  at_ms: number;
+  answered_by: string;
+  has_no_worker: boolean;
+  history?: HistoryExportStatus;
+}
+
+export interface StatusFrame {
+  status?: Status;
+  nodes: NodeInfo[];
+  shards: ShardInfo[];
+  gateways: GatewayInfo[];
+  queues: QueueInfo[];
+  queues_first: number;
+  queues_total: number;
+  fault: string;
+}
+
+export interface StepRecord {
+  flow: string;
+  step: number;
+  from_ms: number;
+  pressed: string;
+  speech_error: string;
+}
+
+export interface Sticky {
+  window_seconds: number;
+  wait_seconds: number;
+  on: boolean;
+}
+
+export interface StickyEntry {
+  agent: string;
+  at_ms: number;
+}
+
+export interface StopMonitoringRequest {
+  supervisor: string;
+  by: string;
+}
+
+export interface StoreErasure {
+  store: string;
+  state: ErasureState;
+  found: number;
+  detail: string;
+}
+
+export type Strategy = 'STRATEGY_UNSPECIFIED' | 'STRATEGY_LONGEST_IDLE' | 'STRATEGY_ROUND_ROBIN' | 'STRATEGY_LINEAR' | 'STRATEGY_FEWEST_CALLS' | 'STRATEGY_LEAST_TALK' | 'STRATEGY_LEAST_OCCUPIED' | 'STRATEGY_MOST_SKILLED' | 'STRATEGY_RANDOM' | 'STRATEGY_WEIGHTED_RANDOM' | 'STRATEGY_RING_ALL' | 'STRATEGY_PROGRESSIVE' | 'STRATEGY_EXTERNAL';
+
+export interface StreamRecordsRequest {
+  cursor: string;
+  kinds: string[];
+  follow: boolean;
+  batch_max: number;
+  shards: number[];
+  from_ms: number;
+}
+
+export interface SubmitEvaluationRequest {
+  id: number;
+  base_version: number;
+  by: string;
+}
+
+export interface SurveyAnswer {
+  queue: string;
+  agent: string;
+  score: number;
+  at_ms: number;
+}
+
+export interface SwitchQueueRequest {
+  name: string;
+  until: string;
+  until_ms: number;
+}
+
+export interface SwitchScheduleRequest {
+  name: string;
+  until: string;
+  until_ms: number;
+}
+
+export type TakeLead = { [key: string]: never };
+
+export interface TakeNext {
+  agent: string;
+  by: string;
+}
+
+export interface TalliesReply {
+  tallies: Tally[];
+}
+
+export interface TalliesRequest {
+  of: string;
+  from_ms: number;
+  until_ms: number;
+}
+
+export interface Tally {
+  name: string;
+  step: number;
+  count: number;
+  ms: number;
+  gave_up: number;
+  keys: KeyTally[];
+}
+
+export interface Target {
+  agent?: string;
+  queue?: string;
+  number?: string;
+  sip?: string;
+  flow?: string;
+  message?: Mailbox;
+}
+
+export interface Team {
+  name: string;
+  queues: Membership[];
+  skills: SkillLevel[];
+  wrap_up_seconds: number;
+  capacity: number;
+  calls_out: string[];
+}
+
+export interface Tenant {
+  name: string;
+  placement: string;
+}
+
+export interface TestFlowReply {
+  errors: DocumentError[];
+  events: FlowTestEvent[];
+  steps: StepRecord[];
+  awaits: string;
+  current_step?: StepRecord;
+  variables: Kept[];
+}
+
+export interface TestFlowRequest {
+  flow: string;
+  files: SourceFile[];
+  caller: string;
+  at: string;
+  inputs: FlowTestInput[];
+}
+
+export interface TestWebhookRequest {
+  name: string;
+}
+
+export interface Tier {
+  tier: number;
+  after_seconds: number;
+}
+
+export interface TimedRoute {
+  schedule: string;
+  queue: string;
+}
+
+export interface TokenInfo {
+  name: string;
+  tenant: string;
+  role: string;
+  created_at_ms: number;
+  created_by: string;
+  expires_at_ms: number;
+  requests_per_minute: number;
+}
+
+export interface TokenList {
+  tokens: TokenInfo[];
+}
+
+export interface TransferCall {
+  call: number | string;
+  agent: string;
+  target?: Target;
+}
+
+export interface TransferRecord {
+  call: number | string;
+  agent: string;
+  kind: string;
+  target: string;
+  result: string;
+}
+
+export interface Trunk {
+  name: string;
+  addresses: string[];
+  hosts: TrunkHost[];
+  prefixes: string[];
+  priority: number;
+  weight: number;
+  calls_max: number;
+  calls_per_second_max: number;
+  options_seconds: number;
+  login?: TrunkLogin;
+  registration?: TrunkRegistration;
+  assert_identity: boolean;
+  diversion: boolean;
+  domain: string;
+  codecs: string[];
+  srtp: Srtp;
+  country: string;
+  numbers: NumberForm;
+  dtmf_mode: DtmfMode;
+  inbound_e164: boolean;
+}
+
+export interface TrunkHost {
+  host: string;
+  port: number;
+  transport: SipTransport;
+  priority: number;
+  weight: number;
+}
+
+export interface TrunkLogin {
+  user: string;
+  realm: string;
+  ha1_md5: string;
+  ha1_sha256: string;
+}
+
+export interface TrunkRegistration {
+  aor: string;
+  expires_seconds: number;
+}
+
+export interface VersionList {
+  versions: ConfigVersion[];
+}
+
+export interface WaitingCall {
+  call: string;
+  caller: string;
+  waited_ms: number;
+  position: number;
+  offered: boolean;
+  priority: number;
+  skills: string;
+  tier: number;
+  waits_for: string;
+  callback: boolean;
+  estimate_low_ms: number;
+  estimate_high_ms: number;
+}
+
+export interface WatchDeskRequest {
+  calls: boolean;
+}
+
+export interface WatchStatusRequest {
+  queues_first: number;
+  queues_max: number;
+}
+
+export interface Webhook {
+  name: string;
+  url: string;
+  secret: string;
+  events: string[];
+  timeout_seconds: number;
+  concurrency_max: number;
+}
+
+export interface WebhookDelivery {
+  id: string;
+  event: string;
+  call_id: string;
+  occurred_ms: number;
+  state: WebhookDeliveryState;
+  attempts: number;
+  last_attempt_ms: number;
+  http_status: number;
+  error: string;
+  next_attempt_ms: number;
+  body: string;
+}
+
+export interface WebhookDeliveryList {
+  deliveries: WebhookDelivery[];
+  next_page_token: string;
+}
+
+export type WebhookDeliveryState = 'WEBHOOK_DELIVERY_STATE_UNSPECIFIED' | 'WEBHOOK_DELIVERY_STATE_BLOCKED' | 'WEBHOOK_DELIVERY_STATE_PENDING' | 'WEBHOOK_DELIVERY_STATE_SENDING' | 'WEBHOOK_DELIVERY_STATE_RETRYING' | 'WEBHOOK_DELIVERY_STATE_DELIVERED' | 'WEBHOOK_DELIVERY_STATE_FAILED';
+
+export interface WebhookList {
+  webhooks: WebhookStatus[];
+}
+
+export type WebhookState = 'WEBHOOK_STATE_UNSPECIFIED' | 'WEBHOOK_STATE_ACTIVE' | 'WEBHOOK_STATE_FAILING' | 'WEBHOOK_STATE_DISABLED' | 'WEBHOOK_STATE_MISCONFIGURED';
+
+export interface WebhookStatus {
+  tenant: string;
+  name: string;
+  url: string;
+  events: string[];
+  state: WebhookState;
+  error: string;
+  backlog: number;
+  oldest_queued_ms: number;
+  last_success_ms: number;
+  created_ms: number;
+}
+
+export interface WebhookTestResult {
+  id: string;
+  http_status: number;
+  error: string;
+  duration_ms: number;
+}
+
+export type Window = 'WINDOW_UNSPECIFIED' | 'WINDOW_SHIFT' | 'WINDOW_DAY' | 'WINDOW_MINUTES';
+
+export interface Wording {
+  language: string;
+  text: string;
+  sound: string;
+}
+
+export interface Zone {
+  name: string;
+  tzdb: string;
+  first_offset_seconds: number;
+  changes: ZoneChange[];
+}
+
+export interface ZoneChange {
+  at_seconds: number;
+  offset_seconds: number;
+}

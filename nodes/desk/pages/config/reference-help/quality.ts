@@ -1,0 +1,60 @@
+/** German and Russian help for scheduled reports, evaluation forms and sampling rules. */
+export const QUALITY_HELP: Record<string, readonly [de: string, ru: string]> = {
+  'report.only': ['Beschränkt den Bericht auf diese Einträge. Ohne Angabe enthält er alle.', 'Ограничивает отчёт этими объектами. Если пусто, включаются все.'],
+  'report.at': ['Die Uhrzeit in der Zeitzone des Centers. Ohne Angabe 07:00.', 'Время в часовом поясе центра. Если пусто — 07:00.'],
+  'report.of': ['Bestimmt, wofür der Bericht je eine Zeile enthält.', 'Определяет, чему соответствует каждая строка отчёта.'],
+  'report.every': ['Wie oft der Bericht gesendet wird.', 'Как часто отправляется отчёт.'],
+  'report.mail_to': ['Die E-Mail-Adressen der Empfänger.', 'Адреса эл. почты получателей.'],
+
+  'evaluationform.sections': ['Die Gruppen, in die die Fragen gegliedert sind.', 'Группы, на которые разбиты вопросы.'],
+
+  'form-section.name': ['Muss im Bewertungsbogen eindeutig sein.', 'Должен быть уникальным в форме оценки.'],
+  'form-section.text': ['Die Überschrift, die Bewerter sehen.', 'Заголовок, который видят оценщики.'],
+  'form-section.weight': [
+    'Der relative Anteil am Ergebnis. Für alle Abschnitte angeben oder für keinen. Ohne Angabe zählen nur die Gewichte der Fragen.',
+    'Относительная доля в оценке. Задайте для всех разделов или ни для одного. Если пусто, учитываются только веса вопросов.',
+  ],
+  'form-section.questions': ['Die Fragen dieses Abschnitts.', 'Вопросы этого раздела.'],
+
+  'form-question.name': [
+    'Muss im Bewertungsbogen eindeutig sein. Berichte gruppieren die Antworten danach.',
+    'Должен быть уникальным в форме оценки. По нему отчёты группируют ответы.',
+  ],
+  'form-question.text': ['Die Frage, wie Bewerter sie sehen.', 'Формулировка вопроса, которую видят оценщики.'],
+  'form-question.weight': ['Der Anteil am Ergebnis im Verhältnis zu den anderen Fragen.', 'Доля в оценке относительно других вопросов.'],
+  'form-question.critical': [
+    'Bei einer Antwort mit 0 Punkten ist die Bewertung nicht bestanden und ihr Ergebnis 0.',
+    'При ответе с 0 баллов оценка не пройдена, а её итог равен 0.',
+  ],
+  'form-question.allow_not_applicable': ['Mit dieser Antwort zählt die Frage nicht zum Ergebnis.', 'При таком ответе вопрос не учитывается в оценке.'],
+  'form-question.options': ['Ohne Angabe „Ja“ mit 1 Punkt und „Nein“ mit 0 Punkten.', 'Если пусто — «Да» (1 балл) и «Нет» (0 баллов).'],
+
+  'answer-option.name': ['Muss innerhalb der Frage eindeutig sein.', 'Должен быть уникальным в пределах вопроса.'],
+  'answer-option.text': ['Die Antwort, wie Bewerter sie sehen.', 'Формулировка ответа, которую видят оценщики.'],
+  'answer-option.points': ['Die Punkte für diese Antwort.', 'Баллы за этот ответ.'],
+
+  'samplingrule.form': ['Mit diesem Bogen werden die ausgewählten Anrufe bewertet.', 'По этой форме оцениваются отобранные звонки.'],
+  'samplingrule.calls_per_agent': [
+    'So viele passende Anrufe je Agent werden nach jedem Zeitraum zur Bewertung zugewiesen.',
+    'Столько подходящих звонков каждого оператора назначается на оценку по окончании периода.',
+  ],
+  'samplingrule.period': ['Der Zeitraum für „Anrufe je Agent“, in der Zeitzone des Centers.', 'Период для поля «Звонков на оператора», в часовом поясе центра.'],
+  'samplingrule.due_days': ['So viele Tage hat der Bewerter für die Bewertung.', 'Сколько дней даётся оценщику на оценку.'],
+  'samplingrule.queues': ['Nur Anrufe, die der Agent aus diesen Warteschlangen angenommen hat.', 'Только звонки, принятые оператором из этих очередей.'],
+  'samplingrule.teams': ['Nur Agenten, die während des Anrufs zu einem dieser Teams gehörten.', 'Только операторы, которые во время звонка входили в одну из этих команд.'],
+  'samplingrule.agents': ['Nur Anrufe dieser Agenten.', 'Только звонки этих операторов.'],
+  'samplingrule.direction': ['Nur Anrufe in dieser Richtung.', 'Только звонки этого направления.'],
+  'samplingrule.dispositions': [
+    'Nur Anrufe mit diesen Ergebniscodes. Die Regel wartet nach jedem Anruf 15 Minuten auf den Code.',
+    'Только звонки с этими результатами. Правило ждёт 15 минут после звонка, чтобы оператор успел указать результат.',
+  ],
+  'samplingrule.min_talk_seconds': [
+    'Nur Anrufe, bei denen der Agent mindestens so lange verbunden war, einschließlich Haltezeit.',
+    'Только звонки, в которых оператор участвовал не меньше этого времени, включая удержание.',
+  ],
+  'samplingrule.max_talk_seconds': [
+    'Nur Anrufe, bei denen der Agent höchstens so lange verbunden war, einschließlich Haltezeit.',
+    'Только звонки, в которых оператор участвовал не больше этого времени, включая удержание.',
+  ],
+  'samplingrule.recording': ['Nur Anrufe mit oder nur Anrufe ohne Aufzeichnung.', 'Только звонки с записью или только без неё.'],
+};

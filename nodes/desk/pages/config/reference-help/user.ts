@@ -1,0 +1,75 @@
+/** German and Russian help for users, call forwarding and star codes. */
+export const USER_HELP: Record<string, readonly [de: string, ru: string]> = {
+  'agent.ha1_md5': ['Der MD5-Hash (HA1), den „cordctl get“ statt des Passworts ausgibt.', 'Хеш MD5 (HA1), который «cordctl get» выводит вместо пароля.'],
+  'agent.ha1_sha256': ['Der SHA-256-Hash (HA1), den „cordctl get“ statt des Passworts ausgibt.', 'Хеш SHA-256 (HA1), который «cordctl get» выводит вместо пароля.'],
+  'agent.start': ['Der Status beim Anlegen des Agenten. Spätere Änderungen wirken sich nicht aus.', 'Статус при создании оператора. Последующие изменения на него не влияют.'],
+  'agent.ring_all_contacts': ['Andernfalls klingelt nur das zuletzt registrierte Telefon.', 'Иначе звонит только телефон, зарегистрированный последним.'],
+  'agent.srtp': ['Ob Gespräche mit den Telefonen des Agenten verschlüsselt werden.', 'Шифруется ли звук на телефонах оператора.'],
+  'agent.calls_out_max': ['Wie viele externe Anrufe der Agent gleichzeitig führen darf.', 'Сколько внешних звонков оператор может совершать одновременно.'],
+  'agent.minutes_out_max': ['Ist das Tageslimit erreicht, werden neue externe Anrufe abgelehnt.', 'Когда дневной лимит исчерпан, новые внешние звонки отклоняются.'],
+  'agent.mail_to': ['Diese E-Mail-Adressen erhalten die Voicemails des Agenten.', 'Адреса эл. почты, на которые приходят голосовые сообщения оператора.'],
+  'agent.test_caller': [
+    'Anrufe dieses Kontos gelten als Kundenanrufe, etwa für Tests. Es kann nur die Rufnummern des Mandanten wählen.',
+    'Звонки этой учётной записи считаются клиентскими, например для тестов. Ей доступны только номера арендатора.',
+  ],
+  'agent.contact': [
+    'Wird angerufen, solange kein Telefon registriert ist. Der Host muss eine IP-Adresse sein.',
+    'Вызывается, пока нет зарегистрированного телефона. Хост должен быть IP-адресом.',
+  ],
+  'agent.sso_name': [
+    'Der Wert des SSO-Claims, an dem der Benutzer bei der ersten Anmeldung erkannt wird. Ohne Angabe sein Name.',
+    'Значение утверждения SSO, по которому пользователь определяется при первом входе. Если пусто — его имя.',
+  ],
+
+  'queue-membership.name': ['Die Warteschlange, die bedient wird.', 'Обслуживаемая очередь.'],
+  'queue-membership.tier': ['Agenten niedrigerer Stufen erhalten Anrufe zuerst.', 'Операторы меньшего уровня получают звонки раньше.'],
+  'queue-membership.weight': [
+    'Die Warteschlange mit dem höchsten Gewicht wird zuerst bedient. Bei „Zufällig nach Gewicht“ bestimmt es auch den Anteil an Anrufen.',
+    'Сначала обслуживается очередь с наибольшим весом. В стратегии «Случайно с учётом веса» он задаёт и долю звонков.',
+  ],
+
+  'forwarding-destination.for': ['Wie lange es am Ziel klingelt. Ohne Angabe 20 Sekunden.', 'Сколько длится вызов адресата. Если пусто — 20 секунд.'],
+
+  'forwarding-rule.when': ['In welchem Fall die Anrufe umgeleitet werden.', 'В каком случае звонки переадресуются.'],
+  'forwarding-rule.after': [
+    'Die Klingeldauer vor der Umleitung, nur bei „Keine Antwort“. Ohne Angabe 15 Sekunden.',
+    'Длительность вызова до переадресации, только для условия «Нет ответа». Если пусто — 15 секунд.',
+  ],
+  'forwarding-rule.group': ['Andernfalls werden die Ziele der Reihe nach gerufen.', 'Иначе адресаты вызываются по порядку.'],
+  'forwarding-rule.to': ['Die Ziele in der Reihenfolge, in der sie gerufen werden.', 'Адресаты в том порядке, в котором они вызываются.'],
+
+  'star-code-actions.log-in': ['Meldet den Agenten an.', 'Выполняет вход оператора в систему.'],
+  'star-code-actions.log-out': ['Meldet den Agenten ab.', 'Выполняет выход оператора из системы.'],
+  'star-code-actions.ready': ['Setzt den Agenten auf „Bereit“.', 'Переводит оператора в статус «Готов».'],
+  'star-code-actions.not-ready': ['Setzt den Agenten auf „Nicht bereit“, auf Wunsch mit Pausengrund.', 'Переводит оператора в статус «Не готов». Можно указать причину перерыва.'],
+  'star-code-actions.end-wrap-up': ['Beendet die Nachbearbeitung des Agenten.', 'Завершает постобработку оператора.'],
+  'star-code-actions.pick-up': [
+    'Holt einen Anruf heran, der bei Kollegen klingelt. Für einen bestimmten Kollegen folgt dem Code dessen Nebenstelle oder Name.',
+    'Перехватывает звонок коллеги. Чтобы выбрать коллегу, наберите после кода его внутренний номер или имя.',
+  ],
+  'star-code-actions.listen': [
+    'Der Supervisor hört ein Gespräch mit. Dem Code folgt die Nebenstelle oder der Name des Agenten.',
+    'Супервизор слушает разговор. После кода наберите внутренний номер или имя оператора.',
+  ],
+  'star-code-actions.whisper': ['Wie „Mithören“, aber der Agent hört den Supervisor.', 'Как «Слушать», но оператор слышит супервизора.'],
+  'star-code-actions.barge': ['Wie „Mithören“, aber Agent und Kunde hören den Supervisor.', 'Как «Слушать», но супервизора слышат и оператор, и клиент.'],
+  'star-code-actions.take-over': [
+    'Der Supervisor ersetzt den Agenten im Gespräch. Dem Code folgt dessen Nebenstelle oder Name.',
+    'Супервизор заменяет оператора в разговоре. После кода наберите внутренний номер или имя оператора.',
+  ],
+  'star-code-actions.follow': [
+    'Wie „Mithören“, aber der Supervisor wird auch bei jedem weiteren Gespräch des Agenten angerufen.',
+    'Как «Слушать», но супервизор получает вызов и при каждом следующем звонке оператора.',
+  ],
+  'star-code-actions.stop-monitoring': ['Der Supervisor hört nicht mehr mit und folgt dem Agenten nicht mehr.', 'Супервизор перестаёт слушать разговор или следить за оператором.'],
+  'star-code-actions.close': [
+    'Schließt für den Rest des Tages. Mit *1800 nach dem Code wird nur bis 18:00 geschlossen.',
+    'Включает нерабочее время до конца дня. Если набрать после кода *1800 — только до 18:00.',
+  ],
+  'star-code-actions.open': ['Hebt eine manuelle Schließung auf.', 'Отменяет закрытие, сделанное вручную.'],
+  'star-code-actions.disposition': [
+    'Setzt den Ergebniscode des laufenden oder letzten Anrufs. Er muss in der Liste der Ergebniscodes stehen.',
+    'Задаёт результат текущего или последнего звонка. Он должен быть в списке результатов звонков.',
+  ],
+  'star-code-actions.voicemail': ['Spielt die Voicemails des Agenten ab.', 'Воспроизводит голосовые сообщения оператора.'],
+};

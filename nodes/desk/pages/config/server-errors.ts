@@ -1,0 +1,43 @@
+// Translates the server's most common validation errors. The others are shown in English.
+import type { DocumentError } from '../api/types.ts';
+import { t } from './messages.ts';
+import type { FieldErrors } from './validation.ts';
+import type { ConfigDocument } from './values.ts';
+
+const TRANSLATIONS: [pattern: RegExp, translate: (subject: string) => string][] = [
+  [/^required field is missing$/, () => t.required],
+  [/^unknown field/, () => t.unknownField],
+  [/^[a-zA-Z ]+ "(.*)" does not exist$/, t.unknownReference],
+  [/is (?:listed|used) twice$|is already listed/, () => t.duplicate],
+  [/is already used by another tenant|already belongs to tenant/, () => t.nameTaken],
+  [/is already used by \S+ (.+)$/, t.usedBy],
+  [/^still refers to .* (\S+), which would be deleted/, t.stillInUse],
+  [/^the flow loops forever/, () => t.endlessLoop],
+  [/^prompt .* has no text or recording for the language (\w+)$/, t.missingLanguage],
+  [/^only an admin may/, () => t.adminOnly],
+];
+
+export function describeError({ message, allowed }: DocumentError): string {
+  for (const [pattern, translate] of TRANSLATIONS) {
+    const match = pattern.exec(message);
+    if (match) return translate(match[1] ?? '');
+  }
+  return allowed ? `${message} (${allowed})` : message;
+}
+
+/** Returns an error's field path. The server quotes the keys that are not names, as in `keys."#"`. */
+export function errorPath(error: DocumentError): string {
+  return error.field.replaceAll('"', '');
+}
+
+/** Assigns errors to the fields of a document. Errors in other documents, which the change would break, belong to the document as a whole. */
+export function fieldErrorsOf(errors: readonly DocumentError[], { kind, name }: ConfigDocument): FieldErrors {
+  const withoutPunctuation = (text: string): string => text.replace(/[\s()/"]/g, '');
+  const byPath = new Map<string, string>();
+  for (const error of errors) {
+    const isOwn = !error.document || [kind, `${kind} ${name}`].map(withoutPunctuation).includes(withoutPunctuation(error.document));
+    const [path, message] = isOwn ? [errorPath(error), describeError(error)] : ['', `${error.document}, ${error.field}: ${describeError(error)}`];
+    byPath.set(path, [byPath.get(path), message].filter(Boolean).join(' '));
+  }
+  return byPath;
+}

@@ -1,0 +1,120 @@
+// The page of one ended call: its recording, timeline, details, dispositions and evaluations.
+import type { ComponentChildren, VNode } from 'preact';
+import { ApiError, can, rpc } from '../api/client.ts';
+import type { CallExplanation, ContactDisposition, ContactRecord, Session } from '../api/types.ts';
+import { labelOf } from '../i18n.ts';
+import { ContactEvaluations } from '../quality/contact-evaluations.tsx';
+import { useApp } from '../shell/app-context.ts';
+import { routeTo } from '../shell/router.ts';
+import { QueryResult } from '../ui/errors.tsx';
+import { formatRoundedDuration } from '../ui/format.ts';
+import { useQuery } from '../ui/hooks.ts';
+import { Icon } from '../ui/icon.tsx';
+import { common } from '../ui/messages.ts';
+import { callTimeline } from './call-timeline.ts';
+import { callerName } from './contact-list.tsx';
+import { isGenerated } from './demo-notice.tsx';
+import { formatDateTime, useNames } from './display-names.ts';
+import { directions, t } from './messages.ts';
+import { OutcomeBadge } from './outcome-badge.tsx';
+import { useCallPlayback } from './playback.ts';
+import { RecordingCard } from './recording-card.tsx';
+import { ContactTimeline, Timeline } from './timeline.tsx';
+
+type FoundCall = { contact?: ContactRecord, explanation?: CallExplanation };
+
+export function ContactDetails({ callId, contactId, backRoute }: { callId: string, contactId: number, backRoute: string }): VNode {
+  const [{ session }, names] = [useApp(), useNames()];
+  const query = useQuery(() => findCall(session, callId, contactId), [callId, contactId]);
+  const { contact, explanation } = query.data ?? {};
+  const party = contact && (contact.direction === 'outbound' ? contact.number : callerName(contact, names));
+  const title = party ?? (explanation?.info ? explanation.info.caller || t.unknownCaller : t.callDetails);
+  return (
+    <>
+      <div class="page-header">
+        <a class="button" href={backRoute}><Icon name="left" />{t.contacts}</a>
+        <h1>{title}</h1>
+        {contact?.direction === 'inbound' && contact.caller && <a href={routeTo(['contacts'], { caller: contact.caller })}>{t.otherCalls}</a>}
+      </div>
+      <QueryResult query={query}>
+        {() => {
+          if (contact) return <StoredContact contact={contact} />;
+          return explanation ? <Timeline entries={callTimeline(explanation.records, names)} /> : <p class="warning-box" role="alert">{t.notFound}</p>;
+        }}
+      </QueryResult>
+    </>
+  );
+}
+
+/** Looks in the history database first. The nodes also know calls that have not reached it. */
+async function findCall(session: Session, callId: string, contactId: number): Promise<FoundCall> {
+  const ignoreAbsence = (error: unknown): undefined => {
+    if (error instanceof ApiError && ['NotFound', 'InvalidArgument', 'FailedPrecondition', 'PermissionDenied'].includes(error.code)) return undefined;
+    throw error;
+  };
+  const contact = await rpc('History/GetContact', { call_id: callId, contact_id: contactId }).catch(ignoreAbsence);
+  if (contact || !can(session, 'Admin/ExplainCall')) return { contact };
+  return { explanation: await rpc('Admin/ExplainCall', { call: callId }).catch(ignoreAbsence) };
+}
+
+function StoredContact({ contact }: { contact: ContactRecord }): VNode {
+  const [{ session }, names] = [useApp(), useNames()];
+  const call = useCallPlayback(contact.call_id, contact.started_at_ms, contact.ended_at_ms);
+  const variables = Object.entries(contact.variables).sort();
+  return (
+    <div class="contacts-columns">
+      <div class="stack">
+        {isGenerated(contact) ? <p class="info-box" role="note">{t.generatedCall}</p> : <RecordingCard call={call} />}
+        <ContactTimeline contact={contact} call={call} />
+        {can(session, 'Quality/ListEvaluations') && <ContactEvaluations contact={contact} />}
+      </div>
+      <div class="stack">
+        <section class="card" aria-label={t.callDetails}>
+          <h2>{t.callDetails}</h2>
+          <Details rows={[
+            [t.started, formatDateTime(contact.started_at_ms, session.zone)],
+            [t.direction, labelOf(directions, contact.direction)],
+            [t.outcome, <OutcomeBadge key="outcome" outcome={contact.outcome} />],
+            [common.caller, callerName(contact, names)],
+            [t.dialledNumber, contact.number],
+            [common.queue, names.queue(contact.queue)],
+            [common.agent, names.agent(contact.agent)],
+            [common.team, contact.team],
+            [t.duration, formatRoundedDuration(contact.duration_ms)],
+            [t.waitTime, formatRoundedDuration(contact.wait_ms)],
+            [t.talkTime, formatRoundedDuration(contact.talk_ms)],
+            [t.holdTime, contact.hold_ms && formatRoundedDuration(contact.hold_ms)],
+            [t.transfers, contact.transfers],
+            [t.callback, contact.callback && t.requested],
+            [t.csat, contact.surveys.map((survey) => survey.score).join(', ')],
+            [t.language, contact.language],
+            [t.callId, contact.call_id],
+            ['SIP Call-ID', contact.sip_call_id],
+          ]} />
+        </section>
+        <section class="card" aria-label={t.dispositionsAndNotes}>
+          <h2>{t.dispositionsAndNotes}</h2>
+          {!contact.dispositions.length && <p class="muted">{common.none}</p>}
+          {latestOfEachAgent(contact.dispositions).map(({ agent, disposition, note, set_at_ms }) => (
+            <div key={`${set_at_ms} ${agent}`} class="contacts-note">
+              <b>{disposition}</b>
+              <p>{note}</p>
+              <p class="muted">{names.agent(agent)} · {formatDateTime(set_at_ms, session.zone)}</p>
+            </div>
+          ))}
+        </section>
+        {variables.length > 0 && <section class="card" aria-label={t.variables}><h2>{t.variables}</h2><Details rows={variables} /></section>}
+      </div>
+    </div>
+  );
+}
+
+/** A list of labelled values, without the empty ones. */
+function Details({ rows }: { rows: [label: string, value: ComponentChildren][] }): VNode {
+  return <dl class="details contacts-details">{rows.flatMap(([label, value]) => (value ? [<dt key={`${label} label`}>{label}</dt>, <dd key={label}>{value}</dd>] : []))}</dl>;
+}
+
+/** The desk saves a note while it is typed, so an agent's earlier entries are only drafts of the last one. */
+function latestOfEachAgent(dispositions: ContactDisposition[]): ContactDisposition[] {
+  return [...new Map(dispositions.map((entry) => [entry.agent, entry])).values()].sort((left, right) => right.set_at_ms - left.set_at_ms);
+}

@@ -1,0 +1,126 @@
+// Searches the contacts in the history database, and exports them.
+import type { VNode } from 'preact';
+import { useLayoutEffect } from 'preact/hooks';
+import { rpc } from '../api/client.ts';
+import type { ContactRecord } from '../api/types.ts';
+import { allDispositions } from '../dispositions.ts';
+import { labelOf } from '../i18n.ts';
+import { useApp } from '../shell/app-context.ts';
+import { routeTo } from '../shell/router.ts';
+import { DataTable, type Column } from '../ui/data-table.tsx';
+import { dateTimeOf } from '../ui/days.ts';
+import { QueryResult, showError } from '../ui/errors.tsx';
+import { ExportButtons } from '../ui/export-buttons.tsx';
+import type { Cell, Sheet } from '../ui/export.ts';
+import { formatNumber, formatRoundedDuration } from '../ui/format.ts';
+import { useQuery } from '../ui/hooks.ts';
+import { Icon } from '../ui/icon.tsx';
+import { common } from '../ui/messages.ts';
+import { filterErrors, searchRequest, type Filters } from './contact-filters.ts';
+import { DemoNotice, isGenerated } from './demo-notice.tsx';
+import { formatDateTime, useNames, type Names } from './display-names.ts';
+import { FilterForm, type FilterField } from './filter-form.tsx';
+import { directions, outcomes, t } from './messages.ts';
+import { OutcomeBadge } from './outcome-badge.tsx';
+import { PAGE_SIZE, Pager, type Paging } from './paging.tsx';
+
+/** The browser builds the file in memory. `cordctl contact list --all` has no limit. */
+const EXPORT_ROWS_MAX = 100_000;
+const EXPORT_PAGE_SIZE = 1000;
+
+export function ContactList({ filters, paging, onNoDatabase }: { filters: Filters, paging: Paging, onNoDatabase: () => void }): VNode {
+  const [{ session }, names, errors] = [useApp(), useNames(), filterErrors(filters)];
+  const [isValid, pageToken] = [!Object.keys(errors).length, paging.tokens.at(-1) ?? ''];
+  const query = useQuery(
+    async () => (isValid ? rpc('History/SearchContacts', { ...searchRequest(filters), page_size: PAGE_SIZE, page_token: pageToken }) : { contacts: [], next_page_token: '' }),
+    [JSON.stringify(filters), pageToken],
+  );
+  useLayoutEffect(() => {
+    if (query.error?.code === 'FailedPrecondition') onNoDatabase();
+  }, [query.error, onNoDatabase]);
+  const fields: FilterField[] = [
+    { name: 'caller', label: t.callerNumber, type: 'tel' },
+    { name: 'number', label: t.dialledNumber, type: 'tel' },
+    { name: 'agent', label: common.agent, choices: names.agents },
+    { name: 'queue', label: common.queue, choices: names.queues },
+    { name: 'disposition', label: common.disposition, choices: allDispositions(session).map((name) => [name, name]) },
+    { name: 'direction', label: t.direction, choices: Object.entries(directions) },
+    { name: 'outcome', label: t.outcome, choices: Object.entries(outcomes) },
+    { name: 'min', label: t.minSeconds, type: 'number' },
+    { name: 'max', label: t.maxSeconds, type: 'number' },
+    { name: 'from', label: t.from, type: 'date' },
+    { name: 'to', label: t.to, type: 'date' },
+  ];
+  const noMatches = filters.caller || filters.number ? `${common.noMatches} ${t.completeNumber}` : common.noMatches;
+  return (
+    <>
+      <div class="page-header">
+        <h1>{t.contacts}</h1>
+        {Boolean(query.data?.contacts.length) && <ExportButtons name="contacts" sheet={() => exportContacts(filters, names, session.zone)} />}
+      </div>
+      <DemoNotice />
+      <FilterForm fields={fields} values={filters} errors={errors} onSearch={query.reload} />
+      <section class="card contacts-table">
+        <QueryResult query={query}>
+          {({ contacts }) => (
+            <DataTable label={t.contacts} rows={contacts} rowKey={(contact) => String(contact.contact_id)} columns={columns(names, session.zone)} pageSize={PAGE_SIZE}
+              emptyText={Object.values(filters).some(Boolean) ? noMatches : t.noContacts} />
+          )}
+        </QueryResult>
+        <Pager paging={paging} count={query.data?.contacts.length} nextToken={query.data?.next_page_token} />
+      </section>
+    </>
+  );
+}
+
+/** The columns have no `value`, because sorting would affect only the current page. */
+function columns(names: Names, zone: string): Column<ContactRecord>[] {
+  const link = (contact: ContactRecord): VNode => (
+    <a href={routeTo(['contacts', contact.call_id], { contact: String(contact.contact_id) })}>{formatDateTime(contact.started_at_ms, zone)}</a>
+  );
+  return [
+    { title: t.started, render: link },
+    { title: t.direction, render: ({ direction }) => <span class="contacts-direction"><Icon name={direction === 'inbound' || direction === 'outbound' ? direction : 'people'} />{labelOf(directions, direction)}</span> },
+    { title: common.caller, render: (contact) => <>{callerName(contact, names)} {isGenerated(contact) && <span class="badge info">{t.generated}</span>}</> },
+    { title: t.dialledNumber, render: (contact) => contact.number },
+    { title: common.queue, render: (contact) => names.queue(contact.queue) },
+    { title: common.agent, render: (contact) => names.agent(contact.agent) },
+    { title: t.waitTime, render: (contact) => formatRoundedDuration(contact.wait_ms), numeric: true },
+    { title: t.talkTime, render: (contact) => formatRoundedDuration(contact.talk_ms), numeric: true },
+    { title: t.outcome, render: (contact) => <OutcomeBadge outcome={contact.outcome} /> },
+    { title: common.disposition, render: (contact) => contact.disposition },
+  ];
+}
+
+export function callerName({ caller, direction }: ContactRecord, names: Names): string {
+  return (direction === 'inbound' ? caller : names.agent(caller)) || t.unknownCaller;
+}
+
+async function exportContacts(filters: Filters, names: Names, zone: string): Promise<Sheet> {
+  const seconds = (title: string, field: 'duration_ms' | 'wait_ms' | 'talk_ms' | 'hold_ms'): [string, (contact: ContactRecord) => Cell] => (
+    [`${title} (${t.secondsUnit})`, (contact) => Math.round(contact[field] / 1000)]);
+  const cells: [title: string, cell: (contact: ContactRecord) => Cell][] = [
+    [`${t.started} (${zone || 'UTC'})`, (contact) => dateTimeOf(contact.started_at_ms, zone)],
+    [t.direction, (contact) => labelOf(directions, contact.direction)],
+    [common.caller, (contact) => contact.caller],
+    [t.dialledNumber, (contact) => contact.number],
+    [common.queue, (contact) => names.queue(contact.queue)],
+    [common.agent, (contact) => names.agent(contact.agent)],
+    [common.team, (contact) => contact.team],
+    [t.outcome, (contact) => labelOf(outcomes, contact.outcome)],
+    [common.disposition, (contact) => contact.disposition],
+    seconds(t.duration, 'duration_ms'), seconds(t.waitTime, 'wait_ms'), seconds(t.talkTime, 'talk_ms'), seconds(t.holdTime, 'hold_ms'),
+    [t.transfers, (contact) => contact.transfers],
+    [t.callId, (contact) => contact.call_id],
+    ['SIP Call-ID', (contact) => contact.sip_call_id],
+  ];
+  const rows: Cell[][] = [cells.map(([title]) => title)];
+  let token = '';
+  do {
+    const page = await rpc('History/SearchContacts', { ...searchRequest(filters), page_size: EXPORT_PAGE_SIZE, page_token: token });
+    rows.push(...page.contacts.map((contact) => cells.map(([, cell]) => cell(contact))));
+    token = page.next_page_token;
+  } while (token && rows.length <= EXPORT_ROWS_MAX);
+  if (token) showError(t.exportLimited(formatNumber(rows.length - 1)));
+  return rows;
+}

@@ -1,0 +1,30 @@
+// The Contacts section: `#contacts?caller=...` searches the ended calls, and `#contacts/CALL_ID` shows one.
+import type { VNode } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import { can } from '../api/client.ts';
+import { useApp } from '../shell/app-context.ts';
+import { routeTo, useRoute } from '../shell/router.ts';
+import { ContactDetails } from './contact-details.tsx';
+import { readFilters } from './contact-filters.ts';
+import { ContactList } from './contact-list.tsx';
+import { t } from './messages.ts';
+import { usePaging } from './paging.tsx';
+import { RecentCalls } from './recent-calls.tsx';
+
+export default function ContactsPage(): VNode {
+  const [{ session }, { path: [, callId], query }] = [useApp(), useRoute()];
+  const [hasDatabase, setHasDatabase] = useState(true);
+  // The search and its page stay while a contact is open, so that going back returns to them.
+  const filters = useRef(readFilters(new URLSearchParams()));
+  if (!callId) filters.current = readFilters(query);
+  const searchRoute = routeTo(['contacts'], filters.current);
+  const paging = usePaging(searchRoute);
+
+  function content(): VNode {
+    if (callId) return <ContactDetails key={`${callId}?${query}`} callId={callId} contactId={Number(query.get('contact')) || 0} backRoute={searchRoute} />;
+    if (hasDatabase) return <ContactList filters={filters.current} paging={paging} onNoDatabase={() => setHasDatabase(false)} />;
+    if (can(session, 'Admin/ListCalls')) return <RecentCalls filters={filters.current} />;
+    return <><h1>{t.contacts}</h1><p class="info-box">{t.noDatabase}</p></>;
+  }
+  return <div class="page">{content()}</div>;
+}

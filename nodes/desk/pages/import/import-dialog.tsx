@@ -1,0 +1,119 @@
+// The dialog that imports users, known callers, numbers, regions or holidays from a file.
+import type { VNode } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import { notifyDocumentsChanged } from '../config/documents.ts';
+import { labelOf } from '../i18n.ts';
+import { confirmDiscard, useUnsavedChanges } from '../shell/unsaved-changes.ts';
+import { Button } from '../ui/button.tsx';
+import { Dialog, showDialog } from '../ui/dialog.tsx';
+import { errorMessage, showToast } from '../ui/errors.tsx';
+import { Field } from '../ui/field.tsx';
+import { useQuery } from '../ui/hooks.ts';
+import { common } from '../ui/messages.ts';
+import { FILE_MEGABYTES_MAX, applyImport, previewImport, type ColumnChoice, type ImportPreview } from './import-preview.ts';
+import { meaningLabels, t, titles } from './messages.ts';
+import { Changes, ColumnMapping, Problems } from './preview-parts.tsx';
+
+/** The kinds of document that can be imported. */
+export const IMPORTABLE_KINDS: readonly string[] = Object.keys(titles);
+
+const SPREADSHEET_TYPES = '.xlsx,.xls,.ods,.csv,.tsv,.txt';
+const FILE_NAME_LENGTH_MAX = 80;
+
+/** Resolves to true if a file was imported. */
+export async function showImportDialog(kind: string): Promise<boolean> {
+  return await showDialog<boolean>((close) => <ImportDialog kind={kind} onClose={close} />) ?? false;
+}
+
+function ImportDialog({ kind, onClose }: { kind: string, onClose: (isImported: boolean) => void }): VNode {
+  const isCalendar = kind === 'Calendar';
+  const [file, setFile] = useState<{ name: string, content: Blob }>();
+  const [fileError, setFileError] = useState<string>();
+  const [calendarName, setCalendarName] = useState('');
+  const [choices, setChoices] = useState<ColumnChoice[]>([]);
+  const [saveError, setSaveError] = useState<string>();
+  const [isSaving, setSaving] = useState(false);
+  const load = async (): Promise<ImportPreview | undefined> => (
+    file && previewImport(kind, file.content, { file_name: file.name, calendar_name: calendarName, columns: choices }));
+  const query = useQuery(load, [kind, file, calendarName, choices]);
+  // The previous preview stays while a correction is checked, so that its column list keeps the focus.
+  const latest = useRef<{ file: unknown, preview?: ImportPreview }>({ file });
+  if (query.data ?? latest.current.file !== file) latest.current = { file, preview: query.data };
+  const { preview } = latest.current;
+  const isReady = !query.isLoading && !query.error && !preview?.errors.length && Boolean(preview?.reply?.changes.some((change) => change.action !== 'unchanged'));
+  useUnsavedChanges(choices.length > 0);
+
+  async function chooseFile(chosen: File | undefined): Promise<void> {
+    if (!chosen) return;
+    const isTooLarge = chosen.size > FILE_MEGABYTES_MAX * 2 ** 20;
+    // The content is copied, because a browser refuses to read a file again after it has been edited.
+    const content = isTooLarge ? undefined : await chosen.arrayBuffer().catch(() => undefined);
+    const name = [...chosen.name].slice(-FILE_NAME_LENGTH_MAX).join('');
+    if (name !== file?.name) setChoices([]);
+    setFile(content && { name, content: new Blob([content]) });
+    setFileError(content ? undefined : isTooLarge ? t.tooLarge(FILE_MEGABYTES_MAX) : t.unreadable);
+    setSaveError(undefined);
+  }
+
+  async function save(): Promise<void> {
+    if (!preview) return;
+    setSaving(true);
+    try {
+      const reply = await applyImport(preview, `Imported ${file?.name}`, load);
+      if (reply === 'changed' || reply.errors.length) {
+        setSaveError(reply === 'changed' ? t.stale : reply.errors[0]?.message);
+        query.reload();
+        return;
+      }
+      notifyDocumentsChanged();
+      onClose(true);
+      showToast(isCalendar && reply.changes.some((change) => change.action === 'created') ? t.calendarImported : t.imported);
+    } catch (error) {
+      setSaveError(errorMessage(error));
+    } finally {
+      setSaving(false);
+    }
+  }
+
+  async function cancel(): Promise<void> {
+    if (!choices.length || await confirmDiscard()) onClose(false);
+  }
+
+  const choose = (choice: ColumnChoice): void => setChoices([...choices.filter((other) => other.sheet !== choice.sheet || other.column !== choice.column), choice]);
+  return (
+    <Dialog title={labelOf(titles, kind)} onClose={cancel} wide>
+      <div class="stack import-dialog">
+        <Field label={t.file} help={isCalendar ? t.calendarHelp : t.spreadsheetHelp} error={fileError}>
+          {(attributes) => (
+            // Clearing the input first makes it report a file that is chosen again after an edit.
+            <input {...attributes} type="file" accept={isCalendar ? `.ics,${SPREADSHEET_TYPES}` : SPREADSHEET_TYPES}
+              onClick={(event) => { event.currentTarget.value = ''; }} onChange={(event) => void chooseFile(event.currentTarget.files?.[0])} />
+          )}
+        </Field>
+        {isCalendar && (
+          <Field label={meaningLabels.Name} help={t.calendarNameHelp}>
+            {(attributes) => <input {...attributes} maxLength={64} autocomplete="off" onChange={(event) => setCalendarName(event.currentTarget.value.trim())} />}
+          </Field>
+        )}
+        {query.error && <p class="error-box" role="alert"><span>{errorMessage(query.error)}</span><Button onClick={query.reload}>{common.retry}</Button></p>}
+        {preview && (
+          <>
+            <ColumnMapping preview={preview} choices={choices} onChoose={choose} />
+            {preview.sheets.some(({ columns }) => columns.some(({ meaning }) => meaning === 'Password')) && <p class="warning-box">{t.passwordWarning}</p>}
+            {preview.summary.length > 0 && <ul class="muted">{preview.summary.map((line, index) => <li key={index}>{line}</li>)}</ul>}
+            {preview.errors.length > 0 && <p class="error-box" role="alert">{t.fixErrors}</p>}
+            <Problems title={t.errors} problems={preview.errors} showsSheets={preview.sheets.length > 1} />
+            <Problems title={t.warnings} problems={preview.warnings} showsSheets={preview.sheets.length > 1} />
+            {!preview.errors.length && <Changes reply={preview.reply ?? { version: preview.version, changes: [], errors: [], warnings: [] }} />}
+          </>
+        )}
+        <footer>
+          {saveError && <p class="error-box" role="alert">{saveError}</p>}
+          <span class="muted" role="status">{file && query.isLoading && t.reading}</span>
+          <Button onClick={cancel}>{common.cancel}</Button>
+          <Button variant="primary" disabled={!isReady || isSaving} onClick={save}>{t.import}</Button>
+        </footer>
+      </div>
+    </Dialog>
+  );
+}

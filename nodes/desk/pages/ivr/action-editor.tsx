@@ -1,0 +1,140 @@
+// Edits where a step or a branch sends the call.
+import type { VNode } from 'preact';
+import { useContext } from 'preact/hooks';
+import { ErrorText, InputFrame } from '../config/editor-parts.tsx';
+import { ReferencePicker } from '../config/reference-picker.tsx';
+import { asMapping, asText, isMapping, withKey, type ConfigMapping, type ConfigValue } from '../config/values.ts';
+import { Button } from '../ui/button.tsx';
+import { Field, Options } from '../ui/field.tsx';
+import { common } from '../ui/messages.ts';
+import { appendSequence, ensureLabel } from './flow-edits.ts';
+import { OpenStepContext, useFlowEditor } from './flow-editor-state.ts';
+import { ACTION_KINDS, actionKind, keyOf, promptOfAction, textOf, valueOf, type Action, type ActionKind, type Step } from './flow-model.ts';
+import { recordingActions, stepNames, t } from './messages.ts';
+import { PromptChoice } from './speech-editor.tsx';
+import { describeStep, stepTitle } from './step-descriptions.ts';
+import { newAction, newStep } from './step-templates.ts';
+
+const SUMMARY_CHARS_MAX = 40;
+const REFERENCES: Partial<Record<ActionKind, [kind: string, label: string]>> = {
+  queue: ['Queue', common.queue], callback: ['Queue', common.queue], agent: ['Agent', common.agent], flow: ['Flow', t.flow],
+};
+
+interface ActionEditorProps {
+  index: number;
+  path: string;
+  label: string;
+  action: Action | undefined;
+  /** Returns the steps with the action in its place. */
+  place: (steps: readonly Step[], action: Action | undefined) => Step[];
+  /** Whether the action is the whole step, rather than one of its branches. */
+  isStep?: boolean;
+  /** Whether the flow may continue with its next step instead. */
+  isOptional?: boolean;
+  canRepeat?: boolean;
+}
+
+export function ActionEditor(props: ActionEditorProps): VNode {
+  const { path, label, action, place, isStep, isOptional, canRepeat } = props;
+  const editor = useFlowEditor();
+  const openStep = useContext(OpenStepContext);
+  const kind = actionKind(action);
+  function choose(choice: string): void {
+    if (choice !== 'menu' && choice !== 'say') return editor.setSteps(place(editor.steps, choice ? newAction(choice as ActionKind) : undefined));
+    const { steps, label: target, start } = appendSequence(place(editor.steps, newAction('jump')), [newStep(editor, choice)]);
+    editor.setSteps(place(steps, { jump: target }));
+    openStep(start);
+  }
+  const kinds = [...ACTION_KINDS, ...canRepeat ? ['again' as const] : []];
+  return (
+    <>
+      <Field label={label}>
+        {(attributes) => (
+          <select {...attributes} value={kind ?? ''} onChange={(event) => choose(event.currentTarget.value)}>
+            {isOptional && <option value="">{t.nextStep}</option>}
+            <Options options={kinds.map((option) => [option, stepNames[option]])} />
+            <optgroup label={t.newSteps}><Options options={[['menu', t.submenu], ['say', t.messageThenSteps]]} /></optgroup>
+          </select>
+        )}
+      </Field>
+      {kind && kind !== 'again' && <TargetFields {...props} kind={kind} />}
+      {!isStep && <ErrorText path={path} />}
+    </>
+  );
+}
+
+function TargetFields({ index, path, action, place, kind }: ActionEditorProps & { kind: ActionKind }): VNode {
+  const editor = useFlowEditor();
+  const [key, value] = [keyOf(action, kind), valueOf(action, kind)];
+  const set = (changed: ConfigValue): void => editor.setSteps(place(editor.steps, changed === true ? kind : { [key]: changed }));
+  const frame = { path: `${path}.${key}` };
+  const [referenceKind, referenceLabel = ''] = REFERENCES[kind] ?? [];
+  if (referenceKind) return <InputFrame {...frame} label={referenceLabel}>{(attributes) => <ReferencePicker {...attributes} kind={referenceKind} value={asText(value)} onChange={set} />}</InputFrame>;
+  switch (kind) {
+    case 'voicemail': return <MailboxFields index={index} path={frame.path} box={asMapping(value)} onChange={set} />;
+    case 'hang-up': {
+      const setPrompt = (prompt: string | undefined): void => {
+        const settings = withKey(isMapping(value) ? value : {}, 'prompt', prompt);
+        set(Object.keys(settings).length ? settings : true);
+      };
+      return <OptionalPrompt index={index} name={promptOfAction(action)} addLabel={t.addGoodbye} onChange={setPrompt} />;
+    }
+    case 'recording': return (
+      <InputFrame {...frame} label={stepNames.recording}>
+        {(attributes) => <select {...attributes} value={asText(value)} onChange={(event) => set(event.currentTarget.value)}><Options options={Object.entries(recordingActions)} /></select>}
+      </InputFrame>
+    );
+    case 'jump': {
+      const jumpTo = (target: number): void => {
+        const { steps, label } = ensureLabel(editor.steps, target);
+        editor.setSteps(place(steps, { jump: label }));
+      };
+      const options = editor.steps.map((step, target) => [String(target), `${stepTitle(editor, target)} ${describeStep(editor, step).slice(0, SUMMARY_CHARS_MAX)}`] as const);
+      return (
+        <InputFrame {...frame} label={t.step}>
+          {(attributes) => (
+            <select {...attributes} value={String(editor.layout.labels.get(textOf(action, 'jump')) ?? '')} onChange={(event) => jumpTo(Number(event.currentTarget.value))}>
+              <option value="" disabled>{t.notChosen}</option>
+              <Options options={options} />
+            </select>
+          )}
+        </InputFrame>
+      );
+    }
+    default: return (
+      <InputFrame {...frame} label={kind === 'sip' ? t.sipAddress : t.phoneNumber}>
+        {(attributes) => <input {...attributes} value={asText(value)} autocomplete="off" onInput={(event) => set(event.currentTarget.value)} />}
+      </InputFrame>
+    );
+  }
+}
+
+function MailboxFields({ index, path, box, onChange }: { index: number, path: string, box: ConfigMapping, onChange: (box: ConfigMapping) => void }): VNode {
+  const owner = box['agent'] === undefined ? 'queue' : 'agent';
+  return (
+    <>
+      <Field label={t.mailboxOf}>
+        {(attributes) => (
+          <select {...attributes} value={owner} onChange={(event) => onChange({ ...withKey(box, owner, undefined), [event.currentTarget.value]: '' })}>
+            <Options options={[['queue', t.aQueue], ['agent', t.anAgent]]} />
+          </select>
+        )}
+      </Field>
+      <InputFrame label={common[owner]} path={path}>
+        {(attributes) => <ReferencePicker {...attributes} kind={owner === 'queue' ? 'Queue' : 'Agent'} value={asText(box[owner])} onChange={(name) => onChange({ ...box, [owner]: name })} />}
+      </InputFrame>
+      <OptionalPrompt index={index} name={asText(box['greeting'])} addLabel={t.addGreeting} onChange={(greeting) => onChange(withKey(box, 'greeting', greeting))} />
+    </>
+  );
+}
+
+function OptionalPrompt({ index, name, addLabel, onChange }: { index: number, name: string, addLabel: string, onChange: (name: string | undefined) => void }): VNode {
+  const editor = useFlowEditor();
+  return (
+    <div class="ivr-wide">
+      {name
+        ? <PromptChoice index={index} name={name} onChange={onChange} onRemove={() => onChange(undefined)} />
+        : <Button icon="plus" variant="plain" onClick={() => onChange(editor.addPrompt().name)}>{addLabel}</Button>}
+    </div>
+  );
+}

@@ -1,0 +1,109 @@
+// Edits the condition under which a step runs, and the opening hours that it checks.
+import type { VNode } from 'preact';
+import { useContext, useState } from 'preact/hooks';
+import { ErrorsContext, InputFrame } from '../config/editor-parts.tsx';
+import { ReferencePicker } from '../config/reference-picker.tsx';
+import { SchemaFields } from '../config/schema-form.tsx';
+import { validateDocument, type FieldErrors } from '../config/validation.ts';
+import { asMapping, asText, type ConfigDocument, type ConfigMapping } from '../config/values.ts';
+import { Button } from '../ui/button.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { Field, Options } from '../ui/field.tsx';
+import { common } from '../ui/messages.ts';
+import { useFlowEditor } from './flow-editor-state.ts';
+import { fieldsOf, nameFromTitle, valueOf } from './flow-model.ts';
+import { stepPath } from './flow-problems.ts';
+import { conditionNames, t } from './messages.ts';
+
+const SIMPLE_CONDITIONS = ['closed', 'open', 'caller', 'region'] as const;
+
+export function ConditionEditor({ index, onChange }: { index: number, onChange: (when: ConfigMapping | undefined) => void }): VNode {
+  const editor = useFlowEditor();
+  const errors = useContext(ErrorsContext);
+  const [wantsOther, setWantsOther] = useState(false);
+  const when = asMapping(valueOf(editor.steps[index], 'when'));
+  const keys = Object.keys(when);
+  const simple = wantsOther || keys.length > 1 ? undefined : SIMPLE_CONDITIONS.find((key) => keys.includes(key));
+  const choice = simple ?? (keys.length || wantsOther ? 'other' : '');
+  const name = simple ? asText(when[simple]) : '';
+  const isSchedule = (key: string | undefined): boolean => key === 'open' || key === 'closed';
+  function choose(chosen: string): void {
+    setWantsOther(chosen === 'other');
+    if (chosen !== 'other') onChange(chosen ? { [chosen]: isSchedule(chosen) && isSchedule(simple) ? name : '' } : undefined);
+  }
+  const path = `${stepPath(index)}.when`;
+  return (
+    <div class="stack">
+      <Field label={t.condition}>
+        {(attributes) => (
+          <select {...attributes} value={choice} onChange={(event) => choose(event.currentTarget.value)}>
+            <Options options={[['', t.always], ...SIMPLE_CONDITIONS.map((key) => [key, conditionNames[key]] as const), ['other', t.otherConditions]]} />
+          </select>
+        )}
+      </Field>
+      {simple && (isSchedule(simple)
+        ? <ScheduleChoice path={path} name={name} onChange={(chosen) => onChange({ [simple]: chosen })} />
+        : (
+          <InputFrame label={simple === 'caller' ? t.callerList : t.region} path={path}>
+            {(attributes) => <ReferencePicker {...attributes} kind={simple === 'caller' ? 'Caller' : 'Region'} value={name} onChange={(chosen) => onChange({ [simple]: chosen })} />}
+          </InputFrame>
+        ))}
+      {choice === 'other' && (
+        <SchemaFields section="flow-step" only={['when']} path={stepPath(index)} errors={errors} value={fieldsOf(editor.steps[index])}
+          onChange={(step) => onChange(step['when'] === undefined ? undefined : asMapping(step['when']))} />
+      )}
+    </div>
+  );
+}
+
+function ScheduleChoice({ path, name, onChange }: { path: string, name: string, onChange: (name: string) => void }): VNode {
+  const editor = useFlowEditor();
+  const [edited, setEdited] = useState<ConfigDocument>();
+  const schedule = editor.find('Schedule', name);
+  const options = editor.list('Schedule').map((option) => [option.name, option.title ?? option.name] as const);
+  function accept(changed: ConfigDocument): void {
+    editor.put(changed);
+    onChange(changed.name);
+    setEdited(undefined);
+  }
+  return (
+    <>
+      <InputFrame label={t.openingHours} path={path}>
+        {(attributes) => (
+          <select {...attributes} value={name} onChange={(event) => onChange(event.currentTarget.value)}>
+            <Options options={[...schedule ? [] : [[name, name || t.notChosen] as const], ...options]} />
+          </select>
+        )}
+      </InputFrame>
+      <p class="buttons">
+        {schedule && <Button icon="edit" onClick={() => setEdited(schedule)}>{t.editHours}</Button>}
+        <Button icon="plus" onClick={() => setEdited({ kind: 'Schedule', name: '', title: t.openingHours, hours: ['mon-fri 09:00-17:00'] })}>{t.newHours}</Button>
+      </p>
+      {edited && <ScheduleDialog initial={edited} onAccept={accept} onClose={() => setEdited(undefined)} />}
+    </>
+  );
+}
+
+function ScheduleDialog({ initial, onAccept, onClose }: { initial: ConfigDocument, onAccept: (schedule: ConfigDocument) => void, onClose: () => void }): VNode {
+  const editor = useFlowEditor();
+  const [schedule, setSchedule] = useState(initial);
+  const [errors, setErrors] = useState<FieldErrors>();
+  function accept(): void {
+    const named = { ...schedule, name: schedule.name || nameFromTitle(schedule.title ?? '', 'hours', (name) => Boolean(editor.find('Schedule', name))) };
+    const found = validateDocument(named);
+    if (found.size) setErrors(found);
+    else onAccept(named);
+  }
+  return (
+    <Dialog title={t.openingHours} wide onClose={onClose}>
+      <div class="stack">
+        <SchemaFields section="common-fields" only={['title']} value={schedule} onChange={setSchedule} errors={errors} />
+        <SchemaFields section="Schedule" only={['hours', 'zone', 'calendars']} value={schedule} onChange={setSchedule} errors={errors} />
+        <footer>
+          <Button onClick={onClose}>{common.cancel}</Button>
+          <Button variant="primary" onClick={accept}>{t.useHours}</Button>
+        </footer>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,102 @@
+// Changes the steps of a flow without mutation. Labels are created and moved as needed, so that users never have to manage them.
+import { asMapping, withKey, type ConfigValue } from '../config/values.ts';
+import { layOut, type FlowLayout } from './flow-layout.ts';
+import {
+  actionKind, branchesOf, continuesToNext, fieldsOf, indexLabels, jumpLabels, keyOf, stepKind, textOf, unusedName, valueOf, type Action, type Branch, type Step,
+} from './flow-model.ts';
+
+type Steps = readonly Step[];
+
+/** Sets a field of a step or an action, under its former name if it has that. An undefined value removes the field. */
+export function withField(step: Step | undefined, key: string, value: ConfigValue | undefined): Step {
+  return withKey(fieldsOf(step), keyOf(step, key), value);
+}
+
+/** Sets the action of a branch. An undefined action removes the branch. */
+export function withBranch(step: Step | undefined, { group, name }: Omit<Branch, 'action'>, action: Action | undefined): Step {
+  if (group === 'otherwise') return withField(step, group, action);
+  const actions = withKey(asMapping(valueOf(step, group)), name, action);
+  return withField(step, group, Object.keys(actions).length ? actions : undefined);
+}
+
+/** Makes the jumps to one label go to another. Without `to`, branches that jump there are removed and jump steps lose their target. */
+function retarget(steps: Steps, from: string, to: string | undefined): Step[] {
+  const jumpsThere = (action: Action | undefined): boolean => actionKind(action) === 'jump' && textOf(action, 'jump') === from;
+  return steps.map((step) => {
+    if (jumpsThere(step)) return withField(step, 'jump', to ?? '');
+    const branches = branchesOf(step).filter((branch) => jumpsThere(branch.action));
+    return branches.reduce((changed, branch) => withBranch(changed, branch, to === undefined ? undefined : { jump: to }), step);
+  });
+}
+
+/** Gives a step a label. Jumps to its previous label follow it. */
+export function setLabel(steps: Steps, index: number, label: string): Step[] {
+  const previous = textOf(steps[index], 'label');
+  const changed = steps.with(index, withField(steps[index], 'label', label || undefined));
+  return previous && label ? retarget(changed, previous, label) : changed;
+}
+
+/** Names a label after the kind of its step, such as `menu-1`, because agents see it in a call's IVR path. */
+function unusedLabel(steps: Steps, step: Step | undefined): string {
+  const taken = new Set([...indexLabels(steps).keys(), ...steps.flatMap(jumpLabels)]);
+  return unusedName(stepKind(step), (name) => taken.has(name));
+}
+
+/** Returns the label of a step, which is given one if necessary. */
+export function ensureLabel(steps: Steps, index: number): { steps: Steps, label: string } {
+  const label = textOf(steps[index], 'label');
+  if (label) return { steps, label };
+  const created = unusedLabel(steps, steps[index]);
+  return { steps: setLabel(steps, index, created), label: created };
+}
+
+/** Removes the plain `hang-up` after a step if the step no longer leads to it. */
+function withoutIdleHangUp(steps: Step[], index: number): Step[] {
+  return steps[index + 1] === 'hang-up' && !continuesToNext(steps[index]) ? steps.toSpliced(index + 1, 1) : steps;
+}
+
+/** Replaces a step. If it ended its sequence but can now continue, a `hang-up` keeps callers from running into the next sequence. */
+export function replaceStep(steps: Steps, index: number, step: Step): Step[] {
+  const opensSequence = !continuesToNext(steps[index]) && continuesToNext(step) && layOut(steps).sequences[index + 1]?.start === index + 1;
+  return opensSequence ? steps.toSpliced(index, 1, step, 'hang-up') : withoutIdleHangUp(steps.with(index, step), index);
+}
+
+/** Inserts a step at `index`. With `takeLabel`, jumps to the step that was there lead to the new step instead. */
+export function insertStep(steps: Steps, index: number, step: Step, takeLabel = false): Step[] {
+  const label = takeLabel && textOf(steps[index], 'label');
+  if (!label) return withoutIdleHangUp(steps.toSpliced(index, 0, step), index);
+  return steps.toSpliced(index, 1, withField(step, 'label', label), withField(steps[index], 'label', undefined));
+}
+
+/** Appends steps that only a jump to the returned label reaches. Calls that ended after the last step still end there. */
+export function appendSequence(steps: Steps, [first, ...rest]: Steps): { steps: Step[], label: string, start: number } {
+  const before = continuesToNext(steps.at(-1)) ? [...steps, 'hang-up'] : steps;
+  const label = unusedLabel(steps, first);
+  return { steps: [...before, { label, ...fieldsOf(first) }, ...rest], label, start: before.length };
+}
+
+/** Deletes a step. Jumps to it lead to the step after it in its sequence, or are removed if there is none. */
+export function deleteStep(steps: Steps, index: number): Step[] {
+  const { start, end } = layOut(steps).sequences[index] ?? { start: index, end: index };
+  // The steps before it must not run into the next sequence, unless the user deletes the very step that prevents this.
+  const needsHangUp = index > start && end === index + 1 && end < steps.length && continuesToNext(steps[index - 1]) && steps[index] !== 'hang-up';
+  const remaining = steps.toSpliced(index, 1, ...needsHangUp ? ['hang-up'] : []);
+  const label = textOf(steps[index], 'label');
+  if (!label || !remaining.some((step) => jumpLabels(step).includes(label))) return remaining;
+  if (end === index + 1 && !needsHangUp) return retarget(remaining, label, undefined);
+  const nextLabel = textOf(remaining[index], 'label');
+  return nextLabel ? retarget(remaining, label, nextLabel) : setLabel(remaining, index, label);
+}
+
+/** Returns whether the step at `index` can change places with the next one without cutting its sequence short. */
+export function canSwapWithNext(steps: Steps, layout: FlowLayout, index: number): boolean {
+  return layout.sequences[index] !== undefined && layout.sequences[index] === layout.sequences[index + 1] && continuesToNext(steps[index + 1]);
+}
+
+/** Swaps the step at `index` with the next one in its sequence. Jumps into the sequence still lead to its beginning. */
+export function swapWithNext(steps: Steps, index: number): Step[] {
+  const [first = null, second = null] = steps.slice(index, index + 2);
+  const isEntry = index > 0 && layOut(steps).sequences[index]?.start === index;
+  if (!isEntry) return steps.toSpliced(index, 2, second, first);
+  return setLabel(steps.toSpliced(index, 2, second, withField(first, 'label', undefined)), index, textOf(first, 'label'));
+}

@@ -1,0 +1,141 @@
+// Reads the steps of a Flow document. Steps stay in their YAML form, so that the editor keeps every key, including those it does not know.
+import { asList, asMapping, asText, isMapping, type ConfigMapping, type ConfigValue } from '../config/values.ts';
+
+/** A step or an action. Each is a mapping, or a single word such as `hang-up`. */
+export type Step = ConfigValue;
+export type Action = ConfigValue;
+
+export const STEPS_MAX = 500;
+export const DTMF_KEYS = [...'1234567890*#'];
+
+export const ACTION_KINDS = ['queue', 'agent', 'number', 'sip', 'voicemail', 'callback', 'flow', 'jump', 'recording', 'hang-up'] as const;
+export type ActionKind = typeof ACTION_KINDS[number] | 'again';
+/** An `ask` step is a `menu`, collects `digits` or is a `survey`. */
+export type StepKind = ActionKind | 'say' | 'menu' | 'digits' | 'survey' | 'wait' | 'set' | 'http-lookup' | 'bot' | 'unknown';
+
+const FORMER_KEYS: Record<string, string> = { 'voicemail': 'message', 'bot': 'robot', 'http-lookup': 'look-up', 'csat': 'marks' };
+
+/** An action that a step takes in one case: for a DTMF key, for a bot's intent, or if the step fails. */
+export interface Branch {
+  group: 'keys' | 'intents' | 'otherwise';
+  /** The DTMF key or the intent. */
+  name: string;
+  /** It is undefined if the flow continues with its next step. */
+  action: Action | undefined;
+}
+
+/** Returns a step or an action as a mapping. */
+export function fieldsOf(step: Step | undefined): ConfigMapping {
+  return typeof step === 'string' ? { [step]: true } : asMapping(step);
+}
+
+/** Returns the key under which a step stores a field, which is the field's former name if the step was written with it. */
+export function keyOf(step: Step | undefined, key: string): string {
+  const former = FORMER_KEYS[key];
+  return former && Object.hasOwn(fieldsOf(step), former) ? former : key;
+}
+
+export function valueOf(step: Step | undefined, key: string): ConfigValue | undefined {
+  return fieldsOf(step)[keyOf(step, key)];
+}
+
+export function textOf(step: Step | undefined, key: string): string {
+  return asText(valueOf(step, key));
+}
+
+export function actionKind(action: Action | undefined): ActionKind | undefined {
+  return action === 'again' ? action : ACTION_KINDS.find((kind) => valueOf(action, kind) !== undefined);
+}
+
+export function stepKind(step: Step | undefined): StepKind {
+  const has = (key: string): boolean => valueOf(step, key) !== undefined;
+  if (has('say')) return 'say';
+  if (has('ask')) return has('keep') ? 'digits' : has('csat') ? 'survey' : 'menu';
+  return (['http-lookup', 'bot', 'wait', 'set'] as const).find(has) ?? actionKind(step) ?? 'unknown';
+}
+
+export function isConditional(step: Step | undefined): boolean {
+  return Object.keys(asMapping(valueOf(step, 'when'))).length > 0;
+}
+
+export function branchesOf(step: Step | undefined): Branch[] {
+  const kind = stepKind(step);
+  const otherwise: Branch = { group: 'otherwise', name: '', action: valueOf(step, 'otherwise') };
+  const named = (group: 'keys' | 'intents'): Branch[] => Object.entries(asMapping(valueOf(step, group))).map(([name, action]) => ({ group, name, action }));
+  switch (kind) {
+    case 'menu': case 'survey': return [...named('keys').sort((left, right) => DTMF_KEYS.indexOf(left.name) - DTMF_KEYS.indexOf(right.name)), otherwise];
+    case 'bot': return [...named('intents'), otherwise];
+    case 'say': case 'digits': case 'http-lookup': return otherwise.action === undefined ? [] : [otherwise];
+    default: return [];
+  }
+}
+
+/** Returns the labels that a step can jump to, once for each jump. */
+export function jumpLabels(step: Step | undefined): string[] {
+  const actions = [step, ...branchesOf(step).map((branch) => branch.action)];
+  return actions.filter((action) => actionKind(action) === 'jump').map((action) => textOf(action, 'jump'));
+}
+
+/** Returns whether the next step can follow this one. The rules are those with which the server finds unreachable steps. */
+export function continuesToNext(step: Step | undefined): boolean {
+  const mayReturn = (action: Action | undefined): boolean => !['flow', 'jump', 'hang-up'].includes(actionKind(action) ?? '');
+  const kind = stepKind(step);
+  if (isConditional(step)) return true;
+  if (kind !== 'menu' && kind !== 'bot') return mayReturn(step);
+  return branchesOf(step).some(({ group, action }) => group === 'otherwise' ? mayReturn(action) : ['voicemail', 'recording'].includes(actionKind(action) ?? ''));
+}
+
+/** Returns the field that holds what a step plays. */
+export function speechKey(step: Step | undefined): 'say' | 'ask' | undefined {
+  return (['say', 'ask'] as const).find((key) => valueOf(step, key) !== undefined);
+}
+
+/** Returns the prompt that a `hang-up` action plays, or the greeting of a `voicemail` action. It is empty if there is none. */
+export function promptOfAction(action: Action | undefined): string {
+  const hangUp = valueOf(action, 'hang-up');
+  if (typeof hangUp === 'string') return hangUp;
+  return isMapping(hangUp) ? asText(hangUp['prompt']) : asText(asMapping(valueOf(action, 'voicemail'))['greeting']);
+}
+
+/** Returns the prompts that a step can play, once for each use. */
+export function promptsOf(step: Step | undefined): string[] {
+  const spoken = asList(valueOf(step, speechKey(step) ?? 'say')).map(asText);
+  return [...spoken, ...[step, ...branchesOf(step).map((branch) => branch.action)].map(promptOfAction)].filter(Boolean);
+}
+
+/** Returns the index of the first step that has each label. */
+export function indexLabels(steps: readonly Step[]): Map<string, number> {
+  const labels = new Map<string, number>();
+  steps.forEach((step, index) => {
+    const label = textOf(step, 'label');
+    if (label && !labels.has(label)) labels.set(label, index);
+  });
+  return labels;
+}
+
+/** Returns `PREFIX-N` with the lowest N that is free. The prefix is shortened to keep the name valid. */
+export function unusedName(prefix: string, isTaken: (name: string) => boolean): string {
+  for (let number = 1; ; number++) {
+    const name = `${prefix.slice(0, 56)}-${number}`;
+    if (!isTaken(name)) return name;
+  }
+}
+
+/** Derives the name of a new document from the title that the user typed. */
+export function nameFromTitle(title: string, fallback: string, isTaken: (name: string) => boolean): string {
+  const words = title.toLowerCase().normalize('NFD').replace(/\p{M}/gu, '').replaceAll('ß', 'ss').match(/[a-z0-9]+/g);
+  const name = words?.join('-').slice(0, 48) ?? fallback;
+  return isTaken(name) ? unusedName(name, isTaken) : name;
+}
+
+/**
+ * Returns the position that each step of a draft has in the stored flow, or undefined for a new step. An edited step is recognised only while the
+ * number of steps is unchanged.
+ */
+export function storedIndexes(stored: readonly Step[], draft: readonly Step[]): (number | undefined)[] {
+  const positions = new Map<Step, number>(stored.flatMap((step, index) => isMapping(step) ? [[step, index]] : []));
+  const unedited = draft.map((step) => positions.get(step));
+  const taken = new Set(unedited);
+  const isEdited = (index: number): boolean => stored.length === draft.length && !taken.has(index) && stepKind(stored[index]) === stepKind(draft[index]);
+  return unedited.map((position, index) => position ?? (isEdited(index) ? index : undefined));
+}

@@ -1,0 +1,40 @@
+// Finds the mistakes in a flow that the schema cannot describe, so that they appear at their step in the user's language.
+import { asList, asMapping, type ConfigDocument } from '../config/values.ts';
+import { promptVersions } from '../prompts/prompt-content.ts';
+import { layOut } from './flow-layout.ts';
+import { actionKind, branchesOf, keyOf, promptsOf, stepKind, textOf, valueOf, type Action, type Branch } from './flow-model.ts';
+import { t } from './messages.ts';
+
+export const stepPath = (index: number): string => `steps[${index}]`;
+
+export const branchPath = (index: number, { group, name }: Omit<Branch, 'action'>): string => `${stepPath(index)}.${group}${name && `.${name}`}`;
+
+/** The path of the errors in a prompt that a step plays. */
+export const promptPath = (index: number, name: string): string => `${stepPath(index)}.prompt.${name}`;
+
+/** Returns the errors by field path. `findPrompt` returns the prompts that are being edited. */
+export function findProblems(flow: ConfigDocument, findPrompt: (name: string) => ConfigDocument | undefined): Map<string, string> {
+  const steps = asList(flow['steps']);
+  const { labels, reachable } = layOut(steps);
+  const problems = new Map<string, string>();
+  function checkAction(action: Action | undefined, path: string): void {
+    const kind = actionKind(action);
+    const box = asMapping(valueOf(action, 'voicemail'));
+    if (kind === 'jump' && !labels.has(textOf(action, 'jump'))) problems.set(`${path}.jump`, t.chooseStep);
+    else if (kind === 'voicemail' && !box['queue'] && !box['agent']) problems.set(`${path}.${keyOf(action, kind)}`, t.chooseMailbox);
+    else if (kind && valueOf(action, kind) === '') problems.set(`${path}.${kind}`, t.chooseDestination);
+  }
+  steps.forEach((step, index) => {
+    const [path, branches] = [stepPath(index), branchesOf(step)];
+    if (!reachable.has(index)) problems.set(path, t.unreachable);
+    if (stepKind(step) === 'menu' && branches.length === 1 && !valueOf(step, 'extensions')) problems.set(`${path}.keys`, t.needsKey);
+    for (const [key, value] of Object.entries(asMapping(valueOf(step, 'when')))) if (value === '') problems.set(`${path}.when.${key}`, t.incompleteCondition);
+    checkAction(step, path);
+    for (const branch of branches) checkAction(branch.action, branchPath(index, branch));
+    for (const name of promptsOf(step)) {
+      const prompt = findPrompt(name);
+      if (prompt && promptVersions(prompt).some(({ text }) => text?.trim() === '')) problems.set(promptPath(index, name), t.emptyPrompt);
+    }
+  });
+  return problems;
+}

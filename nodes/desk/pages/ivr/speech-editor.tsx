@@ -1,0 +1,102 @@
+// Edits what a step plays: prompts, whose text or audio is changed in place, and call variables that are read aloud.
+import type { VNode } from 'preact';
+import { useContext } from 'preact/hooks';
+import { useDocuments } from '../config/documents.ts';
+import { ErrorText, ErrorsContext } from '../config/editor-parts.tsx';
+import { ReferencePicker } from '../config/reference-picker.tsx';
+import { asList, asText, isMapping, type ConfigDocument, type ConfigMapping, type ConfigValue } from '../config/values.ts';
+import { PromptFields } from '../prompts/prompt-editor.tsx';
+import { Button } from '../ui/button.tsx';
+import { Field, Options } from '../ui/field.tsx';
+import { MenuButton } from '../ui/menu.tsx';
+import { useFlowEditor } from './flow-editor-state.ts';
+import { promptsOf, valueOf } from './flow-model.ts';
+import { promptPath, stepPath } from './flow-problems.ts';
+import { spokenFormats, t } from './messages.ts';
+import { promptVersion } from './step-descriptions.ts';
+
+const PARTS_MAX = 16;
+
+export function SpeechEditor({ index, field, onChange }: { index: number, field: 'say' | 'ask', onChange: (parts: ConfigValue) => void }): VNode {
+  const editor = useFlowEditor();
+  const parts = asList(valueOf(editor.steps[index], field));
+  const setParts = (changed: ConfigValue[]): void => onChange(changed.length === 1 && typeof changed[0] === 'string' ? changed[0] : changed);
+  return (
+    <div class="stack">
+      {parts.map((part, position) => {
+        const onRemove = parts.length > 1 ? () => setParts(parts.toSpliced(position, 1)) : undefined;
+        const setPart = (changed: ConfigValue): void => setParts(parts.with(position, changed));
+        return isMapping(part)
+          ? <SpokenVariable key={position} part={part} onChange={setPart} onRemove={onRemove} />
+          : <PromptChoice key={position} index={index} name={asText(part)} onChange={setPart} onRemove={onRemove} />;
+      })}
+      <ErrorText path={`${stepPath(index)}.${field}`} includeParts />
+      <p>
+        <MenuButton icon="plus" variant="plain" disabled={parts.length >= PARTS_MAX} items={() => [
+          { label: t.anotherPrompt, onSelect: () => setParts([...parts, editor.addPrompt().name]) },
+          { label: t.spokenVariable, onSelect: () => setParts([...parts, { digits: '' }]) },
+        ]}>{t.playMore}</MenuButton>
+      </p>
+    </div>
+  );
+}
+
+interface PromptChoiceProps {
+  index: number;
+  name: string;
+  onChange: (name: string) => void;
+  onRemove: (() => void) | undefined;
+}
+
+/** Edits a prompt, or replaces it with another. Changing a built-in prompt creates a copy, so that other flows and queues keep the original. */
+export function PromptChoice({ index, name, onChange, onRemove }: PromptChoiceProps): VNode {
+  const editor = useFlowEditor();
+  const path = promptPath(index, name);
+  const error = useContext(ErrorsContext).get(path);
+  const own = editor.find('Prompt', name);
+  const builtInText = own ? undefined : promptVersion(editor, name)?.text;
+  const flow = editor.document.draft.name;
+  const flows = useDocuments('Flow').data?.documents ?? [];
+  const uses = [editor.steps, ...flows.filter((other) => other.name !== flow).map((other) => asList(other['steps']))].flat().flatMap(promptsOf);
+  // Queues play prompts too, so only a prompt that the editor named after this flow is known to be its own.
+  const isShared = own && (uses.filter((used) => used === name).length > 1 || !name.startsWith(`${flow.slice(0, 56)}-`));
+  function edit(prompt: ConfigDocument): void {
+    if (builtInText === undefined) return editor.put(prompt);
+    const copy = editor.addPrompt().name;
+    editor.put({ ...prompt, name: copy });
+    onChange(copy);
+  }
+  return (
+    <div class="ivr-prompt" data-errors={error && path}>
+      <PromptFields value={own ?? { kind: 'Prompt', name, text: builtInText ?? '' }} onChange={edit} errors={error ? emptyTextErrors(own, error) : undefined} />
+      {isShared && <p class="info-box">{t.sharedPrompt}</p>}
+      <div class="ivr-prompt-name">
+        <Field label={t.prompt}>
+          {(attributes) => <ReferencePicker {...attributes} kind="Prompt" value={name} emptyLabel={t.newPrompt} onChange={(chosen) => onChange(chosen || editor.addPrompt().name)} />}
+        </Field>
+        {onRemove && <Button icon="trash" variant="plain" label={t.remove(name)} onClick={onRemove} />}
+      </div>
+    </div>
+  );
+}
+
+/** Assigns an error to each language of a prompt that has an empty text. */
+function emptyTextErrors(prompt: ConfigMapping | undefined, error: string): Map<string, string> {
+  const text = prompt?.['text'];
+  return new Map(isMapping(text) ? Object.keys(text).filter((language) => !asText(text[language]).trim()).map((language) => [`text.${language}`, error]) : [['text', error]]);
+}
+
+function SpokenVariable({ part, onChange, onRemove }: { part: ConfigMapping, onChange: (part: ConfigMapping) => void, onRemove: (() => void) | undefined }): VNode {
+  const [format = 'digits', variable] = Object.entries(part)[0] ?? [];
+  return (
+    <div class="ivr-branch-fields ivr-named">
+      <Field label={t.variable}>{(attributes) => <input {...attributes} value={asText(variable)} onInput={(event) => onChange({ [format]: event.currentTarget.value })} />}</Field>
+      <Field label={t.readAs}>
+        {(attributes) => (
+          <select {...attributes} value={format} onChange={(event) => onChange({ [event.currentTarget.value]: variable })}><Options options={Object.entries(spokenFormats)} /></select>
+        )}
+      </Field>
+      {onRemove && <Button class="ivr-remove" icon="trash" variant="plain" label={t.remove(t.variable)} onClick={onRemove} />}
+    </div>
+  );
+}

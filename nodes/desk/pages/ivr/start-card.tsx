@@ -1,0 +1,70 @@
+// The first card of the diagram, which lists the phone numbers that lead to the flow.
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { validateDocument } from '../config/validation.ts';
+import { asMapping, type ConfigDocument } from '../config/values.ts';
+import { routeTo } from '../shell/router.ts';
+import { Button } from '../ui/button.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { Field } from '../ui/field.tsx';
+import { useUniqueId } from '../ui/hooks.ts';
+import { Icon } from '../ui/icon.tsx';
+import { common } from '../ui/messages.ts';
+import { useFlowEditor } from './flow-editor-state.ts';
+import { t } from './messages.ts';
+
+const LISTED_NUMBERS_MAX = 10;
+const SUGGESTIONS_MAX = 30;
+
+export function StartCard(): VNode {
+  const editor = useFlowEditor();
+  const [isAttaching, setAttaching] = useState(false);
+  const numbers = editor.list('Number').filter((number) => asMapping(number['route'])['flow'] === editor.document.draft.name);
+  return (
+    <div class="ivr-card ivr-start" role="group" aria-label={t.incomingCall}>
+      <b><Icon name="inbound" />{t.incomingCall}</b>
+      <p class="buttons">
+        {numbers.slice(0, LISTED_NUMBERS_MAX).map(({ name }) => <a key={name} href={routeTo(['configuration', 'numbers', name])}>{name}</a>)}
+        {numbers.length > LISTED_NUMBERS_MAX && <span>+{numbers.length - LISTED_NUMBERS_MAX}</span>}
+        {!numbers.length && <span class="muted">{t.noNumbers}</span>}
+      </p>
+      <Button icon="phone" onClick={() => setAttaching(true)}>{t.attachNumber}</Button>
+      {isAttaching && <AttachNumberDialog onClose={() => setAttaching(false)} />}
+    </div>
+  );
+}
+
+function AttachNumberDialog({ onClose }: { onClose: () => void }): VNode {
+  const editor = useFlowEditor();
+  const listId = useUniqueId();
+  const [typed, setTyped] = useState('');
+  const [error, setError] = useState<string>();
+  // The server stores numbers without their formatting.
+  const name = /^[+\d\s()./-]+$/.test(typed) ? typed.replace(/[\s()./-]/g, '') : typed.trim();
+  const existing = editor.find('Number', name);
+  function attach(event: Event): void {
+    event.preventDefault();
+    const number: ConfigDocument = { ...existing, kind: 'Number', name, route: { flow: editor.document.draft.name } };
+    const problem = validateDocument(number).get('name');
+    if (problem) return setError(problem);
+    editor.put(number);
+    onClose();
+  }
+  return (
+    <Dialog title={t.attachNumber} onClose={onClose}>
+      <form class="stack" onSubmit={attach}>
+        <Field label={t.phoneNumber} help={t.phoneNumberHelp} error={error}>
+          {(attributes) => <input {...attributes} type="tel" required list={listId} autocomplete="off" value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />}
+        </Field>
+        <datalist id={listId}>
+          {editor.list('Number').filter((number) => number.name.includes(name)).slice(0, SUGGESTIONS_MAX).map((number) => <option key={number.name} value={number.name} />)}
+        </datalist>
+        {existing && <p class="warning-box" role="status">{t.replacesRoute}</p>}
+        <footer>
+          <Button onClick={onClose}>{common.cancel}</Button>
+          <Button type="submit" variant="primary">{t.attach}</Button>
+        </footer>
+      </form>
+    </Dialog>
+  );
+}

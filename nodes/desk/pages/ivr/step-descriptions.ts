@@ -1,0 +1,96 @@
+// Describes steps and actions in the user's language.
+import { asList, asMapping, asText, isMapping, type ConfigDocument, type ConfigValue } from '../config/values.ts';
+import { labelOf } from '../i18n.ts';
+import { BUILT_IN_PROMPTS } from '../prompts/built-in-prompts.ts';
+import { versionFor, type PromptVersion } from '../prompts/prompt-content.ts';
+import type { IconName } from '../ui/icon.tsx';
+import type { FlowEditor } from './flow-editor-state.ts';
+import { isConditional, promptOfAction, speechKey, stepKind, textOf, valueOf, type Branch, type Step, type StepKind } from './flow-model.ts';
+import { conditionNames, recordingActions, stepNames, t } from './messages.ts';
+
+/** A conditional jump is drawn as a decision, which is `hours` if it checks only the opening hours. */
+export type CardKind = StepKind | 'hours' | 'condition';
+
+export const STEP_ICONS: Record<CardKind, IconName> = {
+  'say': 'speaker', 'menu': 'keypad', 'digits': 'keypad', 'survey': 'check', 'wait': 'pause', 'set': 'settings', 'http-lookup': 'globe', 'bot': 'talk',
+  'queue': 'people', 'agent': 'headset', 'number': 'phone', 'sip': 'phone', 'voicemail': 'voicemail', 'callback': 'outbound', 'flow': 'branch', 'jump': 'forward',
+  'recording': 'record', 'hang-up': 'hangUp', 'again': 'undo', 'hours': 'clock', 'condition': 'branch', 'unknown': 'warning',
+};
+
+export function cardKind(step: Step | undefined): CardKind {
+  const kind = stepKind(step);
+  if (kind !== 'jump' || !isConditional(step)) return kind;
+  return Object.keys(asMapping(valueOf(step, 'when'))).every((key) => key === 'open' || key === 'closed') ? 'hours' : 'condition';
+}
+
+/** Names the two outcomes of a conditional jump. */
+export function outcomesOf(step: Step | undefined): { ifMet: string, otherwise: string } {
+  switch (Object.keys(asMapping(valueOf(step, 'when'))).join()) {
+    case 'closed': return { ifMet: t.isClosed, otherwise: t.isOpen };
+    case 'open': return { ifMet: t.isOpen, otherwise: t.isClosed };
+    default: return { ifMet: t.yes, otherwise: t.no };
+  }
+}
+
+export function stepTitle(editor: FlowEditor, index: number): string {
+  return `${index + 1}. ${stepNames[cardKind(editor.steps[index])]}`;
+}
+
+export function findPrompt(editor: FlowEditor, name: string): ConfigDocument | undefined {
+  return editor.find('Prompt', name) ?? BUILT_IN_PROMPTS.get(name);
+}
+
+/** Returns what a caller hears of a prompt, in the default language unless another is given. */
+export function promptVersion(editor: FlowEditor, name: string, language = ''): PromptVersion | undefined {
+  const prompt = findPrompt(editor, name);
+  return prompt && versionFor(prompt, language, editor.defaultLanguage);
+}
+
+export function describePrompt(editor: FlowEditor, name: string, language = ''): string {
+  const version = promptVersion(editor, name, language);
+  if (!version) return name;
+  return version.text === undefined ? t.recordingOf(name) : version.text.trim() || t.noText;
+}
+
+function describeValue(value: ConfigValue | undefined): string {
+  if (Array.isArray(value)) return value.map(describeValue).join(', ');
+  return isMapping(value) ? Object.entries(value).map(([key, item]) => `${key} = ${describeValue(item)}`).join('; ') : asText(value);
+}
+
+export function describeCondition(editor: FlowEditor, step: Step | undefined): string {
+  return Object.entries(asMapping(valueOf(step, 'when'))).map(([key, value]) => {
+    const title = (key === 'open' || key === 'closed') && editor.find('Schedule', asText(value))?.title;
+    return value === true ? labelOf(conditionNames, key) : `${labelOf(conditionNames, key)}: ${title || describeValue(value) || t.notChosen}`;
+  }).join(' · ');
+}
+
+/** Returns the details of a step or an action: what it says, or where it sends the call. */
+export function describeStep(editor: FlowEditor, step: Step | undefined): string {
+  const [kind, speech] = [stepKind(step), speechKey(step)];
+  if (speech) {
+    return asList(valueOf(step, speech)).map((part) => isMapping(part) ? `{${describeValue(Object.values(part)[0])}}` : describePrompt(editor, asText(part))).join(' ');
+  }
+  switch (kind) {
+    case 'again': return '';
+    case 'unknown': return describeValue(step);
+    case 'hang-up': return promptOfAction(step) && describePrompt(editor, promptOfAction(step));
+    case 'recording': return labelOf(recordingActions, textOf(step, kind));
+    // The rest of a URL may contain credentials.
+    case 'http-lookup': case 'bot': return /^\w+:\/\/(?:[^/@]*@)?([^/?#]*)/.exec(textOf(step, kind))?.[1] ?? t.notChosen;
+    case 'voicemail': {
+      const box = asMapping(valueOf(step, kind));
+      return asText(box['queue'] ?? box['agent']) || t.notChosen;
+    }
+    case 'jump': {
+      const target = editor.layout.labels.get(textOf(step, kind));
+      return target === undefined ? t.notChosen : stepTitle(editor, target);
+    }
+    default: return describeValue(valueOf(step, kind)) || t.notChosen;
+  }
+}
+
+/** Names the case in which a step takes a branch. */
+export function branchTitle(step: Step | undefined, { group, name }: Omit<Branch, 'action'>): string {
+  if (group !== 'otherwise') return group === 'keys' ? t.keyNamed(name) : t.intentNamed(name);
+  return speechKey(step) === 'ask' ? t.noValidInput : t.onFailure;
+}

@@ -1,0 +1,161 @@
+// The test mode: the settings of a simulated call, a keypad, and what the caller hears.
+import type { VNode } from 'preact';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Keypad } from '../agent/keypad.tsx';
+import type { FlowTestEvent, TestFlowReply } from '../api/types.ts';
+import { useDocuments } from '../config/documents.ts';
+import { asList, asMapping, asText } from '../config/values.ts';
+import { loadAudio } from '../prompts/prompt-audio.ts';
+import type { PromptContent } from '../prompts/prompt-content.ts';
+import { useApp } from '../shell/app-context.ts';
+import { Button } from '../ui/button.tsx';
+import { errorMessage } from '../ui/errors.tsx';
+import { Field, Options } from '../ui/field.tsx';
+import { useFlowEditor, type FlowEditor } from './flow-editor-state.ts';
+import { valueOf } from './flow-model.ts';
+import { describePrompt, promptVersion } from './step-descriptions.ts';
+import type { TestCall, TestInput } from './test-call.ts';
+import { t } from './test-messages.ts';
+
+export function TestPanel({ call }: { call: TestCall }): VNode {
+  const editor = useFlowEditor();
+  const { session } = useApp();
+  const [caller, setCaller] = useState('');
+  const [at, setAt] = useState('');
+  const [playsAudio, setPlaysAudio] = useState(true);
+  const { reply, errors, failure } = call;
+  const log = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    log.current?.scrollTo(0, log.current.scrollHeight);
+    // The controls change with the state of the call, which can remove the one that had the focus.
+    const panel = log.current?.parentElement;
+    const next = panel?.querySelector<HTMLElement>(reply?.awaits ? '[role="log"] ~ * :is(button, input, select)' : '[type="submit"]');
+    if (document.activeElement === document.body) next?.focus({ preventScroll: true });
+  }, [reply]);
+  return (
+    <section class="card ivr-test" aria-label={t.title}>
+      <h2>{t.title}</h2>
+      <form class="stack" onSubmit={(event) => {
+        event.preventDefault();
+        call.start(caller.trim(), at);
+      }}>
+        <div class="ivr-branch-fields" hidden={Boolean(reply?.awaits)}>
+          <Field label={t.callerId}>
+            {(attributes) => <input {...attributes} type="tel" maxLength={32} placeholder={t.anonymous} value={caller} onInput={(event) => setCaller(event.currentTarget.value)} />}
+          </Field>
+          <Field label={t.time} help={t.timeHelp(session.zone || 'UTC')}>
+            {(attributes) => <input {...attributes} type="datetime-local" value={at} onInput={(event) => setAt(event.currentTarget.value)} />}
+          </Field>
+        </div>
+        <div class="buttons">
+          {reply?.awaits
+            ? <Button key="stop" variant="danger" icon="hangUp" onClick={call.stop}>{t.hangUp}</Button>
+            : <Button key="start" type="submit" variant="primary" icon="phone">{reply ? t.restart : t.start}</Button>}
+          <label class="checkbox"><input type="checkbox" checked={playsAudio} onChange={(event) => setPlaysAudio(event.currentTarget.checked)} />{t.playAudio}</label>
+        </div>
+      </form>
+      {errors && <p class="error-box" role="alert">{t.fixErrors} {[...errors].filter(([path]) => !path.startsWith('steps[')).map(([, message]) => message).join(' ')}</p>}
+      {failure && <p class="error-box" role="alert">{failure}</p>}
+      <div ref={log} class="ivr-log" role="log" aria-label={t.log} tabIndex={0}>
+        {reply ? reply.events.map((event, index) => <p key={index} data-kind={event.kind}>{describeEvent(editor, event)}</p>) : <p class="muted">{t.introduction}</p>}
+        {reply && !reply.awaits && !['queued', 'ended'].includes(reply.events.at(-1)?.kind ?? '') && <p>{t.timeLimit}</p>}
+      </div>
+      {reply && playsAudio && <CallAudio events={reply.events} first={call.firstNewEvent} />}
+      {reply?.awaits === 'dtmf' && (
+        <>
+          <Keypad onKey={(dtmf) => call.send({ dtmf })} />
+          <Button icon="clock" onClick={() => call.send({})}>{t.pressNothing}</Button>
+        </>
+      )}
+      {(reply?.awaits === 'lookup' || reply?.awaits === 'bot') && <ResultForm key={reply.events.length} reply={reply} send={call.send} />}
+      {reply && reply.variables.length > 0 && (
+        <dl class="details" aria-label={t.variables}>{reply.variables.map(({ name, value }) => [<dt key={name}>{name}</dt>, <dd key={`${name} value`}>{value}</dd>])}</dl>
+      )}
+    </section>
+  );
+}
+
+/** Returns the value of a part that is read aloud, which has the form `=FORMAT:VALUE`. */
+function spokenValue(part: string): string | undefined {
+  const [, format, value] = /^=(\w+):(.*)$/s.exec(part) ?? [];
+  return format === 'digits' ? [...value ?? ''].join(' ') : value;
+}
+
+function describePart(editor: FlowEditor, part: string, language: string): string {
+  // A part that begins with `@` is the voicemail that the caller has just recorded.
+  if (part.startsWith('@')) return t.ownVoicemail;
+  return part === 'beep' ? t.beep : spokenValue(part) ?? describePrompt(editor, part, language);
+}
+
+function describeEvent(editor: FlowEditor, { kind, detail, prompts, language }: FlowTestEvent): string {
+  switch (kind) {
+    case 'prompts': return prompts.map((part) => describePart(editor, part, language)).join(' ');
+    case 'dtmf': return t.pressed(detail);
+    case 'timeout': return t.timeout;
+    case 'wait': return t.pause;
+    case 'lookup': return detail ? t.lookupSucceeded : t.lookupFailed;
+    case 'bot': return detail ? t.botDecided(detail) : t.botFailed;
+    case 'voicemail': return t.voicemail;
+    case 'no-answer': return t.noAnswer(detail);
+    case 'queued': return t.queued(detail);
+    case 'ended': return t.ended;
+    default: return `${kind} ${detail}`;
+  }
+}
+
+/** Plays the prompts of the events from `first` on, one after another. The next input interrupts them, as it does in a real call. */
+function CallAudio({ events, first }: { events: FlowTestEvent[], first: number | undefined }): VNode {
+  const editor = useFlowEditor();
+  const player = useRef<HTMLAudioElement>(null);
+  const [problem, setProblem] = useState('');
+  useEffect(() => {
+    const audio = player.current;
+    if (!audio) return undefined;
+    const clips = events.slice(first ?? events.length).flatMap(({ prompts, language }) => prompts.flatMap((part) => {
+      const [text, version] = [spokenValue(part), promptVersion(editor, part, language)];
+      const content: PromptContent | undefined = text === undefined ? version : { text };
+      return content ? [{ content, language: version?.language || language || editor.defaultLanguage }] : [];
+    }));
+    let isCurrent = true;
+    async function playNext(): Promise<void> {
+      const clip = clips.shift();
+      const wav = clip && await loadAudio(clip.content, clip.language).catch((error: unknown) => setProblem(errorMessage(error)));
+      if (!clip || !isCurrent || !audio) return;
+      if (!wav) return playNext();
+      URL.revokeObjectURL(audio.src);
+      audio.src = URL.createObjectURL(wav);
+      await audio.play().catch(() => undefined);
+    }
+    setProblem('');
+    audio.onended = audio.onerror = () => void playNext();
+    void playNext();
+    return () => {
+      isCurrent = false;
+      audio.pause();
+    };
+  // eslint-disable-next-line react-hooks/exhaustive-deps -- only new events start playback
+  }, [events]);
+  return <><audio ref={player} hidden />{problem && <p class="warning-box">{t.noAudio} {problem}</p>}</>;
+}
+
+/** Asks what an HTTP lookup or a voice bot returns, because the test contacts neither. */
+function ResultForm({ reply: { awaits, current_step: position }, send }: { reply: TestFlowReply, send: (input: TestInput) => void }): VNode {
+  const { document: { draft } } = useFlowEditor();
+  const flows = useDocuments('Flow').data?.documents ?? [];
+  const step = asList([draft, ...flows].find(({ name }) => name === position?.flow)?.['steps'])[(position?.step ?? 0) - 1];
+  const names = awaits === 'bot' ? asList(valueOf(step, 'keep')).map(asText) : Object.keys(asMapping(valueOf(step, 'keep')));
+  const intents = Object.keys(asMapping(valueOf(step, 'intents')));
+  return (
+    <form class="stack" onSubmit={(event) => {
+      event.preventDefault();
+      const form = new FormData(event.currentTarget);
+      const variables = names.map((name) => ({ name, value: String(form.get(`variable ${name}`)) })).filter(({ value }) => value);
+      send({ variables, intent: String(form.get('intent') ?? '') });
+    }}>
+      <p class="info-box">{awaits === 'bot' ? t.enterBotResult : t.enterLookupResult}</p>
+      {intents.length > 0 && <Field label={t.intent}>{(attributes) => <select {...attributes} name="intent"><Options options={intents.map((name) => [name, name])} /></select>}</Field>}
+      {names.map((name) => <Field key={name} label={name}>{(attributes) => <input {...attributes} name={`variable ${name}`} maxLength={256} autocomplete="off" />}</Field>)}
+      <p class="buttons"><Button type="submit" variant="primary">{t.returnResult}</Button><Button onClick={() => send({})}>{t.fail}</Button></p>
+    </form>
+  );
+}

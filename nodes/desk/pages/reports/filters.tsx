@@ -1,0 +1,105 @@
+// The filters of a report, which are all in the URL, so that a report can be bookmarked, shared and saved.
+import type { ComponentChildren, VNode } from 'preact';
+import { serverTime } from '../api/server-clock.ts';
+import { useApp } from '../shell/app-context.ts';
+import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
+import { dateOf } from '../ui/days.ts';
+import { Field, Options } from '../ui/field.tsx';
+import { presetTitles, t } from './messages.ts';
+import { totalTitle } from './metric-labels.ts';
+import type { Names } from './names.ts';
+import { EARLIEST_DATE, PERIOD_DAYS_MAX, PRESET_NAMES, lengthInDays, parsePeriod, type Period, type Preset } from './period.ts';
+
+type Changes = Record<string, string | undefined>;
+
+export interface Filters {
+  period: Period;
+  today: string;
+  zone: string;
+  /** Returns a filter's value, or an empty text. */
+  text: (key: string) => string;
+  /** Returns a filter's value if it is one of the choices, or else the first choice. */
+  choice: <Choice extends string>(key: string, choices: readonly [Choice, ...Choice[]]) => Choice;
+  /** Returns the link to this report with some filters changed. */
+  hrefWith: (changes: Changes) => string;
+  set: (changes: Changes) => void;
+}
+
+/** The tabs that have filters, each with the period that it shows unless the URL has one. */
+export const DEFAULT_PERIODS = {
+  overview: '4-weeks-to-date', statistics: 'today', 'heat-map': '4-weeks-to-date', agents: 'this-week', counts: 'today',
+} satisfies Record<string, Preset>;
+
+export function useFilters(tab: keyof typeof DEFAULT_PERIODS): Filters {
+  const { query } = useRoute();
+  const zone = useApp().session.zone || 'UTC';
+  const today = dateOf(serverTime(), zone);
+  const hrefWith = (changes: Changes): string => routeTo(['reports', tab], { ...Object.fromEntries(query), ...changes });
+  return {
+    period: parsePeriod(query, today, DEFAULT_PERIODS[tab]),
+    today,
+    zone,
+    text: (key) => query.get(key) ?? '',
+    choice: (key, choices) => choices.find((choice) => choice === query.get(key)) ?? choices[0],
+    hrefWith,
+    set: (changes) => replaceRoute(hrefWith(changes)),
+  };
+}
+
+interface ReportFrameProps {
+  filters: Filters;
+  /** The fields that follow those of the period. */
+  fields: ComponentChildren;
+  children: ComponentChildren;
+}
+
+/** Shows the filters above a report. The report is not rendered, and so loads nothing, while its period is too long. */
+export function ReportFrame({ filters, fields, children }: ReportFrameProps): VNode {
+  const { period: { preset, first, last }, today, set } = filters;
+  const setDates = (from: string, to: string): void => set({ period: undefined, from, to });
+  const dateField = (label: string, value: string, min: string, onChange: (date: string) => void): VNode => (
+    <Field label={label}>
+      {(attributes) => (
+        // A date that is still being typed is invalid, and sends no query.
+        <input {...attributes} type="date" value={value} min={min} max={today} required
+          onChange={({ currentTarget }) => currentTarget.validity.valid && onChange(currentTarget.value)} />
+      )}
+    </Field>
+  );
+  return (
+    <>
+      <form class="card" aria-label={t.filters} onSubmit={(event) => event.preventDefault()}>
+        <div class="filters">
+          <SelectField label={t.period} value={preset ?? ''} options={[...PRESET_NAMES.map((name) => [name, presetTitles[name]] as const), ['', t.customPeriod]]}
+            onChange={(name) => (name ? set({ period: name, from: undefined, to: undefined }) : setDates(first, last))} />
+          {dateField(t.from, first, EARLIEST_DATE, (date) => setDates(date, date > last ? date : last))}
+          {dateField(t.to, last, first, (date) => setDates(first, date))}
+          {fields}
+        </div>
+      </form>
+      {lengthInDays(filters.period) > PERIOD_DAYS_MAX ? <p class="error-box" role="alert">{t.periodTooLong(PERIOD_DAYS_MAX)}</p> : children}
+    </>
+  );
+}
+
+interface SelectFieldProps {
+  label: string;
+  value: string;
+  options: readonly (readonly [value: string, label: string])[];
+  onChange: (value: string) => void;
+  disabled?: boolean;
+}
+
+export function SelectField({ label, value, options, onChange, disabled }: SelectFieldProps): VNode {
+  return (
+    <Field label={label}>
+      {(attributes) => <select {...attributes} value={value} disabled={disabled} onChange={(event) => onChange(event.currentTarget.value)}><Options options={options} /></select>}
+    </Field>
+  );
+}
+
+/** Selects one queue, agent or other name, or all of them. The current value is offered even if it no longer exists. */
+export function NameField({ names, ...field }: Omit<SelectFieldProps, 'options'> & { names: Names }): VNode {
+  const options = [...new Set([...names.all, field.value])].filter(Boolean).map((name) => [name, names.titleOf(name)] as const);
+  return <SelectField {...field} options={[['', totalTitle], ...options.sort(([, left], [, right]) => left.localeCompare(right))]} />;
+}

@@ -1,0 +1,162 @@
+// The texts of the reports.
+import { defineMessages } from '../i18n.ts';
+
+export const tabTitles = defineMessages({
+  overview: ['Overview', 'Übersicht', 'Обзор'],
+  statistics: ['Statistics', 'Statistik', 'Статистика'],
+  'heat-map': ['Heat map', 'Heatmap', 'Тепловая карта'],
+  agents: ['Agent activity', 'Agentenaktivität', 'Работа операторов'],
+  counts: ['Dispositions, breaks and IVR', 'Ergebniscodes, Pausen und IVR', 'Результаты, перерывы и IVR'],
+  saved: ['Saved', 'Gespeichert', 'Сохранённые'],
+  scheduled: ['Scheduled', 'Geplant', 'По расписанию'],
+});
+
+export const presetTitles = defineMessages({
+  today: ['Today', 'Heute', 'Сегодня'],
+  yesterday: ['Yesterday', 'Gestern', 'Вчера'],
+  'this-week': ['This week', 'Diese Woche', 'Эта неделя'],
+  'last-week': ['Last week', 'Letzte Woche', 'Прошлая неделя'],
+  'last-7-days': ['Last 7 days', 'Letzte 7 Tage', 'Последние 7 дней'],
+  '4-weeks-to-date': ['4 weeks to date', '4 Wochen', '4 недели'],
+  'this-month': ['This month', 'Dieser Monat', 'Этот месяц'],
+  'last-month': ['Last month', 'Letzter Monat', 'Прошлый месяц'],
+});
+
+export const groupTitles = defineMessages({
+  name: ['Name', 'Name', 'Название'],
+  quarter: ['15 minutes', '15 Minuten', '15 минут'],
+  hour: ['Hour', 'Stunde', 'Час'],
+  day: ['Day', 'Tag', 'День'],
+});
+
+export const comparisonTitles = defineMessages({
+  none: ['None', 'Kein Vergleich', 'Без сравнения'],
+  previous: ['Previous period', 'Vorheriger Zeitraum', 'Предыдущий период'],
+  week: ['1 week earlier', '1 Woche zuvor', 'Неделей ранее'],
+  '4-weeks': ['4 weeks earlier', '4 Wochen zuvor', '4 неделями ранее'],
+  year: ['1 year earlier', '1 Jahr zuvor', 'Годом ранее'],
+});
+
+export const t = defineMessages({
+  reports: ['Reports', 'Berichte', 'Отчёты'],
+  report: ['Report', 'Bericht', 'Отчёт'],
+  filters: ['Filters', 'Filter', 'Фильтры'],
+  period: ['Period', 'Zeitraum', 'Период'],
+  customPeriod: ['Custom', 'Benutzerdefiniert', 'Другой'],
+  from: ['From', 'Von', 'С'],
+  to: ['To', 'Bis', 'По'],
+  periodTooLong: [
+    (days: number) => `A report can cover at most ${days} days. Choose a shorter period.`,
+    (days: number) => `Ein Bericht kann höchstens ${days} Tage umfassen. Wählen Sie einen kürzeren Zeitraum.`,
+    (days: number) => `Отчёт может охватывать не более ${days} дней. Выберите более короткий период.`,
+  ],
+  day: ['Day', 'Tag', 'День'],
+  groupBy: ['Group by', 'Gruppieren nach', 'Группировка'],
+  compareWith: ['Compare with', 'Vergleichen mit', 'Сравнить с'],
+  comparison: ['comparison', 'Vergleich', 'сравнение'],
+  previousPeriod: ['Previous period', 'Vorperiode', 'Прошлый период'],
+  secondValue: ['Second value in each cell:', 'Zweiter Wert in jeder Zelle:', 'Второе значение в ячейке:'],
+  definitions: ['Metric definitions', 'Definitionen der Kennzahlen', 'Описание показателей'],
+  noData: ['There is no data for this period.', 'Für diesen Zeitraum gibt es keine Daten.', 'За этот период нет данных.'],
+  incomplete: ['Some data for this period is missing.', 'Die Daten für diesen Zeitraum sind unvollständig.', 'Данные за этот период неполные.'],
+  needsHistory: [
+    'This report needs a history database, and none is configured.',
+    'Dieser Bericht benötigt eine Verlaufsdatenbank, aber es ist keine eingerichtet.',
+    'Для этого отчёта нужна база данных истории, но она не настроена.',
+  ],
+  showStatistics: ['Show statistics', 'Statistik anzeigen', 'Показать статистику'],
+  showContacts: ['Show contacts', 'Kontakte anzeigen', 'Показать обращения'],
+
+  metric: ['Metric', 'Kennzahl', 'Показатель'],
+  averageWait: ['Average wait', 'Mittlere Wartezeit', 'Среднее ожидание'],
+  byWeekdayAndHour: [(metric: string) => `${metric} by weekday and hour`, (metric: string) => `${metric} nach Wochentag und Stunde`, (metric: string) => `${metric} по дням недели и часам`],
+  heatMapNote: [
+    (zone: string) => `Each cell covers all such hours of the period, in the time zone ${zone}. To compare weekdays, choose whole weeks.`,
+    (zone: string) => `Jede Zelle umfasst alle entsprechenden Stunden des Zeitraums in der Zeitzone ${zone}. Wählen Sie ganze Wochen, um Wochentage zu vergleichen.`,
+    (zone: string) => `Каждая ячейка охватывает все такие часы периода в часовом поясе ${zone}. Чтобы сравнивать дни недели, выбирайте целые недели.`,
+  ],
+
+  dispositions: ['Dispositions', 'Ergebniscodes', 'Результаты'],
+  calls: ['Calls', 'Anrufe', 'Звонки'],
+  breaks: ['Breaks', 'Pausen', 'Перерывы'],
+  reason: ['Reason', 'Grund', 'Причина'],
+  count: ['Count', 'Anzahl', 'Количество'],
+  totalTime: ['Total time', 'Gesamtdauer', 'Общее время'],
+  startedEarlier: ['Started before this period', 'Vor dem Zeitraum begonnen', 'Начат до этого периода'],
+  ivrSteps: ['IVR steps', 'IVR-Schritte', 'Шаги IVR'],
+  step: ['step', 'Schritt', 'шаг'],
+  entered: ['Entered', 'Aufrufe', 'Входы'],
+  digitsPressed: ['Digits pressed', 'Gedrückte Tasten', 'Нажатые клавиши'],
+  multipleDigits: ['multiple digits', 'mehrere Ziffern', 'несколько цифр'],
+
+  timePerAgent: ['Time per agent', 'Zeiten je Agent', 'Время по операторам'],
+  dispositionsPerAgent: ['Dispositions per agent', 'Ergebniscodes je Agent', 'Результаты по операторам'],
+  activityLog: ['Logins, logouts and breaks', 'Anmeldungen, Abmeldungen und Pausen', 'Входы, выходы и перерывы'],
+  logins: ['Logins', 'Anmeldungen', 'Входы'],
+  break: ['Break', 'Pause', 'Перерыв'],
+  breakTime: ['Break time', 'Pausenzeit', 'Время перерывов'],
+  noReason: ['Break: no reason', 'Pause: ohne Grund', 'Перерыв: без причины'],
+  activity: ['Activity', 'Aktivität', 'Событие'],
+  loggedIn: ['Logged in', 'Angemeldet', 'В системе'],
+  start: ['Start', 'Beginn', 'Начало'],
+  end: ['End', 'Ende', 'Конец'],
+  duration: ['Duration', 'Dauer', 'Длительность'],
+  ongoing: ['Ongoing', 'Läuft noch', 'Продолжается'],
+  activityNote: [
+    'Each login and break counts in full for the period in which it started.',
+    'Jede Anmeldung und jede Pause zählt vollständig für den Zeitraum, in dem sie begonnen hat.',
+    'Каждый сеанс и перерыв целиком относится к периоду, в котором он начался.',
+  ],
+  timeZoneNote: [(zone: string) => `Time zone: ${zone}.`, (zone: string) => `Zeitzone: ${zone}.`, (zone: string) => `Часовой пояс: ${zone}.`],
+  latestRows: [
+    (rows: string) => `The table shows the latest ${rows} rows. Export it to get the earlier ones too.`,
+    (rows: string) => `Die Tabelle zeigt die neuesten ${rows} Zeilen. Der Export enthält auch die früheren.`,
+    (rows: string) => `В таблице последние ${rows} строк. Более ранние есть в экспорте.`,
+  ],
+  exportTruncated: [
+    (rows: string) => `The file contains only the latest ${rows} rows. Choose a shorter period.`,
+    (rows: string) => `Die Datei enthält nur die neuesten ${rows} Zeilen. Wählen Sie einen kürzeren Zeitraum.`,
+    (rows: string) => `В файле только последние ${rows} строк. Выберите более короткий период.`,
+  ],
+
+  saveReport: ['Save report', 'Bericht speichern', 'Сохранить отчёт'],
+  savedReports: ['Saved reports', 'Gespeicherte Berichte', 'Сохранённые отчёты'],
+  savedInBrowser: [
+    'Saved reports are stored in this browser. To share a report, send its link.',
+    'Gespeicherte Berichte liegen in diesem Browser. Um einen Bericht zu teilen, senden Sie seinen Link.',
+    'Сохранённые отчёты хранятся в этом браузере. Чтобы поделиться отчётом, отправьте ссылку на него.',
+  ],
+  noSavedReports: [
+    'You have no saved reports. Open a report, set its filters and press “Save report”.',
+    'Sie haben keine gespeicherten Berichte. Öffnen Sie einen Bericht, setzen Sie die Filter und wählen Sie „Bericht speichern“.',
+    'У вас нет сохранённых отчётов. Откройте отчёт, задайте фильтры и нажмите «Сохранить отчёт».',
+  ],
+  reportSaved: [(name: string) => `Saved “${name}”.`, (name: string) => `„${name}“ wurde gespeichert.`, (name: string) => `Отчёт «${name}» сохранён.`],
+  replace: ['Replace', 'Ersetzen', 'Заменить'],
+  confirmReplace: [(name: string) => `Replace the saved report “${name}”?`, (name: string) => `Den gespeicherten Bericht „${name}“ ersetzen?`, (name: string) => `Заменить сохранённый отчёт «${name}»?`],
+  confirmDelete: [(name: string) => `Delete the saved report “${name}”?`, (name: string) => `Den gespeicherten Bericht „${name}“ löschen?`, (name: string) => `Удалить сохранённый отчёт «${name}»?`],
+  storageFull: [
+    'The report was not saved, because the browser’s storage is full or disabled.',
+    'Der Bericht wurde nicht gespeichert, weil der Speicher des Browsers voll oder deaktiviert ist.',
+    'Отчёт не сохранён: хранилище браузера переполнено или отключено.',
+  ],
+
+  deliveryStatus: ['Delivery status', 'Zustellstatus', 'Статус доставки'],
+  recipient: ['Recipient', 'Empfänger', 'Получатель'],
+  dueOn: ['Latest e-mail', 'Letzte E-Mail', 'Последнее письмо'],
+  attempts: ['Attempts', 'Versuche', 'Попытки'],
+  lastError: ['Last error', 'Letzter Fehler', 'Последняя ошибка'],
+  notDue: ['Not due yet', 'Noch nicht fällig', 'Срок не наступил'],
+  pending: ['Pending', 'Ausstehend', 'В очереди'],
+  sent: ['Sent', 'Gesendet', 'Отправлено'],
+  rejected: ['Rejected', 'Abgelehnt', 'Отклонено'],
+  failed: ['Failed', 'Fehlgeschlagen', 'Не доставлено'],
+  resend: ['Resend', 'Erneut senden', 'Отправить снова'],
+  resending: ['The failed e-mails will be sent again.', 'Die fehlgeschlagenen E-Mails werden erneut gesendet.', 'Недоставленные письма будут отправлены снова.'],
+  noScheduledReports: ['No reports are scheduled.', 'Es sind keine Berichte geplant.', 'Отчётов по расписанию нет.'],
+  scheduledByAdministrators: [
+    'Operators and administrators can schedule reports.',
+    'Betreiber und Administratoren können Berichte planen.',
+    'Настраивать отчёты по расписанию могут администраторы и инженеры эксплуатации.',
+  ],
+});

@@ -1,0 +1,61 @@
+// A card with a sortable table, its export buttons and the definitions of its columns.
+import { Fragment, type ComponentChildren, type VNode } from 'preact';
+import { DataTable, type Column } from '../ui/data-table.tsx';
+import { ExportButtons } from '../ui/export-buttons.tsx';
+import type { Sheet } from '../ui/export.ts';
+import { formatValue, toSheet, type ReportColumn } from './columns.ts';
+import { t } from './messages.ts';
+
+interface ReportTableProps<Row> {
+  title: string;
+  fileName: string;
+  columns: readonly ReportColumn<Row>[];
+  rows: readonly Row[];
+  rowKey: (row: Row) => string;
+  /** The sum of the rows, which is shown if there are several. */
+  total?: Row;
+  /** Builds the exported table, if it has more rows than the page has loaded. */
+  sheet?: () => Promise<Sheet>;
+  pageSize?: number;
+  /** Notes below the table. */
+  children?: ComponentChildren;
+}
+
+export function ReportTable<Row>({ title, fileName, columns, rows, rowKey, total, sheet, pageSize, children }: ReportTableProps<Row>): VNode {
+  const footer = rows.length > 1 ? total : undefined;
+  const definitions = columns.flatMap((column) => (column.format && column.definition ? [column] : []));
+  return (
+    <section class="card reports-table" aria-label={title}>
+      <CardHeader title={title}>
+        {rows.length > 0 && <ExportButtons name={fileName} sheet={sheet ?? (() => toSheet(columns, footer ? [...rows, footer] : rows))} />}
+      </CardHeader>
+      <DataTable label={title} columns={columns.map(tableColumn)} rows={rows} rowKey={rowKey} footer={footer} emptyText={t.noData} pageSize={pageSize} />
+      {children}
+      {definitions.length > 0 && (
+        <details>
+          <summary>{t.definitions}</summary>
+          <dl class="details">{definitions.map((column) => <Fragment key={column.title}><dt>{column.title}</dt><dd>{column.definition}</dd></Fragment>)}</dl>
+        </details>
+      )}
+    </section>
+  );
+}
+
+export function CardHeader({ title, children }: { title: string, children: ComponentChildren }): VNode {
+  return <div class="reports-card-header"><h2>{title}</h2>{children}</div>;
+}
+
+function tableColumn<Row>(column: ReportColumn<Row>): Column<Row> {
+  if (!column.format) return column;
+  const { title, format, value, comparison, definition, href } = column;
+  const render = (row: Row): VNode => {
+    const [text, link] = [formatValue(format, value(row)), value(row) ? href?.(row) : undefined];
+    return (
+      <>
+        {link ? <a href={link} title={t.showContacts}>{text}</a> : <span title={definition}>{text}</span>}
+        {comparison && <span class="reports-comparison"><span class="visually-hidden">{t.comparison}: </span>{formatValue(format, comparison(row))}</span>}
+      </>
+    );
+  };
+  return { title, numeric: true, value: (row) => value(row) ?? -1, render };
+}

@@ -1,0 +1,69 @@
+// The reports section: one tab for each report, under `#reports/TAB?FILTERS`.
+import type { ComponentType, VNode } from 'preact';
+import { useEffect } from 'preact/hooks';
+import { ApiError, can, rpc } from '../api/client.ts';
+import { DemoNotice } from '../contacts/demo-notice.tsx';
+import { useApp } from '../shell/app-context.ts';
+import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
+import { Button } from '../ui/button.tsx';
+import { common } from '../ui/messages.ts';
+import { AgentActivityReport } from './agent-activity.tsx';
+import { Counts } from './counts.tsx';
+import { DEFAULT_PERIODS } from './filters.tsx';
+import { HeatMap } from './heat-map.tsx';
+import { t, tabTitles } from './messages.ts';
+import { Overview } from './overview.tsx';
+import { SavedReports, saveReport } from './saved-reports.tsx';
+import { ScheduledReports } from './scheduled-reports.tsx';
+import { StatisticsReport } from './statistics.tsx';
+
+type Tab = keyof typeof tabTitles;
+
+const PAGES: Record<Tab, ComponentType> = {
+  overview: Overview, statistics: StatisticsReport, 'heat-map': HeatMap, agents: AgentActivityReport, counts: Counts, saved: SavedReports, scheduled: ScheduledReports,
+};
+
+const hasFilters = (tab: string): tab is keyof typeof DEFAULT_PERIODS => Object.hasOwn(DEFAULT_PERIODS, tab);
+
+export default function ReportsPage(): VNode {
+  const [{ session }, { path, query }] = [useApp(), useRoute()];
+  // Scheduled reports cover the whole tenant, so supervisors of teams may not see them.
+  const canSeeSchedules = can(session, 'Admin/ListReports') && !session.supervised_teams.length;
+  const tabs = (Object.keys(PAGES) as Tab[]).filter((name) => name !== 'scheduled' || canSeeSchedules);
+  const tab = tabs.find((name) => name === path[1]);
+  const Page = tab ? PAGES[tab] : DefaultTab;
+  // A period that the user has chosen applies to the other reports too.
+  const period = Object.fromEntries([...query].filter(([key]) => ['period', 'from', 'to'].includes(key)));
+  return (
+    <div class="page">
+      <div class="page-header reports-header">
+        {/* The pages that edit scheduled reports have their own main heading. */}
+        {tab === 'scheduled' && can(session, 'Admin/Apply') ? <b>{t.reports}</b> : <h1>{t.reports}</h1>}
+        {tab && hasFilters(tab) && (
+          <Button icon="plus" onClick={() => saveReport(session, tab, { ...(!query.has('from') && { period: DEFAULT_PERIODS[tab] }), ...Object.fromEntries(query) })}>
+            {t.saveReport}
+          </Button>
+        )}
+      </div>
+      <nav class="tabs" aria-label={t.reports}>
+        {tabs.map((name) => <a key={name} href={routeTo(['reports', name], hasFilters(name) ? period : {})} aria-current={name === tab ? 'page' : undefined}>{tabTitles[name]}</a>)}
+      </nav>
+      {(tab === 'overview' || tab === 'heat-map' || tab === 'agents') && <DemoNotice />}
+      <Page />
+    </div>
+  );
+}
+
+/** Opens the overview if the history database answers, and otherwise the statistics, which do not need it. */
+function DefaultTab(): VNode {
+  useEffect(() => {
+    let isShown = true;
+    const open = (tab: Tab): unknown => isShown && replaceRoute(routeTo(['reports', tab]));
+    rpc('History/GetContactReport', { page_size: 1 }).then(() => open('overview'), (error: unknown) => {
+      if (!(error instanceof ApiError)) throw error;
+      open('statistics');
+    });
+    return () => { isShown = false; };
+  }, []);
+  return <p class="muted" role="status">{common.loading}</p>;
+}

@@ -1,0 +1,51 @@
+// Password and SSO login.
+import type { VNode } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { ApiError, rpc } from '../api/client.ts';
+import type { Session } from '../api/types.ts';
+import { Button } from '../ui/button.tsx';
+import { errorMessage } from '../ui/errors.tsx';
+import { Field } from '../ui/field.tsx';
+import { useQuery } from '../ui/hooks.ts';
+import { t } from './messages.ts';
+import { ssoErrorMessage, ssoProviders, startSsoLogin } from './sso.ts';
+
+const LOGIN_ERRORS: Record<string, string> = { Unauthenticated: t.wrongPassword, ResourceExhausted: t.tooManyLogins };
+
+/** `message` appears above the form, for example to say that the session has expired. */
+export function LoginForm({ message, onLogin }: { message: string, onLogin: (session: Session) => void }): VNode {
+  const [error, setError] = useState(message);
+  const [isBusy, setBusy] = useState(false);
+  const [name, password] = [useRef<HTMLInputElement>(null), useRef<HTMLInputElement>(null)];
+  const providers = useQuery(ssoProviders, []).data ?? [];
+  useLayoutEffect(() => name.current?.focus(), [name]);
+
+  async function logIn(event: Event): Promise<void> {
+    event.preventDefault();
+    setBusy(true);
+    try {
+      onLogin(await rpc('Desk/LogIn', { name: name.current?.value.trim(), password: password.current?.value }));
+    } catch (failure) {
+      setError((failure instanceof ApiError && LOGIN_ERRORS[failure.code]) || errorMessage(failure));
+      password.current?.select();
+    } finally {
+      setBusy(false);
+    }
+  }
+
+  return (
+    <form class="stack" onSubmit={logIn}>
+      {error && <p class="error-box" role="alert">{error}</p>}
+      <Field label={t.username}>
+        {(attributes) => <input {...attributes} ref={name} name="name" autocomplete="username" autocapitalize="none" spellcheck={false} required />}
+      </Field>
+      <Field label={t.password}>
+        {(attributes) => <input {...attributes} ref={password} name="password" type="password" autocomplete="current-password" required />}
+      </Field>
+      <Button type="submit" variant="primary" disabled={isBusy}>{t.logIn}</Button>
+      {providers.map((title) => (
+        <Button key={title} onClick={() => startSsoLogin().catch((failure: ApiError) => setError(ssoErrorMessage(failure)))}>{t.logInWith} {title}</Button>
+      ))}
+    </form>
+  );
+}

@@ -1,0 +1,68 @@
+// Shows the breaches of the user's alert thresholds above every page.
+import type { VNode } from 'preact';
+import { useLayoutEffect, useReducer, useState } from 'preact/hooks';
+import { useLiveState } from '../shell/app-context.ts';
+import { routeTo } from '../shell/router.ts';
+import { Button } from '../ui/button.tsx';
+import { formatNumber } from '../ui/format.ts';
+import { useServerTime } from '../ui/timer.tsx';
+import { useAlertSettings } from './alert-settings.ts';
+import { AlertTracker, findAlerts, hasThresholds, type Alert, type AlertSettings } from './alerts.ts';
+import { alertTexts, t } from './header-messages.ts';
+import { SeverityIcon } from './severity-icon.tsx';
+
+const SHOWN_MAX = 3;
+
+export function AlertBanner(): VNode | null {
+  const settings = useAlertSettings();
+  // New thresholds bring dismissed alerts back.
+  return hasThresholds(settings) ? <AlertList key={JSON.stringify(settings)} settings={settings} /> : null;
+}
+
+function AlertList({ settings }: { settings: AlertSettings }): VNode {
+  const [live, nowMs] = [useLiveState(), useServerTime()];
+  const [tracker] = useState(() => new AlertTracker());
+  const [, rerender] = useReducer((count: number, _action: void) => count + 1, 0);
+  const alerts = findAlerts(live, settings, nowMs);
+  useLayoutEffect(() => {
+    const fresh = tracker.update(alerts, nowMs);
+    if (settings.notify && fresh.length) notify(fresh);
+  });
+  const visible = alerts.filter((alert) => !tracker.isDismissed(alert));
+  const dismiss = (dismissed: Alert[]): void => {
+    dismissed.forEach((alert) => tracker.dismiss(alert));
+    rerender();
+  };
+  return (
+    <ul class="supervisor-alerts" aria-label={t.alerts} aria-live="polite" hidden={!visible.length}>
+      {visible.slice(0, SHOWN_MAX).map((alert) => (
+        <li key={alert.key} data-severity={alert.severity}>
+          <SeverityIcon severity={alert.severity} /><span>{describe(alert)}</span>
+          <Button icon="close" variant="plain" label={`${t.dismiss}: ${describe(alert)}`} onClick={() => dismiss([alert])} />
+        </li>
+      ))}
+      {visible.length > 1 && (
+        <li aria-live="off">
+          {visible.length > SHOWN_MAX && <a href={routeTo(['supervisor'], { show: 'alerts' })}>{t.more(formatNumber(visible.length - SHOWN_MAX))}</a>}
+          <Button variant="plain" onClick={() => dismiss(visible)}>{t.dismissAll}</Button>
+        </li>
+      )}
+    </ul>
+  );
+}
+
+function describe({ subject, metric, threshold }: Alert): string {
+  return `${subject}: ${alertTexts[metric].replace('#', formatNumber(threshold))}`;
+}
+
+function notify(alerts: Alert[]): void {
+  if (globalThis.Notification?.permission !== 'granted') return;
+  const lines = alerts.slice(0, SHOWN_MAX).map(describe);
+  if (alerts.length > SHOWN_MAX) lines.push(t.more(formatNumber(alerts.length - SHOWN_MAX)));
+  try {
+    // The tag merges the notifications of several tabs.
+    new Notification(`Cordboard: ${t.alerts}`, { body: lines.join('\n'), tag: `cordboard ${alerts[0]?.key}` }).onclick = () => window.focus();
+  } catch {
+    // Mobile browsers allow notifications only from service workers. The banner still shows the alerts.
+  }
+}

@@ -1,0 +1,92 @@
+import type { VNode } from 'preact';
+import { stateLabel, stateRank } from '../agent/agent-state.tsx';
+import { placedBy } from '../agent/call-details.ts';
+import { decimalCallId, rpc, type Request } from '../api/client.ts';
+import type { LiveState } from '../api/live-state.ts';
+import { serverTime } from '../api/server-clock.ts';
+import type { ActOnCallRequest, DeskCall } from '../api/types.ts';
+import { labelOf } from '../i18n.ts';
+import { useApp } from '../shell/app-context.ts';
+import type { Column } from '../ui/data-table.tsx';
+import { confirmAction, showForm } from '../ui/dialog.tsx';
+import { showError, withErrorToast } from '../ui/errors.tsx';
+import { Icon } from '../ui/icon.tsx';
+import type { MenuItem } from '../ui/menu.tsx';
+import { common } from '../ui/messages.ts';
+import { Timer } from '../ui/timer.tsx';
+import { useAlertSettings } from './alert-settings.ts';
+import { LiveTable, Measured, RowMenu, titleIn, titleOf, type RowFilter } from './live-table.tsx';
+import { callStateLabels, t } from './messages.ts';
+import { ListenButton, monitorMenuItems } from './monitor-actions.tsx';
+import { canSupervise } from './permissions.ts';
+import { severityAtLeast, type Severity } from './thresholds.ts';
+
+const DEFAULT_PRIORITY = 5;
+
+const sinceMs = (call: DeskCall): number => call.talks_since_ms || call.waits_since_ms || call.since_ms;
+/** Returns the other party of a call: its caller, or the number that an agent has dialled. */
+const partyOf = (call: DeskCall): string => placedBy(call) ? call.number_title || call.number : call.caller_title || call.caller || t.unknownCaller;
+
+export function CallTable({ filter }: { filter: RowFilter }): VNode {
+  const [app, settings] = [useApp(), useAlertSettings()];
+  const { session, live } = app;
+  const queueOf = (call: DeskCall): string => titleIn(live.queues, call.queue);
+  const agentOf = (call: DeskCall): string => titleIn(live.agents, placedBy(call) && call.hands.includes(placedBy(call)) ? placedBy(call) : call.agent);
+  const stateOf = (call: DeskCall): string => labelOf(callStateLabels, call.state);
+  function severityOf(call: DeskCall): Severity {
+    const seconds = (serverTime() - sinceMs(call)) / 1000;
+    return call.talks_since_ms ? severityAtLeast(seconds / 60, settings.call) : call.waits_since_ms && !call.callback ? severityAtLeast(seconds, settings.longest) : 0;
+  }
+  const columns: Column<DeskCall>[] = [
+    { title: common.caller, value: partyOf, render: (call) => <>{placedBy(call) && <span role="img" aria-label={t.outbound}><Icon name="outbound" /></span>}{partyOf(call)}</> },
+    { title: common.status, value: stateOf },
+    { title: common.time, value: (call) => -sinceMs(call), render: (call) => <Measured severity={severityOf(call)}><Timer sinceMs={sinceMs(call)} /></Measured>, numeric: true },
+    { title: common.queue, value: queueOf },
+    { title: common.agent, value: agentOf },
+    { title: t.priority, value: (call) => call.priority, render: (call) => call.priority || '', numeric: true },
+  ];
+  const actions = (call: DeskCall): VNode => (
+    <>
+      <ListenButton app={app} call={call} name={partyOf(call)} />
+      <RowMenu name={partyOf(call)} items={() => [
+        ...monitorMenuItems(app, call),
+        ...call.talks_since_ms ? [] : waitingCallItems(live, call),
+        { label: t.hangUp, danger: true, onSelect: () => hangUp(call) },
+      ]} />
+    </>
+  );
+  return (
+    <LiveTable title={t.calls} emptyText={t.noCalls} filter={filter} rows={() => [...live.calls.values()]} rowKey={(call) => call.call}
+      searchText={(call) => `${partyOf(call)} ${call.caller} ${stateOf(call)} ${queueOf(call)} ${agentOf(call)}`} hasAlert={(call) => severityOf(call) > 0}
+      columns={columns} initialSort={{ column: 2, descending: true }} actions={canSupervise(session) ? actions : undefined} />
+  );
+}
+
+function waitingCallItems(live: LiveState, call: DeskCall): MenuItem[] {
+  const id = decimalCallId(call.call);
+  const act = (request: Request<ActOnCallRequest>): Promise<unknown> => withErrorToast(() => rpc('Admin/ActOnCall', request));
+  async function assign(): Promise<void> {
+    const options = [...live.agents.values()].filter((agent) => agent.state !== 'logged-out').sort((left, right) => stateRank(left) - stateRank(right))
+      .map((agent) => [agent.name, `${titleOf(agent)}: ${stateLabel(agent)}`] as const);
+    if (!options.length) return showError(t.nobodyLoggedIn);
+    const values = await showForm({ title: `${t.assignToAgent}: ${partyOf(call)}`, action: t.assign, fields: [{ name: 'agent', label: common.agent, options }] });
+    if (values) await act({ pull: { call: id, agent: values.agent } });
+  }
+  async function move(): Promise<void> {
+    const options = [...live.queues.values()].map((queue) => [queue.name, titleOf(queue)] as const);
+    const field = { name: 'queue', label: common.queue, options, value: call.queue || undefined };
+    const values = await showForm({ title: `${t.moveToQueue}: ${partyOf(call)}`, action: t.move, fields: [field] });
+    if (values) await act({ change: { call: id, move_to: values.queue } });
+  }
+  async function changePriority(): Promise<void> {
+    const field = { name: 'priority', label: t.priorityRange, type: 'number', min: 1, max: 9, value: String(call.priority || DEFAULT_PRIORITY) } as const;
+    const values = await showForm({ title: `${t.changePriority}: ${partyOf(call)}`, action: common.save, fields: [field] });
+    if (values) await act({ change: { call: id, priority: Number(values.priority) } });
+  }
+  return [{ label: t.assignToAgent, onSelect: assign }, { label: t.moveToQueue, onSelect: move }, { label: t.changePriority, onSelect: changePriority }];
+}
+
+async function hangUp(call: DeskCall): Promise<void> {
+  if (!await confirmAction({ title: `${t.hangUp}: ${partyOf(call)}`, action: t.hangUp, text: t.hangUpWarning, danger: true })) return;
+  await withErrorToast(() => rpc('Admin/HangUpCall', { call: call.call }));
+}

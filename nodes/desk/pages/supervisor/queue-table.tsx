@@ -1,0 +1,73 @@
+import type { VNode } from 'preact';
+import { stateLabels } from '../agent/state-messages.ts';
+import { rpc } from '../api/client.ts';
+import { serverTime } from '../api/server-clock.ts';
+import type { DeskQueue } from '../api/types.ts';
+import { liveServiceLevel } from '../reports/metrics.ts';
+import { useApp } from '../shell/app-context.ts';
+import type { Column } from '../ui/data-table.tsx';
+import { withErrorToast } from '../ui/errors.tsx';
+import { formatNumber, formatPercent, formatTimestamp } from '../ui/format.ts';
+import { common } from '../ui/messages.ts';
+import { Timer } from '../ui/timer.tsx';
+import { useAlertSettings } from './alert-settings.ts';
+import { noAgentsSeverity } from './alerts.ts';
+import { askClosedUntil } from './business-hours.tsx';
+import { LiveTable, Measured, RowMenu, titleOf, type RowFilter } from './live-table.tsx';
+import { t } from './messages.ts';
+import { canSupervise } from './permissions.ts';
+import { queueSeverities } from './thresholds.ts';
+
+export function QueueTable({ filter }: { filter: RowFilter }): VNode {
+  const [{ session, live }, settings] = [useApp(), useAlertSettings()];
+  const severities = (queue: DeskQueue): ReturnType<typeof queueSeverities> => queueSeverities(queue, settings, serverTime());
+  const count = (title: string, value: (queue: DeskQueue) => number): Column<DeskQueue> => ({ title, value, render: (queue) => formatNumber(value(queue)), numeric: true });
+  const columns: Column<DeskQueue>[] = [
+    { title: common.queue, value: titleOf },
+    { ...count(t.waiting, (queue) => queue.waiting), render: (queue) => <Measured severity={severities(queue).waiting}>{formatNumber(queue.waiting)}</Measured> },
+    {
+      ...count(t.longestWait, (queue) => -queue.longest_since_ms || -Number.MAX_SAFE_INTEGER),
+      render: (queue) => <Measured severity={severities(queue).longest}>{queue.longest_since_ms ? <Timer sinceMs={queue.longest_since_ms} /> : '–'}</Measured>,
+    },
+    count(t.ringing, (queue) => queue.offered),
+    count(stateLabels.talking, (queue) => queue.talking),
+    {
+      ...count(t.ready, (queue) => queue.agents_ready),
+      render: (queue) => <Measured severity={noAgentsSeverity(queue, settings)}>{formatNumber(queue.agents_ready)} / {formatNumber(queue.agents_logged_in)}</Measured>,
+    },
+    count(t.callbacks, (queue) => queue.callbacks),
+    count(t.offered, (queue) => queue.came),
+    count(t.abandoned, (queue) => queue.abandoned),
+    {
+      ...count(t.serviceLevel, (queue) => liveServiceLevel(queue, serverTime()) ?? -1),
+      render: (queue) => <Measured severity={severities(queue).level}>{formatServiceLevel(liveServiceLevel(queue, serverTime()))}</Measured>,
+    },
+    { title: common.status, value: openLabel },
+  ];
+  return (
+    <LiveTable title={common.queues} emptyText={t.noQueues} filter={filter} rows={() => [...live.queues.values()]} rowKey={(queue) => queue.name}
+      searchText={(queue) => `${queue.name} ${queue.title} ${openLabel(queue)}`} columns={columns} initialSort={{ column: 1, descending: true }}
+      hasAlert={(queue) => [...Object.values(severities(queue)), noAgentsSeverity(queue, settings)].some(Boolean)}
+      actions={canSupervise(session) ? (queue) => <QueueMenu queue={queue} /> : undefined} />
+  );
+}
+
+export function formatServiceLevel(ratio: number | undefined): string {
+  return ratio === undefined ? '–' : formatPercent(ratio);
+}
+
+function openLabel(queue: DeskQueue): string {
+  return queue.closed_until_ms ? `${t.closed} ${t.untilTime} ${formatTimestamp(queue.closed_until_ms)}` : queue.open ? t.open : t.closed;
+}
+
+function QueueMenu({ queue }: { queue: DeskQueue }): VNode {
+  async function closeUntil(untilMs: number | undefined): Promise<void> {
+    if (untilMs !== undefined) await withErrorToast(() => rpc('Admin/SwitchQueue', { name: queue.name, until_ms: untilMs }));
+  }
+  return (
+    <RowMenu name={titleOf(queue)} items={() => [
+      queue.closed_until_ms > 0 && { label: t.reopen, onSelect: () => closeUntil(0) },
+      { label: t.closeTemporarily, onSelect: async () => closeUntil(await askClosedUntil(titleOf(queue))) },
+    ]} />
+  );
+}

@@ -1,0 +1,61 @@
+// The Supervisor page: all queues, calls, agents and open voicemails, with the actions for each.
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { can, rpc } from '../api/client.ts';
+import { useApp } from '../shell/app-context.ts';
+import { sectionTitles } from '../shell/messages.ts';
+import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
+import { Button } from '../ui/button.tsx';
+import { showDialog, showForm } from '../ui/dialog.tsx';
+import { withErrorToast } from '../ui/errors.tsx';
+import { AgentTable } from './agent-table.tsx';
+import { AlertDialog } from './alert-dialog.tsx';
+import { saveAlertSettings, useAlertSettings } from './alert-settings.ts';
+import { hasThresholds, type AlertSettings } from './alerts.ts';
+import { BusinessHours, untilField } from './business-hours.tsx';
+import { CallTable } from './call-table.tsx';
+import { t } from './messages.ts';
+import { QueueTable } from './queue-table.tsx';
+import { Summary } from './summary.tsx';
+import { VoicemailTable } from './voicemail-table.tsx';
+
+const BROADCAST_LENGTH_MAX = 300;
+
+export default function SupervisorPage(): VNode {
+  const [{ session }, settings, { query }] = [useApp(), useAlertSettings(), useRoute()];
+  const [search, setSearch] = useState('');
+  const filter = { search, onlyAlerts: hasThresholds(settings) && query.get('show') === 'alerts' };
+  async function editThresholds(): Promise<void> {
+    const edited = await showDialog<AlertSettings>((close) => <AlertDialog initial={settings} onClose={close} />);
+    if (edited) saveAlertSettings(session, edited);
+  }
+  return (
+    <div class="page supervisor-page">
+      <header class="page-header">
+        <h1>{sectionTitles.supervisor}</h1>
+        {hasThresholds(settings) && (
+          <label class="checkbox">
+            <input type="checkbox" checked={filter.onlyAlerts} onChange={() => replaceRoute(routeTo(['supervisor'], filter.onlyAlerts ? {} : { show: 'alerts' }))} />{t.onlyAlerts}
+          </label>
+        )}
+        <input type="search" placeholder={t.search} aria-label={t.search} autocomplete="off" data-key="/" aria-keyshortcuts="/"
+          value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
+        <Button icon="bell" onClick={editThresholds}>{t.alertThresholds}</Button>
+        {can(session, 'Desk/SetNotice') && <Button icon="talk" onClick={sendBroadcast}>{t.broadcast}</Button>}
+      </header>
+      <Summary />
+      <QueueTable filter={filter} />
+      <div class="supervisor-columns">
+        <CallTable filter={filter} />
+        <AgentTable filter={filter} />
+      </div>
+      {!filter.onlyAlerts && <VoicemailTable filter={filter} />}
+      <BusinessHours />
+    </div>
+  );
+}
+
+async function sendBroadcast(): Promise<void> {
+  const values = await showForm({ title: t.broadcast, action: t.send, fields: [{ name: 'text', label: t.message, max: BROADCAST_LENGTH_MAX }, untilField()] });
+  if (values) await withErrorToast(() => rpc('Desk/SetNotice', { text: values.text, until_ms: new Date(values.until ?? '').getTime() || 0 }));
+}

@@ -1,0 +1,75 @@
+// The voicemails that are not done yet.
+import type { VNode } from 'preact';
+import { callBack, setVoicemailState } from '../agent/voicemail-actions.ts';
+import { VoicemailPlayer } from '../agent/voicemail-player.tsx';
+import type { MessageInfo } from '../api/types.ts';
+import { labelOf } from '../i18n.ts';
+import type { Phone } from '../phone/phone.js';
+import { useApp, usePhone, type App } from '../shell/app-context.ts';
+import { navigate, routeTo } from '../shell/router.ts';
+import { Button } from '../ui/button.tsx';
+import type { Column } from '../ui/data-table.tsx';
+import { showForm } from '../ui/dialog.tsx';
+import { withErrorToast } from '../ui/errors.tsx';
+import { formatDuration, formatTimestamp } from '../ui/format.ts';
+import { common } from '../ui/messages.ts';
+import { LiveTable, RowMenu, titleIn, titleOf, type RowFilter } from './live-table.tsx';
+import { t, voicemailStateLabels } from './messages.ts';
+import { canSupervise } from './permissions.ts';
+
+const callerOf = (voicemail: MessageInfo): string => voicemail.caller || t.unknownCaller;
+
+export function VoicemailTable({ filter }: { filter: RowFilter }): VNode {
+  const [app, phone] = [useApp(), usePhone()];
+  const { session, live } = app;
+  const mailboxOf = (voicemail: MessageInfo): string => titleIn(live.queues, voicemail.queue) || titleIn(live.agents, voicemail.agent);
+  const stateOf = (voicemail: MessageInfo): string => labelOf(voicemailStateLabels, voicemail.state);
+  const columns: Column<MessageInfo>[] = [
+    { title: common.caller, value: callerOf },
+    { title: common.time, value: (voicemail) => voicemail.left_ms, render: (voicemail) => formatTimestamp(voicemail.left_ms), numeric: true },
+    { title: t.length, value: (voicemail) => voicemail.length_ms, render: (voicemail) => formatDuration(voicemail.length_ms), numeric: true },
+    { title: t.mailbox, value: mailboxOf },
+    { title: common.status, value: stateOf },
+    { title: common.agent, value: (voicemail) => titleIn(live.agents, voicemail.by) },
+  ];
+  const actions = (voicemail: MessageInfo): VNode => (
+    <div class="supervisor-voicemail-actions">
+      <VoicemailPlayer voicemail={voicemail} />
+      <Button icon="check" label={`${t.done}: ${callerOf(voicemail)}`} onClick={() => withErrorToast(() => setVoicemailState(voicemail, 'DONE'))}>{t.done}</Button>
+      <RowMenu name={callerOf(voicemail)} items={() => [
+        phone?.state === 'ready' && voicemail.caller !== '' && { label: t.callBack, onSelect: () => withErrorToast(() => claimAndCallBack(app, phone, voicemail)) },
+        voicemail.by !== session.name && { label: t.assignToMe, onSelect: () => withErrorToast(() => assign(voicemail, session.name)) },
+        { label: t.assignToAgent, onSelect: () => chooseAgent(app, voicemail) },
+        voicemail.by !== '' && { label: t.unassign, onSelect: () => withErrorToast(() => setVoicemailState(voicemail, 'NEW')) },
+      ]} />
+    </div>
+  );
+  return (
+    <LiveTable title={t.voicemail} emptyText={t.noVoicemail} filter={filter} rowKey={(voicemail) => String(voicemail.id)} columns={columns} initialSort={{ column: 1 }}
+      rows={() => [...live.voicemails.values()].filter((voicemail) => voicemail.state !== 'MESSAGE_STATE_DONE')}
+      searchText={(voicemail) => `${callerOf(voicemail)} ${mailboxOf(voicemail)} ${stateOf(voicemail)} ${titleIn(live.agents, voicemail.by)}`}
+      actions={canSupervise(session) ? actions : undefined} />
+  );
+}
+
+async function assign(voicemail: MessageInfo, agent: string): Promise<void> {
+  // The cluster refuses to assign a voicemail that another agent holds, so it is released first.
+  if (voicemail.by && voicemail.by !== agent) await setVoicemailState(voicemail, 'NEW');
+  await setVoicemailState(voicemail, 'TAKEN', agent);
+}
+
+/** Offers the agents who can see the voicemail on their Desk page: those of its queue, or the owner of its mailbox. */
+async function chooseAgent({ live, session }: App, voicemail: MessageInfo): Promise<void> {
+  const options = [...live.agents.values()].filter(({ name, queues }) => queues.includes(voicemail.queue) || name === voicemail.agent || name === session.name)
+    .map((agent) => [agent.name, titleOf(agent)] as const).sort(([, left], [, right]) => left.localeCompare(right));
+  const values = await showForm({ title: `${t.assignToAgent}: ${callerOf(voicemail)}`, action: t.assign, fields: [{ name: 'agent', label: common.agent, options }] });
+  if (values) await withErrorToast(() => assign(voicemail, values.agent ?? ''));
+}
+
+/** Dials the caller, and opens the Desk page for its call controls. */
+async function claimAndCallBack(app: App, phone: Phone, voicemail: MessageInfo): Promise<void> {
+  // Claiming it keeps agents from calling the same customer.
+  if (!voicemail.by) await assign(voicemail, app.session.name);
+  callBack(app, phone, voicemail);
+  navigate(routeTo(['desk']));
+}

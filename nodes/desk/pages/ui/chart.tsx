@@ -1,0 +1,143 @@
+// A line or bar chart, drawn by uPlot. Keyboard and screen reader users get the same values as a table.
+import type { VNode } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import uPlot from 'uplot';
+import { defineMessages } from '../i18n.ts';
+import { formatNumber } from './format.ts';
+import { common } from './messages.ts';
+
+export interface ChartSeries {
+  label: string;
+  /** One value for each label of the chart. `undefined` leaves a gap. */
+  values: readonly (number | undefined)[];
+  /** The name of a colour variable. */
+  color: 'accent' | 'info' | 'success' | 'warning' | 'danger' | 'muted';
+  /** A line pattern, which tells series apart without colour. */
+  dash?: 'dashed' | 'dotted';
+  /** Draws a thin, pale line, as for a comparison period. */
+  faded?: boolean;
+}
+
+interface ChartProps {
+  title: string;
+  /** The labels of the horizontal axis, which are evenly spaced. */
+  labels: readonly string[];
+  series: readonly ChartSeries[];
+  /** Bars are drawn over each other, so list a total before its parts. */
+  type?: 'line' | 'bar';
+  /** The height in pixels. */
+  height?: number;
+  formatValue?: (value: number) => string;
+  /** The end of the vertical axis, such as 100 for percentages. If unset, it follows the data. */
+  max?: number;
+}
+
+const t = defineMessages({ showTable: ['Show the chart as a table', 'Diagramm als Tabelle anzeigen', 'Показать график в виде таблицы'] });
+
+const DASHES = { dashed: [8, 5], dotted: [2, 4] };
+const FONT = '12px system-ui, sans-serif';
+/** The approximate width of a character of `FONT` in pixels. */
+const CHARACTER_WIDTH = 7;
+/** The steps between axis ticks, for data that consists of whole numbers. */
+const WHOLE_STEPS = Array.from({ length: 12 }, (_, power) => [1, 2, 5].map((digit) => digit * 10 ** power)).flat();
+
+export function Chart(props: ChartProps): VNode {
+  const { title, labels, series, type = 'line', height = 220, formatValue = formatNumber, max } = props;
+  const container = useRef<HTMLDivElement>(null);
+  const latestProps = useRef(props);
+  latestProps.current = props;
+  const [hovered, setHovered] = useState<number>();
+  const [isTableOpen, setTableOpen] = useState(false);
+  // Callers build new arrays on each render, so the chart compares their content.
+  const content = JSON.stringify([labels, series, type, height, max]);
+  useLayoutEffect(() => (container.current ? drawChart(container.current, latestProps.current, setHovered) : undefined), [content]);
+  const cell = (value: number | undefined): string => (value === undefined ? '–' : formatValue(value));
+  return (
+    <figure class="chart">
+      <figcaption>
+        <b>{title}</b>
+        {hovered !== undefined && <span aria-hidden="true">{labels[hovered]}</span>}
+        {series.map(({ label, values, color, dash, faded }) => (
+          <span key={label} class="chart-key" aria-hidden="true">
+            <i data-color={color} data-style={type === 'bar' ? 'bar' : dash} data-faded={faded || undefined} />
+            {label}{hovered !== undefined && <b>{cell(values[hovered])}</b>}
+          </span>
+        ))}
+      </figcaption>
+      <div ref={container} class="chart-plot" role="img" aria-label={`${title}: ${series.map(({ label }) => label).join(', ')}. ${labels[0]} – ${labels.at(-1)}`} />
+      <details onToggle={(event) => setTableOpen(event.currentTarget.open)}>
+        <summary>{t.showTable}</summary>
+        {isTableOpen && (
+          <div class="scroll" role="group" aria-label={title} tabIndex={0}>
+            <table>
+              <thead><tr><th scope="col">{common.time}</th>{series.map(({ label }) => <th key={label} scope="col" class="numeric">{label}</th>)}</tr></thead>
+              <tbody>
+                {labels.map((label, index) => (
+                  <tr key={index}><th scope="row">{label}</th>{series.map((one) => <td key={one.label} class="numeric">{cell(one.values[index])}</td>)}</tr>
+                ))}
+              </tbody>
+            </table>
+          </div>
+        )}
+      </details>
+    </figure>
+  );
+}
+
+/** Draws the chart and keeps its size and colours up to date, until the returned function is called. */
+function drawChart(container: HTMLElement, props: ChartProps, onHover: (index: number | undefined) => void): () => void {
+  const data: uPlot.AlignedData = [props.labels.map((_, index) => index), ...props.series.map(({ values }) => values.map((value) => value ?? null))];
+  const create = (): uPlot => new uPlot(plotOptions(container, props, onHover), data, container);
+  let plot = create();
+  const recreate = (): void => {
+    plot.destroy();
+    plot = create();
+  };
+  const resizes = new ResizeObserver(() => plot.setSize({ width: container.clientWidth, height: plot.height }));
+  resizes.observe(container);
+  // The theme follows either the system or the user's choice, which is a style of the root element.
+  const [themeChoice, systemTheme] = [new MutationObserver(recreate), matchMedia('(prefers-color-scheme: dark)')];
+  themeChoice.observe(document.documentElement, { attributeFilter: ['style'] });
+  systemTheme.addEventListener('change', recreate);
+  return () => {
+    systemTheme.removeEventListener('change', recreate);
+    themeChoice.disconnect();
+    resizes.disconnect();
+    plot.destroy();
+  };
+}
+
+function plotOptions(container: HTMLElement, props: ChartProps, onHover: (index: number | undefined) => void): uPlot.Options {
+  const { labels, series, type, height = 220, formatValue = formatNumber, max } = props;
+  // A canvas does not understand CSS variables, so the container resolves them.
+  const resolveColor = (name: string): string => {
+    container.style.color = `var(--${name})`;
+    return getComputedStyle(container).color;
+  };
+  const values = series.flatMap((one) => one.values.filter((value) => value !== undefined));
+  const top = max ?? (values.reduce((most, value) => Math.max(most, value), 0) * 1.08 || 1);
+  const labelWidth = CHARACTER_WIDTH * labels.reduce((most, label) => Math.max(most, label.length), 0);
+  const axis = { stroke: resolveColor('muted'), font: FONT, ticks: { show: false } };
+  const margin = type === 'bar' || labels.length < 2 ? 0.5 : 0;
+  return {
+    width: container.clientWidth,
+    height,
+    padding: [10, labelWidth / 2, 0, 0],
+    legend: { show: false },
+    cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
+    hooks: { setCursor: [(plot) => onHover(plot.cursor.idx ?? undefined)] },
+    scales: { x: { time: false, range: [-margin, labels.length - 1 + margin] }, y: { range: [0, top] } },
+    axes: [
+      { ...axis, size: 32, gap: 10, space: labelWidth + 16, incrs: [1, 2, 3, 4, 7, 12, 14, 24, 28, 56, 112, 224, ...WHOLE_STEPS.slice(8)], grid: { show: false },
+        values: (_, ticks) => ticks.map((index) => labels[index] ?? '') },
+      { ...axis, size: Math.max(labelWidth / 2, 14 + CHARACTER_WIDTH * formatValue(Math.ceil(top)).length), grid: { stroke: resolveColor('line'), width: 1 },
+        values: (_, ticks) => ticks.map(formatValue), ...(!max && values.every(Number.isInteger) && { incrs: WHOLE_STEPS }) },
+    ],
+    series: [{}, ...series.map(({ color, dash, faded }): uPlot.Series => {
+      const stroke = resolveColor(color);
+      const alpha = faded ? 0.45 : 1;
+      if (type === 'bar') return { alpha, fill: stroke, width: 0, paths: uPlot.paths.bars?.({ size: [0.72, 48] }), points: { show: false } };
+      return { alpha, stroke, width: faded ? 1.5 : 2, dash: dash && DASHES[dash].map((length) => length * devicePixelRatio), points: { size: 5, fill: stroke } };
+    })],
+  };
+}

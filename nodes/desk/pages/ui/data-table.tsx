@@ -1,0 +1,117 @@
+// A table that is searched, sorted and paged in the browser. Only one page is rendered, so it stays fast with many thousands of rows.
+import type { ComponentChildren, VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { locale } from '../i18n.ts';
+import { Button } from './button.tsx';
+import { formatNumber } from './format.ts';
+import { common } from './messages.ts';
+
+export interface Column<Row> {
+  title: string;
+  /** The value for sorting and searching. A column without one, such as a column of checkboxes, cannot be sorted. */
+  value?: (row: Row) => string | number;
+  /** Renders the cell, if it should not simply show the value. */
+  render?: (row: Row) => ComponentChildren;
+  /** Renders the heading, if it should not simply show the title. */
+  heading?: ComponentChildren;
+  numeric?: boolean;
+}
+
+export interface SortOrder {
+  column: number;
+  descending?: boolean;
+}
+
+interface DataTableProps<Row> {
+  label: string;
+  rows: readonly Row[];
+  rowKey: (row: Row) => string;
+  /** The first column with a `value` names the row. */
+  columns: readonly Column<Row>[];
+  /** If unset, the rows keep their order until the user sorts them. */
+  initialSort?: SortOrder;
+  /** Renders the controls at the end of a row. */
+  actions?: (row: Row) => ComponentChildren;
+  /** A row of totals, which stays below the others on every page. */
+  footer?: Row;
+  /** The text of a table without rows. */
+  emptyText?: string;
+  pageSize?: number;
+}
+
+const collator = new Intl.Collator(locale, { numeric: true });
+
+/** Returns the rows in which each word of the search occurs in some column. */
+export function searchRows<Row>(rows: readonly Row[], columns: readonly Column<Row>[], search: string): readonly Row[] {
+  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
+  if (!words.length) return rows;
+  return rows.filter((row) => {
+    const text = columns.map((column) => column.value?.(row)).join('\n').toLowerCase();
+    return words.every((word) => text.includes(word));
+  });
+}
+
+function sortRows<Row>(rows: readonly Row[], value: (row: Row) => string | number, rowKey: (row: Row) => string, descending: boolean): Row[] {
+  const keyed = rows.map((row) => ({ row, value: value(row), key: rowKey(row) }));
+  keyed.sort((left, right) => {
+    const order = typeof left.value === 'number' && typeof right.value === 'number' ? left.value - right.value : collator.compare(String(left.value), String(right.value));
+    return (descending ? -order : order) || (left.key < right.key ? -1 : 1);
+  });
+  return keyed.map(({ row }) => row);
+}
+
+export function DataTable<Row>({ label, rows, rowKey, columns, initialSort, actions, footer, emptyText = common.none, pageSize = 50 }: DataTableProps<Row>): VNode {
+  const [sort, setSort] = useState(initialSort);
+  const [wantedPage, setPage] = useState(0);
+  const sortValue = sort && columns[sort.column]?.value;
+  const isDescending = Boolean(sort?.descending);
+  // Sorting thousands of rows again is skipped if the caller keeps the rows and both functions the same.
+  const sorted = useMemo(() => sortValue ? sortRows(rows, sortValue, rowKey, isDescending) : rows, [rows, sortValue, rowKey, isDescending]);
+  const lastPage = Math.max(0, Math.ceil(rows.length / pageSize) - 1);
+  const page = Math.min(wantedPage, lastPage);
+  const visible = sorted.slice(page * pageSize, (page + 1) * pageSize);
+  const nameColumn = columns.find((column) => column.value) ?? columns[0];
+  const cells = (row: Row): VNode[] => columns.map((column, index) => {
+    const content = column.render ? column.render(row) : column.value?.(row);
+    return column === nameColumn ? <th key={index} scope="row">{content}</th> : <td key={index} class={column.numeric ? 'numeric' : undefined}>{content}</td>;
+  });
+  const sortBy = (column: number): void => {
+    setSort({ column, descending: sort?.column === column ? !sort.descending : Boolean(columns[column]?.numeric) });
+    setPage(0);
+  };
+  return (
+    <>
+      <div class="scroll" role="group" aria-label={label} tabIndex={0}>
+        <table>
+          <thead>
+            <tr>
+              {columns.map((column, index) => (
+                <th key={index} scope="col" class={column.numeric ? 'numeric' : undefined} aria-sort={sort?.column !== index ? undefined : sort.descending ? 'descending' : 'ascending'}>
+                  {column.heading ?? (column.value ? <Button variant="plain" onClick={() => sortBy(index)}>{column.title}</Button> : column.title)}
+                </th>
+              ))}
+              {actions && <th scope="col" class="row-actions"><span class="visually-hidden">{common.actions}</span></th>}
+            </tr>
+          </thead>
+          <tbody>
+            {visible.map((row) => (
+              <tr key={rowKey(row)}>
+                {cells(row)}
+                {actions && <td class="row-actions">{actions(row)}</td>}
+              </tr>
+            ))}
+          </tbody>
+          {footer && <tfoot><tr>{cells(footer)}</tr></tfoot>}
+        </table>
+      </div>
+      {!rows.length && <p class="muted">{emptyText}</p>}
+      {lastPage > 0 && (
+        <p class="pager">
+          <span class="muted" role="status">{formatNumber(page * pageSize + 1)}–{formatNumber(page * pageSize + visible.length)} / {formatNumber(rows.length)}</span>
+          <Button icon="left" label={common.previousPage} disabled={page === 0} onClick={() => setPage(page - 1)} />
+          <Button icon="right" label={common.nextPage} disabled={page === lastPage} onClick={() => setPage(page + 1)} />
+        </p>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,73 @@
+// Exports tables as CSV or XLSX files. No cell is ever a formula. `ExportButtons` in export-buttons.tsx offers both formats.
+import { locale } from '../i18n.ts';
+import { zip } from './zip.ts';
+
+export type Cell = string | number | undefined;
+/** The rows of a table. The first one contains the column titles. */
+export type Sheet = readonly (readonly Cell[])[];
+export type ExportFormat = 'csv' | 'xlsx';
+
+/** The leading characters that make a spreadsheet treat a CSV cell as a formula. */
+const FORMULA_START = /^[=+\-@\t\r]/;
+/** The maximum column width in characters. */
+const COLUMN_WIDTH_MAX = 50;
+const DOWNLOAD_TIMEOUT_MS = 60_000;
+
+const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>';
+const MEDIA_TYPE = 'application/vnd.openxmlformats-officedocument.spreadsheetml';
+const PACKAGE = 'http://schemas.openxmlformats.org/package/2006';
+const RELATIONSHIPS = 'http://schemas.openxmlformats.org/officeDocument/2006/relationships';
+const SPREADSHEET = 'http://schemas.openxmlformats.org/spreadsheetml/2006/main';
+
+/** Downloads a table as `cordboard-NAME.csv` or `cordboard-NAME.xlsx`. */
+export function downloadSheet(name: string, format: ExportFormat, rows: Sheet): void {
+  const link = document.createElement('a');
+  link.href = URL.createObjectURL(format === 'csv' ? toCsv(rows, locale) : toXlsx(rows));
+  link.download = `cordboard-${name}.${format}`;
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), DOWNLOAD_TIMEOUT_MS);
+}
+
+/** Builds a CSV file. Locales with a decimal comma use a semicolon as the separator, as spreadsheets expect. */
+export function toCsv(rows: Sheet, fileLocale: string): Blob {
+  const decimalPoint = (0.5).toLocaleString(fileLocale).charAt(1);
+  const separator = decimalPoint === ',' ? ';' : ',';
+  const cell = (value: Cell): string => {
+    if (typeof value !== 'string') return String(value ?? '').replace('.', decimalPoint);
+    const text = FORMULA_START.test(value) ? `'${value}` : value;
+    return /[",;\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+  };
+  // The byte order mark tells Excel that the file is UTF-8.
+  return new Blob(['\ufeff', rows.map((row) => row.map(cell).join(separator)).join('\r\n'), '\r\n'], { type: 'text/csv' });
+}
+
+/** Builds an XLSX workbook with one sheet. */
+export function toXlsx(rows: Sheet): Blob {
+  const width = (column: number): number => Math.min(COLUMN_WIDTH_MAX, 2 + rows.reduce((most, row) => Math.max(most, String(row[column] ?? '').length), 0));
+  const columns = (rows[0] ?? ['']).map((_, index) => `<col min="${index + 1}" max="${index + 1}" width="${width(index)}" customWidth="1"/>`).join('');
+  const data = rows.map((row) => `<row>${row.map(xlsxCell).join('')}</row>`).join('');
+  // The standard allows any part names, but many readers support only the conventional ones.
+  return zip({
+    '[Content_Types].xml': `${XML_DECLARATION}<Types xmlns="${PACKAGE}/content-types">`
+      + '<Default Extension="rels" ContentType="application/vnd.openxmlformats-package.relationships+xml"/>'
+      + `<Override PartName="/xl/workbook.xml" ContentType="${MEDIA_TYPE}.sheet.main+xml"/>`
+      + `<Override PartName="/xl/worksheets/sheet1.xml" ContentType="${MEDIA_TYPE}.worksheet+xml"/></Types>`,
+    '_rels/.rels': relationship('officeDocument', 'xl/workbook.xml'),
+    'xl/workbook.xml': `${XML_DECLARATION}<workbook xmlns="${SPREADSHEET}" xmlns:r="${RELATIONSHIPS}">`
+      + '<sheets><sheet name="Cordboard" sheetId="1" r:id="r1"/></sheets></workbook>',
+    'xl/_rels/workbook.xml.rels': relationship('worksheet', 'worksheets/sheet1.xml'),
+    'xl/worksheets/sheet1.xml': `${XML_DECLARATION}<worksheet xmlns="${SPREADSHEET}"><cols>${columns}</cols><sheetData>${data}</sheetData></worksheet>`,
+  }, `${MEDIA_TYPE}.sheet`);
+}
+
+function xlsxCell(value: Cell): string {
+  if (value === undefined) return '<c/>';
+  if (typeof value === 'number') return `<c><v>${value}</v></c>`;
+  // The second replacement removes the characters that XML forbids.
+  const text = value.replace(/[<>&]/g, (character) => `&#${character.charCodeAt(0)};`).replace(/[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu, '');
+  return `<c t="inlineStr"><is><t xml:space="preserve">${text}</t></is></c>`;
+}
+
+function relationship(type: string, target: string): string {
+  return `${XML_DECLARATION}<Relationships xmlns="${PACKAGE}/relationships"><Relationship Id="r1" Type="${RELATIONSHIPS}/${type}" Target="${target}"/></Relationships>`;
+}

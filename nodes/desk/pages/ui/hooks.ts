@@ -1,0 +1,45 @@
+import { useCallback, useEffect, useLayoutEffect, useReducer, useState } from 'preact/hooks';
+import { ApiError } from '../api/client.ts';
+
+/** Renders the component again whenever the source emits `change`. */
+export function useChanges(source: EventTarget | undefined): void {
+  const [, rerender] = useReducer((count: number, _event: Event) => count + 1, 0);
+  useLayoutEffect(() => {
+    source?.addEventListener('change', rerender);
+    return () => source?.removeEventListener('change', rerender);
+  }, [source, rerender]);
+}
+
+export interface Query<T> {
+  /** The latest result. It stays while `reload` is in progress, but not after the dependencies have changed. */
+  data: T | undefined;
+  error: ApiError | undefined;
+  isLoading: boolean;
+  reload: () => void;
+}
+
+/** Loads data when the component appears and whenever a dependency changes. A response that was overtaken by a later request is ignored. */
+export function useQuery<T>(load: () => Promise<T>, dependencies: readonly unknown[]): Query<T> {
+  // eslint-disable-next-line react-hooks/exhaustive-deps -- the caller lists the dependencies
+  const request = useCallback(load, dependencies);
+  const [attempt, setAttempt] = useState(0);
+  const [result, setResult] = useState<{ request: unknown, attempt: number, data?: T, error?: ApiError }>();
+  useEffect(() => {
+    let isCurrent = true;
+    request().then((data) => isCurrent && setResult({ request, attempt, data }), (error: unknown) => {
+      if (!(error instanceof ApiError)) throw error;
+      if (isCurrent) setResult((last) => ({ request, attempt, error, data: last?.request === request ? last.data : undefined }));
+    });
+    return () => { isCurrent = false; };
+  }, [request, attempt]);
+  const reload = useCallback(() => setAttempt((count) => count + 1), []);
+  const current = result?.request === request ? result : undefined;
+  return { data: current?.data, error: current?.error, isLoading: current?.attempt !== attempt, reload };
+}
+
+let lastId = 0;
+
+/** Returns an element ID. Preact's `useId` is unique only within one render root, and each dialog has its own. */
+export function useUniqueId(): string {
+  return useState(() => `id-${++lastId}`)[0];
+}

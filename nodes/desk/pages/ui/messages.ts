@@ -1,0 +1,31 @@
+// Texts that many sections use.
+import { defineMessages } from '../i18n.ts';
+
+export const common = defineMessages({
+  cancel: ['Cancel', 'Abbrechen', 'Отмена'],
+  close: ['Close', 'Schließen', 'Закрыть'],
+  save: ['Save', 'Speichern', 'Сохранить'],
+  delete: ['Delete', 'Löschen', 'Удалить'],
+  actions: ['Actions', 'Aktionen', 'Действия'],
+  none: ['None', 'Keine', 'Нет'],
+  error: ['Error:', 'Fehler:', 'Ошибка:'],
+  unavailable: ['Cannot reach the server. Try again.', 'Der Server ist nicht erreichbar. Versuchen Sie es erneut.', 'Сервер недоступен. Повторите попытку.'],
+  search: ['Search', 'Suchen', 'Поиск'],
+  noMatches: ['No matches.', 'Keine Treffer.', 'Ничего не найдено.'],
+  loading: ['Loading…', 'Wird geladen…', 'Загрузка…'],
+  retry: ['Try again', 'Erneut versuchen', 'Повторить'],
+  permissionDenied: ['You do not have permission to do this.', 'Dafür fehlt Ihnen die Berechtigung.', 'У вас нет прав на это действие.'],
+  sessionExpired: ['Your session has expired. Log in again.', 'Ihre Sitzung ist abgelaufen. Melden Sie sich erneut an.', 'Сеанс истёк. Войдите снова.'],
+  previousPage: ['Previous page', 'Vorherige Seite', 'Предыдущая страница'],
+  nextPage: ['Next page', 'Nächste Seite', 'Следующая страница'],
+  agent: ['Agent', 'Agent', 'Оператор'],
+  agents: ['Agents', 'Agenten', 'Операторы'],
+  queue: ['Queue', 'Warteschlange', 'Очередь'],
+  queues: ['Queues', 'Warteschlangen', 'Очереди'],
+  team: ['Team', 'Team', 'Команда'],
+  caller: ['Caller', 'Anrufer', 'Абонент'],
+  status: ['Status', 'Status', 'Статус'],
+  time: ['Time', 'Zeit', 'Время'],
+  disposition: ['Disposition', 'Ergebniscode', 'Результат'],
+  note: ['Note', 'Notiz', 'Заметка'],
+});

@@ -1,0 +1,92 @@
+// The wallboard, which shows queues and agents to a whole room.
+import type { VNode } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { stateRank } from '../agent/agent-state.tsx';
+import { locale } from '../i18n.ts';
+import { useApp, useLiveState } from '../shell/app-context.ts';
+import { sectionTitles, t as shell } from '../shell/messages.ts';
+import { canSuperviseTenant } from '../supervisor/permissions.ts';
+import { Button } from '../ui/button.tsx';
+import { showDialog } from '../ui/dialog.tsx';
+import { formatTimeWithSeconds, formatTimestamp } from '../ui/format.ts';
+import { Icon } from '../ui/icon.tsx';
+import { common } from '../ui/messages.ts';
+import { useServerTime } from '../ui/timer.tsx';
+import { LinksDialog } from './links-dialog.tsx';
+import { t } from './messages.ts';
+import { ThresholdsDialog } from './thresholds-dialog.tsx';
+import { AgentPanel, QueueTile } from './wallboard-panels.tsx';
+import { STORAGE_KEY, chosenQueues, readSettings, type WallboardSettings } from './wallboard-settings.ts';
+
+/** The limits per page, which keep the text readable from ten metres. Further entries go on more pages, which are shown in rotation. */
+const QUEUES_PER_PAGE = 6;
+const AGENTS_PER_PAGE = 14;
+const PAGE_ROTATION_MS = 15_000;
+
+const collator = new Intl.Collator(locale, { numeric: true });
+
+export default function WallboardPage(): VNode {
+  const [{ session }, live, nowMs] = [useApp(), useLiveState(), useServerTime()];
+  const root = useRef<HTMLDivElement>(null);
+  const [settings, setSettings] = useState(() => readSettings(location.hash, localStorage.getItem(STORAGE_KEY)));
+  const [rotations, setRotations] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => setRotations((count) => count + 1), PAGE_ROTATION_MS);
+    return () => clearInterval(timer);
+  }, []);
+
+  const allQueues = [...live.queues.values()];
+  const chosen = chosenQueues(allQueues, settings);
+  const chosenNames = chosen && new Set(chosen.map((queue) => queue.name));
+  const queues = (chosen ?? allQueues).sort((left, right) => collator.compare(left.title || left.name, right.title || right.name));
+  const agents = [...live.agents.values()]
+    .filter((agent) => agent.state !== 'logged-out' && (!chosenNames || agent.queues.some((name) => chosenNames.has(name))))
+    .map((agent) => ({ agent, rank: stateRank(agent) }))
+    .sort((left, right) => left.rank - right.rank || left.agent.since_ms - right.agent.since_ms)
+    .map(({ agent }) => agent);
+  const pages = Math.max(pageCount(queues, QUEUES_PER_PAGE), pageCount(agents, AGENTS_PER_PAGE));
+  const page = rotations % pages;
+  const tiles = pageOf(queues, QUEUES_PER_PAGE, page);
+
+  async function editThresholds(): Promise<void> {
+    const edited = await showDialog<WallboardSettings>((close) => <ThresholdsDialog initial={settings} onClose={close} />);
+    if (!edited) return;
+    localStorage.setItem(STORAGE_KEY, JSON.stringify(edited));
+    setSettings(edited);
+  }
+  const manageLinks = (): Promise<unknown> => showDialog((close) => <LinksDialog settings={settings} onClose={() => close()} />);
+  const toggleFullScreen = (): Promise<void> | undefined => document.fullscreenElement ? document.exitFullscreen() : root.current?.requestFullscreen();
+
+  return (
+    <div ref={root} class="wallboard">
+      <div class="wallboard-layout">
+        <header>
+          <h1>{sectionTitles.wallboard}</h1>
+          <p class="wallboard-clock">{formatTimestamp(Date.now())}</p>
+          {!live.isFresh && live.updatedAtMs > 0 && (
+            <p class="banner" role="alert"><Icon name="warning" /><span>{shell.connectionLost} {formatTimeWithSeconds(live.updatedAtMs)}</span></p>
+          )}
+          {pages > 1 && <p class="muted">{page + 1} / {pages}</p>}
+          {canSuperviseTenant(session) && <Button icon="monitor" variant="plain" onClick={manageLinks}>{t.links}</Button>}
+          <Button icon="settings" variant="plain" onClick={editThresholds}>{t.thresholds}</Button>
+          {document.fullscreenEnabled && <Button icon="fullScreen" variant="plain" shortcut="f" onClick={toggleFullScreen}>{t.fullScreen}</Button>}
+        </header>
+        <div class="wallboard-tiles" data-count={tiles.length}>
+          {tiles.map((queue) => <QueueTile key={queue.name} queue={queue} thresholds={settings} nowMs={nowMs} />)}
+          {!tiles.length && <p class="muted" role="status">{live.updatedAtMs ? t.noQueues : common.loading}</p>}
+        </div>
+        <AgentPanel agents={agents} page={pageOf(agents, AGENTS_PER_PAGE, page)} />
+      </div>
+    </div>
+  );
+}
+
+function pageCount(rows: unknown[], pageSize: number): number {
+  return Math.max(1, Math.ceil(rows.length / pageSize));
+}
+
+/** Returns one page of rows. The shorter of the two lists starts again while the longer one continues. */
+function pageOf<Row>(rows: Row[], pageSize: number, page: number): Row[] {
+  const start = (page % pageCount(rows, pageSize)) * pageSize;
+  return rows.slice(start, start + pageSize);
+}

@@ -1,0 +1,85 @@
+// Generates the TypeScript types of the desk's JSON API from the .proto files. The mapping follows src/protobuf_json.rs.
+import { readFileSync, readdirSync } from 'node:fs';
+import protobuf from 'protobufjs';
+
+const PROTO_FOLDER = new URL('../../../proto/cordboard/v1/', import.meta.url);
+const PROXY_SOURCE = new URL('../src/json_api_proxy.rs', import.meta.url);
+const HEADER = '// Generated from proto/cordboard/v1 by `make bundle`. Do not edit.\n';
+const USER_ROLES = ['AGENT', 'VIEWER', 'SUPERVISOR', 'OPERATOR', 'AUDITOR', 'ADMIN'];
+
+/** Returns the services that the desk server lets browsers call. */
+function publicServices() {
+  const list = /PUBLIC_SERVICES[^=]*= \[([^\]]*)\]/.exec(readFileSync(PROXY_SOURCE, 'utf8'))?.[1];
+  if (!list) throw new Error(`${PROXY_SOURCE} does not define PUBLIC_SERVICES`);
+  return [...list.matchAll(/"(\w+)"/g)].map((match) => String(match[1]));
+}
+
+function parseProtos() {
+  const root = new protobuf.Root();
+  for (const file of readdirSync(PROTO_FOLDER).sort()) {
+    // Extensions only declare options, and would need Google's descriptor.proto.
+    const source = readFileSync(new URL(file, PROTO_FOLDER), 'utf8').replace(/^extend google[^]*?^}/gm, '');
+    protobuf.parse(source, root, { keepCase: true });
+  }
+  return root.resolveAll();
+}
+
+/** @param {protobuf.ReflectionObject} type */
+const typeName = (type) => type.fullName.replace('.cordboard.v1.', '').replaceAll('.', '');
+
+/** @param {protobuf.Field} field */
+function scalarType(field) {
+  if (field.type === 'bool') return 'boolean';
+  if (field.type === 'string' || field.type === 'bytes') return 'string';
+  // Integers above 2^53 are written as strings. Only identifiers are that large.
+  return field.type.endsWith('64') && /(^|_)(call|leg)(s|_id)?$/.test(field.name) ? 'number | string' : 'number';
+}
+
+/** Returns the generated files by their names. @returns {Record<string, string>} */
+export function generateApiTypes() {
+  const root = parseProtos();
+  /** @type {Map<string, string>} */
+  const declarations = new Map();
+
+  /** Declares a message or an enum and all that it contains, and returns its name. @param {protobuf.Type | protobuf.Enum} type @returns {string} */
+  function declare(type) {
+    const name = typeName(type);
+    if (declarations.has(name)) return name;
+    declarations.set(name, '');
+    if (type instanceof protobuf.Enum) {
+      declarations.set(name, `export type ${name} = ${Object.keys(type.values).map((value) => `'${value}'`).join(' | ')};`);
+      return name;
+    }
+    const fields = type.fieldsArray.map((field) => {
+      const item = field.resolvedType ? declare(field.resolvedType) : scalarType(field);
+      if (field.map) return `  ${field.name}: { [key: string]: ${item} };\n`;
+      if (field.repeated) return `  ${field.name}: ${item.includes('|') ? `(${item})` : item}[];\n`;
+      return `  ${field.name}${field.partOf || field.resolvedType instanceof protobuf.Type ? '?' : ''}: ${item};\n`;
+    });
+    declarations.set(name, fields.length ? `export interface ${name} {\n${fields.join('')}}` : `export type ${name} = { [key: string]: never };`);
+    return name;
+  }
+
+  /** @type {{ unary: string[], streaming: string[], roles: string[] }} */
+  const lines = { unary: [], streaming: [], roles: [] };
+  for (const service of publicServices()) {
+    for (const method of root.lookupService(`cordboard.v1.${service}`).methodsArray) {
+      const { resolvedRequestType: request, resolvedResponseType: response } = method;
+      if (!request || !response) throw new Error(`${method.fullName} has an unknown message type`);
+      const path = `'${service}/${method.name}'`;
+      lines[method.responseStream ? 'streaming' : 'unary'].push(`  ${path}: [${declare(request)}, ${declare(response)}];\n`);
+      const options = /** @type {{ '(policy)'?: { roles?: string | string[] } }[]} */ (method.parsedOptions ?? []);
+      const roles = options.flatMap((option) => option['(policy)']?.roles ?? []);
+      lines.roles.push(`  ${path}: '${USER_ROLES.filter((role) => roles.includes(role)).join(' ').toLowerCase()}',\n`);
+    }
+  }
+  return {
+    'types.ts': [
+      HEADER,
+      `/** The request and the response of each method. */\nexport interface Methods {\n${lines.unary.join('')}}\n`,
+      `/** The request and the streamed message of each server-streaming method. */\nexport interface StreamingMethods {\n${lines.streaming.join('')}}\n`,
+      ...[...declarations.keys()].sort().map((name) => `${declarations.get(name)}\n`),
+    ].join('\n'),
+    'roles.ts': `${HEADER}\n/** The roles that may call each method. */\nexport const METHOD_ROLES = {\n${lines.roles.join('')}} as const;\n`,
+  };
+}

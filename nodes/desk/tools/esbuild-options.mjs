@@ -1,0 +1,19 @@
+// How the web application is compiled.
+import { fileURLToPath } from 'node:url';
+
+/** @satisfies {import('esbuild').BuildOptions} */
+export const ESBUILD_OPTIONS = {
+  absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
+  entryPoints: ['pages/app.tsx', 'pages/caller.tsx', 'pages/phone/timer-worker.js', 'pages/style.css'],
+  entryNames: '[name]',
+  // With the hash in its name, a page that was opened before an upgrade can never load a section of another release.
+  chunkNames: '[name]-[hash]',
+  outdir: 'bundle',
+  bundle: true,
+  splitting: true,
+  minify: true,
+  format: /** @type {const} */ ('esm'),
+  charset: /** @type {const} */ ('utf8'),
+  jsx: /** @type {const} */ ('automatic'),
+  jsxImportSource: 'preact',
+};

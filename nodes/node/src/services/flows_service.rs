@@ -1,0 +1,319 @@
+//! The `Flows` gRPC service, which simulates calls through unsaved IVR flows and synthesises unsaved
+//! prompts for the IVR editor.
+
+use std::{pin::Pin, sync::Arc};
+
+use config::{ConfigSubmitter, DocumentStore, limits::PROMPT_CHARS_MAX};
+use futures::{Stream, stream};
+use proto::v1::{
+    FlowTestEvent, FlowTestInput, PreviewSpeechRequest, SoundPiece, SpeechTask, TaskPriority,
+    TestFlowReply, TestFlowRequest, WorkerCapability, flows_server, task,
+};
+use simulator::what_if_analysis::{
+    FlowWait, IvrTestCall, IvrTraceEntry, IvrTraceEvent, add_test_number, walk_flow,
+};
+use tokio::sync::Semaphore;
+use tonic::{Request, Response, Status};
+
+use super::{config_validation_limiter::ConfigValidationLimiter, tenant_scope::TenantScope};
+use crate::{
+    audio_transfer::split_chunks, directory::Directory, monotonic_clock::now_us,
+    prompt_synthesis::SYNTHESIS_TIMEOUT, shard_router::ShardRouter,
+    task_dispatcher::TaskDispatcher,
+};
+
+/// Maximum number of inputs in one simulated call.
+const INPUTS_MAX: usize = 200;
+/// Maximum number of DTMF keys, and of variables, in one input.
+const INPUT_ITEMS_MAX: usize = 32;
+/// Maximum length of a caller ID, a start time, an intent or a variable's name.
+const NAME_BYTES_MAX: usize = 64;
+/// Maximum length of a variable's value.
+const VALUE_CHARS_MAX: usize = 256;
+/// Maximum number of previews that a node has synthesised concurrently.
+const CONCURRENT_PREVIEWS_MAX: usize = 2;
+
+/// The implementation of the `Flows` gRPC service.
+pub(crate) struct FlowsService {
+    shards: ShardRouter,
+    dispatcher: TaskDispatcher,
+    /// Runs one simulation at a time. Configuration changes have a limiter of their own, so a
+    /// simulation never delays them.
+    simulations: ConfigValidationLimiter,
+    preview_permits: Semaphore,
+}
+
+impl FlowsService {
+    pub(crate) fn new(shards: ShardRouter, dispatcher: TaskDispatcher) -> Self {
+        Self {
+            shards,
+            dispatcher,
+            simulations: ConfigValidationLimiter::default(),
+            preview_permits: Semaphore::new(CONCURRENT_PREVIEWS_MAX),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl flows_server::Flows for FlowsService {
+    async fn test_flow(
+        &self,
+        request: Request<TestFlowRequest>,
+    ) -> Result<Response<TestFlowReply>, Status> {
+        let tenant = TenantScope::of(&request)?.record_name().unwrap_or_default().to_owned();
+        let request = request.into_inner();
+        check_limits(&request)?;
+        let permit = self.simulations.acquire().await.map_err(|_| {
+            Status::resource_exhausted("another IVR flow is being tested; try again")
+        })?;
+        let read = |directory: &Directory| {
+            directory.identity()?;
+            Some((directory.cluster_version(), Arc::clone(directory.document_store())))
+        };
+        let stored = self.shards.queries().read_local_directory(read).await.flatten();
+        let (cluster_version, stored) = stored.ok_or_else(|| {
+            Status::unavailable("this node has not loaded the cluster configuration yet; try again")
+        })?;
+        let simulation = move || simulate(&stored, cluster_version, &tenant, request);
+        permit.run(simulation).await?.map(Response::new)
+    }
+
+    type PreviewSpeechStream = Pin<Box<dyn Stream<Item = Result<SoundPiece, Status>> + Send>>;
+
+    async fn preview_speech(
+        &self,
+        request: Request<PreviewSpeechRequest>,
+    ) -> Result<Response<Self::PreviewSpeechStream>, Status> {
+        let PreviewSpeechRequest { text, language } = request.into_inner();
+        // The text of a Prompt document is normalised in the same way.
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        if text.is_empty() || text.chars().count() > PROMPT_CHARS_MAX {
+            let message = format!("the text must have 1 to {PROMPT_CHARS_MAX} characters");
+            return Err(Status::invalid_argument(message));
+        }
+        if language.len() != 2 || !language.bytes().all(|letter| letter.is_ascii_lowercase()) {
+            let message = "the language must be an ISO 639-1 code, such as en or de";
+            return Err(Status::invalid_argument(message));
+        }
+        self.dispatcher
+            .check(WorkerCapability::Tts, TaskPriority::Background)
+            .map_err(|error| Status::failed_precondition(error.to_string()))?;
+        let _permit = self.preview_permits.try_acquire().map_err(|_| {
+            Status::resource_exhausted("too many prompts are being previewed; try again")
+        })?;
+        let task = task::Kind::SynthesizeSpeech(SpeechTask { text, language });
+        let sound =
+            self.dispatcher.run_for_audio(task, TaskPriority::Background, SYNTHESIS_TIMEOUT);
+        let sound = sound.await.map_err(|error| Status::failed_precondition(error.to_string()))?;
+        let chunks = split_chunks(&audio::encode_wav(&sound));
+        Ok(Response::new(Box::pin(stream::iter(chunks.into_iter().map(Ok)))))
+    }
+}
+
+fn check_limits(request: &TestFlowRequest) -> Result<(), Status> {
+    let is_valid = |input: &FlowTestInput| {
+        input.dtmf.len() <= INPUT_ITEMS_MAX
+            && input.dtmf.bytes().all(|key| key.is_ascii_digit() || b"*#".contains(&key))
+            && input.intent.len() <= NAME_BYTES_MAX
+            && input.variables.len() <= INPUT_ITEMS_MAX
+            && input.variables.iter().all(|variable| {
+                variable.name.len() <= NAME_BYTES_MAX
+                    && variable.value.chars().count() <= VALUE_CHARS_MAX
+            })
+    };
+    let problem = if request.inputs.len() > INPUTS_MAX {
+        format!("a test call can have at most {INPUTS_MAX} inputs; start a new one")
+    } else if !request.inputs.iter().all(is_valid) {
+        format!(
+            "an input can have up to {INPUT_ITEMS_MAX} DTMF keys (0 to 9, * and #), \
+             and up to {INPUT_ITEMS_MAX} variables of {VALUE_CHARS_MAX} characters"
+        )
+    } else if request.caller.len() > NAME_BYTES_MAX || request.at.len() > NAME_BYTES_MAX {
+        format!("the caller ID and the time can each have at most {NAME_BYTES_MAX} bytes")
+    } else {
+        return Ok(());
+    };
+    Err(Status::invalid_argument(problem))
+}
+
+/// Applies the request's files to a copy of the configuration, and runs the test call in a
+/// temporary state machine that has only the documents of `tenant`.
+fn simulate(
+    stored: &DocumentStore,
+    cluster_version: u32,
+    tenant: &str,
+    request: TestFlowRequest,
+) -> Result<TestFlowReply, Status> {
+    let TestFlowRequest { flow, files, caller, at, inputs } = request;
+    let author = ConfigSubmitter::Tenant(tenant.to_owned());
+    let plan = match config::check_as(&author, stored, cluster_version, &files) {
+        Ok(plan) => plan,
+        Err(errors) => return Ok(TestFlowReply { errors, ..TestFlowReply::default() }),
+    };
+    let mut store = stored.clone();
+    for document in plan.upserts {
+        store.put(&Arc::new(document));
+    }
+    let documents = config::effective_documents(&store, tenant);
+    let mut documents: Vec<_> = documents.into_iter().filter_map(|it| it.kind).collect();
+    let number = add_test_number(&mut documents, &flow)
+        .ok_or_else(|| Status::not_found("there is no IVR flow with this name"))?;
+    let now_ms = now_us() / 1_000;
+    let at = match at.as_str() {
+        "" => now_ms,
+        at => config::parse_local_time(at, config::tenant_zone(&store, tenant), now_ms)
+            .map_err(Status::invalid_argument)?,
+    };
+    let caller_normal = config::e164_number(&store, tenant, &caller).unwrap_or_default();
+    let caller = if caller.is_empty() { "anonymous".to_owned() } else { caller };
+    let walk = walk_flow(documents, IvrTestCall { number, caller, caller_normal, at }, inputs)
+        .map_err(|rejection| Status::failed_precondition(rejection.to_string()))?;
+    let (awaits, current_step) = walk.progress.waiting.map_or(("", None), |(wait, step)| {
+        let awaits = match wait {
+            FlowWait::Dtmf => "dtmf",
+            FlowWait::Lookup { .. } => "lookup",
+            FlowWait::Bot { .. } => "bot",
+            FlowWait::Timer => "",
+        };
+        (awaits, Some(step))
+    });
+    Ok(TestFlowReply {
+        errors: Vec::new(),
+        events: walk.trace.into_iter().map(event_to_proto).collect(),
+        steps: walk.progress.steps,
+        awaits: awaits.to_owned(),
+        current_step,
+        variables: walk.progress.variables,
+    })
+}
+
+fn event_to_proto(entry: IvrTraceEntry) -> FlowTestEvent {
+    let event = |kind: &str, detail: String| FlowTestEvent {
+        after_ms: entry.after_ms,
+        kind: kind.to_owned(),
+        detail,
+        ..FlowTestEvent::default()
+    };
+    match entry.event {
+        IvrTraceEvent::PromptsPlayed { parts, language } => {
+            FlowTestEvent { prompts: parts, language, ..event("prompts", String::new()) }
+        }
+        IvrTraceEvent::DigitsSent(keys) => event("dtmf", keys),
+        IvrTraceEvent::InputTimeout => event("timeout", String::new()),
+        IvrTraceEvent::Waited => event("wait", String::new()),
+        IvrTraceEvent::LookupEnded { ok } => event("lookup", if ok { "ok" } else { "" }.to_owned()),
+        IvrTraceEvent::BotEnded { intent } => event("bot", intent),
+        IvrTraceEvent::VoicemailRecorded => event("voicemail", String::new()),
+        IvrTraceEvent::TargetRang(target) => event("no-answer", target),
+        IvrTraceEvent::Queued(queue) => event("queued", queue),
+        IvrTraceEvent::Ended(reason) => event("ended", reason),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::v1::{Kept, SourceFile};
+
+    use super::*;
+
+    const STORED: &str = "\
+--- { kind: Centre, name: main, zone: Asia/Tokyo, country: DE }
+--- { kind: Queue, name: sales }
+--- { kind: Queue, name: vip }
+--- { kind: Caller, name: friends, numbers: ['+49301234567'] }
+--- { kind: Schedule, name: office, hours: mon-fri 09:00-17:00 }
+--- { kind: Flow, name: saved, steps: [{ queue: sales }] }
+--- { kind: Tenant, name: acme }
+";
+
+    fn file(text: &str) -> Vec<SourceFile> {
+        vec![SourceFile { name: "draft.yaml".to_owned(), text: text.to_owned() }]
+    }
+
+    fn draft(steps: &str, inputs: Vec<FlowTestInput>) -> TestFlowRequest {
+        let files = file(&format!("{{ kind: Flow, name: draft, steps: {steps} }}"));
+        TestFlowRequest { flow: "draft".to_owned(), files, inputs, ..TestFlowRequest::default() }
+    }
+
+    fn run(tenant: &str, request: TestFlowRequest) -> Result<TestFlowReply, Status> {
+        let plan = config::check(&DocumentStore::default(), acd::LATEST_VERSION, &file(STORED));
+        let stored = plan.expect("the configuration is valid").upserts.into_iter().collect();
+        check_limits(&request)?;
+        simulate(&stored, acd::LATEST_VERSION, tenant, request)
+    }
+
+    /// Returns the last event of a test call in the tenant `main`, or the input that it waits for.
+    fn outcome(request: TestFlowRequest) -> String {
+        let reply = run("", request).expect("the request is valid");
+        assert_eq!(reply.errors, []);
+        match (reply.current_step, reply.events.last()) {
+            (Some(step), _) => format!("{} at step {}", reply.awaits, step.step),
+            (None, last) => last.map(|it| format!("{} {}", it.kind, it.detail)).unwrap_or_default(),
+        }
+    }
+
+    fn keys(keys: &[&str]) -> Vec<FlowTestInput> {
+        let press = |key: &&str| FlowTestInput { dtmf: (*key).to_owned(), ..Default::default() };
+        keys.iter().map(press).collect()
+    }
+
+    #[test]
+    fn call_advances_key_by_key() {
+        let steps = "[{ wait: 2s }, { ask: welcome, keep: id, digits: 2-4 }, \
+                     { when: { kept: { id: '77' } }, queue: vip }, { flow: saved }]";
+        assert_eq!(outcome(draft(steps, keys(&[]))), "dtmf at step 2");
+        assert_eq!(outcome(draft(steps, keys(&["7", "7"]))), "dtmf at step 2");
+        assert_eq!(outcome(draft(steps, keys(&["7", "7", "#"]))), "queued vip");
+        assert_eq!(outcome(draft(steps, keys(&["7", "8", ""]))), "queued sales");
+    }
+
+    #[test]
+    fn time_and_caller_id_follow_the_tenants_zone_and_country() {
+        let steps = "[{ when: { caller: friends }, queue: vip }, \
+                     { when: { open: office }, queue: sales }, hang-up]";
+        let call = |caller: &str, at: &str| {
+            outcome(TestFlowRequest {
+                caller: caller.into(),
+                at: at.into(),
+                ..draft(steps, vec![])
+            })
+        };
+        assert_eq!(call("", "2027-01-04T09:00"), "queued sales");
+        assert!(call("", "2027-01-04T08:59").starts_with("ended"));
+        assert_eq!(call("0301234567", "2027-01-04T08:59"), "queued vip");
+    }
+
+    #[test]
+    fn lookup_and_bot_results_come_from_the_request() {
+        let steps = "[{ http-lookup: 'https://crm.example/', keep: { tier: tier }, otherwise: hang-up }, \
+                     { bot: 'wss://bot.example/', intents: { buy: { queue: vip } } }, { queue: sales }]";
+        let variables = vec![Kept { name: "tier".into(), value: "gold".into() }];
+        let found = FlowTestInput { variables, ..FlowTestInput::default() };
+        let intent = |name: &str| FlowTestInput { intent: name.into(), ..Default::default() };
+        assert_eq!(outcome(draft(steps, vec![])), "lookup at step 1");
+        assert!(outcome(draft(steps, keys(&[""]))).starts_with("ended"));
+        assert_eq!(outcome(draft(steps, vec![found.clone()])), "bot at step 2");
+        assert_eq!(outcome(draft(steps, vec![found.clone(), intent("buy")])), "queued vip");
+        assert_eq!(outcome(draft(steps, vec![found, intent("")])), "queued sales");
+    }
+
+    #[test]
+    fn other_tenants_documents_are_out_of_reach() {
+        let saved = TestFlowRequest { flow: "saved".to_owned(), ..TestFlowRequest::default() };
+        assert_eq!(outcome(saved.clone()), "queued sales");
+        assert_eq!(run("acme", saved).expect_err("acme has no flow").code(), tonic::Code::NotFound);
+        let reply = run("acme", draft("[{ queue: sales }]", vec![])).expect("errors are a reply");
+        assert!(reply.events.is_empty() && reply.errors.len() == 1, "{reply:?}");
+        assert!(!reply.errors[0].allowed.contains("vip"), "{reply:?}");
+    }
+
+    #[test]
+    fn oversized_or_malformed_input_is_rejected() {
+        let bad_time = TestFlowRequest { at: "soon".into(), ..draft("[hang-up]", vec![]) };
+        let too_many = draft("[hang-up]", keys(&["1"; INPUTS_MAX + 1]));
+        for request in [bad_time, too_many, draft("[hang-up]", keys(&["x"]))] {
+            let error = run("", request).expect_err("the request is invalid");
+            assert_eq!(error.code(), tonic::Code::InvalidArgument);
+        }
+    }
+}

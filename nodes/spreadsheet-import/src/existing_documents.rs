@@ -1,0 +1,142 @@
+//! Indexes the cluster's configuration for an import: the resources that rows may update, the
+//! resources that cells may refer to, and the tenant's country and time zone.
+
+use std::collections::{HashMap, HashSet};
+
+use config::DocumentScope;
+use proto::v1::{Country, Document, document::Kind};
+use serde_json::{Map, Value};
+
+use super::{
+    ImportKind,
+    document_names::{comparable, document_name},
+};
+use config::TimeZone;
+
+/// The part of the cluster's configuration that an import depends on.
+#[derive(Debug, Default)]
+pub struct ExistingDocuments {
+    /// The resources of the imported kind.
+    by_name: HashMap<String, Document>,
+    /// The resources of the other kinds, by tenant and kind.
+    references: HashMap<String, HashMap<&'static str, ReferenceIndex>>,
+    /// The tenant in which the import creates new resources. It is empty for the default tenant.
+    tenant: String,
+    pub(super) country: Option<Country>,
+    zone: String,
+    /// The value of `--name`, which names the holiday calendar that all rows are imported into.
+    pub(super) explicit_name: Option<String>,
+    /// The file's name without its extension, which names a calendar that has no other name.
+    pub(super) file: String,
+}
+
+/// The names of one tenant's resources of one kind. In the maps, `None` marks a key that several
+/// resources share.
+#[derive(Debug, Default)]
+struct ReferenceIndex {
+    names: HashSet<String>,
+    by_title: HashMap<String, Option<String>>,
+    by_lowercase_name: HashMap<String, Option<String>>,
+}
+
+impl ExistingDocuments {
+    /// Indexes the existing configuration resources. `tenant` is the selected tenant, or empty if
+    /// none was selected.
+    pub fn new(import_kind: ImportKind, documents: Vec<Document>, tenant: String) -> Self {
+        let tenant = if tenant == config::MAIN_TENANT { String::new() } else { tenant };
+        let mut existing = Self { tenant, ..Self::default() };
+        for document in documents {
+            let Some(key) = config::key(&document) else { continue };
+            let is_in_tenant = document.tenant == existing.tenant;
+            if key.kind.name == import_kind.document_kind() {
+                // Names of per-tenant resources, such as callers, can repeat across tenants, so
+                // only those of the selected tenant are used.
+                if is_in_tenant || key.kind.scope != DocumentScope::Tenant {
+                    existing.by_name.insert(key.name, document);
+                }
+            } else if let Some(Kind::Centre(centre)) = &document.kind {
+                if is_in_tenant {
+                    existing.country = config::find_country(&centre.country);
+                    existing.zone.clone_from(&centre.zone);
+                }
+            } else {
+                let kinds = existing.references.entry(document.tenant).or_default();
+                kinds.entry(key.kind.name).or_default().add(&key.name, &document.title);
+            }
+        }
+        existing
+    }
+
+    /// Sets the calendar name from `--name`, and the file name to use if no name is given.
+    pub fn with_names(self, explicit_name: Option<String>, file: String) -> Self {
+        Self { explicit_name: explicit_name.filter(|name| !name.is_empty()), file, ..self }
+    }
+
+    /// Returns the contact centre's time zone.
+    pub fn zone(&self) -> TimeZone {
+        TimeZone::from_name(&self.zone).unwrap_or_else(TimeZone::utc)
+    }
+
+    /// Returns the name and title of each resource of the imported kind.
+    pub(super) fn titles(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.by_name.iter().map(|(name, document)| (name.as_str(), document.title.as_str()))
+    }
+
+    /// Returns the phone numbers, prefixes or extension of the named resource.
+    pub(super) fn numbers_of(&self, name: &str) -> &[String] {
+        match self.by_name.get(name).and_then(|document| document.kind.as_ref()) {
+            Some(Kind::Caller(caller)) => &caller.numbers,
+            Some(Kind::Region(region)) => &region.numbers,
+            Some(Kind::Agent(agent)) => std::slice::from_ref(&agent.extension),
+            _ => &[],
+        }
+    }
+
+    /// Returns the name of the existing resource of this kind that a cell's text refers to, by its
+    /// name or its title and in any case. `from` is the name of the resource that the row describes.
+    pub(super) fn find_reference(&self, from: &str, kind: &str, text: &str) -> Option<&str> {
+        let tenant = self.by_name.get(from).map_or(&self.tenant, |document| &document.tenant);
+        let index = self.references.get(tenant)?.get(kind)?;
+        let found = index.names.get(text).or_else(|| {
+            let name = document_name(text);
+            let titled = index.by_title.get(&comparable(text)).and_then(Option::as_ref);
+            titled
+                .or_else(|| index.names.get(&name))
+                .or_else(|| index.by_lowercase_name.get(&name.to_ascii_lowercase())?.as_ref())
+        });
+        found.map(String::as_str)
+    }
+
+    /// Returns the fields of the named configuration resource, for a spreadsheet row to update. If
+    /// the resource does not exist yet, only `kind`, `name` and `tenant` are filled in.
+    pub(super) fn draft(&self, kind: &str, name: &str) -> Map<String, Value> {
+        let written =
+            self.by_name.get(name).map(|document| config::to_yaml(std::slice::from_ref(document)));
+        let read =
+            written.and_then(|yaml| serde_saphyr::from_str::<Map<String, Value>>(&yaml).ok());
+        read.unwrap_or_else(|| {
+            let fields =
+                [("kind", kind), ("name", name), ("tenant", self.tenant.as_str())].into_iter();
+            let entries = fields.filter(|(_, value)| !value.is_empty());
+            entries.map(|(field, value)| (field.to_owned(), value.into())).collect()
+        })
+    }
+}
+
+impl ReferenceIndex {
+    fn add(&mut self, name: &str, title: &str) {
+        if !self.names.insert(name.to_owned()) {
+            return;
+        }
+        for (index, key) in [
+            (&mut self.by_title, comparable(title)),
+            (&mut self.by_lowercase_name, name.to_ascii_lowercase()),
+        ] {
+            index
+                .entry(key)
+                .and_modify(|known| *known = None)
+                .or_insert_with(|| Some(name.to_owned()));
+        }
+        self.by_title.remove("");
+    }
+}

@@ -1,0 +1,197 @@
+//! Parses the syntax of an iCalendar file (RFC 5545 section 3.1) into components and properties.
+
+use std::fmt;
+
+use crate::list_examples;
+
+/// Maximum number of properties in a file, including `BEGIN` and `END`.
+const PROPERTIES_MAX: usize = 1_000_000;
+/// Maximum nesting depth of components. An alarm in an event in a calendar has depth 3.
+const DEPTH_MAX: usize = 8;
+/// Maximum number of characters of a title or a value that a message quotes.
+const QUOTED_CHARS_MAX: usize = 60;
+
+/// A content line, such as `DTSTART;TZID=Europe/Berlin:20261224T120000`.
+pub(super) struct Property<'a> {
+    line: usize,
+    name: &'a str,
+    /// The text between the name and the value, without the first semicolon.
+    parameters: &'a str,
+    pub(super) value: &'a str,
+}
+
+/// The lines between `BEGIN` and `END`, such as a `VEVENT`.
+pub(super) struct Component<'a> {
+    pub(super) line: usize,
+    name: &'a str,
+    properties: Vec<Property<'a>>,
+    pub(super) children: Vec<Self>,
+}
+
+impl<'a> Property<'a> {
+    fn parse(line: usize, text: &'a str) -> Option<Self> {
+        let head = split_outside_quotes(text, ':').next()?;
+        let value = text.get(head.len() + 1..)?.trim();
+        let (name, parameters) = head.split_once(';').unwrap_or((head, ""));
+        Some(Self { line, name: name.trim(), parameters, value })
+    }
+
+    /// Returns true if the property has this value, ignoring case.
+    pub(super) fn is(&self, value: &str) -> bool {
+        self.value.eq_ignore_ascii_case(value)
+    }
+
+    /// Returns a parameter's value without its quotes.
+    pub(super) fn parameter(&self, name: &str) -> Option<&'a str> {
+        split_outside_quotes(self.parameters, ';').find_map(|parameter| {
+            let (known, value) = parameter.split_once('=')?;
+            known.eq_ignore_ascii_case(name).then(|| value.trim_matches('"'))
+        })
+    }
+
+    /// Returns the length of the parameters, which is the cost of looking one up.
+    pub(super) fn parameter_bytes(&self) -> usize {
+        self.parameters.len()
+    }
+
+    /// Returns the items of a comma-separated value.
+    pub(super) fn items(&self) -> impl Iterator<Item = &'a str> + use<'a> {
+        self.value.split(',').map(str::trim).filter(|item| !item.is_empty())
+    }
+
+    /// Returns a TEXT value without its backslash escapes (section 3.3.11).
+    pub(super) fn text(&self) -> String {
+        let mut text = String::new();
+        let mut letters = self.value.chars();
+        while let Some(letter) = letters.next() {
+            text.push(match letter {
+                '\\' => match letters.next() {
+                    Some('n' | 'N') => '\n',
+                    escaped => escaped.unwrap_or(letter),
+                },
+                _ => letter,
+            });
+        }
+        text
+    }
+
+    /// Returns an error message that names this property and its line.
+    pub(super) fn error(&self, problem: &str) -> String {
+        format!("line {}: {} \"{}\": {problem}", self.line, self.name, shorten(self.value))
+    }
+}
+
+impl<'a> Component<'a> {
+    /// Returns true if the component has this name, such as `VEVENT`.
+    pub(super) fn is(&self, name: &str) -> bool {
+        self.name.eq_ignore_ascii_case(name)
+    }
+
+    /// Returns all properties with this name.
+    pub(super) fn all(&self, name: &'static str) -> impl Iterator<Item = &Property<'a>> {
+        self.properties.iter().filter(move |property| property.name.eq_ignore_ascii_case(name))
+    }
+
+    /// Returns the first property with this name that has a value.
+    pub(super) fn property(&self, name: &'static str) -> Option<&Property<'a>> {
+        self.all(name).find(|property| !property.value.is_empty())
+    }
+
+    /// Returns the number of properties.
+    pub(super) fn property_count(&self) -> usize {
+        self.properties.len()
+    }
+
+    /// Returns the start of the component's `SUMMARY`.
+    pub(super) fn title(&self) -> String {
+        let summary = self.property("SUMMARY");
+        summary.map_or_else(|| "(untitled)".to_owned(), |summary| shorten(&summary.text()))
+    }
+}
+
+impl fmt::Display for Component<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "\"{}\" (line {})", self.title(), self.line)
+    }
+}
+
+/// Joins folded lines. An empty line follows for each line that was joined, so that line numbers
+/// stay the same.
+pub(super) fn unfold(bytes: &[u8]) -> Vec<u8> {
+    let (mut unfolded, mut breaks) = (Vec::with_capacity(bytes.len()), 0);
+    let line_end = if bytes.contains(&b'\n') { b'\n' } else { b'\r' };
+    for line in bytes.split(|byte| *byte == line_end) {
+        let length = line.iter().rposition(|byte| *byte != b'\r').map_or(0, |last| last + 1);
+        match &line[..length] {
+            [] => {}
+            [b' ' | b'\t', continuation @ ..] => unfolded.extend_from_slice(continuation),
+            line => {
+                unfolded.resize(unfolded.len() + std::mem::take(&mut breaks), b'\n');
+                unfolded.extend_from_slice(line);
+            }
+        }
+        breaks += 1;
+    }
+    unfolded
+}
+
+/// Parses unfolded text. Returns the `VCALENDAR` components and warnings about ignored lines.
+pub(super) fn parse(text: &str) -> Result<(Vec<Component<'_>>, Vec<String>), String> {
+    let lines = || (1..).zip(text.lines()).filter(|(_, text)| !text.is_empty());
+    if lines().nth(PROPERTIES_MAX).is_some() {
+        return Err(format!(
+            "the calendar has more than {PROPERTIES_MAX} lines; export only the holidays"
+        ));
+    }
+    let (mut calendars, mut ignored) = (Vec::new(), Vec::new());
+    let mut open: Vec<Component<'_>> = Vec::new();
+    for (line, text) in lines() {
+        let Some(property) = Property::parse(line, text) else {
+            ignored.push(line);
+            continue;
+        };
+        if property.name.eq_ignore_ascii_case("BEGIN") {
+            let is_misplaced = open.is_empty() != property.is("VCALENDAR")
+                || (property.is("VEVENT") && open.len() != 1);
+            if is_misplaced || open.len() == DEPTH_MAX {
+                return Err(property.error("not allowed here; export the calendar again"));
+            }
+            let (properties, children) = (Vec::new(), Vec::new());
+            open.push(Component { line, name: property.value, properties, children });
+        } else if property.name.eq_ignore_ascii_case("END") {
+            let Some(ended) = open.pop().filter(|component| component.is(property.value)) else {
+                return Err(property.error("no matching BEGIN; export the calendar again"));
+            };
+            open.last_mut().map_or(&mut calendars, |parent| &mut parent.children).push(ended);
+        } else if let Some(component) = open.last_mut() {
+            component.properties.push(property);
+        } else {
+            ignored.push(line);
+        }
+    }
+    if let Some(Component { line, name, .. }) = open.last() {
+        return Err(format!(
+            "line {line}: BEGIN:{} has no END, so the file is incomplete; export the calendar again",
+            shorten(name)
+        ));
+    }
+    let warning = (!ignored.is_empty()).then(|| {
+        format!("ignored lines that are not valid iCalendar: {}", list_examples(&ignored))
+    });
+    Ok((calendars, warning.into_iter().collect()))
+}
+
+fn split_outside_quotes(text: &str, separator: char) -> impl Iterator<Item = &str> {
+    let mut is_quoted = false;
+    text.split(move |letter| {
+        is_quoted ^= letter == '"';
+        letter == separator && !is_quoted
+    })
+}
+
+fn shorten(text: &str) -> String {
+    match text.char_indices().nth(QUOTED_CHARS_MAX) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}

@@ -1,0 +1,187 @@
+//! Runs an import for the web application. Unlike `cordctl import`, it reports problems as data, so
+//! that the user can correct the column mapping and try again.
+
+use proto::v1::{Document, DocumentError};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    ExistingDocuments, FileContent, ImportFile, ImportKind,
+    column_headers::{ColumnHeaderIndex, selectable_columns},
+    column_mapping::{ColumnChoice, ColumnDescription, MappedWorksheet},
+    import_drafts::drafts_with_choices,
+};
+
+/// What the user has chosen for an import.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct ImportOptions {
+    /// The name of the uploaded file.
+    pub file_name: String,
+    /// The name of the holiday calendar to import into. If empty, the file supplies the name.
+    pub calendar_name: String,
+    /// The corrections of the detected column mapping.
+    pub columns: Vec<ColumnChoice>,
+}
+
+/// The result of reading a file. Its JSON form is the reply of the web application's import route.
+#[derive(Debug, Default, Serialize)]
+pub struct ImportPreview {
+    /// The documents for `Admin/Apply`: one file for each worksheet, whose line numbers are the
+    /// row numbers.
+    files: Vec<SheetDocuments>,
+    /// The worksheets and their columns. An iCalendar file has none.
+    sheets: Vec<SheetColumns>,
+    /// The identifiers of the meanings that a column can be given.
+    meanings: Vec<String>,
+    errors: Vec<ImportMessage>,
+    warnings: Vec<ImportMessage>,
+    /// Lines that name the imported events of an iCalendar file.
+    summary: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct SheetDocuments {
+    name: String,
+    text: String,
+}
+
+#[derive(Debug, Serialize)]
+struct SheetColumns {
+    name: String,
+    columns: Vec<ColumnDescription>,
+}
+
+/// An error or a warning. Its `row` is 0 if it is about the whole file.
+#[derive(Debug, Default, Serialize)]
+struct ImportMessage {
+    sheet: String,
+    row: u32,
+    /// The header of the column.
+    column: String,
+    /// The path of the document field.
+    field: String,
+    message: String,
+    allowed: String,
+}
+
+/// Converts a file into documents. `documents` are one tenant's documents of the imported kind and
+/// its related kinds. A calendar's events are read from the start of `year` onwards.
+pub fn preview(
+    import_kind: ImportKind,
+    bytes: &[u8],
+    options: &ImportOptions,
+    documents: Vec<Document>,
+    year: u32,
+) -> ImportPreview {
+    let meanings = selectable_columns(import_kind).iter().map(|it| it.column.id()).collect();
+    let mut preview = ImportPreview { meanings, ..ImportPreview::default() };
+    let tenant = documents.first().map(|document| document.tenant.clone()).unwrap_or_default();
+    let file_stem =
+        options.file_name.rsplit_once('.').map_or(&*options.file_name, |(stem, _)| stem);
+    let calendar_name =
+        Some(options.calendar_name.clone()).filter(|_| import_kind == ImportKind::Calendars);
+    let existing = ExistingDocuments::new(import_kind, documents, tenant)
+        .with_names(calendar_name, file_stem.to_owned());
+    if let Err(errors) = preview.read(import_kind, bytes, options, &existing, year) {
+        preview.errors.extend(errors.into_iter().map(ImportMessage::about_file));
+    }
+    preview
+}
+
+impl ImportPreview {
+    fn read(
+        &mut self,
+        import_kind: ImportKind,
+        bytes: &[u8],
+        ImportOptions { file_name, columns: choices, .. }: &ImportOptions,
+        existing: &ExistingDocuments,
+        year: u32,
+    ) -> Result<(), Vec<String>> {
+        let file = ImportFile::read(file_name, bytes, None).map_err(|why| vec![why])?;
+        let encoding = file.code_page.map(|name| {
+            format!("the file was read as {name}; if letters look wrong, save it as UTF-8")
+        });
+        let is_spreadsheet = matches!(file.content, FileContent::Tables(_));
+        let read = file.into_tables(existing.zone(), year).map_err(|why| vec![why])?;
+        self.summary = read.summary;
+        self.warnings
+            .extend(encoding.into_iter().chain(read.warnings).map(ImportMessage::about_file));
+        let headers = ColumnHeaderIndex::new(import_kind);
+        for (index, table) in read.tables.iter().enumerate().filter(|_| is_spreadsheet) {
+            let columns = MappedWorksheet::describe(table, import_kind, &headers, (index, choices));
+            self.sheets.push(SheetColumns { name: table.location.clone(), columns });
+        }
+        let drafts = drafts_with_choices(import_kind, &read.tables, existing, choices)?;
+        let [errors, warnings] = drafts.cell_messages();
+        self.errors.extend(errors.map(ImportMessage::about_cell));
+        self.warnings.extend(drafts.notes.iter().cloned().map(ImportMessage::about_file));
+        self.warnings.extend(warnings.map(ImportMessage::about_cell));
+        let files = drafts.files().into_iter();
+        self.files =
+            files.map(|file| SheetDocuments { name: file.name, text: file.text }).collect();
+        Ok(())
+    }
+}
+
+impl ImportMessage {
+    fn about_file(message: String) -> Self {
+        Self { message, ..Self::default() }
+    }
+
+    fn about_cell((error, column): (DocumentError, String)) -> Self {
+        let DocumentError { file: sheet, line: row, field, message, allowed, .. } = error;
+        Self { sheet, row, column, field, message, allowed }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn preview_of(csv: &str, columns: &Value) -> Value {
+        let options = json!({ "file_name": "staff.csv", "columns": columns });
+        let options = serde_json::from_value(options).expect("the options are valid");
+        json!(preview(ImportKind::Agents, csv.as_bytes(), &options, Vec::new(), 2026))
+    }
+
+    #[test]
+    fn unrecognised_columns_are_described_and_can_be_mapped() {
+        let csv = "Who,Line,PIN\nanna,101,hunter2\n";
+        let unmapped = preview_of(csv, &json!([]));
+        assert_eq!(unmapped["errors"][0]["row"], 0);
+        assert_eq!(
+            unmapped["sheets"][0]["columns"][1],
+            json!({ "index": 1, "letters": "B", "header": "Line", "example": "101", "meaning": "", "field": "" })
+        );
+        let choices = ["Login", "Extension", "Password"].into_iter().enumerate();
+        let choices = choices.map(|(at, it)| json!({ "sheet": 0, "column": at, "meaning": it }));
+        let mapped = preview_of(csv, &choices.collect());
+        assert_eq!(mapped["errors"], json!([]));
+        assert_eq!(mapped["sheets"][0]["columns"][2]["example"], "••••");
+        let text = mapped["files"][0]["text"].as_str().unwrap_or_default();
+        let row_2 = text.lines().nth(1).and_then(|line| line.strip_prefix("--- "));
+        assert_eq!(
+            row_2.and_then(|document| serde_json::from_str::<Value>(document).ok()),
+            Some(
+                json!({ "kind": "Agent", "name": "anna", "extension": "101", "password": "hunter2" })
+            )
+        );
+    }
+
+    #[test]
+    fn conflict_is_resolved_by_ignoring_a_column_and_errors_name_their_cell() {
+        let csv = "Login,Extension,Ext\nanna,101,1\n,102,2\n";
+        let conflict = preview_of(csv, &json!([]));
+        assert_eq!(conflict["files"], json!([]));
+        assert_eq!(conflict["sheets"][0]["columns"][2]["meaning"], "Extension");
+        let choices = json!([
+            { "sheet": 0, "column": 2, "meaning": "" },
+            { "sheet": 9, "column": 0, "meaning": "" },
+        ]);
+        let errors = &preview_of(csv, &choices)["errors"];
+        assert_eq!((&errors[0]["row"], &errors[0]["column"]), (&json!(3), &json!("Login")));
+        assert_eq!(errors[1], Value::Null);
+    }
+}

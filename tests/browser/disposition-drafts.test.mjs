@@ -1,0 +1,87 @@
+// Tests that dispositions and notes are saved completely and to the right call, whatever the network does.
+import assert from 'node:assert/strict';
+import { beforeEach, test } from 'node:test';
+import { setImmediate as settle } from 'node:timers/promises';
+import { DispositionDrafts, SAVE_DELAY_MS } from '../../nodes/desk/pages/agent/disposition-drafts.ts';
+
+/** The requests that the mock server has not answered yet, oldest first. */
+let requests;
+
+beforeEach((context) => {
+  const storage = new Map();
+  requests = [];
+  globalThis.sessionStorage = { getItem: (key) => storage.get(key), setItem: (key, value) => storage.set(key, value) };
+  globalThis.fetch = (path, { body }) => new Promise((resolve) => requests.push({ body: JSON.parse(body), resolve }));
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+});
+
+/** Answers the oldest request and returns its body. */
+async function respond(reply = {}, status = 200) {
+  await settle();
+  const { body, resolve } = requests.shift();
+  resolve({ ok: status === 200, status, json: async () => reply });
+  await settle();
+  return body;
+}
+
+async function withCalls(...calls) {
+  const store = new DispositionDrafts('anna', 'drafts');
+  for (const call of calls) {
+    void store.load(call, { party: call, choices: [] });
+    await respond({ call, result: '', note: '', choices: ['Solved'], required: false });
+  }
+  return store;
+}
+
+test('text typed during a save is saved afterwards, to the same call', async (context) => {
+  const store = await withCalls('0a', '0b');
+  store.edit('0a', { note: 'Wants' }, 0);
+  context.mock.timers.tick(0);
+  await settle();
+  store.edit('0a', { note: 'Wants a reply' }, SAVE_DELAY_MS);
+  context.mock.timers.tick(SAVE_DELAY_MS);
+  await settle();
+  assert.equal(requests.length, 1, 'saves must not overlap');
+  await respond();
+  assert.equal(store.drafts.get('0a').isSaved, false);
+  assert.deepEqual((await respond()).command.set_disposition, { agent: 'anna', call_id: '10', result: '', note: 'Wants a reply' });
+  assert.equal(store.drafts.get('0a').isSaved, true);
+});
+
+test('a slow load does not overwrite a newer note', async () => {
+  const store = await withCalls('0a');
+  void store.load('0a');
+  store.edit('0a', { note: 'new' }, SAVE_DELAY_MS);
+  void store.save('0a');
+  await settle();
+  requests.reverse();
+  await respond();
+  await respond({ call: '0a', result: '', note: 'old', choices: [], required: false });
+  assert.equal(store.drafts.get('0a').note, 'new');
+});
+
+test('a save is retried while the server is unavailable, but not after a refusal', async (context) => {
+  const store = await withCalls('0a');
+  store.edit('0a', { disposition: 'Solved' }, 0);
+  for (const code of ['Unavailable', 'FailedPrecondition']) {
+    context.mock.timers.tick(SAVE_DELAY_MS);
+    await respond({ code }, 500);
+    assert.equal(store.errors.get('0a').code, code);
+  }
+  context.mock.timers.tick(SAVE_DELAY_MS);
+  await settle();
+  assert.deepEqual(requests, []);
+});
+
+test('an unsaved note is saved after a reload', async () => {
+  (await withCalls('0a')).edit('0a', { note: 'half a sen' }, SAVE_DELAY_MS);
+  await withCalls();
+  assert.equal((await respond()).command.set_disposition.note, 'half a sen');
+});
+
+test('pruning keeps unsaved drafts, those in use and the latest call', async () => {
+  const store = await withCalls('01', '02', '03', '04');
+  store.edit('01', { note: 'unsaved' }, SAVE_DELAY_MS);
+  store.prune(['02']);
+  assert.deepEqual([...store.drafts.keys()], ['01', '02', '04']);
+});

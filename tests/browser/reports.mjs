@@ -1,0 +1,188 @@
+// An end-to-end test of the reports: node reports.mjs http://127.0.0.1:PORT DOWNLOADS. It expects that anna has had a break and answered one call in
+// `sales`, that one caller has abandoned `odd`, and that it is shortly after noon in the tenant's time zone.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { assertAccessible, assertNoOverflow } from './accessible.mjs';
+import { launchWithTone, logIn, runScenario, visit, waitVisible } from './people.mjs';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+const UNSAFE_TITLE = '=1+1 <b>Übel</b>';
+const [home = '', downloads = ''] = process.argv.slice(2);
+const browser = await launchWithTone(700);
+
+const logInAs = async (/** @type {string} */ name, tab = '') => logIn(await visit(browser, `${home}/#reports/${tab}`), name, `${name.split('@')[0]}-secret`);
+const region = (/** @type {Page} */ page, /** @type {string} */ name) => page.getByRole('region', { name, exact: true });
+const tabs = (/** @type {Page} */ page) => page.getByRole('navigation', { name: 'Reports' }).getByRole('link');
+const openTab = (/** @type {Page} */ page, /** @type {string} */ name) => tabs(page).getByText(name, { exact: true }).click();
+const choose = (/** @type {Page} */ page, /** @type {string} */ field, /** @type {string} */ label) => page.getByLabel(field, { exact: true }).selectOption({ label });
+/** Waits for a table row. @param {Page} page @param {string} table @param {string | RegExp} name */
+const waitForRow = (page, table, name) => waitVisible(region(page, table).getByRole('row', { name }));
+
+/** Exports a table, and returns the file's text. @param {Page} page @param {string} table */
+async function download(page, table, format = 'csv', name = 'other') {
+  const [file] = await Promise.all([page.waitForEvent('download'), region(page, table).getByRole('button', { name: `Export as ${format}` }).click()]);
+  await file.saveAs(`${downloads}/${name}.${format}`);
+  return readFile(`${downloads}/${name}.${format}`, 'utf8');
+}
+
+/** @param {Page} page */
+async function checkOverview(page) {
+  await waitForRow(page, 'By queue', /^Sales 1 1 0 100%/);
+  await waitForRow(page, 'By queue', `${UNSAFE_TITLE} 1 0 1 –`);
+  await waitForRow(page, 'By queue', /^All 2 1 1/);
+  await page.getByText('Show the chart as a table').first().click();
+  await waitVisible(page.getByRole('group', { name: 'Calls per day' }).getByRole('row', { name: / 2 1$/ }));
+  await assertAccessible(page, 'reports-overview');
+  await choose(page, 'Group by', 'Agent');
+  await region(page, 'By agent').getByRole('link', { name: 'Anna Lindqvist' }).click();
+  assert.match(await download(page, 'By day'), /^\ufeffDay,Inbound calls,.*\r\n\d{4}-\d\d-\d\d,1,1,100,/);
+  await region(page, 'By day').getByRole('link', { name: '1', exact: true }).click();
+  await waitVisible(page.getByRole('row', { name: /4930123/ }));
+  assert.equal(await page.getByRole('row', { name: /4930456/ }).count(), 0, 'the link must keep the filter');
+  await page.goBack();
+}
+
+/** @param {Page} page */
+async function checkStatistics(page) {
+  await openTab(page, 'Statistics');
+  await waitForRow(page, 'Queues', UNSAFE_TITLE);
+  for (const format of ['csv', 'xlsx']) await download(page, 'Queues', format, 'report');
+  await page.getByLabel('From', { exact: true }).fill('2001-01-01');
+  await waitVisible(page.getByRole('alert').getByText('at most 400 days'));
+  await choose(page, 'Period', 'This week');
+  await choose(page, 'Compare with', '1 week earlier');
+  await choose(page, 'Group by', '15 minutes');
+  await waitVisible(region(page, 'Queues').getByRole('rowheader', { name: /1[23]:(00|15|30|45)$/ }));
+  await waitVisible(page.getByRole('img', { name: /^Calls: Offered, Answered, Abandoned/ }));
+  await assertAccessible(page, 'reports-statistics');
+  await choose(page, 'Group by', 'Day');
+  await choose(page, 'Name', 'Sales');
+  await waitForRow(page, 'Queues: Sales', /\d{4} 1 comparison ?: 0 1 comparison ?: 0 0 /);
+}
+
+/** Saves the report that `checkStatistics` has left open. @param {Page} page */
+async function checkSavedReports(page) {
+  await page.getByRole('button', { name: 'Save report' }).click();
+  await page.getByRole('dialog').getByLabel('Name').fill(UNSAFE_TITLE);
+  await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
+  await openTab(page, 'Saved');
+  await page.reload();
+  await waitForRow(page, 'Saved reports', `${UNSAFE_TITLE} Statistics This week`);
+  await assertAccessible(page, 'reports-saved');
+  await page.getByRole('link', { name: UNSAFE_TITLE }).click();
+  await waitVisible(region(page, 'Queues: Sales').getByText('Second value in each cell: 1 week earlier'));
+  await openTab(page, 'Saved');
+  await page.getByRole('button', { name: `Delete: ${UNSAFE_TITLE}` }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
+  await waitVisible(page.getByText('You have no saved reports.'));
+}
+
+/** Expects this many offered calls, all of them at noon. @param {Page} page @param {number} offered */
+async function checkHeatMap(page, offered) {
+  await openTab(page, 'Heat map');
+  await waitForRow(page, 'Offered by weekday and hour', new RegExp(`^All( 0){12} \\d \\d( 0){10} ${offered}$`));
+}
+
+/** @param {Page} page */
+async function checkAgentActivity(page) {
+  await openTab(page, 'Agent activity');
+  await waitForRow(page, 'Time per agent', /^Anna Lindqvist 1 0:\d\d:\d\d 1 /);
+  await waitVisible(region(page, 'Time per agent').getByRole('columnheader', { name: 'Break: lunch' }));
+  await waitForRow(page, 'Logins, logouts and breaks', /^boris Break lunch .* Ongoing/);
+  await assertAccessible(page, 'reports-agents');
+  assert.equal(await download(page, 'Dispositions per agent'), '\ufeffAgent,Solved,All\r\nAnna Lindqvist,1,1\r\n');
+  await choose(page, 'Team', 'north');
+  await page.getByRole('rowheader', { name: 'boris' }).first().waitFor({ state: 'detached' });
+  const log = await download(page, 'Logins, logouts and breaks');
+  assert.match(log, /Anna Lindqvist,north,Logged in,,\d{4}-\d\d-\d\d 1[23]:/);
+  assert.doesNotMatch(log, /boris/);
+  await openTab(page, 'Dispositions, breaks and IVR');
+  await waitForRow(page, 'Dispositions', 'Solved 1');
+  await choose(page, 'Report', 'Breaks');
+  await waitForRow(page, 'Breaks', 'lunch 1');
+}
+
+/** @param {Page} page */
+async function checkResend(page) {
+  await openTab(page, 'Scheduled');
+  await waitForRow(page, 'Delivery status', 'weekly lead@example.com – Not due yet');
+  // No report falls due during the test, so the failure is simulated.
+  const mail = { report: 'weekly', to: 'lead@example.com', day: 20_000, state: 'MAIL_STATE_REFUSED', tries: 1, why: '550 <b>unknown</b>' };
+  await page.route('**/api/Admin/ListReports', (route) => route.fulfill({ json: { mails: [mail] } }));
+  await page.reload();
+  await waitForRow(page, 'Delivery status', /4 Oct 2024 Rejected 1 550 <b>unknown<\/b>/);
+  // The node finds the report, and answers that nothing has really failed.
+  await page.getByRole('button', { name: 'Resend: weekly' }).click();
+  await waitVisible(page.getByRole('alert').getByText('there is no e-mail to resend'));
+}
+
+/** Runs checks as another user. @param {string} name @param {string} tab @param {(page: Page) => Promise<void>} check */
+async function asUser(name, tab, check) {
+  const page = await logInAs(name, tab);
+  await check(page);
+  await page.context().close();
+}
+
+await runScenario(async () => {
+  await asUser('petra', '', async (page) => {
+    await checkOverview(page);
+    await checkStatistics(page);
+    await checkSavedReports(page);
+    await checkHeatMap(page, 2);
+    await assertAccessible(page, 'reports-heat-map');
+    assert.match(await download(page, 'Offered by weekday and hour'), /^\ufeffOffered,00:00,01:00,.*\r\nMonday,0,/);
+    await checkAgentActivity(page);
+    await checkResend(page);
+  });
+
+  // A team supervisor sees only the team's queues and agents.
+  await asUser('tom', '', async (page) => {
+    await waitForRow(page, 'By queue', /^Sales 1 1/);
+    assert.equal(await page.locator('.reports-headline').first().innerText(), '1');
+    await checkHeatMap(page, 1);
+    await openTab(page, 'Agent activity');
+    await waitForRow(page, 'Logins, logouts and breaks', 'Anna Lindqvist');
+    assert.equal(await page.getByRole('rowheader', { name: 'boris' }).count() + await tabs(page).getByText('Scheduled').count(), 0);
+  });
+
+  // Without a history database, the statistics open first, and the heat map uses them.
+  await asUser('vera', 'saved', async (page) => {
+    await waitVisible(region(page, 'Saved reports'));
+    assert.equal(await tabs(page).getByText('Scheduled').count(), 0);
+    await page.route('**/api/History/*', (route) => route.fulfill({ status: 409, json: { code: 'FailedPrecondition', message: 'no database' } }));
+    await page.getByRole('link', { name: 'Reports', exact: true }).click();
+    await waitForRow(page, 'Queues', /^Sales 1 1/);
+    await checkHeatMap(page, 2);
+    await openTab(page, 'Overview');
+    await waitVisible(page.getByText('This report needs a history database'));
+  });
+
+  await asUser('ada@acme', '', async (page) => {
+    await waitVisible(region(page, 'By queue').getByText('There is no data for this period.'));
+    await openTab(page, 'Agent activity');
+    await waitVisible(region(page, 'Time per agent').getByText('There is no data for this period.'));
+    await openTab(page, 'Scheduled');
+    await waitVisible(page.getByText('No reports are scheduled.'));
+  });
+
+  await asUser('otto', 'scheduled', async (page) => {
+    await waitForRow(page, 'Delivery status', 'weekly');
+    await assertAccessible(page, 'reports-scheduled');
+    await page.getByRole('link', { name: 'weekly' }).click();
+    await waitVisible(page.getByRole('button', { name: 'Save', exact: true }));
+
+    // Check the layout in German and Russian, whose labels are longer.
+    for (const locale of ['de-AT', 'ru']) {
+      const context = await browser.newContext({ locale, storageState: await page.context().storageState() });
+      const translated = await context.newPage();
+      for (const [tab, content] of Object.entries({ overview: 'tfoot', statistics: 'canvas', 'heat-map': '[data-level]', agents: '.badge.success' })) {
+        await translated.goto(`${home}/#reports/${tab}`);
+        await waitVisible(translated.locator(`[aria-current][href="#reports/${tab}"]`));
+        await waitVisible(translated.locator(`main ${content}`));
+        await assertNoOverflow(translated, `reports-${tab}-${locale}`);
+      }
+      await context.close();
+    }
+  });
+});

@@ -1,0 +1,89 @@
+// Unit tests of report metrics, periods and exports, which need no browser.
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { toSheet } from '../../nodes/desk/pages/reports/columns.ts';
+import { gridFromIntervals, gridFromReport, heatLevel } from '../../nodes/desk/pages/reports/heat-map-grid.ts';
+import { METRICS, liveServiceLevel, sumCounts } from '../../nodes/desk/pages/reports/metrics.ts';
+import { parsePeriod } from '../../nodes/desk/pages/reports/period.ts';
+import * as days from '../../nodes/desk/pages/ui/days.ts';
+import { toCsv, toXlsx } from '../../nodes/desk/pages/ui/export.ts';
+
+test('metrics match the example in docs/statistics.md', () => {
+  const hour = days.HOUR_MS;
+  const half = { offered: 50, answered: 40, within_threshold: 30, abandoned: 10, wait_ms: 600000, talk_ms: 7200000, hold_ms: 400000, wrap_up_ms: 400000 };
+  const total = sumCounts([{ ...half, abandoned_short: 5 }, { ...half, state_ms: [0, hour, hour, 0, 5 * hour, hour / 6, 0, (hour * 5) / 6, 0] }]);
+  assert.equal(METRICS.service_level.value(total), 60 / 95);
+  assert.equal(METRICS.abandonment.value(total), 15 / 95);
+  assert.equal(METRICS.asa.value(total), 15000);
+  assert.equal(METRICS.aht.value(total), 200000);
+  assert.equal(METRICS.occupancy.value(total), 6 / 7);
+  assert.equal(METRICS.service_level.value(sumCounts([{ offered: 5, within_threshold: 3, undecided: 2 }])), 1);
+  assert.equal(METRICS.missed.value(sumCounts([{ declined: 1 }])), 1);
+  assert.equal(METRICS.asa.value(sumCounts([])), undefined, 'no call was answered');
+});
+
+test('every metric finds its counters in a sum', () => {
+  const ones = /** @type {any} */ (new Proxy({}, { get: (_, name) => (name === 'state_ms' ? Array(9).fill(1) : name === 'offered' ? 5 : 1) }));
+  for (const [name, { value }] of Object.entries(METRICS)) assert.equal(value(sumCounts([ones])), value(ones), name);
+});
+
+test('a waiting call counts for the service level once it is overdue', () => {
+  const queue = /** @type {any} */ ({ service_level: 10000, answered_in_time: 3, service_level_calls: 3, overdue_at_ms: [1000, 2000] });
+  assert.deepEqual([500, 1500, 2500].map((nowMs) => liveServiceLevel(queue, nowMs)), [1, 3 / 4, 3 / 5]);
+  assert.equal(liveServiceLevel({ ...queue, service_level: 0, answered_in_time: 0, service_level_calls: 0 }, 500), undefined);
+});
+
+test('a day starts at midnight in the time zone of the tenant, including on DST changes', () => {
+  assert.equal(days.startOfDay('2026-03-29', 'Europe/Berlin'), Date.parse('2026-03-28T23:00:00Z'));
+  assert.equal(days.startOfDay('2026-03-30', 'Europe/Berlin'), Date.parse('2026-03-29T22:00:00Z'));
+  assert.equal(days.startOfDay('2026-10-26', 'Europe/Berlin'), Date.parse('2026-10-25T23:00:00Z'));
+  assert.equal(days.startOfDay('2024-09-08', 'America/Santiago'), Date.parse('2024-09-08T04:00:00Z'), 'this day starts at 01:00');
+  assert.equal(days.dateOf(Date.parse('2026-05-01T22:30:00Z'), 'Europe/Berlin'), '2026-05-02');
+  assert.equal(days.intervalOf(Date.parse('2026-03-23T08:20:00Z'), 'Europe/Berlin', 'quarter', 7), '2026-03-30 09:15');
+  assert.deepEqual([days.addDays('2026-03-01', -1), days.countDays('2026-02-27', '2026-03-01')], ['2026-02-28', 3]);
+});
+
+test('a preset is relative to today, and invalid dates in the URL are ignored', () => {
+  for (const [query, expected] of [
+    ['period=last-7-days', '2026-02-22 2026-02-28'],
+    ['period=this-week', '2026-02-23 2026-03-01'],
+    ['period=last-week', '2026-02-16 2026-02-22'],
+    ['period=last-month', '2026-02-01 2026-02-28'],
+    ['period=4-weeks-to-date', '2026-02-02 2026-03-01'],
+    ['from=2026-01-05&to=2026-01-06', '2026-01-05 2026-01-06'],
+    ...['from=2026-02-30&to=2026-03-01', 'from=2026-01-06&to=2026-01-05', 'from=9999-12-31&to=9999-12-31', 'period=constructor'].map((invalid) => [invalid, '2026-03-01 2026-03-01']),
+  ]) {
+    const { first, last } = parsePeriod(new URLSearchParams(query), '2026-03-01', 'today');
+    assert.equal(`${first} ${last}`, expected, query);
+  }
+});
+
+test('the heat map follows the local clock across DST changes', () => {
+  const interval = (/** @type {string} */ utc) => /** @type {any} */ ({ from_ms: Date.parse(utc), counts: { offered: 1 } });
+  // Two Mondays at 09:00 in Berlin, in summer and winter time, and both occurrences of 02:30 on the Sunday between them.
+  const grid = gridFromIntervals(['2026-10-19T07:00Z', '2026-10-26T08:00Z', '2026-10-25T00:30Z', '2026-10-25T01:30Z'].map(interval), 'Europe/Berlin');
+  assert.deepEqual([grid[0]?.[9]?.offered, grid[6]?.[2]?.offered], [2, 2]);
+  const row = /** @type {any} */ ({ name: '7 23:00', contacts: 3, answered: 2, abandoned: 1, mean_wait_ms: 500 });
+  assert.deepEqual(gridFromReport([row])[6]?.[23], { offered: 3, answered: 2, abandoned: 1, waitMs: 1000 });
+  assert.deepEqual([undefined, 0, 1, 21, 100].map((value) => heatLevel(value, 100)), [0, 0, 1, 2, 5]);
+});
+
+test('exports have durations in seconds, ratios in percent, and the comparison in further columns', () => {
+  const sheet = toSheet([
+    { title: 'Queue', value: () => 'sales' },
+    { title: 'ASA', format: 'time', value: () => 3500, comparison: () => undefined },
+    { title: 'FCR', format: 'ratio', value: () => 60 / 95 },
+  ], [{}]);
+  assert.deepEqual(sheet.slice(1), [['sales', 4, 63.2, undefined]]);
+  assert.deepEqual([sheet[0]?.length, sheet[0]?.[2]], [4, 'FCR, %']);
+});
+
+test('queue names are never exported as formulas', async () => {
+  const rows = [['=1+1', 'a "b", c', 7], ['@x', '<b>&', undefined]];
+  // `text()` strips the byte order mark.
+  assert.equal(await toCsv(rows, 'en-GB').text(), '\'=1+1,"a ""b"", c",7\r\n\'@x,<b>&,\r\n');
+  assert.equal(await toCsv([['a;b', 0.25, 7]], 'de-AT').text(), '"a;b";0,25;7\r\n');
+  const workbook = await toXlsx(rows).text();
+  assert.ok(workbook.startsWith('PK') && workbook.includes('<c t="inlineStr"><is><t xml:space="preserve">=1+1</t></is></c>'));
+  assert.ok(workbook.includes('&#60;b&#62;&#38;') && !workbook.includes('<f>'));
+});
