@@ -20,6 +20,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         "history",
         "tokens",
         "recording_api",
+        "speech",
+        "transcripts",
     ];
     let files = files.map(|name| format!("cordboard/v1/{name}.proto"));
     tonic_prost_build::configure()

@@ -9,7 +9,7 @@ mod rpc_policy_codegen;
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const FILES: [&str; 19] = [
+const FILES: [&str; 21] = [
     "says",
     "document",
     "shard",
@@ -29,6 +29,8 @@ const FILES: [&str; 19] = [
     "recording",
     "recording_api",
     "recording_tasks",
+    "speech",
+    "transcripts",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -53,6 +55,8 @@ fn main() -> Result<(), Box<dyn Error>> {
             ".cordboard.v1.Task.decode_audio",
             ".cordboard.v1.ObjectTask",
             ".cordboard.v1.VoicemailEmailTask",
+            ".cordboard.v1.RecognizeRequest",
+            ".cordboard.v1.VoicemailAudio",
         ])
         .btree_map([".cordboard.v1.HttpContext", ".cordboard.v1.ObjectList"])
         // Box the large variants of the `Document` oneof to save memory. A cluster may hold 100,000
@@ -65,6 +69,10 @@ fn main() -> Result<(), Box<dyn Error>> {
         .boxed(".cordboard.v1.TaskResult.output.history_result")
         .boxed(".cordboard.v1.Task.kind.quality")
         .boxed(".cordboard.v1.TaskResult.output.quality_result")
+        .boxed(".cordboard.v1.Task.kind.query_transcripts")
+        .boxed(".cordboard.v1.TaskResult.output.transcript_query_result")
+        // Few leg orders listen for speech.
+        .boxed(".cordboard.v1.Hear.recognize")
         // These messages have a hand-written `Debug` that hides their secrets.
         .skip_debug([
             ".cordboard.v1.SecretValue",
