@@ -27,6 +27,7 @@ pub mod sipp_runner;
 pub mod softphone;
 pub mod speech_recognition;
 pub mod standalone_node;
+pub mod stt_server;
 pub mod test_caller;
 pub mod test_tones;
 pub mod third_party_servers;
