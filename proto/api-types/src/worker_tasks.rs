@@ -56,6 +56,9 @@ impl task::Kind {
             Self::QueryHistory(_) => "history_query",
             Self::Quality(_) => "quality",
             Self::EraseHistory(_) => "history_erasure",
+            Self::Recognize(_) => "speech_recognition",
+            Self::Transcription(_) => "transcription",
+            Self::QueryTranscripts(_) => "transcript_query",
         }
     }
 }
