@@ -115,6 +115,8 @@ INVALID_VALUES: list[tuple[dict[str, Any], str]] = [
     ({"mail": {"server": "smtp:587", "from": "a@example.com", "user": "a"}}, "mail.passwordSecret.name"),
     ({"mail": {"server": "smtp:587", "from": "a@example.com", "oauth": {"clientId": "a"}}}, "mail.oauth.tokenUrl"),
     ({"tts": {"model": "tts-1"}}, "tts.url"),
+    ({"stt": {"fallback": {"url": "http://stt"}}}, "stt.url"),
+    ({"stt": {"url": "http://stt", "fallback": {"model": "base"}}}, "stt.fallback.url"),
     (history_database.SQLITE | {"workers": {"replicas": 2}}, "SQLite allows only one worker"),
     ({"database": history_database.SQLITE["database"] | history_database.POSTGRES["database"]}, "one history database"),
     ({"database": {"postgres": {"caSecret": {"name": "ca"}}}}, "database.postgres.urlSecret.name"),

@@ -198,7 +198,7 @@ workers:
   nodeSelector: {}
   tolerations: []
   serviceAccount: { create: false, name: "", annotations: {} }
-  # Workers inherit the HTTP, SMTP, TTS and --voicemail-store flags in nodes.flags, all of nodes.env, and nodes.volumes
+  # Workers inherit the HTTP, SMTP, TTS, STT and --voicemail-store flags in nodes.flags, all of nodes.env, and nodes.volumes
   # with their mounts. An entry here overrides an inherited one of the same name or mount path.
   flags: []
   env: []
@@ -271,6 +271,20 @@ tts:
   voices: {}
   # The Secret and key that hold the API key.
   apiKeySecret: { name: "", key: api-key }
+
+# OpenAI-compatible speech-to-text (STT) service, for speech in IVR flows and for transcripts.
+# A flag in nodes.flags or workers.flags overrides these values.
+stt:
+  url: ""
+  # Defaults to whisper-1.
+  model: ""
+  # The Secret and key that hold the API key.
+  apiKeySecret: { name: "", key: api-key }
+  # A second service, which is used when the first one fails or is slow.
+  fallback:
+    url: ""
+    model: ""
+    apiKeySecret: { name: "", key: api-key }
 
 # Configuration documents, such as queues and agents, which a Job applies together after each install, upgrade and
 # rollback. If a document is invalid, nothing is applied and the release fails; see the log of the Job RELEASE-configuration.

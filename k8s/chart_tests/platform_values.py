@@ -49,6 +49,7 @@ EVERYTHING: Values = {
     "configuration": {"documents": DOCUMENTS, "configMaps": ["centre"], "secrets": ["centre"]},
     "mail": {"server": "smtp:587", "from": "a@example.com", "user": "a", "passwordSecret": {"name": "smtp"}},
     "tts": {"url": "http://tts", "voices": {"en": "alloy", "de": "nova"}, "apiKeySecret": {"name": "tts"}},
+    "stt": {"url": "http://stt", "fallback": {"url": "http://second", "apiKeySecret": {"name": "stt"}}},
     "monitoring": {
         "operator": True,
         "dashboards": True,
@@ -117,8 +118,8 @@ def object_problems(objects: list[Object]) -> Iterator[str]:
 
 
 def flag_problems(objects: list[Object]) -> Iterator[str]:
-    """Check the flags that the values for e-mail, TTS, TURN, users and configuration become."""
-    mail_and_tts = {
+    """Check the flags that the values for e-mail, TTS, STT, TURN, users and configuration become."""
+    service_flags = {
         "--smtp-server=smtp:587",
         "--mail-from=a@example.com",
         "--mail-user=a",
@@ -126,10 +127,13 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
         "--tts-url=http://tts",
         "--tts-voices=de=nova,en=alloy",
         "--tts-key-file=/tts-key/value",
+        "--stt-url=http://stt",
+        "--stt-fallback-url=http://second",
+        "--stt-fallback-key-file=/stt-fallback-key/value",
     }
     sources = {f"--file=/configuration/{path}" for path in ("values", "configmaps/centre", "secrets/centre")}
     expected = {
-        "worker": mail_and_tts,
+        "worker": service_flags,
         "desk": {"--turn-url=turn:a,turns:b:443?transport=tcp", "--turn-secret-file=/turn-secret/value"},
         "certificates": {"--user=reports=supervisor"},
         "configuration": {"--prune", "--yes", *sources},
@@ -143,15 +147,15 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
     # The embedded workers, with one value that a flag overrides under its old name.
     embedded = pods(
         render(
-            {key: EVERYTHING[key] for key in ("mail", "tts")}
+            {key: EVERYTHING[key] for key in ("mail", "tts", "stt")}
             | {"nodes": {"flags": ["--mail-server=other:25"], "serviceAccount": {"name": "existing"}}}
             | {"image": {"tag": f"0.2.0@{DIGEST}"}, "configuration": {"configMaps": ["centre"], "prune": False}}
         )
     )
     node = embedded["node"]
     yield from file_problems("node", node)
-    if mail_and_tts - set(arguments(node)) != {"--smtp-server=smtp:587"}:
-        yield f"an embedded worker must get the mail and TTS values that no flag overrides: {arguments(node)}"
+    if service_flags - set(arguments(node)) != {"--smtp-server=smtp:587"}:
+        yield f"an embedded worker must get the mail, TTS and STT values that no flag overrides: {arguments(node)}"
     if node["spec"]["serviceAccountName"] != "existing":
         yield "the nodes must use an existing service account"
     if node["metadata"]["labels"]["app.kubernetes.io/version"] != "0.2.0" or DIGEST not in json.dumps(node):

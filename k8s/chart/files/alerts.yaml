@@ -324,6 +324,13 @@ groups:
         annotations:
           summary: "Call recordings have waited for a worker for more than ten minutes"
           runbook_url: docs/alerts.md#cordboardrecordingbacklog
+      - alert: CordboardTranscriptBacklog
+        expr: max by (cordboard_cluster) (cordboard_node_transcript_delay_seconds) > 1500
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Recordings or voicemails have waited for their transcripts for more than 30 minutes"
+          runbook_url: docs/alerts.md#cordboardtranscriptbacklog
       - alert: CordboardRecordingDamaged
         expr: sum by (cordboard_cluster) (increase(cordboard_worker_recording_damaged_objects_total[1h])) > 0
         labels: { severity: critical }

@@ -46,8 +46,8 @@
 {{- end }}
 
 {{/*
-JSON list of the Secret files for the `mail` and `tts` values, in the format of "cordboard.secretFile". Each is named
-after the flag that reads it.
+JSON list of the Secret files for the `mail`, `tts` and `stt` values, in the format of "cordboard.secretFile". Each is
+named after the flag that reads it.
 */}}
 {{- define "cordboard.workers.secretFiles" -}}
 {{- $oauth := (.Values.mail).oauth | default dict }}
@@ -57,6 +57,8 @@ after the flag that reads it.
   (dict "name" "smtp-oauth-client-secret" "secret" $oauth.clientSecret "defaultKey" "client-secret")
   (dict "name" "smtp-oauth-refresh-token" "secret" $oauth.refreshTokenSecret "defaultKey" "refresh-token")
   (dict "name" "tts-key" "secret" (.Values.tts).apiKeySecret "defaultKey" "api-key")
+  (dict "name" "stt-key" "secret" (.Values.stt).apiKeySecret "defaultKey" "api-key")
+  (dict "name" "stt-fallback-key" "secret" ((.Values.stt).fallback).apiKeySecret "defaultKey" "api-key")
 }}
 {{- if (.secret).name }}
 {{- $files = append $files (include "cordboard.secretFile" . | fromJson) }}
@@ -65,10 +67,11 @@ after the flag that reads it.
 {{- toJson $files }}
 {{- end }}
 
-{{/* JSON list of nodes.flags, plus the flags for the `mail` and `tts` values that they do not override. */}}
+{{/* JSON list of nodes.flags, plus the flags for the `mail`, `tts` and `stt` values that they do not override. */}}
 {{- define "cordboard.nodes.flags" -}}
 {{- $mail := .Values.mail | default dict }}
 {{- $tts := .Values.tts | default dict }}
+{{- $stt := .Values.stt | default dict }}
 {{- $voices := list }}
 {{- range $language, $voice := $tts.voices }}
 {{- $voices = append $voices (printf "%s=%s" $language $voice) }}
@@ -77,6 +80,7 @@ after the flag that reads it.
   "smtp-server" $mail.server "mail-from" $mail.from "mail-tls" $mail.tls "mail-user" $mail.user
   "smtp-oauth-token-url" ($mail.oauth).tokenUrl "smtp-oauth-client-id" ($mail.oauth).clientId "smtp-oauth-scope" ($mail.oauth).scope
   "tts-url" $tts.url "tts-model" $tts.model "tts-voices" (join "," $voices)
+  "stt-url" $stt.url "stt-model" $stt.model "stt-fallback-url" ($stt.fallback).url "stt-fallback-model" ($stt.fallback).model
 }}
 {{- range include "cordboard.workers.secretFiles" . | fromJsonArray }}
 {{- $_ := set $values (printf "%s-file" .mount.name) (printf "%s/value" .mount.mountPath) }}
@@ -90,11 +94,11 @@ after the flag that reads it.
 {{- include "cordboard.mergeFlags" (dict "inherited" $flags "overrides" .Values.nodes.flags) }}
 {{- end }}
 
-{{/* JSON list of workers.flags, plus the nodes' HTTP, SMTP, TTS and object store flags that they do not override. */}}
+{{/* JSON list of workers.flags, plus the nodes' HTTP, SMTP, TTS, STT and object store flags that they do not override. */}}
 {{- define "cordboard.workers.flags" -}}
 {{- $inherited := list }}
 {{- range include "cordboard.nodes.flags" . | fromJsonArray }}
-{{- if regexMatch "^--(http-|smtp-|mail-|tts-|voicemail-store$)" (include "cordboard.flagName" .) }}
+{{- if regexMatch "^--(http-|smtp-|mail-|tts-|stt-|voicemail-store$)" (include "cordboard.flagName" .) }}
 {{- $inherited = append $inherited . }}
 {{- end }}
 {{- end }}

@@ -69,6 +69,14 @@
 {{- fail "the tts values need a text-to-speech service. Set tts.url." }}
 {{- end }}
 {{- end }}
+{{- with .stt }}
+{{- if and (or .model (.apiKeySecret).name (.fallback).url) (not .url) }}
+{{- fail "the stt values need a speech-to-text service. Set stt.url." }}
+{{- end }}
+{{- if and (or (.fallback).model ((.fallback).apiKeySecret).name) (not (.fallback).url) }}
+{{- fail "the stt.fallback values need a second speech-to-text service. Set stt.fallback.url." }}
+{{- end }}
+{{- end }}
 {{- $postgres := (.database).postgres | default dict }}
 {{- if and ((.database).sqlite).enabled ($postgres.urlSecret).name }}
 {{- fail "a cluster has one history database. Remove database.sqlite.enabled or database.postgres.urlSecret.name." }}
