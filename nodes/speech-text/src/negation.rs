@@ -1,0 +1,190 @@
+//! Decides whether a negation in an utterance rejects a phrase.
+//!
+//! "I don't want billing" rejects billing, but "I don't understand my bill" does not. Only known
+//! complaints count as harmless. Any other negation makes the caller confirm.
+
+use crate::{
+    language::{Language, WordList},
+    tokenizer::{Boundary, Word},
+};
+
+/// How the negations of an utterance affect a phrase in it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Polarity {
+    Affirmed,
+    /// An earlier clause of the sentence has a negation, which may extend to the phrase.
+    Doubtful,
+    Negated,
+}
+
+/// The words that begin a new clause even without a comma.
+const CONJUNCTIONS: WordList = WordList("but because aber sondern weil но а потому");
+
+/// The words that tie a clause to the previous one, as in "ich will nicht, dass Sie kündigen".
+const SUBORDINATORS: WordList = WordList("that to dass zu чтобы что");
+
+/// The words after which a negation is about the caller's wish or topic.
+const REJECTIONS: WordList = WordList(
+    "want need about calling interested um wegen will möchte brauche darum хочу нужно нужен нужна \
+     надо",
+);
+
+pub(crate) fn is_negation(word: &str, language: Language) -> bool {
+    WordList(match language {
+        Language::English => "not no never nothing neither nor none without except instead unable",
+        Language::German => {
+            "nicht nichts nein kein keine keinen keinem keiner keines nie niemals weder ohne \
+             ausser statt anstatt keinesfalls"
+        }
+        Language::Russian => "не нет ни никогда без кроме вместо",
+        Language::Other => "",
+    })
+    .contains(word)
+}
+
+/// The clauses and negations of an utterance.
+pub(crate) struct Negations<'a> {
+    words: &'a [Word],
+    language: Language,
+    /// The number of each word's clause.
+    clauses: Vec<usize>,
+    /// The positions of the negations.
+    positions: Vec<usize>,
+}
+
+impl<'a> Negations<'a> {
+    pub(crate) fn new(words: &'a [Word], language: Language) -> Self {
+        let mut clause = 0;
+        let clauses = words.iter().map(|word| {
+            clause += usize::from(match word.boundary {
+                Boundary::Sentence => true,
+                Boundary::Clause => !SUBORDINATORS.contains(&word.text),
+                Boundary::Word => CONJUNCTIONS.contains(&word.text),
+            });
+            clause
+        });
+        let is_negative = |&index: &usize| {
+            let previous = index.checked_sub(1).map(|previous| words[previous].text.as_str());
+            is_negation(&words[index].text, language)
+                || matches!(
+                    (previous, words[index].text.as_str()),
+                    (Some("anything" | "everything"), "but") | (Some("other" | "rather"), "than")
+                )
+        };
+        let positions = (0..words.len()).filter(is_negative).collect();
+        Self { words, language, clauses: clauses.collect(), positions }
+    }
+
+    /// Returns the position of the negation that belongs to the `matched` words of a phrase such
+    /// as "does not work", and whether it clearly does.
+    pub(crate) fn find_for(&self, matched: &[usize]) -> Option<(usize, bool)> {
+        let stopped = (0..self.words.len()).filter(|&index| {
+            WordList("stopped stops quit перестал перестала перестало")
+                .contains(&self.words[index].text)
+        });
+        (self.positions.iter().copied().chain(stopped))
+            .filter(|&negation| matched.iter().any(|&m| self.clauses[m] == self.clauses[negation]))
+            .map(|negation| (negation, matched.iter().any(|&m| self.governs(negation, m))))
+            .max_by_key(|&(negation, is_clear)| {
+                let distance = matched.iter().map(|m| m.abs_diff(negation)).min();
+                (is_clear, std::cmp::Reverse(distance))
+            })
+            .filter(|&(negation, is_clear)| is_clear || matched.iter().any(|&m| m > negation))
+    }
+
+    /// Returns the polarity of the `matched` words. A negation among them is the phrase's own.
+    pub(crate) fn polarity(&self, matched: &[usize]) -> Polarity {
+        let (Some(&first), Some(&last)) = (matched.iter().min(), matched.iter().max()) else {
+            return Polarity::Affirmed;
+        };
+        let effect = |negation: usize| {
+            let clause = self.clauses[negation];
+            let is_alone = self.clause_words(negation).all(|i| self.positions.contains(&i));
+            if (self.clauses[first]..=self.clauses[last]).contains(&clause) {
+                Polarity::Negated
+            } else if negation > last {
+                // "Billing? No." and "Cancel? I don't want that."
+                let is_retraction = clause == self.clauses[last] + 1
+                    && self.clause_words(negation).all(|index| {
+                        self.positions.contains(&index)
+                            || self.language.is_stop_word(&self.words[index].text)
+                    });
+                if is_retraction { Polarity::Negated } else { Polarity::Affirmed }
+            } else {
+                // The first word of "No, billing" answers an earlier question.
+                let is_answer =
+                    is_alone && WordList("no nein нет").contains(&self.words[negation].text);
+                let is_earlier_sentence = first > negation + 3
+                    && self.words[negation + 1..=first].iter().any(is_sentence_start);
+                if is_answer || is_earlier_sentence { Polarity::Affirmed } else { Polarity::Doubtful }
+            }
+        };
+        (self.positions.iter().copied())
+            .filter(|negation| !matched.contains(negation))
+            .filter(|&negation| !self.is_complaint(negation, matched))
+            .map(effect)
+            .max()
+            .unwrap_or(Polarity::Affirmed)
+    }
+
+    fn clause_words(&self, position: usize) -> impl Iterator<Item = usize> {
+        (0..self.words.len()).filter(move |&index| self.clauses[index] == self.clauses[position])
+    }
+
+    /// Returns true if the negation applies directly to the word at `position`.
+    fn governs(&self, negation: usize, position: usize) -> bool {
+        if self.clauses[negation] != self.clauses[position] {
+            return false;
+        }
+        if self.language == Language::German {
+            // The negation may stand on either side of a German verb, and far from it.
+            let mut clause = self.clause_words(negation);
+            return negation.abs_diff(position) <= 6
+                && !clause.any(|index| REJECTIONS.contains(&self.words[index].text));
+        }
+        let skipped = WordList(
+            "longer more even really currently always yet seem seems appear to be been is able \
+             get it have has a an the any my очень совсем всегда могу может получается удается",
+        );
+        // Russian also says "интернета нет".
+        (self.words[negation].text == "нет" && position + 1 == negation)
+            || (negation < position
+                && self.words[negation + 1..position].iter().all(|w| skipped.contains(&w.text)))
+    }
+
+    /// Returns true if the negation reports a problem, as in "I didn't get my invoice".
+    fn is_complaint(&self, negation: usize, matched: &[usize]) -> bool {
+        if !WordList("not never unable nicht nie kein keine keinen не")
+            .contains(&self.words[negation].text)
+        {
+            return false;
+        }
+        let follows_can = negation.checked_sub(1).is_some_and(|previous| {
+            matches!(self.words[previous].text.as_str(), "can" | "could")
+        });
+        let beginnings = WordList(match self.language {
+            Language::English => {
+                "understand receiv get arriv work correct right find open load recogni able"
+            }
+            Language::German => {
+                "versteh verstand erhalt bekomm angekomm funktionier stimm richtig korrekt find \
+                 kann konnte"
+            }
+            Language::Russian => {
+                "понима понят получ приш приход работа могу может удает открыва вижу"
+            }
+            Language::Other => "",
+        });
+        follows_can
+            || self.words[negation].text == "unable"
+            || self.clause_words(negation).any(|index| {
+                !matched.contains(&index)
+                    && beginnings.contains_prefix_of(&self.words[index].text)
+                    && self.governs(negation, index)
+            })
+    }
+}
+
+fn is_sentence_start(word: &Word) -> bool {
+    word.boundary == Boundary::Sentence
+}

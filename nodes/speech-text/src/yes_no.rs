@@ -1,0 +1,176 @@
+//! The built-in vocabulary of the intents `yes` and `no`.
+
+use crate::{
+    language::Language,
+    negation::is_negation,
+    tokenizer::{Boundary, Word, starts_with},
+};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Answer {
+    Yes,
+    No,
+}
+
+/// The expressions of one language. A vertical bar separates them.
+struct Vocabulary {
+    /// These count anywhere in an utterance.
+    yes: &'static str,
+    no: &'static str,
+    /// These count only in a clause about nothing else: "right", but not "right now".
+    agreement: &'static str,
+    disagreement: &'static str,
+    /// These express doubt, and make any answer uncertain.
+    doubt: &'static str,
+}
+
+const ENGLISH: Vocabulary = Vocabulary {
+    yes: "yes|yeah|yep|yup|yea|aye|affirmative",
+    no: "no|nope|nah|negative",
+    agreement: "correct|right|all right|alright|sure|ok|okay|exactly|absolutely|definitely|\
+        certainly|of course|indeed|true|fine|go ahead|sounds good|i do|i did|i am|it is|please do|\
+        uh huh|no problem|why not",
+    disagreement: "wrong|incorrect|false|never|not|not at all|no way|rather not|not now|\
+        something else",
+    doubt: "maybe|perhaps|not sure|not know|no idea|not understand|not hear|wait|hold on|pardon",
+};
+
+const GERMAN: Vocabulary = Vocabulary {
+    yes: "ja|jawohl|jo|jep|jup",
+    no: "nein|nee|ne|nö",
+    agreement: "richtig|genau|stimmt|korrekt|klar|sicher|natürlich|gerne|gern|ok|okay|gut|\
+        in ordnung|einverstanden|selbstverständlich|auf jeden fall|kein problem|warum nicht",
+    disagreement: "falsch|nicht|niemals|keinesfalls|auf keinen fall|lieber nicht|etwas anderes",
+    doubt: "vielleicht|jein|na ja|naja|weiss nicht|weiss ich nicht|weiss es nicht|nicht sicher|\
+        keine ahnung|nicht verstanden|moment|wie bitte",
+};
+
+const RUSSIAN: Vocabulary = Vocabulary {
+    yes: "да|ага|угу",
+    no: "нет|неа|да нет",
+    agreement: "верно|все верно|правильно|все правильно|конечно|точно|так точно|именно|так|хорошо|\
+        ладно|давай|давайте|согласен|согласна|подтверждаю|разумеется|ок|окей|нет проблем",
+    disagreement: "не|неверно|неправильно|никогда|не то|ни в коем случае|другое",
+    doubt: "может быть|возможно|наверное|не знаю|не уверен|не уверена|не понял|не поняла|подождите",
+};
+
+impl Answer {
+    pub(crate) fn from_intent(name: &str) -> Option<Self> {
+        match name {
+            "yes" => Some(Self::Yes),
+            "no" => Some(Self::No),
+            _ => None,
+        }
+    }
+
+    /// Returns the usual word for the answer.
+    pub(crate) fn word(self, language: Language) -> Option<&'static str> {
+        let vocabulary = vocabulary(language)?;
+        (if self == Self::Yes { vocabulary.yes } else { vocabulary.no }).split('|').next()
+    }
+}
+
+/// The answers in an utterance.
+#[derive(Debug, Default)]
+pub(crate) struct Answers {
+    /// The answers in the order in which they were said.
+    pub(crate) found: Vec<Answer>,
+    /// True if there is one answer and nothing casts doubt on it.
+    pub(crate) is_clear: bool,
+}
+
+/// Finds the words for yes and no in an utterance.
+pub(crate) fn find_answers(words: &[Word], language: Language) -> Answers {
+    let Some(vocabulary) = vocabulary(language) else { return Answers::default() };
+    let mut answers = Answers::default();
+    let mut has_doubt = false;
+    let mut has_objection = false;
+    for clause in words.chunk_by(|_, next| next.boundary == Boundary::Word) {
+        let kinds = classify(clause, vocabulary, language);
+        let has = |kind| kinds.contains(&kind);
+        has_doubt |= has(Kind::Doubt);
+        has_objection |= has(Kind::Objection);
+        let is_bare = !has(Kind::Content) && !has(Kind::Doubt);
+        let is_negated = has(Kind::Negation);
+        for (index, kind) in kinds.iter().enumerate() {
+            let answer = match kind {
+                Kind::Plain(answer) => *answer,
+                Kind::Agreement if is_bare && !is_negated => Answer::Yes,
+                Kind::Disagreement if is_bare && !is_negated => Answer::No,
+                Kind::Negation if is_bare && !has(Kind::Disagreement) => Answer::No,
+                _ => continue,
+            };
+            // "No internet" and "das ist ja teuer" are not answers.
+            let is_determiner = answer == Answer::No && kinds.get(1) == Some(&Kind::Content);
+            answers.is_clear |= is_bare || (index == 0 && !is_determiner);
+            if !answers.found.contains(&answer) {
+                answers.found.push(answer);
+            }
+        }
+        // "Yes, I don't want that" contradicts itself, but "no, I don't want that" does not.
+        has_objection |= is_negated;
+    }
+    let is_contradicted = has_objection && answers.found == [Answer::Yes];
+    answers.is_clear &= answers.found.len() == 1 && !has_doubt && !is_contradicted;
+    answers
+}
+
+/// The role of a word or expression in an answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Plain(Answer),
+    Agreement,
+    Disagreement,
+    Negation,
+    Doubt,
+    /// "But" and its translations.
+    Objection,
+    StopWord,
+    Content,
+}
+
+fn vocabulary(language: Language) -> Option<&'static Vocabulary> {
+    match language {
+        Language::English => Some(&ENGLISH),
+        Language::German => Some(&GERMAN),
+        Language::Russian => Some(&RUSSIAN),
+        Language::Other => None,
+    }
+}
+
+/// Splits a clause into expressions, preferring the longest.
+fn classify(mut clause: &[Word], vocabulary: &Vocabulary, language: Language) -> Vec<Kind> {
+    let lists = [
+        (vocabulary.yes, Kind::Plain(Answer::Yes)),
+        (vocabulary.no, Kind::Plain(Answer::No)),
+        (vocabulary.agreement, Kind::Agreement),
+        (vocabulary.disagreement, Kind::Disagreement),
+        (vocabulary.doubt, Kind::Doubt),
+        ("but|aber|но", Kind::Objection),
+    ];
+    let mut kinds = Vec::new();
+    while let Some(first) = clause.first() {
+        let longest = (lists.iter())
+            .flat_map(|(list, kind)| list.split('|').map(move |entry| (entry, *kind)))
+            .filter(|(entry, _)| starts_with(clause, entry))
+            .map(|(entry, kind)| (entry.split(' ').count(), kind))
+            .max_by_key(|(length, _)| *length);
+        let (length, kind) = match longest {
+            Some((1, Kind::Disagreement)) | None if is_negation(&first.text, language) => {
+                (1, Kind::Negation)
+            }
+            // "I do" is an answer only at the end of a clause, unlike in "I do need that".
+            Some((length, Kind::Agreement))
+                if matches!(first.text.as_str(), "i" | "it") && length < clause.len() =>
+            {
+                (1, Kind::StopWord)
+            }
+            Some(expression) => expression,
+            None if language.is_stop_word(&first.text) => (1, Kind::StopWord),
+            None => (1, Kind::Content),
+        };
+        kinds.push(kind);
+        clause = &clause[length..];
+    }
+    kinds
+}
