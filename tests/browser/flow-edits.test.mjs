@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { validateDocument } from '../../nodes/desk/pages/config/validation.ts';
 import {
-  appendSequence, canSwapWithNext, deleteStep, ensureLabel, insertStep, replaceStep, setLabel, swapWithNext, withBranch, withField,
+  appendSequence, canSwapWithNext, deleteStep, ensureLabel, insertStep, replaceStep, setLabel, swapWithNext, withBranch, withField, withIntentSetting,
 } from '../../nodes/desk/pages/ivr/flow-edits.ts';
 import { PAGE_STEPS, layOut, pageOf } from '../../nodes/desk/pages/ivr/flow-layout.ts';
 import {
-  branchesOf, continuesToNext, fieldsOf, jumpLabels, nameFromTitle, stepKind, storedIndexes, textOf, valueOf,
+  ALWAYS_CONFIRM, CONFIRM_PROMPT, branchesOf, continuesToNext, fieldsOf, intentOf, jumpLabels, nameFromTitle, promptsOf, stepKind, storedIndexes, textOf, valueOf,
 } from '../../nodes/desk/pages/ivr/flow-model.ts';
 import { findProblems } from '../../nodes/desk/pages/ivr/flow-problems.ts';
 
@@ -145,4 +145,32 @@ test('random edits keep every other step, every unknown key and every jump targe
       assertDrawnOnce(steps, message);
     }
   }
+});
+
+const BILLING = { 'phrases': ['billing', 'invoice'], 'queue': 'billing', [CONFIRM_PROMPT]: 'is-it-billing', 'later-key': 1 };
+const SPOKEN_MENU = { ask: 'help', intents: { billing: BILLING, no: 'hang-up' }, keys: { 1: { queue: 'billing' } } };
+
+test('changing the action of a spoken intent keeps its other keys in their order', () => {
+  const billing = /** @type {const} */ ({ group: 'intents', name: 'billing' });
+  assert.deepEqual(branchesOf(SPOKEN_MENU).map(({ name, action }) => [name, action]), [['1', { queue: 'billing' }], ['billing', { queue: 'billing' }], ['no', 'hang-up'], ['', undefined]]);
+  const hangsUp = withBranch(SPOKEN_MENU, billing, 'hang-up');
+  assert.deepEqual(intentOf(hangsUp, 'billing'), { 'phrases': BILLING.phrases, 'hang-up': true, [CONFIRM_PROMPT]: 'is-it-billing', 'later-key': 1 });
+  assert.equal(JSON.stringify(withBranch(hangsUp, billing, { queue: 'billing' })), JSON.stringify(SPOKEN_MENU));
+  assert.deepEqual(valueOf(withBranch(SPOKEN_MENU, billing, undefined), 'intents'), { no: 'hang-up' });
+  assert.deepEqual(intentOf(withIntentSetting(SPOKEN_MENU, 'no', ALWAYS_CONFIRM, true), 'no'), { 'hang-up': true, [ALWAYS_CONFIRM]: true });
+});
+
+test('the confirmation prompt of a spoken intent is saved with its flow', () => {
+  assert.deepEqual(promptsOf(SPOKEN_MENU), ['help', 'is-it-billing']);
+});
+
+test('a spoken intent follows its label, and keeps its phrases when its steps are deleted', () => {
+  /** @type {Step[]} */
+  const steps = [{ ask: 'help', intents: { billing: { phrases: ['invoice'], jump: 'bills' } }, otherwise: 'hang-up' }, { label: 'bills', queue: 'billing' }];
+  const problemPaths = (/** @type {Step[]} */ changed) => [...findProblems({ kind: 'Flow', name: 'f', steps: changed }, () => undefined).keys()];
+  assert.deepEqual([problemPaths(steps), layOut(steps).sequences[1]?.parent], [[], 0]);
+  assert.deepEqual(intentOf(setLabel(steps, 1, 'money')[0], 'billing'), { phrases: ['invoice'], jump: 'money' });
+  assert.deepEqual(intentOf(deleteStep(steps, 1)[0], 'billing'), { phrases: ['invoice'], jump: '' });
+  assert.deepEqual(problemPaths(deleteStep(steps, 1)), ['steps[0].intents.billing.jump']);
+  assert.deepEqual(problemPaths([withIntentSetting(SPOKEN_MENU, 'billing', 'phrases', undefined)]), ['steps[0].intents.billing.phrases']);
 });

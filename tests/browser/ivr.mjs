@@ -1,4 +1,4 @@
-// A manager builds a two-level IVR with business hours and voicemail, tests it, saves it, and sees a real call in its counts.
+// A manager builds a two-level IVR with a spoken intent, business hours and voicemail, tests it, saves it, and sees a real call in its counts.
 import assert from 'node:assert/strict';
 import { assertAccessible, assertNoOverflow } from './accessible.mjs';
 import { launchWithTone, logIn, requestStep, runScenario, visit, waitVisible } from './people.mjs';
@@ -59,6 +59,11 @@ async function buildFlow(page) {
   await waitVisible(group(card, 'Key 1').getByText('Choose where the call goes.'));
   await card.getByLabel('Text to speak').fill(MENU_TEXT);
   await choose(group(card, 'Key 1'), 'Queue', 'sales');
+  await button(card, 'Add spoken intent').click();
+  await page.getByRole('dialog').getByLabel('Intent').fill('billing');
+  await button(page.getByRole('dialog'), 'Add').click();
+  await group(card, 'Intent billing').getByLabel('Phrases').fill('billing\ninvoice');
+  await choose(group(card, 'Intent billing'), 'Queue', 'sales');
   await addKey(card, '2', 'Submenu');
 
   // The new submenu opens in place of its parent.
@@ -121,6 +126,13 @@ async function testDraft(page) {
   await waitVisible(log.getByText('You wait in the queue support.'));
   assert.deepEqual(await page.locator('.ivr-card.ivr-taken').evaluateAll((cards) => cards.map((card) => card.ariaLabel)), ['1. Play message', '3. Menu', '5. Menu']);
 
+  await button(panel, 'Call again').click();
+  await panel.getByLabel('Say a sentence').fill('I have a question about my invoice');
+  await button(panel, 'Say').click();
+  await waitVisible(log.getByText('Recognised: billing.'));
+  await waitVisible(log.getByText('You wait in the queue sales.'));
+  await waitVisible(page.locator('.ivr-branch.ivr-taken').getByText('Intent billing'));
+
   await panel.getByLabel('Date and time').fill('2027-01-04T08:59');
   await button(panel, 'Call again').click();
   await waitVisible(log.getByText(/We are closed at the moment/));
@@ -176,7 +188,7 @@ await runScenario(async () => {
   await waitVisible(otto.getByText('Pressed: 2'));
   await checkPage(otto, 'ivr-counts');
   await button(otto, 'YAML').click();
-  assert.match(await otto.getByRole('textbox', { name: 'YAML' }).inputValue(), /^kind: Flow\nname: main-line\n.*closed: opening-hours/s);
+  assert.match(await otto.getByRole('textbox', { name: 'YAML' }).inputValue(), /^kind: Flow\nname: main-line\n.*closed: opening-hours.*phrases:[^:]*invoice/s);
   await changeAudio(otto);
 
   await otto.getByRole('link', { name: 'IVR flows' }).click();

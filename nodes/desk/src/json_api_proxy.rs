@@ -30,7 +30,7 @@ pub(crate) const PATH_PREFIX: &str = "/api/";
 /// The only method whose JSON body may be large, because imports and bulk edits have many documents.
 const APPLY: &str = "Admin/Apply";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
-const PUBLIC_SERVICES: [&str; 11] = [
+const PUBLIC_SERVICES: [&str; 12] = [
     "Admin",
     "Desk",
     "Erasure",
@@ -41,6 +41,7 @@ const PUBLIC_SERVICES: [&str; 11] = [
     "Recordings",
     "Sounds",
     "Tokens",
+    "Transcripts",
     "Webhooks",
 ];
 

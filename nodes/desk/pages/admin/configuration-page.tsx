@@ -28,7 +28,8 @@ const GROUPS: [title: string, pages: Page[]][] = [
   ]],
   [groupTitles.agents, [{ id: 'teams', kind: 'Team' }, { id: 'skills', kind: 'Skill' }, { id: 'dispositions', View: DispositionsPage }, { id: 'forwardings', kind: 'Forwarding' }]],
   [groupTitles.quality, [
-    { id: 'recording', View: RecordingPolicyPage }, { id: 'evaluation-forms', kind: 'EvaluationForm' }, { id: 'sampling-rules', kind: 'SamplingRule' }, { id: 'reports', kind: 'Report' },
+    { id: 'recording', View: RecordingPolicyPage }, { id: 'categories', kind: 'Category' }, { id: 'evaluation-forms', kind: 'EvaluationForm' },
+    { id: 'sampling-rules', kind: 'SamplingRule' }, { id: 'reports', kind: 'Report' },
   ]],
   [groupTitles.system, [
     { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', isClusterWide: true }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },

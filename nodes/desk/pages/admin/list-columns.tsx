@@ -24,6 +24,7 @@ const COLUMN_KEYS: Record<string, string[]> = {
   Forwarding: ['agent', 'rules'],
   Trunk: ['hosts', 'addresses'],
   Webhook: ['url', 'events'],
+  Category: ['phrases', 'speaker', 'queues'],
   EvaluationForm: ['sections', 'pass_percent'],
   SamplingRule: ['form', 'evaluators'],
   Report: ['of', 'every', 'mail_to'],

@@ -31,8 +31,10 @@ export function otherParty(call: DeskCall, agent: string, live: Pick<LiveState, 
 /** Returns the labelled details of an incoming call, most important first. The wait time is left out if it is unknown. */
 export function incomingCallDetails(call: DeskCall, waitMs: number | undefined, queueTitle: string | undefined): [label: string, value: string][] {
   const variables = call.kept.map((pair): [string, string] => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)]);
+  const speech = new Map([['speech-text', t.callerSaid], ['speech-intent', t.intent]]);
   const details: [string, string][] = [
-    ...variables,
+    ...[...speech].map(([variable, label]): [string, string] => [label, variables.find(([name]) => name === variable)?.[1] ?? '']),
+    ...variables.filter(([name]) => !speech.has(name)),
     [t.dialledNumber, call.number_title || call.number],
     [common.queue, queueTitle || call.queue],
     [t.waitTime, waitMs === undefined ? '' : formatDuration(waitMs)],

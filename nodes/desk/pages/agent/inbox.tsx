@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { decimalCallId, rpc } from '../api/client.ts';
 import type { DeskAgent, MessageInfo } from '../api/types.ts';
 import { useApp } from '../shell/app-context.ts';
+import { VoicemailTranscript } from '../transcripts/voicemail-transcript.tsx';
 import { Button } from '../ui/button.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
 import { formatDuration, formatNumber, formatTimestamp } from '../ui/format.ts';
@@ -54,7 +55,9 @@ export function Voicemails({ agent }: { agent: DeskAgent }): VNode | null {
           ];
           return (
             <li key={voicemail.id}>
-              <span class="agent-list-name">{caller_name || caller || t.unknownNumber}<small>{details.filter(Boolean).join(' · ')}</small></span>
+              <span class="agent-list-name">
+                {caller_name || caller || t.unknownNumber}<small>{details.filter(Boolean).join(' · ')}</small><VoicemailTranscript voicemail={voicemail} />
+              </span>
               {!isMine && <Button variant="primary" label={`${t.assignToMe}: ${caller}`} onClick={() => changeState(voicemail, 'TAKEN')}>{t.assignToMe}</Button>}
               <VoicemailPlayer voicemail={voicemail} />
               {isMine && caller && phone?.state === 'ready' && <Button icon="phone" label={`${t.callBack}: ${caller}`} onClick={() => callBack(app, phone, voicemail)}>{t.callBack}</Button>}

@@ -43,6 +43,8 @@ export const t = defineMessages({
   finishWrapUp: ['Finish your work on the last call.', 'Schließen Sie die Nachbearbeitung zum letzten Anruf ab.', 'Завершите обработку последнего звонка.'],
   dialledNumber: ['Dialled number', 'Gewählte Nummer', 'Набранный номер'],
   waitTime: ['Wait time', 'Wartezeit', 'Ожидание'],
+  callerSaid: ['Caller said', 'Anrufer sagte', 'Абонент сказал'],
+  intent: ['Intent', 'Anliegen', 'Тема обращения'],
   ivrPath: ['IVR path', 'IVR-Auswahl', 'Путь в IVR'],
   script: ['Script', 'Gesprächsleitfaden', 'Скрипт разговора'],
   openCustomerRecord: ['Open customer record', 'Kundendaten öffnen', 'Открыть карточку клиента'],

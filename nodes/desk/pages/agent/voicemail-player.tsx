@@ -10,7 +10,7 @@ import { withErrorToast } from '../ui/errors.tsx';
 const t = defineMessages({ play: ['Play', 'Abspielen', 'Прослушать'] });
 
 /** A play button, and the audio player that it reveals. The audio is downloaded only when the button is pressed. */
-export function VoicemailPlayer({ voicemail }: { voicemail: MessageInfo }): VNode {
+export function VoicemailPlayer({ voicemail }: { voicemail: Pick<MessageInfo, 'id' | 'caller'> }): VNode {
   const [url, setUrl] = useState('');
   const player = useRef<HTMLAudioElement>(null);
   useLayoutEffect(() => void player.current?.play().catch(() => undefined), [url]);

@@ -90,6 +90,11 @@ export interface Methods {
   'Tokens/ListTokens': [ListTokensRequest, TokenList];
   'Tokens/RevokeToken': [RevokeTokenRequest, RevokedToken];
   'Tokens/AwaitToken': [AwaitTokenRequest, AwaitTokenReply];
+  'Transcripts/SearchTranscripts': [SearchTranscriptsRequest, SearchTranscriptsResponse];
+  'Transcripts/GetRecordingTranscript': [GetRecordingTranscriptRequest, Transcript];
+  'Transcripts/GetVoicemailTranscript': [GetVoicemailTranscriptRequest, Transcript];
+  'Transcripts/GetCategoryReport': [GetCategoryReportRequest, CategoryReport];
+  'Transcripts/GetUnmatchedSpeechReport': [GetUnmatchedSpeechReportRequest, UnmatchedSpeechReport];
   'Webhooks/ListWebhooks': [ListWebhooksRequest, WebhookList];
   'Webhooks/ListWebhookDeliveries': [ListWebhookDeliveriesRequest, WebhookDeliveryList];
   'Webhooks/ReplayWebhook': [ReplayWebhookRequest, ReplayWebhookReply];
@@ -535,6 +540,26 @@ export interface Candidate {
   figure: number;
 }
 
+export interface Category {
+  name: string;
+  phrases: string[];
+  exclude: string[];
+  speaker: Speaker;
+  queues: string[];
+}
+
+export interface CategoryReport {
+  rows: CategoryReportRow[];
+  total?: CategoryReportRow;
+}
+
+export interface CategoryReportRow {
+  category: string;
+  calls: number | string;
+  share?: number;
+  metrics?: ConversationMetrics;
+}
+
 export interface Centre {
   name: string;
   zone: string;
@@ -568,6 +593,7 @@ export interface Centre {
   offline_logout_seconds: number;
   recording_retention_days: number;
   history_retention_days: number;
+  transcription: TranscriptionPolicy;
 }
 
 export interface ChangeAgentRequest {
@@ -694,6 +720,7 @@ export interface Command {
   set_disposition?: SetDisposition;
   import_statistics?: ImportStatistics;
   forget_caller?: ForgetCaller;
+  report_speech?: ReportSpeech;
 }
 
 export interface CommandSettled {
@@ -797,6 +824,8 @@ export interface ContactRecord {
   dispositions: ContactDisposition[];
   surveys: ContactSurvey[];
   variables: { [key: string]: string };
+  categories: string[];
+  conversation?: ConversationMetrics;
 }
 
 export interface ContactReport {
@@ -857,6 +886,16 @@ export interface ControlRecording {
   agent: string;
   control: RecordingControl;
   by: string;
+}
+
+export interface ConversationMetrics {
+  conversation_ms: number;
+  customer_talk_ms: number;
+  agent_talk_ms: number;
+  agent_talk_share?: number;
+  silence_ms: number;
+  customer_interruptions: number;
+  agent_interruptions: number;
 }
 
 export interface Country {
@@ -1125,6 +1164,7 @@ export interface Document {
   webhook?: Webhook;
   evaluation_form?: EvaluationForm;
   sampling_rule?: SamplingRule;
+  category?: Category;
   tenant: string;
   title: string;
   standard_keys: boolean;
@@ -1416,12 +1456,14 @@ export interface FlowTestEvent {
   detail: string;
   prompts: string[];
   language: string;
+  recognition?: RecognitionResult;
 }
 
 export interface FlowTestInput {
   dtmf: string;
   variables: Kept[];
   intent: string;
+  say: string;
 }
 
 export interface FollowAgentRequest {
@@ -1507,6 +1549,14 @@ export interface GetCallRequest {
   call: string;
 }
 
+export interface GetCategoryReportRequest {
+  queue: string;
+  agent: string;
+  from: string;
+  until: string;
+  date: string;
+}
+
 export interface GetContactReportRequest {
   group_by: string;
   queue: string;
@@ -1573,13 +1623,29 @@ export interface GetRecordingRequest {
   id: number;
 }
 
+export interface GetRecordingTranscriptRequest {
+  id: number;
+}
+
 export type GetSessionRequest = { [key: string]: never };
 
 export type GetStatusRequest = { [key: string]: never };
 
+export interface GetUnmatchedSpeechReportRequest {
+  flow: string;
+  from: string;
+  until: string;
+  date: string;
+  limit: number;
+}
+
 export interface GetVersionChangesRequest {
   from: number;
   to: number;
+}
+
+export interface GetVoicemailTranscriptRequest {
+  id: number;
 }
 
 export interface GiveResult {
@@ -1926,6 +1992,7 @@ export interface MessageRecord {
   state: MessageState;
   taken_by: string;
   by: string;
+  language: string;
 }
 
 export type MessageState = 'MESSAGE_STATE_UNSPECIFIED' | 'MESSAGE_STATE_NEW' | 'MESSAGE_STATE_TAKEN' | 'MESSAGE_STATE_CALLED_BACK' | 'MESSAGE_STATE_DONE' | 'MESSAGE_STATE_DELETED';
@@ -2114,6 +2181,8 @@ export interface Question {
   secret: boolean;
   marks: number;
   csat_from_zero: boolean;
+  intents: SpeechIntent[];
+  speech: boolean;
 }
 
 export interface Queue {
@@ -2221,6 +2290,16 @@ export interface RecentCallList {
   contacts: Contact[];
 }
 
+export type RecognitionOutcome = 'RECOGNITION_OUTCOME_UNSPECIFIED' | 'RECOGNITION_OUTCOME_MATCH' | 'RECOGNITION_OUTCOME_UNCERTAIN' | 'RECOGNITION_OUTCOME_NO_MATCH' | 'RECOGNITION_OUTCOME_NO_SPEECH' | 'RECOGNITION_OUTCOME_ENGINE_FAILED';
+
+export interface RecognitionResult {
+  outcome: RecognitionOutcome;
+  text: string;
+  intent: string;
+  alternative: string;
+  digits: string;
+}
+
 export interface Recollection {
   question: number;
   gateway: string;
@@ -2323,6 +2402,7 @@ export interface RecordingRecord {
   timeline: RecordingSpan[];
   discard: boolean;
   spans_omitted: number;
+  language: string;
 }
 
 export interface RecordingSpan {
@@ -2430,6 +2510,14 @@ export interface ReportMail {
 
 export type ReportOf = 'REPORT_OF_UNSPECIFIED' | 'REPORT_OF_QUEUE' | 'REPORT_OF_NUMBER' | 'REPORT_OF_AGENT' | 'REPORT_OF_TEAM' | 'REPORT_OF_REGION';
 
+export interface ReportSpeech {
+  call: number | string;
+  leg: number;
+  owner_epoch: number;
+  number: number;
+  result?: RecognitionResult;
+}
+
 export interface RequestCallback {
   call: number | string;
   number: string;
@@ -2528,6 +2616,7 @@ export interface SamplingRule {
   min_talk_seconds: number;
   max_talk_seconds: number;
   recording: SamplingRecording;
+  categories: string[];
 }
 
 export interface Schedule {
@@ -2593,6 +2682,7 @@ export interface SearchContactsRequest {
   date: string;
   page_size: number;
   page_token: string;
+  category: string;
 }
 
 export interface SearchContactsResponse {
@@ -2603,6 +2693,26 @@ export interface SearchContactsResponse {
 export interface SearchCursor {
   shard: number;
   index: number;
+}
+
+export interface SearchTranscriptsRequest {
+  query: string;
+  speaker: string;
+  source: string;
+  category: string;
+  agent: string;
+  queue: string;
+  call_id: number | string;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
+}
+
+export interface SearchTranscriptsResponse {
+  transcripts: Transcript[];
+  next_page_token: string;
 }
 
 export interface Season {
@@ -2760,8 +2870,18 @@ export interface SpeakNameRequest {
   language: string;
 }
 
+export type Speaker = 'SPEAKER_UNSPECIFIED' | 'SPEAKER_CUSTOMER' | 'SPEAKER_AGENT';
+
 export interface Speech {
   parts: SpeechPart[];
+}
+
+export interface SpeechIntent {
+  name: string;
+  phrases: string[];
+  action?: Action;
+  confirm_prompt: string;
+  always_confirm: boolean;
 }
 
 export interface SpeechPart {
@@ -2852,6 +2972,7 @@ export interface StepRecord {
   from_ms: number;
   pressed: string;
   speech_error: string;
+  utterances: Utterance[];
 }
 
 export interface Sticky {
@@ -2969,6 +3090,7 @@ export interface TestFlowReply {
   awaits: string;
   current_step?: StepRecord;
   variables: Kept[];
+  accepts_speech: boolean;
 }
 
 export interface TestFlowRequest {
@@ -3006,6 +3128,36 @@ export interface TokenInfo {
 export interface TokenList {
   tokens: TokenInfo[];
 }
+
+export interface Transcript {
+  tenant: string;
+  source: string;
+  recording_id: number;
+  voicemail_id: number;
+  call_id: number | string;
+  state: string;
+  error: string;
+  started_at_ms: number;
+  duration_ms: number;
+  language: string;
+  caller: string;
+  queue: string;
+  agent: string;
+  segments: TranscriptSegment[];
+  categories: string[];
+  metrics?: ConversationMetrics;
+}
+
+export interface TranscriptSegment {
+  offset_ms: number;
+  duration_ms: number;
+  speaker: string;
+  party: string;
+  text: string;
+  highlights: string[];
+}
+
+export type TranscriptionPolicy = 'TRANSCRIPTION_POLICY_UNSPECIFIED' | 'TRANSCRIPTION_POLICY_ALL' | 'TRANSCRIPTION_POLICY_RECORDINGS' | 'TRANSCRIPTION_POLICY_VOICEMAIL' | 'TRANSCRIPTION_POLICY_NEVER';
 
 export interface TransferCall {
   call: number | string;
@@ -3062,6 +3214,25 @@ export interface TrunkLogin {
 export interface TrunkRegistration {
   aor: string;
   expires_seconds: number;
+}
+
+export interface UnmatchedSpeechReport {
+  rows: UnmatchedSpeechRow[];
+}
+
+export interface UnmatchedSpeechRow {
+  flow: string;
+  step: number;
+  text: string;
+  count: number;
+  last_at_ms: number;
+}
+
+export interface Utterance {
+  text: string;
+  outcome: RecognitionOutcome;
+  intent: string;
+  is_confirmation: boolean;
 }
 
 export interface VersionList {

@@ -243,6 +243,12 @@ export const FIELD_LABELS: Record<string, Translations> = {
   resource: ['Resource', 'Ressource', 'Ресурс'],
   auth_method: ['Authentication method', 'Authentifizierungsmethode', 'Способ аутентификации'],
   'at-most': ['Maximum duration', 'Maximale Dauer', 'Максимальная длительность'],
+  speech: ['Accept a spoken answer', 'Gesprochene Antwort annehmen', 'Принимать ответ голосом'],
+  phrases: ['Phrases', 'Formulierungen', 'Фразы'],
+  'category.exclude': ['Excluded phrases', 'Ausgeschlossene Formulierungen', 'Исключающие фразы'],
+  speaker: ['Speaker', 'Sprecher', 'Кто говорит'],
+  categories: ['Categories', 'Kategorien', 'Категории'],
+  transcription: ['Transcription', 'Transkription', 'Расшифровка'],
   intents: ['Intents', 'Intents', 'Намерения'],
 
   only: ['Only these', 'Nur diese', 'Только эти'],

@@ -1,11 +1,15 @@
-// The page of one ended call: its recording, timeline, details, dispositions and evaluations.
+// The page of one ended call: its recording, transcript, timeline, details, dispositions and evaluations.
 import type { ComponentChildren, VNode } from 'preact';
+import { useLayoutEffect } from 'preact/hooks';
 import { ApiError, can, rpc } from '../api/client.ts';
 import type { CallExplanation, ContactDisposition, ContactRecord, Session } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
 import { ContactEvaluations } from '../quality/contact-evaluations.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { routeTo } from '../shell/router.ts';
+import { ConversationCard } from '../transcripts/conversation-card.tsx';
+import type { SearchHit } from '../transcripts/search-filters.ts';
+import { TranscriptCards } from '../transcripts/transcript-card.tsx';
 import { QueryResult } from '../ui/errors.tsx';
 import { formatRoundedDuration } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
@@ -23,7 +27,7 @@ import { ContactTimeline, Timeline } from './timeline.tsx';
 
 type FoundCall = { contact?: ContactRecord, explanation?: CallExplanation };
 
-export function ContactDetails({ callId, contactId, backRoute }: { callId: string, contactId: number, backRoute: string }): VNode {
+export function ContactDetails({ callId, contactId, hit, backRoute }: { callId: string, contactId: number, hit: SearchHit, backRoute: string }): VNode {
   const [{ session }, names] = [useApp(), useNames()];
   const query = useQuery(() => findCall(session, callId, contactId), [callId, contactId]);
   const { contact, explanation } = query.data ?? {};
@@ -38,7 +42,7 @@ export function ContactDetails({ callId, contactId, backRoute }: { callId: strin
       </div>
       <QueryResult query={query}>
         {() => {
-          if (contact) return <StoredContact contact={contact} />;
+          if (contact) return <StoredContact contact={contact} hit={hit} />;
           return explanation ? <Timeline entries={callTimeline(explanation.records, names)} /> : <p class="warning-box" role="alert">{t.notFound}</p>;
         }}
       </QueryResult>
@@ -57,14 +61,17 @@ async function findCall(session: Session, callId: string, contactId: number): Pr
   return { explanation: await rpc('Admin/ExplainCall', { call: callId }).catch(ignoreAbsence) };
 }
 
-function StoredContact({ contact }: { contact: ContactRecord }): VNode {
+function StoredContact({ contact, hit }: { contact: ContactRecord, hit: SearchHit }): VNode {
   const [{ session }, names] = [useApp(), useNames()];
   const call = useCallPlayback(contact.call_id, contact.started_at_ms, contact.ended_at_ms);
+  const [{ playback }, hasRecordings] = [call, call.recordings.data !== undefined];
+  useLayoutEffect(() => { if (hasRecordings) playback.seekTo(hit.atMs); }, [playback, hasRecordings, hit.atMs]);
   const variables = Object.entries(contact.variables).sort();
   return (
     <div class="contacts-columns">
       <div class="stack">
         {isGenerated(contact) ? <p class="info-box" role="note">{t.generatedCall}</p> : <RecordingCard call={call} />}
+        <TranscriptCards call={call} highlights={hit.highlights} />
         <ContactTimeline contact={contact} call={call} />
         {can(session, 'Quality/ListEvaluations') && <ContactEvaluations contact={contact} />}
       </div>
@@ -92,6 +99,7 @@ function StoredContact({ contact }: { contact: ContactRecord }): VNode {
             ['SIP Call-ID', contact.sip_call_id],
           ]} />
         </section>
+        <ConversationCard contact={contact} />
         <section class="card" aria-label={t.dispositionsAndNotes}>
           <h2>{t.dispositionsAndNotes}</h2>
           {!contact.dispositions.length && <p class="muted">{common.none}</p>}

@@ -3,7 +3,7 @@ import type { SearchContactsRequest } from '../api/types.ts';
 import { addDays, isDate } from '../ui/days.ts';
 import { directions, outcomes, t } from './messages.ts';
 
-const NAMES = ['caller', 'number', 'agent', 'queue', 'disposition', 'direction', 'outcome', 'min', 'max', 'from', 'to'] as const;
+const NAMES = ['caller', 'number', 'agent', 'queue', 'disposition', 'category', 'direction', 'outcome', 'min', 'max', 'from', 'to'] as const;
 
 /** `min` and `max` are seconds. `from` and `to` are dates, and `to` is included. */
 export type Filters = Record<typeof NAMES[number], string>;

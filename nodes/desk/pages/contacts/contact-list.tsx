@@ -1,12 +1,14 @@
 // Searches the contacts in the history database, and exports them.
 import type { VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
-import { rpc } from '../api/client.ts';
+import { can, rpc } from '../api/client.ts';
 import type { ContactRecord } from '../api/types.ts';
 import { allDispositions } from '../dispositions.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { routeTo } from '../shell/router.ts';
+import { useCategoryChoices } from '../transcripts/category-choices.ts';
+import { t as transcripts } from '../transcripts/messages.ts';
 import { DataTable, type Column } from '../ui/data-table.tsx';
 import { dateTimeOf } from '../ui/days.ts';
 import { QueryResult, showError } from '../ui/errors.tsx';
@@ -30,6 +32,7 @@ const EXPORT_PAGE_SIZE = 1000;
 
 export function ContactList({ filters, paging, onNoDatabase }: { filters: Filters, paging: Paging, onNoDatabase: () => void }): VNode {
   const [{ session }, names, errors] = [useApp(), useNames(), filterErrors(filters)];
+  const categories = useCategoryChoices();
   const [isValid, pageToken] = [!Object.keys(errors).length, paging.tokens.at(-1) ?? ''];
   const query = useQuery(
     async () => (isValid ? rpc('History/SearchContacts', { ...searchRequest(filters), page_size: PAGE_SIZE, page_token: pageToken }) : { contacts: [], next_page_token: '' }),
@@ -44,6 +47,7 @@ export function ContactList({ filters, paging, onNoDatabase }: { filters: Filter
     { name: 'agent', label: common.agent, choices: names.agents },
     { name: 'queue', label: common.queue, choices: names.queues },
     { name: 'disposition', label: common.disposition, choices: allDispositions(session).map((name) => [name, name]) },
+    { name: 'category', label: transcripts.category, choices: categories },
     { name: 'direction', label: t.direction, choices: Object.entries(directions) },
     { name: 'outcome', label: t.outcome, choices: Object.entries(outcomes) },
     { name: 'min', label: t.minSeconds, type: 'number' },
@@ -56,6 +60,7 @@ export function ContactList({ filters, paging, onNoDatabase }: { filters: Filter
     <>
       <div class="page-header">
         <h1>{t.contacts}</h1>
+        {can(session, 'Transcripts/SearchTranscripts') && <a class="button" href={routeTo(['contacts', 'transcripts'])}><Icon name="search" />{transcripts.searchTranscripts}</a>}
         {Boolean(query.data?.contacts.length) && <ExportButtons name="contacts" sheet={() => exportContacts(filters, names, session.zone)} />}
       </div>
       <DemoNotice />
@@ -113,6 +118,7 @@ async function exportContacts(filters: Filters, names: Names, zone: string): Pro
     [t.transfers, (contact) => contact.transfers],
     [t.callId, (contact) => contact.call_id],
     ['SIP Call-ID', (contact) => contact.sip_call_id],
+    [transcripts.categories, (contact) => contact.categories.join(', ')],
   ];
   const rows: Cell[][] = [cells.map(([title]) => title)];
   let token = '';

@@ -1,9 +1,12 @@
-// The Contacts section: `#contacts?caller=...` searches the ended calls, and `#contacts/CALL_ID` shows one.
+// The Contacts section: `#contacts?caller=...` searches the ended calls, `#contacts/transcripts?query=...` searches what was said, and
+// `#contacts/CALL_ID` shows one call.
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { can } from '../api/client.ts';
 import { useApp } from '../shell/app-context.ts';
 import { routeTo, useRoute } from '../shell/router.ts';
+import { readSearchHit, readTranscriptFilters } from '../transcripts/search-filters.ts';
+import { TranscriptSearch } from '../transcripts/transcript-search.tsx';
 import { ContactDetails } from './contact-details.tsx';
 import { readFilters } from './contact-filters.ts';
 import { ContactList } from './contact-list.tsx';
@@ -12,16 +15,23 @@ import { usePaging } from './paging.tsx';
 import { RecentCalls } from './recent-calls.tsx';
 
 export default function ContactsPage(): VNode {
-  const [{ session }, { path: [, callId], query }] = [useApp(), useRoute()];
+  const [{ session }, { path: [, segment], query }] = [useApp(), useRoute()];
+  const callId = segment === 'transcripts' ? undefined : segment;
+  const showsTranscripts = segment === 'transcripts' && can(session, 'Transcripts/SearchTranscripts');
   const [hasDatabase, setHasDatabase] = useState(true);
   // The search and its page stay while a contact is open, so that going back returns to them.
   const filters = useRef(readFilters(new URLSearchParams()));
-  if (!callId) filters.current = readFilters(query);
-  const searchRoute = routeTo(['contacts'], filters.current);
-  const paging = usePaging(searchRoute);
+  if (!callId && !showsTranscripts) filters.current = readFilters(query);
+  const listRoute = routeTo(['contacts'], filters.current);
+  const searchRoute = useRef(listRoute);
+  if (!callId) searchRoute.current = showsTranscripts ? routeTo(['contacts', 'transcripts'], readTranscriptFilters(query)) : listRoute;
+  const paging = usePaging(searchRoute.current);
 
   function content(): VNode {
-    if (callId) return <ContactDetails key={`${callId}?${query}`} callId={callId} contactId={Number(query.get('contact')) || 0} backRoute={searchRoute} />;
+    if (callId) {
+      return <ContactDetails key={`${callId}?${query}`} callId={callId} contactId={Number(query.get('contact')) || 0} hit={readSearchHit(query)} backRoute={searchRoute.current} />;
+    }
+    if (showsTranscripts) return <TranscriptSearch filters={readTranscriptFilters(query)} paging={paging} backRoute={listRoute} />;
     if (hasDatabase) return <ContactList filters={filters.current} paging={paging} onNoDatabase={() => setHasDatabase(false)} />;
     if (can(session, 'Admin/ListCalls')) return <RecentCalls filters={filters.current} />;
     return <><h1>{t.contacts}</h1><p class="info-box">{t.noDatabase}</p></>;

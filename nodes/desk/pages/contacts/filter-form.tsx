@@ -11,7 +11,7 @@ import { t } from './messages.ts';
 export interface FilterField {
   name: string;
   label: string;
-  type?: 'tel' | 'number' | 'date';
+  type?: 'search' | 'tel' | 'number' | 'date';
   choices?: Choices;
   /** Leaves out the choice "All". */
   required?: boolean;

@@ -105,6 +105,12 @@ export class Playback extends EventTarget {
     return this.#recordingAt(atMs) !== undefined;
   }
 
+  /** Moves to a time of the call, if it was recorded, without starting playback. */
+  seekTo(atMs: number): void {
+    const recording = this.#recordingAt(atMs);
+    if (recording) this.seek(recording, atMs);
+  }
+
   playAt(atMs: number): void {
     const recording = this.#recordingAt(atMs);
     if (!recording) return;

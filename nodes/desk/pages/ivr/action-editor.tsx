@@ -128,7 +128,7 @@ function MailboxFields({ index, path, box, onChange }: { index: number, path: st
   );
 }
 
-function OptionalPrompt({ index, name, addLabel, onChange }: { index: number, name: string, addLabel: string, onChange: (name: string | undefined) => void }): VNode {
+export function OptionalPrompt({ index, name, addLabel, onChange }: { index: number, name: string, addLabel: string, onChange: (name: string | undefined) => void }): VNode {
   const editor = useFlowEditor();
   return (
     <div class="ivr-wide">

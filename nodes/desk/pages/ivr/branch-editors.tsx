@@ -1,14 +1,16 @@
-// Edits the branches of a step: the keys of a menu, the intents of a voice bot, and what happens otherwise.
+// Edits the branches of a step: the keys and spoken intents of a menu, the intents of a voice bot, and what happens otherwise.
 import type { VNode } from 'preact';
 import { ErrorText } from '../config/editor-parts.tsx';
+import { scalarProblem } from '../config/validation.ts';
 import { Button } from '../ui/button.tsx';
 import { showForm } from '../ui/dialog.tsx';
 import { Field, Options } from '../ui/field.tsx';
 import { ActionEditor } from './action-editor.tsx';
-import { replaceStep, withBranch } from './flow-edits.ts';
+import { replaceStep, withBranch, withIntentSetting } from './flow-edits.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
-import { DTMF_KEYS, branchesOf, type Branch, type Step } from './flow-model.ts';
+import { BUILT_IN_INTENTS, DTMF_KEYS, branchesOf, isSpokenIntent, type Branch, type Step } from './flow-model.ts';
 import { branchPath, stepPath } from './flow-problems.ts';
+import { IntentConfirmation, IntentPhrases } from './intent-fields.tsx';
 import { t } from './messages.ts';
 import { branchTitle } from './step-descriptions.ts';
 import { newAction } from './step-templates.ts';
@@ -27,14 +29,21 @@ export function NamedBranches({ index, group }: { index: number, group: 'keys' |
   const editor = useFlowEditor();
   const step = editor.steps[index];
   const branches = branchesOf(step).filter((branch) => branch.group === group);
+  const isSpoken = isSpokenIntent(step, { group });
+  const addLabel = group === 'keys' ? t.addKey : isSpoken ? t.addSpokenIntent : t.addIntent;
   const isFree = (name: string): boolean => !branches.some((branch) => branch.name === name);
   const setStep = (changed: Step): void => editor.setSteps(replaceStep(editor.steps, index, changed));
   /** The rows are sorted by key, so the focus is moved to the row's new place. */
-  const focusRow = (name: string): unknown => requestAnimationFrame(() => document.querySelector<HTMLElement>(`.ivr-form [data-branch="${CSS.escape(name)}"] select`)?.focus());
+  const focusRow = (name: string): unknown => requestAnimationFrame(() => {
+    document.querySelector<HTMLElement>(`.ivr-form [data-branch="${CSS.escape(`${group} ${name}`)}"] :is(select, textarea)`)?.focus();
+  });
   async function add(): Promise<void> {
-    const name = group === 'keys' ? DTMF_KEYS.find(isFree) : (await showForm({ title: t.addIntent, action: t.add, fields: [{ name: 'name', label: t.intent, max: 64 }] }))?.['name']?.trim();
-    if (name && isFree(name)) setStep(withBranch(step, { group, name }, newAction('queue')));
-    if (name) focusRow(name);
+    const name = group === 'keys' ? DTMF_KEYS.find(isFree) : await askIntentName(addLabel, isSpoken);
+    if (!name) return;
+    const added = withBranch(step, { group, name }, newAction('queue'));
+    // The name is usually a word that callers say, so it becomes the first phrase.
+    if (isFree(name)) setStep(isSpoken && !BUILT_IN_INTENTS.includes(name) ? withIntentSetting(added, name, 'phrases', [name.replace(/[_-]+/g, ' ')]) : added);
+    focusRow(name);
   }
   function changeKey(branch: Branch, name: string): void {
     setStep(withBranch(withBranch(step, { group, name }, branch.action), branch, undefined));
@@ -48,7 +57,7 @@ export function NamedBranches({ index, group }: { index: number, group: 'keys' |
   return (
     <div class="ivr-branch-list">
       {branches.map((branch) => (
-        <div key={branch.name} class="ivr-branch-fields ivr-named" data-branch={branch.name} role="group" aria-label={branchTitle(step, branch)}>
+        <div key={branch.name} class="ivr-branch-fields ivr-named" data-branch={`${group} ${branch.name}`} role="group" aria-label={branchTitle(step, branch)}>
           {group === 'intents' ? <b class="ivr-wide">{branchTitle(step, branch)}</b> : (
             <Field label={t.key}>
               {(attributes) => (
@@ -58,12 +67,22 @@ export function NamedBranches({ index, group }: { index: number, group: 'keys' |
               )}
             </Field>
           )}
+          {isSpoken && <IntentPhrases index={index} name={branch.name} />}
           <BranchEditor index={index} branch={branch} />
+          {isSpoken && <IntentConfirmation index={index} name={branch.name} />}
           <Button class="ivr-remove" icon="trash" variant="plain" label={t.remove(branchTitle(step, branch))} onClick={(event) => remove(branch, event.currentTarget)} />
         </div>
       ))}
       <ErrorText path={`${stepPath(index)}.${group}`} />
-      <p><Button icon="plus" disabled={group === 'keys' && !DTMF_KEYS.some(isFree)} onClick={add}>{group === 'keys' ? t.addKey : t.addIntent}</Button></p>
+      <p><Button icon="plus" disabled={group === 'keys' && !DTMF_KEYS.some(isFree)} onClick={add}>{addLabel}</Button></p>
     </div>
   );
+}
+
+/** Asks for the name of a new intent until it is valid. It resolves to undefined if the user cancels. */
+async function askIntentName(title: string, isSpoken: boolean, value = '', problem = ''): Promise<string | undefined> {
+  const text = problem || (isSpoken ? t.spokenIntentHelp : undefined);
+  const name = (await showForm({ title, text, action: t.add, fields: [{ name: 'name', label: t.intent, value, max: 64 }] }))?.['name']?.trim();
+  const found = name && isSpoken && scalarProblem({ type: 'text', format: 'name' }, name);
+  return found ? askIntentName(title, isSpoken, name, found) : name;
 }

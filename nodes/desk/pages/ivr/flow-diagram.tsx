@@ -11,7 +11,7 @@ import { MenuButton } from '../ui/menu.tsx';
 import { common } from '../ui/messages.ts';
 import type { FlowEditor } from './flow-editor-state.ts';
 import { PAGE_STEPS, childSequence, pageOf, type Sequence } from './flow-layout.ts';
-import { STEPS_MAX, branchesOf, continuesToNext, stepKind, textOf, type Action } from './flow-model.ts';
+import { STEPS_MAX, branchesOf, continuesToNext, phrasesOf, stepKind, textOf, type Action } from './flow-model.ts';
 import { JumpLines } from './jump-lines.tsx';
 import { stepNames, t } from './messages.ts';
 import { StartCard } from './start-card.tsx';
@@ -37,7 +37,7 @@ export interface Diagram {
   /** The errors of each step. */
   errors: Map<number, [path: string, message: string][]>;
   counts: (Tally | undefined)[];
-  /** The keys that the test call pressed at each step that it reached. */
+  /** The keys or spoken intents with which the test call answered at each step that it reached. */
   visited: Map<number, string[]>;
   /** The step at which the test call waits. */
   currentStep: number | undefined;
@@ -58,7 +58,7 @@ export function FlowDiagram({ errors, testCall, ...shared }: FlowDiagramProps): 
     ...shared,
     shown,
     errors: Map.groupBy(errors, ([path]) => Number(/^steps\[(\d+)\]/.exec(path)?.[1])),
-    visited: new Map([...reached].map(([index, visits]) => [index, visits.map(({ pressed }) => pressed.slice(-1))])),
+    visited: new Map([...reached].map(([index, visits]) => [index, visits.map(({ pressed }) => /^[\d*#]+$/.test(pressed) ? pressed.slice(-1) : pressed)])),
     currentStep: testCall?.current_step?.flow === flow ? testCall.current_step.step - 1 : undefined,
   };
   const tree = useRef<HTMLDivElement>(null);
@@ -187,9 +187,16 @@ function Branches({ diagram, index }: { diagram: Diagram, index: number }): VNod
     return <ul class="ivr-branches">{branch('jump', title, { jump: textOf(step, 'jump') }, visited.has(index))}</ul>;
   }
   const branches = branchesOf(step).map(({ group, name, action }) => {
-    const presses = group === 'keys' ? counts[index]?.keys.find(({ key }) => key === name)?.count : undefined;
-    const title = <>{branchTitle(step, { group, name })}{presses !== undefined && <small>{t.timesPressed(formatNumber(presses))}</small>}</>;
-    return branch(`${group} ${name}`, title, action, group === 'keys' && Boolean(visited.get(index)?.includes(name)));
+    const count = counts[index]?.keys.find(({ key }) => key === name)?.count;
+    const phrases = group === 'intents' ? phrasesOf(step, name).join(', ') : '';
+    const title = (
+      <>
+        {branchTitle(step, { group, name })}
+        {phrases && <small class="ivr-phrases" title={phrases}>{phrases}</small>}
+        {count !== undefined && <small>{(group === 'keys' ? t.timesPressed : t.timesChosen)(formatNumber(count))}</small>}
+      </>
+    );
+    return branch(`${group} ${name}`, title, action, group !== 'otherwise' && Boolean(visited.get(index)?.includes(name)));
   });
   return branches.length ? <ul class="ivr-branches">{branches}</ul> : null;
 }

@@ -2,7 +2,8 @@
 import { asMapping, withKey, type ConfigValue } from '../config/values.ts';
 import { layOut, type FlowLayout } from './flow-layout.ts';
 import {
-  actionKind, branchesOf, continuesToNext, fieldsOf, indexLabels, jumpLabels, keyOf, stepKind, textOf, unusedName, valueOf, type Action, type Branch, type Step,
+  actionKind, branchesOf, continuesToNext, fieldsOf, indexLabels, intentOf, isSpokenIntent, jumpLabels, keyOf, stepKind, textOf, unusedName, valueOf,
+  type Action, type Branch, type Step,
 } from './flow-model.ts';
 
 type Steps = readonly Step[];
@@ -12,20 +13,37 @@ export function withField(step: Step | undefined, key: string, value: ConfigValu
   return withKey(fieldsOf(step), keyOf(step, key), value);
 }
 
+/** Replaces the action of a spoken intent. Its other keys keep their values and their order. */
+function withIntentAction(intent: ConfigValue | undefined, action: Action): ConfigValue {
+  const replaced = keyOf(intent, actionKind(intent) ?? '');
+  const entries = Object.entries(fieldsOf(intent));
+  if (entries.every(([key]) => key === replaced)) return action;
+  return { ...Object.fromEntries(entries.flatMap((entry) => entry[0] === replaced ? Object.entries(fieldsOf(action)) : [entry])), ...fieldsOf(action) };
+}
+
+/** Sets the phrases or another setting of a spoken intent. An undefined value removes the setting. */
+export function withIntentSetting(step: Step | undefined, name: string, key: string, value: ConfigValue | undefined): Step {
+  return withField(step, 'intents', withKey(asMapping(valueOf(step, 'intents')), name, withField(intentOf(step, name), key, value)));
+}
+
 /** Sets the action of a branch. An undefined action removes the branch. */
 export function withBranch(step: Step | undefined, { group, name }: Omit<Branch, 'action'>, action: Action | undefined): Step {
   if (group === 'otherwise') return withField(step, group, action);
-  const actions = withKey(asMapping(valueOf(step, group)), name, action);
+  const entry = action !== undefined && isSpokenIntent(step, { group }) ? withIntentAction(intentOf(step, name), action) : action;
+  const actions = withKey(asMapping(valueOf(step, group)), name, entry);
   return withField(step, group, Object.keys(actions).length ? actions : undefined);
 }
 
-/** Makes the jumps to one label go to another. Without `to`, branches that jump there are removed and jump steps lose their target. */
+/**
+ * Makes the jumps to one label go to another. Without `to`, branches that jump there are removed. Jump steps and spoken intents only lose their
+ * target, so that their conditions and phrases are kept.
+ */
 function retarget(steps: Steps, from: string, to: string | undefined): Step[] {
   const jumpsThere = (action: Action | undefined): boolean => actionKind(action) === 'jump' && textOf(action, 'jump') === from;
   return steps.map((step) => {
     if (jumpsThere(step)) return withField(step, 'jump', to ?? '');
     const branches = branchesOf(step).filter((branch) => jumpsThere(branch.action));
-    return branches.reduce((changed, branch) => withBranch(changed, branch, to === undefined ? undefined : { jump: to }), step);
+    return branches.reduce((changed, branch) => withBranch(changed, branch, to === undefined && !isSpokenIntent(step, branch) ? undefined : { jump: to ?? '' }), step);
   });
 }
 

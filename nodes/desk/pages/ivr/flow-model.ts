@@ -1,5 +1,5 @@
 // Reads the steps of a Flow document. Steps stay in their YAML form, so that the editor keeps every key, including those it does not know.
-import { asList, asMapping, asText, isMapping, type ConfigMapping, type ConfigValue } from '../config/values.ts';
+import { asList, asMapping, asText, isMapping, ownValue, type ConfigMapping, type ConfigValue } from '../config/values.ts';
 
 /** A step or an action. Each is a mapping, or a single word such as `hang-up`. */
 export type Step = ConfigValue;
@@ -13,9 +13,15 @@ export type ActionKind = typeof ACTION_KINDS[number] | 'again';
 /** An `ask` step is a `menu`, collects `digits` or is a `survey`. */
 export type StepKind = ActionKind | 'say' | 'menu' | 'digits' | 'survey' | 'wait' | 'set' | 'http-lookup' | 'bot' | 'unknown';
 
+/** The keys that a spoken intent may have beside its action and its `phrases`. */
+export const CONFIRM_PROMPT = 'confirm-prompt';
+export const ALWAYS_CONFIRM = 'always-confirm';
+/** The spoken intents that need no phrases. */
+export const BUILT_IN_INTENTS = ['yes', 'no'];
+
 const FORMER_KEYS: Record<string, string> = { 'voicemail': 'message', 'bot': 'robot', 'http-lookup': 'look-up', 'csat': 'marks' };
 
-/** An action that a step takes in one case: for a DTMF key, for a bot's intent, or if the step fails. */
+/** An action that a step takes in one case: for a DTMF key, for a spoken intent or a bot's intent, or if the step fails. */
 export interface Branch {
   group: 'keys' | 'intents' | 'otherwise';
   /** The DTMF key or the intent. */
@@ -58,12 +64,36 @@ export function isConditional(step: Step | undefined): boolean {
   return Object.keys(asMapping(valueOf(step, 'when'))).length > 0;
 }
 
+/** Returns an entry of a step's `intents`. That of a spoken intent has the phrases and other settings beside the action. */
+export function intentOf(step: Step | undefined, name: string): ConfigValue | undefined {
+  return ownValue(asMapping(valueOf(step, 'intents')), name);
+}
+
+export function phrasesOf(step: Step | undefined, name: string): string[] {
+  return asList(valueOf(intentOf(step, name), 'phrases')).map(asText);
+}
+
+export function isSpokenIntent(step: Step | undefined, { group }: Pick<Branch, 'group'>): boolean {
+  return group === 'intents' && speechKey(step) === 'ask';
+}
+
+/** Returns the action of a spoken intent without its settings. */
+function actionOfIntent(intent: ConfigValue | undefined): Action | undefined {
+  const kind = actionKind(intent);
+  if (!isMapping(intent)) return intent;
+  return kind && { [keyOf(intent, kind)]: valueOf(intent, kind) };
+}
+
 export function branchesOf(step: Step | undefined): Branch[] {
   const kind = stepKind(step);
   const otherwise: Branch = { group: 'otherwise', name: '', action: valueOf(step, 'otherwise') };
   const named = (group: 'keys' | 'intents'): Branch[] => Object.entries(asMapping(valueOf(step, group))).map(([name, action]) => ({ group, name, action }));
   switch (kind) {
-    case 'menu': case 'survey': return [...named('keys').sort((left, right) => DTMF_KEYS.indexOf(left.name) - DTMF_KEYS.indexOf(right.name)), otherwise];
+    case 'menu': case 'survey': return [
+      ...named('keys').sort((left, right) => DTMF_KEYS.indexOf(left.name) - DTMF_KEYS.indexOf(right.name)),
+      ...named('intents').map((branch) => ({ ...branch, action: actionOfIntent(branch.action) })),
+      otherwise,
+    ];
     case 'bot': return [...named('intents'), otherwise];
     case 'say': case 'digits': case 'http-lookup': return otherwise.action === undefined ? [] : [otherwise];
     default: return [];
@@ -100,7 +130,8 @@ export function promptOfAction(action: Action | undefined): string {
 /** Returns the prompts that a step can play, once for each use. */
 export function promptsOf(step: Step | undefined): string[] {
   const spoken = asList(valueOf(step, speechKey(step) ?? 'say')).map(asText);
-  return [...spoken, ...[step, ...branchesOf(step).map((branch) => branch.action)].map(promptOfAction)].filter(Boolean);
+  const confirmations = Object.values(asMapping(valueOf(step, 'intents'))).map((intent) => textOf(intent, CONFIRM_PROMPT));
+  return [...spoken, ...confirmations, ...[step, ...branchesOf(step).map((branch) => branch.action)].map(promptOfAction)].filter(Boolean);
 }
 
 /** Returns the index of the first step that has each label. */

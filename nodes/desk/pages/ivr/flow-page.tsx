@@ -19,13 +19,13 @@ import { TestPanel } from './test-panel.tsx';
 
 const PERIODS = [['1', t.lastHour], ['24', t.lastDay], ['168', t.lastWeek], ['0', t.noCounts]] as const;
 
-/** With `newTitle`, the page begins a flow that does not exist yet. */
-export function FlowPage({ name, newTitle }: { name: string, newTitle: string | undefined }): VNode {
+/** With `newTitle`, the page begins a flow that does not exist yet. `openStep` is the number of the step that is open at first, or 0. */
+export function FlowPage({ name, newTitle, openStep }: { name: string, newTitle: string | undefined, openStep: number }): VNode {
   // Saving removes the title from the route, which must not load the flow again.
   const editor = useFlowEditorState(name, useState(newTitle)[0]);
   const { query, draft } = editor.document;
   const pending = [query, ...editor.relatedQueries].find(({ data }) => data === undefined);
-  if (!pending && query.data) return <FlowEditorContext.Provider value={editor}><LoadedFlow editor={editor} /></FlowEditorContext.Provider>;
+  if (!pending && query.data) return <FlowEditorContext.Provider value={editor}><LoadedFlow editor={editor} openStep={openStep} /></FlowEditorContext.Provider>;
   return (
     <div class="page">
       <header class="page-header"><a href={routeTo(['ivr'])}>{t.flows}</a><h1>{draft.name}</h1></header>
@@ -34,9 +34,9 @@ export function FlowPage({ name, newTitle }: { name: string, newTitle: string | 
   );
 }
 
-function LoadedFlow({ editor }: { editor: FlowEditor }): VNode {
+function LoadedFlow({ editor, openStep }: { editor: FlowEditor, openStep: number }): VNode {
   const { document: { draft, stored, invalidYaml }, undo, redo } = editor;
-  const [selection, select] = useState<Selection>();
+  const [selection, select] = useState<Selection | undefined>(openStep ? { index: openStep - 1, isOpen: true } : undefined);
   const [showsYaml, setShowsYaml] = useState(false);
   const [isTesting, setTesting] = useState(false);
   const [period, setPeriod] = useState('24');

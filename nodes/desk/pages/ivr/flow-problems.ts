@@ -2,7 +2,7 @@
 import { asList, asMapping, type ConfigDocument } from '../config/values.ts';
 import { promptVersions } from '../prompts/prompt-content.ts';
 import { layOut } from './flow-layout.ts';
-import { actionKind, branchesOf, keyOf, promptsOf, stepKind, textOf, valueOf, type Action, type Branch } from './flow-model.ts';
+import { BUILT_IN_INTENTS, actionKind, branchesOf, isSpokenIntent, keyOf, phrasesOf, promptsOf, stepKind, textOf, valueOf, type Action, type Branch } from './flow-model.ts';
 import { t } from './messages.ts';
 
 export const stepPath = (index: number): string => `steps[${index}]`;
@@ -31,6 +31,9 @@ export function findProblems(flow: ConfigDocument, findPrompt: (name: string) =>
     for (const [key, value] of Object.entries(asMapping(valueOf(step, 'when')))) if (value === '') problems.set(`${path}.when.${key}`, t.incompleteCondition);
     checkAction(step, path);
     for (const branch of branches) checkAction(branch.action, branchPath(index, branch));
+    for (const branch of branches.filter((other) => isSpokenIntent(step, other) && !BUILT_IN_INTENTS.includes(other.name))) {
+      if (!phrasesOf(step, branch.name).length) problems.set(`${branchPath(index, branch)}.phrases`, t.needsPhrase);
+    }
     for (const name of promptsOf(step)) {
       const prompt = findPrompt(name);
       if (prompt && promptVersions(prompt).some(({ text }) => text?.trim() === '')) problems.set(promptPath(index, name), t.emptyPrompt);

@@ -131,6 +131,7 @@ export const t = defineMessages({
   entered: [(count: string) => `Entered: ${count}`, (count: string) => `Erreicht: ${count}`, (count: string) => `Вошли: ${count}`],
   hungUp: [(count: string) => `Hung up: ${count}`, (count: string) => `Aufgelegt: ${count}`, (count: string) => `Положили трубку: ${count}`],
   timesPressed: [(count: string) => `Pressed: ${count}`, (count: string) => `Gedrückt: ${count}`, (count: string) => `Нажатий: ${count}`],
+  timesChosen: [(count: string) => `Chosen: ${count}`, (count: string) => `Gewählt: ${count}`, (count: string) => `Выбрано: ${count}`],
   reachedInTest: ['The test call reached this step.', 'Der Testanruf hat diesen Schritt erreicht.', 'Тестовый вызов прошёл этот шаг.'],
 
   // The form of a step.
@@ -147,6 +148,23 @@ export const t = defineMessages({
   addKey: ['Add key', 'Taste hinzufügen', 'Добавить клавишу'],
   intent: ['Intent', 'Intent', 'Намерение'],
   addIntent: ['Add intent', 'Intent hinzufügen', 'Добавить намерение'],
+  addSpokenIntent: ['Add spoken intent', 'Gesprochenen Intent hinzufügen', 'Добавить голосовое намерение'],
+  spokenIntentHelp: [
+    'Name what the caller wants, such as billing. The intents yes and no need no phrases.',
+    'Benennen Sie das Anliegen des Anrufers, etwa rechnung. Die Intents yes und no brauchen keine Formulierungen.',
+    'Назовите латиницей то, что нужно абоненту, например billing. Намерениям yes и no фразы не нужны.',
+  ],
+  phrases: ['Phrases', 'Formulierungen', 'Фразы'],
+  onePhrasePerLine: ['One word or phrase per line', 'Ein Wort oder eine Wortgruppe pro Zeile', 'По одному слову или фразе в строке'],
+  builtInIntentHelp: ['The usual words are recognised without phrases.', 'Die üblichen Wörter werden auch ohne Formulierungen erkannt.', 'Обычные слова распознаются и без фраз.'],
+  confirmation: ['Confirmation', 'Bestätigung', 'Подтверждение'],
+  confirmationHelp: [
+    'Callers confirm an uncertain match. The built-in question names the first phrase.',
+    'Anrufer bestätigen eine unsichere Erkennung. Die eingebaute Rückfrage nennt die erste Formulierung.',
+    'При неуверенном совпадении абонент подтверждает выбор. Встроенный вопрос называет первую фразу.',
+  ],
+  alwaysConfirm: ['Always ask for confirmation', 'Immer bestätigen lassen', 'Всегда просить подтверждение'],
+  addConfirmationPrompt: ['Use your own question', 'Eigene Rückfrage verwenden', 'Задать свой вопрос'],
   newSteps: ['New steps', 'Neue Schritte', 'Новые шаги'],
   submenu: ['Submenu', 'Untermenü', 'Подменю'],
   messageThenSteps: ['Message, then more steps', 'Ansage, dann weitere Schritte', 'Аудиоролик и другие шаги'],
@@ -187,6 +205,7 @@ export const t = defineMessages({
   chooseMailbox: ['Choose who receives the voicemail.', 'Wählen Sie, wer die Voicemail erhält.', 'Выберите получателя голосовой почты.'],
   chooseDestination: ['Choose where the call goes.', 'Wählen Sie, wohin der Anruf geht.', 'Укажите, куда направить вызов.'],
   incompleteCondition: ['Complete the condition.', 'Vervollständigen Sie die Bedingung.', 'Заполните условие.'],
-  needsKey: ['Add at least one key.', 'Fügen Sie mindestens eine Taste hinzu.', 'Добавьте хотя бы одну клавишу.'],
+  needsKey: ['Add at least one key or spoken intent.', 'Fügen Sie mindestens eine Taste oder einen Intent hinzu.', 'Добавьте хотя бы одну клавишу или намерение.'],
+  needsPhrase: ['Add at least one phrase.', 'Fügen Sie mindestens eine Formulierung hinzu.', 'Добавьте хотя бы одну фразу.'],
   emptyPrompt: ['Type a text, or add a recording.', 'Geben Sie einen Text ein oder fügen Sie eine Aufnahme hinzu.', 'Введите текст или добавьте запись.'],
 });

@@ -18,8 +18,8 @@ import { SpeechEditor } from './speech-editor.tsx';
 /** The schema's section for each kind of step, with the keys that are always shown and those under "More settings". */
 const SCHEMA_FIELDS: Partial<Record<StepKind, { section: string, main?: string[], more?: string[] }>> = {
   'menu': { section: 'ask-step', more: ['wait', 'tries', 'extensions'] },
-  'digits': { section: 'ask-step', main: ['keep', 'digits', 'secret'], more: ['wait', 'tries'] },
-  'survey': { section: 'ask-step', main: ['csat'], more: ['wait', 'tries'] },
+  'digits': { section: 'ask-step', main: ['keep', 'digits', 'secret', 'speech'], more: ['wait', 'tries'] },
+  'survey': { section: 'ask-step', main: ['csat', 'speech'], more: ['wait', 'tries'] },
   'wait': { section: 'flow-step', main: ['wait'] },
   'agent': { section: 'flow-step', main: ['ring'], more: ['press-a-key'] },
   'number': { section: 'flow-step', main: ['ring', 'press-a-key'] },
@@ -68,6 +68,7 @@ export function StepForm({ index, onClose }: { index: number, onClose: () => voi
       {kind === 'unknown' && <p class="muted">{t.unknownStepHelp}</p>}
       {schemaFields(main)}
       {(kind === 'menu' || kind === 'bot' || valueOf(step, 'keys') !== undefined) && <NamedBranches index={index} group={kind === 'bot' ? 'intents' : 'keys'} />}
+      {kind === 'menu' && <NamedBranches index={index} group="intents" />}
       {(speech === 'ask' || kind === 'http-lookup' || kind === 'bot') && otherwise}
       <details open={[...errors.keys()].some((errorPath) => ['when', 'label', ...more ?? []].some((key) => errorPath.startsWith(`${path}.${key}`))) || undefined}>
         <summary>{t.moreSettings}</summary>

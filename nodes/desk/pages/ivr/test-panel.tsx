@@ -1,8 +1,8 @@
-// The test mode: the settings of a simulated call, a keypad, and what the caller hears.
+// The test mode: the settings of a simulated call, a keypad, a field for a spoken sentence, and what the caller hears.
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Keypad } from '../agent/keypad.tsx';
-import type { FlowTestEvent, TestFlowReply } from '../api/types.ts';
+import type { FlowTestEvent, RecognitionResult, TestFlowReply } from '../api/types.ts';
 import { useDocuments } from '../config/documents.ts';
 import { asList, asMapping, asText } from '../config/values.ts';
 import { loadAudio } from '../prompts/prompt-audio.ts';
@@ -16,6 +16,8 @@ import { valueOf } from './flow-model.ts';
 import { describePrompt, promptVersion } from './step-descriptions.ts';
 import type { TestCall, TestInput } from './test-call.ts';
 import { t } from './test-messages.ts';
+
+const SENTENCE_CHARS_MAX = 500;
 
 export function TestPanel({ call }: { call: TestCall }): VNode {
   const editor = useFlowEditor();
@@ -63,6 +65,7 @@ export function TestPanel({ call }: { call: TestCall }): VNode {
       {reply && playsAudio && <CallAudio events={reply.events} first={call.firstNewEvent} />}
       {reply?.awaits === 'dtmf' && (
         <>
+          {reply.accepts_speech && <SentenceForm send={call.send} />}
           <Keypad onKey={(dtmf) => call.send({ dtmf })} />
           <Button icon="clock" onClick={() => call.send({})}>{t.pressNothing}</Button>
         </>
@@ -87,10 +90,19 @@ function describePart(editor: FlowEditor, part: string, language: string): strin
   return part === 'beep' ? t.beep : spokenValue(part) ?? describePrompt(editor, part, language);
 }
 
-function describeEvent(editor: FlowEditor, { kind, detail, prompts, language }: FlowTestEvent): string {
+function describeRecognition(result: RecognitionResult | undefined): string {
+  switch (result?.outcome) {
+    case 'RECOGNITION_OUTCOME_MATCH': return t.matched(result.intent || result.digits);
+    case 'RECOGNITION_OUTCOME_UNCERTAIN': return t.uncertain([result.intent, result.alternative].filter(Boolean).join(', '));
+    default: return t.noMatch;
+  }
+}
+
+function describeEvent(editor: FlowEditor, { kind, detail, prompts, language, recognition }: FlowTestEvent): string {
   switch (kind) {
     case 'prompts': return prompts.map((part) => describePart(editor, part, language)).join(' ');
     case 'dtmf': return t.pressed(detail);
+    case 'speech': return `${t.said(detail)} ${describeRecognition(recognition)}`;
     case 'timeout': return t.timeout;
     case 'wait': return t.pause;
     case 'lookup': return detail ? t.lookupSucceeded : t.lookupFailed;
@@ -136,6 +148,23 @@ function CallAudio({ events, first }: { events: FlowTestEvent[], first: number |
   // eslint-disable-next-line react-hooks/exhaustive-deps -- only new events start playback
   }, [events]);
   return <><audio ref={player} hidden />{problem && <p class="warning-box">{t.noAudio} {problem}</p>}</>;
+}
+
+/** Sends a typed sentence, which the server matches as if the speech-to-text engine had returned it. */
+function SentenceForm({ send }: { send: (input: TestInput) => void }): VNode {
+  const [text, setText] = useState('');
+  return (
+    <form class="ivr-sentence" onSubmit={(event) => {
+      event.preventDefault();
+      if (text.trim()) send({ say: text.trim() });
+      setText('');
+    }}>
+      <Field label={t.sentence}>
+        {(attributes) => <input {...attributes} value={text} maxLength={SENTENCE_CHARS_MAX} autocomplete="off" onInput={(event) => setText(event.currentTarget.value)} />}
+      </Field>
+      <Button type="submit" icon="talk">{t.say}</Button>
+    </form>
+  );
 }
 
 /** Asks what an HTTP lookup or a voice bot returns, because the test contacts neither. */

@@ -1,4 +1,4 @@
-// One evaluation: its form beside the call's recording, notes and timeline.
+// One evaluation: its form beside the call's recording, transcript, notes and timeline.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { can, rpc } from '../api/client.ts';
@@ -11,6 +11,7 @@ import { ContactTimeline } from '../contacts/timeline.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { replaceRoute, routeTo } from '../shell/router.ts';
 import { useUnsavedChanges } from '../shell/unsaved-changes.ts';
+import { TranscriptCards } from '../transcripts/transcript-card.tsx';
 import { Button } from '../ui/button.tsx';
 import { confirmAction, showForm } from '../ui/dialog.tsx';
 import { errorMessage, showToast } from '../ui/errors.tsx';
@@ -80,6 +81,7 @@ function Workspace({ loaded, backRoute }: { loaded: Evaluation, backRoute: strin
     <div class="quality-columns">
       <div class="stack">
         <RecordingCard call={call} notesMs={details?.notes.flatMap((note) => (note.offset_ms === undefined ? [] : startMs + note.offset_ms))} />
+        <TranscriptCards call={call} />
         <EvaluationNotes editor={editor} playback={call.playback} mayEdit={mayEdit} text={noteText} onText={setNoteText}
           textError={showMissing && noteText ? t.noteNotAdded : undefined} />
         {can(session, 'History/GetContact') && <CallEvents evaluation={evaluation} call={call} />}

@@ -28,6 +28,7 @@ export interface Filters {
 /** The tabs that have filters, each with the period that it shows unless the URL has one. */
 export const DEFAULT_PERIODS = {
   overview: '4-weeks-to-date', statistics: 'today', 'heat-map': '4-weeks-to-date', agents: 'this-week', counts: 'today',
+  categories: '4-weeks-to-date', 'unmatched-speech': '4-weeks-to-date',
 } satisfies Record<string, Preset>;
 
 export function useFilters(tab: keyof typeof DEFAULT_PERIODS): Filters {

@@ -7,6 +7,8 @@ export const tabTitles = defineMessages({
   'heat-map': ['Heat map', 'Heatmap', 'Тепловая карта'],
   agents: ['Agent activity', 'Agentenaktivität', 'Работа операторов'],
   counts: ['Dispositions, breaks and IVR', 'Ergebniscodes, Pausen und IVR', 'Результаты, перерывы и IVR'],
+  categories: ['Categories', 'Kategorien', 'Категории'],
+  'unmatched-speech': ['Unmatched speech', 'Nicht zugeordnete Äußerungen', 'Фразы без совпадений'],
   saved: ['Saved', 'Gespeichert', 'Сохранённые'],
   scheduled: ['Scheduled', 'Geplant', 'По расписанию'],
 });
@@ -86,7 +88,7 @@ export const t = defineMessages({
   ivrSteps: ['IVR steps', 'IVR-Schritte', 'Шаги IVR'],
   step: ['step', 'Schritt', 'шаг'],
   entered: ['Entered', 'Aufrufe', 'Входы'],
-  digitsPressed: ['Digits pressed', 'Gedrückte Tasten', 'Нажатые клавиши'],
+  digitsPressed: ['Keys and intents', 'Tasten und Intents', 'Клавиши и намерения'],
   multipleDigits: ['multiple digits', 'mehrere Ziffern', 'несколько цифр'],
 
   timePerAgent: ['Time per agent', 'Zeiten je Agent', 'Время по операторам'],

@@ -15,21 +15,27 @@ import { t, tabTitles } from './messages.ts';
 import { Overview } from './overview.tsx';
 import { SavedReports, saveReport } from './saved-reports.tsx';
 import { ScheduledReports } from './scheduled-reports.tsx';
+import { CategoryReport, UnmatchedSpeechReport } from './speech-reports.tsx';
 import { StatisticsReport } from './statistics.tsx';
 
 type Tab = keyof typeof tabTitles;
 
 const PAGES: Record<Tab, ComponentType> = {
-  overview: Overview, statistics: StatisticsReport, 'heat-map': HeatMap, agents: AgentActivityReport, counts: Counts, saved: SavedReports, scheduled: ScheduledReports,
+  overview: Overview, statistics: StatisticsReport, 'heat-map': HeatMap, agents: AgentActivityReport, counts: Counts, categories: CategoryReport,
+  'unmatched-speech': UnmatchedSpeechReport, saved: SavedReports, scheduled: ScheduledReports,
 };
 
 const hasFilters = (tab: string): tab is keyof typeof DEFAULT_PERIODS => Object.hasOwn(DEFAULT_PERIODS, tab);
 
 export default function ReportsPage(): VNode {
   const [{ session }, { path, query }] = [useApp(), useRoute()];
-  // Scheduled reports cover the whole tenant, so supervisors of teams may not see them.
-  const canSeeSchedules = can(session, 'Admin/ListReports') && !session.supervised_teams.length;
-  const tabs = (Object.keys(PAGES) as Tab[]).filter((name) => name !== 'scheduled' || canSeeSchedules);
+  const isAllowed: Partial<Record<Tab, boolean>> = {
+    categories: can(session, 'Transcripts/GetCategoryReport'),
+    'unmatched-speech': can(session, 'Transcripts/GetUnmatchedSpeechReport'),
+    // Scheduled reports cover the whole tenant, so supervisors of teams may not see them.
+    scheduled: can(session, 'Admin/ListReports') && !session.supervised_teams.length,
+  };
+  const tabs = (Object.keys(PAGES) as Tab[]).filter((name) => isAllowed[name] ?? true);
   const tab = tabs.find((name) => name === path[1]);
   const Page = tab ? PAGES[tab] : DefaultTab;
   // A period that the user has chosen applies to the other reports too.

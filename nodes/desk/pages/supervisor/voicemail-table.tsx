@@ -7,6 +7,7 @@ import { labelOf } from '../i18n.ts';
 import type { Phone } from '../phone/phone.js';
 import { useApp, usePhone, type App } from '../shell/app-context.ts';
 import { navigate, routeTo } from '../shell/router.ts';
+import { VoicemailTranscript } from '../transcripts/voicemail-transcript.tsx';
 import { Button } from '../ui/button.tsx';
 import type { Column } from '../ui/data-table.tsx';
 import { showForm } from '../ui/dialog.tsx';
@@ -25,7 +26,7 @@ export function VoicemailTable({ filter }: { filter: RowFilter }): VNode {
   const mailboxOf = (voicemail: MessageInfo): string => titleIn(live.queues, voicemail.queue) || titleIn(live.agents, voicemail.agent);
   const stateOf = (voicemail: MessageInfo): string => labelOf(voicemailStateLabels, voicemail.state);
   const columns: Column<MessageInfo>[] = [
-    { title: common.caller, value: callerOf },
+    { title: common.caller, value: callerOf, render: (voicemail) => <>{callerOf(voicemail)}<VoicemailTranscript voicemail={voicemail} /></> },
     { title: common.time, value: (voicemail) => voicemail.left_ms, render: (voicemail) => formatTimestamp(voicemail.left_ms), numeric: true },
     { title: t.length, value: (voicemail) => voicemail.length_ms, render: (voicemail) => formatDuration(voicemail.length_ms), numeric: true },
     { title: t.mailbox, value: mailboxOf },

@@ -61,6 +61,14 @@ export const IVR_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Fragt die Kundenzufriedenheit ab: 5 für 1 bis 5, 0-10 für 0 bis 10. Skalen mit 0 oder 10 erfordern Cluster-Version 14.',
     'Запрашивает оценку клиента: 5 — от 1 до 5, 0-10 — от 0 до 10. Для шкал с 0 или 10 нужна версия кластера 14.',
   ],
+  'ask-step.intents': [
+    'Was Anrufer sagen können, mit einer Aktion je Intent. Die Tasten funktionieren weiterhin.',
+    'Что может сказать абонент, с действием для каждого намерения. Клавиши тоже работают.',
+  ],
+  'ask-step.speech': [
+    'Anrufer können die Ziffern oder die Bewertung auch sprechen. Nicht mit vertraulicher Eingabe kombinierbar.',
+    'Абонент может произнести цифры или оценку. Несовместимо с секретным вводом.',
+  ],
   'ask-step.wait': ['Wie lange nach den Ansagen auf die erste Ziffer gewartet wird.', 'Сколько ждать первую цифру после аудиороликов.'],
   'ask-step.tries': ['Jede ausbleibende oder ungültige Eingabe zählt als Versuch.', 'Отсутствие ввода или неверная цифра тратит одну попытку.'],
   'ask-step.otherwise': [

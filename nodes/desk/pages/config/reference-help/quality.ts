@@ -1,10 +1,22 @@
-/** German and Russian help for scheduled reports, evaluation forms and sampling rules. */
+/** German and Russian help for scheduled reports, categories, evaluation forms and sampling rules. */
 export const QUALITY_HELP: Record<string, readonly [de: string, ru: string]> = {
   'report.only': ['Beschränkt den Bericht auf diese Einträge. Ohne Angabe enthält er alle.', 'Ограничивает отчёт этими объектами. Если пусто, включаются все.'],
   'report.at': ['Die Uhrzeit in der Zeitzone des Centers. Ohne Angabe 07:00.', 'Время в часовом поясе центра. Если пусто — 07:00.'],
   'report.of': ['Bestimmt, wofür der Bericht je eine Zeile enthält.', 'Определяет, чему соответствует каждая строка отчёта.'],
   'report.every': ['Wie oft der Bericht gesendet wird.', 'Как часто отправляется отчёт.'],
   'report.mail_to': ['Die E-Mail-Adressen der Empfänger.', 'Адреса эл. почты получателей.'],
+
+  'category.phrases': [
+    'Der Anruf muss mindestens eine davon enthalten, in beliebiger grammatischer Form. Anrufe werden bei der Transkription gekennzeichnet.',
+    'В звонке должна быть хотя бы одна из них, в любой грамматической форме. Категория назначается при расшифровке.',
+  ],
+  'category.exclude': ['Der Anruf darf keine davon enthalten.', 'В звонке не должно быть ни одной из них.'],
+  'category.speaker': ['Berücksichtigt nur, was diese Seite gesagt hat. Ohne Angabe zählen beide.', 'Учитывается только речь этой стороны. Если не задано — обеих.'],
+  'category.queues': ['Nur Anrufe, die in einer dieser Warteschlangen waren.', 'Только звонки, побывавшие в одной из этих очередей.'],
+  'centre.transcription': [
+    'Was transkribiert wird, wenn eine Spracherkennung eingerichtet ist. Nur Administratoren können dies ändern.',
+    'Что расшифровывается, если настроено распознавание речи. Изменить может только администратор.',
+  ],
 
   'evaluationform.sections': ['Die Gruppen, in die die Fragen gegliedert sind.', 'Группы, на которые разбиты вопросы.'],
 
@@ -47,6 +59,10 @@ export const QUALITY_HELP: Record<string, readonly [de: string, ru: string]> = {
   'samplingrule.dispositions': [
     'Nur Anrufe mit diesen Ergebniscodes. Die Regel wartet nach jedem Anruf 15 Minuten auf den Code.',
     'Только звонки с этими результатами. Правило ждёт 15 минут после звонка, чтобы оператор успел указать результат.',
+  ],
+  'samplingrule.categories': [
+    'Nur Anrufe in einer dieser Kategorien. Die Regel wartet auf das Transkript jedes Anrufs.',
+    'Только звонки из этих категорий. Правило ждёт расшифровку каждого звонка.',
   ],
   'samplingrule.min_talk_seconds': [
     'Nur Anrufe, bei denen der Agent mindestens so lange verbunden war, einschließlich Haltezeit.',

@@ -1,0 +1,41 @@
+// The texts of the reports on categories and unmatched speech.
+import { defineMessages } from '../i18n.ts';
+
+export const speech = defineMessages({
+  allTranscribed: ['All transcribed calls', 'Alle transkribierten Anrufe', 'Все расшифрованные звонки'],
+  share: ['Share', 'Anteil', 'Доля'],
+  shareDefinition: [
+    'The share of all transcribed calls. A call can be in several categories.',
+    'Der Anteil an allen transkribierten Anrufen. Ein Anruf kann zu mehreren Kategorien gehören.',
+    'Доля среди всех расшифрованных звонков. Звонок может входить в несколько категорий.',
+  ],
+  talkShareDefinition: ['The agents’ share of all speech.', 'Der Anteil der Agenten an der gesamten Sprechzeit.', 'Доля операторов в общем времени речи.'],
+  silenceDefinition: [
+    'The share of the conversation in which nobody spoke for at least three seconds. Hold time does not count.',
+    'Der Anteil des Gesprächs, in dem mindestens drei Sekunden lang niemand sprach. Haltezeit zählt nicht.',
+    'Доля разговора, когда все молчали не менее трёх секунд. Удержание не учитывается.',
+  ],
+  interruptionsDefinition: [
+    'How often, on average per call, this side began to speak while the other was speaking.',
+    'Wie oft diese Seite im Schnitt je Anruf zu sprechen begann, während die andere sprach.',
+    'Сколько раз в среднем за звонок эта сторона начинала говорить, пока говорила другая.',
+  ],
+  noCategories: [
+    'No call of this period is in a category. Administrators define categories under Configuration.',
+    'Kein Anruf dieses Zeitraums gehört zu einer Kategorie. Administratoren legen Kategorien unter Konfiguration an.',
+    'За этот период нет звонков с категориями. Администраторы задают категории в настройках.',
+  ],
+  callerSaid: ['Caller said', 'Anrufer sagte', 'Абонент сказал'],
+  ivrStep: ['IVR step', 'IVR-Schritt', 'Шаг IVR'],
+  lastCall: ['Latest call', 'Letzter Anruf', 'Последний звонок'],
+  unmatchedHelp: [
+    'This report lists what callers said to an IVR menu without matching an intent. Add frequent phrases to the menu’s intents.',
+    'Dieser Bericht zeigt, was Anrufer in einem IVR-Menü sagten, ohne dass ein Intent passte. Ergänzen Sie häufige Formulierungen in den Intents des Menüs.',
+    'В отчёте собраны фразы абонентов в меню IVR, не подошедшие ни к одному намерению. Добавьте частые фразы в намерения меню.',
+  ],
+  mostFrequentOnly: [
+    (count: string) => `Only the ${count} most frequent are shown.`,
+    (count: string) => `Nur die ${count} häufigsten werden angezeigt.`,
+    (count: string) => `Показаны только ${count} самых частых.`,
+  ],
+});
