@@ -27,7 +27,7 @@
 //!    - SIP transports: `sip_tls`, `tcp_transport`, `sip_listener_probe`, `listening_sockets`.
 //!    - Cluster clients: `shard_connection`, `shard_connector`, `blf`, `refused_calls`.
 //!    - Audio: `caller_name_tts`, `prompt_resolver`, `prompt_loader`, `voicemail`, `voice_bots`,
-//!      `call_recording`.
+//!      `speech_recognition`, `call_recording`.
 //! 6. Call control: `reconciler`, `sip_worker`.
 //! 7. The process, which connects everything: `readiness`, `health_endpoints`, `process_lifecycle`.
 
@@ -66,6 +66,7 @@ mod sip_listener_probe;
 mod sip_tls;
 mod sip_trace;
 mod sip_worker;
+mod speech_recognition;
 mod startup_config;
 mod tcp_transport;
 mod token_bucket;

@@ -20,6 +20,7 @@ mod outbound_calls;
 mod phone_registrations;
 mod recorded_legs;
 mod sip_events;
+mod speech_recognition_control;
 mod stray_requests;
 mod voice_bot_control;
 mod voicemail;
@@ -49,6 +50,7 @@ use self::{
     leg_end_reports::LegEndReport,
     phone_registrations::SipFlowRegistrations,
     recorded_legs::RecordedLeg,
+    speech_recognition_control::LegRecognition,
     stray_requests::UnansweredRequests,
     voice_bot_control::AttachedVoiceBot,
     voicemail::ActiveVoicemailRecording,
@@ -65,6 +67,7 @@ use crate::{
     registered_phones::{RegisteredPhones, SipAccessLookup},
     shard_messages::{CommandReplyTag, CommandUrgency, ShardCommand},
     sip_trace::SipTraceBuffer,
+    speech_recognition::RecognitionSession,
     trunks::SharedTrunks,
     voice_bots::VoiceBotRequest,
     voicemail::VoicemailRecordingRequest,
@@ -106,6 +109,8 @@ pub(crate) trait ReconcilerIo: Send {
     fn unwatch_blf(&mut self, id: LegId, resource: &str);
     /// Starts a voice bot session. Its result goes to `LegReconciler::on_bot_ended`.
     fn start_bot(&mut self, call: VoiceBotRequest);
+    /// Starts listening for an utterance. Its progress goes to `LegReconciler::on_speech_reported`.
+    fn recognize_speech(&mut self, session: RecognitionSession);
     /// Submits a command to the tenant's Raft shard. Returns false if there is no connection to it
     /// or its queue is full.
     fn submit(&mut self, tenant: u32, command: ShardCommand) -> bool;
@@ -190,6 +195,8 @@ pub(crate) struct LegReconciler {
     voicemail_downloads: HashMap<MediaLegId, voicemail::VoicemailDownloads>,
     /// Voice bot sessions by leg.
     bots: HashMap<MediaLegId, AttachedVoiceBot>,
+    /// Speech recognition by leg.
+    recognitions: HashMap<MediaLegId, LegRecognition>,
     /// Time of the latest event in Unix milliseconds.
     now_ms: u64,
     /// SIP addresses of all gateways as `host:port`.
@@ -244,6 +251,7 @@ impl LegReconciler {
             recordings: HashMap::new(),
             voicemail_downloads: HashMap::new(),
             bots: HashMap::new(),
+            recognitions: HashMap::new(),
             now_ms: 0,
             gateways: Arc::default(),
             failover_queue: FailoverQueue::default(),
@@ -479,6 +487,7 @@ impl LegReconciler {
 
     fn remove_leg(&mut self, key: MediaLegId) {
         self.stop_bot(key);
+        self.stop_recognition(key);
         self.pending_invites.remove(&key);
         self.webrtc_deadlines.remove(key);
         self.recordings.remove(&key);
@@ -532,6 +541,7 @@ impl LegReconciler {
     fn on_leg_ended(&mut self, key: MediaLegId, cause: v1::EndCause, status: u16) {
         self.stop_early_media(key);
         self.stop_bot(key);
+        self.stop_recognition(key);
         self.flush_dtmf_batch(key);
         let Some(leg) = self.legs.get_mut(&key).filter(|leg| leg.is_active()) else { return };
         let (tenant, generation, owner_epoch) = (leg.tenant, leg.generation, leg.owner_epoch);

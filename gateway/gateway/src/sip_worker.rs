@@ -34,6 +34,7 @@ use crate::{
     shard_connector::ShardConnections,
     shard_messages::{CallLocation, ShardCommand},
     sip_trace::SipTraceBuffer,
+    speech_recognition::{RecognitionSession, SpeechRecognizer},
     startup_config::GatewayConfig,
     tcp_transport::SipTcpSender,
     udp_transport::{DatagramBuffer, UdpTransport},
@@ -78,6 +79,7 @@ pub(crate) struct SipWorkerConfig {
     pub(crate) blf: Arc<BlfWatcher>,
     pub(crate) recorder: VoicemailRecorder,
     pub(crate) bots: Arc<VoiceBotManager>,
+    pub(crate) recognizer: Arc<SpeechRecognizer>,
 }
 
 /// The state of one SIP worker thread.
@@ -241,6 +243,9 @@ impl SipWorker {
             }
             SipWorkerMessage::BotEnded { key, number, result } => {
                 reconciler.on_bot_ended(key, number, result)
+            }
+            SipWorkerMessage::SpeechReported { key, number, result } => {
+                reconciler.on_speech_reported(key, number, result.map(|result| *result))
             }
             SipWorkerMessage::MwiTarget { id, phone } => {
                 reconciler.update_mwi_target(now_ms, id, phone)
@@ -524,6 +529,7 @@ impl SipWorkerConfig {
             blf: Arc::clone(&self.blf),
             recorder: self.recorder.clone(),
             bots: Arc::clone(&self.bots),
+            recognizer: Arc::clone(&self.recognizer),
         }
     }
 }
@@ -545,6 +551,7 @@ struct SipWorkerIo {
     blf: Arc<BlfWatcher>,
     recorder: VoicemailRecorder,
     bots: Arc<VoiceBotManager>,
+    recognizer: Arc<SpeechRecognizer>,
 }
 
 impl ReconcilerIo for SipWorkerIo {
@@ -629,6 +636,10 @@ impl ReconcilerIo for SipWorkerIo {
 
     fn start_bot(&mut self, call: VoiceBotRequest) {
         self.bots.start_session(call);
+    }
+
+    fn recognize_speech(&mut self, session: RecognitionSession) {
+        self.recognizer.start(session);
     }
 
     fn has_capacity(&self, tenant: u32) -> bool {

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Instant};
 
 use bytes::Bytes;
 use media::{MediaEvent, MediaLegId};
-use proto::v1::{EndRecording, Order};
+use proto::v1::{EndRecording, Order, RecognitionResult};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
 use crate::{
@@ -42,6 +42,8 @@ pub(crate) enum SipWorkerMessage {
     VoicemailFetched(media::MediaLegId),
     /// The result of a leg's voice bot session.
     BotEnded { key: MediaLegId, number: u32, result: VoiceBotResult },
+    /// The start of a caller's speech if `result` is `None`, or else what the caller said.
+    SpeechReported { key: MediaLegId, number: u32, result: Option<Box<RecognitionResult>> },
     /// A SIP message that matched no call on this gateway, and the result of asking the cluster
     /// which gateway owns its call.
     CallOwnerLocated { stray: StraySipMessage, location: CallLocation },

@@ -23,6 +23,7 @@ use crate::media_interface::{EgressFilter, InfoDigit, MediaEvent, MediaLegId, Rt
 use crate::media_leg::{ReceivedPacket, SAMPLES_PER_MS};
 use crate::prompt_store::EncodedPrompt;
 use crate::rtp_ports::RtpPortPool;
+use crate::speech_tap::{SpeechTap, TappedAudioSender};
 use crate::voice_bot::BotMediaPort;
 use crate::voicemail_recorder::RecordedAudioSender;
 use crate::webrtc::DtlsIdentity;
@@ -82,6 +83,10 @@ pub(crate) enum MediaCommand {
     Record {
         key: MediaLegId,
         to: Option<RecordedAudioSender>,
+    },
+    TapSpeech {
+        key: MediaLegId,
+        to: Option<TappedAudioSender>,
     },
     Capture {
         key: MediaLegId,
@@ -332,6 +337,11 @@ impl MediaEventLoop {
             }
             MediaCommand::Record { key, to } => {
                 self.leg_table.find_open_mut(key).map(|(_, open_leg)| open_leg.leg.record(to))
+            }
+            MediaCommand::TapSpeech { key, to } => {
+                self.leg_table.find_open_mut(key).map(|(_, open_leg)| {
+                    open_leg.leg.speech_tap = to.map(|to| Box::new(SpeechTap::new(to)));
+                })
             }
             MediaCommand::Capture { key, target } => {
                 self.leg_table.find_open_mut(key).map(|(_, open_leg)| {

@@ -19,7 +19,9 @@
 //!
 //! A voice bot (`voice_bot`) is an additional source and receiver of a leg. A browser runs ICE and
 //! DTLS on its RTP port (`webrtc`) and is then an ordinary SRTP leg. `voicemail_recorder` captures
-//! voicemail, and `call_capture` copies the payloads of recorded calls.
+//! voicemail, and `call_capture` copies the payloads of recorded calls. For speech recognition,
+//! `speech_tap` copies the decoded audio, in which `endpointing` finds an utterance with the help of
+//! `voice_activity`.
 //!
 //! An external media relay would implement [`MediaBackend`]. After a failover, a stream restarts
 //! with a new SSRC (announced by re-INVITE) and its music resumes at about the same position
@@ -29,6 +31,7 @@ mod announcement_playback;
 mod call_capture;
 pub mod decoding;
 mod dtmf;
+pub mod endpointing;
 mod event_loop;
 pub mod g711;
 pub mod jitter_buffer;
@@ -52,11 +55,13 @@ mod rtcp_session;
 pub mod rtp;
 pub mod rtp_latching;
 mod rtp_ports;
+mod speech_tap;
 mod srtp;
 mod thread_assignment;
 mod timer_wheel;
 pub mod tone_detection;
 mod transcoding;
+pub mod voice_activity;
 mod voice_bot;
 mod voicemail_recorder;
 mod webrtc;
@@ -75,5 +80,6 @@ pub use media_leg::SHORT_LEG_MS;
 pub use media_plane::{MediaPlane, THREADS_MAX};
 pub use mixer::LEGS_MAX;
 pub use prompt_store::{BEEP, CONFIRMATION_TONE, ERROR_TONE, MUSIC, PROMPTS_SECONDS_MAX, RINGING};
+pub use speech_tap::{TappedAudio, TappedAudioSender};
 pub use voice_bot::{BotAudioHandle, BotMediaPort, VoiceBotInputFrame, bot_channel};
 pub use voicemail_recorder::RecordedAudioSender;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use crate::call_capture::CaptureTarget;
 use crate::media_error::MediaError;
+use crate::speech_tap::TappedAudioSender;
 use crate::voice_bot::BotMediaPort;
 use crate::voicemail_recorder::RecordedAudioSender;
 
@@ -372,6 +373,9 @@ pub trait MediaBackend: Send + Sync {
     /// Recording starts once the current announcement has ended. Audio is dropped while the channel
     /// is full.
     fn record(&self, key: MediaLegId, to: Option<RecordedAudioSender>);
+    /// Sends the remote party's audio to the channel `to`, also during announcements, until `to` is
+    /// `None` or the channel is closed.
+    fn tap_speech(&self, key: MediaLegId, to: Option<TappedAudioSender>);
     /// Copies the leg's audio to a call recording, or stops doing so if `target` is `None`.
     fn capture(&self, key: MediaLegId, target: Option<CaptureTarget>);
     /// Connects a voice bot to the leg in addition to its other sources; `None` disconnects the

@@ -16,6 +16,7 @@ use crate::rtcp::COMPOUND_BYTES_MAX;
 use crate::rtcp_session::{MediaClockReading, RtcpSession};
 use crate::rtp::{self, RtpHeader};
 use crate::rtp_latching::RtpLatchVerdict;
+use crate::speech_tap::SpeechTap;
 use crate::srtp::{SrtpMasterKeys, SrtpSession};
 use crate::transcoding::{LegDecoder, SAMPLES_MAX, SampleRate};
 use crate::voicemail_recorder::{LegAudioRecorder, RecordedAudioSender};
@@ -65,6 +66,8 @@ pub(crate) struct MediaLeg {
     pub(crate) reported_connected: bool,
     /// The recorder of the remote party's audio.
     pub(crate) recorder: Option<Box<LegAudioRecorder>>,
+    /// The tap that copies the remote party's audio for speech recognition.
+    pub(crate) speech_tap: Option<Box<SpeechTap>>,
     /// The call recording that receives the leg's audio. It is `None` during a pause.
     pub(crate) capture: Option<Box<LegCapture>>,
     /// The ID of the most recent announcement, and whether to emit `AnnouncementFinished` when it
@@ -149,6 +152,7 @@ impl MediaLeg {
             webrtc: None,
             reported_connected: false,
             recorder: None,
+            speech_tap: None,
             capture: None,
             last_announcement: None,
             dtmf_receiver: None,

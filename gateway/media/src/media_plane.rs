@@ -25,6 +25,7 @@ use crate::media_leg::MediaLeg;
 use crate::mixer::{LEGS_MAX, distinct_other_legs};
 use crate::prompt_store::PromptStore;
 use crate::rtp_ports::{self, RtpPortAllocation, RtpPortPool};
+use crate::speech_tap::TappedAudioSender;
 use crate::thread_assignment::MediaThreadAssignment;
 use crate::voice_bot::BotMediaPort;
 use crate::voicemail_recorder::RecordedAudioSender;
@@ -288,6 +289,12 @@ impl MediaPlane {
         self.shared.send(key, MediaCommand::Record { key, to });
     }
 
+    /// Sends the remote party's audio to `to` for speech recognition: decoded, in order, and also
+    /// during announcements. `None` removes the tap. Media threads never block on the channel.
+    pub fn tap_speech(&self, key: MediaLegId, to: Option<TappedAudioSender>) {
+        self.shared.send(key, MediaCommand::TapSpeech { key, to });
+    }
+
     /// Copies the leg's audio to a call recording, or stops doing so if `target` is `None`.
     ///
     /// The payloads that the remote party sends are captured, except telephone events and comfort
@@ -373,6 +380,10 @@ impl MediaBackend for MediaPlane {
 
     fn record(&self, key: MediaLegId, to: Option<RecordedAudioSender>) {
         self.record(key, to);
+    }
+
+    fn tap_speech(&self, key: MediaLegId, to: Option<TappedAudioSender>) {
+        self.tap_speech(key, to);
     }
 
     fn capture(&self, key: MediaLegId, target: Option<CaptureTarget>) {

@@ -11,7 +11,7 @@ use crate::rtp::RtpHeader;
 const GAP_SAMPLES_MAX: usize = 5_000 * SAMPLES_PER_MS as usize;
 /// How far behind, in packets and in time, a packet may be to count as reordered (RFC 3550,
 /// appendix A.1). Anything further behind means that the sender has restarted its numbering.
-const REORDER_PACKETS_MAX: i16 = 100;
+pub(crate) const REORDER_PACKETS_MAX: i16 = 100;
 const REORDER_SAMPLES_MAX: i32 = 2_000 * SAMPLES_PER_MS as i32;
 /// By how many milliseconds a gap in the timestamps may exceed the gap in the arrival times.
 const JITTER_MS_MAX: u64 = 500;
@@ -19,10 +19,10 @@ const JITTER_MS_MAX: u64 = 500;
 /// The channel that receives recorded 8 kHz audio, one chunk per packet.
 pub type RecordedAudioSender = Sender<Vec<i16>>;
 
-/// The recording state of one leg.
+/// The recording state of one leg, whose channel carries chunks of the type `T`.
 #[derive(Debug)]
-pub(crate) struct LegAudioRecorder {
-    to: RecordedAudioSender,
+pub(crate) struct LegAudioRecorder<T = Vec<i16>> {
+    to: Sender<T>,
     last: Option<RecordedPacket>,
     /// The number of samples dropped because the channel was full.
     dropped_samples: usize,
@@ -60,10 +60,6 @@ impl RecordedPacket {
 }
 
 impl LegAudioRecorder {
-    pub(crate) const fn new(to: RecordedAudioSender) -> LegAudioRecorder {
-        LegAudioRecorder { to, last: None, dropped_samples: 0 }
-    }
-
     /// Adds the audio of one RTP packet to the voicemail recording, inserting silence for any
     /// missing packets. The timestamp in `header` must already be in 8 kHz units. Returns false if
     /// the recording channel is closed.
@@ -72,6 +68,23 @@ impl LegAudioRecorder {
         now_ms: u64,
         header: RtpHeader,
         samples: &[i16],
+    ) -> bool {
+        self.record_packet_as(now_ms, header, samples, |chunk| chunk)
+    }
+}
+
+impl<T> LegAudioRecorder<T> {
+    pub(crate) const fn new(to: Sender<T>) -> LegAudioRecorder<T> {
+        LegAudioRecorder { to, last: None, dropped_samples: 0 }
+    }
+
+    /// Works like `record_packet`, and converts the chunk to the channel's type with `wrap`.
+    pub(crate) fn record_packet_as(
+        &mut self,
+        now_ms: u64,
+        header: RtpHeader,
+        samples: &[i16],
+        wrap: impl FnOnce(Vec<i16>) -> T,
     ) -> bool {
         let whole_ms = |samples: usize| samples - samples % SAMPLES_PER_MS as usize;
         let Some(missing) = self.last.map_or(Some(0), |last| last.gap_before(header, now_ms))
@@ -83,7 +96,7 @@ impl LegAudioRecorder {
         let silence_samples = (whole_ms(missing) + self.dropped_samples).min(GAP_SAMPLES_MAX);
         let mut chunk = vec![0; silence_samples];
         chunk.extend_from_slice(samples);
-        match self.to.try_send(chunk) {
+        match self.to.try_send(wrap(chunk)) {
             Ok(()) => self.dropped_samples = 0,
             Err(TrySendError::Full(_)) => self.dropped_samples = silence_samples + samples.len(),
             Err(TrySendError::Closed(_)) => return false,

@@ -21,12 +21,14 @@ use super::call_tracing::CallTraceSampler;
 mod media_plane_metrics;
 mod media_quality_metrics;
 mod recording_metrics;
+mod speech_recognition_metrics;
 mod trunk_metrics;
 mod voice_bot_metrics;
 
 use media_plane_metrics::MediaPlaneMetrics;
 use media_quality_metrics::MediaQualityMetrics;
 use recording_metrics::RecordingMetrics;
+use speech_recognition_metrics::SpeechRecognitionMetrics;
 use trunk_metrics::TrunkMetrics;
 pub(crate) use voice_bot_metrics::VoiceBotMetrics;
 
@@ -153,6 +155,7 @@ pub(crate) struct GatewayMetrics {
     trunks: TrunkMetrics,
     media_quality: MediaQualityMetrics,
     pub(crate) bots: VoiceBotMetrics,
+    pub(crate) speech: SpeechRecognitionMetrics,
     pub(crate) recording: RecordingMetrics,
     admission: [Counter; AdmissionStats::NAMES.len()],
     media: MediaPlaneMetrics,
@@ -273,6 +276,7 @@ impl GatewayMetrics {
         let media = MediaPlaneMetrics::new(registry);
         let media_quality = MediaQualityMetrics::new(registry);
         let bots = VoiceBotMetrics::new(registry);
+        let speech = SpeechRecognitionMetrics::new(registry);
         let recording = RecordingMetrics::new(registry);
         let trunks = TrunkMetrics::new(registry);
         Self {
@@ -300,6 +304,7 @@ impl GatewayMetrics {
             trunks,
             media_quality,
             bots,
+            speech,
             recording,
             connections_refused,
             certificate_reloads,

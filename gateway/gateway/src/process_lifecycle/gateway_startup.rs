@@ -45,6 +45,7 @@ use crate::{
     sip_tls::SipTls,
     sip_trace::{HepExportQueue, SipTraceBuffer, export_hep, hep_channel, serve_trace_queries},
     sip_worker::{SipWorker, SipWorkerConfig},
+    speech_recognition::SpeechRecognizer,
     startup_config::GatewayConfig,
     tcp_transport::{self, SipListener, SipTcpSender, TcpTransportConfig},
     trunks::lock_trunks,
@@ -84,6 +85,7 @@ struct SipWorkerServices {
     prompts: PromptResolver,
     recorder: VoicemailRecorder,
     bots: Arc<VoiceBotManager>,
+    recognizer: Arc<SpeechRecognizer>,
 }
 
 /// Starts the gateway. It binds all sockets first, then starts the SIP worker threads, and finally
@@ -206,6 +208,13 @@ impl GatewayStartupContext {
             channels.clone(),
         );
         let prompts = PromptResolver::new(status.media.clone(), names);
+        let recognizer = SpeechRecognizer::new(
+            &config.nodes,
+            self.directory(),
+            channels.clone(),
+            router.clone(),
+            self.metrics(),
+        );
         let recorder = VoicemailRecorder::new(
             &config.nodes,
             self.directory(),
@@ -231,7 +240,17 @@ impl GatewayStartupContext {
         });
         let blf = Arc::new(BlfWatcher::new(Arc::clone(&status.shards), router.clone()));
         let (udp, phones) = (Arc::new(udp), Arc::default());
-        SipWorkerServices { udp, tcp, own_addresses, phones, blf, prompts, recorder, bots }
+        SipWorkerServices {
+            udp,
+            tcp,
+            own_addresses,
+            phones,
+            blf,
+            prompts,
+            recorder,
+            bots,
+            recognizer,
+        }
     }
 
     fn worker_config(&self, worker: usize, services: &SipWorkerServices) -> SipWorkerConfig {
@@ -274,6 +293,7 @@ impl GatewayStartupContext {
             blf: Arc::clone(&services.blf),
             recorder: services.recorder.clone(),
             bots: Arc::clone(&services.bots),
+            recognizer: Arc::clone(&services.recognizer),
         }
     }
 

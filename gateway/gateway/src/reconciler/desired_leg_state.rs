@@ -107,6 +107,7 @@ impl LegReconciler {
         }
         if let Some(desired) = &order.want {
             self.update_bot(key, desired);
+            self.update_recognition(key, desired);
         }
         let (Some(leg), Some(desired)) = (self.legs.get_mut(&key), order.want) else { return };
         let resolve_prompts = |language: &str, parts: &[String]| {
@@ -240,6 +241,7 @@ impl LegReconciler {
             Some(DesiredLegState::Alert(prompt)) => self.alert(now_ms, key, prompt.as_ref()),
             Some(DesiredLegState::Hear(sources, leg_announcement)) => {
                 if self.ensure_answered(now_ms, key) {
+                    self.start_recognition(key);
                     self.apply_audio_sources(key, &sources);
                     if let Some(leg_announcement) = &leg_announcement
                         && let Some(parts) = self.playable_parts(key, leg_announcement)

@@ -135,6 +135,7 @@ impl LegReconciler {
             (revision, owner_epoch, !routes.is_empty());
         self.update_call_recording(key, tenant, call_recording);
         self.update_bot(key, &desired);
+        self.update_recognition(key, &desired);
         let resolve_prompts = |language: &str, parts: &[String]| {
             self.config.prompts.resolve_parts(&self.view, tenant, language, parts)
         };
@@ -265,6 +266,7 @@ impl LegReconciler {
         let (tenant, generation) = (leg.tenant, leg.generation);
         self.endpoint.forget_leg(LegId { tenant, call: key.call, leg: key.leg });
         self.stop_bot(key);
+        self.stop_recognition(key);
         self.set_phase(key, CallLegPhase::Ended);
         self.apply_recording(key, None);
         self.config.metrics.legs_yielded.inc();

@@ -5,16 +5,10 @@
 //! differs by country (ITU-T E.180, Supplement 2), so every short pure tone at one of the usual
 //! frequencies is ignored, whatever its rhythm.
 
-use std::{collections::VecDeque, f32::consts::TAU, ops::Range};
+use std::{f32::consts::TAU, ops::Range};
 
-/// Samples per analysis frame (20 ms).
-const FRAME_SAMPLES: usize = 160;
-/// The mean amplitude that a frame must exceed to be loud. Within this range, the threshold is
-/// twice the noise floor.
-const THRESHOLD_MIN: u32 = 50;
-const THRESHOLD_MAX: u32 = 600;
-/// The noise floor is the quietest of this many recent frames (1.5 s).
-const NOISE_FLOOR_FRAMES: usize = 75;
+use media::voice_activity::{FRAME_SAMPLES, NoiseFloor, mean_amplitude};
+
 /// A burst continues across this many quiet frames, such as lost packets.
 const GAP_FRAMES_MAX: usize = 3;
 /// Speech has this many loud frames in a row that are no busy tone. Clicks, and the edges of tones
@@ -41,7 +35,7 @@ pub(super) struct SpeechDetector {
     pending: Vec<i16>,
     /// The index of the next frame.
     next_frame: usize,
-    recent_levels: VecDeque<u32>,
+    noise: NoiseFloor,
     quiet_frames: usize,
     burst: Option<Burst>,
     /// The frames from the start of the first speech to the end of the last.
@@ -102,15 +96,9 @@ impl SpeechDetector {
     }
 
     fn is_loud(&mut self, frame: &[i16]) -> bool {
-        let sum: u32 = frame.iter().map(|sample| u32::from(sample.unsigned_abs())).sum();
-        let level = sum / FRAME_SAMPLES as u32;
-        if self.recent_levels.len() == NOISE_FLOOR_FRAMES {
-            self.recent_levels.pop_front();
-        }
-        self.recent_levels.push_back(level);
-        // Lost packets are recorded as zeros, which say nothing about the line's noise.
-        let floor = self.recent_levels.iter().filter(|level| **level > 0).min();
-        level > floor.map_or(0, |floor| floor * 2).clamp(THRESHOLD_MIN, THRESHOLD_MAX)
+        let level = mean_amplitude(frame.iter().copied());
+        self.noise.push(level);
+        level > self.noise.threshold()
     }
 }
 

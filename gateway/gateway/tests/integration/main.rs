@@ -18,6 +18,7 @@ mod monitoring_and_lifecycle;
 mod overload_protection;
 mod rfc4475_torture;
 mod sip_transports;
+mod speech_recognition;
 mod stray_requests_over_tcp;
 mod test_sip_peer;
 mod trunk_calls;

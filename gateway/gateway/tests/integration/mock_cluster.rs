@@ -21,9 +21,15 @@ use proto::v1::{
     order::Want,
     outcome::Result as OutcomeResult,
     shard_server::{Shard, ShardServer},
+    speech_recognition_server::{SpeechRecognition, SpeechRecognitionServer},
     watch_reply::Kind as CommandKind,
 };
-use tokio::{net::TcpListener, sync::mpsc, task::AbortHandle, time::sleep};
+use tokio::{
+    net::TcpListener,
+    sync::{mpsc, oneshot},
+    task::AbortHandle,
+    time::sleep,
+};
 use tokio_stream::wrappers::{TcpListenerStream, UnboundedReceiverStream};
 use tonic::{Request, Response, Status, Streaming};
 
@@ -67,6 +73,14 @@ struct MockClusterState {
     refused: Vec<v1::RefusedCall>,
     watchers: Vec<MockWatchSubscriber>,
     watches: Vec<(usize, WatchRequest)>,
+    recognitions: Vec<PendingRecognition>,
+}
+
+/// A `Recognize` request that waits for the test's reply.
+pub struct PendingRecognition {
+    pub node: usize,
+    pub request: v1::RecognizeRequest,
+    pub reply: oneshot::Sender<Result<v1::RecognitionResult, Status>>,
 }
 
 struct MockNode {
@@ -81,7 +95,8 @@ struct MockWatchSubscriber {
     out: mpsc::UnboundedSender<Result<WatchReply, Status>>,
 }
 
-/// The gRPC service of one mock node.
+/// The gRPC services of one mock node.
+#[derive(Clone)]
 struct MockShardService {
     node: usize,
     cluster: MockCluster,
@@ -123,6 +138,7 @@ impl MockCluster {
         let address = listener.local_addr().unwrap();
         let service = MockShardService { node: self.lock().nodes.len(), cluster: self.clone() };
         let server = tonic::transport::Server::builder()
+            .add_service(SpeechRecognitionServer::new(service.clone()))
             .add_service(ShardServer::new(service))
             .serve_with_incoming(TcpListenerStream::new(listener));
         let server = tokio::spawn(server).abort_handle();
@@ -385,6 +401,11 @@ impl MockCluster {
         wait_until(what, || self.find_commands(&pick).into_iter().next()).await
     }
 
+    /// Waits for a `Recognize` request.
+    pub async fn next_recognition(&self) -> PendingRecognition {
+        wait_until("a speech recognition request", || self.lock().recognitions.pop()).await
+    }
+
     /// Waits for an `OfferCall` command.
     pub async fn wait_for_offer(&self) -> v1::OfferCall {
         self.wait_for_command("a call offer", |kind| match kind {
@@ -483,6 +504,19 @@ impl MockClusterState {
         }
         let result = self.outcomes.entry((id.sender, id.number)).or_insert(fresh).clone();
         Some(Outcome { id: Some(id), shard: SHARD, result: Some(result) })
+    }
+}
+
+#[tonic::async_trait]
+impl SpeechRecognition for MockShardService {
+    async fn recognize(
+        &self,
+        request: Request<v1::RecognizeRequest>,
+    ) -> Result<Response<v1::RecognitionResult>, Status> {
+        let (reply, result) = oneshot::channel();
+        let pending = PendingRecognition { node: self.node, request: request.into_inner(), reply };
+        self.cluster.lock().recognitions.push(pending);
+        result.await.map_err(|_| Status::aborted("the test has ended"))?.map(Response::new)
     }
 }
 

@@ -237,7 +237,7 @@ async fn audio_flows_both_ways_until_the_bot_decides() {
 }
 
 /// Builds a SIP INFO request that carries a DTMF digit.
-fn dtmf_info(caller: &SipPeer, digit: &str) -> String {
+pub fn dtmf_info(caller: &SipPeer, digit: &str) -> String {
     let (ok, body) =
         (caller.last_ok.clone().unwrap(), format!("Signal={digit}\r\nDuration=160\r\n"));
     let content = format!(

@@ -125,6 +125,9 @@ fn play_frame(
             if let (Some(leg), Some(frame)) = (&open_leg.leg.capture, frame) {
                 capture.push_played(leg, tick_ms, target.codec, frame);
             }
+            if let (Some(tap), Some(frame)) = (&mut open_leg.leg.speech_tap, frame) {
+                tap.note_played(tick_ms, target.codec, frame);
+            }
             octets.copy_from_slice(frame.unwrap_or_else(|| silence(target.codec)));
             if is_last {
                 counters.add(MediaCounter::PromptsMissing, announcement.skipped_prompts());

@@ -47,12 +47,14 @@ impl DecodedAudioCache {
 
 impl MediaEventLoop {
     /// Delivers a received RTP packet to everything that listens to the leg at table index `index`:
-    /// its DTMF detector, other legs, the call recording, the voicemail recorder and the voice bot.
+    /// its DTMF detector, other legs, the call recording, the voicemail recorder, the speech tap and
+    /// the voice bot.
     pub(super) fn distribute(&mut self, now_ms: u64, index: u32, received: ReceivedPacket<'_>) {
         self.decoded.lengths = [None; 2];
         let tone = self.detect_dtmf(now_ms, index, received);
         if let ReceivedPacket::Audio { header, codec, payload } = received {
             self.record(now_ms, index, header, codec, payload);
+            self.tap_speech(now_ms, index, header, codec, payload);
         }
         let mut number = 0;
         while let Some(subscriber) = self.leg_table.subscriber(index, number) {
@@ -118,6 +120,24 @@ impl MediaEventLoop {
         if !is_recording {
             leg.recorder = None;
         }
+    }
+
+    /// Passes received audio to the leg's speech tap, if it has one.
+    fn tap_speech(
+        &mut self,
+        now_ms: u64,
+        index: u32,
+        header: RtpHeader,
+        codec: Codec,
+        payload: &[u8],
+    ) {
+        let leg = self.leg_table.get_mut(index).map(|open_leg| &mut open_leg.leg);
+        let Some(leg) = leg.filter(|leg| leg.speech_tap.is_some()) else { return };
+        let Some(samples) = self.decoded.get_or_decode(SampleRate::Narrow, leg, codec, payload)
+        else {
+            return self.count(MediaCounter::NotTranscoded);
+        };
+        leg.speech_tap.take_if(|tap| !tap.push(now_ms, header, samples));
     }
 
     /// Decodes an RTP payload and adds it to a jitter buffer for mixing. `index` is the table index

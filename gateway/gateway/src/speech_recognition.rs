@@ -1,0 +1,201 @@
+//! Listens for a caller's utterance and has a cluster node transcribe it and match it with the
+//! grammar. The start of speech and the result go to the SIP worker that owns the call leg.
+//!
+//! Sessions run on the main Tokio runtime, so that they cannot delay SIP or media threads. The audio
+//! is kept in memory only.
+
+mod utterance_listener;
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
+
+use media::{MediaLegId, TappedAudio};
+use mtls::GrpcChannelPool;
+use proto::v1::{
+    RecognitionOutcome, RecognitionResult, RecognizeRequest, RecognizeSpeech, SpeechGrammar,
+    speech_recognition_client::SpeechRecognitionClient,
+};
+use tokio::{
+    runtime::Handle,
+    sync::{Semaphore, mpsc},
+    time::timeout,
+};
+use tokio_util::sync::CancellationToken;
+use tonic::Code;
+
+use self::utterance_listener::listen;
+use crate::{
+    cluster_config::SharedDirectory,
+    cluster_config_sync::known_endpoints,
+    observability::metrics::GatewayMetrics,
+    worker_router::{SipWorkerMessage, SipWorkerRouter},
+};
+
+/// Maximum number of packets (5 seconds) that wait for voice activity detection.
+pub(crate) const TAPPED_PACKETS_MAX: usize = 250;
+/// The pause that ends an utterance.
+const END_SILENCE: Duration = Duration::from_millis(700);
+/// The pause that ends a string of digits, which callers read out in groups.
+const DIGITS_END_SILENCE: Duration = Duration::from_millis(1_500);
+/// Time limit for recognising an utterance, on all nodes together.
+const RECOGNITION_TIMEOUT: Duration = Duration::from_secs(7);
+/// Maximum number of concurrent requests to nodes. Further utterances fail at once.
+const REQUESTS_MAX: usize = 256;
+
+/// A request to recognise one utterance on a call leg.
+#[derive(Debug)]
+pub(crate) struct RecognitionSession {
+    pub(crate) key: MediaLegId,
+    pub(crate) order: RecognizeSpeech,
+    pub(crate) audio: mpsc::Receiver<TappedAudio>,
+    /// Ends the session, including its request to a node.
+    pub(crate) cancellation: CancellationToken,
+}
+
+/// Runs the speech recognition sessions of the gateway.
+pub(crate) struct SpeechRecognizer {
+    nodes: Vec<String>,
+    directory: SharedDirectory,
+    channels: GrpcChannelPool,
+    router: SipWorkerRouter,
+    metrics: Arc<GatewayMetrics>,
+    runtime: Handle,
+    permits: Semaphore,
+    /// Index of the node that last returned a result. It is tried first, because other nodes may be
+    /// down or have no engine.
+    preferred_node: AtomicUsize,
+}
+
+impl SpeechRecognizer {
+    /// Creates a recognizer that runs its sessions on the current runtime.
+    pub(crate) fn new(
+        nodes: &[String],
+        directory: SharedDirectory,
+        channels: GrpcChannelPool,
+        router: SipWorkerRouter,
+        metrics: Arc<GatewayMetrics>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            nodes: nodes.to_vec(),
+            directory,
+            channels,
+            router,
+            metrics,
+            runtime: Handle::current(),
+            permits: Semaphore::new(REQUESTS_MAX),
+            preferred_node: AtomicUsize::new(0),
+        })
+    }
+
+    /// Starts a session in the background.
+    pub(crate) fn start(self: &Arc<Self>, session: RecognitionSession) {
+        let recognizer = Arc::clone(self);
+        let RecognitionSession { key, order, audio, cancellation } = session;
+        self.runtime.spawn(async move {
+            cancellation.run_until_cancelled(recognizer.run(key, order, audio)).await;
+        });
+    }
+
+    async fn run(
+        &self,
+        key: MediaLegId,
+        order: RecognizeSpeech,
+        audio: mpsc::Receiver<TappedAudio>,
+    ) {
+        let (number, grammar) = (order.number, order.grammar.unwrap_or_default());
+        let report = |result| {
+            let message = SipWorkerMessage::SpeechReported { key, number, result };
+            self.router.send(self.router.worker_of(key.call), message);
+        };
+        let heard = listen(audio, end_silence(&grammar), || report(None)).await;
+        let Some((utterance, speech_ended)) = heard else { return };
+        let samples: Vec<u8> = utterance.samples.into_iter().flat_map(i16::to_le_bytes).collect();
+        let request = RecognizeRequest { samples: samples.into(), grammar: Some(grammar) };
+        let mut result = self.recognize(&request).await.unwrap_or_else(|why| {
+            tracing::warn!(
+                call = format!("{:016x}", key.call),
+                why,
+                "speech recognition failed, so the IVR step falls back to its keys or `otherwise`"
+            );
+            let outcome = RecognitionOutcome::EngineFailed.into();
+            RecognitionResult { outcome, ..RecognitionResult::default() }
+        });
+        if utterance.is_truncated {
+            distrust_match(&mut result);
+        }
+        self.metrics.speech.record(result.outcome(), speech_ended.elapsed());
+        report(Some(Box::new(result)));
+    }
+
+    /// Returns the result for an utterance, or the reason why there is none.
+    async fn recognize(&self, request: &RecognizeRequest) -> Result<RecognitionResult, String> {
+        let Ok(_permit) = self.permits.try_acquire() else {
+            return Err(format!("the gateway is already recognising {REQUESTS_MAX} utterances"));
+        };
+        let result = timeout(RECOGNITION_TIMEOUT, self.ask_nodes(request)).await;
+        result.unwrap_or_else(|_| Err("no node returned a result in time".to_owned()))
+    }
+
+    /// Sends the request to each node in turn and returns the first result. A node reports the
+    /// failure of an engine as a result, so the engines are not asked twice.
+    async fn ask_nodes(&self, request: &RecognizeRequest) -> Result<RecognitionResult, String> {
+        let endpoints = known_endpoints(&self.nodes, &self.directory);
+        let first = self.preferred_node.load(Ordering::Relaxed);
+        let mut why = "no node is known".to_owned();
+        for slot in (first..first + endpoints.len()).map(|slot| slot % endpoints.len()) {
+            let mut node = SpeechRecognitionClient::new(self.channels.channel(&endpoints[slot]));
+            match node.recognize(request.clone()).await {
+                Ok(result) => {
+                    self.preferred_node.store(slot, Ordering::Relaxed);
+                    return Ok(result.into_inner());
+                }
+                Err(status) => {
+                    why = format!("{}: {}", endpoints[slot], status.message());
+                    if status.code() == Code::InvalidArgument {
+                        break;
+                    }
+                }
+            }
+        }
+        Err(why)
+    }
+}
+
+const fn end_silence(grammar: &SpeechGrammar) -> Duration {
+    if grammar.digits_max > 1 { DIGITS_END_SILENCE } else { END_SILENCE }
+}
+
+/// Weakens a match in speech that did not end, such as a radio's, so that it cannot route the call
+/// without the caller's confirmation.
+fn distrust_match(result: &mut RecognitionResult) {
+    if result.outcome() == RecognitionOutcome::Match {
+        result.digits.clear();
+        result.set_outcome(match result.intent.is_empty() {
+            true => RecognitionOutcome::NoMatch,
+            false => RecognitionOutcome::Uncertain,
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn match_in_endless_speech_is_not_trusted() {
+        let distrusted = |intent: &str, digits: &str| {
+            let (intent, digits) = (intent.to_owned(), digits.to_owned());
+            let outcome = RecognitionOutcome::Match.into();
+            let mut result = RecognitionResult { outcome, intent, digits, ..Default::default() };
+            distrust_match(&mut result);
+            (result.outcome(), result.digits)
+        };
+        assert_eq!(distrusted("billing", ""), (RecognitionOutcome::Uncertain, String::new()));
+        assert_eq!(distrusted("", "1234"), (RecognitionOutcome::NoMatch, String::new()));
+    }
+}

@@ -1,0 +1,96 @@
+//! Feeds a leg's audio to an endpointer, and adds the timers that end an utterance when no packets
+//! arrive, as with silence suppression.
+
+use std::time::Duration;
+
+use media::{
+    TappedAudio,
+    endpointing::{Endpointer, EndpointerState, UTTERANCE_MS_MAX, Utterance},
+};
+use tokio::{
+    sync::mpsc,
+    time::{Instant, timeout_at},
+};
+
+/// While packets arrive, the endpointer decides when the utterance ends, not the timer.
+const PACKET_WAIT_MIN: Duration = Duration::from_millis(100);
+
+/// Returns the next utterance and the time of its last sound, or `None` if the audio channel closes
+/// first. `on_speech` is called when the utterance begins.
+pub(super) async fn listen(
+    mut audio: mpsc::Receiver<TappedAudio>,
+    end_silence: Duration,
+    on_speech: impl FnOnce(),
+) -> Option<(Utterance, Instant)> {
+    let mut endpointer = Endpointer::new(end_silence.as_millis() as u64);
+    while endpointer.state() == EndpointerState::Waiting {
+        let piece = audio.recv().await?;
+        endpointer.push(&piece.samples, piece.prompt_level);
+    }
+    on_speech();
+    let cut_off = Instant::now() + Duration::from_millis(UTTERANCE_MS_MAX);
+    loop {
+        let (silence_ms, has_ended) = match endpointer.state() {
+            EndpointerState::Waiting => (0, false),
+            EndpointerState::Speaking { silence_ms } => (silence_ms, false),
+            EndpointerState::Ended { silence_ms } => (silence_ms, true),
+        };
+        let now = Instant::now();
+        let last_sound = now.checked_sub(Duration::from_millis(silence_ms)).unwrap_or(now);
+        let deadline = cut_off.min((last_sound + end_silence).max(now + PACKET_WAIT_MIN));
+        if !has_ended && let Ok(piece) = timeout_at(deadline, audio.recv()).await {
+            let piece = piece?;
+            endpointer.push(&piece.samples, piece.prompt_level);
+            continue;
+        }
+        let mut utterance = endpointer.finish();
+        utterance.is_truncated |= Instant::now() >= cut_off;
+        return Some((utterance, last_sound));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use speech::{Language, builtin_voice};
+
+    use super::*;
+
+    const END_SILENCE: Duration = Duration::from_millis(700);
+
+    /// Returns a channel that holds the voiced beginning of a word.
+    fn started_word() -> (mpsc::Sender<TappedAudio>, mpsc::Receiver<TappedAudio>) {
+        let word = builtin_voice::find(Language::ALL[0], "number-9").unwrap();
+        let (sender, audio) = mpsc::channel(1);
+        let samples = word.samples()[..2_400].to_vec();
+        sender.try_send(TappedAudio { samples, prompt_level: 0 }).unwrap();
+        (sender, audio)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn utterance_ends_when_no_packets_arrive() {
+        let ((_sender, audio), mut has_begun) = (started_word(), false);
+        let (utterance, last_sound) =
+            listen(audio, END_SILENCE, || has_begun = true).await.unwrap();
+        assert!(has_begun && !utterance.is_truncated);
+        assert_eq!(last_sound.elapsed(), END_SILENCE);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn trickle_of_audio_is_cut_off() {
+        let ((sender, audio), started) = (started_word(), Instant::now());
+        tokio::spawn(async move {
+            while sender.send(TappedAudio { samples: vec![0], prompt_level: 0 }).await.is_ok() {
+                tokio::time::sleep(Duration::from_millis(200)).await;
+            }
+        });
+        let (utterance, _) = listen(audio, END_SILENCE, || {}).await.unwrap();
+        assert!(utterance.is_truncated);
+        assert_eq!(started.elapsed().as_secs(), 15);
+    }
+
+    #[tokio::test]
+    async fn closed_leg_has_no_utterance() {
+        let (_, audio) = started_word();
+        assert_eq!(listen(audio, END_SILENCE, || {}).await, None);
+    }
+}

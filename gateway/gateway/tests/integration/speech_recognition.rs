@@ -1,0 +1,181 @@
+//! Tests speech recognition: endpointing during a prompt, the request to a node, and cancellation.
+
+use std::net::SocketAddr;
+
+use gateway::Gateway;
+use media::{Codec, g711};
+use proto::v1::{
+    Announcement, GrammarIntent, Hear, RecognitionOutcome, RecognitionResult, RecognizeSpeech,
+    ReportSpeech, SpeechGrammar, command::Kind, order::Want,
+};
+use speech::{Language, builtin_voice};
+use tonic::Status;
+
+use crate::{
+    basic_calls::rtp,
+    gateway,
+    mock_cluster::{MockCluster, PendingRecognition},
+    monitoring_and_lifecycle::wait_for_metric,
+    test_sip_peer::SipPeer,
+    voice_bots::dtmf_info,
+    wait_until,
+};
+
+/// An answered call whose caller uses silence suppression.
+struct SpeechFixture {
+    cluster: MockCluster,
+    gateway: Gateway,
+    caller: SipPeer,
+    call: u64,
+    rtp_address: SocketAddr,
+    next_sequence: u16,
+}
+
+impl SpeechFixture {
+    /// Answers a call with a long prompt, and with the recognition order 1.
+    async fn start(nodes: usize) -> Self {
+        let cluster = MockCluster::start(nodes).await;
+        let gateway = gateway(&cluster).await;
+        let mut caller = SipPeer::udp(gateway.sip()).await;
+        caller.send(&caller.invite("robot", "5000")).await;
+        let call = cluster.wait_for_offer().await.call;
+        cluster.order(call, 1, hear(1, 1, &["beep"; 100]));
+        let ok = caller.expect("SIP/2.0 200").await;
+        caller.send(&caller.in_dialog("ACK", 1, "robot", &ok)).await;
+        let rtp_address = SocketAddr::new(gateway.sip().ip(), ok.audio_port());
+        // The first packet of the prompt shows that the gateway listens.
+        caller.rtp.recv(&mut [0; 400]).await.unwrap();
+        Self { cluster, gateway, caller, call, rtp_address, next_sequence: 0 }
+    }
+
+    /// Sends mu-law audio. After the first packet, each two packets swap their places.
+    async fn say(&mut self, audio: &[u8]) {
+        let mut packets = Vec::new();
+        for payload in audio.chunks(160) {
+            packets.push([&rtp(self.next_sequence, 0)[..12], payload].concat());
+            self.next_sequence += 1;
+        }
+        packets[1..].chunks_exact_mut(2).for_each(<[_]>::reverse);
+        for packet in packets {
+            self.caller.rtp.send_to(&packet, self.rtp_address).await.unwrap();
+        }
+    }
+
+    fn reports(&self) -> Vec<ReportSpeech> {
+        self.cluster.find_commands(|kind| match kind {
+            Kind::ReportSpeech(report) => Some(report.clone()),
+            _ => None,
+        })
+    }
+
+    /// Waits for `count` reports, and returns the order number and the outcome of each.
+    async fn wait_for_reports(&self, count: usize) -> Vec<(u32, Option<RecognitionOutcome>)> {
+        let reports = || Some(self.reports()).filter(|reports| reports.len() >= count);
+        let summary =
+            |report: ReportSpeech| (report.number, report.result.map(|result| result.outcome()));
+        wait_until("speech reports", reports).await.into_iter().map(summary).collect()
+    }
+}
+
+fn grammar() -> SpeechGrammar {
+    let intent = GrammarIntent { name: "billing".into(), phrases: vec!["invoice".into()] };
+    SpeechGrammar { language: "en".into(), intents: vec![intent], ..SpeechGrammar::default() }
+}
+
+fn hear(recognition: u32, announcement: u32, parts: &[&str]) -> Want {
+    let parts = parts.iter().map(ToString::to_string).collect();
+    let recognize = RecognizeSpeech { number: recognition, grammar: Some(grammar()) };
+    Want::Hear(Hear {
+        announcement: Some(Announcement { number: announcement, parts, ..Default::default() }),
+        recognize: Some(Box::new(recognize)),
+        ..Hear::default()
+    })
+}
+
+/// Returns a sentence in whole packets of mu-law, without the pause at its end.
+fn sentence() -> Vec<u8> {
+    let clip = builtin_voice::find(Language::ALL[0], "please-hold").unwrap();
+    let end = clip.samples().iter().rposition(|sample| sample.unsigned_abs() > 500).unwrap();
+    let samples = &clip.samples()[..end - end % 160];
+    samples.iter().map(|sample| g711::encode(Codec::Pcmu, *sample)).collect()
+}
+
+fn billing() -> RecognitionResult {
+    RecognitionResult {
+        outcome: RecognitionOutcome::Match.into(),
+        text: "my invoice".into(),
+        intent: "billing".into(),
+        ..RecognitionResult::default()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn speech_interrupts_the_prompt_and_reaches_a_node_whole() {
+    let (mut fixture, sentence) = (SpeechFixture::start(1).await, sentence());
+    let (beginning, rest) = sentence.split_at(25 * 160);
+    fixture.say(beginning).await;
+    assert_eq!(fixture.wait_for_reports(1).await, [(1, None)]);
+    // Neither the end of the prompt nor a key press restarts the recognition.
+    fixture.cluster.order(fixture.call, 1, hear(1, 2, &[]));
+    fixture.caller.send(&dtmf_info(&fixture.caller, "5")).await;
+    let digits = |kind: &Kind| match kind {
+        Kind::PressDigits(press) => Some(press.digits.clone()),
+        _ => None,
+    };
+    assert_eq!(fixture.cluster.wait_for_command("the key press", digits).await, "5");
+    fixture.say(rest).await;
+
+    let PendingRecognition { request, reply, .. } = fixture.cluster.next_recognition().await;
+    let decoded = sentence.iter().flat_map(|octet| g711::decode(Codec::Pcmu, *octet).to_le_bytes());
+    assert!(request.samples.starts_with(&decoded.collect::<Vec<_>>()), "the audio differs");
+    assert_eq!(request.grammar, Some(grammar()));
+    reply.send(Ok(billing())).unwrap();
+    fixture.wait_for_reports(2).await;
+    let (call, result) = (fixture.call, Some(billing()));
+    assert_eq!(
+        fixture.reports()[1..],
+        [ReportSpeech { call, leg: 1, owner_epoch: 1, number: 1, result }]
+    );
+    let http = fixture.gateway.http().unwrap();
+    let matches = "cordboard_gateway_speech_recognitions_total{outcome=\"match\"}";
+    wait_for_metric(http, matches, |count| count == 1).await;
+    wait_for_metric(http, "cordboard_gateway_speech_recognition_seconds_count", |n| n == 1).await;
+    fixture.gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_node_is_tried_before_recognition_fails() {
+    let mut fixture = SpeechFixture::start(3).await;
+    fixture.say(&sentence()).await;
+    for node in 0..3 {
+        let pending = fixture.cluster.next_recognition().await;
+        assert_eq!(pending.node, node);
+        pending.reply.send(Err(Status::unavailable("the node is stopping"))).unwrap();
+    }
+    let failed = Some(RecognitionOutcome::EngineFailed);
+    assert_eq!(fixture.wait_for_reports(2).await, [(1, None), (1, failed)]);
+    fixture.gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_that_never_answers_fails_the_recognition() {
+    let mut fixture = SpeechFixture::start(1).await;
+    fixture.say(&sentence()).await;
+    let _unanswered = fixture.cluster.next_recognition().await;
+    let failed = Some(RecognitionOutcome::EngineFailed);
+    assert_eq!(fixture.wait_for_reports(2).await, [(1, None), (1, failed)]);
+    fixture.gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn changed_or_removed_order_cancels_the_request() {
+    let mut fixture = SpeechFixture::start(1).await;
+    for next_order in [hear(2, 2, &[]), Want::Hear(Hear::default())] {
+        fixture.say(&sentence()).await;
+        let pending = fixture.cluster.next_recognition().await;
+        fixture.cluster.order(fixture.call, 1, next_order);
+        wait_until("the request is cancelled", || pending.reply.is_closed().then_some(())).await;
+    }
+    assert_eq!(fixture.wait_for_reports(2).await, [(1, None), (2, None)]);
+    fixture.gateway.stop().await;
+}
