@@ -22,7 +22,8 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("test-loopback", &[]),
     ("acd", &["cluster-version", "api-types", "spoken-values"]),
     ("config", &["cluster-version", "acd", "proto", "api-types"]),
-    ("simulator", &["acd", "api-types"]),
+    ("speech-text", &["api-types"]),
+    ("simulator", &["acd", "api-types", "speech-text"]),
     ("sip", &["cluster-version"]),
     ("media", &["speech"]),
     ("audio", &[]),
@@ -34,7 +35,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("cluster", &["proto", "mtls"]),
     ("auth", &["cluster-version", "config", "proto", "mtls", "api-types"]),
     ("history", &["acd", "api-types", "cluster", "proto"]),
-    ("history-db", &["api-types"]),
+    ("history-db", &["api-types", "speech-text"]),
     (
         "node",
         &[
@@ -64,6 +65,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "history-db",
             "recording",
             "speech",
+            "speech-text",
             "telemetry",
             "proto",
             "mtls",

@@ -5,6 +5,7 @@
 mod record_descriptions;
 mod recording_views;
 mod timeline_views;
+mod utterance_views;
 
 use std::collections::BTreeMap;
 
@@ -18,6 +19,8 @@ use serde::{Deserialize, Serialize};
 use crate::{call_statistics::serialize_counts, output_rendering::non_empty};
 use recording_views::RecordingEventView;
 use timeline_views::{CallEventView, SegmentView, SurveyView};
+use utterance_views::UtteranceView;
+pub(crate) use utterance_views::recognition_outcome_name;
 
 /// One CDR or event with its timestamp, as `cordctl records` prints it.
 #[derive(Debug, Serialize)]
@@ -161,11 +164,14 @@ pub(crate) struct IvrStepView {
     /// The step's position in the flow, starting at 1.
     pub(crate) step: u32,
     pub(crate) from_ms: u64,
-    /// The DTMF digits that the caller pressed, if any.
+    /// The DTMF digits that the caller pressed, or the intent or digits that they spoke, if any.
     pub(crate) pressed: Option<String>,
     /// Why the step could not read a variable aloud.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) speech_error: Option<String>,
+    /// What the caller said at the step, in order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) utterances: Vec<UtteranceView>,
 }
 
 /// The period that one agent spent on a call.
@@ -450,13 +456,14 @@ impl From<CallRecord> for CallDetailRecord {
 
 impl From<StepRecord> for IvrStepView {
     fn from(row: StepRecord) -> Self {
-        let StepRecord { flow, step, from_ms, pressed, speech_error } = row;
+        let StepRecord { flow, step, from_ms, pressed, speech_error, utterances } = row;
         Self {
             flow,
             step,
             from_ms,
             pressed: non_empty(pressed),
             speech_error: non_empty(speech_error),
+            utterances: utterances.into_iter().map(UtteranceView::from).collect(),
         }
     }
 }

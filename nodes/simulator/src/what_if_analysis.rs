@@ -23,7 +23,8 @@ pub use cdr_replay::{
     CdrReplayPlan, REDIAL_WINDOW_MS, RecordedAgentStateChange, ReplayCallRecord, from_records,
 };
 pub use ivr_flow_simulation::{
-    IvrTestCall, IvrTraceEntry, IvrTraceEvent, IvrWalk, add_test_number, simulate_flow, walk_flow,
+    IvrTestCall, IvrTraceEntry, IvrTraceEvent, IvrWalk, SENTENCE_CHARS_MAX, add_test_number,
+    simulate_flow, walk_flow,
 };
 pub use report_comparison::{ReportComparisonRow, ReportComparisonTable, compare};
 pub use service_level_thresholds::ServiceLevelThresholds;

@@ -143,8 +143,9 @@ impl<'u> Utterance<'u> {
 
     /// Returns the best occurrence of `phrase`.
     fn find<'a>(&self, intent: &'a str, phrase: &str) -> Option<Candidate<'a>> {
-        let phrase: Vec<Word> =
-            words(truncate(phrase, MAX_PHRASE_CHARS), self.language).take(MAX_PHRASE_WORDS).collect();
+        let phrase: Vec<Word> = words(truncate(phrase, MAX_PHRASE_CHARS), self.language)
+            .take(MAX_PHRASE_WORDS)
+            .collect();
         if Answer::from_intent(intent).is_some() && find_answers(&phrase, self.language).is_clear {
             // The built-in vocabulary covers the phrase, and knows when it is not an answer.
             return None;

@@ -116,7 +116,11 @@ impl<'a> Negations<'a> {
                     is_alone && WordList("no nein нет").contains(&self.words[negation].text);
                 let is_earlier_sentence = first > negation + 3
                     && self.words[negation + 1..=first].iter().any(is_sentence_start);
-                if is_answer || is_earlier_sentence { Polarity::Affirmed } else { Polarity::Doubtful }
+                if is_answer || is_earlier_sentence {
+                    Polarity::Affirmed
+                } else {
+                    Polarity::Doubtful
+                }
             }
         };
         (self.positions.iter().copied())
@@ -159,9 +163,9 @@ impl<'a> Negations<'a> {
         {
             return false;
         }
-        let follows_can = negation.checked_sub(1).is_some_and(|previous| {
-            matches!(self.words[previous].text.as_str(), "can" | "could")
-        });
+        let follows_can = negation
+            .checked_sub(1)
+            .is_some_and(|previous| matches!(self.words[previous].text.as_str(), "can" | "could"));
         let beginnings = WordList(match self.language {
             Language::English => {
                 "understand receiv get arriv work correct right find open load recogni able"

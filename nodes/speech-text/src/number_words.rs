@@ -43,12 +43,16 @@ pub(crate) fn number_word(word: &str, language: Language) -> Option<NumberWord> 
         }
         (Language::English, "thousand" | "million")
         | (Language::German, "million" | "millionen")
-        | (Language::Russian, "тысяча" | "тысячи" | "тысяч" | "миллион" | "миллиона" | "миллионов") =>
-        {
+        | (
+            Language::Russian,
+            "тысяча" | "тысячи" | "тысяч" | "миллион" | "миллиона" | "миллионов",
+        ) => {
             return Some(NumberWord::Large);
         }
         (Language::German, _) if word.contains("tausend") => return Some(NumberWord::Large),
-        (Language::English, _) => position(ENGLISH_SMALL, word).or_else(|| tens(ENGLISH_TENS, word)),
+        (Language::English, _) => {
+            position(ENGLISH_SMALL, word).or_else(|| tens(ENGLISH_TENS, word))
+        }
         (Language::German, _) => german_value(word),
         (Language::Russian, _) => position(RUSSIAN_SMALL, word)
             .or_else(|| tens(RUSSIAN_TENS, word))

@@ -58,13 +58,16 @@ impl Term {
 
     /// Finds "Rechnung" in "Rechnungsfrage" and "Handyrechnung".
     fn compare_compound(&self, heard: &Self) -> Option<Similarity> {
-        let is_part = |part: &str, whole: &str| whole.starts_with(part) || whole.ends_with(part);
-        if self.stem.len() >= 4 && is_part(&self.stem, &heard.stem) {
+        // The stem of a compound may be shorter than that of its last part, so the whole word is
+        // searched. Stems have no umlauts.
+        let word = heard.text.replace('ä', "a").replace('ö', "o").replace('ü', "u");
+        if let Some(start) = word.find(&self.stem).filter(|_| self.stem.len() >= 4) {
             // A short remainder is a prefix that changes the meaning, as in "Berechnung".
-            let is_compound = self.chars >= 5 && heard.stem.len() >= self.stem.len() + 4;
+            let remainder = start.max(heard.stem.len().saturating_sub(start + self.stem.len()));
+            let is_compound = self.stem.len() >= 5 && remainder >= 4;
             return Some(if is_compound { Similarity::Close } else { Similarity::Weak });
         }
-        (heard.stem.len() >= 5 && is_part(&heard.stem, &self.stem)).then_some(Similarity::Weak)
+        (heard.stem.len() >= 5 && self.stem.contains(&heard.stem)).then_some(Similarity::Weak)
     }
 
     fn compare_spelling(&self, heard: &Self) -> Option<Similarity> {
@@ -147,6 +150,7 @@ fn phonetic_key(word: &str, language: Language) -> String {
     };
     let key = rules.iter().fold(word.to_owned(), |key, (from, to)| key.replace(from, to));
     let mut chars: Vec<char> = key.chars().collect();
-    chars.dedup_by(|next, previous| next == previous && !"eo".contains(*next) && !next.is_numeric());
+    chars
+        .dedup_by(|next, previous| next == previous && !"eo".contains(*next) && !next.is_numeric());
     chars.into_iter().collect()
 }

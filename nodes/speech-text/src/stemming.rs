@@ -55,7 +55,8 @@ fn german_stem(word: &str) -> String {
 /// "отмену" and "кредита". This function gives all forms of such nouns the same stem.
 fn russian_stem(word: &str) -> String {
     let stem = snowball(Algorithm::Russian, word);
-    if stem.chars().count() <= 3 && word.strip_prefix(&stem).is_some_and(|s| s.starts_with("ен")) {
+    if stem.chars().count() <= 3 && word.strip_prefix(&stem).is_some_and(|s| s.starts_with("ен"))
+    {
         return stem + "ен";
     }
     stem.strip_suffix("ит").filter(|rest| rest.chars().count() >= 3).unwrap_or(&stem).to_owned()

@@ -183,6 +183,9 @@ fn draw(
                     "{at}  = {}",
                     what.describe().into_iter().next().unwrap_or_default()
                 ));
+                for step in what.describe_spoken_steps() {
+                    page.line(format_args!("{at}    {step}"));
+                }
             }
         }
     }
@@ -227,6 +230,7 @@ fn event_label(command: &str) -> String {
         "hold_leg" => "a hold or resume",
         "refer_leg" => "a transfer request (REFER)",
         "press_digits" => "DTMF input",
+        "report_speech" => "speech from the caller",
         "end_leg" => "a disconnect",
         "end_robot" => "the end of a voice bot session",
         other => other,

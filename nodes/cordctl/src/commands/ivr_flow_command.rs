@@ -1,25 +1,32 @@
 //! Implements `cordctl flow`, which shows an IVR flow as a tree, reports its statistics, or
 //! simulates a call through it.
 
+mod caller_inputs;
+
 use std::{collections::BTreeMap, path::PathBuf};
 
 use clap::Subcommand;
 use proto::v1::{
-    Action, Document, Flow as Steps, FlowStep, Question, Speech, action, document, flow_step,
-    target,
+    Action, Document, Flow as Steps, FlowStep, Question, RecognitionResult, Speech, action,
+    document, flow_step, target,
 };
 use serde::Serialize;
 use simulator::what_if_analysis::{
     IvrTestCall, IvrTraceEntry, IvrTraceEvent, add_test_number, simulate_flow,
 };
 
+use self::caller_inputs::CallerInputs;
 use super::{config_files, record_stream::RecordStream, simulate_command::simulation_config};
 use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     local_time_parsing::{now_ms, parse_time},
-    output_rendering::{OutputRenderer, format_duration, sanitize, state_cell, text_cell},
-    record_views::{CallDetailRecord, CallOutcomeView, RecordBody as Body, RecordView},
+    output_rendering::{
+        OutputRenderer, format_duration, non_empty, sanitize, state_cell, text_cell,
+    },
+    record_views::{
+        CallDetailRecord, CallOutcomeView, RecordBody as Body, RecordView, recognition_outcome_name,
+    },
     time_formats::TimeArg,
 };
 
@@ -45,7 +52,7 @@ pub(crate) enum FlowCommand {
     ///   again.
     ///
     /// - `pressed`: How often callers pressed each DTMF key at the IVR step. Input of more than one
-    ///   digit is counted under `several`.
+    ///   digit is counted under `several`, and a spoken intent under its name.
     ///
     /// - `gave_up`: The number of callers who hung up at the IVR step.
     #[command(name = "stats", alias = "counts")]
@@ -68,10 +75,13 @@ pub(crate) enum FlowCommand {
     ///
     /// - `after_ms`: The time from the start of the simulated call until the event.
     ///
-    /// - `event`: What the simulated caller does, such as `hears` (a prompt) or `presses` (DTMF
-    ///   keys).
+    /// - `event`: What the simulated caller does, such as `hears` (a prompt), `presses` (DTMF
+    ///   keys) or `says` (a sentence).
     ///
     /// - `what`: The details of the event, such as the prompt that plays or the DTMF keys pressed.
+    ///
+    /// - `recognition`: For `says` at a step that accepts speech, the `outcome` (`match`,
+    ///   `uncertain`, `no-match` or `no-speech`), and the `intent`, `alternative` and `digits`.
     Try {
         /// Flow name, or the phone number that the simulated caller dials.
         name: String,
@@ -82,15 +92,8 @@ pub(crate) enum FlowCommand {
         /// Without --at, the simulated call arrives at the current time.
         #[arg(long, value_name = "TIME")]
         at: Option<String>,
-        /// DTMF digits that the caller enters: one comma-separated entry for each IVR step that
-        /// asks for input, in order.
-        #[arg(
-            long = "dtmf",
-            alias = "press",
-            value_name = "DIGITS[,DIGITS...]",
-            value_delimiter = ','
-        )]
-        press: Vec<String>,
+        #[command(flatten)]
+        inputs: CallerInputs,
         /// Include the configuration documents in this file in the simulation, without applying
         /// them to the cluster.
         #[arg(short, long, value_name = "FILE")]
@@ -102,6 +105,7 @@ pub(crate) const EXAMPLES: &str = "\
 cordctl flow show front
 cordctl flow try front --at sunday --dtmf 1             # simulate a Sunday caller who presses 1
 cordctl flow try front -f menu.yaml --caller +493012345
+cordctl flow try front --say \"about my bill\" --say yes   # speak, then confirm
 cordctl flow stats front --from monday
 ";
 
@@ -110,6 +114,17 @@ struct FlowEventView {
     after_ms: u64,
     event: &'static str,
     what: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    recognition: Option<RecognitionView>,
+}
+
+/// What a sentence of the simulated caller matched.
+#[derive(Serialize)]
+struct RecognitionView {
+    outcome: &'static str,
+    intent: Option<String>,
+    alternative: Option<String>,
+    digits: Option<String>,
 }
 
 pub(super) async fn run(
@@ -122,7 +137,7 @@ pub(super) async fn run(
         FlowCommand::Counts { name, from } => {
             show_statistics(&name, from.resolve(now_ms()), cluster, output).await
         }
-        FlowCommand::Try { name, caller, at, press, file } => {
+        FlowCommand::Try { name, caller, at, inputs, file } => {
             let mut documents = simulation_config::fetch_current(cluster).await?;
             if !file.is_empty() {
                 documents = simulation_config::apply_files(
@@ -149,7 +164,7 @@ pub(super) async fn run(
                 at: at.unwrap_or_else(now_ms),
             };
             let events =
-                simulate_flow(documents, test_call, press.into()).map_err(|rejection| {
+                simulate_flow(documents, test_call, inputs.0.into()).map_err(|rejection| {
                     CliError::InvalidSimulation {
                         what: "flow try",
                         errors: vec![rejection.to_string()],
@@ -157,7 +172,7 @@ pub(super) async fn run(
                 })?;
             let events: Vec<FlowEventView> = events.into_iter().map(FlowEventView::from).collect();
             output.show(&events, |page| {
-                let row = |it: &FlowEventView| [text_cell(format_duration(it.after_ms)), state_cell(it.event_label()), text_cell(&it.what)];
+                let row = |it: &FlowEventView| [text_cell(format_duration(it.after_ms)), state_cell(it.event_label()), text_cell(it.details())];
                 page.table(["TIME", "CALLER", "DETAILS"], events.iter().map(row));
                 if events.iter().any(|it| it.event == "is put through") {
                     page.line("");
@@ -199,13 +214,47 @@ impl FlowEventView {
             event => event,
         }
     }
+
+    /// Returns the details for the terminal table, which include what a sentence matched.
+    fn details(&self) -> String {
+        let what = &self.what;
+        match &self.recognition {
+            Some(RecognitionView { outcome, intent, alternative, digits }) => {
+                let found = intent.as_ref().or(digits.as_ref()).map(|found| format!(": {found}"));
+                let alternative = alternative.as_ref().map(|other| format!(" or {other}"));
+                let (found, alternative) =
+                    (found.unwrap_or_default(), alternative.unwrap_or_default());
+                format!("\"{what}\" ({outcome}{found}{alternative})")
+            }
+            None if self.event == "says" => {
+                format!("\"{what}\" (this step does not accept speech)")
+            }
+            None => what.clone(),
+        }
+    }
+}
+
+impl From<RecognitionResult> for RecognitionView {
+    fn from(result: RecognitionResult) -> Self {
+        Self {
+            outcome: recognition_outcome_name(result.outcome()),
+            intent: non_empty(result.intent),
+            alternative: non_empty(result.alternative),
+            digits: non_empty(result.digits),
+        }
+    }
 }
 
 impl From<IvrTraceEntry> for FlowEventView {
     fn from(entry: IvrTraceEntry) -> Self {
+        let mut recognition = None;
         let (event, what) = match entry.event {
             IvrTraceEvent::PromptsPlayed { parts, .. } => ("hears", parts.join(", ")),
             IvrTraceEvent::DigitsSent(keys) => ("presses", keys),
+            IvrTraceEvent::Said { text, recognition: result } => {
+                recognition = result.map(RecognitionView::from);
+                ("says", text)
+            }
             IvrTraceEvent::InputTimeout
             | IvrTraceEvent::Waited
             | IvrTraceEvent::LookupEnded { .. }
@@ -217,7 +266,7 @@ impl From<IvrTraceEntry> for FlowEventView {
             IvrTraceEvent::Queued(queue) => ("waits", format!("in queue {queue}")),
             IvrTraceEvent::Ended(why) => ("is let go", why),
         };
-        Self { after_ms: entry.after_ms, event, what }
+        Self { after_ms: entry.after_ms, event, what, recognition }
     }
 }
 
@@ -274,7 +323,9 @@ fn count_call(ended: &CallDetailRecord, flow: &str, steps: &mut BTreeMap<u32, Iv
         });
         count.came += 1;
         if let Some(keys) = &step.pressed {
-            let keys = if keys.chars().count() == 1 { keys.as_str() } else { "several" };
+            let is_intent = !step.utterances.is_empty() && keys.contains(char::is_alphabetic);
+            let keys =
+                if is_intent || keys.chars().count() == 1 { keys.as_str() } else { "several" };
             *count.pressed.entry(keys.to_owned()).or_default() += 1;
         }
         count.gave_up += u64::from(
@@ -386,8 +437,13 @@ fn describe_inputs(ask: &Question) -> Vec<String> {
             )
         })
         .collect();
+    answers.extend(ask.intents.iter().map(|intent| {
+        let action = intent.action.as_ref().map_or_else(|| "continue".to_owned(), describe_action);
+        format!("intent {} {action}", intent.name)
+    }));
     if !ask.keep.is_empty() {
-        answers.push(format!("DTMF digits, stored in the variable {}", ask.keep));
+        let source = if ask.speech { "spoken or DTMF" } else { "DTMF" };
+        answers.push(format!("{source} digits, stored in the variable {}", ask.keep));
     }
     if ask.marks > 0 {
         answers.push(format!(

@@ -14,6 +14,13 @@ use crate::{
 };
 
 impl RecordBody {
+    /// Describes the IVR steps of a CDR at which the caller spoke.
+    pub(crate) fn describe_spoken_steps(&self) -> Vec<String> {
+        let Self::Call(call) = self else { return Vec::new() };
+        let spoken = call.steps.iter().filter(|step| !step.utterances.is_empty());
+        spoken.map(IvrStepView::describe).collect()
+    }
+
     /// Describes the record. The first line says what happened, and the other lines give details.
     pub(crate) fn describe(&self) -> Vec<String> {
         match self {
@@ -257,12 +264,15 @@ impl CallDetailRecord {
 }
 
 impl IvrStepView {
-    fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
+        let said: String =
+            self.utterances.iter().map(|it| format!(", {}", it.describe())).collect();
+        let verb = if said.is_empty() { "pressed" } else { "chose" };
         let pressed =
-            self.pressed.as_ref().map(|keys| format!(", pressed {keys}")).unwrap_or_default();
+            self.pressed.as_ref().map(|keys| format!(", {verb} {keys}")).unwrap_or_default();
         let error = self.speech_error.as_ref().map(|why| format!(", {why}")).unwrap_or_default();
         format!(
-            "flow {}, step {}: {}{pressed}{error}",
+            "flow {}, step {}: {}{said}{pressed}{error}",
             self.flow,
             self.step,
             time_of_day(self.from_ms)

@@ -10,7 +10,8 @@ use proto::v1::{
     TestFlowReply, TestFlowRequest, WorkerCapability, flows_server, task,
 };
 use simulator::what_if_analysis::{
-    FlowWait, IvrTestCall, IvrTraceEntry, IvrTraceEvent, add_test_number, walk_flow,
+    FlowWait, IvrTestCall, IvrTraceEntry, IvrTraceEvent, SENTENCE_CHARS_MAX, add_test_number,
+    walk_flow,
 };
 use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
@@ -128,6 +129,10 @@ fn check_limits(request: &TestFlowRequest) -> Result<(), Status> {
             "an input can have up to {INPUT_ITEMS_MAX} DTMF keys (0 to 9, * and #), \
              and up to {INPUT_ITEMS_MAX} variables of {VALUE_CHARS_MAX} characters"
         )
+    } else if request.inputs.iter().any(|input| input.say.chars().count() > SENTENCE_CHARS_MAX) {
+        format!("a sentence can have at most {SENTENCE_CHARS_MAX} characters")
+    } else if request.inputs.iter().any(|input| !input.say.is_empty() && !input.dtmf.is_empty()) {
+        "an input cannot have both `dtmf` and `say`; send them as two inputs".to_owned()
     } else if request.caller.len() > NAME_BYTES_MAX || request.at.len() > NAME_BYTES_MAX {
         format!("the caller ID and the time can each have at most {NAME_BYTES_MAX} bytes")
     } else {
@@ -184,6 +189,7 @@ fn simulate(
         awaits: awaits.to_owned(),
         current_step,
         variables: walk.progress.variables,
+        accepts_speech: walk.accepts_speech,
     })
 }
 
@@ -199,6 +205,9 @@ fn event_to_proto(entry: IvrTraceEntry) -> FlowTestEvent {
             FlowTestEvent { prompts: parts, language, ..event("prompts", String::new()) }
         }
         IvrTraceEvent::DigitsSent(keys) => event("dtmf", keys),
+        IvrTraceEvent::Said { text, recognition } => {
+            FlowTestEvent { recognition, ..event("speech", text) }
+        }
         IvrTraceEvent::InputTimeout => event("timeout", String::new()),
         IvrTraceEvent::Waited => event("wait", String::new()),
         IvrTraceEvent::LookupEnded { ok } => event("lookup", if ok { "ok" } else { "" }.to_owned()),
@@ -257,6 +266,35 @@ mod tests {
         keys.iter().map(press).collect()
     }
 
+    fn sentences(texts: &[&str]) -> Vec<FlowTestInput> {
+        let say = |text: &&str| FlowTestInput { say: (*text).to_owned(), ..Default::default() };
+        texts.iter().map(say).collect()
+    }
+
+    #[test]
+    fn sentences_choose_intents_and_give_digits() {
+        let steps =
+            "[{ ask: welcome, intents: { buy: { phrases: [order], queue: sales } } }, hang-up]";
+        let reply = run("", draft(steps, sentences(&["no order"]))).expect("the request is valid");
+        let said = reply.events.iter().find(|event| event.kind == "speech").expect("an event");
+        let recognition = said.recognition.clone().unwrap_or_default();
+        assert_eq!((said.detail.as_str(), recognition.intent.as_str()), ("no order", "buy"));
+        assert!(reply.accepts_speech && reply.awaits == "dtmf", "{reply:?}");
+        assert_eq!(outcome(draft(steps, sentences(&["no order", "yes"]))), "queued sales");
+
+        let steps = "[{ ask: welcome, keep: id, digits: 2-4, speech: true }, \
+                     { when: { kept: { id: '77' } }, queue: vip }, { queue: sales }]";
+        assert_eq!(outcome(draft(steps, sentences(&["double seven"]))), "queued vip");
+    }
+
+    #[test]
+    fn step_without_speech_ignores_a_sentence() {
+        let steps = "[{ ask: welcome, keep: id, digits: 2-4 }, { queue: sales }]";
+        let reply = run("", draft(steps, sentences(&["one two"]))).expect("the request is valid");
+        assert!(!reply.accepts_speech && reply.awaits == "dtmf", "{reply:?}");
+        assert_eq!(reply.events.last().map(|event| event.recognition.is_none()), Some(true));
+    }
+
     #[test]
     fn call_advances_key_by_key() {
         let steps = "[{ wait: 2s }, { ask: welcome, keep: id, digits: 2-4 }, \
@@ -311,7 +349,10 @@ mod tests {
     fn oversized_or_malformed_input_is_rejected() {
         let bad_time = TestFlowRequest { at: "soon".into(), ..draft("[hang-up]", vec![]) };
         let too_many = draft("[hang-up]", keys(&["1"; INPUTS_MAX + 1]));
-        for request in [bad_time, too_many, draft("[hang-up]", keys(&["x"]))] {
+        let too_long = draft("[hang-up]", sentences(&[&"a".repeat(SENTENCE_CHARS_MAX + 1)]));
+        let both = FlowTestInput { dtmf: "1".into(), say: "one".into(), ..Default::default() };
+        let both = draft("[hang-up]", vec![both]);
+        for request in [bad_time, too_many, too_long, both, draft("[hang-up]", keys(&["x"]))] {
             let error = run("", request).expect_err("the request is invalid");
             assert_eq!(error.code(), tonic::Code::InvalidArgument);
         }

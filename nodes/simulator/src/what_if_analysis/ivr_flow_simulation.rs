@@ -1,4 +1,4 @@
-//! Simulates one caller's path through an IVR flow and reports the prompts, the DTMF input and the
+//! Simulates one caller's path through an IVR flow and reports the prompts, the caller's input and the
 //! destination. Phones that the flow rings never answer, so its no-answer branches are followed.
 
 use std::collections::VecDeque;
@@ -9,12 +9,15 @@ use acd::{
 };
 use api_types::v1::{
     AdvanceClock, AnswerLookUp, AttachGateway, ConfirmLeg, EndLeg, EndRecording, EndRobot,
-    EndSpeech, FlowTestInput, Hear, Number, OfferCall, PressDigits, RecordingEnd, SetRules,
-    command::Kind, listen::Announcement,
+    EndSpeech, FlowTestInput, Hear, Number, OfferCall, PressDigits, RecognitionResult,
+    RecognizeSpeech, RecordingEnd, ReportSpeech, SetRules, command::Kind, listen::Announcement,
 };
 
 use super::acd_commands::{GATEWAY, INCARNATION};
 use crate::Timestamp;
+
+/// Maximum length of a sentence that the simulated caller says.
+pub const SENTENCE_CHARS_MAX: usize = 500;
 
 const CALL: u64 = 1;
 const CALLER: u32 = 1;
@@ -48,10 +51,12 @@ pub struct IvrWalk {
     pub trace: Vec<IvrTraceEntry>,
     /// The steps that the call has reached, and the input that it waits for.
     pub progress: FlowProgress,
+    /// True if the step that waits for DTMF also listens for speech.
+    pub accepts_speech: bool,
 }
 
 /// One event in the trace of a simulated IVR call, with its time.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct IvrTraceEntry {
     /// Milliseconds since the start of the call.
     pub after_ms: u64,
@@ -60,7 +65,7 @@ pub struct IvrTraceEntry {
 }
 
 /// The kind of a [`IvrTraceEntry`].
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub enum IvrTraceEvent {
     /// The caller hears these prompts.
     PromptsPlayed {
@@ -71,6 +76,13 @@ pub enum IvrTraceEvent {
     },
     /// The caller sends these DTMF digits.
     DigitsSent(String),
+    /// The caller says a sentence.
+    Said {
+        /// The sentence.
+        text: String,
+        /// What it matched, or `None` if the step does not listen for speech.
+        recognition: Option<RecognitionResult>,
+    },
     /// The caller records a voicemail.
     VoicemailRecorded,
     /// The caller gives no input until the timeout.
@@ -109,6 +121,8 @@ struct IvrFlowSimulator {
     /// The sequence number of a requested voicemail recording, if any. The recording starts when
     /// the current prompts have finished.
     recording: Option<u32>,
+    /// The utterance that the flow listens for, if any.
+    recognition: Option<Box<RecognizeSpeech>>,
     ringing: Vec<(u32, String)>,
     /// Whether the dialled number rings a specific agent before its queue.
     direct: bool,
@@ -126,8 +140,8 @@ pub fn add_test_number(documents: &mut Vec<Document>, flow: &str) -> Option<Stri
     Some(name)
 }
 
-/// Simulates the test call until it enters a queue or ends. `dtmf_inputs` has one entry for each
-/// menu or input step. Once they are used up, the caller is silent.
+/// Simulates the test call until it enters a queue or ends. `inputs` has the keys or the sentence
+/// for each question. Once they are used up, the caller is silent.
 ///
 /// # Errors
 ///
@@ -135,12 +149,12 @@ pub fn add_test_number(documents: &mut Vec<Document>, flow: &str) -> Option<Stri
 pub fn simulate_flow(
     documents: Vec<Document>,
     test_call: IvrTestCall,
-    mut dtmf_inputs: VecDeque<String>,
+    mut inputs: VecDeque<FlowTestInput>,
 ) -> Result<Vec<IvrTraceEntry>, CommandRejection> {
     let mut simulation = IvrFlowSimulator::start(documents, test_call)?;
     while let Some(due) = simulation.run_until_waiting() {
-        let input = if simulation.is_prompted { dtmf_inputs.pop_front() } else { None };
-        simulation.press_or_time_out(input.unwrap_or_default(), due);
+        let input = if simulation.is_prompted { inputs.pop_front() } else { None };
+        simulation.provide_input(FlowWait::Dtmf, input.unwrap_or_default(), due);
     }
     Ok(simulation.trace)
 }
@@ -164,11 +178,14 @@ pub fn walk_flow(
             if wait == FlowWait::Timer { Some(FlowTestInput::default()) } else { inputs.next() };
         match input {
             Some(input) => simulation.provide_input(wait, input, due),
-            None => return Ok(IvrWalk { trace: simulation.trace, progress }),
+            None => {
+                let accepts_speech = simulation.recognition.is_some();
+                return Ok(IvrWalk { trace: simulation.trace, progress, accepts_speech });
+            }
         }
     }
     let progress = FlowProgress { waiting: None, ..simulation.tenant.flow_progress(CALL) };
-    Ok(IvrWalk { trace: simulation.trace, progress })
+    Ok(IvrWalk { trace: simulation.trace, progress, accepts_speech: false })
 }
 
 /// The result of one step of the simulation.
@@ -195,6 +212,7 @@ impl IvrFlowSimulator {
             announcement: None,
             is_prompted: true,
             recording: None,
+            recognition: None,
             ringing: Vec::new(),
             direct,
             end_reason: None,
@@ -299,8 +317,9 @@ impl IvrFlowSimulator {
 
     /// Gives the flow what it waits for. `due` is when the wait times out.
     fn provide_input(&mut self, wait: FlowWait, input: FlowTestInput, due: Timestamp) {
-        let FlowTestInput { dtmf, variables: values, intent } = input;
+        let FlowTestInput { dtmf, variables: values, intent, say } = input;
         match wait {
+            FlowWait::Dtmf if !say.is_empty() => self.say(say),
             FlowWait::Dtmf => self.press_or_time_out(dtmf, due),
             FlowWait::Timer => self.advance_clock(due, IvrTraceEvent::Waited),
             FlowWait::Lookup { request } => {
@@ -322,6 +341,19 @@ impl IvrFlowSimulator {
                 let _ = self.apply(Kind::EndRobot(end));
             }
         }
+    }
+
+    /// Reports a sentence as if an engine had recognised it without errors. As in a real call,
+    /// speech has no effect on a step that does not listen for it.
+    fn say(&mut self, text: String) {
+        let Some(order) = self.recognition.take() else {
+            return self.add_trace_entry(IvrTraceEvent::Said { text, recognition: None });
+        };
+        let result = Some(speech_text::interpret(&order.grammar.unwrap_or_default(), &text));
+        self.add_trace_entry(IvrTraceEvent::Said { text, recognition: result.clone() });
+        let report =
+            ReportSpeech { call: CALL, leg: CALLER, owner_epoch: 0, number: order.number, result };
+        let _ = self.apply(Kind::ReportSpeech(report));
     }
 
     /// Sends DTMF digits or, if there are none, stays silent until `due`.
@@ -359,7 +391,10 @@ impl IvrFlowSimulator {
         let reply = self.tenant.apply(entry, &mut self.out).map(drop);
         for (_, order) in std::mem::take(&mut self.out.orders) {
             let Some(want) = order.want else { continue };
-            if let Some(Hear { announcement, record, .. }) = want.audio_sources() {
+            if let Some(Hear { announcement, record, recognize, .. }) = want.audio_sources() {
+                if order.leg == CALLER {
+                    self.recognition = recognize;
+                }
                 self.recording = record.map(|record| record.number);
                 self.announcement = announcement
                     .filter(|played| order.leg == CALLER && played.tell)
@@ -396,36 +431,4 @@ fn with_ready_agent(document: Document) -> Document {
 }
 
 #[cfg(test)]
-mod tests {
-    use api_types::v1::{Flow, FlowStep, Question, Speech, SpeechPart, SpokenAs, flow_step};
-
-    use super::*;
-
-    #[test]
-    fn each_input_answers_its_own_question() {
-        let step = |kind| FlowStep { kind: Some(kind), ..FlowStep::default() };
-        let ask = |name: &str| {
-            let parts = vec![SpeechPart { prompt: name.to_owned(), ..SpeechPart::default() }];
-            let (prompt, keep) = (Some(Speech { parts }), name.to_owned());
-            let question = Question { prompt, keep, digits_max: 6, ..Question::default() };
-            step(flow_step::Kind::Ask(question))
-        };
-        let read_back = ["account", "pin"].map(|name| SpeechPart {
-            spoken: SpokenAs::Digits.into(),
-            value: name.to_owned(),
-            ..SpeechPart::default()
-        });
-        let read_back = step(flow_step::Kind::Say(Speech { parts: read_back.into() }));
-        let steps = vec![ask("account"), ask("pin"), read_back];
-        let documents = vec![
-            Document::Flow(Flow { name: "f".to_owned(), steps }),
-            Document::Number(Number { name: "1".into(), flow: "f".into(), ..Number::default() }),
-        ];
-        let call = IvrTestCall { number: "1".to_owned(), at: 1_000_000, ..IvrTestCall::default() };
-        let inputs = ["123".to_owned(), "45".to_owned()].into();
-        let trace = simulate_flow(documents, call, inputs).expect("the configuration is valid");
-        let parts = vec!["=digits:123".into(), "=digits:45".into()];
-        let heard = IvrTraceEvent::PromptsPlayed { parts, language: String::new() };
-        assert!(trace.iter().any(|entry| entry.event == heard), "{trace:?}");
-    }
-}
+mod tests;

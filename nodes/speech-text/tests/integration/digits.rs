@@ -1,0 +1,93 @@
+//! Spoken digits and their redaction.
+
+use speech_text::{hints, interpret, redact_digits, redact_digits_across};
+
+use crate::{check, digits_grammar};
+
+#[test]
+fn digits_are_read_from_numerals_and_words() {
+    check(
+        &digits_grammar("en", 3, 6),
+        "1234: 1234. | 1, 2, 3, 4 | 12-34 | 1,234 | one two three four | twelve thirty-four
+         1234: My account number is 12, um, 34, thanks.
+         5507: double five oh seven | double 5 0 7
+         0777: oh triple seven
+         203: twenty, three | two hundred and three
+         123: one hundred twenty-three
+         800: eight hundred",
+    );
+    check(
+        &digits_grammar("de", 3, 6),
+        "2302: dreiundzwanzig null zwo | Die Nummer ist 23 02
+         203: zwanzig drei | zweihundertdrei
+         3355: dreiunddreißig doppel fünf",
+    );
+    check(
+        &digits_grammar("ru", 3, 6),
+        "2305: двадцать три ноль пять | номер 23 05
+         12340: сто двадцать три сорок",
+    );
+    check(&digits_grammar("fr", 3, 6), "123: 1 2 3\n-: un deux trois");
+    assert_eq!(hints(&digits_grammar("en", 3, 6)), "");
+}
+
+#[test]
+fn doubtful_digits_are_rejected() {
+    check(
+        &digits_grammar("en", 3, 6),
+        "-: 12 | 1234567 | one to three four | for five six seven | 123 or 124 | 123, no, 124
+         -: not 123 | 12.50 | $123 | -123 | 10:30 | 123rd | A123 | two thousand five | 123 double
+         -: eight hundred five | Oh, one two three | double twenty one | ١٢٣",
+    );
+}
+
+#[test]
+fn scores_have_one_or_two_digits() {
+    check(
+        &digits_grammar("en", 1, 2),
+        "10: Ten. | 10 | I'd give you a ten | ten out of ten
+         0: zero
+         9: nine out of 10
+         -: 4.5 | 9/10 | seven or eight | great
+         silence: Oh.",
+    );
+    check(&digits_grammar("de", 1, 2), "10: zehn Punkte\n8: eine Acht | acht von zehn\n-: 4,5");
+    check(&digits_grammar("ru", 1, 2), "10: десять баллов\n5: пятёрка | пять из пяти");
+}
+
+#[test]
+fn long_digit_runs_are_redacted() {
+    let cases = [
+        ("en", "Card 4111 1111 1111 1111, thanks.", "Card [redacted], thanks."),
+        ("en", "It is 555-12.34 or 123456", "It is [redacted] or 123456"),
+        ("en", "four one, um, double one and twenty-three 9 is it", "[redacted] is it"),
+        ("en", "one to three for five six seven", "[redacted]"),
+        ("en", "eight hundred five five five one", "[redacted]"),
+        ("de", "IBAN DE89370400440532013000.", "IBAN [redacted]."),
+        ("de", "null eins sieben zwo dreiundzwanzig elf bitte", "[redacted] bitte"),
+        ("ru", "номер девятьсот пять сто двадцать три сорок", "номер [redacted]"),
+        ("fr", "le 06 12 34 56 78", "le [redacted]"),
+        ("ar", "١٢٣٤٥٦٧", "[redacted]"),
+    ];
+    for (language, text, expected) in cases {
+        assert_eq!(redact_digits(text, language), expected);
+    }
+    for text in ["from 100 to 2000", "twenty-one twenty-two twenty-three", "1234 euros in 2024"] {
+        assert_eq!(redact_digits(text, "en"), text);
+    }
+}
+
+#[test]
+fn a_number_is_redacted_across_segments() {
+    let segments = ["It is 4111", "", "1111.", "Um, 1111 I think.", "Room 12."];
+    assert_eq!(
+        redact_digits_across(&segments, "en"),
+        ["It is [redacted]", "", "[redacted].", "Um, [redacted] I think.", "Room 12."]
+    );
+}
+
+#[test]
+fn result_has_the_digits_but_its_text_does_not() {
+    let result = interpret(&digits_grammar("en", 8, 8), " It's\n1234 5678.");
+    assert_eq!((result.digits.as_str(), result.text.as_str()), ("12345678", "It's [redacted]."));
+}
