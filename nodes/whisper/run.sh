@@ -16,4 +16,5 @@ if ! cmp -s "$here/requirements.txt" "$home/venv/requirements.txt"; then
     cp "$here/requirements.txt" "$home/venv/"
 fi
 exec 9>&-
-exec "$home/venv/bin/python" -B "$here/main.py" --cache "$home/models" "$@"
+# The warning says only that multiprocessing has cleaned up its semaphores after a signal.
+exec "$home/venv/bin/python" -B -W ignore:resource_tracker "$here/main.py" --cache "$home/models" "$@"
