@@ -10,9 +10,11 @@ mod resample;
 pub mod audio_file;
 pub mod builtin_voice;
 pub mod clip_catalogue;
+pub mod external_program;
 pub mod spoken_values;
 pub mod tts;
 pub mod voice_pack;
 
 pub use audio::{AudioClip, PROMPT_SECONDS_PER_TENANT_MAX, SAMPLE_RATE_HZ};
 pub use language::Language;
+pub use resample::resample_to_8_khz;

@@ -1,13 +1,13 @@
 //! Text-to-speech (TTS) engines: a local program or an HTTP service.
 
 mod http_tts_client;
-mod local_tts_program;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::AudioClip;
 use crate::audio_file::{self, AudioFileError};
+use crate::external_program::{self, ProgramError};
 
 /// Time limit for one TTS request.
 pub const TTS_TIMEOUT: Duration = Duration::from_secs(30);
@@ -103,7 +103,7 @@ impl TtsEngine {
     async fn run(&self, text: &str, language: &str) -> Result<Vec<u8>, TtsError> {
         match self {
             TtsEngine::Command { program, args } => {
-                local_tts_program::synthesize(program, args, text, language).await
+                run_program(program, args, text, language).await
             }
             TtsEngine::Http { client, url, key, model, voices } => {
                 let voice = select_voice(voices, language)
@@ -113,11 +113,29 @@ impl TtsEngine {
             TtsEngine::Espeak => {
                 let args = ["--stdin", "--stdout", "-b", "1", "-v", language].map(str::to_owned);
                 // Break up `[[`, because eSpeak would interpret the text after it as phoneme codes.
-                local_tts_program::synthesize(ESPEAK, &args, &text.replace("[[", "[ ["), language)
-                    .await
+                run_program(ESPEAK, &args, &text.replace("[[", "[ ["), language).await
             }
         }
     }
+}
+
+async fn run_program(
+    program: &str,
+    args: &[String],
+    text: &str,
+    language: &str,
+) -> Result<Vec<u8>, TtsError> {
+    let (environment, input) = ([("CORDBOARD_LANGUAGE", language)], format!("{text}\n"));
+    let output =
+        external_program::run(program, args, &environment, input.as_bytes(), OUTPUT_BYTES_MAX);
+    output.await.map_err(|error| match error {
+        ProgramError::Start(reason) => TtsError::Start { program: program.to_owned(), reason },
+        ProgramError::Io(error) => TtsError::Failed(error.to_string()),
+        ProgramError::OutputTooLarge => TtsError::OutputTooLarge,
+        ProgramError::Exit { status, last_error_line } => {
+            TtsError::Failed(last_error_line.unwrap_or_else(|| status.to_string()))
+        }
+    })
 }
 
 /// Replaces control characters and line breaks with spaces, because a TTS engine could interpret

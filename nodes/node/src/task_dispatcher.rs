@@ -9,13 +9,14 @@
 //! - If a worker's stream ends, its repeatable tasks go to another separate worker until their
 //!   deadline.
 //! - Database tasks go only to workers that have the cluster's history database. See
-//!   `database_workers` and `recording_workers`.
+//!   `database_workers`, `recording_workers` and `transcription_workers`.
 //!
 //! The dispatcher never waits for a worker to read a message, and it stores nothing. The shards and
 //! the directory own the retries of e-mails.
 
 mod database_workers;
 mod recording_workers;
+mod transcription_workers;
 
 use std::{
     collections::BTreeMap,
@@ -36,12 +37,13 @@ use tokio::{
     sync::{Semaphore, mpsc, oneshot},
     time::{Instant, timeout_at},
 };
+use transcription_workers::TRANSCRIPTION_TASKS_MAX;
 
 /// Maximum number of concurrent urgent worker tasks, which are those that a call or a login waits
 /// for.
 ///
-/// HTTP lookups, external routing, text-to-speech for caller names and SSO each have their own
-/// limit. This value exceeds their sum, so that none of them can starve another.
+/// HTTP lookups, external routing, text-to-speech for caller names, speech recognition and SSO each
+/// have their own limit. This value exceeds their sum, so that none of them can starve another.
 const LIVE_TASKS_MAX: usize = 1_024;
 /// Maximum number of concurrent background tasks. Further tasks wait.
 const BACKGROUND_TASKS_MAX: usize = 64;
@@ -100,6 +102,12 @@ const fn missing_configuration(capability: WorkerCapability) -> &'static str {
         WorkerCapability::Tts => {
             "this node has no TTS engine; install espeak-ng, or set --tts-command or --tts-url"
         }
+        WorkerCapability::Stt => {
+            "speech recognition needs a worker with --stt-url or --stt-command"
+        }
+        WorkerCapability::Transcription => {
+            "transcription needs a worker with --database, and with --stt-url or --stt-command"
+        }
         WorkerCapability::ObjectStore => "no worker has this node's --voicemail-store",
         WorkerCapability::Recordings => {
             "call recording needs a worker with --database, --recording-store and \
@@ -129,6 +137,9 @@ const fn required_capability(task: &Kind) -> WorkerCapability {
         Kind::EraseHistory(_) | Kind::QueryHistory(_) => WorkerCapability::Database,
         Kind::Webhook(_) => WorkerCapability::Database,
         Kind::Recording(_) => WorkerCapability::Recordings,
+        Kind::Recognize(_) => WorkerCapability::Stt,
+        Kind::Transcription(task) => transcription_workers::required_capability(task),
+        Kind::QueryTranscripts(_) => WorkerCapability::Database,
         Kind::StoreHistory(_) | Kind::ExpireHistory(_) => WorkerCapability::Database,
     }
 }
@@ -142,6 +153,7 @@ const fn is_repeatable(task: &Kind) -> bool {
         // The outbox in the database schedules the retries of webhook deliveries.
         Kind::Webhook(_) => false,
         Kind::Recording(_) => true,
+        Kind::Recognize(_) | Kind::Transcription(_) | Kind::QueryTranscripts(_) => true,
         // A repeated change to an evaluation would be refused as a conflict with itself.
         Kind::Quality(_) => false,
         // An authorization code must be used only once (RFC 6749, section 4.1.2).
@@ -180,6 +192,7 @@ struct TaskDispatcherInner {
     webhook_budget: Semaphore,
     recording_budget: Semaphore,
     playback_budget: Semaphore,
+    transcription_budget: Semaphore,
 }
 
 #[derive(Default)]
@@ -228,6 +241,7 @@ impl TaskDispatcher {
             webhook_budget: Semaphore::new(WEBHOOK_TASKS_MAX),
             recording_budget: Semaphore::new(RECORDING_TASKS_MAX),
             playback_budget: Semaphore::new(PLAYBACK_TASKS_MAX),
+            transcription_budget: Semaphore::new(TRANSCRIPTION_TASKS_MAX),
         }))
     }
 
@@ -242,7 +256,7 @@ impl TaskDispatcher {
             TaskPriority::Live => 2 * LIVE_TASKS_MAX,
             TaskPriority::Background => {
                 2 * (BACKGROUND_TASKS_MAX + EXPORT_TASKS_MAX + QUERY_TASKS_MAX + WEBHOOK_TASKS_MAX)
-                    + 2 * (RECORDING_TASKS_MAX + PLAYBACK_TASKS_MAX)
+                    + 2 * (RECORDING_TASKS_MAX + PLAYBACK_TASKS_MAX + TRANSCRIPTION_TASKS_MAX)
             }
         });
         Some((self.insert_stream(hello, sender, false)?, receiver))
@@ -338,6 +352,9 @@ impl TaskDispatcher {
         }
         if capability == WorkerCapability::Recordings {
             return state.check_recordings();
+        }
+        if capability == WorkerCapability::Transcription {
+            return state.check_transcription();
         }
         let accepting = || state.streams.values().filter(|stream| stream.accepts(priority));
         if accepting().any(|stream| stream.capabilities.contains(&capability)) {
@@ -445,6 +462,7 @@ impl TaskDispatcher {
                 _ => &self.0.webhook_budget,
             },
             (Kind::Recording(task), _) => self.recording_budget(task),
+            (Kind::Transcription(_), _) => &self.0.transcription_budget,
             (Kind::StoreHistory(_) | Kind::ExpireHistory(_), _) => &self.0.export_budget,
             _ if required_capability(task) == WorkerCapability::Database => &self.0.query_budget,
             (_, TaskPriority::Live) => &self.0.live_budget,
@@ -468,9 +486,12 @@ impl TaskDispatcher {
         let mut state = self.state();
         state.last_id += 1;
         let id = state.last_id;
-        let database_streams =
+        let database_streams = if capability == WorkerCapability::Transcription {
+            Some(state.transcription_streams())
+        } else {
             matches!(capability, WorkerCapability::Database | WorkerCapability::Recordings)
-                .then(|| state.database_streams());
+                .then(|| state.database_streams())
+        };
         let (stream_id, stream) = state
             .streams
             .iter_mut()

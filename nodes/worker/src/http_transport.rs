@@ -4,11 +4,15 @@ use std::{
     fs,
     path::{Path, PathBuf},
     sync::{Arc, OnceLock},
+    time::{Duration, SystemTime},
 };
 
 use anyhow::{Context as _, ensure};
 use clap::Args;
-use hyper::Uri;
+use hyper::{
+    Uri,
+    header::{HeaderMap, RETRY_AFTER},
+};
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use object_storage::NetworkSettings;
 use reqwest::{NoProxy, Proxy};
@@ -22,10 +26,10 @@ use url::Url;
 /// The flags for outbound HTTP requests.
 #[derive(Debug, Clone, Default, Args)]
 pub struct OutboundHttpConfig {
-    /// HTTP proxy for lookups, webhooks, OAuth, SSO, external routing, TTS and object storage, such as
+    /// HTTP proxy for lookups, webhooks, OAuth, SSO, external routing, TTS, STT and object storage, such as
     /// http://USER:PASSWORD@proxy.example.com:3128. The egress rules still apply: the proxy is given
     /// a tenant's host name only if egress_allow lists it, and otherwise the IP address that the
-    /// worker has resolved and checked. If unset, only TTS and object storage follow HTTPS_PROXY.
+    /// worker has resolved and checked. If unset, only TTS, STT and object storage follow HTTPS_PROXY.
     #[arg(long, env = "CORDBOARD_HTTP_PROXY", value_name = "URL", hide_env_values = true)]
     pub http_proxy: Option<String>,
     /// Comma-separated hosts to reach without --http-proxy, as in NO_PROXY: domains, which include
@@ -101,6 +105,13 @@ impl HttpTransport {
     }
 }
 
+/// Reads a `Retry-After` header, which holds seconds or a date (RFC 9110, section 10.2.3).
+pub(crate) fn retry_after(headers: &HeaderMap, now: SystemTime) -> Option<Duration> {
+    let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
+    let until_date = || httpdate::parse_http_date(text).ok()?.duration_since(now).ok();
+    text.parse().ok().map(Duration::from_secs).or_else(until_date)
+}
+
 /// Parses the proxy's URL. The error does not quote it, because it may contain a password.
 fn parse_proxy(text: &str) -> anyhow::Result<Url> {
     let text = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
@@ -128,6 +139,18 @@ fn read_ca_file(file: &Path) -> anyhow::Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn retry_after_is_seconds_or_a_future_date() {
+        let seconds = |text: &'static str| {
+            let headers = HeaderMap::from_iter([(RETRY_AFTER, text.parse().ok()?)]);
+            retry_after(&headers, SystemTime::UNIX_EPOCH + Duration::from_secs(60))
+                .map(|delay| delay.as_secs())
+        };
+        assert_eq!(seconds("120"), Some(120));
+        assert_eq!(seconds("Thu, 01 Jan 1970 00:01:30 GMT"), Some(30));
+        assert_eq!(["Thu, 01 Jan 1970 00:00:30 GMT", "-1", "soon"].map(seconds), [None; 3]);
+    }
 
     #[test]
     fn invalid_flags_stop_the_worker_without_showing_the_password() -> anyhow::Result<()> {

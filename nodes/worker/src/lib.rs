@@ -1,6 +1,6 @@
 //! The worker, a stateless executor of slow and external tasks: HTTP lookups, external routing,
-//! SSO, text-to-speech (TTS), audio decoding, e-mail, call recordings, and access to the object store
-//! and the history database.
+//! SSO, text-to-speech (TTS), speech-to-text (STT), audio decoding, e-mail, call recordings, and
+//! access to the object store and the history database.
 //!
 //! Nodes decide what is due, and send each task with everything that it needs (`worker.proto`). A
 //! `TaskExecutor` runs the tasks of each stream. [`run`] connects it to all nodes over gRPC, and
@@ -18,9 +18,11 @@ mod node_connections;
 mod oidc;
 mod outbound_http;
 mod recordings;
+mod stt;
 mod task_executor;
 #[cfg(test)]
 mod test_servers;
+mod transcription;
 mod tts_engine;
 mod voicemail_store;
 mod webhooks;
@@ -38,6 +40,7 @@ pub use crate::{
     history_tasks::check_database,
     http_transport::OutboundHttpConfig,
     recordings::{RecordingConfig, create_master_key_file},
+    stt::SttConfig,
     tts_engine::TtsConfig,
     worker_config::{TaskExecutorConfig, WorkerConfig},
 };

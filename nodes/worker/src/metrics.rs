@@ -9,7 +9,7 @@ use prometheus_client::{
 use proto::v1::task::Kind;
 use telemetry::CertificateMetrics;
 
-use crate::recordings::RecordingMetrics;
+use crate::{recordings::RecordingMetrics, stt::SttMetrics};
 
 /// All metrics of the worker process.
 pub(crate) struct WorkerMetrics {
@@ -25,6 +25,7 @@ pub(crate) struct TaskMetrics {
     /// The number of started tasks by kind.
     started: Family<[(&'static str, &'static str); 1], Counter>,
     pub(crate) recordings: RecordingMetrics,
+    pub(crate) stt: SttMetrics,
 }
 
 impl TaskMetrics {
@@ -48,7 +49,11 @@ impl WorkerMetrics {
         let help = "Number of nodes from which this worker accepts tasks";
         worker.register("nodes_connected", help, nodes_connected.clone());
         worker.register("tasks", "Tasks that this worker has started", started.clone());
-        let tasks = TaskMetrics { started, recordings: RecordingMetrics::register(worker) };
+        let tasks = TaskMetrics {
+            started,
+            recordings: RecordingMetrics::register(worker),
+            stt: SttMetrics::register(worker),
+        };
         Self { registry, nodes_connected, tasks, certificates }
     }
 
@@ -63,6 +68,8 @@ impl WorkerMetrics {
             Kind::VoicemailEmail(Default::default()),
             Kind::GetObject(Default::default()),
             Kind::Recording(Default::default()),
+            Kind::Recognize(Default::default()),
+            Kind::Transcription(Default::default()),
             Kind::BeginSso(Default::default()),
             Kind::StoreHistory(Default::default()),
             Kind::ExpireHistory(Default::default()),

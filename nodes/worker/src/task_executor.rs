@@ -5,8 +5,9 @@ use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 use anyhow::Context as _;
 use proto::v1::{
     HistoryCursor, HttpContext, LookupValues, NodeMessage, Task, TaskFailure, TaskPriority,
-    TaskResult, WorkerCapability, WorkerHello, WorkerMessage, node_message, task::Kind,
-    task_failure::Reason, task_result::Output, worker_message,
+    TaskResult, TranscriptionResult, TranscriptionTask, WorkerCapability, WorkerHello,
+    WorkerMessage, node_message, task::Kind, task_failure::Reason, task_result::Output,
+    transcription_task::Operation, worker_message,
 };
 use speech::tts::TtsEngine;
 use tokio::{
@@ -25,6 +26,8 @@ use crate::{
     oidc::OidcClient,
     outbound_http::{AccessTokenCache, EgressPolicy, OutboundHttpClient, OutboundRequestContext},
     recordings::RecordingArchive,
+    stt::SttEngine,
+    transcription::Transcriber,
     voicemail_store::VoicemailObjectStore,
     webhooks::WebhookSender,
     worker_config::TaskExecutorConfig,
@@ -36,14 +39,16 @@ pub(crate) const PRIORITIES: [TaskPriority; 2] = [TaskPriority::Live, TaskPriori
 /// tasks that a node sends concurrently.
 pub(crate) const STREAM_CAPACITY: usize = 2_048;
 
-/// Runs tasks with the SMTP server, TTS engine, object store and history database that all of this
-/// worker's streams share.
+/// Runs tasks with the SMTP server, speech engines, object store and history database that all of
+/// this worker's streams share.
 pub(crate) struct TaskExecutor {
     transport: Arc<HttpTransport>,
     /// The OAuth tokens of HTTP lookups.
     tokens: AccessTokenCache,
     mailer: Mailer,
     tts: Option<TtsEngine>,
+    stt: Option<SttEngine>,
+    transcriber: Option<Transcriber>,
     store: Option<VoicemailObjectStore>,
     /// The hash of the voicemail store's URL. Nodes receive the hash because the URL may contain
     /// credentials.
@@ -83,10 +88,13 @@ impl TaskExecutor {
             transport.object_storage_settings(),
             metrics.recordings.clone(),
         )?;
+        let stt = config.stt.engine(&transport, metrics.stt.clone())?;
         Ok(Self {
             tokens: AccessTokenCache::default(),
             mailer: Mailer::new(config.mail.clone(), OutboundHttpClient::new(&transport)),
             tts: config.speech.engine(&transport),
+            transcriber: stt.clone().map(Transcriber::new),
+            stt,
             transport,
             store,
             store_hash: config
@@ -110,6 +118,8 @@ impl TaskExecutor {
             self.store.as_ref().map(|_| WorkerCapability::ObjectStore),
             self.history.as_ref().map(|_| WorkerCapability::Database),
             self.recordings.as_ref().map(|_| WorkerCapability::Recordings),
+            self.stt.as_ref().map(|_| WorkerCapability::Stt),
+            self.stt.as_ref().and(self.history.as_ref()).map(|_| WorkerCapability::Transcription),
         ];
         let capabilities = capabilities.into_iter().flatten().map(i32::from).collect();
         WorkerHello {
@@ -236,6 +246,10 @@ impl TaskExecutor {
                 let clip = engine.synthesize(&task.text, &task.language).await;
                 Ok(Output::Audio(audio::encode_wav(&clip.map_err(temporary)?)))
             }
+            Kind::Recognize(request) => {
+                let stt = self.stt.as_ref().ok_or_else(|| unsupported("speech recognition"))?;
+                Ok(Output::Recognition(Box::pin(stt.recognize(request)).await?))
+            }
             Kind::DecodeAudio(file) => {
                 let decoded = spawn_blocking(move || speech::audio_file::decode(&file)).await;
                 let clip = decoded
@@ -268,6 +282,13 @@ impl TaskExecutor {
                 let result = Box::pin(self.database()?.answer(&task)).await;
                 Ok(Output::HistoryResult(Box::new(result.map_err(database_failure)?)))
             }
+            Kind::Transcription(task) => {
+                Box::pin(self.transcribe(task)).await.map(Output::TranscriptionResult)
+            }
+            Kind::QueryTranscripts(task) => {
+                let result = Box::pin(self.database()?.query_transcripts(&task)).await;
+                Ok(Output::TranscriptQueryResult(Box::new(result.map_err(database_failure)?)))
+            }
             Kind::Quality(task) => {
                 let result = self.database()?.run_quality_task(&task).await;
                 Ok(Output::QualityResult(Box::new(result.map_err(database_failure)?)))
@@ -299,6 +320,22 @@ impl TaskExecutor {
                 let context = context(task.context.take());
                 Ok(Output::Account(clients.oidc.redeem_code(&provider, &task, &context).await?))
             }
+        }
+    }
+
+    async fn transcribe(
+        &self,
+        task: TranscriptionTask,
+    ) -> Result<TranscriptionResult, TaskFailure> {
+        let transcriber = || self.transcriber.as_ref().ok_or_else(|| unsupported("transcription"));
+        match &task.operation {
+            Some(Operation::ListDue(_)) => {
+                self.database()?.due_transcripts(task.now_ms).await.map_err(database_failure)
+            }
+            Some(Operation::VoicemailText(voicemail)) => {
+                transcriber()?.voicemail_text(voicemail, &task.default_language).await
+            }
+            _ => transcriber()?.run_jobs(&task, self.database()?, self.recordings.as_ref()).await,
         }
     }
 }

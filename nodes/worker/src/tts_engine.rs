@@ -105,7 +105,7 @@ impl TtsConfig {
 }
 
 /// Returns whether a program exists at the given path or, if only its name is given, in `PATH`.
-fn is_installed(program: &str) -> bool {
+pub(crate) fn is_installed(program: &str) -> bool {
     if program.contains('/') {
         return Path::new(program).is_file();
     }

@@ -8,7 +8,7 @@ use telemetry::LogFormat;
 
 use crate::{
     email::SmtpConfig, http_transport::OutboundHttpConfig, recordings::RecordingConfig,
-    tts_engine::TtsConfig,
+    stt::SttConfig, tts_engine::TtsConfig,
 };
 
 /// Settings of a worker process.
@@ -61,6 +61,9 @@ pub struct TaskExecutorConfig {
     /// Text-to-speech (TTS) settings.
     #[command(flatten)]
     pub speech: TtsConfig,
+    /// Speech-to-text (STT) settings.
+    #[command(flatten)]
+    pub stt: SttConfig,
     /// SMTP settings.
     #[command(flatten)]
     pub mail: SmtpConfig,

@@ -12,8 +12,10 @@ use proto::v1::{
     history_server::HistoryServer, messages_server::MessagesServer,
     node_erasure_server::NodeErasureServer, quality_server::QualityServer,
     query_server::QueryServer, recordings_server::RecordingsServer, secrets_server::SecretsServer,
-    shard_server::ShardServer, sounds_server::SoundsServer, steward_server::StewardServer,
-    tenancy_server::TenancyServer, tokens_server::TokensServer, webhooks_server::WebhooksServer,
+    shard_server::ShardServer, sounds_server::SoundsServer,
+    speech_recognition_server::SpeechRecognitionServer, steward_server::StewardServer,
+    tenancy_server::TenancyServer, tokens_server::TokensServer,
+    transcripts_server::TranscriptsServer, webhooks_server::WebhooksServer,
     workers_server::WorkersServer,
 };
 use tokio::{
@@ -56,8 +58,10 @@ use crate::{
         secrets_service::SecretsService,
         session_auth_layer::SessionAuthLayer,
         shard_service::ShardService,
+        speech_recognition_service::SpeechRecognitionService,
         tenant_move_service::TenantMoveService,
         tokens_service::TokensService,
+        transcripts_service::TranscriptsService,
         voicemail_service::VoicemailService,
         webhooks_service::WebhooksService,
         workers_service::WorkersService,
@@ -220,6 +224,11 @@ pub(super) async fn open(
             ))
             .max_encoding_message_size(MESSAGE_BYTES_MAX),
         )
+        .add_service(TranscriptsServer::new(TranscriptsService::new(
+            shards.clone(),
+            context.dispatcher.clone(),
+            messages.clone(),
+        )))
         .add_service(MessagesServer::new(messages))
         .add_service(ErasureServer::new(erasure.clone()))
         .add_service(NodeErasureServer::new(erasure))
@@ -259,6 +268,9 @@ pub(super) async fn open(
             dispatcher: context.dispatcher.clone(),
         }))
         .add_service(SoundsServer::new(audio_service))
+        .add_service(SpeechRecognitionServer::new(SpeechRecognitionService::new(
+            context.dispatcher.clone(),
+        )))
         .add_service(FlowsServer::new(FlowsService::new(
             shards.clone(),
             context.dispatcher.clone(),

@@ -65,7 +65,7 @@ impl TaskDispatcherState {
         Err(WorkerTaskError::Temporary(why.to_owned()))
     }
 
-    fn recording_streams(&self) -> Vec<u64> {
+    pub(super) fn recording_streams(&self) -> Vec<u64> {
         let mut streams = self.database_streams();
         streams.retain(|id| {
             let stream = self.streams.get(id);
@@ -74,7 +74,7 @@ impl TaskDispatcherState {
         streams
     }
 
-    fn has_recording_worker(&self) -> bool {
+    pub(super) fn has_recording_worker(&self) -> bool {
         self.streams.values().any(|it| it.capabilities.contains(&WorkerCapability::Recordings))
     }
 }

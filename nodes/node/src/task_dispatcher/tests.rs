@@ -313,3 +313,29 @@ async fn emails_and_queries_do_not_delay_the_export() {
     start(&dispatcher, store_history(), Background);
     assert_eq!(worker.next_task().await.kind, Some(store_history()));
 }
+
+#[tokio::test(start_paused = true)]
+async fn transcription_needs_an_engine_and_the_recording_store_if_there_is_one() {
+    use WorkerCapability::{Database, Recordings, Transcription};
+    let dispatcher = dispatcher();
+    dispatcher.set_database(DatabaseAttachment::Attached("a".into()));
+    let attach = |capabilities: &[WorkerCapability]| {
+        let database = Some(database("a", false, 1));
+        let hello = WorkerHello { database, ..hello(Background, capabilities) };
+        let (stream, messages) = dispatcher.attach(&hello).expect("the stream is attached");
+        MockWorker { stream, messages }
+    };
+    let check = || dispatcher.check(Transcription, Background);
+    let _without_engine = attach(&[Database]);
+    assert_eq!(check(), Err(WorkerTaskError::NotConfigured(Transcription)));
+    let mut without_store = attach(&[Database, Transcription]);
+    assert_eq!(check(), Ok(()));
+    let _recorder = attach(&[Database, Recordings]);
+    assert!(matches!(check(), Err(WorkerTaskError::Temporary(_))));
+
+    let mut complete = attach(&[Database, Recordings, Transcription]);
+    start(&dispatcher, Kind::Transcription(Default::default()), Background);
+    complete.next_task().await;
+    assert_eq!(without_store.next().await, None);
+    assert_eq!(dispatcher.transcription_workers(), 1);
+}

@@ -5,19 +5,16 @@ use std::time::{Duration, SystemTime};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use history_db::webhook_outbox::EndpointResponse;
 use http_body_util::{BodyExt as _, Limited};
-use hyper::{
-    Response,
-    body::Incoming,
-    header::{HeaderMap, RETRY_AFTER},
-};
+use hyper::{Response, body::Incoming};
 use proto::v1::WebhookEndpoint;
 use ring::hmac;
 use tokio::time::timeout;
 use url::Url;
 
 use super::{millis, now_ms};
-use crate::outbound_http::{
-    HttpError, OutboundHttpClient, OutboundHttpRequest, OutboundRequestContext,
+use crate::{
+    http_transport::retry_after,
+    outbound_http::{HttpError, OutboundHttpClient, OutboundHttpRequest, OutboundRequestContext},
 };
 
 /// A response's body is read only so that its connection can be reused. A body that exceeds this
@@ -99,13 +96,6 @@ fn signatures(keys: &[hmac::Key], id: &str, timestamp: &str, body: &str) -> Stri
     keys.iter().map(sign).collect::<Vec<_>>().join(" ")
 }
 
-/// Reads a `Retry-After` header, which holds seconds or a date (RFC 9110, section 10.2.3).
-fn retry_after(headers: &HeaderMap, now: SystemTime) -> Option<Duration> {
-    let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
-    let until_date = || httpdate::parse_http_date(text).ok()?.duration_since(now).ok();
-    text.parse().ok().map(Duration::from_secs).or_else(until_date)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -118,17 +108,5 @@ mod tests {
             signatures(&keys, "msg_1", "1700000000", "{\"a\":\"ü\"}"),
             "v1,DWn3W60SBxAGN/jsfAvKR7CHLI0orWo7SUlafFykPks= v1,aYJMOO/H0eSgqlyT6lwKjXiaJmF1RF+yKYXEsI9tA4U="
         );
-    }
-
-    #[test]
-    fn retry_after_is_seconds_or_a_future_date() {
-        let seconds = |text: &'static str| {
-            let headers = HeaderMap::from_iter([(RETRY_AFTER, text.parse().ok()?)]);
-            retry_after(&headers, SystemTime::UNIX_EPOCH + Duration::from_secs(60))
-                .map(|delay| delay.as_secs())
-        };
-        assert_eq!(seconds("120"), Some(120));
-        assert_eq!(seconds("Thu, 01 Jan 1970 00:01:30 GMT"), Some(30));
-        assert_eq!(["Thu, 01 Jan 1970 00:00:30 GMT", "-1", "soon"].map(seconds), [None; 3]);
     }
 }

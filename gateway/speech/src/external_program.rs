@@ -1,16 +1,33 @@
-//! Runs a local TTS program that reads text and writes an audio file.
+//! Runs a local text-to-speech or speech-to-text program as a filter.
 
-use std::process::Stdio;
+use std::io;
+use std::process::{ExitStatus, Stdio};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::{Child, Command};
 
-use super::{OUTPUT_BYTES_MAX, TtsError};
-
 /// Number of bytes retained from the end of the program's stderr.
 const STDERR_TAIL_BYTES: usize = 4_096;
+
+/// Why a program produced no output.
+#[derive(Debug)]
+pub enum ProgramError {
+    /// The program could not be started.
+    Start(io::Error),
+    /// Reading the output or waiting for the exit failed.
+    Io(io::Error),
+    /// The output exceeded its limit.
+    OutputTooLarge,
+    /// The program reported a failure.
+    Exit {
+        /// The exit code or signal.
+        status: ExitStatus,
+        /// The last non-empty line of the standard error.
+        last_error_line: Option<String>,
+    },
+}
 
 /// A child process and its process group, all of which is killed on drop.
 struct ProcessGroup(Child);
@@ -25,24 +42,25 @@ impl Drop for ProcessGroup {
     }
 }
 
-pub(super) async fn synthesize(
+/// Runs a program with `input` on its standard input, and returns its standard output. Dropping the
+/// future kills the program and its children.
+pub async fn run(
     program: &str,
     args: &[String],
-    text: &str,
-    language: &str,
-) -> Result<Vec<u8>, TtsError> {
+    environment: &[(&str, &str)],
+    input: &[u8],
+    output_bytes_max: usize,
+) -> Result<Vec<u8>, ProgramError> {
     let child = Command::new(program)
         .args(args)
-        .env("CORDBOARD_LANGUAGE", language)
+        .envs(environment.iter().copied())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .process_group(0)
         .kill_on_drop(true)
         .spawn();
-    let mut process_group = ProcessGroup(
-        child.map_err(|reason| TtsError::Start { program: program.to_owned(), reason })?,
-    );
+    let mut process_group = ProcessGroup(child.map_err(ProgramError::Start)?);
     let (stdin, stdout, stderr) = (
         process_group.0.stdin.take(),
         process_group.0.stdout.take(),
@@ -52,31 +70,32 @@ pub(super) async fn synthesize(
         if let Some(mut stdin) = stdin {
             // Ignore write errors, because the exit status and output show whether the program
             // failed.
-            let _ = stdin.write_all(format!("{text}\n").as_bytes()).await;
+            let _ = stdin.write_all(input).await;
         }
         Ok(())
     };
     let ((), output, last_error_line) =
-        tokio::try_join!(write_input, read_all(stdout), read_last_line(stderr))?;
-    let end = process_group.0.wait().await.map_err(|error| TtsError::Failed(error.to_string()))?;
-    if end.success() {
-        Ok(output)
-    } else {
-        Err(TtsError::Failed(last_error_line.unwrap_or_else(|| end.to_string())))
-    }
+        tokio::try_join!(write_input, read_all(stdout, output_bytes_max), read_last_line(stderr))?;
+    let status = process_group.0.wait().await.map_err(ProgramError::Io)?;
+    if status.success() { Ok(output) } else { Err(ProgramError::Exit { status, last_error_line }) }
 }
 
-async fn read_all(from: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, TtsError> {
+async fn read_all(
+    from: Option<impl AsyncRead + Unpin>,
+    bytes_max: usize,
+) -> Result<Vec<u8>, ProgramError> {
     let mut output = Vec::new();
     if let Some(from) = from {
-        let read = from.take(OUTPUT_BYTES_MAX as u64 + 1).read_to_end(&mut output).await;
-        read.map_err(|error| TtsError::Failed(error.to_string()))?;
+        let read = from.take(bytes_max as u64 + 1).read_to_end(&mut output).await;
+        read.map_err(ProgramError::Io)?;
     }
-    if output.len() > OUTPUT_BYTES_MAX { Err(TtsError::OutputTooLarge) } else { Ok(output) }
+    if output.len() > bytes_max { Err(ProgramError::OutputTooLarge) } else { Ok(output) }
 }
 
 /// Returns the last non-empty line of a stream.
-async fn read_last_line(from: Option<impl AsyncRead + Unpin>) -> Result<Option<String>, TtsError> {
+async fn read_last_line(
+    from: Option<impl AsyncRead + Unpin>,
+) -> Result<Option<String>, ProgramError> {
     let Some(mut from) = from else { return Ok(None) };
     let (mut end, mut part) = (Vec::new(), [0; STDERR_TAIL_BYTES]);
     while let Ok(length @ 1..) = from.read(&mut part).await {

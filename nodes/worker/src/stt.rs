@@ -1,0 +1,305 @@
+//! The speech-to-text (STT) engine: an HTTP service or a command, with an optional fallback engine.
+//!
+//! - The fallback engine gets a request when the primary engine fails, or when half of the time
+//!   limit has passed without an answer. The first transcript wins.
+//! - Live requests never wait for background requests. Background requests run two at a time, start
+//!   only while no live request is in flight, and respect `Retry-After`.
+
+mod command_engine;
+mod config;
+mod error;
+mod http_engine;
+mod metrics;
+mod recognition;
+mod response;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    pin::pin,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use audio::{AudioClip, SAMPLE_RATE_HZ};
+use tokio::{
+    sync::{Semaphore, watch},
+    time::{Instant, sleep, timeout},
+};
+
+pub use self::config::SttConfig;
+use self::{command_engine::CommandEngine, http_engine::HttpEngine};
+pub(crate) use self::{error::SttError, metrics::SttMetrics};
+
+/// Time limit for a live request, including the fallback engine.
+const LIVE_TIMEOUT: Duration = Duration::from_secs(6);
+/// Time limit for a background request, to which twice the duration of the audio is added.
+const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(60);
+/// Maximum number of concurrent background requests. Further requests wait.
+const BACKGROUND_REQUESTS_MAX: usize = 2;
+/// Maximum number of times that a background request is sent to an engine that answers 429.
+const RATE_LIMITED_ATTEMPTS_MAX: usize = 3;
+/// The longest `Retry-After` that a background request waits for. It fails on a longer one.
+const RETRY_WAIT_MAX: Duration = Duration::from_secs(10);
+/// The longest time for which `Retry-After` suspends background requests.
+const SUSPENSION_MAX: Duration = Duration::from_secs(600);
+/// Maximum duration of a request's audio in seconds.
+const AUDIO_SECONDS_MAX: usize = 600;
+/// Maximum length of the hints in characters. Whisper reads only 224 tokens.
+const HINT_CHARS_MAX: usize = 800;
+/// Maximum size of an engine's response in bytes.
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
+
+/// Whether a caller is waiting for a transcript.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SttPriority {
+    Live,
+    Background,
+}
+
+/// Audio to transcribe.
+#[derive(Clone, Copy)]
+pub(crate) struct SttRequest<'a> {
+    /// Mono samples at 8 kHz.
+    pub(crate) samples: &'a [i16],
+    /// A language tag such as `en` or `de-AT`. If it is empty, the engine detects the language.
+    pub(crate) language: &'a str,
+    /// Words that are likely to occur.
+    pub(crate) hints: &'a str,
+    pub(crate) priority: SttPriority,
+}
+
+/// What an engine heard. It is personal data.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct SttText {
+    pub(crate) text: String,
+    /// The same text with timestamps, in order. It is empty if the engine gives no timestamps.
+    pub(crate) segments: Vec<SttSegment>,
+}
+
+/// A part of a transcript. Its times lie within the request's audio.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SttSegment {
+    pub(crate) start_ms: u64,
+    pub(crate) end_ms: u64,
+    pub(crate) text: String,
+}
+
+/// The worker's STT engines. Clones share the limits.
+#[derive(Clone)]
+pub(crate) struct SttEngine(Arc<SttEngineInner>);
+
+struct SttEngineInner {
+    primary: Backend,
+    fallback: Option<Backend>,
+    /// The number of live requests in flight.
+    live_requests: watch::Sender<usize>,
+    background_permits: Semaphore,
+    live_timeout: Duration,
+    metrics: SttMetrics,
+}
+
+/// The primary or the fallback engine.
+struct Backend {
+    /// `primary` or `fallback`, for metrics and logs.
+    name: &'static str,
+    transport: Transport,
+    /// The time before which the engine has asked not to get requests.
+    suspended_until: Mutex<Instant>,
+}
+
+enum Transport {
+    Http(HttpEngine),
+    Command(CommandEngine),
+}
+
+/// A request in the form in which engines get it.
+struct EncodedRequest {
+    wav: Vec<u8>,
+    duration_ms: u64,
+    /// An ISO 639 code, or empty.
+    language: String,
+    /// One line of text.
+    hints: String,
+    priority: SttPriority,
+}
+
+/// Counts a live request until it ends or is cancelled.
+struct LiveRequestGuard<'a>(&'a watch::Sender<usize>);
+
+impl SttEngine {
+    fn new(
+        primary: Transport,
+        fallback: Option<Transport>,
+        live_timeout: Duration,
+        metrics: SttMetrics,
+    ) -> Self {
+        let backend = |name, transport| Backend {
+            name,
+            transport,
+            suspended_until: Mutex::new(Instant::now()),
+        };
+        Self(Arc::new(SttEngineInner {
+            primary: backend("primary", primary),
+            fallback: fallback.map(|transport| backend("fallback", transport)),
+            live_requests: watch::Sender::new(0),
+            background_permits: Semaphore::new(BACKGROUND_REQUESTS_MAX),
+            live_timeout,
+            metrics,
+        }))
+    }
+
+    /// Transcribes audio. Dropping the future cancels the request.
+    pub(crate) async fn transcribe(&self, request: SttRequest<'_>) -> Result<SttText, SttError> {
+        if request.samples.is_empty() {
+            return Ok(SttText::default());
+        }
+        if request.samples.len() > AUDIO_SECONDS_MAX * SAMPLE_RATE_HZ as usize {
+            return Err(SttError::AudioTooLong);
+        }
+        match request.priority {
+            SttPriority::Live => {
+                let _guard = LiveRequestGuard::new(&self.0.live_requests);
+                self.ask_engines(&EncodedRequest::new(request), self.0.live_timeout).await
+            }
+            SttPriority::Background => {
+                // Acquiring a permit cannot fail, because the semaphore is never closed.
+                let _permit = self.0.background_permits.acquire().await;
+                timeout(BACKGROUND_TIMEOUT, self.live_requests_ended())
+                    .await
+                    .map_err(|_| SttError::Busy)?;
+                let request = EncodedRequest::new(request);
+                let limit = BACKGROUND_TIMEOUT + Duration::from_millis(2 * request.duration_ms);
+                self.ask_engines(&request, limit).await
+            }
+        }
+    }
+
+    async fn ask_engines(
+        &self,
+        request: &EncodedRequest,
+        limit: Duration,
+    ) -> Result<SttText, SttError> {
+        let result = timeout(limit, Box::pin(self.ask_with_fallback(request, limit / 2))).await;
+        result.unwrap_or(Err(SttError::Timeout(limit)))
+    }
+
+    async fn ask_with_fallback(
+        &self,
+        request: &EncodedRequest,
+        fallback_delay: Duration,
+    ) -> Result<SttText, SttError> {
+        let mut primary = pin!(self.ask(&self.0.primary, request));
+        let Some(fallback) = &self.0.fallback else { return primary.await };
+        let mut fallback = pin!(self.ask(fallback, request));
+        let primary_error = match timeout(fallback_delay, &mut primary).await {
+            Ok(Ok(text)) => return Ok(text),
+            Ok(Err(error)) => error,
+            // The primary engine may only be slow, so its request continues.
+            Err(_) => tokio::select! {
+                result = &mut primary => match result {
+                    Ok(text) => return Ok(text),
+                    Err(error) => error,
+                },
+                result = &mut fallback => return match result {
+                    Ok(text) => Ok(text),
+                    Err(error) => primary.await.map_err(|first| first.with_fallback(error)),
+                },
+            },
+        };
+        tracing::warn!(error = %primary_error, "the primary STT engine failed; using the fallback");
+        fallback.await.map_err(|error| primary_error.with_fallback(error))
+    }
+
+    /// Asks one engine. A background request is repeated if the engine asks for a short delay.
+    async fn ask(&self, backend: &Backend, request: &EncodedRequest) -> Result<SttText, SttError> {
+        if request.priority == SttPriority::Live {
+            return self.send(backend, request).await;
+        }
+        for _ in 0..RATE_LIMITED_ATTEMPTS_MAX {
+            let delay = backend.suspension();
+            if delay > RETRY_WAIT_MAX {
+                break;
+            }
+            if !delay.is_zero() {
+                sleep(delay).await;
+            }
+            self.live_requests_ended().await;
+            match self.send(backend, request).await {
+                Err(SttError::RateLimited(_)) => {}
+                result => return result,
+            }
+        }
+        Err(SttError::RateLimited(backend.suspension()))
+    }
+
+    async fn send(&self, backend: &Backend, request: &EncodedRequest) -> Result<SttText, SttError> {
+        let measurement = self.0.metrics.start(backend.name, request.priority);
+        let result = match &backend.transport {
+            Transport::Http(engine) => engine.transcribe(request).await,
+            Transport::Command(engine) => engine.transcribe(request).await,
+        };
+        measurement.finish(&result, request.duration_ms);
+        // A live request suspends background requests too, which leaves the quota to the callers.
+        if let Err(SttError::RateLimited(delay)) = result {
+            backend.suspend(delay);
+        }
+        result
+    }
+
+    async fn live_requests_ended(&self) {
+        let _ = self.0.live_requests.subscribe().wait_for(|count| *count == 0).await;
+    }
+}
+
+impl SttPriority {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Live => "live",
+            Self::Background => "background",
+        }
+    }
+}
+
+impl Backend {
+    /// Returns how long background requests must still wait.
+    fn suspension(&self) -> Duration {
+        let until = self.suspended_until.lock().unwrap_or_else(PoisonError::into_inner);
+        until.saturating_duration_since(Instant::now())
+    }
+
+    fn suspend(&self, delay: Duration) {
+        let mut until = self.suspended_until.lock().unwrap_or_else(PoisonError::into_inner);
+        *until = (*until).max(Instant::now() + delay.min(SUSPENSION_MAX));
+    }
+}
+
+impl EncodedRequest {
+    fn new(request: SttRequest<'_>) -> Self {
+        let clip = AudioClip::from(request.samples.to_vec());
+        let language = request.language.split(['-', '_']).next().filter(|code| {
+            (2..=3).contains(&code.len()) && code.bytes().all(|byte| byte.is_ascii_alphabetic())
+        });
+        let hints = request.hints.chars().take(HINT_CHARS_MAX);
+        Self {
+            wav: audio::encode_wav(&clip),
+            duration_ms: clip.length_ms(),
+            language: language.unwrap_or_default().to_ascii_lowercase(),
+            hints: hints.map(|letter| if letter.is_control() { ' ' } else { letter }).collect(),
+            priority: request.priority,
+        }
+    }
+}
+
+impl<'a> LiveRequestGuard<'a> {
+    fn new(count: &'a watch::Sender<usize>) -> Self {
+        count.send_modify(|count| *count += 1);
+        Self(count)
+    }
+}
+
+impl Drop for LiveRequestGuard<'_> {
+    fn drop(&mut self) {
+        self.0.send_modify(|count| *count -= 1);
+    }
+}

@@ -1,0 +1,124 @@
+//! The flags that select the speech-to-text (STT) engines.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, bail, ensure};
+use clap::Args;
+
+use super::{CommandEngine, HttpEngine, LIVE_TIMEOUT, SttEngine, SttMetrics, Transport};
+use crate::http_transport::HttpTransport;
+
+/// The flags that select the STT engines.
+#[derive(Debug, Clone, Default, Args)]
+pub struct SttConfig {
+    /// URL of an OpenAI-compatible speech-to-text (STT) service, for speech in IVR flows and for
+    /// transcripts. The worker sends POST requests to URL/v1/audio/transcriptions. The URL may also
+    /// end in /v1, or be the full path.
+    #[arg(long, env = "CORDBOARD_STT_URL", value_name = "URL", hide_env_values = true)]
+    pub stt_url: Option<String>,
+    /// Model name to request from the STT service.
+    #[arg(long, env = "CORDBOARD_STT_MODEL", value_name = "MODEL", default_value = "whisper-1")]
+    pub stt_model: String,
+    /// File containing the API key for the STT service.
+    #[arg(long, env = "CORDBOARD_STT_KEY_FILE", value_name = "FILE")]
+    pub stt_key_file: Option<PathBuf>,
+    /// STT command and its arguments, separated by spaces, instead of --stt-url. The command reads a
+    /// WAV file from standard input and writes the text to standard output; CORDBOARD_LANGUAGE holds
+    /// the language.
+    #[arg(long, env = "CORDBOARD_STT_COMMAND", value_name = "COMMAND")]
+    pub stt_command: Option<String>,
+    /// URL of a second STT service, which is used when the first engine fails or is slow.
+    #[arg(long, env = "CORDBOARD_STT_FALLBACK_URL", value_name = "URL", hide_env_values = true)]
+    pub stt_fallback_url: Option<String>,
+    /// Model name to request from the second STT service.
+    #[arg(
+        long,
+        env = "CORDBOARD_STT_FALLBACK_MODEL",
+        value_name = "MODEL",
+        default_value = "whisper-1"
+    )]
+    pub stt_fallback_model: String,
+    /// File containing the API key for the second STT service.
+    #[arg(long, env = "CORDBOARD_STT_FALLBACK_KEY_FILE", value_name = "FILE")]
+    pub stt_fallback_key_file: Option<PathBuf>,
+    /// STT command to use as the second engine, instead of --stt-fallback-url.
+    #[arg(long, env = "CORDBOARD_STT_FALLBACK_COMMAND", value_name = "COMMAND")]
+    pub stt_fallback_command: Option<String>,
+}
+
+/// The flags of one engine.
+struct EngineFlags<'a> {
+    /// The start of the flags' names.
+    prefix: &'static str,
+    url: Option<&'a str>,
+    model: &'a str,
+    key_file: Option<&'a Path>,
+    command: Option<&'a str>,
+}
+
+impl SttConfig {
+    /// Returns this worker's STT engine, or `None` if no flag selects one.
+    pub(crate) fn engine(
+        &self,
+        http: &HttpTransport,
+        metrics: SttMetrics,
+    ) -> anyhow::Result<Option<SttEngine>> {
+        let primary = EngineFlags {
+            prefix: "--stt",
+            url: self.stt_url.as_deref(),
+            model: &self.stt_model,
+            key_file: self.stt_key_file.as_deref(),
+            command: self.stt_command.as_deref(),
+        };
+        let fallback = EngineFlags {
+            prefix: "--stt-fallback",
+            url: self.stt_fallback_url.as_deref(),
+            model: &self.stt_fallback_model,
+            key_file: self.stt_fallback_key_file.as_deref(),
+            command: self.stt_fallback_command.as_deref(),
+        };
+        let (primary, fallback) = (primary.open(http)?, fallback.open(http)?);
+        ensure!(
+            primary.is_some() || fallback.is_none(),
+            "a fallback STT engine needs a primary engine; set --stt-url or --stt-command"
+        );
+        Ok(primary.map(|primary| SttEngine::new(primary, fallback, LIVE_TIMEOUT, metrics)))
+    }
+}
+
+impl EngineFlags<'_> {
+    fn open(&self, http: &HttpTransport) -> anyhow::Result<Option<Transport>> {
+        let prefix = self.prefix;
+        let is_set = |text: &&str| !text.trim().is_empty();
+        match (self.url.filter(is_set), self.command.filter(is_set)) {
+            (None, None) => Ok(None),
+            (Some(_), Some(_)) => {
+                bail!("{prefix}-url cannot be combined with {prefix}-command; remove one of them")
+            }
+            (None, Some(command)) => {
+                let engine = CommandEngine::new(command)
+                    .with_context(|| format!("invalid {prefix}-command"))?;
+                Ok(Some(Transport::Command(engine)))
+            }
+            (Some(url), None) => {
+                let key = self.key_file.map(|file| {
+                    read_key(file)
+                        .with_context(|| format!("invalid {prefix}-key-file {}", file.display()))
+                });
+                let engine =
+                    HttpEngine::new(http.unrestricted_client()?, url, self.model, key.transpose()?)
+                        .with_context(|| format!("invalid {prefix}-url"))?;
+                Ok(Some(Transport::Http(engine)))
+            }
+        }
+    }
+}
+
+fn read_key(file: &Path) -> anyhow::Result<String> {
+    let key = std::fs::read_to_string(file)?.trim().to_owned();
+    ensure!(
+        !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic()),
+        "the file must contain only the API key"
+    );
+    Ok(key)
+}

@@ -1,0 +1,31 @@
+//! The `recognize` task, which transcribes a caller's utterance and matches it with a grammar.
+
+use proto::v1::{RecognitionResult, RecognizeRequest, TaskFailure, task_failure::Reason};
+
+use super::{SttEngine, SttPriority, SttRequest};
+
+impl SttEngine {
+    pub(crate) async fn recognize(
+        &self,
+        request: RecognizeRequest,
+    ) -> Result<RecognitionResult, TaskFailure> {
+        let grammar = request.grammar.unwrap_or_default();
+        let pairs = request.samples.as_chunks::<2>().0;
+        let samples: Vec<_> = pairs.iter().map(|pair| i16::from_le_bytes(*pair)).collect();
+        let hints = speech_text::hints(&grammar);
+        let heard = self.transcribe(SttRequest {
+            samples: &samples,
+            language: &grammar.language,
+            hints: &hints,
+            priority: SttPriority::Live,
+        });
+        let heard = heard.await.map_err(|error| TaskFailure {
+            reason: Some(Reason::Temporary(error.to_string())),
+            detail: error.to_string(),
+        })?;
+        // Matching a large grammar takes too long for a thread that serves other live tasks.
+        tokio::task::spawn_blocking(move || speech_text::interpret(&grammar, &heard.text))
+            .await
+            .map_err(|_| Reason::Permanent("matching the utterance failed".into()).into())
+    }
+}
