@@ -3,11 +3,14 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 DIR ?= dev
 SEED ?=
+# The speech-to-text engine of `make dev`: `whisper` or a URL.
+STT ?=
+WHISPER_PORT ?= 8178
 CARGO ?= cargo
 TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
 IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
-.PHONY: help build dev test quick check fix sim sim-long faults former nightly load load-dtmf load-acd load-history load-cluster advisories k8s manifests bundle image package release packages
+.PHONY: help build dev whisper test quick check fix sim sim-long faults former nightly load load-dtmf load-acd load-history load-cluster advisories k8s manifests bundle image package release packages
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -15,9 +18,18 @@ help: ## List the targets
 build: ## Build target/release/cordboard and target/release/cordctl
 	$(CARGO) build --release --locked -p cordboard -p cordctl
 
-dev: ## Run a local cluster with simulated callers and agents: make dev [DIR=dev]
+dev: ## Run a local cluster with simulated callers and agents: make dev [DIR=dev] [STT=whisper|URL]
 	tests/cargo.sh build --locked -p dev-features -p cordboard -p cordctl
-	tests/robot/robot.sh > >(sed -u 's/^listens /The demo voice bot listens on /') & trap "kill $$! 2> /dev/null" EXIT INT TERM; target/debug/cordboard dev --dir $(DIR) --demo
+ifeq ($(STT),whisper)
+	$(RUN_WHISPER) --prepare
+	$(RUN_WHISPER) & trap "kill $$! 2> /dev/null" EXIT INT TERM; target/debug/cordboard dev --dir $(DIR) --demo --stt-url http://127.0.0.1:$(WHISPER_PORT)
+else
+	target/debug/cordboard dev --dir $(DIR) --demo $(if $(STT),--stt-url '$(STT)')
+endif
+
+RUN_WHISPER = nodes/whisper/run.sh --port $(WHISPER_PORT) $(if $(WHISPER_MODEL),--model '$(WHISPER_MODEL)')
+whisper: ## Install and run a local speech-to-text engine: make whisper [WHISPER_MODEL=openai/whisper-small] [WHISPER_PORT=8178]
+	$(RUN_WHISPER)
 
 test: ## Run all lints and tests, including the end-to-end tests, and print the time of each step
 	tests/run.sh
@@ -85,6 +97,7 @@ LOAD_HISTORY := $(CARGO) run -q --release --locked -p history-db --example load_
 load-history: packages ## Benchmark searches, reports and ingest in the history database: make load-history [LOAD="postgres 1000000"]
 	$(LOAD_HISTORY) $(or $(LOAD),sqlite 1000000)
 	$(if $(LOAD),,$(LOAD_HISTORY) postgres 10000000)
+	$(if $(LOAD),,$(LOAD_HISTORY) postgres 1000000 transcripts)
 
 advisories: packages ## Check the dependencies for security advisories (downloads the advisory database)
 	cargo deny --config .config/deny.toml check advisories

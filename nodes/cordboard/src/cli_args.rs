@@ -75,7 +75,7 @@ pub(crate) struct NodeArgs {
     pub(crate) config: NodeConfig,
     /// Whether the node runs a worker in its own process: true or false. The embedded worker takes
     /// the tasks that no separate worker can take, and is configured by the flags for the voicemail
-    /// store, the history database, call recordings, TTS, SMTP and outbound HTTP.
+    /// store, the history database, call recordings, TTS, STT, SMTP and outbound HTTP.
     #[arg(
         long,
         env = "CORDBOARD_EMBEDDED_WORKER",
@@ -171,6 +171,10 @@ pub(crate) struct DevArgs {
     /// to the folder `recordings` in --dir.
     #[arg(long, value_name = "URL", conflicts_with = "no_database")]
     pub(crate) recording_store: Option<String>,
+    /// URL of an OpenAI-compatible speech-to-text (STT) service, for speech in IVR flows and for
+    /// transcripts. The variables CORDBOARD_STT_MODEL and CORDBOARD_STT_KEY_FILE are passed on too.
+    #[arg(long, value_name = "URL")]
+    pub(crate) stt_url: Option<String>,
     /// Disable cluster mTLS. Any client that can reach a node then has full access.
     #[arg(long)]
     pub(crate) open: bool,

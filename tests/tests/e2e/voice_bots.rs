@@ -1,4 +1,4 @@
-//! Tests the demo's voice bot by calling it and speaking to it.
+//! Tests the example voice bot by calling it and speaking to it.
 
 use std::{
     io::{BufRead as _, BufReader},
@@ -15,17 +15,31 @@ use tests::{
     test_tones::G711Law,
 };
 
-const DEMO: &str = include_str!("../../../nodes/cordboard/src/dev_cluster/demo_centre.yaml");
-/// The voice bot's URL in the demo configuration.
-const DEFAULT_BOT_URL: &str = "ws://127.0.0.1:8765";
+const CONFIG: &str = "kind: Queue
+name: billing
+---
+kind: Queue
+name: support
+---
+kind: Number
+name: '5002'
+route: { flow: bot }
+---
+kind: Flow
+name: bot
+steps:
+  - bot: BOT_URL
+    intents: { billing: { queue: billing } }
+    otherwise: { queue: support }
+";
 
-/// The demo voice bot process that `make dev` starts alongside the cluster.
-struct DemoVoiceBot {
+/// The example voice bot's process.
+struct ExampleVoiceBot {
     program: Child,
     url: String,
 }
 
-impl DemoVoiceBot {
+impl ExampleVoiceBot {
     fn start() -> anyhow::Result<Self> {
         let mut program = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/robot/robot.sh"));
         let mut program = program.args(["--port", "0"]).stdout(Stdio::piped()).spawn()?;
@@ -39,7 +53,7 @@ impl DemoVoiceBot {
     }
 }
 
-impl Drop for DemoVoiceBot {
+impl Drop for ExampleVoiceBot {
     fn drop(&mut self) {
         let _ = self.program.kill();
         let _ = self.program.wait();
@@ -47,19 +61,16 @@ impl Drop for DemoVoiceBot {
 }
 
 #[test]
-fn demo_bot_routes_caller_who_says_billing() -> anyhow::Result<()> {
-    let bot = DemoVoiceBot::start()?;
-    ensure!(DEMO.contains(DEFAULT_BOT_URL) && bot.url.starts_with("ws://"), "{:?}", bot.url);
+fn example_bot_routes_caller_who_says_billing() -> anyhow::Result<()> {
+    let bot = ExampleVoiceBot::start()?;
+    ensure!(bot.url.starts_with("ws://"), "{:?}", bot.url);
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let caller = TestCaller::open(&ports)?;
     let cluster = DevCluster::start_on(
         ports,
-        DevClusterOptions::with_config(&DEMO.replace(DEFAULT_BOT_URL, &bot.url)),
+        DevClusterOptions::with_config(&CONFIG.replace("BOT_URL", &bot.url)),
     )?;
     let (_, media) = caller.call(cluster.sip(1), "5002")?;
-    // DTMF digit 4 selects the voice bot in the demo's IVR menu. It can be sent while the greeting
-    // is still playing.
-    caller.rtp.send_dtmf(4);
     caller.record_sentence("the voice bot's question")?;
     // The caller plays a recording of the word "billing", followed by silence, in a loop until the
     // voice bot recognises it.

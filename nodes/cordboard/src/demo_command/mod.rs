@@ -36,7 +36,7 @@ pub(crate) fn contact(name: &str, port: u16) -> String {
 pub(crate) fn agent_documents(port: u16) -> SourceFile {
     let text = AGENTS.into_iter().zip(AGENT_PROFILES).map(|(name, (title, team))| {
         let contact = contact(name, port);
-        let queues = "queues: [{ name: support }, { name: sales }]";
+        let queues = "queues: [{ name: support }, { name: sales }, { name: billing }]";
         let profile = format!("title: {title}\nteam: {team}");
         format!(
             "kind: Agent\nname: {name}\ncontact: {contact}\n{profile}\n{queues}\nstart: ready\n"

@@ -58,7 +58,7 @@ pub(crate) struct DevProcess {
     ws: Option<SocketAddr>,
     pub(crate) pid: u32,
     arguments: Vec<String>,
-    /// The settings of the history database and of recording. They are passed in the environment,
+    /// The settings of the history database, recording and STT. They are passed in the environment,
     /// because a URL may contain a password, and because an earlier release ignores them there.
     environment: Environment,
     process: Option<Process>,
@@ -129,6 +129,7 @@ impl DevProcesses {
             arguments.extend(otlp_arguments(args));
             all.push(DevProcess {
                 grpc: Some(grpc),
+                environment: stt_environment(args),
                 ..DevProcess::new(id, "node", http, arguments)
             });
         }
@@ -179,6 +180,7 @@ impl DevProcesses {
         let worker = Self::worker(&endpoints, args, certificates, &ports)?;
         let mut environment = dev_recording::worker_environment(dir, args);
         environment.extend(dev_database::url(dir, args).map(|url| ("CORDBOARD_DATABASE", url)));
+        environment.extend(stt_environment(args));
         all.push(DevProcess { environment, ..worker });
         let mut demo = args.demo.then(|| DemoProcess::new(&all, ports.phones()));
         if let Some(demo) = &mut demo {
@@ -421,13 +423,14 @@ impl DevProcess {
 /// Selects the `--node-flag` arguments that the worker process also needs, such as the SMTP and
 /// text-to-speech settings.
 fn worker_flags(node_flags: &[String]) -> Vec<String> {
-    const PREFIXES: [&str; 10] = [
+    const PREFIXES: [&str; 11] = [
         "--database",
         "--recording-",
         "--log-format",
         "--http-",
         "--smtp-",
         "--tts-",
+        "--stt-",
         "--voicemail-store",
         "--mail-",
         "--speech-",
@@ -443,16 +446,21 @@ fn worker_flags(node_flags: &[String]) -> Vec<String> {
     wanted.cloned().collect()
 }
 
+fn stt_environment(args: &DevArgs) -> Environment {
+    args.stt_url.iter().map(|url| ("CORDBOARD_STT_URL", url.clone())).collect()
+}
+
 fn otlp_arguments(args: &DevArgs) -> Vec<String> {
     args.otlp.iter().flat_map(|otlp| strings(&["--otlp", otlp])).collect()
 }
 
 /// Returns true for an environment variable that children must not inherit, because their command
 /// lines set the same options, or because it could connect them to a production system. The log
-/// filter and the TTS engine are inherited.
+/// filter and the TTS and STT engines are inherited.
 fn is_not_inherited(name: &OsStr) -> bool {
     name.to_str().and_then(|name| name.strip_prefix("CORDBOARD_")).is_some_and(|setting| {
-        setting != "LOG" && !setting.starts_with("TTS_") && !setting.starts_with("SPEECH_")
+        setting != "LOG"
+            && !["TTS_", "SPEECH_", "STT_"].iter().any(|prefix| setting.starts_with(prefix))
     })
 }
 
@@ -521,13 +529,15 @@ mod tests {
     }
 
     #[test]
-    fn children_inherit_only_the_tts_flag_variables() {
+    fn children_inherit_only_the_speech_engine_flag_variables() {
         let command = Args::command();
         let flags = ["node", "gateway", "desk", "worker"]
             .map(|role| command.find_subcommand(role).expect("the subcommand exists"));
         for flag in flags.iter().flat_map(|role| role.get_arguments()) {
-            let is_tts = flag.get_long().is_some_and(|name| name.starts_with("tts-"));
-            assert_eq!(flag.get_env().map(is_not_inherited), Some(!is_tts), "{flag}");
+            let is_engine = flag
+                .get_long()
+                .is_some_and(|name| name.starts_with("tts-") || name.starts_with("stt-"));
+            assert_eq!(flag.get_env().map(is_not_inherited), Some(!is_engine), "{flag}");
         }
         assert!(
             !is_not_inherited(OsStr::new("CORDBOARD_LOG")) && !is_not_inherited(OsStr::new("HOME"))

@@ -147,6 +147,11 @@ pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, has_demo:
             format!("sip:5000@{first} (support, hold music) or sip:5001@{first} (sales, ringback)"),
         );
         line("call the IVR menu", format!("sip:5002@{first} (its text-to-speech needs espeak-ng)"));
+        let speech = match args.stt_url {
+            Some(_) => "say \"I have a question about my invoice\"",
+            None => "speech needs --stt-url or `make dev STT=whisper`; keys work",
+        };
+        line("speak to the IVR", format!("sip:5004@{first} ({speech})"));
         if !args.no_database {
             line("find a recording", format!("{cordctl} recording list"));
         }

@@ -1,4 +1,4 @@
-# The demo centre of `cordboard dev`: four phone numbers, three queues, an IVR menu, two teams and a few users.
+# The demo centre of `cordboard dev`: five phone numbers, three queues, two IVR menus, two teams and a few users.
 kind: Number
 name: "5000"
 route: { queue: support }
@@ -34,16 +34,27 @@ steps:
       1: { queue: sales }
       2: { queue: support }
       3: { voicemail: { queue: support } }
-      4: { jump: speak }
+      4: { flow: speak }
       "#": again
     otherwise: { queue: support }
-  # `make dev` starts this voice bot. Say "billing", "sales" or "support".
-  - label: speak
-    bot: ws://127.0.0.1:8765
+---
+kind: Prompt
+name: how-can-we-help
+text: "How can we help you? Tell us in a few words, or press 1 for sales, 2 for support or 3 for billing."
+---
+kind: Flow
+name: speak
+steps:
+  # Speech needs an engine: `make dev STT=whisper`. Without one, the keys still work.
+  - ask: how-can-we-help
     intents:
-      billing: { queue: billing }
-      sales: { queue: sales }
-      support: { queue: support }
+      billing: { phrases: [billing, invoice, bill, payment, refund], queue: billing }
+      sales: { phrases: [sales, buy, price, offer], queue: sales }
+      support: { phrases: [support, broken, "does not work"], queue: support }
+    keys:
+      1: { queue: sales }
+      2: { queue: support }
+      3: { queue: billing }
     otherwise: { queue: support }
 ---
 kind: Number
@@ -54,6 +65,10 @@ route: { flow: front }
 kind: Number
 name: "5003"
 route: { agent: anna, queue: support }
+---
+kind: Number
+name: "5004"
+route: { flow: speak }
 ---
 kind: Queue
 name: support

@@ -115,6 +115,14 @@ mod tests {
     }
 
     #[test]
+    fn demo_documents_parse() {
+        for can_record in [true, false] {
+            let parsed = config::parse(&for_new_cluster(Some(5_080), can_record));
+            assert!(parsed.is_ok(), "{:?}", parsed.err());
+        }
+    }
+
+    #[test]
     fn demo_records_only_in_a_cluster_that_can() {
         assert!(join_files(&for_new_cluster(None, true)).contains("\nrecording: always\n"));
         assert!(!join_files(&for_new_cluster(None, false)).contains("\nrecording"));

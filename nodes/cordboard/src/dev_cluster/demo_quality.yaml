@@ -1,4 +1,4 @@
-# The quality evaluation of the demo centre. These documents need a history database.
+# The quality evaluation and the call categories of the demo centre. These documents need a history database.
 kind: EvaluationForm
 name: customer-call
 title: Customer call
@@ -36,3 +36,12 @@ evaluators: [petra]
 calls_per_agent: 1
 period: day
 recording: present
+---
+kind: Category
+name: cancellation
+phrases: [cancel, terminate, "close my account"]
+speaker: customer
+---
+kind: Category
+name: invoice
+phrases: [invoice, bill, refund]
