@@ -398,6 +398,7 @@ tests:
       - { series: 'cordboard_gateway_recordings_without_store_total{instance="h"}', values: '0+0x9 1+1x70' }
       - { series: 'cordboard_worker_recording_damaged_objects_total{instance="w"}', values: '0+0x29 1+0x50' }
       - { series: 'cordboard_node_recording_delay_seconds{instance="a"}', values: '4+0x9 0+60x70' }
+      - { series: 'cordboard_node_transcript_delay_seconds{instance="a"}', values: '4+0x9 0+60x70' }
       - { series: 'cordboard_node_recording_keys_unavailable{instance="a"}', values: '0+0x9 1+0x70' }
       - { series: 'cordboard_node_recording_failures_total{instance="a",operation="expire"}', values: '0+0x9 1+1x70' }
       - { series: 'cordboard_node_recording_failures_total{instance="a",operation="process"}', values: '0+1x80' }
@@ -422,6 +423,11 @@ tests:
         eval_time: 22m
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "Call recordings have waited for a worker for more than ten minutes", runbook_url: "docs/alerts.md#cordboardrecordingbacklog" } }
+      - { alertname: CordboardTranscriptBacklog, eval_time: 39m }
+      - alertname: CordboardTranscriptBacklog
+        eval_time: 42m
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Recordings or voicemails have waited for their transcripts for more than 30 minutes", runbook_url: "docs/alerts.md#cordboardtranscriptbacklog" } }
       - { alertname: CordboardRecordingKeyMissing, eval_time: 9m }
       - alertname: CordboardRecordingKeyMissing
         eval_time: 12m

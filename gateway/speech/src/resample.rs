@@ -71,6 +71,17 @@ impl Resampler {
     }
 }
 
+/// Converts 16-bit samples from another sample rate to 8 kHz.
+#[must_use]
+pub fn resample_to_8_khz(samples: &[i16], rate_hz: u32) -> Vec<i16> {
+    let (mut resampler, mut output) = (Resampler::new(rate_hz), Vec::new());
+    resampler
+        .feed(&samples.iter().map(|sample| f32::from(*sample)).collect::<Vec<_>>(), &mut output);
+    resampler.finish(&mut output);
+    // The cast from float to integer saturates.
+    output.into_iter().map(|sample| sample.round() as i16).collect()
+}
+
 fn gcd(a: u32, b: u32) -> u32 {
     if b == 0 { a } else { gcd(b, a % b) }
 }

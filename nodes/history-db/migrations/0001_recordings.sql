@@ -25,6 +25,8 @@ CREATE TABLE stored_recordings (
     number_key TEXT COLLATE "C",
     queue TEXT COLLATE "C",
     agent TEXT COLLATE "C",
+    -- The language of the call. NULL means the tenant's default language.
+    language TEXT COLLATE "C",
     -- A hash of the set of queues. Recordings with the same set have the same retention.
     queue_set TEXT COLLATE "C" NOT NULL,
     sha256 TEXT,

@@ -73,11 +73,11 @@ CREATE TABLE transcript_jobs (
     lease BIGINT NOT NULL DEFAULT 0,
     -- The runs that have started since the job last made progress.
     attempts BIGINT NOT NULL DEFAULT 0,
-    -- The number of audio windows that have been transcribed.
-    windows_done BIGINT NOT NULL DEFAULT 0,
+    -- The number of speaker turns that have been transcribed.
+    turns_done BIGINT NOT NULL DEFAULT 0,
     tenant TEXT COLLATE "C" NOT NULL,
     source TEXT COLLATE "C" NOT NULL,
-    -- The redacted segments of those windows, as JSON.
+    -- The redacted segments of those turns, as JSON.
     draft TEXT
 );
 CREATE INDEX transcript_jobs_by_time ON transcript_jobs (tenant, source, due_ms);

@@ -59,6 +59,7 @@ impl Database {
         let calls: Vec<ErasedCall> = new.iter().filter_map(from_row).collect();
         if !calls.is_empty() {
             crate::recordings::erase(&mut tx, tenant, &calls).await?;
+            crate::transcripts::erase_voicemails(&mut tx, tenant, &calls).await?;
             row_redaction::redact(&mut tx, tenant, &calls).await?;
         }
         tx.commit().await

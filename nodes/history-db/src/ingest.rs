@@ -39,10 +39,12 @@ impl Database {
 
         agent_states::merge(&mut tx, &task.records).await?;
         crate::recordings::store(&mut tx, &task.records).await?;
+        crate::transcripts::store_voicemails(&mut tx, &task.records).await?;
         let dispositions = Dispositions::of(&task.records);
         let new_contacts = contacts::insert(&mut tx, &task.records, &dispositions).await?;
         contacts::insert_details(&mut tx, &new_contacts).await?;
         crate::queries::index(&mut tx, &new_contacts).await?;
+        crate::transcript_queries::unmatched_speech::insert(&mut tx, &new_contacts).await?;
         dispositions.insert(&mut tx, &new_contacts).await?;
         audit_log::insert(&mut tx, &task.cluster, &task.records).await?;
         // This comes last, because deliveries wait for the rows that it locks.

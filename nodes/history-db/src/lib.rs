@@ -26,6 +26,8 @@ pub mod testing;
 #[cfg(test)]
 mod tests;
 mod transaction;
+mod transcript_queries;
+pub mod transcripts;
 mod value;
 pub mod webhook_outbox;
 

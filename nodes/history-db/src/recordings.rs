@@ -18,7 +18,7 @@ mod retention;
 mod search;
 
 pub(crate) use self::{
-    deletion::{erase, recordings_of_call},
+    deletion::{erase, erases_audio, recordings_of_call},
     ingest::store,
     json_columns::{parse_names, parse_spans},
 };
@@ -30,7 +30,7 @@ use crate::{Database, Error, Transaction, Value, ingest::columns};
 
 impl Database {
     /// Starts a transaction that holds a tenant's lock.
-    async fn begin_for(&self, tenant: &str) -> Result<Transaction, Error> {
+    pub(crate) async fn begin_for(&self, tenant: &str) -> Result<Transaction, Error> {
         let mut tx = self.begin().await?;
         tx.lock_tenants(&[tenant]).await?;
         Ok(tx)
@@ -38,24 +38,28 @@ impl Database {
 }
 
 /// Returns the parameters of the condition `tenant = $1 AND recording_id = $2`, followed by others.
-fn with_key<const N: usize>(tenant: &str, recording: u64, others: [Value; N]) -> Vec<Value> {
+pub(crate) fn with_key<const N: usize>(
+    tenant: &str,
+    recording: u64,
+    others: [Value; N],
+) -> Vec<Value> {
     [tenant.into(), columns::call_id(recording).into()].into_iter().chain(others).collect()
 }
 
 /// Parses the ID of a recording or a call.
-fn parse_id(text: &str) -> u64 {
+pub(crate) fn parse_id(text: &str) -> u64 {
     u64::from_str_radix(text, 16).unwrap_or_default()
 }
 
 /// Formats IDs for the right side of `IN`.
-fn id_list(ids: &[u64]) -> String {
+pub(crate) fn id_list(ids: &[u64]) -> String {
     let quoted: Vec<String> = ids.iter().map(|id| format!("'{}'", columns::call_id(*id))).collect();
     format!("({})", quoted.join(", "))
 }
 
 /// Returns a `WITH` clause for the table `each_value`, which has the distinct values of an indexed
 /// column and one NULL. It reads one index entry per value, where `DISTINCT` would read all.
-fn distinct_values(table: &str, column: &str, condition: &str) -> String {
+pub(crate) fn distinct_values(table: &str, column: &str, condition: &str) -> String {
     let smallest = format!("SELECT MIN({column}) FROM {table} WHERE {condition}");
     format!(
         "WITH RECURSIVE each_value (value) AS ({smallest} UNION ALL

@@ -27,7 +27,10 @@ mod webhook_row;
 
 use std::collections::HashMap;
 
-use api_types::v1::{StoreHistoryTask, WebhookSubscription};
+use api_types::{
+    WebhookEventType,
+    v1::{StoreHistoryTask, WebhookSubscription},
+};
 
 pub(crate) use self::{
     cleanup::{erase_calls, events_of_call, expire},
@@ -72,16 +75,17 @@ pub(crate) async fn enqueue(
     enqueue_at(transaction, task, system_time_ms()).await
 }
 
-/// Queues `recording.ready` for the webhooks of a tenant, which is named as in the database.
-pub(crate) async fn enqueue_recording_ready(
+/// Queues an event that no record causes, such as `recording.ready`, for the webhooks of a tenant.
+/// The tenant is named as in the database.
+pub(crate) async fn enqueue_worker_event(
     transaction: &mut Transaction,
     webhooks: &[WebhookSubscription],
     tenant: &str,
     call_id: &str,
-    data: serde_json::Value,
+    (event_type, data): (WebhookEventType, serde_json::Value),
     now_ms: u64,
 ) -> Result<(), Error> {
-    let events = [Event::recording_ready(tenant, call_id, data, now_ms)];
+    let events = [Event::from_worker(event_type, tenant, call_id, data, now_ms)];
     for webhook in in_lock_order(webhooks) {
         let is_subscribed = webhook.events.iter().any(|name| name == events[0].event_type.name());
         if is_subscribed && tenant_name(&webhook.tenant) == tenant {

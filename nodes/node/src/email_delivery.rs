@@ -20,6 +20,7 @@ use crate::{
     audio_store::AudioStore,
     metrics::email_metrics::EmailMetrics,
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
+    transcription::{TranscriptionTasks, VoicemailText, VoicemailTexts},
 };
 
 /// Maximum number of e-mails sent concurrently, because each is held in memory.
@@ -73,6 +74,7 @@ pub(crate) struct VoicemailMailer {
     sender: Arc<VoicemailSender>,
     /// The running deliveries. Dropping the set aborts them, so a stopped node sends nothing.
     tasks: JoinSet<()>,
+    texts: VoicemailTexts,
 }
 
 pub(crate) struct VoicemailSender {
@@ -84,25 +86,32 @@ pub(crate) struct VoicemailSender {
 
 impl VoicemailMailer {
     pub(crate) fn new(sender: VoicemailSender) -> Self {
-        Self { sender: Arc::new(sender), tasks: JoinSet::new() }
+        Self { sender: Arc::new(sender), tasks: JoinSet::new(), texts: VoicemailTexts::default() }
     }
 
     /// Starts sending a tenant's voicemail e-mail.
     pub(crate) fn send(&mut self, tenant: u32, request: Ask, mail: AskedMail) {
         while self.tasks.try_join_next().is_some() {}
-        let sender = Arc::clone(&self.sender);
-        self.tasks.spawn(async move { sender.send_and_report(tenant, &request, &mail).await });
+        let (sender, text) = (Arc::clone(&self.sender), self.texts.get(tenant, mail.message));
+        self.tasks
+            .spawn(async move { sender.send_and_report(tenant, &request, &mail, &text).await });
     }
 }
 
 impl VoicemailSender {
-    async fn send_and_report(&self, tenant: u32, request: &Ask, mail: &AskedMail) {
+    async fn send_and_report(
+        &self,
+        tenant: u32,
+        request: &Ask,
+        mail: &AskedMail,
+        text: &VoicemailText,
+    ) {
         let until = Instant::now()
             + Duration::from_millis(request.deadline_ms.into()).saturating_sub(RESULT_TIME_RESERVE);
         // Wait until the limit on concurrent e-mails allows another one. If that takes too long,
         // give up: the tenant's state machine treats the attempt as timed out and retries later.
         let Ok(Ok(_permit)) = timeout_at(until, self.permits.0.acquire()).await else { return };
-        let sent = timeout_at(until, self.attempt(request, mail, until)).await;
+        let sent = timeout_at(until, Box::pin(self.attempt(request, mail, text, until))).await;
         let (state, why) = delivery_state(sent.unwrap_or(Err(WorkerTaskError::TimedOut)));
         self.metrics.count(state);
         tracing::debug!(
@@ -143,6 +152,7 @@ impl VoicemailSender {
         &self,
         request: &Ask,
         mail: &AskedMail,
+        text: &VoicemailText,
         until: Instant,
     ) -> Result<Output, WorkerTaskError> {
         self.dispatcher.check(WorkerCapability::Smtp, TaskPriority::Background)?;
@@ -152,12 +162,16 @@ impl VoicemailSender {
                 "the voicemail audio is currently not available from any node".to_owned(),
             )
         })?;
+        let (dispatcher, audio_store) = (self.dispatcher.clone(), self.audio_store.clone());
+        let transcript =
+            text.wait(&TranscriptionTasks { dispatcher, audio_store }, mail, &recording).await;
         let task = task::Kind::VoicemailEmail(VoicemailEmailTask {
             call: request.call,
             queue: request.queue.clone(),
             caller: request.caller.clone(),
             mail: Some(mail.clone()),
             audio: recording.into(),
+            transcript,
         });
         let time_limit = until.saturating_duration_since(Instant::now());
         self.dispatcher.run(task, TaskPriority::Background, time_limit).await

@@ -26,7 +26,7 @@
 //!    The modules that prepare tasks for workers are also here: [`external_requests`],
 //!    `outbound_http_context`, `ivr_http_lookups`, `sso_client`, `webhook_delivery`,
 //!    `email_delivery`, `history_export`, `erasure_replay`, `recording_archive`,
-//!    `evaluation_sampling` and `prompt_synthesis`.
+//!    `transcription`, `evaluation_sampling` and `prompt_synthesis`.
 //! 6. **The gRPC API**: [`services`], and `audio_uploader`, which lists voicemails through it.
 //! 7. **The process**: `readiness_check`, `health_server`, `cluster_join`, `membership_sync`,
 //!    `cluster_bootstrap`, `node_startup` and `node_lifecycle`.
@@ -85,6 +85,7 @@ mod tenant_audit_tasks;
 pub mod tenant_move_protocol;
 pub mod tenant_moves;
 pub mod tenant_placement;
+mod transcription;
 mod voicemail_store;
 mod webhook_delivery;
 

@@ -20,6 +20,7 @@ pub mod email_metrics;
 pub mod history_metrics;
 pub mod http_lookup_metrics;
 pub mod recording_metrics;
+pub mod transcript_metrics;
 pub mod webhook_metrics;
 
 use cluster_metrics::ClusterMetrics;
@@ -27,6 +28,7 @@ use email_metrics::EmailMetrics;
 use history_metrics::HistoryMetrics;
 use http_lookup_metrics::HttpLookupMetrics;
 use recording_metrics::RecordingMetrics;
+use transcript_metrics::TranscriptMetrics;
 use webhook_metrics::WebhookMetrics;
 
 /// The labels of a per-shard metric.
@@ -265,6 +267,8 @@ pub struct NodeMetrics {
     pub webhooks: WebhookMetrics,
     /// The metrics about stored call recordings.
     pub recordings: RecordingMetrics,
+    /// The metrics about transcription.
+    pub transcripts: TranscriptMetrics,
     /// The metrics about voicemail and report e-mails.
     pub emails: EmailMetrics,
     /// The metrics about the export to the history database.
@@ -339,6 +343,8 @@ impl Default for NodeMetrics {
         webhooks.register(registry);
         let recordings = RecordingMetrics::default();
         recordings.register(registry);
+        let transcripts = TranscriptMetrics::default();
+        transcripts.register(registry);
         let mails = EmailMetrics::default();
         mails.register(registry);
         let history = HistoryMetrics::default();
@@ -428,6 +434,7 @@ impl Default for NodeMetrics {
             lookups,
             webhooks,
             recordings,
+            transcripts,
             emails: mails,
             history,
             connections_refused,

@@ -13,10 +13,10 @@ mod dtmf_removal;
 mod mixer;
 mod playout_clock;
 mod rtp_stream;
-mod speech_detection;
+pub(crate) mod speech_detection;
 #[cfg(test)]
 mod tests;
-mod time_ranges;
+pub(crate) mod time_ranges;
 
 use api_types::v1::{
     RecordingChunk, RecordingGap, RecordingGapCause, RecordingRecord, RecordingSpan,

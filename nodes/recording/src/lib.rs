@@ -6,11 +6,12 @@
 //! ([`FileEncryptor`]). [`ChunkName`] and [`FileName`] name the objects in the recording store.
 //!
 //! [`Assembler`] turns the chunks into a stereo Ogg Opus file and lists its gaps, and [`WavDecoder`]
-//! converts that file to PCM.
+//! converts that file to PCM. The module [`conversation`] prepares recordings for transcription.
 
 mod assembly;
 mod chunk_encryption;
 mod cipher;
+pub mod conversation;
 mod encryption_error;
 #[cfg(test)]
 mod encryption_tests;

@@ -11,6 +11,9 @@ use crate::opus_file::{
 const CHANNELS: u16 = 2;
 /// The size of one sample of both channels.
 const BLOCK_BYTES: u16 = 2 * CHANNELS;
+/// The audio that is decoded and dropped before a later start, so that the decoder has converged.
+/// RFC 7845, section 4.6, asks for at least 80 ms.
+const PRE_ROLL_SAMPLES: usize = 3 * FRAME_SAMPLES;
 
 /// Converts a file that [`crate::Assembler`] wrote to 16-bit stereo PCM at [`SAMPLE_RATE_HZ`]. The
 /// output is about 15 times as large as the input, and up to 200 times for silence.
@@ -50,13 +53,19 @@ impl std::fmt::Debug for WavDecoder {
 impl WavDecoder {
     /// Takes the recording's duration, so that the WAV header can be written first.
     pub fn new(duration_ms: u64) -> WavDecoder {
+        WavDecoder::starting_at(duration_ms, 0)
+    }
+
+    /// Like [`Self::new`], but the output leaves out the audio before `from_ms`.
+    pub(crate) fn starting_at(duration_ms: u64, from_ms: u64) -> WavDecoder {
+        let samples = |ms: u64| ms.saturating_mul(SAMPLES_PER_MS as u64);
         WavDecoder {
             input: Vec::new(),
             next_page: 0,
             has_ended: false,
             decoder: None,
-            samples_to_skip: PRE_SKIP_SAMPLES,
-            remaining_samples: duration_ms.saturating_mul(SAMPLES_PER_MS as u64),
+            samples_to_skip: PRE_SKIP_SAMPLES.saturating_add(samples(from_ms) as usize),
+            remaining_samples: samples(duration_ms.saturating_sub(from_ms)),
         }
     }
 
@@ -110,11 +119,17 @@ impl WavDecoder {
 
     fn decode_packet(&mut self, packet: &[u8], wav: &mut Vec<u8>) -> Result<(), DecodeError> {
         let decoder = self.decoder.as_mut().ok_or(DecodeError::UnknownFormat)?;
+        if self.samples_to_skip >= FRAME_SAMPLES + PRE_ROLL_SAMPLES {
+            self.samples_to_skip -= FRAME_SAMPLES;
+            return Ok(());
+        }
         let mut audio = [[0.0; CHANNELS as usize]; FRAME_SAMPLES];
         if decoder.decode(packet, FRAME_SAMPLES, audio.as_flattened_mut()) != Ok(FRAME_SAMPLES) {
             return Err(DecodeError::Damaged);
         }
-        let audio = &audio[std::mem::take(&mut self.samples_to_skip)..];
+        let skipped = self.samples_to_skip.min(FRAME_SAMPLES);
+        self.samples_to_skip -= skipped;
+        let audio = &audio[skipped..];
         let length = self.remaining_samples.min(audio.len() as u64);
         self.remaining_samples -= length;
         for sample in audio[..length as usize].as_flattened() {

@@ -16,6 +16,7 @@ mod recording_store;
 mod task_context;
 #[cfg(test)]
 mod tests;
+mod turn_reader;
 
 use std::sync::Arc;
 
@@ -28,12 +29,13 @@ use proto::v1::{
 use recording::MasterKeys;
 
 pub use self::recording_config::{RecordingConfig, create_master_key_file};
-pub(crate) use self::recording_metrics::RecordingMetrics;
 use self::{
     job_runner::JobRunner,
-    recording_error::RecordingError,
     recording_store::RecordingStore,
     task_context::{Resources, TaskContext},
+};
+pub(crate) use self::{
+    recording_error::RecordingError, recording_metrics::RecordingMetrics, turn_reader::TurnReader,
 };
 
 /// A worker's access to call recordings. Dropping it stops the running jobs.

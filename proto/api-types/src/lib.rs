@@ -19,6 +19,7 @@ mod raft_entry_encoding;
 mod recording_policy;
 pub mod rpc_policies;
 mod spoken_caller_names;
+mod transcription_policy;
 mod webhook_events;
 mod worker_tasks;
 

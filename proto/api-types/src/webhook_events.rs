@@ -22,11 +22,13 @@ pub enum WebhookEventType {
     VoicemailUpdated,
     /// A call recording can be played, or late audio has been added to it.
     RecordingReady,
+    /// A call recording or a voicemail has been transcribed.
+    TranscriptReady,
 }
 
 impl WebhookEventType {
     /// All event types, in the order in which the manual lists them.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::CallOffered,
         Self::CallRinging,
         Self::CallAnswered,
@@ -36,6 +38,7 @@ impl WebhookEventType {
         Self::VoicemailCreated,
         Self::VoicemailUpdated,
         Self::RecordingReady,
+        Self::TranscriptReady,
     ];
 
     /// Returns the name that Webhook documents and request bodies use.
@@ -51,6 +54,7 @@ impl WebhookEventType {
             Self::VoicemailCreated => "voicemail.created",
             Self::VoicemailUpdated => "voicemail.updated",
             Self::RecordingReady => "recording.ready",
+            Self::TranscriptReady => "transcript.ready",
         }
     }
 }

@@ -37,7 +37,7 @@ struct TableSearch {
     examine: fn(&PersonNumber, &Row, ErasedCall) -> ErasedCall,
 }
 
-const TABLES: [TableSearch; 7] = [
+const TABLES: [TableSearch; 8] = [
     TableSearch {
         table: "stored_contacts",
         key: "contact_id",
@@ -112,6 +112,15 @@ const TABLES: [TableSearch; 7] = [
             targets: parse_spans(row.text(2)).iter().any(|span| person.is_party(&span.party)),
             ..found
         },
+    },
+    // A voicemail can outlive its contact too.
+    TableSearch {
+        table: "stored_transcripts",
+        key: "voicemail_id",
+        key_prefix: "tenant = $1 AND voicemail_id IS NOT NULL",
+        columns: "call_id, started_at, caller",
+        candidates: "caller LIKE $2",
+        examine: |person, row, found| ErasedCall { caller: person.is(row.text(2)), ..found },
     },
     // An event can outlive its contact. Payloads have so many digits that `$2` would select all.
     TableSearch {

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     Database, Error, Row, Transaction, Value, erasure::stored_erasures, ingest::columns,
-    value::system_time_ms,
+    transcripts, value::system_time_ms,
 };
 
 /// Selects a call's recordings, for [`CallRecordingRow::from_row`].
@@ -139,13 +139,14 @@ pub(crate) async fn erase(
             deleted.push(recording.id);
         } else if calls.iter().any(|erased| recording.loses_parties(erased)) {
             remove_external_parties(tx, tenant, recording.id).await?;
+            transcripts::remove_external_parties(tx, tenant, recording.id).await?;
         }
     }
     delete(tx, tenant, &deleted).await
 }
 
 /// Returns true if the erased person was the customer of the call with this ID and start.
-pub(super) fn erases_audio(erased: &ErasedCall, call: u64, call_started_ms: u64) -> bool {
+pub(crate) fn erases_audio(erased: &ErasedCall, call: u64, call_started_ms: u64) -> bool {
     (erased.caller || erased.number) && covers(erased, call, call_started_ms)
 }
 
@@ -155,6 +156,7 @@ pub(super) async fn delete(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> R
         return Ok(());
     }
     files::remove(tx, tenant, ids).await?;
+    transcripts::delete_for_recordings(tx, tenant, ids).await?;
     let selected = format!("tenant = $1 AND recording_id IN {}", id_list(ids));
     for table in ["stored_recordings", "recording_participants", "recording_timelines"] {
         tx.execute(&format!("DELETE FROM {table} WHERE {selected}"), &[tenant.into()]).await?;

@@ -168,8 +168,9 @@ impl Database {
         tx.commit().await.map(|()| true)
     }
 
-    /// Makes an announced file the recording's audio, ends the job's run and queues the webhook
-    /// event `recording.ready`. Returns false and changes nothing if it is too late for that.
+    /// Makes an announced file the recording's audio, ends the job's run, and queues the webhook
+    /// event `recording.ready` and the transcript. Returns false and changes nothing if it is too
+    /// late for that.
     pub async fn publish_recording(
         &self,
         job: &Job,
@@ -198,6 +199,7 @@ impl Database {
             VALUES ($1, $2, $3, $4, $5, $6, $7)";
         tx.execute(insert, &params).await?;
         mark_ready(&mut tx, tenant, assembled, webhooks, now_ms).await?;
+        crate::transcripts::queue_recording(&mut tx, tenant, job.recording, now_ms).await?;
         tx.commit().await.map(|()| true)
     }
 
@@ -310,7 +312,8 @@ async fn mark_ready(
             "size_bytes": size_bytes,
             "sha256": sha256,
         });
-        webhook_outbox::enqueue_recording_ready(tx, webhooks, tenant, row.text(0), data, now_ms)
+        let event = (api_types::WebhookEventType::RecordingReady, data);
+        webhook_outbox::enqueue_worker_event(tx, webhooks, tenant, row.text(0), event, now_ms)
             .await?;
     }
     Ok(())

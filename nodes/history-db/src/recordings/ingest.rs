@@ -43,7 +43,7 @@ const APPLY_END: &str = "ON CONFLICT (tenant, recording_id) DO UPDATE SET
     started_at = excluded.started_at, ended_at = excluded.ended_at,
     has_end_record = excluded.has_end_record, is_discarded = excluded.is_discarded,
     queue = excluded.queue, queues = excluded.queues, queue_set = excluded.queue_set,
-    agent = excluded.agent, agents = excluded.agents";
+    agent = excluded.agent, agents = excluded.agents, language = excluded.language";
 
 /// What the database already knows about a recording.
 #[derive(Clone, Copy)]
@@ -198,6 +198,7 @@ fn recording_row(tenant: &str, record: &RecordingRecord) -> Vec<(&'static str, V
         ("number_key", name(&number_key(&record.number))),
         ("queue", last(&record.queues)),
         ("agent", last(&record.agents)),
+        ("language", name(&record.language)),
         ("queue_set", short_hash(&format_names(&Vec::from_iter(queue_set))).into()),
         ("queues", format_names(&record.queues).into()),
         ("agents", format_names(&record.agents).into()),

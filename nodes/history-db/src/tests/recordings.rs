@@ -1,5 +1,7 @@
 //! Tests of the recordings' index. The worker's tests cover it together with the store.
 
+mod transcripts;
+
 use std::cmp::Reverse;
 
 use api_types::v1::{

@@ -100,9 +100,14 @@ impl Event {
         Some(Self { event_type, subject, occurred_ms: record.at_ms, body })
     }
 
-    /// Returns the one event that comes from a worker instead of a record.
-    pub(super) fn recording_ready(tenant: &str, call_id: &str, data: Json, at_ms: u64) -> Self {
-        let event_type = WebhookEventType::RecordingReady;
+    /// Returns an event that comes from a worker instead of a record.
+    pub(super) fn from_worker(
+        event_type: WebhookEventType,
+        tenant: &str,
+        call_id: &str,
+        data: Json,
+        at_ms: u64,
+    ) -> Self {
         let body = body(event_type.name(), at_ms, tenant, data);
         Self { event_type, subject: call_id.to_owned(), occurred_ms: at_ms, body }
     }
@@ -232,8 +237,9 @@ mod tests {
             voicemail(1_500),
             voicemail(1_000),
         ];
-        // The tests of recordings cover the last type, which has no record.
-        assert_eq!(WebhookEventType::ALL[kinds.len()..], [WebhookEventType::RecordingReady]);
+        // The tests of recordings and transcripts cover the last types, which have no record.
+        let from_workers = [WebhookEventType::RecordingReady, WebhookEventType::TranscriptReady];
+        assert_eq!(WebhookEventType::ALL[kinds.len()..], from_workers);
         for (event, event_type) in kinds.map(event).iter().zip(WebhookEventType::ALL) {
             assert_eq!(event["type"], event_type.name());
             let (others, mut documented): (BTreeSet<_>, BTreeSet<_>) =

@@ -37,6 +37,7 @@ use crate::{
     recording_archive::{self, RecordingTasks},
     services::voicemail_service::VoicemailService,
     tenant_moves::TenantMover,
+    transcription::{TranscriptionScheduler, TranscriptionTasks},
     webhook_delivery::{WebhookMaintenance, WebhookScheduler, WebhookTasks},
 };
 
@@ -164,6 +165,12 @@ pub(super) fn spawn(
     let recordings =
         RecordingTasks { shards: shards.clone(), dispatcher: context.dispatcher.clone() };
     tasks.spawn(recording_archive::run(recordings, erasures.clone(), metrics.recordings.clone()));
+    let transcriptions = TranscriptionTasks {
+        dispatcher: context.dispatcher.clone(),
+        audio_store: context.audio_store.clone(),
+    };
+    let transcripts = metrics.transcripts.clone();
+    tasks.spawn(TranscriptionScheduler::new(transcriptions, erasures.clone(), transcripts).run());
     tasks.spawn(
         WebhookScheduler { tasks: webhook_tasks(), erasures, metrics: metrics.webhooks.clone() }
             .run(),

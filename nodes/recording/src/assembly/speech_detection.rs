@@ -16,7 +16,7 @@ const PAUSE_MAX: i64 = ms_to_samples(500);
 /// A shorter span is a click.
 const SPEECH_MIN: i64 = ms_to_samples(100);
 
-pub(super) struct SpeechDetector {
+pub(crate) struct SpeechDetector {
     noise_power: f32,
     spans: TimeRanges,
 }
@@ -28,7 +28,7 @@ impl Default for SpeechDetector {
 }
 
 impl SpeechDetector {
-    pub(super) fn push(&mut self, position: i64, audio: &[i16]) {
+    pub(crate) fn push(&mut self, position: i64, audio: &[i16]) {
         for (index, block) in audio.chunks(BLOCK_LENGTH as usize).enumerate() {
             let (start, power) = (position + index as i64 * BLOCK_LENGTH, power(block));
             if power > SPEECH_TO_NOISE_MIN * self.noise_power {
@@ -42,7 +42,7 @@ impl SpeechDetector {
     }
 
     /// Returns the spans of speech before `end`.
-    pub(super) fn spans(&self, end: i64) -> TimeRanges {
+    pub(crate) fn spans(&self, end: i64) -> TimeRanges {
         self.spans.within(0..end).filter(|span| span.end - span.start >= SPEECH_MIN).collect()
     }
 }

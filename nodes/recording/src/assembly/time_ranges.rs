@@ -4,7 +4,7 @@ use std::ops::Range;
 
 /// Periods in ascending order that neither overlap nor touch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct TimeRanges(Vec<Range<i64>>);
+pub(crate) struct TimeRanges(Vec<Range<i64>>);
 
 impl FromIterator<Range<i64>> for TimeRanges {
     fn from_iter<I: IntoIterator<Item = Range<i64>>>(ranges: I) -> TimeRanges {
@@ -21,15 +21,15 @@ impl Extend<Range<i64>> for TimeRanges {
 }
 
 impl TimeRanges {
-    pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = Range<i64>> + '_ {
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = Range<i64>> + '_ {
         self.0.iter().cloned()
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 
-    pub(super) fn insert(&mut self, mut range: Range<i64>) {
+    pub(crate) fn insert(&mut self, mut range: Range<i64>) {
         if range.is_empty() {
             return;
         }
@@ -42,7 +42,7 @@ impl TimeRanges {
     }
 
     /// Returns the parts of the set that lie in `range`.
-    pub(super) fn within(&self, range: Range<i64>) -> impl Iterator<Item = Range<i64>> + '_ {
+    pub(crate) fn within(&self, range: Range<i64>) -> impl Iterator<Item = Range<i64>> + '_ {
         let first = self.0.partition_point(|other| other.end <= range.start);
         self.0[first..]
             .iter()
@@ -50,12 +50,12 @@ impl TimeRanges {
             .take_while(|part| !part.is_empty())
     }
 
-    pub(super) fn contains(&self, time: i64) -> bool {
+    pub(crate) fn contains(&self, time: i64) -> bool {
         self.within(time..time + 1).next().is_some()
     }
 
     /// Returns the parts of the set that are not in `other`.
-    pub(super) fn without(&self, other: &TimeRanges) -> TimeRanges {
+    pub(crate) fn without(&self, other: &TimeRanges) -> TimeRanges {
         let mut rest = TimeRanges::default();
         for range in self.iter() {
             let mut start = range.start;
@@ -69,7 +69,7 @@ impl TimeRanges {
     }
 
     /// Merges the periods that are at most `distance` apart.
-    pub(super) fn bridge(&mut self, distance: i64) {
+    pub(crate) fn bridge(&mut self, distance: i64) {
         self.0.dedup_by(|next, previous| {
             let is_near = next.start - previous.end <= distance;
             if is_near {
@@ -80,7 +80,7 @@ impl TimeRanges {
     }
 
     /// Removes the periods that have ended by `time`.
-    pub(super) fn remove_ended(&mut self, time: i64) {
+    pub(crate) fn remove_ended(&mut self, time: i64) {
         self.0.drain(..self.0.partition_point(|range| range.end <= time));
     }
 }

@@ -18,6 +18,7 @@ pub(super) const DEFAULT_LANGUAGE: Language = Language::English;
 struct VoicemailEmailTexts {
     subject: &'static str,
     labels: [&'static str; 4],
+    transcript: &'static str,
     footer: &'static str,
     unknown_caller: &'static str,
 }
@@ -27,24 +28,28 @@ const fn texts_for(language: Language) -> VoicemailEmailTexts {
         Language::English => VoicemailEmailTexts {
             subject: "Voicemail for {of} from {caller}",
             labels: ["For", "From", "Received", "Duration"],
+            transcript: "Automatic transcript (it may contain errors):",
             footer: "The recording is attached. Its voicemail ID in Cordboard is {id}.",
             unknown_caller: "an unknown number",
         },
         Language::German => VoicemailEmailTexts {
             subject: "Sprachnachricht für {of} von {caller}",
             labels: ["Für", "Von", "Empfangen", "Dauer"],
+            transcript: "Automatische Transkription (kann Fehler enthalten):",
             footer: "Die Aufnahme finden Sie im Anhang. Die Sprachnachricht hat in Cordboard die ID {id}.",
             unknown_caller: "einer unbekannten Nummer",
         },
         Language::French => VoicemailEmailTexts {
             subject: "Message vocal pour {of} de {caller}",
             labels: ["Pour", "De", "Reçu le", "Durée"],
+            transcript: "Transcription automatique (elle peut contenir des erreurs) :",
             footer: "L’enregistrement est en pièce jointe. L’identifiant du message vocal dans Cordboard est {id}.",
             unknown_caller: "numéro inconnu",
         },
         Language::Russian => VoicemailEmailTexts {
             subject: "Голосовое сообщение для {of} от {caller}",
             labels: ["Для", "От", "Получено", "Длительность"],
+            transcript: "Автоматическая расшифровка (возможны ошибки):",
             footer: "Запись во вложении. Номер голосового сообщения в Cordboard: {id}.",
             unknown_caller: "неизвестного номера",
         },
@@ -88,8 +93,12 @@ pub(super) fn compose(from: &Address, task: VoicemailEmailTask) -> Result<Messag
         .zip(values)
         .map(|(line, value)| format!("{line}: {value}\r\n"))
         .collect();
-    let text =
-        format!("{lines}\r\n{}\r\n", texts.footer.replace("{id}", &mail.message.to_string()));
+    let transcript = match strip_controls(&task.transcript).as_str() {
+        "" => String::new(),
+        words => format!("{}\r\n{words}\r\n\r\n", texts.transcript),
+    };
+    let footer = texts.footer.replace("{id}", &mail.message.to_string());
+    let text = format!("{lines}\r\n{transcript}{footer}\r\n");
     // Build the Message-ID from the call ID, which is unique. Every delivery attempt then has the
     // same Message-ID, so mail clients can detect duplicates.
     let id = format!("<{:016x}.{}@{}>", task.call, mail.message, from.domain());
@@ -149,6 +158,7 @@ mod tests {
             caller: caller.into(),
             mail: Some(mail),
             audio: b"RIFF".to_vec().into(),
+            transcript: "Please call me back.".into(),
         };
         let from = "cordboard@example.com".parse().expect("the sender address is valid");
         let letter = compose(&from, task).expect("the write succeeds");
@@ -164,6 +174,7 @@ mod tests {
             "From: +493012345\r\n",
             "Received: 2026-12-24 09:14 (Europe/Berlin)\r\n",
             "Duration: 1:03\r\n",
+            "errors):\r\nPlease call me back.\r\n\r\nThe recording is attached.",
             "filename=\"message-12.wav\"",
         ] {
             assert!(text.contains(line), "{line}\n{text}");

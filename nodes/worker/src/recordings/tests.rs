@@ -6,6 +6,8 @@ mod deletion;
 mod faulty_store;
 mod interruptions;
 mod keys;
+mod tone_engine;
+mod transcription;
 
 use std::{
     fs,

@@ -1,0 +1,134 @@
+//! Lists the due transcription jobs of all tenants, and keeps the backlog bounded.
+
+use std::collections::BTreeMap;
+
+use api_types::v1::{TranscriptionResult, VoicemailAudio};
+
+use super::{TranscriptSource, delete, id_list, ids_of};
+use crate::{Database, Error, ingest::columns, recordings::distinct_values};
+
+const DAY_MS: u64 = 24 * 3_600_000;
+/// How long a job is kept and retried.
+pub const JOB_LIFETIME_MS: u64 = 7 * DAY_MS;
+/// How long the ID of a deleted voicemail is remembered.
+const DELETED_ID_MS: u64 = 90 * DAY_MS;
+/// The most jobs that one transaction deletes.
+const BATCH_ROWS: usize = 1_000;
+/// The most due voicemails that are listed for one tenant.
+const VOICEMAILS_PER_TENANT_MAX: usize = 4;
+const EXPIRED: &str = "the transcript was not finished within 7 days; check the workers' logs and \
+    their speech-to-text engine";
+
+impl Database {
+    /// Expires a batch of old jobs. Then it lists the work that is due, and measures the backlog.
+    pub async fn due_transcripts(&self, now_ms: u64) -> Result<TranscriptionResult, Error> {
+        let has_more = self.expire_transcript_jobs(now_ms).await?
+            | self.expire_deleted_voicemails(now_ms).await?;
+        let mut result = TranscriptionResult { has_more, ..TranscriptionResult::default() };
+        let has_due = |source: TranscriptSource| {
+            format!(
+                "EXISTS (SELECT 1 FROM transcript_jobs WHERE tenant = each_value.value
+                    AND source = '{}' AND due_ms <= $1 LIMIT 1 OFFSET 0)",
+                source.name()
+            )
+        };
+        let tenants = format!(
+            "{} SELECT value, {}, {} FROM each_value WHERE value IS NOT NULL",
+            distinct_values("transcript_jobs", "tenant", "TRUE"),
+            has_due(TranscriptSource::Recording),
+            has_due(TranscriptSource::Voicemail)
+        );
+        let voicemails = format!(
+            "SELECT t.voicemail_id FROM transcript_jobs j
+            JOIN stored_transcripts t ON t.transcript_id = j.transcript_id
+            WHERE j.tenant = $1 AND j.source = 'voicemail' AND j.due_ms <= $2
+            ORDER BY j.due_ms LIMIT {VOICEMAILS_PER_TENANT_MAX}"
+        );
+        let now = columns::duration(now_ms);
+        for row in self.query_status(&tenants, std::slice::from_ref(&now)).await? {
+            let tenant = row.text(0);
+            if row.bool(1) {
+                result.due_tenants.push(tenant.to_owned());
+            }
+            if row.bool(2) {
+                let due = self.query_status(&voicemails, &[tenant.into(), now.clone()]).await?;
+                result.due_voicemails.extend(due.iter().map(|row| VoicemailAudio {
+                    tenant: tenant.to_owned(),
+                    id: row.int(0).cast_unsigned(),
+                    ..VoicemailAudio::default()
+                }));
+            }
+        }
+        let sql = "SELECT COUNT(*), MIN(queued_ms) FROM transcript_jobs";
+        if let Some(row) = self.query_status(sql, &[]).await?.first() {
+            result.backlog = row.int(0).cast_unsigned();
+            result.backlog_since_ms = row.int(1).cast_unsigned();
+        }
+        Ok(result)
+    }
+
+    /// Deletes a batch of pending transcripts, for a tenant that does not want this source
+    /// transcribed. Returns true if more may remain.
+    pub async fn discard_pending_transcripts(
+        &self,
+        tenant: &str,
+        source: TranscriptSource,
+    ) -> Result<bool, Error> {
+        let sql = format!(
+            "SELECT transcript_id FROM transcript_jobs WHERE tenant = $1 AND source = $2
+            LIMIT {BATCH_ROWS}"
+        );
+        let mut tx = self.begin_for(tenant).await?;
+        let ids = ids_of(&tx.query(&sql, &[tenant.into(), source.name().into()]).await?);
+        delete(&mut tx, &ids).await?;
+        tx.commit().await.map(|()| ids.len() == BATCH_ROWS)
+    }
+
+    /// Deletes a batch of expired jobs, and returns true if more may remain. A transcript that no
+    /// worker has ever tried is deleted, so that a cluster without an engine accumulates nothing.
+    async fn expire_transcript_jobs(&self, now_ms: u64) -> Result<bool, Error> {
+        let sql = format!(
+            "SELECT transcript_id, tenant FROM transcript_jobs WHERE queued_ms < $1
+            ORDER BY queued_ms LIMIT {BATCH_ROWS}"
+        );
+        let before = columns::duration(now_ms.saturating_sub(JOB_LIFETIME_MS));
+        let expired = self.query_status(&sql, &[before]).await?;
+        let mut by_tenant = BTreeMap::<&str, Vec<i64>>::new();
+        for row in &expired {
+            by_tenant.entry(row.text(1)).or_default().push(row.int(0));
+        }
+        for (tenant, ids) in by_tenant {
+            let mut tx = self.begin_for(tenant).await?;
+            let sql = format!(
+                "DELETE FROM transcript_jobs WHERE transcript_id IN {} RETURNING transcript_id, lease",
+                id_list(&ids)
+            );
+            let (untried, tried): (Vec<_>, Vec<_>) =
+                tx.query(&sql, &[]).await?.into_iter().partition(|row| row.int(1) == 0);
+            delete(&mut tx, &ids_of(&untried)).await?;
+            if !tried.is_empty() {
+                let sql = format!(
+                    "UPDATE stored_transcripts SET state = 'failed', error = COALESCE(error, $1)
+                    WHERE transcript_id IN {}",
+                    id_list(&ids_of(&tried))
+                );
+                tx.execute(&sql, &[EXPIRED.into()]).await?;
+            }
+            tx.commit().await?;
+        }
+        Ok(expired.len() == BATCH_ROWS)
+    }
+
+    /// Forgets a batch of old IDs of deleted voicemail, and returns true if more may remain.
+    async fn expire_deleted_voicemails(&self, now_ms: u64) -> Result<bool, Error> {
+        let (old, before) =
+            ("deleted_ms < $1", [columns::duration(now_ms.saturating_sub(DELETED_ID_MS))]);
+        let sql = format!("SELECT 1 FROM deleted_voicemails WHERE {old} LIMIT 1");
+        if self.query_status(&sql, &before).await?.is_empty() {
+            return Ok(false);
+        }
+        let mut tx = self.begin().await?;
+        let deleted = tx.delete_some("deleted_voicemails", old, &before, BATCH_ROWS as u64).await?;
+        tx.commit().await.map(|()| deleted == BATCH_ROWS as u64)
+    }
+}

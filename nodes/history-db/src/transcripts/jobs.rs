@@ -1,0 +1,234 @@
+//! The queue of transcription jobs, which any number of workers share.
+//!
+//! Claiming a job moves its due time to the end of a lease, so the job of a lost worker becomes due
+//! again. Every claim raises the job's lease number, and a result with an older number is ignored.
+//! The holder saves a draft after each request to the engine, and the next holder continues from there.
+
+use api_types::v1::TranscriptSegment;
+use serde_json::{Value as Json, json};
+
+use super::{TranscriptSource, delete};
+use crate::{Database, Error, Transaction, Value, ingest::columns, recordings::parse_id};
+
+/// The length of a job's first lease.
+const LEASE_MS: u64 = 15_000;
+/// A lease grows with each unsuccessful attempt up to this multiple, so that a job which crashes
+/// its worker cannot keep all workers down.
+const LEASE_FACTOR_MAX: u64 = 40;
+/// The delay after the first failed attempt. It doubles with each further one.
+const RETRY_DELAY_MS: u64 = 2_000;
+const RETRY_DELAY_MS_MAX: u64 = 5 * 60_000;
+/// Selects a job while its holder has the lease. The parameters are those of [`TranscriptJob::fence`].
+const FENCE: &str = "transcript_id = $1 AND lease = $2";
+
+/// A transcription job that a worker has leased.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TranscriptJob {
+    /// The tenant's name.
+    pub tenant: String,
+    /// The ID of the recording or the voicemail.
+    pub source_id: u64,
+    /// The language of the call. It is empty for the tenant's default language.
+    pub language: String,
+    /// The number of speaker turns that have been transcribed.
+    pub turns_done: usize,
+    /// The redacted segments of those turns.
+    pub draft: Vec<TranscriptSegment>,
+    /// The number of runs since the job last made progress, including this one.
+    attempts: u64,
+    pub(super) transcript_id: i64,
+    lease: i64,
+}
+
+impl TranscriptJob {
+    /// How often the holder must renew its lease.
+    pub const RENEWAL_INTERVAL_MS: u64 = LEASE_MS / 4;
+
+    /// Returns the parameters of [`FENCE`], followed by others.
+    fn fence<const N: usize>(&self, others: [Value; N]) -> Vec<Value> {
+        [self.transcript_id.into(), self.lease.into()].into_iter().chain(others).collect()
+    }
+
+    /// Removes the job, and returns whether it still had its lease.
+    pub(super) async fn remove(&self, tx: &mut Transaction) -> Result<bool, Error> {
+        let sql = format!("DELETE FROM transcript_jobs WHERE {FENCE}");
+        Ok(tx.execute(&sql, &self.fence([])).await? == 1)
+    }
+}
+
+impl Database {
+    /// Leases the job of the tenant's recording that has been due longest.
+    pub async fn claim_recording_transcript(
+        &self,
+        tenant: &str,
+        now_ms: u64,
+    ) -> Result<Option<TranscriptJob>, Error> {
+        let due = format!(
+            "SELECT transcript_id FROM transcript_jobs
+            WHERE tenant = $1 AND source = '{}' AND due_ms <= $2 ORDER BY due_ms LIMIT 1",
+            TranscriptSource::Recording.name()
+        );
+        self.claim_transcript(tenant, &due, now_ms).await
+    }
+
+    /// Leases the job of a voicemail, if it is due.
+    pub async fn claim_voicemail_transcript(
+        &self,
+        tenant: &str,
+        voicemail: u64,
+        now_ms: u64,
+    ) -> Result<Option<TranscriptJob>, Error> {
+        let selected = format!(
+            "SELECT transcript_id FROM stored_transcripts WHERE tenant = $1 AND voicemail_id = {}",
+            voicemail.cast_signed()
+        );
+        self.claim_transcript(tenant, &selected, now_ms).await
+    }
+
+    /// Extends a lease. Returns false if it has been lost, so that the work is no longer wanted.
+    pub async fn renew_transcript_job(
+        &self,
+        job: &TranscriptJob,
+        now_ms: u64,
+    ) -> Result<bool, Error> {
+        let lease_end = lease_end("$3", "attempts");
+        let sql = format!("UPDATE transcript_jobs SET due_ms = {lease_end} WHERE {FENCE}");
+        self.update_transcript_job(&sql, &job.fence([columns::duration(now_ms)])).await
+    }
+
+    /// Stores the job's `turns_done` and `draft`. Returns false if the lease has been lost.
+    pub async fn save_transcript_draft(&self, job: &mut TranscriptJob) -> Result<bool, Error> {
+        job.attempts = 1;
+        let sql = format!(
+            "UPDATE transcript_jobs SET attempts = 1, turns_done = $3, draft = $4 WHERE {FENCE}"
+        );
+        let progress = [(job.turns_done as i64).into(), format_draft(&job.draft).into()];
+        self.update_transcript_job(&sql, &job.fence(progress)).await
+    }
+
+    /// Returns an unfinished job to the end of the queue, so that other jobs get their turn.
+    pub async fn release_transcript_job(
+        &self,
+        job: &TranscriptJob,
+        now_ms: u64,
+    ) -> Result<(), Error> {
+        let sql = format!(
+            "UPDATE transcript_jobs SET lease = lease + 1, attempts = 0, due_ms = $3 WHERE {FENCE}"
+        );
+        self.update_transcript_job(&sql, &job.fence([columns::duration(now_ms)])).await.map(drop)
+    }
+
+    /// Records a failed attempt, and schedules the next one with exponential backoff.
+    pub async fn retry_transcript_job(
+        &self,
+        job: &TranscriptJob,
+        error: &str,
+        now_ms: u64,
+    ) -> Result<(), Error> {
+        let doublings = job.attempts.saturating_sub(1).min(16);
+        let delay_ms = (RETRY_DELAY_MS << doublings).min(RETRY_DELAY_MS_MAX);
+        let due = columns::duration(now_ms.saturating_add(delay_ms));
+        let sql =
+            format!("UPDATE transcript_jobs SET lease = lease + 1, due_ms = $3 WHERE {FENCE}");
+        let mut tx = self.begin_for(&job.tenant).await?;
+        if tx.execute(&sql, &job.fence([due])).await? == 1 {
+            let sql = "UPDATE stored_transcripts SET error = $2 WHERE transcript_id = $1";
+            tx.execute(sql, &[job.transcript_id.into(), columns::text(error)]).await?;
+        }
+        tx.commit().await
+    }
+
+    /// Gives a job up, and marks its transcript as failed.
+    pub async fn fail_transcript(&self, job: &TranscriptJob, error: &str) -> Result<(), Error> {
+        let mut tx = self.begin_for(&job.tenant).await?;
+        if job.remove(&mut tx).await? {
+            let sql = "UPDATE stored_transcripts SET state = 'failed', error = $2
+                WHERE transcript_id = $1";
+            tx.execute(sql, &[job.transcript_id.into(), columns::text(error)]).await?;
+        }
+        tx.commit().await
+    }
+
+    /// Deletes a job with its pending transcript, because the audio no longer exists.
+    pub async fn discard_transcript(&self, job: &TranscriptJob) -> Result<(), Error> {
+        let mut tx = self.begin_for(&job.tenant).await?;
+        if job.remove(&mut tx).await? {
+            delete(&mut tx, &[job.transcript_id]).await?;
+        }
+        tx.commit().await
+    }
+
+    /// Leases the job that the statement `selected` names. There, `$1` is the tenant and `$2` is the
+    /// current time.
+    async fn claim_transcript(
+        &self,
+        tenant: &str,
+        selected: &str,
+        now_ms: u64,
+    ) -> Result<Option<TranscriptJob>, Error> {
+        let mut tx = self.begin_for(tenant).await?;
+        let claim = format!(
+            "UPDATE transcript_jobs SET lease = lease + 1, attempts = attempts + 1, due_ms = {}
+            WHERE transcript_id = ({selected}) AND due_ms <= $2
+            RETURNING transcript_id, lease, attempts, turns_done, draft",
+            lease_end("$2", "(attempts + 1)")
+        );
+        let Some(job) = tx.query(&claim, &[tenant.into(), columns::duration(now_ms)]).await?.pop()
+        else {
+            return tx.rollback().await.map(|()| None);
+        };
+        let sql = "SELECT recording_id, voicemail_id, language FROM stored_transcripts
+            WHERE transcript_id = $1";
+        let transcript = tx.query(sql, &[job.int(0).into()]).await?.pop();
+        tx.commit().await?;
+        Ok(transcript.map(|transcript| TranscriptJob {
+            tenant: tenant.to_owned(),
+            source_id: match transcript.is_null(0) {
+                true => transcript.int(1).cast_unsigned(),
+                false => parse_id(transcript.text(0)),
+            },
+            language: transcript.text(2).to_owned(),
+            transcript_id: job.int(0),
+            lease: job.int(1),
+            attempts: job.int(2).cast_unsigned(),
+            turns_done: usize::try_from(job.int(3)).unwrap_or_default(),
+            draft: parse_draft(job.text(4)),
+        }))
+    }
+
+    /// Runs a statement that changes one job, and returns whether it found that job.
+    async fn update_transcript_job(&self, sql: &str, params: &[Value]) -> Result<bool, Error> {
+        let mut tx = self.begin().await?;
+        let changed = tx.execute(sql, params).await?;
+        tx.commit().await.map(|()| changed == 1)
+    }
+}
+
+/// Returns the SQL expression for the end of a lease, given those for its start and the attempts.
+fn lease_end(start: &str, attempts: &str) -> String {
+    format!(
+        "{start} + {LEASE_MS} *
+            CASE WHEN {attempts} < {LEASE_FACTOR_MAX} THEN {attempts} ELSE {LEASE_FACTOR_MAX} END"
+    )
+}
+
+fn format_draft(segments: &[TranscriptSegment]) -> String {
+    let fields = |it: &TranscriptSegment| {
+        json!([it.offset_ms, it.duration_ms, it.speaker, it.party, it.text])
+    };
+    Json::from_iter(segments.iter().map(fields)).to_string()
+}
+
+fn parse_draft(text: &str) -> Vec<TranscriptSegment> {
+    let segments: Vec<(u64, u64, String, String, String)> =
+        serde_json::from_str(text).unwrap_or_default();
+    let segment = |(offset_ms, duration_ms, speaker, party, text)| TranscriptSegment {
+        offset_ms,
+        duration_ms,
+        speaker,
+        party,
+        text,
+        highlights: Vec::new(),
+    };
+    segments.into_iter().map(segment).collect()
+}

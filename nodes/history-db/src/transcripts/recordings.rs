@@ -1,0 +1,68 @@
+//! Keeps the transcripts in step with their recordings. Each function needs the tenant's lock.
+
+use api_types::erasure::is_external_party;
+
+use super::{delete, ids_of, queue_jobs};
+use crate::{
+    Error, Transaction,
+    recordings::{id_list, with_key},
+};
+
+/// Replaces a recording's transcript with a pending one, because its audio is new. A recording whose
+/// customer refused consent gets none, even if a legal hold keeps the audio.
+pub(crate) async fn queue_recording(
+    tx: &mut Transaction,
+    tenant: &str,
+    recording: u64,
+    now_ms: u64,
+) -> Result<(), Error> {
+    delete_for_recordings(tx, tenant, &[recording]).await?;
+    let sql = "INSERT INTO stored_transcripts (source, state, tenant, recording_id, call_id,
+            call_started_at, started_at, duration_ms, language, caller, queue, agent)
+        SELECT 'recording', 'pending', tenant, recording_id, call_id,
+            call_started_at, started_at, duration_ms, language, caller, queue, agent
+        FROM stored_recordings WHERE tenant = $1 AND recording_id = $2 AND NOT is_discarded
+        RETURNING transcript_id";
+    let rows = tx.query(sql, &with_key(tenant, recording, [])).await?;
+    queue_jobs(tx, &ids_of(&rows), now_ms).await
+}
+
+/// Deletes the transcripts of one or more recordings.
+pub(crate) async fn delete_for_recordings(
+    tx: &mut Transaction,
+    tenant: &str,
+    recordings: &[u64],
+) -> Result<(), Error> {
+    let sql = format!(
+        "SELECT transcript_id FROM stored_transcripts WHERE tenant = $1 AND recording_id IN {}",
+        id_list(recordings)
+    );
+    let rows = tx.query(&sql, &[tenant.into()]).await?;
+    delete(tx, &ids_of(&rows)).await
+}
+
+/// Removes the numbers of external parties from a transcript, after the recording has lost them.
+pub(crate) async fn remove_external_parties(
+    tx: &mut Transaction,
+    tenant: &str,
+    recording: u64,
+) -> Result<(), Error> {
+    let sql = "UPDATE stored_transcripts
+        SET agent = (SELECT agent FROM stored_recordings WHERE tenant = $1 AND recording_id = $2)
+        WHERE tenant = $1 AND recording_id = $2 RETURNING transcript_id";
+    for id in ids_of(&tx.query(sql, &with_key(tenant, recording, [])).await?) {
+        // A job in progress has read the old timeline, so it must start again.
+        let restart = "UPDATE transcript_jobs SET lease = lease + 1, turns_done = 0, draft = NULL
+            WHERE transcript_id = $1";
+        tx.execute(restart, &[id.into()]).await?;
+        let sql = "SELECT DISTINCT party FROM stored_transcript_segments WHERE transcript_id = $1";
+        let clear = "UPDATE stored_transcript_segments SET party = NULL
+            WHERE transcript_id = $1 AND party = $2";
+        for party in tx.query(sql, &[id.into()]).await? {
+            if is_external_party(party.text(0)) {
+                tx.execute(clear, &[id.into(), party.text(0).into()]).await?;
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,103 @@
+//! Keeps the transcripts in step with voicemail, whose records may repeat or arrive out of order.
+//! Each function needs the tenant's lock.
+
+use api_types::v1::{ErasedCall, MessageRecord, MessageState, Record, record::Kind};
+
+use super::{delete, ids_of, queue_jobs};
+use crate::{
+    Error, Transaction, Value,
+    erasure::stored_erasures,
+    ingest::columns::{self, name},
+    recordings::erases_audio,
+    value::system_time_ms,
+};
+
+/// Selects a voicemail's transcript, or that of an earlier voicemail with the same ID.
+const WITH_ID: &str =
+    "SELECT transcript_id FROM stored_transcripts WHERE tenant = $1 AND voicemail_id = $2";
+
+/// Queues the transcripts of a batch's new voicemails, and deletes those of its deleted ones.
+pub(crate) async fn store_voicemails(
+    tx: &mut Transaction,
+    records: &[Record],
+) -> Result<(), Error> {
+    for record in records {
+        let Some(Kind::Message(voicemail)) = &record.kind else { continue };
+        let tenant = columns::tenant(record);
+        match voicemail.state() {
+            // A voicemail also becomes new again when an agent gives it back.
+            MessageState::New if voicemail.left_ms == record.at_ms => {
+                queue(tx, &tenant, voicemail).await?;
+            }
+            MessageState::Deleted => {
+                remove(tx, &tenant, voicemail.message.cast_signed(), voicemail.left_ms).await?;
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Deletes the transcripts of the voicemail that an erased person has left.
+pub(crate) async fn erase_voicemails(
+    tx: &mut Transaction,
+    tenant: &str,
+    calls: &[ErasedCall],
+) -> Result<(), Error> {
+    let sql = "SELECT voicemail_id, started_at FROM stored_transcripts
+        WHERE tenant = $1 AND call_id = $2 AND source = 'voicemail'";
+    for erased in calls.iter().filter(|erased| erased.caller || erased.number) {
+        for row in tx.query(sql, &[tenant.into(), columns::call_id(erased.call).into()]).await? {
+            if erases_audio(erased, erased.call, row.time(1)) {
+                remove(tx, tenant, row.int(0), row.time(1)).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn queue(tx: &mut Transaction, tenant: &str, voicemail: &MessageRecord) -> Result<(), Error> {
+    let (id, left_ms) = (voicemail.message.cast_signed(), voicemail.left_ms);
+    let erasures = stored_erasures(tx, [voicemail.call].into()).await?;
+    let is_erased = erasures
+        .iter()
+        .any(|(owner, erased)| owner == tenant && erases_audio(erased, voicemail.call, left_ms));
+    let known = format!(
+        "{WITH_ID} AND started_at >= $3 UNION ALL SELECT voicemail_id FROM deleted_voicemails
+        WHERE tenant = $1 AND voicemail_id = $2 AND left_ms = $4"
+    );
+    let params = [tenant.into(), id.into(), Value::Time(left_ms), columns::duration(left_ms)];
+    if is_erased || !tx.query(&known, &params).await?.is_empty() {
+        return Ok(());
+    }
+    // A cluster that was restored from a backup reuses the IDs of the voicemail that it has lost.
+    let replaced = tx.query(WITH_ID, &params[..2]).await?;
+    delete(tx, &ids_of(&replaced)).await?;
+
+    let sql = "INSERT INTO stored_transcripts (source, state, tenant, voicemail_id, started_at,
+            duration_ms, call_id, language, caller, queue, agent)
+        VALUES ('voicemail', 'pending', $1, $2, $3, $4, $5, $6, $7, $8, $9) RETURNING transcript_id";
+    let values = [
+        tenant.into(),
+        id.into(),
+        Value::Time(left_ms),
+        columns::duration(voicemail.length_ms),
+        columns::call_id(voicemail.call).into(),
+        name(&voicemail.language),
+        name(&voicemail.caller),
+        name(&voicemail.queue),
+        name(&voicemail.agent),
+    ];
+    let rows = tx.query(sql, &values).await?;
+    queue_jobs(tx, &ids_of(&rows), left_ms).await
+}
+
+async fn remove(tx: &mut Transaction, tenant: &str, id: i64, left_ms: u64) -> Result<(), Error> {
+    let sql = format!("{WITH_ID} AND started_at <= $3");
+    let rows = tx.query(&sql, &[tenant.into(), id.into(), Value::Time(left_ms)]).await?;
+    delete(tx, &ids_of(&rows)).await?;
+    let sql = "INSERT INTO deleted_voicemails (tenant, voicemail_id, left_ms, deleted_ms)
+        VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+    let (left, now) = (columns::duration(left_ms), columns::duration(system_time_ms()));
+    tx.execute(sql, &[tenant.into(), id.into(), left, now]).await.map(drop)
+}

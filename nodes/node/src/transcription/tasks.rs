@@ -1,0 +1,150 @@
+//! Builds transcription tasks from the configuration, and runs them on workers.
+
+use std::time::Duration;
+
+use config::{DocumentKind, DocumentStore};
+use proto::v1::{
+    AskRequest, ListMessagesRequest, TaskPriority, TranscriptionPolicy, TranscriptionResult,
+    TranscriptionTask, VoicemailAudio, ask_reply, ask_request, document, task::Kind,
+    task_result::Output, transcription_task::Operation,
+};
+
+use crate::{
+    audio_store::AudioStore,
+    directory::Directory,
+    monotonic_clock::now_us,
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
+    webhook_delivery::subscriptions,
+};
+
+/// Timeout for the frequent query for due work, and for a query to a shard.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout for a task that runs jobs. The worker starts no request to its engine after 20 seconds,
+/// but the last one may have to wait for others on a slow engine.
+const JOBS_TIMEOUT: Duration = Duration::from_secs(600);
+/// The language of a tenant whose Centre document names none.
+const DEFAULT_LANGUAGE: &str = "en";
+
+/// What one task works on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Work {
+    /// The tenant's due recordings.
+    Recordings,
+    /// The voicemail with this ID.
+    Voicemail(u64),
+}
+
+/// Runs transcription tasks for the scheduler and for voicemail e-mails.
+#[derive(Clone)]
+pub(crate) struct TranscriptionTasks {
+    pub(crate) dispatcher: TaskDispatcher,
+    pub(crate) audio_store: AudioStore,
+}
+
+impl TranscriptionTasks {
+    pub(super) async fn list_due(&self) -> Result<TranscriptionResult, WorkerTaskError> {
+        self.dispatch(TranscriptionTask::default(), Operation::ListDue(true), QUERY_TIMEOUT).await
+    }
+
+    /// Has a worker run due jobs of a tenant, which is named as in the database.
+    pub(super) async fn run(
+        &self,
+        tenant: &str,
+        work: Work,
+    ) -> Result<TranscriptionResult, WorkerTaskError> {
+        let (name, queries) = (tenant.to_owned(), self.audio_store.shards.queries());
+        let Ok(task) = queries.read_directory_as_leader(move |it| task_for(it, &name)).await else {
+            return Ok(TranscriptionResult::default());
+        };
+        let operation = match work {
+            Work::Recordings => Operation::TranscribeRecordings(true),
+            Work::Voicemail(id) => {
+                let mut voicemail = VoicemailAudio { id, ..VoicemailAudio::default() };
+                if task.policy().covers_voicemail() {
+                    self.load_audio(task.tenant_number, &mut voicemail).await;
+                }
+                Operation::TranscribeVoicemail(voicemail)
+            }
+        };
+        self.dispatch(task, operation, JOBS_TIMEOUT).await
+    }
+
+    pub(super) async fn dispatch(
+        &self,
+        task: TranscriptionTask,
+        operation: Operation,
+        time_limit: Duration,
+    ) -> Result<TranscriptionResult, WorkerTaskError> {
+        let task =
+            TranscriptionTask { now_ms: now_us() / 1_000, operation: Some(operation), ..task };
+        let task = Kind::Transcription(task);
+        match Box::pin(self.dispatcher.run(task, TaskPriority::Background, time_limit)).await? {
+            Output::TranscriptionResult(result) => Ok(result),
+            _ => Err(WorkerTaskError::InvalidResult),
+        }
+    }
+
+    /// Leaves the audio empty if it is unavailable, so that the worker schedules a retry.
+    async fn load_audio(&self, tenant: u32, voicemail: &mut VoicemailAudio) {
+        let about = ask_request::About::Messages(ListMessagesRequest { message: voicemail.id });
+        let request = AskRequest { shard: tenant, about: Some(about) };
+        let reply = self.audio_store.shards.query(request, QUERY_TIMEOUT).await;
+        let Ok(Some(ask_reply::About::Messages(list))) = reply.map(|reply| reply.about) else {
+            return;
+        };
+        let Some(found) = list.messages.iter().find(|message| message.id == voicemail.id) else {
+            voicemail.is_deleted = true;
+            return;
+        };
+        let audio = self.audio_store.concatenate(&found.sounds).await;
+        voicemail.audio = audio.unwrap_or_default().into();
+    }
+}
+
+/// Returns the transcription policy and the default language of a tenant, given its name.
+pub(super) fn settings(documents: &DocumentStore, name: &str) -> (TranscriptionPolicy, String) {
+    let policy = documents_of(documents, "Centre", name).find_map(|kind| match kind {
+        document::Kind::Centre(centre) => Some(centre.transcription()),
+        _ => None,
+    });
+    let language = Some(documents.language_of(name)).filter(|language| !language.is_empty());
+    (policy.unwrap_or_default(), language.unwrap_or_else(|| DEFAULT_LANGUAGE.to_owned()))
+}
+
+/// Builds a tenant's task, without its operation.
+fn task_for(directory: &Directory, name: &str) -> TranscriptionTask {
+    // The database can have jobs of a tenant that no longer exists. This policy discards them.
+    let Some(tenant) = directory.recording_tenant(name) else {
+        let policy = TranscriptionPolicy::Never.into();
+        return TranscriptionTask { tenant: name.to_owned(), policy, ..Default::default() };
+    };
+    let documents = directory.document_store();
+    let (policy, default_language) = settings(documents, name);
+    let categories = documents_of(documents, "Category", name).filter_map(|kind| match kind {
+        document::Kind::Category(category) => Some(category.clone()),
+        _ => None,
+    });
+    TranscriptionTask {
+        tenant: tenant.name,
+        tenant_number: tenant.number,
+        keys: tenant.keys,
+        default_language,
+        policy: policy.into(),
+        categories: categories.collect(),
+        subscriptions: subscriptions(
+            directory,
+            [if name == config::MAIN_TENANT { "" } else { name }],
+        ),
+        ..TranscriptionTask::default()
+    }
+}
+
+fn documents_of<'a>(
+    documents: &'a DocumentStore,
+    kind: &str,
+    tenant: &'a str,
+) -> impl Iterator<Item = &'a document::Kind> + use<'a> {
+    let all = DocumentKind::from_name(kind).into_iter().flat_map(|kind| documents.of_kind(kind));
+    all.filter(move |it| config::tenant_name(&it.tenant) == tenant)
+        .filter_map(|it| it.kind.as_ref())
+}

@@ -1,0 +1,266 @@
+//! Tests of transcription tasks with assembled recordings and a stand-in engine.
+
+use std::ops::Range;
+
+use axum::http::StatusCode;
+use proto::v1::{
+    Category, MessageRecord, MessageState, RecordingSpan, RecordingSpanKind, TranscriptionPolicy,
+    TranscriptionResult, TranscriptionTask, VoicemailAudio, transcription_task::Operation as Work,
+};
+
+use super::{tone_engine::*, *};
+use crate::transcription::Transcriber;
+
+const CALL_MS: u32 = 14_000;
+/// The start, the speaker, the party and the text of each segment of [`Tenant::conversation`].
+const TRANSCRIPT: [(i64, &str); 4] = [
+    (1_400, "agent|anna|How can I help?"),
+    (2_400, "customer||Please cancel my contract."),
+    (5_700, "customer||My card is [redacted]"),
+    (8_300, "customer||[redacted], I think."),
+];
+
+impl Tenant {
+    /// Records a call with a prompt, a hold with music, a secret answer and a long silence.
+    async fn conversation(&mut self, worker: &RecordingArchive, id: u64) {
+        let customer = [
+            (REQUEST, 2_400..3_200),
+            (FORBIDDEN, 3_500..5_300),
+            (CARD_START, 5_700..6_300),
+            (FORBIDDEN, 6_700..7_900),
+            (CARD_END, 8_300..8_900),
+        ];
+        let agent = [(GREETING, 1_400..2_000), (FORBIDDEN, 4_000..5_000), (NOISE, 9_500..10_100)];
+        let prompts =
+            [(FORBIDDEN, 0..1_300), (FORBIDDEN, 3_500..5_300), (FORBIDDEN, 11_000..11_500)];
+        let start_ms = self.now_ms;
+        let public = self.keys[0].public.as_ref().expect("there is a key");
+        let mut encryptor = ChunkEncryptor::new(public, id).expect("the key is valid");
+        let chunks = (0..CALL_MS).step_by(1_000).map(|ms| {
+            let from_ms = start_ms + u64::from(ms);
+            let chunk = RecordingChunk {
+                from_ms,
+                until_ms: from_ms + 1_000,
+                is_last: ms + 1_000 == CALL_MS,
+                tracks: vec![track(0, &prompts, ms), track(1, &customer, ms), track(2, &agent, ms)],
+                ..RecordingChunk::default()
+            };
+            encryptor.encrypt(&chunk).expect("the chunk is small")
+        });
+        let span = |kind: RecordingSpanKind, leg, party: &str, ms: Range<u32>| RecordingSpan {
+            kind: kind.into(),
+            from_ms: start_ms + u64::from(ms.start),
+            until_ms: start_ms + u64::from(ms.end),
+            party: party.into(),
+            channel: channel_of(leg).into(),
+            leg,
+            ..RecordingSpan::default()
+        };
+        let chunks: Vec<_> = chunks.collect();
+        self.now_ms += u64::from(CALL_MS);
+        let end = RecordingRecord {
+            recording: id,
+            call: id,
+            call_started_at_ms: start_ms,
+            started_at_ms: start_ms,
+            ended_at_ms: self.now_ms,
+            timeline: vec![
+                span(RecordingSpanKind::Party, 1, "", 0..CALL_MS),
+                span(RecordingSpanKind::Party, 2, "anna", 1_350..CALL_MS),
+                span(RecordingSpanKind::Hold, 0, "", 3_400..5_400),
+                span(RecordingSpanKind::Pause, 0, "", 6_600..8_000),
+            ],
+            ..RecordingRecord::default()
+        };
+        let (indexes, call) = (Vec::from_iter(0..chunks.len()), Call { end, chunks });
+        self.upload(&call, &indexes);
+        self.report(call.end).await;
+        self.wait(worker, 5 * SECOND_MS).await;
+        assert_eq!(self.get(id).await.state(), RecordingState::Ready);
+    }
+
+    fn task(&self, work: Work) -> TranscriptionTask {
+        let phrases = vec!["cancelled".to_owned()];
+        TranscriptionTask {
+            tenant: self.name(),
+            tenant_number: self.number,
+            keys: self.keys.clone(),
+            now_ms: self.now_ms,
+            default_language: "en".into(),
+            categories: vec![Category { name: "churn".into(), phrases, ..Category::default() }],
+            operation: Some(work),
+            ..TranscriptionTask::default()
+        }
+    }
+
+    async fn transcribe(
+        &self,
+        transcriber: &Transcriber,
+        worker: &RecordingArchive,
+    ) -> TranscriptionResult {
+        let task = self.task(Work::TranscribeRecordings(true));
+        let running = transcriber.run_jobs(&task, &self.db, Some(worker));
+        Box::pin(running).await.expect("the task succeeds")
+    }
+
+    /// Returns the first column of a table's rows.
+    async fn texts(&self, column: &str, table: &str) -> Vec<String> {
+        let sql = format!("SELECT {column} FROM {table} WHERE tenant = $1 ORDER BY transcript_id");
+        let rows = self.db.query(&sql, &[self.name().into()]).await.expect("the query succeeds");
+        rows.iter().map(|row| row.text(0).to_owned()).collect()
+    }
+
+    async fn assert_transcript(&self) {
+        let sql = "SELECT offset_ms, speaker || '|' || COALESCE(party, '') || '|' || text
+            FROM stored_transcript_segments WHERE tenant = $1 ORDER BY position";
+        let rows = self.db.query(sql, &[self.name().into()]).await.expect("the query succeeds");
+        let texts: Vec<_> = rows.iter().map(|row| row.text(1)).collect();
+        assert_eq!(texts, TRANSCRIPT.map(|(_, text)| text));
+        for (row, (start_ms, _)) in rows.iter().zip(TRANSCRIPT) {
+            assert!((row.int(0) - start_ms).abs() <= 300, "{rows:?}");
+        }
+        assert_eq!(self.texts("category", "stored_transcript_categories").await, ["churn"]);
+        assert_eq!(self.count("transcript_jobs").await, 0);
+    }
+}
+
+fn channel_of(leg: u32) -> RecordingChannel {
+    if leg == 1 { RecordingChannel::Customer } else { RecordingChannel::Agent }
+}
+
+/// Returns one second of a leg's audio in G.711.
+fn track(leg: u32, tones: &[(Tone, Range<u32>)], from_ms: u32) -> RecordingTrack {
+    let numbers = from_ms / 20..from_ms / 20 + 50;
+    let byte =
+        |sample| wave(tones, sample).map_or(0xff, |is_high| if is_high { 0xa0 } else { 0x20 });
+    RecordingTrack {
+        channel: channel_of(leg).into(),
+        leg,
+        codec: "PCMU".into(),
+        ssrc: leg,
+        arrivals_ms: (0..50).map(|packet| packet * 20).collect(),
+        sequence_numbers: numbers.clone().collect(),
+        rtp_timestamps: numbers.map(|number| number * 160).collect(),
+        payload_lengths: vec![160; 50],
+        payloads: (from_ms * 8..(from_ms + 1_000) * 8).map(byte).collect(),
+    }
+}
+
+/// Returns the sentences of each request since the last call, and the total duration.
+fn take_requests(engine: &ToneEngine) -> (Vec<Vec<&'static str>>, usize) {
+    let requests = std::mem::take(&mut engine.state().requests);
+    let total_ms = requests.iter().map(|(duration_ms, _)| duration_ms).sum();
+    (requests.into_iter().map(|(_, texts)| texts).collect(), total_ms)
+}
+
+#[tokio::test]
+async fn only_speech_is_sent_with_one_request_for_each_speaker() {
+    on_both_engines(async |new_tenant| {
+        let (mut tenant, engine) = (new_tenant(), ToneEngine::start().await);
+        let worker = tenant.worker();
+        tenant.conversation(&worker, 1).await;
+        assert_eq!(tenant.transcribe(&engine.transcriber(), &worker).await.done, 1);
+        let (requests, total_ms) = take_requests(&engine);
+        assert_eq!(
+            requests,
+            [vec![REQUEST.1, CARD_START.1, CARD_END.1], vec![GREETING.1, NOISE.1]]
+        );
+        // There are 3.2 s of speech, about 2 s of padding and 1.8 s of gaps between turns.
+        assert!(total_ms < 7_300, "{total_ms}");
+        tenant.assert_transcript().await;
+
+        let sql = "SELECT conversation_ms, customer_talk_ms, agent_talk_ms, silence_ms
+            FROM stored_transcripts";
+        let row = tenant.db.query(sql, &[]).await.expect("the query succeeds").remove(0);
+        for (column, expected_ms) in [9_250, 2_500, 1_200, 3_900].into_iter().enumerate() {
+            assert!((row.int(column) - expected_ms).abs() <= 300, "{row:?}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_job_continues_across_tasks_and_outages_without_timestamps() {
+    let (database, engine) = (TestDatabase::sqlite(), ToneEngine::start().await);
+    let mut tenant = Tenant::new(&database.open(), 1);
+    let (worker, transcriber) = (tenant.worker(), engine.transcriber().without_time());
+    tenant.conversation(&worker, 1).await;
+    engine.state().omits_segments = true;
+    for _ in 0..4 {
+        let result = tenant.transcribe(&transcriber, &worker).await;
+        assert_eq!((result.done, result.has_more), (0, true));
+        tenant.now_ms += MINUTE_MS;
+
+        engine.state().failure = Some(StatusCode::INTERNAL_SERVER_ERROR);
+        assert_eq!(tenant.transcribe(&transcriber, &worker).await.failed, 1);
+        engine.state().failure = None;
+        assert_eq!(tenant.transcribe(&transcriber, &worker).await, TranscriptionResult::default());
+        tenant.now_ms += MINUTE_MS;
+    }
+    let draft = tenant.texts("draft", "transcript_jobs").await.concat();
+    assert!(draft.contains("My card is") && !draft.contains("4111 11"), "{draft}");
+    assert_eq!(tenant.transcribe(&transcriber, &worker).await.done, 1);
+    // The first request shows that the engine gives no timestamps. Then each turn is sent once.
+    let single = [REQUEST, CARD_START, CARD_END, GREETING, NOISE].map(|(_, text)| vec![text]);
+    assert_eq!(take_requests(&engine).0[1..], single);
+    tenant.assert_transcript().await;
+}
+
+#[tokio::test]
+async fn refused_audio_fails_and_the_policy_discards_jobs() {
+    let (database, engine) = (TestDatabase::sqlite(), ToneEngine::start().await);
+    let mut tenant = Tenant::new(&database.open(), 1);
+    let (worker, transcriber) = (tenant.worker(), engine.transcriber());
+    tenant.ended_call(1, &[0, 1, 2]).await;
+    tenant.wait(&worker, 5 * SECOND_MS).await;
+    engine.state().failure = Some(StatusCode::UNSUPPORTED_MEDIA_TYPE);
+    let result = tenant.transcribe(&transcriber, &worker).await;
+    assert!(result.failed == 1 && result.error.contains("415"), "{result:?}");
+
+    engine.state().failure = None;
+    tenant.ended_call(2, &[0, 1, 2]).await;
+    tenant.wait(&worker, 5 * SECOND_MS).await;
+    assert_eq!(tenant.texts("state", "stored_transcripts").await, ["failed", "pending"]);
+    let policy = TranscriptionPolicy::Voicemail.into();
+    let task = TranscriptionTask { policy, ..tenant.task(Work::TranscribeRecordings(true)) };
+    Box::pin(transcriber.run_jobs(&task, &tenant.db, None)).await.expect("the task succeeds");
+    assert_eq!(tenant.texts("state", "stored_transcripts").await, ["failed"]);
+    assert_eq!((tenant.count("transcript_jobs").await, take_requests(&engine).1), (0, 0));
+}
+
+#[tokio::test]
+async fn voicemail_is_transcribed_without_its_silence() {
+    let (database, engine) = (TestDatabase::sqlite(), ToneEngine::start().await);
+    let (mut tenant, transcriber) = (Tenant::new(&database.open(), 1), engine.transcriber());
+    let tones = [(CARD_START, 0..1_000), (CARD_END, 9_000..10_000)];
+    let sample = |at| wave(&tones, at).map_or(0, |is_high| if is_high { 8_000 } else { -8_000 });
+    let wav = audio::encode_wav(&(0..80_000).map(sample).collect::<Vec<i16>>().into());
+    let voicemail = VoicemailAudio { id: 1, audio: wav.into(), ..VoicemailAudio::default() };
+    let result = Box::pin(transcriber.voicemail_text(&voicemail, "en")).await;
+    let text = result.expect("the task succeeds").text;
+    assert_eq!(text, "My card is [redacted] [redacted], I think.");
+    assert_eq!(take_requests(&engine).1, 3_000);
+
+    let record = |message| {
+        let (left_ms, state) = (tenant.now_ms, MessageState::New.into());
+        let voicemail = MessageRecord { message, left_ms, state, ..MessageRecord::default() };
+        let kind = Some(Kind::Message(voicemail));
+        Record { tenant: tenant.name(), at_ms: left_ms, kind, ..Record::default() }
+    };
+    let records = vec![record(1), record(2)];
+    let batch = StoreHistoryTask { cursor: "1".into(), records, ..StoreHistoryTask::default() };
+    tenant.db.store(&batch).await.expect("the records are stored");
+    let unavailable = VoicemailAudio { id: 1, ..VoicemailAudio::default() };
+    let deleted = VoicemailAudio { id: 2, is_deleted: true, ..VoicemailAudio::default() };
+    for (audio, states) in [
+        (unavailable, &["pending", "pending"][..]),
+        (deleted, &["pending"]),
+        (voicemail, &["ready"]),
+    ] {
+        let task = tenant.task(Work::TranscribeVoicemail(audio));
+        Box::pin(transcriber.run_jobs(&task, &tenant.db, None)).await.expect("the task succeeds");
+        assert_eq!(tenant.texts("state", "stored_transcripts").await, states);
+        tenant.now_ms += MINUTE_MS;
+    }
+    assert_eq!(tenant.texts("text", "stored_transcript_segments").await.join(" "), text);
+}

@@ -1,0 +1,194 @@
+//! Runs the tasks that transcribe call recordings and voicemail.
+//!
+//! The crate `history-db` holds the queue of jobs, and `recording::conversation` selects the speech
+//! that the engine may hear. `job` runs one job, `segments` turns the engine's text into redacted
+//! segments with speakers and times, and `categories` tags the call.
+
+mod categories;
+mod job;
+mod segments;
+mod speech_audio;
+
+use std::{
+    ops::ControlFlow,
+    sync::atomic::{AtomicBool, Ordering},
+    time::{Duration, Instant},
+};
+
+use audio::SAMPLE_RATE_HZ;
+use history_db::{Database, transcripts::TranscriptSource};
+use proto::v1::{
+    TaskFailure, TranscriptSegment, TranscriptionResult, TranscriptionTask, VoicemailAudio,
+    task_failure::Reason, transcription_task::Operation,
+};
+use recording::conversation::{TURN_GAP_MS, Turn};
+
+use self::{
+    job::{JobError, JobRunner},
+    speech_audio::SpeechAudio,
+};
+use crate::{
+    history_tasks::database_failure,
+    recordings::RecordingArchive,
+    stt::{SttEngine, SttError, SttPriority, SttRequest},
+};
+
+/// A task starts no further request to the engine after this time. The job then goes to the end of
+/// the queue, so that neither a long call nor one tenant keeps the others waiting.
+const TIME_SLICE: Duration = Duration::from_secs(20);
+const GAP_SAMPLES: usize = (TURN_GAP_MS * SAMPLE_RATE_HZ as u64 / 1_000) as usize;
+
+/// Transcribes recordings and voicemail with a worker's STT engine.
+pub(crate) struct Transcriber {
+    engine: SttEngine,
+    /// False while the engine returns no timestamps. Each turn then needs its own request.
+    has_timestamps: AtomicBool,
+    time_slice: Duration,
+}
+
+/// The turns that one request has covered, with their segments.
+struct Transcribed {
+    turns: usize,
+    segments: Vec<TranscriptSegment>,
+}
+
+impl Transcriber {
+    pub(crate) const fn new(engine: SttEngine) -> Self {
+        Self { engine, has_timestamps: AtomicBool::new(true), time_slice: TIME_SLICE }
+    }
+
+    /// Makes every task end after one request to the engine.
+    #[cfg(test)]
+    pub(crate) fn without_time(self) -> Self {
+        Self { time_slice: Duration::ZERO, ..self }
+    }
+
+    /// Runs a task that works on the queue of jobs.
+    pub(crate) async fn run_jobs(
+        &self,
+        task: &TranscriptionTask,
+        database: &Database,
+        archive: Option<&RecordingArchive>,
+    ) -> Result<TranscriptionResult, TaskFailure> {
+        let runner = JobRunner { transcriber: self, task, database, started: Instant::now() };
+        let result = match &task.operation {
+            Some(Operation::TranscribeRecordings(_)) => match task.policy().covers_recordings() {
+                true => transcribe_recordings(&runner, archive).await,
+                false => discard(&runner, TranscriptSource::Recording).await,
+            },
+            Some(Operation::TranscribeVoicemail(audio)) => match task.policy().covers_voicemail() {
+                true => transcribe_voicemail(&runner, audio).await,
+                false => discard(&runner, TranscriptSource::Voicemail).await,
+            },
+            Some(Operation::ListDue(_) | Operation::VoicemailText(_)) | None => {
+                let reason = "the worker does not support this transcription task; upgrade it";
+                return Err(Reason::Temporary(reason.to_owned()).into());
+            }
+        };
+        result.map_err(database_failure)
+    }
+
+    /// Returns the redacted text of a voicemail, and stores nothing.
+    pub(crate) async fn voicemail_text(
+        &self,
+        voicemail: &VoicemailAudio,
+        language: &str,
+    ) -> Result<TranscriptionResult, TaskFailure> {
+        let transcribing = async {
+            let mut audio = SpeechAudio::of_voicemail(&voicemail.audio, 0).await?;
+            let mut segments = Vec::new();
+            while let Some(next) = self.transcribe_next(&mut audio, language).await? {
+                segments.extend(next.segments);
+            }
+            segments::sort_and_redact(&mut segments, language);
+            Ok::<_, JobError>(segments.into_iter().map(|it| it.text).collect::<Vec<_>>().join(" "))
+        };
+        let text = transcribing.await.map_err(|error| Reason::Temporary(error.to_string()))?;
+        Ok(TranscriptionResult { text, ..TranscriptionResult::default() })
+    }
+
+    /// Transcribes the next window, or its first turn. Returns `None` at the end of the audio.
+    async fn transcribe_next(
+        &self,
+        audio: &mut SpeechAudio,
+        language: &str,
+    ) -> Result<Option<Transcribed>, JobError> {
+        let Some(window) = audio.window().await? else { return Ok(None) };
+        let packed = match self.has_timestamps.load(Ordering::Relaxed) {
+            true => self.request(window, language).await?,
+            false => None,
+        };
+        let transcribed = match packed {
+            Some(segments) => Transcribed { turns: window.len(), segments },
+            None => {
+                let first = &window[..window.len().min(1)];
+                let segments = self.request(first, language).await?.unwrap_or_default();
+                Transcribed { turns: first.len(), segments }
+            }
+        };
+        audio.advance(transcribed.turns);
+        Ok(Some(transcribed))
+    }
+
+    /// Sends turns in one request. Returns `None` if there are several, and the engine does not
+    /// tell which text belongs to which.
+    async fn request(
+        &self,
+        turns: &[(Turn, Vec<i16>)],
+        language: &str,
+    ) -> Result<Option<Vec<TranscriptSegment>>, SttError> {
+        let parts: Vec<&[i16]> = turns.iter().map(|(_, samples)| samples.as_slice()).collect();
+        let samples = parts.join([0; GAP_SAMPLES].as_slice());
+        let priority = SttPriority::Background;
+        let request = SttRequest { samples: &samples, language, hints: "", priority };
+        let heard = Box::pin(self.engine.transcribe(request)).await?;
+        if !heard.text.is_empty() {
+            self.has_timestamps.store(!heard.segments.is_empty(), Ordering::Relaxed);
+        }
+        Ok(segments::assign(heard, &turns.iter().map(|(turn, _)| turn).collect::<Vec<_>>()))
+    }
+}
+
+/// Runs the tenant's due jobs until the time is up or one of them must be retried.
+async fn transcribe_recordings(
+    runner: &JobRunner<'_>,
+    archive: Option<&RecordingArchive>,
+) -> Result<TranscriptionResult, history_db::Error> {
+    let (JobRunner { task, database, .. }, mut result) = (runner, TranscriptionResult::default());
+    while let Some(job) = database.claim_recording_transcript(&task.tenant, runner.now_ms()).await?
+    {
+        let outcome = Box::pin(runner.transcribe_recording(&job, archive)).await;
+        if runner.record(&job, outcome, &mut result).await? == ControlFlow::Break(()) {
+            break;
+        }
+        if runner.is_time_up() {
+            result.has_more = true;
+            break;
+        }
+    }
+    Ok(result)
+}
+
+async fn transcribe_voicemail(
+    runner: &JobRunner<'_>,
+    voicemail: &VoicemailAudio,
+) -> Result<TranscriptionResult, history_db::Error> {
+    let (JobRunner { task, database, .. }, mut result) = (runner, TranscriptionResult::default());
+    match database.claim_voicemail_transcript(&task.tenant, voicemail.id, runner.now_ms()).await? {
+        Some(job) if voicemail.is_deleted => database.discard_transcript(&job).await?,
+        Some(job) => {
+            let outcome = Box::pin(runner.transcribe_voicemail(&job, &voicemail.audio)).await;
+            let _ = runner.record(&job, outcome, &mut result).await?;
+        }
+        None => {}
+    }
+    Ok(result)
+}
+
+async fn discard(
+    runner: &JobRunner<'_>,
+    source: TranscriptSource,
+) -> Result<TranscriptionResult, history_db::Error> {
+    let has_more = runner.database.discard_pending_transcripts(&runner.task.tenant, source).await?;
+    Ok(TranscriptionResult { has_more, ..TranscriptionResult::default() })
+}

@@ -1,0 +1,189 @@
+//! Runs a transcription job while it renews the lease, and records the outcome.
+
+use std::{
+    ops::ControlFlow,
+    time::{Duration, Instant},
+};
+
+use history_db::{Database, transcripts::TranscriptJob};
+use proto::v1::{CallRecording, Transcript, TranscriptionResult, TranscriptionTask};
+use recording::conversation::conversation_metrics;
+use tokio::time::sleep;
+
+use super::{SpeechAudio, Transcriber, categories::matching_categories, segments::sort_and_redact};
+use crate::{
+    recordings::{RecordingArchive, RecordingError},
+    stt::SttError,
+};
+
+/// Why a run did not finish its job. The text contains nothing that a caller said.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum JobError {
+    #[error("the task's time is up")]
+    TimeUp,
+    #[error("the audio has been deleted or replaced, or another worker has taken the job")]
+    LeaseLost,
+    #[error("{0}")]
+    Temporary(String),
+    #[error("{0}")]
+    Permanent(String),
+    #[error(transparent)]
+    Database(#[from] history_db::Error),
+}
+
+/// Runs the jobs of one task.
+pub(super) struct JobRunner<'a> {
+    pub(super) transcriber: &'a Transcriber,
+    pub(super) task: &'a TranscriptionTask,
+    pub(super) database: &'a Database,
+    pub(super) started: Instant,
+}
+
+impl From<SttError> for JobError {
+    fn from(error: SttError) -> Self {
+        match error.is_temporary() {
+            true => Self::Temporary(error.to_string()),
+            false => Self::Permanent(error.to_string()),
+        }
+    }
+}
+
+impl From<RecordingError> for JobError {
+    fn from(error: RecordingError) -> Self {
+        match error {
+            RecordingError::Database(error) => Self::Database(error),
+            // An operator can restore a missing key or file.
+            RecordingError::Temporary(text) | RecordingError::Permanent(text) => {
+                Self::Temporary(text)
+            }
+        }
+    }
+}
+
+impl JobRunner<'_> {
+    /// Returns the time by the node's clock, so that the clocks of workers need not agree on leases.
+    pub(super) fn now_ms(&self) -> u64 {
+        self.task.now_ms.saturating_add(self.started.elapsed().as_millis() as u64)
+    }
+
+    pub(super) fn is_time_up(&self) -> bool {
+        self.started.elapsed() >= self.transcriber.time_slice
+    }
+
+    pub(super) async fn transcribe_recording(
+        &self,
+        job: &TranscriptJob,
+        archive: Option<&RecordingArchive>,
+    ) -> Result<(), JobError> {
+        let reason = "the worker with the STT engine has no --recording-store";
+        let archive = archive.ok_or_else(|| JobError::Temporary(reason.to_owned()))?;
+        let transcribing = Box::pin(async {
+            let recording = self.database.recording(&job.tenant, None, job.source_id).await?;
+            let recording = recording.ok_or(JobError::LeaseLost)?;
+            let audio = SpeechAudio::of_recording(archive, self.task, &recording, job.turns_done);
+            self.transcribe(job.clone(), audio, Some(&recording)).await
+        });
+        self.with_lease(job, transcribing).await
+    }
+
+    pub(super) async fn transcribe_voicemail(
+        &self,
+        job: &TranscriptJob,
+        wav: &[u8],
+    ) -> Result<(), JobError> {
+        let audio = SpeechAudio::of_voicemail(wav, job.turns_done).await?;
+        self.with_lease(job, Box::pin(self.transcribe(job.clone(), audio, None))).await
+    }
+
+    /// Records the outcome of a run, and returns whether the task may take another job.
+    pub(super) async fn record(
+        &self,
+        job: &TranscriptJob,
+        outcome: Result<(), JobError>,
+        result: &mut TranscriptionResult,
+    ) -> Result<ControlFlow<()>, history_db::Error> {
+        match outcome {
+            Ok(()) => result.done += 1,
+            Err(JobError::LeaseLost) => {}
+            Err(JobError::TimeUp) => {
+                self.database.release_transcript_job(job, self.now_ms()).await?;
+                result.has_more = true;
+            }
+            Err(JobError::Permanent(error)) => {
+                self.database.fail_transcript(job, &error).await?;
+                (result.failed, result.error) = (result.failed + 1, error);
+            }
+            // The next job would probably fail for the same reason.
+            Err(JobError::Temporary(error)) => {
+                self.database.retry_transcript_job(job, &error, self.now_ms()).await?;
+                (result.failed, result.error) = (result.failed + 1, error);
+                return Ok(ControlFlow::Break(()));
+            }
+            // The job becomes due again when its lease expires.
+            Err(JobError::Database(error)) => return Err(error),
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    async fn transcribe(
+        &self,
+        mut job: TranscriptJob,
+        mut audio: SpeechAudio,
+        recording: Option<&CallRecording>,
+    ) -> Result<(), JobError> {
+        let language = match job.language.as_str() {
+            "" => self.task.default_language.clone(),
+            language => language.to_owned(),
+        };
+        while let Some(next) = self.transcriber.transcribe_next(&mut audio, &language).await? {
+            debug_assert!(next.turns > 0, "every request makes progress");
+            job.turns_done += next.turns;
+            job.draft.extend(next.segments);
+            // The draft is redacted too, so that no card number ever reaches the database.
+            sort_and_redact(&mut job.draft, &language);
+            if audio.is_finished() {
+                break;
+            } else if !self.database.save_transcript_draft(&mut job).await? {
+                return Err(JobError::LeaseLost);
+            } else if self.is_time_up() {
+                return Err(JobError::TimeUp);
+            }
+        }
+        let segments = std::mem::take(&mut job.draft);
+        let categories = recording.map(|recording| {
+            matching_categories(&self.task.categories, &segments, &recording.queues, &language)
+        });
+        let transcript = Transcript {
+            language,
+            segments,
+            categories: categories.unwrap_or_default(),
+            metrics: recording.map(conversation_metrics),
+            ..Transcript::default()
+        };
+        let (webhooks, now_ms) = (&self.task.subscriptions, self.now_ms());
+        let publishing = self.database.publish_transcript(&job, &transcript, webhooks, now_ms);
+        if Box::pin(publishing).await? { Ok(()) } else { Err(JobError::LeaseLost) }
+    }
+
+    /// Runs `work` while it renews the lease, and cancels it if the lease is lost.
+    async fn with_lease(
+        &self,
+        job: &TranscriptJob,
+        work: impl Future<Output = Result<(), JobError>>,
+    ) -> Result<(), JobError> {
+        let renewing = async {
+            loop {
+                sleep(Duration::from_millis(TranscriptJob::RENEWAL_INTERVAL_MS)).await;
+                // After a database error, the next write finds out whether the lease has survived.
+                if self.database.renew_transcript_job(job, self.now_ms()).await == Ok(false) {
+                    return Err(JobError::LeaseLost);
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            outcome = work => outcome,
+            outcome = renewing => outcome,
+        }
+    }
+}
