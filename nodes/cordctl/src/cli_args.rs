@@ -22,8 +22,8 @@ use crate::{
         get_config_command, import_command, ivr_flow_command, man_pages, node_command,
         queue_command, recording_command, records_command, report_command, schedule_command,
         secret_command, shard_command, shell_completion, simulate_command, stats_command,
-        status_command, tenant_command, token_command, top_dashboard, upgrade_command,
-        voicemail_command, webhook_command,
+        status_command, tenant_command, token_command, top_dashboard, transcript_command,
+        upgrade_command, voicemail_command, webhook_command,
     },
     object_name_lookup::NamedObjectKind,
     output_rendering::OutputFormat,
@@ -130,8 +130,8 @@ pub struct ConnectionOptions {
     #[arg(long, global = true, value_name = "FILE", conflicts_with = "dev")]
     pub cluster_key: Option<PathBuf>,
     /// Restrict the command to one tenant. Without --tenant, commands cover all tenants, except
-    /// that `delete`, `contact`, `recording`, `agent activity` and `token create` act only on the
-    /// default tenant, `main`, and `forget` needs the flag if there are several tenants.
+    /// that `delete`, `contact`, `recording`, `transcript`, `agent activity` and `token create` act
+    /// only on the default tenant, `main`, and `forget` needs the flag if there are several tenants.
     #[arg(long, global = true, value_name = "NAME")]
     pub tenant: Option<String>,
     /// Total time in seconds to wait for a response, across all the nodes that cordctl tries. The
@@ -199,6 +199,8 @@ pub(crate) enum CliCommand {
     #[command(subcommand)]
     Recording(recording_command::RecordingCommand),
     #[command(subcommand)]
+    Transcript(transcript_command::TranscriptCommand),
+    #[command(subcommand)]
     Report(report_command::ReportCommand),
     #[command(subcommand)]
     Webhook(webhook_command::WebhookCommand),
@@ -250,6 +252,7 @@ const EXAMPLES: &[&str] = &[
     token_command::EXAMPLES,
     voicemail_command::EXAMPLES,
     recording_command::EXAMPLES,
+    transcript_command::EXAMPLES,
     report_command::EXAMPLES,
     webhook_command::EXAMPLES,
     apply_command::EXAMPLES,

@@ -9,6 +9,10 @@ ALTER TABLE stored_evaluation_answers ENABLE ROW LEVEL SECURITY;
 ALTER TABLE stored_evaluation_notes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE stored_agent_states ENABLE ROW LEVEL SECURITY;
 ALTER TABLE stored_dispositions ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_transcripts ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_transcript_segments ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_transcript_categories ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_unmatched_utterances ENABLE ROW LEVEL SECURITY;
 
 -- Lets a role read one tenant, or with '*' all tenants and the audit log. It replaces the role's earlier access.
 -- Ingest waits while this function waits for a running report, so the wait is kept short.
@@ -34,7 +38,8 @@ BEGIN
     END IF;
     FOREACH stored IN ARRAY ARRAY[
         'stored_contacts', 'stored_segments', 'stored_surveys', 'stored_agent_states', 'stored_dispositions',
-        'stored_recordings', 'stored_evaluations', 'stored_evaluation_answers', 'stored_evaluation_notes'
+        'stored_recordings', 'stored_evaluations', 'stored_evaluation_answers', 'stored_evaluation_notes',
+        'stored_transcripts', 'stored_transcript_segments', 'stored_transcript_categories', 'stored_unmatched_utterances'
     ]
     LOOP
         EXECUTE format('DROP POLICY IF EXISTS %I ON %I', reader, stored);
@@ -44,6 +49,8 @@ BEGIN
     EXECUTE format('GRANT SELECT ON contacts, contact_segments, surveys, agent_states, dispositions TO %I', reader);
     EXECUTE format('GRANT SELECT ON recordings TO %I', reader);
     EXECUTE format('GRANT SELECT ON evaluations, evaluation_answers, evaluation_notes TO %I', reader);
+    EXECUTE format('GRANT SELECT ON transcripts, transcript_segments, transcript_categories TO %I', reader);
+    EXECUTE format('GRANT SELECT ON unmatched_utterances TO %I', reader);
     IF tenant = '*' THEN
         EXECUTE format('GRANT SELECT ON audit_log, stored_audit_log TO %I', reader);
     ELSE

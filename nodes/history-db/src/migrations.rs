@@ -24,9 +24,14 @@ pub(crate) struct Migration(pub(crate) &'static [Script]);
 pub(crate) const MIGRATIONS: &[Migration] = &[Migration(&[
     Script::Portable(include_str!("../migrations/0001_tables.sql")),
     Script::Portable(include_str!("../migrations/0001_recordings.sql")),
+    Script::Portable(include_str!("../migrations/0001_transcripts.sql")),
     Script::Portable(include_str!("../migrations/0001_quality.sql")),
     Script::Portable(include_str!("../migrations/0001_views.sql")),
     Script::Portable(include_str!("../migrations/0001_queries.sql")),
+    Script::Portable(include_str!("../migrations/0001_transcript_search.sql")),
+    Script::Postgres(include_str!("../migrations/0001_transcript_search_postgres.sql")),
+    Script::Sqlite(include_str!("../migrations/0001_transcript_search_sqlite.sql")),
+    Script::Portable(include_str!("../migrations/0001_transcript_views.sql")),
     // Free space lets PostgreSQL update a row of totals without touching the indexes.
     Script::Postgres("ALTER TABLE contact_totals SET (fillfactor = 80)"),
     Script::Portable(include_str!("../migrations/0001_webhooks.sql")),

@@ -18,6 +18,7 @@ mod tests;
 use api_types::v1::{HistoryQueryResult, HistoryQueryTask, history_query_task::Query};
 
 use crate::{Database, Error, Transaction, ingest::contacts::NewContact};
+pub(crate) use contact_search::is_contact_visible;
 pub(crate) use report_totals::expire;
 
 impl Database {

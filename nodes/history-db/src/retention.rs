@@ -75,7 +75,7 @@ async fn expire_tenant(
     Ok(progress)
 }
 
-/// Deletes contacts with their segments, surveys and evaluations, and returns their number.
+/// Deletes contacts with all rows that belong to them, and returns their number.
 pub(crate) async fn delete_contacts(tx: &mut Transaction, ids: &[i64]) -> Result<u64, Error> {
     if ids.is_empty() {
         return Ok(0);
@@ -86,5 +86,6 @@ pub(crate) async fn delete_contacts(tx: &mut Transaction, ids: &[i64]) -> Result
     tx.execute(&delete("stored_segments"), &[]).await?;
     tx.execute(&delete("contact_participants"), &[]).await?;
     tx.execute(&delete("stored_surveys"), &[]).await?;
+    tx.execute(&delete("stored_unmatched_utterances"), &[]).await?;
     tx.execute(&delete("stored_contacts"), &[]).await
 }

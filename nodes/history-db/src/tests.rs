@@ -6,6 +6,7 @@ mod manual;
 mod postgres_tls;
 mod quality;
 mod recordings;
+mod transcript_search;
 
 use api_types::v1::{
     AgentRecord, CallDirection, CallOutcome, CallPart, CallRecord, CallSegment, Record,

@@ -21,6 +21,7 @@ use tests::{
     port_reservation::ReservedPortRange,
     sip_test_phone::{CallAnswerPolicy, TestCallState},
     standalone_node::StandaloneNode,
+    stt_server::{SttReply, SttServer},
     test_caller::TestCaller,
     test_tones::{self, G711Law},
     third_party_servers::SmtpTestServer,
@@ -74,7 +75,10 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
         .replace("ANNA", &phones.anna.port().to_string())
         .replace("BORIS", &phones.boris.port().to_string())
         .replace("CALLER", &phones.caller.phone.address.port().to_string());
+    let stt = SttServer::start()?;
+    stt.reply(SttReply::text("Please cancel my order."));
     let options = DevClusterOptions {
+        dev_flags: vec!["--stt-url".to_owned(), stt.url()],
         nodes: 1,
         environment: clock.environment().to_vec(),
         node_flags: smtp.node_flags(),
@@ -376,6 +380,7 @@ fn handle_voicemail(cli: &Cli, caller: &TestCaller) -> anyhow::Result<()> {
     cli.expect("voicemail resend 1", json!([{ "id": 1 }]))?;
     cli.text("voicemail save 1 voicemail.wav")?;
     cli.check_wav("voicemail.wav")?;
+    cli.wait("transcript get --voicemail 1", json!({ "voicemail_id": 1, "state": "ready" }))?;
     cli.expect("voicemail take 1 anna", json!([{ "state": "taken", "taken_by": "anna" }]))?;
     cli.expect("voicemail called-back 1 anna", json!([{ "state": "called-back" }]))?;
     cli.expect("voicemail reopen 1", json!([{ "state": "new" }]))?;
@@ -404,6 +409,19 @@ fn read_history(cli: &Cli, call: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
+fn read_transcripts(cli: &Cli, call: &str, recording: &str) -> anyhow::Result<()> {
+    cli.wait(&format!("transcript get {recording}"), json!({ "call_id": call, "state": "ready" }))?;
+    cli.expect(
+        &format!("transcript search --call {call}"),
+        json!([{ "recording_id": recording }]),
+    )?;
+    ensure!(cli.run("transcript search refund")? == json!([]));
+    ensure!(cli.run("contact list --category churn")? == json!([]));
+    cli.expect("transcript categories --from=-1h", json!({ "total": { "share": 1.0 } }))?;
+    ensure!(cli.run("transcript unmatched --flow mailbox")? == json!([]));
+    Ok(())
+}
+
 fn manage_recordings(cli: &Cli, call: &str) -> anyhow::Result<()> {
     let list = format!("recording list --call {call} --agent anna --from=-1h");
     let listed = cli.wait(&list, json!([{ "call_id": call, "state": "ready" }]))?;
@@ -411,6 +429,7 @@ fn manage_recordings(cli: &Cli, call: &str) -> anyhow::Result<()> {
     cli.expect(&format!("recording show {id}"), json!({ "timeline": [{ "kind": "hold" }] }))?;
     cli.expect(&format!("recording get {id} --to call.wav"), json!({ "file": "call.wav" }))?;
     cli.check_wav("call.wav")?;
+    read_transcripts(cli, call, id)?;
     cli.expect("recording key rotate", json!({ "tenant": "main", "version": 2 }))?;
     cli.wait("recording key list", json!([{ "version": 1, "state": "retired" }]))?;
     cli.expect("recording key reencrypt", json!([{ "version": 2, "state": "active" }]))?;

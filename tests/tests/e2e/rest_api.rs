@@ -16,6 +16,7 @@ use tests::{
     mock_crm::MockCrm,
     port_reservation::ReservedPortRange,
     sip_test_phone::{CallAnswerPolicy, TestCallState},
+    stt_server::{SttReply, SttServer},
     test_caller::TestCaller,
     test_tones::{self, G711Law},
 };
@@ -54,6 +55,7 @@ struct Centre {
     anna: CallParticipant,
     boris: CallParticipant,
     _crm: MockCrm,
+    _stt: SttServer,
 }
 
 impl Centre {
@@ -67,7 +69,11 @@ impl Centre {
             .replace("BORIS", &boris.port().to_string())
             .replace("CALLER", &caller.phone.address.port().to_string())
             .replace("CRM", &crm.address.to_string());
-        let options = DevClusterOptions { nodes: 1, ..DevClusterOptions::with_config(&config) };
+        let stt = SttServer::start()?;
+        stt.reply(SttReply::text("Please cancel my order."));
+        let dev_flags = vec!["--stt-url".to_owned(), stt.url()];
+        let options =
+            DevClusterOptions { nodes: 1, dev_flags, ..DevClusterOptions::with_config(&config) };
         let mut cluster = DevCluster::start_on(ports, options)?;
         let key = cluster.dir().join("crm.key");
         fs::write(&key, "whsec_bWFpbm1haW5tYWlubWFpbm1haW5tYWlu")?;
@@ -75,7 +81,7 @@ impl Centre {
         let api = CheckedClient::new(cluster.desk()?)?;
         let token = create_token(&cluster, "main")?;
         api.use_token(&token);
-        Ok(Self { cluster, api, token, caller, anna, boris, _crm: crm })
+        Ok(Self { cluster, api, token, caller, anna, boris, _crm: crm, _stt: stt })
     }
 
     /// Calls the queue `support`, and returns the SIP Call-ID and the call's path in the API.
@@ -106,6 +112,7 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     read_history(&centre, &call)?;
     evaluate_call(&centre.api, &call)?;
     let recording = play_recording(&centre, &call)?;
+    read_transcripts(&centre.api, &call, &recording)?;
     read_as_another_tenant(&centre, &call, &recording)?;
     delete_recording(&centre.api, &recording)?;
     manage_tokens(&centre)?;
@@ -325,6 +332,20 @@ fn play_recording(centre: &Centre, call: &str) -> anyhow::Result<String> {
     let (head, body) = http_client::send(api.desk, &line, &range, "")?;
     ensure!(head.contains(" 206 ") && body == b"ggS", "{head}");
     Ok(id.to_owned())
+}
+
+fn read_transcripts(api: &CheckedClient, call: &str, recording: &str) -> anyhow::Result<()> {
+    api.wait(&format!("GET /recordings/{recording}/transcript"), "/state", "ready")?;
+    api.wait("GET /voicemails/1/transcript", "/state", "ready")?;
+    api.check(
+        &format!("GET /transcripts?call_id={call}"),
+        "/transcripts/0/recording_id",
+        recording,
+    )?;
+    api.check("GET /transcripts?query=refund", "/transcripts", json!([]))?;
+    api.expect(400, "GET /transcripts?query=%22cancel")?;
+    api.check(&format!("GET /reports/categories?{SINCE}"), "/total/share", 1.0)?;
+    api.check("GET /reports/unmatched-speech", "/rows", json!([])).map(drop)
 }
 
 fn delete_recording(api: &CheckedClient, id: &str) -> anyhow::Result<()> {

@@ -41,7 +41,7 @@ kind: Number\nname: '5000'\nroute: { flow: zebra-flow }\n---\n\
 kind: Tenant\nname: acme\n---\nkind: Queue\nname: own\ntenant: acme\n";
 
 /// The gRPC services that the desk web server exposes as an HTTP API. It must refuse all others.
-const SERVICES: [&str; 11] = [
+const SERVICES: [&str; 12] = [
     "Admin",
     "Desk",
     "Erasure",
@@ -52,6 +52,7 @@ const SERVICES: [&str; 11] = [
     "Recordings",
     "Sounds",
     "Tokens",
+    "Transcripts",
     "Webhooks",
 ];
 /// The gRPC methods that the desk web server does not expose in its JSON API, because they take a
@@ -145,6 +146,11 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Recordings/ListRecordingKeys", json!({})),
         ("Recordings/RotateRecordingKey", json!({})),
         ("Recordings/ReencryptRecordingKeys", json!({})),
+        ("Transcripts/SearchTranscripts", json!({})),
+        ("Transcripts/GetRecordingTranscript", json!({ "id": recording })),
+        ("Transcripts/GetVoicemailTranscript", json!({ "id": 1 })),
+        ("Transcripts/GetCategoryReport", json!({})),
+        ("Transcripts/GetUnmatchedSpeechReport", json!({})),
         ("Flows/TestFlow", json!({ "flow": "zebra-flow" })),
         ("Flows/TestFlow", apply("kind: Flow\nname: own\nsteps: [{ queue: nowhere }]")),
         ("Flows/TestFlow", apply("kind: Flow\nname: own\ntenant: main\nsteps: [{ flow: no }]")),

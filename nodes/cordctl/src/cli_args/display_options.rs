@@ -49,7 +49,10 @@ impl Args {
             (CliCommand::Recording(RecordingCommand::Key(KeyCommand::List)), _) => {
                 CommandOutputKind::List
             }
-            (CliCommand::Contact(_), "get") => CommandOutputKind::Object,
+            (CliCommand::Contact(_) | CliCommand::Transcript(_), "get") => {
+                CommandOutputKind::Object
+            }
+            (CliCommand::Transcript(_), _) => CommandOutputKind::List,
             (CliCommand::Contact(_), "report") | (CliCommand::Agent(_), "activity") => {
                 CommandOutputKind::List
             }

@@ -26,12 +26,13 @@ pub(crate) enum ContactCommand {
     ///
     /// JSON output is an array with one object for each contact. Its fields are the columns of the
     /// SQL view `contacts` except `variables`, with times in `started_at_ms`, `answered_at_ms` and
-    /// `ended_at_ms`.
+    /// `ended_at_ms`, and with the `categories` of its transcript.
     List(Box<ContactFilter>),
     /// Show a contact with its timeline, dispositions, survey answers and variables.
     ///
     /// JSON output is one object with the fields of `cordctl contact list`, and with `segments`,
-    /// `dispositions`, `surveys` and `variables`. CSV output is the timeline.
+    /// `dispositions`, `surveys`, `variables` and `conversation`, which has the `metrics` of
+    /// `cordctl transcript get`. CSV output is the timeline.
     #[command(visible_alias = "show")]
     Get {
         /// Call ID, as `cordctl contact list` shows it.
@@ -62,6 +63,9 @@ pub(crate) struct ContactFilter {
     /// Show only calls whose latest disposition (wrap-up code) is this one.
     #[arg(long)]
     disposition: Option<String>,
+    /// Show only calls whose transcript is in this category.
+    #[arg(long, value_name = "NAME")]
+    category: Option<String>,
     /// Show only calls in this direction.
     #[arg(long, value_parser = ["inbound", "outbound", "internal"])]
     direction: Option<String>,
@@ -125,6 +129,7 @@ async fn list(
         agent: filter.agent.unwrap_or_default(),
         queue: filter.queue.unwrap_or_default(),
         disposition: filter.disposition.unwrap_or_default(),
+        category: filter.category.unwrap_or_default(),
         direction: filter.direction.unwrap_or_default(),
         outcome: filter.outcome.unwrap_or_default(),
         min_duration_ms: ms(filter.min_duration),

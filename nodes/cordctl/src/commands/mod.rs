@@ -46,6 +46,7 @@ pub(crate) mod status_command;
 pub(crate) mod tenant_command;
 pub(crate) mod token_command;
 pub(crate) mod top_dashboard;
+pub(crate) mod transcript_command;
 pub(crate) mod upgrade_command;
 pub(crate) mod voicemail_command;
 mod watch_mode;
@@ -198,6 +199,9 @@ async fn run(
         }
         CliCommand::Recording(subcommand) => {
             recording_command::run(subcommand, &mut cluster()?, output).await
+        }
+        CliCommand::Transcript(subcommand) => {
+            transcript_command::run(subcommand, &mut cluster()?, output).await
         }
         CliCommand::Prompt(subcommand) => {
             audio_prompt_command::run(subcommand, &mut cluster()?, output).await

@@ -254,7 +254,7 @@ async fn fetch_page(
 }
 
 /// Parses the ID of a recording or a call. 0 is not an ID, and as a filter it would select all.
-fn hex_id(text: &str) -> Result<u64, String> {
+pub(super) fn hex_id(text: &str) -> Result<u64, String> {
     let is_hex = text.len() <= 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     u64::from_str_radix(text, 16).ok().filter(|id| is_hex && *id > 0).ok_or_else(|| {
         "an ID has up to 16 hex digits; `cordctl recording list` shows the IDs".to_owned()

@@ -7,6 +7,9 @@
 //! One day of calls is stored as a worker would store it, and SQL copies it to the earlier days.
 //! Ingest is then measured with the next day's calls, so it updates full-size indexes. Call
 //! recordings are added last, so that they do not affect the other figures.
+//!
+//! With the third argument `transcripts`, it instead benchmarks the search in that number of
+//! transcripts, in a temporary database.
 #![allow(clippy::print_stdout, reason = "this benchmark prints its results")]
 #![allow(clippy::unwrap_used, reason = "the benchmark aborts if it cannot continue")]
 
@@ -14,6 +17,7 @@ mod call_generator;
 mod day_copies;
 mod query_timing;
 mod recording_search;
+mod transcript_search;
 
 use std::time::{Duration, Instant};
 
@@ -32,11 +36,8 @@ const POSTGRES_SETTINGS: [&str; 3] = ["fsync=on", "shared_buffers=1GB", "max_wal
 
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [database, contacts] = arguments.as_slice() else {
-        eprintln!("usage: load_history sqlite|postgres|DATABASE CONTACTS");
-        std::process::exit(2);
-    };
-    let centre = Centre::with_history(contacts.parse().expect("CONTACTS must be a number"));
+    let [database, count, subject @ ..] = arguments.as_slice() else { exit_with_usage() };
+    let count = count.parse().unwrap_or_else(|_| exit_with_usage());
     let temporary = match database.as_str() {
         "sqlite" => Some(TestDatabase::sqlite()),
         "postgres" => Some(TestDatabase::postgres_with(&POSTGRES_SETTINGS)),
@@ -44,8 +45,26 @@ fn main() {
     };
     let url = temporary.as_ref().map_or(database.as_str(), TestDatabase::url);
     let runtime = tokio::runtime::Runtime::new().unwrap();
-    let figures = runtime.block_on(Box::pin(measure(url, &centre)));
+    let figures = match (subject, &temporary) {
+        ([], _) => runtime.block_on(Box::pin(measure(url, &Centre::with_history(count)))),
+        ([subject], Some(temporary)) if subject == "transcripts" => {
+            let timings = runtime.block_on(Box::pin(transcript_search::measure(temporary, count)));
+            let mut figures = serde_json::Map::from_iter([(subject.clone(), count.into())]);
+            report(timings, &mut figures);
+            figures
+        }
+        _ => {
+            drop(temporary);
+            exit_with_usage()
+        }
+    };
     println!("{}", serde_json::Value::Object(figures));
+}
+
+fn exit_with_usage() -> ! {
+    eprintln!("usage: load_history sqlite|postgres|DATABASE CONTACTS");
+    eprintln!("       load_history sqlite|postgres COUNT transcripts");
+    std::process::exit(2)
 }
 
 async fn measure(url: &str, centre: &Centre) -> serde_json::Map<String, serde_json::Value> {

@@ -9,7 +9,7 @@ use crate::{Error, Transaction, Value, ingest::columns, webhook_outbox};
 type Selector = fn(&ErasedCall) -> bool;
 
 /// The statements that erase data. They run in this order, with the contact IDs in place of `IDS`.
-const STATEMENTS: [(Selector, &str); 4] = [
+const STATEMENTS: [(Selector, &str); 5] = [
     (
         |call| call.caller,
         "DELETE FROM last_calls WHERE (tenant, caller_key) IN
@@ -29,6 +29,7 @@ const STATEMENTS: [(Selector, &str); 4] = [
         |call| call.variables,
         "UPDATE stored_contacts SET variables = NULL WHERE contact_id IN (IDS)",
     ),
+    (|call| call.variables, "DELETE FROM stored_unmatched_utterances WHERE contact_id IN (IDS)"),
 ];
 
 /// The tables and columns that name an agent, a queue or an external party. Only the latter is

@@ -15,8 +15,9 @@ use api_types::v1::{EvaluationForm, QualityUser, SamplingRound, SamplingRule};
 
 use super::{begin, handled_calls};
 use crate::{
-    Database, Error, Transaction, Value,
+    Database, Error, Row, Transaction, Value,
     queries::{signed, unsigned},
+    transcript_queries::contact_speech::{self, AWAITS_TRANSCRIPT},
 };
 
 /// The most contacts that one transaction considers or assigns, since ingest waits for it.
@@ -26,6 +27,8 @@ const IDS_PER_STEP: i64 = if cfg!(test) { 10 } else { 50_000 };
 /// The time that an agent has to set a disposition, and that the last calls of a period have to
 /// reach the database.
 const SETTLE_MS: u64 = 15 * 60_000;
+/// How long after a call a rule with categories waits for its transcript.
+const TRANSCRIPT_WAIT_MS: u64 = 24 * 3_600_000;
 
 const LAST_CONTACT: &str = "SELECT COALESCE(MAX(contact_id), 0) FROM stored_contacts";
 
@@ -96,6 +99,13 @@ impl Sampler<'_> {
                 && self.period_of(call.ended_at_ms).is_some()
                 && selection::matches(self.rule, call)
         });
+        if !self.rule.categories.is_empty() {
+            let categories = contact_speech::categories(tx, &ids).await?;
+            calls.retain(|call| {
+                let mut of_call = categories.get(&call.contact_id).into_iter().flatten();
+                of_call.any(|category| self.rule.categories.contains(category))
+            });
+        }
         let seed = selection::seed(tx, self.tenant, &self.rule.name).await?;
         if self.rule.percent > 0 {
             calls.retain(|call| selection::is_within_percent(&seed, call, self.rule.percent));
@@ -142,19 +152,23 @@ impl Sampler<'_> {
         last_id: i64,
     ) -> Result<(Vec<i64>, bool), Error> {
         let until_id = last_id.min(cursor.contact_id + IDS_PER_STEP).max(cursor.contact_id);
+        let awaits_transcript =
+            if self.rule.categories.is_empty() { "FALSE" } else { AWAITS_TRANSCRIPT };
         // `tenant || ''` keeps the planner from preferring a tenant's index to the range of IDs.
         let sql = format!(
-            "SELECT contact_id, ended_at FROM stored_contacts
+            "SELECT contact_id, ended_at, {awaits_transcript} FROM stored_contacts c
             WHERE contact_id > $2 AND contact_id <= $3 AND tenant || '' = $1
             ORDER BY contact_id LIMIT {CONTACTS_PER_STEP}"
         );
         let range = [self.tenant.into(), cursor.contact_id.into(), until_id.into()];
         let rows = tx.query(&sql, &range).await?;
         // A call that ended far in the future, because of a wrong clock, must not hold up the rest.
-        let is_settled = |ended_ms: u64| {
-            self.rule.dispositions.is_empty() || self.now_ms.abs_diff(ended_ms) >= SETTLE_MS
+        let is_settled = |row: &Row| {
+            let age_ms = self.now_ms.abs_diff(row.time(1));
+            (self.rule.dispositions.is_empty() || age_ms >= SETTLE_MS)
+                && (!row.bool(2) || age_ms >= TRANSCRIPT_WAIT_MS)
         };
-        let settled = rows.iter().take_while(|row| is_settled(row.time(1)));
+        let settled = rows.iter().take_while(|row| is_settled(row));
         let ids: Vec<i64> = settled.map(|row| row.int(0)).collect();
         let must_wait = ids.len() < rows.len();
         cursor.contact_id = match must_wait || ids.len() == CONTACTS_PER_STEP {

@@ -1,4 +1,4 @@
-//! Reads one contact with its timeline, dispositions, survey answers and variables.
+//! Reads one contact with its timeline, dispositions, survey answers, variables and speech analytics.
 
 use api_types::v1::{
     ContactDisposition, ContactRecord, ContactSegment, ContactSurvey, GetContactRequest,
@@ -6,12 +6,12 @@ use api_types::v1::{
 };
 
 use super::{
-    contact_search::{COLUMN_COUNT, COLUMNS, contact_from, is_visible},
+    contact_search::{COLUMN_COUNT, COLUMNS, contact_from, is_contact_visible},
     signed,
     statement::Statement,
     unsigned,
 };
-use crate::{Database, Error, Row, Value};
+use crate::{Database, Error, Row, Value, transcript_queries::contact_speech};
 
 const SEGMENTS: &str =
     "SELECT kind, started_at, ended_at, duration_ms, queue, agent, target, result
@@ -39,7 +39,7 @@ pub(super) async fn run(
     if request.contact_id != 0 {
         conditions.push(format!("c.contact_id = {}", statement.bind(signed(request.contact_id))));
     }
-    conditions.extend(is_visible(&mut statement, task));
+    conditions.extend(is_contact_visible(&mut statement, task.visibility.as_ref()));
     let sql = format!(
         "SELECT {COLUMNS}, c.variables FROM stored_contacts c WHERE {}
         ORDER BY c.started_at DESC LIMIT 1",
@@ -48,7 +48,9 @@ pub(super) async fn run(
     let Some(row) = statement.query(&sql).await?.pop() else {
         return Ok(HistoryQueryResult::default());
     };
-    let contact = contact_from(&row);
+    let mut contact = contact_from(&row);
+    contact_speech::add_categories(db, std::slice::from_mut(&mut contact)).await?;
+    contact.conversation = contact_speech::conversation(db, &contact).await?;
     let id = [Value::Int(signed(contact.contact_id))];
     let call = [
         task.tenant.as_str().into(),

@@ -7,11 +7,14 @@ use std::cmp::Reverse;
 
 use api_types::v1::{
     ContactRecord, ContactSearchQuery, HistoryPagePosition, HistoryQueryResult, HistoryQueryTask,
-    SearchContactsRequest, SearchContactsResponse, history_query_result::Reply,
+    HistoryVisibility, SearchContactsRequest, SearchContactsResponse, history_query_result::Reply,
 };
 
 use super::{cut_page, signed, statement::Statement, unsigned};
-use crate::{Database, Error, Row, Value};
+use crate::{
+    Database, Error, Row, Value,
+    transcript_queries::contact_speech::{self, IS_CONTACT_CATEGORY},
+};
 
 /// The columns that [`contact_from`] reads.
 pub(super) const COLUMNS: &str = "c.contact_id, c.call_id, c.tenant, c.direction, c.caller,
@@ -28,6 +31,8 @@ enum IndexRange<'a> {
     Column { index: &'static str, column: &'static str, value: &'a str },
     /// The contacts in which an agent or a queue took part without being the last one.
     Participant { kind: &'static str, name: &'a str },
+    /// The contacts that have a transcript in a category.
+    Category(&'a str),
 }
 
 pub(super) async fn run(
@@ -49,6 +54,7 @@ pub(super) async fn run(
         contact_id: last.contact_id,
         ..HistoryPagePosition::default()
     });
+    contact_speech::add_categories(db, &mut contacts).await?;
     let page = SearchContactsResponse { contacts, next_page_token: String::new() };
     Ok(HistoryQueryResult { reply: Some(Reply::Contacts(page)), next })
 }
@@ -88,8 +94,11 @@ pub(super) fn contact_from(row: &Row) -> ContactRecord {
 
 /// Returns the condition that the user may see the contact `c`, unless the user may see all. Any
 /// agent who took part makes it visible. If it ended without an agent, so does its queue.
-pub(super) fn is_visible(statement: &mut Statement<'_>, task: &HistoryQueryTask) -> Option<String> {
-    let visible = task.visibility.as_ref()?;
+pub(crate) fn is_contact_visible(
+    statement: &mut Statement<'_>,
+    visibility: Option<&HistoryVisibility>,
+) -> Option<String> {
+    let visible = visibility?;
     let agents = statement.bind_list(&visible.agents);
     let queues = statement.bind_list(&visible.queues);
     Some(format!(
@@ -116,6 +125,8 @@ fn index_ranges<'a>(
         query.callers.iter().map(|key| equal("contacts_by_caller", "caller_key", key)).collect()
     } else if !filter.agent.is_empty() {
         took_part("contacts_by_agent", "agent", &filter.agent)
+    } else if !filter.category.is_empty() {
+        vec![IndexRange::Category(&filter.category)]
     } else if !query.numbers.is_empty() {
         query.numbers.iter().map(|key| equal("contacts_by_number", "number_key", key)).collect()
     } else if !filter.disposition.is_empty() {
@@ -153,9 +164,26 @@ fn select(
             let index = statement.indexed_by("participants_by_name");
             (format!("contact_participants p {index} CROSS JOIN stored_contacts c"), "p", kind)
         }
+        IndexRange::Category(name) => {
+            // A call with several recordings counts only through the first that is in the category.
+            conditions.push(format!(
+                "{IS_CONTACT_CATEGORY} AND k.tenant = $1 AND k.category = {} AND NOT EXISTS (
+                    SELECT 1 FROM contact_categories e WHERE e.tenant = $1 AND e.call_id = k.call_id
+                        AND e.started_at = k.started_at AND e.category = k.category
+                        AND e.transcript_id < k.transcript_id)",
+                statement.bind(name)
+            ));
+            let index = statement.indexed_by("contact_categories_by_name");
+            (format!("contact_categories k {index} CROSS JOIN stored_contacts c"), "k", "category")
+        }
+    };
+    // The index of categories has no contact IDs.
+    let id_table = match range {
+        IndexRange::Category(_) => "c",
+        IndexRange::Time | IndexRange::Column { .. } | IndexRange::Participant { .. } => sorted,
     };
     conditions.extend(filter_conditions(statement, query, filter, matched));
-    conditions.extend(is_visible(statement, task));
+    conditions.extend(is_contact_visible(statement, task.visibility.as_ref()));
     conditions
         .push(format!("{sorted}.started_at >= {}", statement.bind(Value::Time(task.from_ms))));
     // An index range has only one upper bound, so the statement gets only the tighter one.
@@ -163,8 +191,10 @@ fn select(
         Some(after) if task.until_ms == 0 || after.started_ms < task.until_ms => {
             let started = statement.bind(Value::Time(after.started_ms));
             let id = statement.bind(signed(after.contact_id));
+            let key = format!("({sorted}.started_at, {id_table}.contact_id)");
+            conditions.push(format!("{key} < ({started}, {id})"));
             conditions
-                .push(format!("({sorted}.started_at, {sorted}.contact_id) < ({started}, {id})"));
+                .extend((id_table != sorted).then(|| format!("{sorted}.started_at <= {started}")));
         }
         _ if task.until_ms != 0 => {
             let until = statement.bind(Value::Time(task.until_ms));
@@ -174,7 +204,7 @@ fn select(
     }
     format!(
         "SELECT {COLUMNS} FROM {source} WHERE {}
-        ORDER BY {sorted}.started_at DESC, {sorted}.contact_id DESC LIMIT {}",
+        ORDER BY {sorted}.started_at DESC, {id_table}.contact_id DESC LIMIT {}",
         conditions.join(" AND "),
         u64::from(task.page_size) + 1
     )
@@ -202,6 +232,13 @@ fn filter_conditions(
                     WHERE o.contact_id = c.contact_id AND o.kind = '{kind}' AND o.name = {name}))"
             ));
         }
+    }
+    if !filter.category.is_empty() && matched != "category" {
+        conditions.push(format!(
+            "EXISTS (SELECT 1 FROM contact_categories k
+                WHERE {IS_CONTACT_CATEGORY} AND k.category = {})",
+            statement.bind(filter.category.as_str())
+        ));
     }
     for (column, value) in [
         ("disposition", &filter.disposition),

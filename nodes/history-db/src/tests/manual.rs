@@ -11,7 +11,10 @@ use super::*;
 use crate::testing::TestDatabase;
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/history-schema.md");
-const VIEWS: &str = include_str!("../../migrations/0001_views.sql");
+const VIEWS: [&str; 2] = [
+    include_str!("../../migrations/0001_views.sql"),
+    include_str!("../../migrations/0001_transcript_views.sql"),
+];
 const MARKER: &str =
     "<!-- The rest is generated from nodes/history-db/migrations with UPDATE_GOLDEN=1. -->\n";
 
@@ -29,7 +32,7 @@ fn example(text: &str) -> String {
 /// Returns a section for each view, with the comments of its columns.
 fn reference() -> String {
     let mut text = String::new();
-    for view in VIEWS.split("\n\n").skip(1) {
+    for view in VIEWS.iter().flat_map(|file| file.split("\n\n").skip(1)) {
         let mut lines = view.lines();
         let summary = lines.next().unwrap_or_default().trim_start_matches("-- ");
         let name = lines.next().and_then(|line| line.split(' ').nth(2)).unwrap_or_default();
@@ -117,7 +120,7 @@ async fn the_examples_work_in_postgres_and_a_tenant_role_sees_only_its_tenant() 
     let readable = "SELECT relname FROM pg_class WHERE relnamespace = 'public'::regnamespace
         AND relkind <> 'i' AND has_table_privilege(oid, 'SELECT')";
     let relations = succeeds(reader, readable);
-    assert_eq!(relations.lines().count(), 18, "{relations}");
+    assert_eq!(relations.lines().count(), 26, "{relations}");
     let selects: Vec<_> =
         relations.lines().map(|name| format!("SELECT tenant FROM {name}")).collect();
     assert_eq!(succeeds(reader, &selects.join(" UNION ")), "acme");

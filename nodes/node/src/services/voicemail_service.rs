@@ -214,7 +214,8 @@ impl VoicemailService {
         Ok(found)
     }
 
-    async fn find_one(
+    /// Returns the one voicemail in a scope that has the ID `message`, with its tenant.
+    pub(super) async fn find_one(
         &self,
         scope: &TenantScope,
         message: u64,

@@ -174,7 +174,7 @@ const USER_ROLES: [AccessRole; 6] = [
 
 /// Maps each row of the permission table in docs/security.md to the gRPC methods that it covers. A
 /// row is identified by its first words.
-const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 31] = [
+const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 35] = [
     ("Use their own desk session", &["Desk/GetSession", "Desk/EndSession", "Desk/WatchDesk"]),
     (
         "View cluster status",
@@ -288,6 +288,13 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 31] = [
     ("Download prompt", &["Sounds/Fetch"]),
     ("Search [call recordings]", &["Recordings/ListRecordings", "Recordings/GetRecording"]),
     ("Play and export call recordings", &["Recordings/GetRecordingAudio"]),
+    (
+        "Search and read the [transcripts]",
+        &["Transcripts/SearchTranscripts", "Transcripts/GetRecordingTranscript"],
+    ),
+    ("Read the transcripts of voicemail", &["Transcripts/GetVoicemailTranscript"]),
+    ("Report calls by category", &["Transcripts/GetCategoryReport"]),
+    ("Report unmatched IVR speech", &["Transcripts/GetUnmatchedSpeechReport"]),
     ("List recording keys", &["Recordings/ListRecordingKeys"]),
     (
         "Delete call recordings",

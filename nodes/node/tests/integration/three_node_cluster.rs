@@ -31,6 +31,7 @@ mod multi_tenancy;
 mod recordings;
 mod slow_gateway_limits;
 mod sso;
+mod transcript_access;
 
 const CONFIG_YAML: &str = "
 kind: Number

@@ -90,7 +90,10 @@ impl ErasedCall {
         clear_if(self.caller || self.number, &mut call.sip_call_id);
         if self.variables {
             call.kept.clear();
-            call.steps.iter_mut().for_each(|step| step.pressed.clear());
+            for step in &mut call.steps {
+                step.pressed.clear();
+                step.utterances.clear();
+            }
         }
         for segment in &mut call.segments {
             clear_external_if(self.targets, &mut segment.target);

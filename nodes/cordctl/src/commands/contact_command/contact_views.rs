@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use crate::{
     cli_error::CliError,
+    commands::transcript_command::transcript_views::MetricsView,
     list_rendering::TableRow,
     output_rendering::{
         OutputFormat, OutputRenderer, TenantScope, TextOutputBuffer, format_duration, non_empty,
@@ -42,6 +43,7 @@ pub(super) struct ContactView {
     language: Option<String>,
     sip_call_id: Option<String>,
     disposition: Option<String>,
+    categories: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -52,6 +54,7 @@ pub(super) struct ContactDetailView {
     dispositions: Vec<DispositionView>,
     surveys: Vec<SurveyView>,
     variables: BTreeMap<String, String>,
+    conversation: Option<MetricsView>,
 }
 
 #[derive(Serialize)]
@@ -97,7 +100,7 @@ impl ContactDetailView {
         let started = format!("{} ({})", format_timestamp(it.started_at_ms), time_zone::name());
         let times = [it.duration_ms, it.wait_ms, it.talk_ms, it.hold_ms];
         let [duration, wait, talk, hold] = times.map(format_duration);
-        page.pairs([
+        let mut pairs = vec![
             ("Call", text_cell(&it.call_id)),
             ("Direction", text_cell(&it.direction)),
             ("Caller", optional(&it.caller)),
@@ -109,7 +112,12 @@ impl ContactDetailView {
             ("Outcome", state_cell(&it.outcome)),
             ("Ended by", optional(&it.ended_by)),
             ("SIP Call-ID", optional(&it.sip_call_id)),
-        ]);
+        ];
+        if !it.categories.is_empty() {
+            pairs.push(("Categories", text_cell(it.categories.join(", "))));
+        }
+        pairs.extend(self.conversation.map(|it| ("Conversation", text_cell(it.to_string()))));
+        page.pairs(pairs);
         if !self.segments.is_empty() {
             page.line("");
             page.row_table(TenantScope::One, &self.segments);
@@ -161,6 +169,7 @@ impl TableRow for ContactView {
         TableColumn::<Self>::text("SIP CALL-ID", |it| it.sip_call_id.clone().unwrap_or_default())
             .wide(),
         TableColumn::<Self>::count("CONTACT ID", |it| Some(it.contact_id)).wide(),
+        TableColumn::<Self>::text("CATEGORIES", |it| it.categories.join(", ")).wide(),
     ];
     const HAS_TENANT: bool = true;
 
@@ -216,6 +225,7 @@ impl From<ContactRecord> for ContactView {
             language: non_empty(contact.language),
             sip_call_id: non_empty(contact.sip_call_id),
             disposition: non_empty(contact.disposition),
+            categories: contact.categories,
         }
     }
 }
@@ -249,6 +259,7 @@ impl From<ContactRecord> for ContactDetailView {
             dispositions: dispositions.collect(),
             surveys: surveys.collect(),
             variables: take(&mut contact.variables).into_iter().collect(),
+            conversation: contact.conversation.map(MetricsView::from),
             contact: contact.into(),
         }
     }

@@ -9,6 +9,7 @@ use fastrand::Rng;
 use ring::digest::{SHA256, digest};
 
 use super::*;
+use crate::tests::transcript_search::{self, dialogue, recording};
 
 const HOUR_MS: u64 = 3_600_000;
 const AGENTS: [(&str, &str); 3] = [("anna", "north"), ("boris", "south"), ("lead", "north")];
@@ -229,5 +230,46 @@ async fn number_per_agent_is_drawn_from_the_whole_period() {
         let state = "SELECT rule FROM sampling_cursors UNION SELECT rule FROM sampled_calls";
         assert!(select(&db, state).await.is_empty());
         assert_sample(&db, "daily", expected.iter()).await;
+    }
+}
+
+#[tokio::test]
+async fn a_rule_with_categories_waits_for_each_transcript() {
+    for test in TestDatabase::both() {
+        let db = test.open();
+        let rules = [rule("churn", |it| it.categories = vec!["churn".into()])];
+        // Returns the calls that have been assigned after a round.
+        let sampled = async |now_ms: u64| {
+            sample(&db, &rules, now_ms).await;
+            let calls = assigned(&db, "churn").await.into_iter().map(|it| it.call_id);
+            let calls = calls.filter_map(|id| u64::from_str_radix(&id, 16).ok());
+            Vec::from_iter(calls.collect::<BTreeSet<_>>())
+        };
+        let store = async |call: u64, is_recorded: bool| {
+            if is_recorded {
+                transcript_search::queue(&db, "main", recording(call, START_MS, &["anna"])).await;
+            }
+            let talks = [("anna", "north", "support", 30)];
+            append(&db, "first", vec![cdr("", call_with(call, START_MS, &talks))]).await;
+        };
+        let publish = async |category: &str| {
+            transcript_search::publish(&db, "main", &dialogue("en", &["hello"], &[category])).await;
+        };
+
+        store(1, false).await;
+        store(2, true).await;
+        assert_eq!(sampled(START_MS + HOUR_MS).await, [0; 0]);
+        publish("churn").await;
+        store(3, true).await;
+        publish("praise").await;
+        assert_eq!(sampled(START_MS + HOUR_MS).await, [2]);
+
+        // The transcript of call 5 never comes, so call 4 is considered only after the time limit.
+        transcript_search::queue(&db, "main", recording(4, START_MS, &["anna"])).await;
+        publish("churn").await;
+        store(5, true).await;
+        store(4, false).await;
+        assert_eq!(sampled(START_MS + HOUR_MS).await, [2]);
+        assert_eq!(sampled(START_MS + DAY_MS + HOUR_MS).await, [2, 4]);
     }
 }

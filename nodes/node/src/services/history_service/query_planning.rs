@@ -44,6 +44,7 @@ impl QueryPlanner {
             ("agent", &filter.agent),
             ("queue", &filter.queue),
             ("disposition", &filter.disposition),
+            ("category", &filter.category),
         ])?;
         check_choice("direction", &filter.direction, &["inbound", "outbound", "internal"])?;
         check_choice("outcome", &filter.outcome, &["completed", "abandoned", "refused", "failed"])?;

@@ -17,7 +17,7 @@ use super::{
     *,
 };
 
-const CONFIG: &str = "\
+pub(super) const CONFIG: &str = "\
 --- { kind: Tenant, name: acme }
 --- { kind: Queue, name: support, recording: always }
 --- { kind: Queue, name: sales, recording: always }
@@ -108,7 +108,7 @@ async fn keys(client: &mut RecordingsClient<Channel>) -> Option<Vec<RecordingKey
 }
 
 /// Records a call with Anna and then one with Ben, and returns their recordings in that order.
-async fn record_two_calls(cluster: &ThreeNodeCluster) -> [CallRecording; 2] {
+pub(super) async fn record_two_calls(cluster: &ThreeNodeCluster) -> [CallRecording; 2] {
     let leader = cluster.leader(&[0, 1, 2]).await;
     let attached = MockGateway::attach(&cluster.nodes[leader].endpoint, 0).await;
     let (mut gateway, _) = attached.expect("the stream is attached");

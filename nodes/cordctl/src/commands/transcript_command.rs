@@ -1,0 +1,174 @@
+//! Implements `cordctl transcript`, which searches and shows transcripts, and reports on speech.
+
+mod speech_reports;
+pub(super) mod transcript_views;
+
+use clap::{Args, Subcommand};
+use proto::v1::{
+    GetRecordingTranscriptRequest, GetVoicemailTranscriptRequest, SearchTranscriptsRequest,
+    transcripts_client::TranscriptsClient,
+};
+use tonic::transport::Channel;
+
+use super::{
+    history_queries::{self, DATABASE_TIMEOUT, LimitArgs, PeriodArgs},
+    recording_command::hex_id,
+};
+use crate::{
+    cli_error::CliError, cluster_connection::ClusterConnection, output_rendering::OutputRenderer,
+};
+use transcript_views::TranscriptView;
+
+/// Search and read the transcripts of calls and voicemail, and report on what callers said.
+///
+/// These commands need a history database. They cover one tenant, which is `main` unless you pass
+/// --tenant. Transcripts are created by a worker that has a speech-to-text (STT) engine.
+#[derive(Debug, Subcommand)]
+pub(crate) enum TranscriptCommand {
+    /// Search transcripts, newest first.
+    ///
+    /// A transcript must match the query and all filters. The search is written to the audit log,
+    /// without its query. The table and CSV output show each transcript's first match.
+    ///
+    /// JSON output is an array with one object for each transcript. It has the fields of `cordctl
+    /// transcript get`, but only the first five `segments` that match, each with the matching words
+    /// in `highlights`.
+    Search(Box<TranscriptFilter>),
+    /// Show the transcript of a call recording or a voicemail.
+    ///
+    /// Reading a recording's transcript is written to the audit log. CSV output is the segments.
+    /// JSON output is one object with these fields:
+    ///
+    /// - `source`, `recording_id`, `voicemail_id`, `call_id`, `tenant`: What was transcribed.
+    ///
+    /// - `state`, `error`: `pending`, `ready` or `failed`, and why the last attempt failed.
+    ///
+    /// - `started_at_ms`, `duration_ms`, `language`, `caller`, `queue`, `agent`: The audio and its
+    ///   call.
+    ///
+    /// - `segments`: What was said, each with `offset_ms`, `duration_ms`, `speaker`, `party` and
+    ///   `text`.
+    ///
+    /// - `categories`: The categories whose rules matched.
+    ///
+    /// - `metrics`: The fields `conversation_ms`, `customer_talk_ms`, `agent_talk_ms`,
+    ///   `agent_talk_share`, `silence_ms`, `customer_interruptions` and `agent_interruptions`.
+    #[command(visible_alias = "show")]
+    Get {
+        /// Recording ID, as `cordctl recording list` shows it.
+        #[arg(value_name = "RECORDING_ID", value_parser = hex_id, required_unless_present = "voicemail")]
+        recording: Option<u64>,
+        /// Show the transcript of this voicemail instead.
+        #[arg(long, value_name = "ID", conflicts_with = "recording")]
+        voicemail: Option<u64>,
+    },
+    Categories(Box<speech_reports::CategoryReportArgs>),
+    Unmatched(Box<speech_reports::UnmatchedReportArgs>),
+}
+
+/// The query and the filters of `cordctl transcript search`.
+#[derive(Debug, Args)]
+pub(crate) struct TranscriptFilter {
+    /// The words that must all occur, in any grammatical form. Put a phrase in double quotes, and
+    /// protect those from the shell with single quotes.
+    #[arg(value_name = "QUERY")]
+    query: Vec<String>,
+    /// Search only what this side said.
+    #[arg(long, value_parser = ["customer", "agent"])]
+    speaker: Option<String>,
+    /// Search only call recordings or only voicemail.
+    #[arg(long, value_parser = ["recording", "voicemail"])]
+    source: Option<String>,
+    /// Search only calls in this category.
+    #[arg(long, value_name = "NAME")]
+    category: Option<String>,
+    /// Search only calls in which this agent talked, and this agent's voicemail.
+    #[arg(long)]
+    agent: Option<String>,
+    /// Search only calls that were in this queue, and this queue's voicemail.
+    #[arg(long)]
+    queue: Option<String>,
+    /// Search only the transcripts of this call.
+    #[arg(long, value_name = "ID", value_parser = hex_id)]
+    call: Option<u64>,
+    #[command(flatten)]
+    period: PeriodArgs,
+    #[command(flatten)]
+    rows: LimitArgs,
+}
+
+pub(crate) const EXAMPLES: &str = "\
+cordctl transcript search cancel --speaker customer --from monday
+cordctl transcript get 5f0c1d2e3a4b6978
+cordctl transcript categories --from=-4w --queue support
+cordctl transcript unmatched --flow main-menu --date yesterday
+cordctl transcript search refund invoice --agent anna
+cordctl transcript get --voicemail 12
+";
+
+pub(super) async fn run(
+    command: TranscriptCommand,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    cluster.extend_timeout(DATABASE_TIMEOUT);
+    let transcript = match command {
+        TranscriptCommand::Search(filter) => return search(*filter, cluster, output).await,
+        TranscriptCommand::Categories(args) => {
+            return speech_reports::categories(*args, cluster, output).await;
+        }
+        TranscriptCommand::Unmatched(args) => {
+            return speech_reports::unmatched(*args, cluster, output).await;
+        }
+        TranscriptCommand::Get { voicemail: Some(id), .. } => {
+            let rpc = async |node: &mut Channel, request| {
+                client(node).get_voicemail_transcript(request).await
+            };
+            let what = format!("transcript get --voicemail {id}");
+            cluster.send_to_service(&what, GetVoicemailTranscriptRequest { id }, rpc).await?
+        }
+        TranscriptCommand::Get { recording, voicemail: None } => {
+            let rpc = async |node: &mut Channel, request| {
+                client(node).get_recording_transcript(request).await
+            };
+            let id = recording.unwrap_or_default();
+            let what = format!("transcript get {id:016x}");
+            cluster.send_to_service(&what, GetRecordingTranscriptRequest { id }, rpc).await?
+        }
+    };
+    TranscriptView::from(transcript).render(output)
+}
+
+async fn search(
+    filter: TranscriptFilter,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let what = "transcript search";
+    let [from, until, date] = filter.period.into_fields();
+    let first_page = SearchTranscriptsRequest {
+        query: filter.query.join(" "),
+        speaker: filter.speaker.unwrap_or_default(),
+        source: filter.source.unwrap_or_default(),
+        category: filter.category.unwrap_or_default(),
+        agent: filter.agent.unwrap_or_default(),
+        queue: filter.queue.unwrap_or_default(),
+        call_id: filter.call.unwrap_or_default(),
+        from,
+        until,
+        date,
+        ..SearchTranscriptsRequest::default()
+    };
+    let fetch = async |page_size: u32, page_token: String| {
+        let request = SearchTranscriptsRequest { page_size, page_token, ..first_page.clone() };
+        let rpc = async |node: &mut Channel, it| client(node).search_transcripts(it).await;
+        let page = cluster.send_to_service(what, request, rpc).await?;
+        let rows: Vec<_> = page.transcripts.into_iter().map(TranscriptView::from).collect();
+        Ok::<_, CliError>((rows, page.next_page_token))
+    };
+    history_queries::list(what, filter.rows, output, fetch).await
+}
+
+fn client(node: &Channel) -> TranscriptsClient<Channel> {
+    TranscriptsClient::new(node.clone()).max_decoding_message_size(usize::MAX)
+}

@@ -1,0 +1,163 @@
+//! Implements `cordctl transcript categories` and `cordctl transcript unmatched`.
+
+use clap::Args;
+use proto::v1::{CategoryReportRow, GetCategoryReportRequest, GetUnmatchedSpeechReportRequest};
+use serde::Serialize;
+use tonic::transport::Channel;
+
+use super::{client, transcript_views::MetricsView};
+use crate::{
+    cli_error::CliError,
+    cluster_connection::ClusterConnection,
+    commands::history_queries::PeriodArgs,
+    list_rendering::TableRow,
+    output_rendering::{OutputRenderer, TenantScope},
+    table_columns::TableColumn,
+};
+
+/// Report how many transcribed calls are in each category, with talk share, silence and
+/// interruptions.
+///
+/// The report covers the recordings that started in the period, which is today unless you choose
+/// another. A call can be in several categories.
+///
+/// JSON output is an object with an array of `rows`, and the `total` of all transcribed calls. Each
+/// row has `category`, `calls`, their `share` of the total, and the sums of their `metrics`.
+#[derive(Debug, Args)]
+pub(crate) struct CategoryReportArgs {
+    /// Count only calls that were in this queue.
+    #[arg(long)]
+    queue: Option<String>,
+    /// Count only calls in which this agent talked.
+    #[arg(long)]
+    agent: Option<String>,
+    #[command(flatten)]
+    period: PeriodArgs,
+}
+
+/// Report what callers said to IVR flows without matching an intent, most frequent first.
+///
+/// Use the report to find the phrases that your intents lack. It covers the calls that started in
+/// the period, which is today unless you choose another.
+///
+/// JSON output is an array of objects with `flow`, `step`, `text`, `count` and `last_at_ms`.
+#[derive(Debug, Args)]
+pub(crate) struct UnmatchedReportArgs {
+    /// Show only what callers said to this IVR flow.
+    #[arg(long, value_name = "NAME")]
+    flow: Option<String>,
+    /// Maximum number of rows to show.
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    limit: u32,
+    #[command(flatten)]
+    period: PeriodArgs,
+}
+
+#[derive(Serialize)]
+struct CategoryReportView {
+    rows: Vec<CategoryRow>,
+    total: CategoryRow,
+}
+
+#[derive(Clone, Serialize)]
+struct CategoryRow {
+    category: String,
+    calls: u64,
+    share: Option<f64>,
+    metrics: Option<MetricsView>,
+}
+
+#[derive(Serialize)]
+struct UnmatchedRow {
+    flow: String,
+    step: u32,
+    text: String,
+    count: u64,
+    last_at_ms: u64,
+}
+
+pub(super) async fn categories(
+    args: CategoryReportArgs,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let [from, until, date] = args.period.into_fields();
+    let (queue, agent) = (args.queue.unwrap_or_default(), args.agent.unwrap_or_default());
+    let request = GetCategoryReportRequest { queue, agent, from, until, date };
+    let rpc = async |node: &mut Channel, request| client(node).get_category_report(request).await;
+    let report = cluster.send_to_service("transcript categories", request, rpc).await?;
+    let rows: Vec<CategoryRow> = report.rows.into_iter().map(CategoryRow::from).collect();
+    let total = report.total.unwrap_or_default().into();
+    let view = CategoryReportView { rows: output.sorted(rows)?, total };
+    output.show_rows(&view, &view.rows, |page| {
+        let mut rows = view.rows.clone();
+        rows.push(CategoryRow { category: "(all calls)".to_owned(), ..view.total.clone() });
+        page.row_table(TenantScope::One, &rows);
+    })
+}
+
+pub(super) async fn unmatched(
+    args: UnmatchedReportArgs,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let [from, until, date] = args.period.into_fields();
+    let (flow, limit) = (args.flow.unwrap_or_default(), args.limit);
+    let request = GetUnmatchedSpeechReportRequest { flow, from, until, date, limit };
+    let rpc = async |node: &mut Channel, it| client(node).get_unmatched_speech_report(it).await;
+    let report = cluster.send_to_service("transcript unmatched", request, rpc).await?;
+    let rows = report.rows.into_iter().map(|row| UnmatchedRow {
+        flow: row.flow,
+        step: row.step,
+        text: row.text,
+        count: row.count,
+        last_at_ms: row.last_at_ms,
+    });
+    output.list(TenantScope::One, rows.collect::<Vec<_>>())
+}
+
+fn thousandths(ratio: Option<f64>) -> Option<u64> {
+    ratio.map(|ratio| (ratio * 1_000.0).round() as u64)
+}
+
+impl TableRow for CategoryRow {
+    const COLUMNS: &'static [TableColumn<Self>] = &[
+        TableColumn::text("CATEGORY", |it| it.category.clone()),
+        TableColumn::count("CALLS", |it| Some(it.calls)),
+        TableColumn::percentage("SHARE", |it| thousandths(it.share)),
+        TableColumn::duration("CONVERSATION", |it| Some(it.metrics?.conversation_ms)),
+        TableColumn::percentage("AGENT TALK", |it| thousandths(it.metrics?.agent_talk_share)),
+        TableColumn::duration("SILENCE", |it| Some(it.metrics?.silence_ms)),
+        TableColumn::count("CUSTOMER INTERRUPTIONS", |it| {
+            Some(it.metrics?.customer_interruptions.into())
+        }),
+        TableColumn::count("AGENT INTERRUPTIONS", |it| {
+            Some(it.metrics?.agent_interruptions.into())
+        }),
+    ];
+
+    fn name(&self) -> String {
+        self.category.clone()
+    }
+}
+
+impl TableRow for UnmatchedRow {
+    const COLUMNS: &'static [TableColumn<Self>] = &[
+        TableColumn::text("FLOW", |it| it.flow.clone()),
+        TableColumn::count("STEP", |it| Some(it.step.into())),
+        TableColumn::count("COUNT", |it| Some(it.count)),
+        TableColumn::timestamp("LAST CALL", |it| Some(it.last_at_ms)),
+        TableColumn::text("TEXT", |it| it.text.clone()),
+    ];
+
+    fn name(&self) -> String {
+        self.flow.clone()
+    }
+}
+
+impl From<CategoryReportRow> for CategoryRow {
+    fn from(row: CategoryReportRow) -> Self {
+        let CategoryReportRow { category, calls, share, metrics } = row;
+        Self { category, calls, share, metrics: metrics.map(MetricsView::from) }
+    }
+}

@@ -1,0 +1,93 @@
+//! Answers the searches and reports of the `Transcripts` service, and keeps their indexes.
+
+mod category_report;
+pub(crate) mod contact_speech;
+mod search;
+pub(crate) mod text_index;
+mod tokens;
+mod transcript_rows;
+pub(crate) mod unmatched_speech;
+
+use api_types::v1::{
+    HistoryVisibility, TranscriptQueryResult, TranscriptQueryTask, transcript_query_result::Reply,
+    transcript_query_task::Query,
+};
+
+use crate::{
+    Database, Error, Value,
+    ingest::columns,
+    queries::{signed, statement::Statement},
+};
+
+const DAY_MS: u64 = 86_400_000;
+
+impl Database {
+    /// Runs a query about transcripts that a node has authorized.
+    pub async fn query_transcripts(
+        &self,
+        task: &TranscriptQueryTask,
+    ) -> Result<TranscriptQueryResult, Error> {
+        let reply = match &task.query {
+            Some(Query::Search(request)) => return search::run(self, task, request).await,
+            Some(Query::Recording(request)) => {
+                let id = columns::call_id(request.id).into();
+                transcript_rows::find(self, task, "recording_id", id).await?.map(Reply::Transcript)
+            }
+            Some(Query::Voicemail(request)) => {
+                let id = signed(request.id).into();
+                transcript_rows::find(self, task, "voicemail_id", id).await?.map(Reply::Transcript)
+            }
+            Some(Query::CategoryReport(request)) => {
+                Some(Reply::CategoryReport(category_report::run(self, task, request).await?))
+            }
+            Some(Query::UnmatchedSpeech(request)) => {
+                Some(Reply::UnmatchedSpeech(unmatched_speech::report(self, task, request).await?))
+            }
+            None => {
+                return Err(Error::InvalidRequest(
+                    "the worker does not support this query; upgrade the worker".into(),
+                ));
+            }
+        };
+        Ok(TranscriptQueryResult { reply, next: None })
+    }
+}
+
+/// Returns the condition that the user may see the transcript `t`. A recording is visible through
+/// any of its agents, or else through its last queue. A voicemail is visible through its mailbox.
+fn is_visible(statement: &mut Statement<'_>, visibility: Option<&HistoryVisibility>) -> String {
+    let Some(visibility) = visibility else { return "TRUE".to_owned() };
+    let agents = statement.bind_list(&visibility.agents);
+    let queues = statement.bind_list(&visibility.queues);
+    let recording = has_participant(&format!(
+        "(v.kind || '' = 'agent' AND v.name IN {agents}
+            OR v.kind || '' = 'unanswered' AND v.name IN {queues})"
+    ));
+    format!(
+        "({recording} OR t.source = 'voicemail'
+            AND (t.agent IN {agents} OR t.agent IS NULL AND t.queue IN {queues}))"
+    )
+}
+
+/// Returns the condition that the recording of `t` has a matching participant `v`. To make both
+/// engines look it up by the recording, `condition` must not compare the plain column `kind`.
+fn has_participant(condition: &str) -> String {
+    format!(
+        "EXISTS (SELECT 1 FROM recording_participants v
+            WHERE v.tenant = $1 AND v.recording_id = t.recording_id AND {condition} LIMIT 1 OFFSET 0)"
+    )
+}
+
+/// Returns the condition that a time column is within the task's period.
+fn is_in_period(statement: &mut Statement<'_>, task: &TranscriptQueryTask, column: &str) -> String {
+    let from = format!("{column} >= {}", statement.bind(Value::Time(task.from_ms)));
+    match task.until_ms {
+        0 => from,
+        until_ms => format!("{from} AND {column} < {}", statement.bind(Value::Time(until_ms))),
+    }
+}
+
+/// Formats IDs for the right side of `IN`. There must be at least one.
+fn id_list(ids: &[i64]) -> String {
+    format!("({})", ids.iter().map(i64::to_string).collect::<Vec<_>>().join(", "))
+}

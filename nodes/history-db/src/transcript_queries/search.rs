@@ -1,0 +1,262 @@
+//! Searches transcripts, newest first.
+//!
+//! A full-text index returns its matches in no useful order, so all of them must be read and sorted.
+//! A search therefore goes back in time in windows that double in length, until its page is full. A
+//! common word fills the page from the first day, and a rare word has few matches in any window.
+
+use std::collections::BTreeMap;
+
+use api_types::v1::{
+    HistoryPagePosition, SearchTranscriptsRequest, SearchTranscriptsResponse, Transcript,
+    TranscriptQueryResult, TranscriptQueryTask, transcript_query_result::Reply,
+};
+use speech_text::SearchQuery;
+
+use super::{
+    DAY_MS, is_in_period, is_visible,
+    tokens::{self, TokenQuery, Tokenizer},
+    transcript_rows,
+};
+use crate::{
+    Database, Dialect, Error, Value,
+    ingest::columns,
+    queries::{signed, statement::Statement, unsigned},
+    recordings::distinct_values,
+};
+
+/// The length of the longest window, each of whose days is a token of the query.
+const WINDOW_DAYS_MAX: u64 = 64;
+/// The most agents and queues of a supervisor that become tokens. With more, so many transcripts
+/// are visible that checking each candidate is faster.
+const VISIBLE_TOKENS_MAX: usize = 200;
+/// The most segments of each transcript in a result.
+const SEGMENTS_MAX: usize = 5;
+/// The number of transcripts whose segments are in memory at once.
+const TRANSCRIPTS_PER_READ: usize = 25;
+
+/// One validated search.
+struct Search<'a> {
+    db: &'a Database,
+    task: &'a TranscriptQueryTask,
+    request: &'a SearchTranscriptsRequest,
+    /// The query in each language of the tenant's transcripts. Empty if the search has only filters.
+    queries: BTreeMap<String, SearchQuery>,
+}
+
+pub(super) async fn run(
+    db: &Database,
+    task: &TranscriptQueryTask,
+    request: &SearchTranscriptsRequest,
+) -> Result<TranscriptQueryResult, Error> {
+    let queries = parse_in_all_languages(db, task, &request.query).await?;
+    let search = Search { db, task, request, queries };
+    let mut found = search.find().await?;
+    let has_more = found.len() > task.page_size as usize;
+    found.truncate(task.page_size as usize);
+    let next = found.last().filter(|_| has_more).map(|&(id, started_ms)| HistoryPagePosition {
+        started_ms,
+        contact_id: unsigned(id),
+        ..HistoryPagePosition::default()
+    });
+    let mut transcripts = Vec::with_capacity(found.len());
+    for chunk in found.chunks(TRANSCRIPTS_PER_READ) {
+        let ids: Vec<i64> = chunk.iter().map(|(id, _)| *id).collect();
+        let read = transcript_rows::read(db, &ids).await?;
+        transcripts.extend(read.into_iter().map(|transcript| search.excerpt(transcript)));
+    }
+    let page = SearchTranscriptsResponse { transcripts, next_page_token: String::new() };
+    Ok(TranscriptQueryResult { reply: Some(Reply::Transcripts(page)), next })
+}
+
+/// Parses a query once for each language, because each transcript is stemmed in its own.
+async fn parse_in_all_languages(
+    db: &Database,
+    task: &TranscriptQueryTask,
+    query: &str,
+) -> Result<BTreeMap<String, SearchQuery>, Error> {
+    if query.trim().is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let default = SearchQuery::parse(query, &task.language)
+        .map_err(|error| Error::InvalidRequest(format!("query: {error}")))?;
+    let mut queries = BTreeMap::from([(task.language.clone(), default)]);
+    let languages = distinct_values("transcript_index", "language", "tenant = $1");
+    let sql = format!("{languages} SELECT value FROM each_value WHERE value IS NOT NULL");
+    for row in db.query(&sql, &[task.tenant.as_str().into()]).await? {
+        let language = row.text(0);
+        queries.extend(SearchQuery::parse(query, language).map(|it| (language.to_owned(), it)));
+    }
+    Ok(queries)
+}
+
+impl Search<'_> {
+    /// Returns the ID and the start of the page's transcripts, and of one more if there is one.
+    async fn find(&self) -> Result<Vec<(i64, u64)>, Error> {
+        let wanted = self.task.page_size as usize + 1;
+        let mut before_ms = if self.task.until_ms == 0 { u64::MAX } else { self.task.until_ms };
+        if let Some(after) = &self.task.after {
+            before_ms = before_ms.min(after.started_ms.saturating_add(1));
+        }
+        let (mut found, mut days) = (Vec::new(), 1);
+        while found.len() < wanted
+            && let Some(last_day) = self.last_day_before(before_ms).await?
+        {
+            let first_day = last_day.saturating_sub(days - 1);
+            found.extend(self.find_in_days(first_day, last_day, wanted - found.len()).await?);
+            (before_ms, days) = (first_day * DAY_MS, WINDOW_DAYS_MAX.min(days * 2));
+        }
+        Ok(found)
+    }
+
+    /// Returns the last day of the period that has a transcript before a time.
+    async fn last_day_before(&self, before_ms: u64) -> Result<Option<u64>, Error> {
+        let sql = "SELECT started_at FROM stored_transcripts
+            WHERE tenant = $1 AND started_at >= $2 AND started_at < $3
+            ORDER BY started_at DESC LIMIT 1";
+        let tenant = self.task.tenant.as_str().into();
+        let params = [tenant, Value::Time(self.task.from_ms), Value::Time(before_ms)];
+        Ok(self.db.query(sql, &params).await?.first().map(|row| row.time(0) / DAY_MS))
+    }
+
+    async fn find_in_days(
+        &self,
+        first_day: u64,
+        last_day: u64,
+        limit: usize,
+    ) -> Result<Vec<(i64, u64)>, Error> {
+        let mut statement = Statement::new(self.db, &self.task.tenant);
+        let days = (first_day..=last_day).map(|day| TokenQuery::Token(tokens::day(day)));
+        let mut required = vec![TokenQuery::Any(days.collect())];
+        required.extend(self.text_tokens());
+        required.extend(self.filter_tokens());
+        let tokens = statement.bind(TokenQuery::All(required).text(self.db.dialect()));
+        // `OFFSET 0` keeps the other conditions out of this subquery. The planner then has only the
+        // full-text index to choose, and checks the sorted candidates until the page is full.
+        let candidates = match self.db.dialect() {
+            Dialect::Sqlite => format!(
+                "SELECT i.transcript_id, i.started_at FROM transcript_tokens
+                CROSS JOIN transcript_index i WHERE transcript_tokens MATCH {tokens}
+                    AND i.transcript_id = transcript_tokens.rowid
+                ORDER BY 2 DESC, 1 DESC LIMIT -1 OFFSET 0"
+            ),
+            Dialect::Postgres => format!(
+                "SELECT transcript_id, started_at FROM transcript_index
+                WHERE tokens @@ CAST({tokens} AS tsquery) ORDER BY 2 DESC, 1 DESC OFFSET 0"
+            ),
+        };
+        let mut bounds = is_in_period(&mut statement, self.task, "c.started_at");
+        if let Some(after) = &self.task.after {
+            let started = statement.bind(Value::Time(after.started_ms));
+            let id = statement.bind(signed(after.contact_id));
+            bounds = format!("{bounds} AND (c.started_at, c.transcript_id) < ({started}, {id})");
+        }
+        let is_visible = is_visible(&mut statement, self.task.visibility.as_ref());
+        let has_phrases = self.has_phrases(&mut statement);
+        // `tenant || ''` keeps the planner from preferring a tenant's index to the primary key.
+        let sql = format!(
+            "SELECT c.transcript_id, c.started_at FROM ({candidates}) c WHERE {bounds}
+                AND EXISTS (SELECT 1 FROM transcript_index x CROSS JOIN stored_transcripts t
+                    WHERE x.transcript_id = c.transcript_id AND t.transcript_id = c.transcript_id
+                        AND t.tenant || '' = $1 AND {has_phrases} AND {is_visible} LIMIT 1 OFFSET 0)
+            ORDER BY c.started_at DESC, c.transcript_id DESC LIMIT {limit}"
+        );
+        Ok(statement.query(&sql).await?.iter().map(|row| (row.int(0), row.time(1))).collect())
+    }
+
+    fn speakers(&self) -> &'static [&'static str] {
+        match self.request.speaker.as_str() {
+            "customer" => &["customer"],
+            "agent" => &["agent"],
+            _ => &["customer", "agent"],
+        }
+    }
+
+    /// Returns each distinct list of stemmed phrases, with the languages that produce it.
+    fn stemmings(&self) -> BTreeMap<&[Vec<String>], Vec<String>> {
+        let mut stemmings = BTreeMap::<_, Vec<String>>::new();
+        for (language, query) in &self.queries {
+            stemmings.entry(query.phrases()).or_default().push(language.clone());
+        }
+        stemmings
+    }
+
+    /// Returns the condition on tokens that every transcript with all phrases fulfils.
+    fn text_tokens(&self) -> Option<TokenQuery> {
+        let tokenizer = Tokenizer::new(&self.task.tenant);
+        let phrase = |terms: &Vec<String>| {
+            let speakers = self.speakers().iter();
+            TokenQuery::Any(speakers.map(|speaker| tokenizer.phrase(speaker, terms)).collect())
+        };
+        let all = |phrases: &[Vec<String>]| TokenQuery::All(phrases.iter().map(phrase).collect());
+        let stemmings: Vec<_> = self.stemmings().into_keys().map(all).collect();
+        (!stemmings.is_empty()).then_some(TokenQuery::Any(stemmings))
+    }
+
+    /// Returns the exact SQL condition that the index row `x` has all phrases.
+    fn has_phrases(&self, statement: &mut Statement<'_>) -> String {
+        let position = match self.db.dialect() {
+            Dialect::Sqlite => "instr",
+            Dialect::Postgres => "strpos",
+        };
+        let mut alternatives = Vec::new();
+        for (phrases, languages) in self.stemmings() {
+            let mut conditions = vec![format!("x.language IN {}", statement.bind_list(&languages))];
+            for terms in phrases {
+                let phrase = statement.bind(tokens::padded(terms));
+                let said = |speaker| format!("{position}(x.{speaker}_terms, {phrase}) > 0");
+                let sides: Vec<String> = self.speakers().iter().map(said).collect();
+                conditions.push(format!("({})", sides.join(" OR ")));
+            }
+            alternatives.push(conditions.join(" AND "));
+        }
+        match alternatives.is_empty() {
+            true => "TRUE".to_owned(),
+            false => format!("({})", alternatives.join(" OR ")),
+        }
+    }
+
+    /// Returns the conditions of the filters. The visibility is among them only for speed.
+    fn filter_tokens(&self) -> Vec<TokenQuery> {
+        let (request, tokenizer) = (self.request, Tokenizer::new(&self.task.tenant));
+        let token = |kind: &str, name: &str| TokenQuery::Token(tokenizer.attribute(kind, name));
+        let call = (request.call_id != 0).then(|| columns::call_id(request.call_id));
+        let filters = [
+            ("source", request.source.as_str()),
+            ("source", if self.task.without_voicemail { "recording" } else { "" }),
+            ("category", request.category.as_str()),
+            ("agent", request.agent.as_str()),
+            ("queue", request.queue.as_str()),
+            ("call", call.as_deref().unwrap_or_default()),
+        ];
+        let set = filters.into_iter().filter(|(_, name)| !name.is_empty());
+        let mut required: Vec<_> = set.map(|(kind, name)| token(kind, name)).collect();
+        if let Some(visible) = &self.task.visibility
+            && (1..=VISIBLE_TOKENS_MAX).contains(&(visible.agents.len() + visible.queues.len()))
+        {
+            let agents = visible.agents.iter().map(|agent| token("agent", agent));
+            let queues = visible.queues.iter().map(|queue| token("unanswered", queue));
+            required.push(TokenQuery::Any(agents.chain(queues).collect()));
+        }
+        // The tokens of days are the same for all tenants, so at least one other must be required.
+        if required.is_empty() && self.queries.is_empty() {
+            let sources = ["recording", "voicemail"].map(|source| token("source", source));
+            required.push(TokenQuery::Any(sources.into()));
+        }
+        required
+    }
+
+    /// Keeps only the first segments that match, with the words that do.
+    fn excerpt(&self, mut transcript: Transcript) -> Transcript {
+        let query = self.queries.get(&transcript.language);
+        let segments = std::mem::take(&mut transcript.segments).into_iter();
+        let matching = segments
+            .filter(|segment| self.speakers().contains(&segment.speaker.as_str()))
+            .filter_map(|mut segment| {
+                let Some(query) = query else { return Some(segment) };
+                segment.highlights = query.highlights(&segment.text, &transcript.language);
+                (!segment.highlights.is_empty()).then_some(segment)
+            });
+        let segments = matching.take(SEGMENTS_MAX).collect();
+        Transcript { segments, ..transcript }
+    }
+}

@@ -1,0 +1,88 @@
+//! Stores what callers said to IVR flows without matching an intent, and reports it.
+
+use api_types::v1::{
+    GetUnmatchedSpeechReportRequest, RecognitionOutcome, TranscriptQueryTask,
+    UnmatchedSpeechReport, UnmatchedSpeechRow,
+};
+
+use super::is_in_period;
+use crate::{
+    Database, Error, Row, Transaction, Value,
+    ingest::{
+        columns::{stored_name, stored_text},
+        contacts::NewContact,
+    },
+    queries::{is_contact_visible, statement::Statement, unsigned},
+};
+
+/// The most utterances that are stored for one call.
+const UTTERANCES_MAX: i64 = 20;
+const COLUMNS: [&str; 8] =
+    ["contact_id", "position", "started_at", "tenant", "flow", "step", "text", "words"];
+
+/// Stores the unmatched utterances of new contacts. An answer to a request for confirmation says
+/// nothing about missing phrases, so it is left out.
+pub(crate) async fn insert(tx: &mut Transaction, contacts: &[NewContact<'_>]) -> Result<(), Error> {
+    let mut rows = Vec::new();
+    for contact in contacts {
+        let unmatched = (contact.call.steps.iter())
+            .flat_map(|step| step.utterances.iter().map(move |utterance| (step, utterance)))
+            .filter(|(_, it)| it.outcome() == RecognitionOutcome::NoMatch && !it.is_confirmation)
+            .map(|(step, utterance)| (step, utterance.text.trim(), words(&utterance.text)))
+            .filter(|(_, _, words)| !words.is_empty());
+        for (position, (step, text, words)) in (1..=UTTERANCES_MAX).zip(unmatched) {
+            rows.push(vec![
+                contact.contact_id.into(),
+                position.into(),
+                Value::Time(contact.call.offered_ms),
+                contact.tenant.as_str().into(),
+                stored_name(&step.flow).into(),
+                i64::from(step.step).into(),
+                stored_text(text).into(),
+                stored_text(&words).into(),
+            ]);
+        }
+    }
+    tx.insert_rows("stored_unmatched_utterances", &COLUMNS, rows).await
+}
+
+/// Returns the most frequent utterances in the contacts that the user may see.
+pub(super) async fn report(
+    db: &Database,
+    task: &TranscriptQueryTask,
+    request: &GetUnmatchedSpeechReportRequest,
+) -> Result<UnmatchedSpeechReport, Error> {
+    let mut statement = Statement::new(db, &task.tenant);
+    let mut conditions = vec![is_in_period(&mut statement, task, "u.started_at")];
+    if !request.flow.is_empty() {
+        conditions.push(format!("u.flow = {}", statement.bind(request.flow.as_str())));
+    }
+    if let Some(is_visible) = is_contact_visible(&mut statement, task.visibility.as_ref()) {
+        conditions.push(format!(
+            "EXISTS (SELECT 1 FROM stored_contacts c
+                WHERE c.contact_id = u.contact_id AND {is_visible})"
+        ));
+    }
+    let sql = format!(
+        "SELECT u.flow, u.step, MIN(u.text), COUNT(*), MAX(u.started_at)
+        FROM stored_unmatched_utterances u WHERE u.tenant = $1 AND {}
+        GROUP BY u.flow, u.step, u.words ORDER BY 4 DESC, 5 DESC, 1, 2, 3 LIMIT {}",
+        conditions.join(" AND "),
+        task.page_size
+    );
+    let convert = |row: &Row| UnmatchedSpeechRow {
+        flow: row.text(0).to_owned(),
+        step: u32::try_from(row.int(1)).unwrap_or(0),
+        text: row.text(2).to_owned(),
+        count: unsigned(row.int(3)),
+        last_at_ms: row.time(4),
+    };
+    Ok(UnmatchedSpeechReport { rows: statement.query(&sql).await?.iter().map(convert).collect() })
+}
+
+/// Returns a text in lower case and without punctuation.
+fn words(text: &str) -> String {
+    let text = text.to_lowercase();
+    let words = text.split(|letter: char| !letter.is_alphanumeric());
+    words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
+}

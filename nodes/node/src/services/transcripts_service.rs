@@ -1,0 +1,217 @@
+//! The `Transcripts` gRPC service, which searches and reads transcripts, and reports on speech.
+//!
+//! The node decides what a user may see, validates the request and writes the audit log. A worker
+//! runs the SQL. Neither a query nor a transcript's text is ever written to the audit log.
+
+mod task_planning;
+
+use std::time::Duration;
+
+use mtls::GrpcCaller;
+use proto::v1::{
+    AuditLine, CategoryReport, GetCategoryReportRequest, GetRecordingTranscriptRequest,
+    GetUnmatchedSpeechReportRequest, GetVoicemailTranscriptRequest, SearchTranscriptsRequest,
+    SearchTranscriptsResponse, Transcript, TranscriptQueryResult, TranscriptQueryTask,
+    UnmatchedSpeechReport, task::Kind, task_result::Output, transcript_query_result::Reply,
+    transcript_query_task::Query, transcripts_server,
+};
+use tonic::{Request, Response, Status};
+
+use super::{
+    access_control::TenantAccessLevel,
+    audit_layer::{client_address, write_record},
+    grpc_errors::database_status,
+    history_service::{HistoryService, page_tokens},
+    tenant_scope::TenantScope,
+    voicemail_service::VoicemailService,
+};
+use crate::{
+    directory::name_in_records,
+    rbac,
+    shard_router::ShardRouter,
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
+};
+use task_planning::{LIST, TaskPlanner};
+
+/// The time that a worker has to answer a query.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(15);
+/// The language of a tenant that has not set one.
+const DEFAULT_LANGUAGE: &str = "en";
+/// The method whose roles decide whether a search includes voicemail.
+const GET_VOICEMAIL_TRANSCRIPT: &str = "/cordboard.v1.Transcripts/GetVoicemailTranscript";
+
+/// The implementation of the `Transcripts` gRPC service.
+pub(crate) struct TranscriptsService {
+    shards: ShardRouter,
+    history: HistoryService,
+    voicemails: VoicemailService,
+}
+
+#[tonic::async_trait]
+impl transcripts_server::Transcripts for TranscriptsService {
+    async fn search_transcripts(
+        &self,
+        request: Request<SearchTranscriptsRequest>,
+    ) -> Result<Response<SearchTranscriptsResponse>, Status> {
+        let planner = self.planner(&request).await?;
+        let task = planner.search(request.get_ref().clone()).map_err(Status::invalid_argument)?;
+        let without_voicemail = !may_read_voicemail(&request);
+        if without_voicemail && request.get_ref().source == "voicemail" {
+            return Err(Status::permission_denied(
+                "source: your role may not play voicemail, so it may not search it either",
+            ));
+        }
+        let result = self.run(TranscriptQueryTask { without_voicemail, ..task }).await?;
+        let Some(Reply::Transcripts(page)) = result.reply else { return Err(invalid_result()) };
+        let found = page.transcripts.len();
+        let subject = format!("tenant {}: search, {found} transcripts found", planner.tenant());
+        self.audit(&request, "SearchTranscripts", subject).await?;
+        let token = result.next.map(|next| page_tokens::encode(LIST, &next));
+        let next_page_token = token.unwrap_or_default();
+        Ok(Response::new(SearchTranscriptsResponse { next_page_token, ..page }))
+    }
+
+    async fn get_recording_transcript(
+        &self,
+        request: Request<GetRecordingTranscriptRequest>,
+    ) -> Result<Response<Transcript>, Status> {
+        let (planner, id) = (self.planner(&request).await?, request.get_ref().id);
+        let task = planner.task(Query::Recording(GetRecordingTranscriptRequest { id }));
+        let transcript = self.read(task).await?.ok_or_else(|| {
+            Status::not_found(format!(
+                "the tenant {} has no transcript of a recording {id:016x} that you may access; a \
+                 recording is transcribed after its call, if a worker has a speech-to-text engine",
+                planner.tenant()
+            ))
+        })?;
+        let subject = format!("tenant {}, recording {id:016x}: read", planner.tenant());
+        self.audit(&request, "GetRecordingTranscript", subject).await?;
+        Ok(Response::new(transcript))
+    }
+
+    async fn get_voicemail_transcript(
+        &self,
+        request: Request<GetVoicemailTranscriptRequest>,
+    ) -> Result<Response<Transcript>, Status> {
+        let (scope, id) = (TenantScope::of(&request)?, request.get_ref().id);
+        if id == 0 {
+            return Err(Status::invalid_argument("id: specify the voicemail ID"));
+        }
+        let (tenant, voicemail) = self.voicemails.find_one(&scope, id).await?;
+        TenantAccessLevel::of(&request).require_voicemail(&voicemail)?;
+        let scope = TenantScope::for_tenant(config::tenant_name(&name_in_records(&tenant)));
+        let planner = self.planner_for(scope, TenantAccessLevel::All).await?;
+        let task = planner.task(Query::Voicemail(GetVoicemailTranscriptRequest { id }));
+        // A cluster that was restored from a backup reuses the IDs of voicemails.
+        let transcript = self.read(task).await?.filter(|it| it.call_id == voicemail.call);
+        transcript.map(Response::new).ok_or_else(|| {
+            Status::not_found(format!(
+                "voicemail {id} has no transcript; a new voicemail is transcribed if a worker has a \
+                 speech-to-text engine"
+            ))
+        })
+    }
+
+    async fn get_category_report(
+        &self,
+        request: Request<GetCategoryReportRequest>,
+    ) -> Result<Response<CategoryReport>, Status> {
+        let planner = self.planner(&request).await?;
+        let task = planner.category_report(request.into_inner());
+        match self.run(task.map_err(Status::invalid_argument)?).await?.reply {
+            Some(Reply::CategoryReport(report)) => Ok(Response::new(report)),
+            _ => Err(invalid_result()),
+        }
+    }
+
+    async fn get_unmatched_speech_report(
+        &self,
+        request: Request<GetUnmatchedSpeechReportRequest>,
+    ) -> Result<Response<UnmatchedSpeechReport>, Status> {
+        let planner = self.planner(&request).await?;
+        let task = planner.unmatched_speech(request.into_inner());
+        match self.run(task.map_err(Status::invalid_argument)?).await?.reply {
+            Some(Reply::UnmatchedSpeech(report)) => Ok(Response::new(report)),
+            _ => Err(invalid_result()),
+        }
+    }
+}
+
+impl TranscriptsService {
+    pub(crate) fn new(
+        shards: ShardRouter,
+        dispatcher: TaskDispatcher,
+        voicemails: VoicemailService,
+    ) -> Self {
+        let history = HistoryService { queries: shards.queries().clone(), dispatcher };
+        Self { shards, history, voicemails }
+    }
+
+    async fn planner<T>(&self, request: &Request<T>) -> Result<TaskPlanner, Status> {
+        self.planner_for(TenantScope::of(request)?, TenantAccessLevel::of(request)).await
+    }
+
+    async fn planner_for(
+        &self,
+        scope: TenantScope,
+        access: TenantAccessLevel,
+    ) -> Result<TaskPlanner, Status> {
+        let history = self.history.planner(scope, access).await?;
+        let tenant = history.tenant.clone();
+        let read = (self.history.queries)
+            .read_local_directory(move |directory| directory.document_store().language_of(&tenant));
+        let language = read.await.filter(|language| !language.is_empty());
+        Ok(TaskPlanner { history, language: language.unwrap_or_else(|| DEFAULT_LANGUAGE.into()) })
+    }
+
+    async fn run(&self, task: TranscriptQueryTask) -> Result<TranscriptQueryResult, Status> {
+        let task = Kind::QueryTranscripts(Box::new(task));
+        let output = Box::pin(self.history.dispatcher.run_database_task(task, QUERY_TIMEOUT)).await;
+        match output.map_err(database_status)? {
+            Output::TranscriptQueryResult(result) => Ok(*result),
+            _ => Err(invalid_result()),
+        }
+    }
+
+    /// Runs a query for one transcript.
+    async fn read(&self, task: TranscriptQueryTask) -> Result<Option<Transcript>, Status> {
+        match self.run(task).await?.reply {
+            Some(Reply::Transcript(transcript)) => Ok(Some(transcript)),
+            None => Ok(None),
+            Some(_) => Err(invalid_result()),
+        }
+    }
+
+    /// Returns once the audit log has a record of the access. No text may be sent before that.
+    async fn audit<T>(
+        &self,
+        request: &Request<T>,
+        method: &str,
+        subject: String,
+    ) -> Result<(), Status> {
+        let caller = request.extensions().get::<GrpcCaller>();
+        let identity = caller.and_then(|caller| caller.identity.as_ref());
+        let record = AuditLine {
+            who: identity.map_or_else(|| "somebody".to_owned(), |it| it.name.clone()),
+            role: identity.map_or_else(|| "none".to_owned(), |it| it.role.to_string()),
+            method: format!("Transcripts.{method}"),
+            subject,
+            outcome: "done".to_owned(),
+            from: client_address(caller, request.metadata().as_ref()),
+            ..AuditLine::default()
+        };
+        Box::pin(write_record(&self.shards, record, 0, "no transcript was sent")).await.map(drop)
+    }
+}
+
+/// Returns whether the client's role may read voicemail. A cluster without TLS has no roles.
+fn may_read_voicemail<T>(request: &Request<T>) -> bool {
+    let caller = request.extensions().get::<GrpcCaller>();
+    caller.and_then(|caller| caller.identity.as_ref()).is_none_or(|identity| {
+        rbac::allowed_roles(GET_VOICEMAIL_TRANSCRIPT).is_some_and(|it| it.contains(identity.role))
+    })
+}
+
+fn invalid_result() -> Status {
+    database_status(WorkerTaskError::InvalidResult)
+}
