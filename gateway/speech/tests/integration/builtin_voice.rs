@@ -5,11 +5,13 @@ use std::time::{Duration, Instant};
 use speech::{AudioClip, Language, builtin_voice, clip_catalogue};
 
 /// The clips that the product or its documentation refers to by name.
-const PHRASES: [&str; 28] = [
+const PHRASES: [&str; 32] = [
     "all-busy",
     "callback-offer",
     "callback-taken",
     "closed",
+    "confirm-keys",
+    "did-you-mean",
     "digit-0",
     "digit-9",
     "duty-accept",
@@ -26,9 +28,11 @@ const PHRASES: [&str; 28] = [
     "one-moment",
     "please-hold",
     "press-a-key",
+    "say-yes-or-no",
     "sorry",
     "too-many",
     "transferring",
+    "use-keypad",
     "wait-minutes",
     "welcome",
     "you-are-number",

@@ -112,6 +112,30 @@ const TEXTS: Record<string, Record<string, string>> = {
     fr: 'Merci de votre appel. Au revoir.',
     ru: 'До свидания.',
   },
+  'did-you-mean': {
+    en: 'I want to be sure that I understood you. Did you mean:',
+    de: 'Ich möchte sicher sein, dass ich Sie verstanden habe. Meinten Sie:',
+    fr: "Je voudrais vérifier que j'ai bien compris. Vouliez-vous dire :",
+    ru: 'Хочу убедиться, что я правильно вас понял. Вы имели в виду:',
+  },
+  'say-yes-or-no': {
+    en: 'Please say yes or no.',
+    de: 'Bitte sagen Sie ja oder nein.',
+    fr: 'Veuillez répondre par oui ou par non.',
+    ru: 'Пожалуйста, скажите да или нет.',
+  },
+  'confirm-keys': {
+    en: 'You can press 1 for yes, or 2 for no.',
+    de: 'Sie können für ja die 1 drücken, oder für nein die 2.',
+    fr: 'Vous pouvez taper 1 pour oui, ou 2 pour non.',
+    ru: 'Можно нажать один, если да, или два, если нет.',
+  },
+  'use-keypad': {
+    en: 'Please use the keys on your phone.',
+    de: 'Bitte benutzen Sie die Tasten Ihres Telefons.',
+    fr: 'Veuillez utiliser les touches de votre téléphone.',
+    ru: 'Пожалуйста, используйте клавиши телефона.',
+  },
 };
 
 /** The built-in prompts by name, in the form of Prompt documents. */
