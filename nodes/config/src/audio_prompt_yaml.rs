@@ -123,7 +123,7 @@ fn parse_audio_hash(
 }
 
 /// The names of the built-in prompts, which every cluster has in several languages.
-pub const BUILT_IN_PROMPTS: [&str; 25] = [
+pub const BUILT_IN_PROMPTS: [&str; 29] = [
     "welcome",
     "please-hold",
     "one-moment",
@@ -149,6 +149,10 @@ pub const BUILT_IN_PROMPTS: [&str; 25] = [
     "new-messages",
     "not-understood",
     "goodbye",
+    "did-you-mean",
+    "say-yes-or-no",
+    "confirm-keys",
+    "use-keypad",
 ];
 
 pub(super) fn is_built_in(name: &str) -> bool {

@@ -8,7 +8,7 @@ use proto::v1::{Document, Skill, Tenant, document};
 
 use super::{
     ConfigKey, MAIN_TENANT, ParsedDocument, SourceLocation, agent_parser, audio_prompt_yaml,
-    business_hours, evaluation_forms, ivr_flow_parser,
+    business_hours, categories, evaluation_forms, ivr_flow_parser,
     limits::{NAME_ALLOWED, TENANTS_MAX, TITLE_CHARS_MAX},
     phone_number_parser, queue_parser, routing_yaml, sampling_rules, scheduled_report_yaml,
     tenant_settings_parser, trunks, webhooks,
@@ -72,7 +72,7 @@ const COMMON_FIELDS: [&str; 3] = ["tenant", "title", "standard_keys"];
 
 /// All configuration document kinds. The order must match the other fields of the protobuf message
 /// `Document`, because [`DocumentKind`] indexes both. Each name is also that of the kind's message.
-static KINDS: [DocumentKindInfo; 21] = [
+static KINDS: [DocumentKindInfo; 22] = [
     DocumentKindInfo {
         name: "Number",
         cli_names: ["number", "numbers"],
@@ -281,6 +281,16 @@ static KINDS: [DocumentKindInfo; 21] = [
             document::Kind::SamplingRule(sampling_rules::parse_rule(name, fields, diagnostics))
         }),
     },
+    DocumentKindInfo {
+        name: "Category",
+        cli_names: ["category", "categories"],
+        description: "A rule that tags calls by the phrases in their transcripts",
+        scope: DocumentScope::Tenant,
+        max_count: 200,
+        parser: Some(|name, fields, diagnostics| {
+            document::Kind::Category(categories::parse_category(name, fields, diagnostics))
+        }),
+    },
 ];
 
 /// Returns what a message calls the kind with this YAML name, such as `evaluation form`.
@@ -483,6 +493,9 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
         document::Kind::Webhook(webhook) => webhooks::print_webhook(webhook),
         document::Kind::EvaluationForm(form) => evaluation_forms::print_form(form),
         document::Kind::SamplingRule(rule) => sampling_rules::print_rule(rule),
+        document::Kind::Category(category) => {
+            YamlMappingBuilder::document("Category", &category.name)
+        }
         document::Kind::Zone(_) | document::Kind::Country(_) => return None,
     })
 }

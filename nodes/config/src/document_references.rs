@@ -136,10 +136,16 @@ pub(super) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
                 ("queues", "Queue", &rule.queues),
                 ("teams", "Team", &rule.teams),
                 ("agents", "Agent", &rule.agents),
+                ("categories", "Category", &rule.categories),
             ] {
                 for (index, name) in names.iter().enumerate() {
                     collector.required(format!("{field}[{index}]"), kind, name);
                 }
+            }
+        }
+        Some(document::Kind::Category(category)) => {
+            for (index, name) in category.queues.iter().enumerate() {
+                collector.required(format!("queues[{index}]"), "Queue", name);
             }
         }
         Some(document::Kind::Centre(centre)) => {
@@ -237,6 +243,12 @@ impl<'a> ReferenceCollector<'a> {
                         key.action.as_ref(),
                         false,
                     );
+                }
+                for intent in &question.intents {
+                    let path = format!("{path}.intents.{}", path_segment(&intent.name));
+                    self.action(&path, intent.action.as_ref(), false);
+                    let field = format!("{path}.confirm-prompt");
+                    self.required(field, "Prompt", &intent.confirm_prompt);
                 }
                 // An IVR menu's `otherwise` action does not count towards routing loops, because
                 // the caller can avoid it by entering digits.

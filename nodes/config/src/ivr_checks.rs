@@ -15,7 +15,7 @@ use super::{
     document_references::{DocumentReference, references},
     document_store::DocumentStore,
     ivr_extension_checks::documents,
-    yaml_field_reader::QuotedInput,
+    yaml_field_reader::{QuotedInput, path_segment},
 };
 
 /// Returns errors for prompts that are missing in a language that the flow selects.
@@ -138,12 +138,18 @@ fn missing_languages(
     errors
 }
 
-fn prompts_of_step(step: &FlowStep) -> impl Iterator<Item = (&'static str, &str)> {
-    let (field, speech) = match &step.kind {
-        Some(ActionKind::Say(speech)) => ("say", Some(speech)),
-        Some(ActionKind::Ask(ask)) => ("ask", ask.prompt.as_ref()),
-        _ => ("", None),
+/// Returns the prompts that a step plays, each with the path of its field within the step.
+fn prompts_of_step(step: &FlowStep) -> impl Iterator<Item = (String, &str)> {
+    let (field, speech, intents) = match &step.kind {
+        Some(ActionKind::Say(speech)) => ("say", Some(speech), &[][..]),
+        Some(ActionKind::Ask(ask)) => ("ask", ask.prompt.as_ref(), &ask.intents[..]),
+        _ => ("", None, &[][..]),
     };
     let parts = speech.into_iter().flat_map(|speech| &speech.parts);
-    parts.filter(|part| !part.prompt.is_empty()).map(move |part| (field, part.prompt.as_str()))
+    let confirmations = intents.iter().map(|intent| {
+        let field = format!("intents.{}.confirm-prompt", path_segment(&intent.name));
+        (field, intent.confirm_prompt.as_str())
+    });
+    let prompts = parts.map(move |part| (field.to_owned(), part.prompt.as_str()));
+    prompts.chain(confirmations).filter(|(_, prompt)| !prompt.is_empty())
 }

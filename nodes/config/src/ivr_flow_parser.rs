@@ -4,6 +4,7 @@ mod dtmf_input_step;
 mod http_lookup_step;
 mod ivr_flow_printer;
 mod ivr_step_reachability;
+mod speech_intents;
 mod voice_bot_step;
 
 use proto::v1::{

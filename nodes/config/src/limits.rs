@@ -119,6 +119,12 @@ pub const BOT_SECONDS: RangeInclusive<u32> = 5..=3_600;
 /// Maximum number of intents (results that a voice bot can report, each with a routing action) per
 /// IVR voice bot step.
 pub const INTENTS_MAX: usize = 100;
+/// Maximum number of speech intents per IVR `ask` step.
+pub const SPEECH_INTENTS_MAX: usize = 50;
+/// Maximum number of phrases per speech intent.
+pub const INTENT_PHRASES_MAX: usize = 50;
+/// Maximum number of phrases in all intents of an `ask` step. Each attempt sends them to a gateway.
+pub const STEP_PHRASES_MAX: usize = 300;
 /// Maximum length of a voice bot's URL, in characters.
 pub const BOT_URL_CHARS_MAX: usize = 1_000;
 /// Maximum number of variables stored per call.

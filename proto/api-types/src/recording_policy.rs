@@ -81,7 +81,9 @@ fn starts_recording(step: &FlowStep) -> bool {
         Some(flow_step::Kind::Act(action)) => is_start(action),
         Some(flow_step::Kind::Say(_)) => step.otherwise.iter().any(is_start),
         Some(flow_step::Kind::Ask(ask)) => {
-            ask.keys.iter().flat_map(|key| &key.action).chain(&ask.otherwise).any(is_start)
+            let keys = ask.keys.iter().flat_map(|key| &key.action);
+            let intents = ask.intents.iter().flat_map(|intent| &intent.action);
+            keys.chain(intents).chain(&ask.otherwise).any(is_start)
         }
         Some(flow_step::Kind::LookUp(lookup)) => lookup.otherwise.iter().any(is_start),
         Some(flow_step::Kind::Robot(bot)) => {

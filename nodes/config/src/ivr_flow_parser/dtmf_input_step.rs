@@ -1,9 +1,9 @@
-//! Parses the `ask` step of an IVR flow, which collects DTMF input.
+//! Parses the `ask` step of an IVR flow, which collects DTMF input or speech.
 
 use cluster_version::Feature;
 use proto::v1::{Document, FlowKey, FlowStep, Question, document, flow_step};
 
-use super::FLOW_ACTIONS;
+use super::{FLOW_ACTIONS, speech_intents::parse_speech_input};
 use crate::{
     audio_prompt_yaml::parse_speech,
     limits, routing_rules,
@@ -50,15 +50,17 @@ pub(super) fn parse_ask_step(
         }
     }
     question.extensions = fields.integer("extensions", &limits::EXTENSION_DIGITS, diagnostics);
+    parse_speech_input(&mut question, fields, diagnostics);
     match fields.take("keys", diagnostics) {
         Some(node) => question.keys = parse_menu_keys(node, &keys, diagnostics),
+        None if fields.has("intents") => {}
         None if question.keep.is_empty() && question.marks == 0 && question.extensions == 0 => {
             let line = fields.line();
             diagnostics.report(
                 line,
                 &keys,
                 "the IVR flow's `ask` step does not say which DTMF input to collect",
-                "keys, keep, csat or extensions",
+                "keys, intents, keep, csat or extensions",
             );
         }
         None => {}

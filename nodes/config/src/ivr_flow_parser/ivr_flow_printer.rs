@@ -3,7 +3,8 @@
 use proto::v1::{Flow, FlowKey, FlowSet, FlowStep, Question, flow_step::Kind as ActionKind};
 
 use super::{
-    dtmf_input_step::AGAIN, http_lookup_step::print_http_lookup, voice_bot_step::print_bot_step,
+    dtmf_input_step::AGAIN, http_lookup_step::print_http_lookup, speech_intents::print_intent,
+    voice_bot_step::print_bot_step,
 };
 use crate::{
     audio_prompt_yaml::print_speech,
@@ -89,9 +90,11 @@ fn print_ask_step(mapping: YamlMappingBuilder, question: &Question) -> YamlMappi
             true => YamlOutput::Text(format!("0-{}", question.marks)),
             false => YamlOutput::Number(question.marks),
         })
+        .boolean("speech", question.speech)
         .duration("wait", question.wait_seconds)
         .number("tries", question.tries)
         .number("extensions", question.extensions)
+        .map("intents", question.intents.iter().map(print_intent))
         .map("keys", question.keys.iter().map(|known| (known.key.clone(), key(known))));
     match &question.otherwise {
         Some(act) => mapping.with("otherwise", routing_yaml::print_action(act)),

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use proto::v1::{Action, FlowStep, Target, action, flow_step::Kind as ActionKind, target};
+use proto::v1::{
+    Action, FlowStep, Question, Target, action, flow_step::Kind as ActionKind, target,
+};
 
 use super::{is_conditional, jump_label, voice_bot_step};
 use crate::yaml_field_reader::{ParseDiagnostics, QuotedInput};
@@ -85,10 +87,8 @@ fn jump_labels(step: &FlowStep) -> Vec<&str> {
     match &step.kind {
         Some(ActionKind::Act(act)) => jump_label(Some(act)).into_iter().collect(),
         Some(ActionKind::Say(_)) => jump_label(step.otherwise.as_ref()).into_iter().collect(),
-        Some(ActionKind::Ask(ask)) => ask
-            .keys
-            .iter()
-            .map(|key| key.action.as_ref())
+        Some(ActionKind::Ask(ask)) => menu_actions(ask)
+            .map(Some)
             .chain([ask.otherwise.as_ref()])
             .filter_map(jump_label)
             .collect(),
@@ -100,6 +100,12 @@ fn jump_labels(step: &FlowStep) -> Vec<&str> {
         }
         _ => Vec::new(),
     }
+}
+
+/// Returns the actions that a caller can choose with a key or by speech.
+fn menu_actions(question: &Question) -> impl Iterator<Item = &Action> {
+    let keys = question.keys.iter().flat_map(|key| &key.action);
+    keys.chain(question.intents.iter().flat_map(|intent| &intent.action))
 }
 
 fn successors_of(
@@ -116,15 +122,10 @@ fn successors_of(
             (falls_through, can_exit) = (may_return(act), leaves_flow(act))
         }
         Some(ActionKind::Ask(ask)) => {
-            let all =
-                ask.keys.iter().map(|key| key.action.as_ref()).chain([ask.otherwise.as_ref()]);
-            can_exit = ask.extensions > 0 || all.flatten().any(leaves_flow);
+            can_exit =
+                ask.extensions > 0 || menu_actions(ask).chain(&ask.otherwise).any(leaves_flow);
             falls_through = ask.otherwise.as_ref().is_none_or(may_return)
-                || ask
-                    .keys
-                    .iter()
-                    .filter_map(|key| key.action.as_ref())
-                    .any(continues_after_choice)
+                || menu_actions(ask).any(continues_after_choice)
                 || !ask.keep.is_empty()
                 || ask.marks > 0;
         }

@@ -535,7 +535,13 @@ impl RandomConfigGenerator {
     }
 
     fn document(&mut self) -> Document {
-        let kind = match self.0.u8(0..21) {
+        let kind = match self.0.u8(0..22) {
+            21 => document::Kind::Category(proto::v1::Category {
+                name: self.name(),
+                phrases: vec!["cancel".to_owned(), "zu teuer: \"nein\"".to_owned()],
+                exclude: self.list_of(1, |_| "null".to_owned()),
+                ..self.scalar_fields()
+            }),
             19 => document::Kind::EvaluationForm(self.evaluation_form()),
             20 => document::Kind::SamplingRule(self.sampling_rule()),
             14 => document::Kind::Prompt(self.prompt()),

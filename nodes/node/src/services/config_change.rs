@@ -117,15 +117,18 @@ fn changed_since(base: u64, version: u64) -> DocumentError {
 
 /// Returns the error for a document that cannot work in a cluster without a history database.
 fn missing_database_error(document: &Document) -> Option<DocumentError> {
-    use document::Kind::{EvaluationForm, SamplingRule, Webhook};
-    if !matches!(document.kind, Some(Webhook(_) | EvaluationForm(_) | SamplingRule(_))) {
+    use document::Kind::{Category, EvaluationForm, SamplingRule, Webhook};
+    if !matches!(
+        document.kind,
+        Some(Webhook(_) | EvaluationForm(_) | SamplingRule(_) | Category(_))
+    ) {
         return None;
     }
     let (kind, name) = config::DocumentKind::of(document)?;
-    let noun = config::kind_noun(kind.name);
+    let nouns = kind.cli_names[1].replace('-', " ");
     Some(DocumentError {
         document: format!("{} {name}", kind.name),
-        message: format!("{noun}s need a history database; start a worker with --database"),
+        message: format!("{nouns} need a history database; start a worker with --database"),
         ..DocumentError::default()
     })
 }

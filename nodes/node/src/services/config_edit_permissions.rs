@@ -8,7 +8,9 @@ use config::{
     ConfigChangePlan, ConfigSubmitter, DocumentStore, recording_retention_days, tenant_name,
 };
 use mtls::{AccessRole, GrpcCaller};
-use proto::v1::{Agent, Document, DocumentError, PersonRole, Provider, document};
+use proto::v1::{
+    Agent, Document, DocumentError, PersonRole, Provider, TranscriptionPolicy, document,
+};
 use tonic::{Request, metadata::MetadataValue};
 
 use crate::{directory, grpc_metadata::ROLE_HEADER};
@@ -111,6 +113,12 @@ impl ConfigEditPermissions {
             let allowed = "a change made by an admin".to_owned();
             return Some(("recording_retention_days", message.to_owned(), allowed));
         }
+        if self.is_operator && transcription(before) != transcription(after) {
+            let message = "only an admin may change which audio is transcribed, because the \
+                           speech-to-text engine receives it";
+            let allowed = "a change made by an admin".to_owned();
+            return Some(("transcription", message.to_owned(), allowed));
+        }
         let (before, after) = (before.and_then(access_fields), after.and_then(access_fields));
         let is_privileged = |access: &Option<UserAccessFields<'_>>| {
             access.as_ref().is_some_and(|access| directory::is_privileged(access.0))
@@ -148,6 +156,15 @@ fn sso_provider(document: &Document) -> Option<&Provider> {
     } else {
         None
     }
+}
+
+/// Returns the transcription policy that applies with this document, or without it.
+fn transcription(document: Option<&Document>) -> TranscriptionPolicy {
+    let policy = match document.and_then(|document| document.kind.as_ref()) {
+        Some(document::Kind::Centre(centre)) => centre.transcription(),
+        _ => TranscriptionPolicy::Unspecified,
+    };
+    if policy == TranscriptionPolicy::Unspecified { TranscriptionPolicy::All } else { policy }
 }
 
 fn history_retention_days(document: &Document) -> u32 {
@@ -248,6 +265,25 @@ mod tests {
             denied_fields(&operator, &current, vec![centre("https://login.example", "UTC")])
                 .is_empty()
         );
+    }
+
+    #[test]
+    fn operator_cannot_change_the_transcription_policy() {
+        use TranscriptionPolicy::{All, Never, Unspecified};
+        let centre = |policy: TranscriptionPolicy| {
+            let transcription = policy.into();
+            let centre = Centre { name: "main".into(), transcription, ..Centre::default() };
+            Document { kind: Some(document::Kind::Centre(centre.into())), ..Document::default() }
+        };
+        let operator =
+            ConfigEditPermissions { is_operator: true, ..ConfigEditPermissions::default() };
+        assert_eq!(
+            denied_fields(&operator, &[centre(Never)], vec![centre(Unspecified)]),
+            ["Centre main: transcription"]
+        );
+        assert!(denied_fields(&operator, &[centre(Unspecified)], vec![centre(All)]).is_empty());
+        let admin = ConfigEditPermissions::default();
+        assert!(denied_fields(&admin, &[centre(Never)], vec![centre(All)]).is_empty());
     }
 
     #[test]

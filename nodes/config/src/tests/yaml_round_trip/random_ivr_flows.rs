@@ -153,21 +153,26 @@ impl RandomConfigGenerator {
             tries: self.maybe(&limits::TRIES),
             ..Question::default()
         };
-        match self.0.u8(0..3) {
+        let is_spoken = self.0.bool();
+        match self.0.u8(0..4) {
+            3 => Question { intents: self.intents(), ..question },
             0 => Question {
                 keep: self.name(),
                 digits_min: 2,
                 digits_max: self.0.u32(2..9),
-                secret: self.0.bool(),
+                secret: !is_spoken && self.0.bool(),
+                speech: is_spoken,
                 ..question
             },
             1 => Question {
                 marks: self.within(&limits::CSAT_SCALE),
                 csat_from_zero: self.0.bool(),
+                speech: is_spoken,
                 ..question
             },
             _ => Question {
                 extensions: self.maybe(&limits::EXTENSION_DIGITS),
+                intents: if is_spoken { self.intents() } else { Vec::new() },
                 keys: vec![
                     FlowKey { key: "#".to_owned(), again: true, action: None },
                     FlowKey {
@@ -179,6 +184,20 @@ impl RandomConfigGenerator {
                 ..question
             },
         }
+    }
+
+    fn intents(&mut self) -> Vec<SpeechIntent> {
+        let phrases = ["null", "007", "it's \"broken\", #1", "Счёт"].map(str::to_owned);
+        // The intent's name is also a renamed YAML key, which must be printed as it is.
+        let named = SpeechIntent {
+            name: "voicemail".to_owned(),
+            phrases: phrases[..self.0.usize(1..=phrases.len())].to_vec(),
+            action: Some(self.exit_step_action()),
+            confirm_prompt: self.maybe_name(),
+            always_confirm: self.0.bool(),
+        };
+        let action = Some(self.exit_step_action());
+        vec![named, SpeechIntent { name: "yes".to_owned(), action, ..SpeechIntent::default() }]
     }
 
     fn speech(&mut self) -> Speech {

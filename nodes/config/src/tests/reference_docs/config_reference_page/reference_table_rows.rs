@@ -15,12 +15,13 @@ use super::{
 use crate::{limits, time_syntax::DisplayDuration, yaml_key_aliases::standard_key};
 
 /// The `says` fields that name other documents, with the kind of those documents.
-const REFERENCES: [(&str, &str); 16] = [
+const REFERENCES: [(&str, &str); 18] = [
     ("Agent.leads", "Team"),
     ("Agent.team", "Team"),
     ("Caller.agent", "Agent"),
     ("Caller.language", "Skill"),
     ("Caller.queue", "Queue"),
+    ("Category.queues", "Queue"),
     ("Centre.transfer_prompt", "Prompt"),
     ("Queue.after_talk", "Flow"),
     ("Queue.greeting", "Prompt"),
@@ -28,6 +29,7 @@ const REFERENCES: [(&str, &str); 16] = [
     ("Queue.schedule", "Schedule"),
     ("Queue.while_waiting", "Flow"),
     ("SamplingRule.agents", "Agent"),
+    ("SamplingRule.categories", "Category"),
     ("SamplingRule.evaluators", "Agent"),
     ("SamplingRule.queues", "Queue"),
     ("SamplingRule.teams", "Team"),
@@ -155,7 +157,8 @@ fn scalar_row(message: &str, field: &Field) -> Option<ReferenceTableRow> {
         Form::Custom => return None,
     };
     let mut found = row(standard_key(field.name), &source, value);
-    if ["Report.mail_to", "SamplingRule.evaluators"].contains(&source.as_str()) {
+    if ["Category.phrases", "Report.mail_to", "SamplingRule.evaluators"].contains(&source.as_str())
+    {
         found = found.required();
     }
     if matches!(field.form, Form::Enum(_)) {

@@ -59,6 +59,12 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
         ],
     );
     let digits = format!("{}-{}", limits::ANSWER_DIGITS.start(), limits::ANSWER_DIGITS.end());
+    let intent = ValueType::Choice {
+        sections: vec!["actions", "destinations"],
+        keys: FLOW_ACTIONS.map(str::to_owned).into(),
+        extra: Some("speech-intent"),
+    };
+    let intent = intent.worded("[action](#actions) with [intent settings](#speech-intent)");
     page.nested(
         "Ask step",
         "Question",
@@ -68,6 +74,11 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
                 "keys",
                 "Question.keys",
                 mapping(dtmf_key(), either([action(&FLOW_ACTIONS), words(["again"])]), None),
+            ),
+            row(
+                "intents",
+                "Question.intents",
+                mapping(formatted("name", "intent name"), intent, limits::SPEECH_INTENTS_MAX),
             ),
             integer("extensions", "Question.extensions", &limits::EXTENSION_DIGITS),
             row("keep", "Question.keep", name()),
@@ -90,9 +101,20 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
                     ),
                 ),
             ),
+            row("speech", "Question.speech", Boolean).with_default("false"),
             duration("wait", "Question.wait_seconds", &limits::ASK_SECONDS),
             integer("tries", "Question.tries", &limits::TRIES),
             otherwise("Question"),
+        ],
+    );
+    let phrases = one_or_more(TextFormat::Label.into(), limits::INTENT_PHRASES_MAX);
+    page.nested(
+        "Speech intent",
+        "SpeechIntent",
+        &[
+            row("phrases", "SpeechIntent.phrases", phrases),
+            row("confirm-prompt", "SpeechIntent.confirm_prompt", Reference("Prompt")),
+            row("always-confirm", "SpeechIntent.always_confirm", Boolean).with_default("false"),
         ],
     );
     page.nested(
