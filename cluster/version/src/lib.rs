@@ -215,6 +215,8 @@ features! {
     CallRecording = 14,
     /// A rejected transfer or hold does not swap the caller and the callee of a call between agents.
     RejectedTransferKeepsSides = 14,
+    /// A voicemail stores the language of its call, so that it can be transcribed.
+    VoicemailLanguage = 14,
 }
 
 impl Feature {

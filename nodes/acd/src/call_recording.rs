@@ -72,7 +72,10 @@ impl Tenant {
     /// Ends the recording of a call that ends.
     pub(crate) fn close_recording(&mut self, key: CallKey, out: &mut StateMachineOutput) {
         if let Some(active) = self.calls[key].recording.take().and_then(|state| state.active) {
-            self.write_record(RecordKind::Recording(active.finish(self.now)), out);
+            // A flow may have changed the language since the recording began.
+            let language = self.language_of(&self.calls[key]);
+            let record = RecordingRecord { language, ..active.finish(self.now) };
+            self.write_record(RecordKind::Recording(record), out);
         }
     }
 
@@ -139,6 +142,7 @@ impl Tenant {
 
     fn begin_call_recording(&mut self, key: CallKey, trigger: &str) {
         let id = recording_id(self.now, self.next_sequence());
+        let language = self.language_of(&self.calls[key]);
         let call = &mut self.calls[key];
         let mut active = ActiveRecording::new(RecordingRecord {
             recording: id,
@@ -150,6 +154,7 @@ impl Tenant {
             caller: call.caller().to_string(),
             caller_normal: call.caller_e164.as_deref().unwrap_or_default().to_owned(),
             number: call.number.to_string(),
+            language,
             ..RecordingRecord::default()
         });
         call.timeline.iter().flat_map(|it| it.queues()).for_each(|queue| active.add_queue(queue));
@@ -161,7 +166,8 @@ impl Tenant {
         let state = self.calls[key].recording.as_deref_mut();
         let Some(active) = state.and_then(|state| state.active.take()) else { return };
         self.refresh_orders(key, active.legs().collect());
-        let record = RecordingRecord { discard, ..active.finish(self.now) };
+        let language = self.language_of(&self.calls[key]);
+        let record = RecordingRecord { discard, language, ..active.finish(self.now) };
         self.write_record(RecordKind::Recording(record), out);
     }
 

@@ -168,6 +168,7 @@ impl Tenant {
             Kind::EndSpeech(request) => {
                 self.end_speech(request.call, request.leg, request.tenure, request.number, out)
             }
+            Kind::ReportSpeech(report) => self.report_speech(&report, out),
             Kind::AnswerLookUp(answer) => self.handle_lookup_response(&answer, out),
             Kind::EndRecording(request) => self.end_recording(&request, out),
             Kind::ChangeMessage(request) => self.change_voicemail(request, out),

@@ -191,7 +191,9 @@ fn step_actions(step: &mut api_types::v1::FlowStep) -> Vec<&mut Option<api_types
     match kind {
         flow_step::Kind::Say(_) => vec![&mut step.otherwise],
         flow_step::Kind::Ask(ask) => {
-            ask.keys.iter_mut().map(|key| &mut key.action).chain([&mut ask.otherwise]).collect()
+            let keys = ask.keys.iter_mut().map(|key| &mut key.action);
+            let intents = ask.intents.iter_mut().map(|intent| &mut intent.action);
+            keys.chain(intents).chain([&mut ask.otherwise]).collect()
         }
         flow_step::Kind::LookUp(look_up) => vec![&mut look_up.otherwise],
         flow_step::Kind::Robot(robot) => robot

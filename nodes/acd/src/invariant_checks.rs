@@ -30,6 +30,7 @@ impl Tenant {
         self.check_names()?;
         self.check_calls()?;
         self.check_recordings()?;
+        self.check_speech_input()?;
         self.check_agents()?;
         self.check_monitoring()?;
         self.check_member_counts()?;

@@ -15,6 +15,8 @@ pub(crate) mod ivr_snapshot_format;
 mod ivr_store;
 mod prompt_playback;
 pub(crate) mod secret_dtmf_input;
+mod speech_confirmation;
+mod speech_input;
 mod spoken_variables;
 mod type_ahead;
 mod voice_bots;
@@ -231,7 +233,9 @@ impl Tenant {
             if self.repeat_lost_question(key, step) {
                 continue;
             }
-            if !self.step_condition_holds(key, step.when.as_ref()) {
+            // An utterance changes call variables, which must not cancel the step that it answers.
+            let has_begun = self.calls[key].speech().is_some();
+            if !has_begun && !self.step_condition_holds(key, step.when.as_ref()) {
                 self.calls.next_step(key);
                 continue;
             }
@@ -279,6 +283,11 @@ impl Tenant {
             // The caller has already entered some digits of the answer, so wait for the rest
             // without replaying the prompt.
             Some(ActionKind::Ask(_)) if !self.calls.execution_mut(key).typed.is_empty() => {
+                return true;
+            }
+            Some(ActionKind::Ask(question)) if speech_input::accepts_speech(question) => {
+                self.record_step(key);
+                self.ask_for_speech(key, question);
                 return true;
             }
             Some(ActionKind::Ask(question)) => {
@@ -365,7 +374,8 @@ impl Tenant {
         if self.is_in_voicemail(key) {
             return self.advance_voicemail(key, out);
         }
-        match self.calls.execution_mut(key).stage {
+        let stage = self.calls.execution_mut(key).stage;
+        match stage {
             IvrStepStage::PlayingPrompt => return self.prompt_finished(key, out),
             IvrStepStage::AwaitingMatches => return self.lose_digits(key, out),
             _ => {}
@@ -374,6 +384,9 @@ impl Tenant {
         match flow.as_ref().and_then(|flow| self.calls.current_step(flow, key)?.kind.as_ref()) {
             _ if self.calls.execution_mut(key).bot.is_some() => {
                 self.route_after_bot(key, None, "late", out)
+            }
+            Some(ActionKind::Ask(question)) if stage == IvrStepStage::AwaitingSpeech => {
+                self.recognition_timed_out(key, question, out)
             }
             Some(ActionKind::Ask(question)) => self.input_timed_out(key, question, out),
             Some(ActionKind::LookUp(lookup)) => self.lookup_failed(key, lookup, out),
@@ -404,6 +417,7 @@ impl Tenant {
             }
             self.calls.execution_mut(key).ignore_digits_until = 0;
             self.note_question_heard(key);
+            self.start_listening(key);
             return self.await_digit(key, u64::from(question.wait_seconds) * 1000);
         }
         if self.calls[key].recording.is_some() && self.is_handling_secret(key) {
@@ -470,6 +484,7 @@ impl Tenant {
         out: &mut StateMachineOutput,
     ) {
         self.calls.disconnect_bot(key);
+        self.calls.end_speech_input(key);
         if self.detect_loop(key) {
             return self.end_flow(key, out);
         }
@@ -547,6 +562,7 @@ impl Tenant {
             return;
         }
         self.calls.disconnect_bot(key);
+        self.calls.end_speech_input(key);
         self.calls[key].execution = None;
         if !self.calls.is_queued(key) {
             self.end_call(key, CallOutcome::Completed, "system", ReleaseReason::Done, out);
@@ -581,7 +597,9 @@ impl Tenant {
             .execution
             .as_deref()
             .is_some_and(|execution| execution.typed.is_empty());
-        is_first_key && matches!(step, Some(ActionKind::Ask(question)) if !accepts(question, digit))
+        is_first_key
+            && !self.calls[key].is_confirmation_key(digit)
+            && matches!(step, Some(ActionKind::Ask(question)) if !accepts(question, digit))
     }
 
     /// Returns the definition of the IVR flow that the call is executing.
@@ -672,6 +690,7 @@ impl CallStore {
 
     pub(crate) fn next_step(&mut self, key: CallKey) {
         self.disconnect_bot(key);
+        self.end_speech_input(key);
         let Some(execution) = self[key].execution.as_deref_mut() else { return };
         // If the caller has just re-entered a secret, such as a PIN, that was lost in a Raft leader
         // failover, run the current step again, because it was waiting for that secret.

@@ -84,7 +84,9 @@ fn describe_desired_state(call: CallId, order: &Order) -> String {
         replaces => format!(" in place of {replaces}"),
     };
     let Some(want) = &order.want else { return String::new() };
-    if let Some(Hear { prompt, legs, announcement, record, robot: bot }) = want.audio_sources() {
+    if let Some(Hear { prompt, legs, announcement, record, robot: bot, recognize }) =
+        want.audio_sources()
+    {
         // Format the name of a leg whose audio this leg receives. A call ID of 0 means that both
         // legs belong to the same call.
         let name = |source: &Heard| match if source.call == 0 { order.call } else { source.call } {
@@ -112,6 +114,16 @@ fn describe_desired_state(call: CallId, order: &Order) -> String {
         if let Some(bot) = bot {
             let again = if bot.resumed { " again" } else { "" };
             description += &format!(", robot {}: {}{again}", bot.number, bot.url);
+        }
+        if let Some(recognize) = recognize {
+            let grammar = recognize.grammar.unwrap_or_default();
+            let names: Vec<&str> = grammar.intents.iter().map(|it| it.name.as_str()).collect();
+            let expected = match grammar.digits_max {
+                0 => names.join(" "),
+                max => format!("{}-{max} digits", grammar.digits_min),
+            };
+            description +=
+                &format!(", recognition {} in {}: {expected}", recognize.number, grammar.language);
         }
         return description;
     }

@@ -155,6 +155,7 @@ impl Tenant {
             call,
             caller: draft.caller.clone(),
             caller_name: draft.caller_name.clone(),
+            language: draft.language.clone(),
             left_at: self.now,
             length_ms: draft.length_ms(),
             state: MessageState::New,
@@ -189,6 +190,7 @@ impl Tenant {
             state,
             taken_by,
             by,
+            language: voicemail.language.clone(),
         };
         self.write_record(RecordKind::Message(record), out);
     }

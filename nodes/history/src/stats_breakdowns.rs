@@ -130,7 +130,10 @@ impl BreakdownCounter {
                 is_last && call.outcome() == CallOutcome::Abandoned && call.queue.is_empty(),
             );
             if !step.pressed.is_empty() {
-                let key = if step.pressed.chars().count() == 1 {
+                // After speech, `pressed` can be the name of the chosen intent.
+                let is_intent =
+                    !step.utterances.is_empty() && step.pressed.contains(char::is_alphabetic);
+                let key = if is_intent || step.pressed.chars().count() == 1 {
                     step.pressed.as_str()
                 } else {
                     SEVERAL_DIGITS

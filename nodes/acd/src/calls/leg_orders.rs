@@ -217,6 +217,7 @@ impl Tenant {
                     announcement: leg_announcement(call, leg, *audio_kind),
                     record,
                     robot: bot,
+                    recognize: self.recognition_order(call, leg).map(Box::new),
                 }
                 .into_order(self.cluster_version)
             }

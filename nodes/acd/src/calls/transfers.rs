@@ -120,6 +120,7 @@ impl Tenant {
         if self.calls.is_queued(key) {
             self.withdraw_all(key, "call moved", out);
             self.dequeue(key);
+            self.calls.end_speech_input(key);
             self.calls[key].execution = None;
         }
         let transfer = PendingTransfer {

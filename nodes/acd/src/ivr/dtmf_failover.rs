@@ -9,6 +9,7 @@ use cluster_version::Feature;
 
 use crate::dtmf_rules::{INTER_DIGIT_TIMEOUT_MS, TERMINATOR};
 use crate::ivr::IvrStepStage;
+use crate::ivr::speech_input::accepts_speech;
 use crate::slab_table::CallKey;
 use crate::tenant_state_machine::Tenant;
 
@@ -36,13 +37,14 @@ impl Tenant {
             attributes.input.clear();
         }
         let flow = self.flow_of(key).filter(|_| !awaits_matches);
+        let step = flow.as_ref().and_then(|flow| self.calls.current_step(flow, key)?.kind.as_ref());
+        let Some(ActionKind::Ask(question)) = step else { return };
         // Restart the IVR prompt only if it has finished. If it was still playing, the new gateway
-        // replays it anyway.
-        if let Some(ActionKind::Ask(question)) =
-            flow.as_ref().and_then(|flow| self.calls.current_step(flow, key)?.kind.as_ref())
-            && self.calls[key].announcement.parts.is_empty()
-        {
+        // replays it anyway, but speech recognition needs a new number.
+        if self.calls[key].announcement.parts.is_empty() {
             self.repeat_question(key, question);
+        } else if self.calls[key].speech().is_some() {
+            self.ask_for_speech(key, question);
         }
     }
 
@@ -70,8 +72,10 @@ impl Tenant {
         digit: char,
     ) -> bool {
         let now = self.now;
+        let is_confirmation = self.calls[key].is_confirmation_key(digit);
         let execution = self.calls.execution_mut(key);
         let is_whole_answer = match step {
+            _ if is_confirmation => true,
             Some(ActionKind::Ask(question)) => {
                 question.keep.is_empty() && question.extensions == 0 && question.marks < 10
             }
@@ -111,6 +115,10 @@ impl Tenant {
     /// original prompt. Together they last longer than a pause between digits, so the rest of the
     /// old input is not mistaken for new input.
     fn repeat_question(&mut self, key: CallKey, question: &Question) {
+        if accepts_speech(question) {
+            "not-understood".clone_into(&mut self.calls.speech_mut(key).notice);
+            return self.ask_for_speech(key, question);
+        }
         let mut speech = question.prompt.clone().unwrap_or_default();
         speech
             .parts

@@ -29,6 +29,9 @@ impl Tenant {
         timing: KeyTiming,
         out: &mut StateMachineOutput,
     ) {
+        if self.interrupt_speech_with_key(key, question, digit, out) {
+            return;
+        }
         let has_rules = self.has_dtmf_rules();
         let execution = self.calls.execution_mut(key);
         if execution.typed.is_empty() {
@@ -137,9 +140,9 @@ impl Tenant {
         }
     }
 
-    /// Handles missing or invalid DTMF input in an IVR step by prompting the caller again. After
+    /// Handles missing or invalid input in an IVR step by prompting the caller again. After
     /// the last allowed attempt, the step's fallback (`otherwise`) action runs instead.
-    fn handle_invalid_input(
+    pub(super) fn handle_invalid_input(
         &mut self,
         key: CallKey,
         question: &Question,

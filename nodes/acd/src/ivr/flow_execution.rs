@@ -9,6 +9,7 @@ use api_types::v1::{
 use crate::config_document::Document;
 use crate::dtmf_rules::PreviousAnswer;
 use crate::ivr::dtmf_masking::is_placeholder;
+use crate::ivr::speech_input::SpeechInput;
 use crate::{Name, Timestamp};
 
 /// A call's progress through an IVR flow.
@@ -48,6 +49,8 @@ pub(crate) struct FlowExecution {
     pub(crate) jumps: (Timestamp, u16),
     /// The active voice bot session, as sent to the gateway.
     pub(crate) bot: Option<Box<Robot>>,
+    /// The state of speech recognition, once a step that accepts speech has asked its question.
+    pub(crate) speech: Option<Box<SpeechInput>>,
 }
 
 /// The event that the current flow step waits for. The discriminants are stored in snapshots.
@@ -67,6 +70,8 @@ pub(crate) enum IvrStepStage {
     /// The step waits for the Raft leader to compare a secret value, such as a PIN, with the
     /// patterns in the routing conditions.
     AwaitingMatches = 6,
+    /// The caller has begun to speak, and the step waits for the recognition result.
+    AwaitingSpeech = 7,
 }
 
 impl FlowExecution {
@@ -89,6 +94,7 @@ impl FlowExecution {
             lookup_id: 0,
             jumps: (now, 0),
             bot: None,
+            speech: None,
         }
     }
 }
@@ -120,6 +126,8 @@ pub(crate) struct CallAttributes {
     /// The lowest sequence number that the call's next masked DTMF digit may have. A masked digit
     /// with a lower number is out of order and is dropped. See `dtmf_masking.rs`.
     pub(crate) references: u32,
+    /// The number of the latest utterance that a gateway was told to listen for.
+    pub(crate) recognitions: u32,
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -6,6 +6,8 @@ use api_types::v1::{Flow, Question, SkillDemand, StepRecord, SurveyAnswer, hear:
 
 use crate::config_document::{self, Document};
 use crate::dtmf_rules::PreviousAnswer;
+use crate::ivr::speech_confirmation::{Confirmation, SpokenAnswer};
+use crate::ivr::speech_input::SpeechInput;
 use crate::ivr::{CallAttributes, FlowExecution, FlowVariable, IvrStepStage, MaskedSecret};
 use crate::snapshot::{Corrupt, Result, SnapshotValue};
 
@@ -25,6 +27,7 @@ stored! {
         ignore_digits_until: uint64 = 21,
         retired_flow: uint64 = 22,
         is_typed_ahead: bool = 24,
+        speech: optional message<SavedSpeechInput> = 25, // Since cluster version 14.
     }
     save(row) {
         jumped_at: uint64 = 9 => row.jumps.0,
@@ -38,9 +41,38 @@ stored! {
     }
 }
 
+stored! {
+    SpeechInput as SavedSpeechInput {
+        number: uint32 = 1,
+        language: string = 2,
+        confirmation: optional message<SavedConfirmation> = 3,
+        notice: string = 4,
+        noises: uint32 = 5,
+        is_dtmf_only: bool = 6,
+    }
+}
+
+stored! {
+    Confirmation as SavedConfirmation {
+        alternative: string = 3,
+        keys_from: uint64 = 4,
+    }
+    save(row) {
+        value: string = 1 => row.answer.value().to_owned(),
+        is_digits: bool = 2 => matches!(row.answer, SpokenAnswer::Digits(_)),
+    }
+    restore(saved) {
+        answer: match saved.is_digits {
+            true => SpokenAnswer::Digits(saved.value),
+            false => SpokenAnswer::Intent(saved.value),
+        },
+    }
+}
+
 stored_enum! {
     IvrStepStage {
         PlayingPrompt, AwaitingDigit, AwaitingLookup, AwaitingBot, Recording, AwaitingMatches,
+        AwaitingSpeech,
     } else "invalid IVR flow stage"
 }
 
@@ -61,6 +93,7 @@ stored! {
         previous_answer: uint32 = 10,
         lookups_since_key: uint32 = 11,
         surveys: repeated message<SurveyAnswer> = 12, // Since cluster version 14.
+        recognitions: uint32 = 13, // Since cluster version 14.
     }
     save(row) {
         priority: uint32 = 2 => row.priority.into(),

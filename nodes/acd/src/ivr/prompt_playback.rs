@@ -15,8 +15,11 @@ const SPEECH_MS_MAX: u64 = 610_000;
 impl Tenant {
     /// Plays speech to a caller in a flow, replacing the current announcement.
     pub(crate) fn play_speech(&mut self, key: CallKey, speech: &Speech) {
-        let parts: Vec<String> =
-            speech.parts.iter().filter_map(|part| self.announcement_part(key, part)).collect();
+        self.play_flow_parts(key, self.speech_parts(key, Some(speech)));
+    }
+
+    /// Plays announcement parts to a caller in a flow, and waits until they have finished.
+    pub(super) fn play_flow_parts(&mut self, key: CallKey, parts: Vec<String>) {
         if parts.is_empty() {
             // The announcement is empty, so the gateway would never report that it has finished
             // playing. Wait for DTMF with a zero timeout instead, which lets the IVR flow continue
@@ -37,16 +40,18 @@ impl Tenant {
             // During an entry, this stage only waits for the gateway to confirm a pause.
             .filter(|execution| execution.typed.is_empty() || !self.has_dtmf_rules())?;
         let flow = self.flow_of(key);
-        let speech = match flow
-            .as_ref()
-            .and_then(|flow| self.calls.current_step(flow, key)?.kind.as_ref())
-        {
-            Some(ActionKind::Say(speech)) => Some(speech),
-            Some(ActionKind::Ask(question)) => question.prompt.as_ref(),
-            _ => None,
-        };
+        let step = flow.as_ref().and_then(|flow| self.calls.current_step(flow, key)?.kind.as_ref());
+        Some(match step {
+            Some(ActionKind::Say(speech)) => self.speech_parts(key, Some(speech)),
+            Some(ActionKind::Ask(question)) => self.question_parts(key, question),
+            _ => Vec::new(),
+        })
+    }
+
+    /// Converts prompts and variables to announcement parts.
+    pub(super) fn speech_parts(&self, key: CallKey, speech: Option<&Speech>) -> Vec<String> {
         let parts = speech.iter().flat_map(|speech| &speech.parts);
-        Some(parts.filter_map(|part| self.announcement_part(key, part)).collect())
+        parts.filter_map(|part| self.announcement_part(key, part)).collect()
     }
 
     /// Stops the current announcement.

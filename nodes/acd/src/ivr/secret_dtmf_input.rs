@@ -290,6 +290,7 @@ impl Tenant {
         let Some(masked) = self.calls.attributes_mut(key).variables.remove(index).masked else {
             return false;
         };
+        self.calls.end_speech_input(key);
         let step = FlowStep { kind: Some(ActionKind::Ask(masked.question)), ..FlowStep::default() };
         let execution = self.calls.execution_mut(key);
         execution.repeat =

@@ -137,7 +137,7 @@ impl Tenant {
 }
 
 impl CallStore {
-    fn resend_caller_order(&mut self, key: CallKey) {
+    pub(super) fn resend_caller_order(&mut self, key: CallKey) {
         if let Some(leg) = self[key].caller_leg().map(|leg| leg.number()) {
             self.resend_order(key, leg);
         }

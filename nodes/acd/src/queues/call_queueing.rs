@@ -565,6 +565,7 @@ impl Tenant {
         self.open_tiers(key);
         self.update_caller_audio(key);
         self.calls.disconnect_bot(key);
+        self.calls.end_speech_input(key);
         self.calls[key].execution = None;
         self.begin_waiting_flow(key, out);
         self.drop_queue_when_done(previous.queue, out);

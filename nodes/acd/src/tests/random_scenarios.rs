@@ -5,6 +5,7 @@ mod command_generator;
 mod config_generator;
 mod monitoring_scenarios;
 mod recorded_calls;
+mod spoken_answers;
 
 pub(crate) use config_generator::documents;
 

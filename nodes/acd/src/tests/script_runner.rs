@@ -3,6 +3,7 @@
 //!
 //! - `offer c1`, `answer c1.2`, `said c1.1` and `end c1.1 hangup` are gateway reports.
 //! - `press c1.1 12` reports DTMF digits, and `press c1.1` that the last key is still held.
+//! - `speak c1.1` and `recognise c1.1 match intent=billing` report speech. See `speech_commands.rs`.
 //! - `hold c1 a1` and `transfer c1 a1 agent:a2` are agent commands.
 //! - `monitor c1 sam whisper`, `follow a1 sam listen` and `stop-monitoring sam` are a supervisor's.
 //! - `record c1 pause by=kim` controls the recording of a call.
@@ -19,6 +20,7 @@ mod config_commands;
 mod record_formatting;
 mod script_syntax;
 mod show_commands;
+mod speech_commands;
 
 use std::collections::BTreeMap;
 
@@ -211,6 +213,8 @@ impl GoldenScriptRunner {
                 let number = self.announcements.get(&(call, leg)).copied().unwrap_or_default();
                 self.send(Kind::EndSpeech(EndSpeech { call, leg, tenure: owner_epoch, number }));
             }
+            ["speak", leg] => self.report_speech(leg, None, &settings),
+            ["recognise", leg, outcome] => self.report_speech(leg, Some(outcome), &settings),
             ["clear", call] => self.send(Kind::ClearCall(ClearCall {
                 call: parse_call(call),
                 by: setting("by").to_owned(),

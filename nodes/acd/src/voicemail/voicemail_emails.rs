@@ -111,6 +111,7 @@ impl Tenant {
             language: self.centre.language.clone(),
             sounds: voicemail.audio_files.clone(),
             caller_name: voicemail.caller_name.clone(),
+            call_language: voicemail.language.clone(),
         };
         Some(Ask {
             ask: email.ask,

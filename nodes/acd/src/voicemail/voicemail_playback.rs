@@ -111,6 +111,7 @@ impl Tenant {
             | IvrStepStage::Recording
             | IvrStepStage::AwaitingLookup
             | IvrStepStage::AwaitingBot
+            | IvrStepStage::AwaitingSpeech
             | IvrStepStage::AwaitingMatches => {
                 self.voicemail.end_playback(self.calls[key].id());
                 self.end_flow(key, out);

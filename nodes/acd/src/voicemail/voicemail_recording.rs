@@ -42,6 +42,7 @@ impl Tenant {
         if self.calls[key].caller_leg().is_none() {
             self.add_leg(key, None, DesiredLegState::play(PromptKind::Announcement));
         }
+        self.calls.end_speech_input(key);
         let now = self.now;
         let call = &mut self.calls[key];
         call.execution.get_or_insert_with(|| Box::new(FlowExecution::begin("".into(), now)));
@@ -53,6 +54,10 @@ impl Tenant {
             mailbox: mailbox.clone(),
             caller,
             caller_name: self.voicemail_caller_name(key),
+            language: match Feature::VoicemailLanguage.is_enabled(self.cluster_version) {
+                true => self.language_of(&self.calls[key]),
+                false => String::new(),
+            },
             stage,
             number,
             at: now,

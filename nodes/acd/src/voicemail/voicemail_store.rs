@@ -59,6 +59,8 @@ pub(crate) struct Voicemail {
     pub(crate) caller: Name,
     /// The name of a known caller, or empty.
     pub(crate) caller_name: String,
+    /// The language of the call, or empty for the tenant's default language.
+    pub(crate) language: String,
     pub(crate) left_at: Timestamp,
     pub(crate) length_ms: u64,
     pub(crate) state: MessageState,
@@ -78,6 +80,8 @@ pub(crate) struct VoicemailDraft {
     pub(crate) caller: Name,
     /// The name of a known caller, or empty.
     pub(crate) caller_name: String,
+    /// The language of the call, or empty for the tenant's default language.
+    pub(crate) language: String,
     pub(crate) stage: VoicemailDraftStage,
     /// The ID of the current or most recent audio segment of this voicemail. It is unique within
     /// the call.

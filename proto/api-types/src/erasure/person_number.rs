@@ -174,6 +174,9 @@ impl PersonNumber {
             || call.parts.iter().any(|part| self.is_party(&part.agent))
             || call.segments.iter().any(|segment| self.is_party(&segment.agent));
         found.variables = call.kept.iter().any(|variable| self.occurs_in(&variable.value))
-            || call.steps.iter().any(|step| self.occurs_in(&step.pressed));
+            || call.steps.iter().any(|step| {
+                self.occurs_in(&step.pressed)
+                    || step.utterances.iter().any(|utterance| self.occurs_in(&utterance.text))
+            });
     }
 }

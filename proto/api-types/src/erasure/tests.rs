@@ -57,6 +57,18 @@ fn search(records: &[Record], next_call_ms: Option<u64>) -> ErasedCalls {
 }
 
 #[test]
+fn utterances_are_searched_and_erased_like_variables() {
+    for (caller, text) in [(NUMBER, "my invoice".to_owned()), ("555", format!("call {NUMBER}"))] {
+        let mut call = cdr(caller, 1_000);
+        call.steps[0].utterances = vec![crate::v1::Utterance { text, ..Default::default() }];
+        let records = [record(2_000, Kind::Call(call))];
+        let redacted = search(&records, None).redacted(&records[0]).and_then(|it| it.kind);
+        let Some(Kind::Call(call)) = redacted else { panic!("the CDR is redacted") };
+        assert_eq!(call.steps[0].utterances, []);
+    }
+}
+
+#[test]
 fn recording_loses_its_customer_or_its_external_parties() {
     let recording = |caller: &str, party: &str| {
         let span = |party: &str| RecordingSpan { party: party.into(), ..RecordingSpan::default() };

@@ -398,7 +398,11 @@ impl RandomScenario {
         }
     }
 
-    fn action(&mut self, queues: &[String], agents: &[String]) -> Option<api_types::v1::Action> {
+    pub(super) fn action(
+        &mut self,
+        queues: &[String],
+        agents: &[String],
+    ) -> Option<api_types::v1::Action> {
         let queue = self.rng.choice(queues).cloned().unwrap_or_default();
         let kind = match self.rng.u8(0..13) {
             0 => Action::OpenTier(self.rng.u32(0..12)),
@@ -553,7 +557,7 @@ impl RandomScenario {
         }
     }
 
-    fn question(&mut self, queues: &[String], agents: &[String]) -> Question {
+    pub(super) fn question(&mut self, queues: &[String], agents: &[String]) -> Question {
         let act = |random: &mut Self| random.action(queues, agents);
         let keys = vec![
             FlowKey { key: "9".into(), again: false, action: act(self) },
@@ -572,6 +576,8 @@ impl RandomScenario {
             secret: self.rng.bool(),
             marks: self.rng.u32(0..if self.tenant.cluster_version < 14 { 6 } else { 11 }),
             csat_from_zero: self.tenant.cluster_version >= 14 && self.rng.bool(),
+            // `spoken_answers.rs` adds speech.
+            ..Question::default()
         }
     }
 

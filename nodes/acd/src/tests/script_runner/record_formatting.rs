@@ -176,6 +176,7 @@ impl GoldenScriptRunner {
                     .trim_start_matches("MESSAGE_STATE_")
                     .to_lowercase();
                 let of = [voicemail.queue.as_str(), &voicemail.agent].concat();
+                let of = join_words(&[&of, &labelled("in language", &voicemail.language)]);
                 let taken = if voicemail.taken_by.is_empty() {
                     String::new()
                 } else {
@@ -239,6 +240,7 @@ fn format_recording(record: &RecordingRecord) -> String {
         if record.discard { "is discarded" } else { "ends" },
         &labelled("in", &record.queues.join(" ")),
         &labelled("with", &record.agents.join(" ")),
+        &labelled("language", &record.language),
         &format!("[{}]", record.timeline.iter().map(span).collect::<Vec<_>>().join(", ")),
     ])
 }

@@ -49,11 +49,16 @@ pub(super) fn describe_request(request: &Ask) -> String {
         language,
         sounds: audio_files,
         caller_name,
+        call_language,
     }) = &request.mail
     {
         let (of, length) = ([request.queue.as_str(), agent].concat(), seconds(*length_ms));
         let caller = format!("{caller_name} {}", request.caller);
         let caller = caller.trim_start();
+        let language = match call_language.as_str() {
+            "" => language.clone(),
+            spoken => format!("{language} (spoken in {spoken})"),
+        };
         return format!(
             "mail {number} with message {message} to {to}: for {of} from {caller} at {left_ms}{offset_seconds:+} {zone}, {length}, \
              {language}: {}",

@@ -77,6 +77,7 @@ impl GoldenScriptRunner {
 
     pub(super) fn show(&mut self, what: &[&str]) {
         match what {
+            ["speech", call] => self.show_speech(call),
             ["queue", name] => {
                 let Some(queue) = self.tenant.view_at(0).queue(name, 0) else {
                     return self.lines.push("no such queue".to_owned());

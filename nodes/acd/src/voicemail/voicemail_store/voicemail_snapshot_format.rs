@@ -20,6 +20,7 @@ stored! {
             .map(|(id, row)| SavedVoicemail {
                 info: row.to_info(*id),
                 greeting: row.mailbox.greeting.clone(),
+                language: row.language.clone(),
             })
             .collect(),
         drafts: repeated message<SavedVoicemailDraft> = 3 => store.drafts.iter()
@@ -54,13 +55,14 @@ pub(crate) fn save_store(store: &VoicemailStore) -> Option<SavedVoicemailStore> 
 pub(crate) fn restore_store(mut saved: SavedVoicemailStore) -> Result<VoicemailStore> {
     let rows = std::mem::take(&mut saved.rows);
     let mut store = VoicemailStore::restore(saved)?;
-    for SavedVoicemail { info, greeting } in rows {
+    for SavedVoicemail { info, greeting, language } in rows {
         let voicemail = Voicemail {
             state: info.state(),
             mailbox: Mailbox { queue: info.queue, agent: info.agent, greeting },
             call: info.call,
             caller: info.caller.into(),
             caller_name: info.caller_name,
+            language,
             left_at: info.left_ms,
             length_ms: info.length_ms,
             taken_by: info.by,
@@ -76,6 +78,7 @@ message! {
     SavedVoicemail {
         info: required message<MessageInfo> = 1,
         greeting: string = 2,
+        language: string = 3, // Since cluster version 14.
     }
 }
 
@@ -84,6 +87,7 @@ stored! {
         mailbox: required message<Mailbox> = 3,
         caller: string = 4,
         caller_name: string = 15,
+        language: string = 16, // Since cluster version 14.
         number: uint32 = 6,
         at: uint64 = 7,
         tries: uint32 = 8,
