@@ -364,7 +364,8 @@ fn permission_table_matches_security_doc() {
         .filter(|(method, _)| !method.starts_with('/') && !documented.contains(method))
     {
         let gateways = method.starts_with("Shard/")
-            || ["Messages/Record", "Sounds/SpeakName"].contains(&method);
+            || ["Messages/Record", "Sounds/SpeakName", "SpeechRecognition/Recognize"]
+                .contains(&method);
         let others = user_roles
             .into_iter()
             .chain([AccessRole::Anonymous])
