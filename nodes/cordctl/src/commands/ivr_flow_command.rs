@@ -105,7 +105,7 @@ pub(crate) const EXAMPLES: &str = "\
 cordctl flow show front
 cordctl flow try front --at sunday --dtmf 1             # simulate a Sunday caller who presses 1
 cordctl flow try front -f menu.yaml --caller +493012345
-cordctl flow try front --say \"about my bill\" --say yes   # speak, then confirm
+cordctl flow try front --say billing --say yes          # speak, then confirm
 cordctl flow stats front --from monday
 ";
 
