@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 use gateway::Gateway;
 use media::{Codec, g711};
 use proto::v1::{
-    Announcement, GrammarIntent, Hear, RecognitionOutcome, RecognitionResult, RecognizeSpeech,
-    ReportSpeech, SpeechGrammar, command::Kind, order::Want,
+    GrammarIntent, Hear, RecognitionOutcome, RecognitionResult, RecognizeSpeech, ReportSpeech,
+    SpeechGrammar, command::Kind, listen::Announcement, order::Want,
 };
 use speech::{Language, builtin_voice};
 use tonic::Status;
