@@ -25,6 +25,7 @@ pub mod s3_server;
 pub mod sip_test_phone;
 pub mod sipp_runner;
 pub mod softphone;
+pub mod speech_fixture;
 pub mod speech_recognition;
 pub mod standalone_node;
 pub mod stt_server;

@@ -59,7 +59,8 @@ struct RtpPeerState {
     /// The DTMF event packets (RFC 4733) that are waiting to be sent. Each is sent with RTP payload
     /// type 101 and replaces one audio packet.
     events: Vec<[u8; 4]>,
-    /// The mu-law packets of in-band DTMF that are waiting to be sent in place of the looped audio.
+    /// The mu-law packets of in-band DTMF or speech that are waiting to be sent in place of the
+    /// looped audio.
     tones: VecDeque<Vec<u8>>,
     received: Vec<RtpPacket>,
 }
@@ -120,6 +121,18 @@ impl RtpPeer {
         let mut audio: Vec<u8> = (0..800).map(sample).collect();
         audio.resize(1_600, 0xFF);
         lock(&self.state).tones.extend(audio.chunks(PACKET_SAMPLES).map(<[u8]>::to_vec));
+    }
+
+    /// Sends mu-law audio once in place of the looped audio, and discards any that is still waiting.
+    pub fn say(&self, audio: &[u8]) {
+        let packet = |part: &[u8]| [part, &[0xFF; PACKET_SAMPLES][part.len()..]].concat();
+        lock(&self.state).tones = audio.chunks(PACKET_SAMPLES).map(packet).collect();
+    }
+
+    /// Returns whether some of the audio of the last [`RtpPeer::say`] has not been sent yet.
+    #[must_use]
+    pub fn is_speaking(&self) -> bool {
+        !lock(&self.state).tones.is_empty()
     }
 
     /// Returns whether the last DTMF digit has been sent completely.

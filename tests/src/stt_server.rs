@@ -147,6 +147,11 @@ impl SttServer {
         lock(&self.state).requests.clone()
     }
 
+    /// Returns the first request that satisfies the predicate.
+    pub fn find_request(&self, predicate: impl Fn(&SttRequest) -> bool) -> Option<SttRequest> {
+        lock(&self.state).requests.iter().find(|request| predicate(request)).cloned()
+    }
+
     /// Returns the requests so far and forgets them.
     pub fn take_requests(&self) -> Vec<SttRequest> {
         std::mem::take(&mut lock(&self.state).requests)
