@@ -95,6 +95,8 @@ pub(crate) fn find_answers(words: &[Word], language: Language) -> Answers {
         for (index, kind) in kinds.iter().enumerate() {
             let answer = match kind {
                 Kind::Plain(answer) => *answer,
+                // In "конечно нет", the first word only strengthens the second.
+                Kind::Agreement if has(Kind::Plain(Answer::No)) => continue,
                 Kind::Agreement if is_bare && !is_negated => Answer::Yes,
                 Kind::Disagreement if is_bare && !is_negated => Answer::No,
                 Kind::Negation if is_bare && !has(Kind::Disagreement) => Answer::No,

@@ -66,7 +66,8 @@ fn speech_menu() -> Vec<Document> {
         ..Question::default()
     };
     let steps = vec![FlowStep { kind: Some(flow_step::Kind::Ask(question)), ..Default::default() }];
-    let queue = |name: &str| Document::Queue(Queue { name: name.to_owned(), ..Queue::default() });
+    let queue =
+        |name: &str| Document::Queue(Box::new(Queue { name: name.to_owned(), ..Queue::default() }));
     let mut documents = Vec::from(["billing", "support", "reception"].map(queue));
     documents.push(Document::Flow(Flow { name: "f".to_owned(), steps }));
     documents.push(Document::Number(Number {
