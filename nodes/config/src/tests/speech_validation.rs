@@ -60,9 +60,9 @@ fn speech_settings_are_parsed_and_printed() {
 fn speech_settings_need_cluster_version_14() {
     let errors = crate::check(&DocumentStore::default(), 13, &[file("f", CONFIG)]);
     let errors = errors.expect_err("the fields are too new");
-    for field in ["speech", "intents", "kind", "transcription"] {
+    for field in ["steps[0].ask", "steps[2].ask", "kind", "transcription"] {
         let is_reported = errors.iter().any(|error| {
-            error.field.ends_with(field) && error.message.contains("requires cluster version 14")
+            error.field == field && error.message.contains("requires cluster version 14")
         });
         assert!(is_reported, "{field}: {errors:?}");
     }
@@ -92,7 +92,7 @@ fn invalid_speech_settings_get_one_error_that_names_the_cause() {
         ("phrases: [terminate, \"too expensive\"], ", "", "needs at least one phrase"),
         ("terminate", "'...'", "\"...\" contains no word"),
         ("exclude: order", "exclude: Terminate", "\"Terminate\" is also in `phrases`"),
-        ("queues: support", "queues: nobody", "queues[0]: queue \"nobody\" does not exist"),
+        ("queues: support", "queues: nobody", "churn: queues: queue \"nobody\" does not exist"),
     ] {
         let config = CONFIG.replace("\"How can we help?\"", "{ en: Hello, de: Hallo }");
         let error = check_text(&[], &config.replace(valid, invalid)).expect_err(expected);
@@ -141,5 +141,5 @@ fn sampling_rule_refers_to_categories() {
     };
     assert_eq!(check_text(&[], &rule("churn")).err(), None);
     let error = check_text(&[], &rule("other")).expect_err("the category is missing");
-    assert!(error.contains("categories[0]: category \"other\" does not exist"), "{error}");
+    assert!(error.contains("r: categories: category \"other\" does not exist"), "{error}");
 }
