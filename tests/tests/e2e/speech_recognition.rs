@@ -98,7 +98,7 @@ fn callers_are_routed_by_speech_despite_faults() -> anyhow::Result<()> {
     ensure!(failures.is_empty(), "{failures:#?}");
     let queued =
         ["billing", "support"].map(|queue| cluster.queued_callers(queue).ok().map(|all| all.len()));
-    ensure!(queued == [Some(7), Some(3)], "{queued:?}");
+    ensure!(queued == [Some(8), Some(2)], "{queued:?}");
     let (_, metrics) = http_client::get(cluster.http_address("g1")?, "/metrics", DEFAULT_TIMEOUT)?;
     for (outcome, count) in [("match", 2), ("uncertain", 2), ("no-speech", 1), ("engine-failed", 4)]
     {
@@ -186,8 +186,8 @@ fn endless_speech_is_cut_off_and_must_be_confirmed(call: &SpeechCall<'_>) -> any
     wait_for("a second of the request", || call.caller.rtp.samples(G711Law::Mu, 8_000))?;
     call.caller.rtp.send_dtmf(2);
     call.hears("the repeated question", QUESTION_HZ)?;
-    call.caller.send_dtmf(&call.id, "2")?;
-    call.hears("the support queue", SUPPORT_HZ)
+    call.caller.rtp.send_dtmf(1);
+    call.hears("the billing queue", BILLING_HZ)
 }
 
 fn question_is_asked_again_after_gateway_failover(
