@@ -1,6 +1,8 @@
 //! Adds the commands' usage examples to the help text and man pages. A test checks that cordctl can
 //! parse every example.
 
+use std::sync::LazyLock;
+
 use clap::Command;
 
 use super::EXAMPLES;
@@ -52,9 +54,14 @@ fn overview() -> Vec<&'static str> {
 }
 
 pub(super) fn for_command(path: &str) -> impl Iterator<Item = &'static str> {
-    EXAMPLES.iter().flat_map(|text| text.lines()).filter(move |line| {
-        let typed = strip_shell_syntax(line);
-        typed.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+    /// Each example with its command line. Every start of cordctl searches this once per command.
+    static PARSED: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
+        let lines = EXAMPLES.iter().flat_map(|text| text.lines());
+        lines.map(|line| (line, strip_shell_syntax(line))).collect()
+    });
+    PARSED.iter().filter_map(move |&(line, typed)| {
+        let rest = typed.strip_prefix(path)?;
+        (rest.is_empty() || rest.starts_with(' ')).then_some(line)
     })
 }
 
