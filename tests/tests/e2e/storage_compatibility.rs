@@ -80,6 +80,7 @@ fn first_release_backup_restores_into_new_cluster() -> anyhow::Result<()> {
 /// Backs up and restores a configuration of 99,000 agents, which is larger than a node's buffer of
 /// pending writes.
 #[test]
+#[ignore = "`make nightly` runs it; other tests restore smaller backups"]
 fn very_large_backup_restores_and_accepts_changes() -> anyhow::Result<()> {
     const STEPS: usize = 6;
     const AGENTS_PER_STEP: usize = 16_500;

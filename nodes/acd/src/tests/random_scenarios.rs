@@ -22,6 +22,7 @@ use api_types::v1::{AdvanceClock, AttachGateway, LoseGateway, OfferCall, command
 
 const STEPS: usize = 1_500;
 const SEEDS: u64 = 60;
+const QUICK_SEEDS: u64 = 15;
 const TIMELINE_SEEDS: u64 = 90;
 
 fn small_limits() -> TenantLimits {
@@ -592,13 +593,23 @@ fn invariants_hold_under_random_commands() {
     let one = number("ACD_SEED");
     let seeds = match one {
         Some(seed) => seed..seed + 1,
-        None => 0..number("ACD_SEEDS").unwrap_or(SEEDS),
+        None => 0..number("ACD_SEEDS").unwrap_or(QUICK_SEEDS),
     };
+    check_seeds(seeds, one.is_some());
+}
+
+#[test]
+#[ignore = "`make nightly` runs it; the first seeds check the same invariants"]
+fn invariants_hold_for_more_seeds() {
+    check_seeds(0..SEEDS, false);
+}
+
+fn check_seeds(seeds: std::ops::Range<u64>, prints_history: bool) {
     let mut reply_counts: BTreeMap<String, u64> = BTreeMap::new();
     let many = seeds.clone().count() as u64 >= SEEDS;
     let mut failures = Vec::new();
     for seed in seeds {
-        match run_seed(seed, one.is_some()) {
+        match run_seed(seed, prints_history) {
             Ok(sent) => sent.into_iter().for_each(|(reply_text, count)| {
                 *reply_counts.entry(reply_text).or_default() += count
             }),

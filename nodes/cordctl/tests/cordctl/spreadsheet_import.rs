@@ -186,6 +186,7 @@ fn all_spreadsheet_formats_give_the_same_documents() {
 }
 
 #[test]
+#[ignore = "`make nightly` runs it; other tests import fewer agents"]
 fn import_of_99000_agents_takes_under_a_minute() {
     let cluster = start_cluster();
     let mut rows = b"login,extension,queues,skills\n".to_vec();

@@ -40,6 +40,7 @@ fn erlang_a(agents: usize, arrive: f64, serve: f64, leave: f64) -> (f64, f64) {
 }
 
 #[test]
+#[ignore = "`make nightly` runs it; two shorter runs are compared with theory too"]
 fn infinite_patience_matches_erlang_c() {
     let (agents, per_hour, hours) = (10, 160.0, 3_000);
     let plan = steady_state_plan(
@@ -87,6 +88,7 @@ fn infinite_patience_matches_erlang_c() {
 }
 
 #[test]
+#[ignore = "`make nightly` runs it; two shorter runs are compared with theory too"]
 fn abandonment_matches_erlang_a() {
     let (agents, per_hour, hours, patience_ms) = (10, 220.0, 2_000, 120_000);
     let plan =

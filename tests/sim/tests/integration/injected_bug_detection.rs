@@ -8,6 +8,15 @@ use sim::{Mutant, SimulationLength, SimulationScenario};
 const MUTANTS_PAGE: &str = include_str!("../../mutants.md");
 
 #[test]
+fn one_mutant_is_caught_by_its_seed() {
+    let (seed, invariant) = &parse_mutant_table()["IgnoredNotReady"];
+    let scenario = SimulationScenario::generate(*seed, SimulationLength::Short);
+    let failure = sim::run(&scenario, Some(Mutant::IgnoredNotReady)).expect_err("it is detected");
+    assert_eq!(format!("{:?}", failure.invariant), *invariant, "{failure}");
+}
+
+#[test]
+#[ignore = "`make nightly` runs it; one mutant checks the detection"]
 fn each_mutant_is_caught_by_its_seed() {
     let table = parse_mutant_table();
     for mutant in Mutant::ALL {
@@ -23,6 +32,7 @@ fn each_mutant_is_caught_by_its_seed() {
 }
 
 #[test]
+#[ignore = "`make nightly` runs it; one mutant checks the detection"]
 fn failing_scenario_is_shrunk() {
     let (mutant, seed) = (Some(Mutant::IgnoredNotReady), parse_mutant_table()["IgnoredNotReady"].0);
     let scenario = SimulationScenario::generate(seed, SimulationLength::Short);
@@ -44,6 +54,7 @@ fn failing_scenario_is_shrunk() {
 }
 
 #[test]
+#[ignore = "`make nightly` runs it; one mutant checks the detection"]
 fn each_recording_mutant_is_caught() {
     for mutant in Mutant::RECORDING {
         let scenarios =

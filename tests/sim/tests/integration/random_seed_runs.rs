@@ -1,4 +1,4 @@
-//! Simulates one virtual minute of faults for each of 200 random seeds: 20 in `make test`, and all
+//! Simulates one virtual minute of faults for each of 200 random seeds: 5 in `make test`, and all
 //! in `make nightly`. `SIM_SEEDS=1000` changes the total. `make sim SEED=n` runs one seed and,
 //! if it fails, minimises the scenario and prints its event log.
 
@@ -8,37 +8,47 @@ use sim::{RaftQuiescenceCounts, SimulationLength, SimulationScenario};
 const SEEDS: u64 = 50;
 
 #[test]
-fn invariants_hold_for_seeds_1_to_20() {
-    run_seeds(0, 20);
+fn invariants_hold_for_seeds_1_to_5() {
+    run_seeds(0, 5);
 }
 
 #[test]
-#[ignore = "`make nightly` runs it; seeds 1 to 20 check the same invariants"]
+#[ignore = "`make nightly` runs it; seeds 1 to 5 check the same invariants"]
 fn invariants_hold_for_seeds_1_to_50() {
     run_quarter(0);
 }
 
 #[test]
-#[ignore = "`make nightly` runs it; seeds 1 to 20 check the same invariants"]
+#[ignore = "`make nightly` runs it; seeds 1 to 5 check the same invariants"]
 fn invariants_hold_for_seeds_51_to_100() {
     run_quarter(1);
 }
 
 #[test]
-#[ignore = "`make nightly` runs it; seeds 1 to 20 check the same invariants"]
+#[ignore = "`make nightly` runs it; seeds 1 to 5 check the same invariants"]
 fn invariants_hold_for_seeds_101_to_150() {
     run_quarter(2);
 }
 
 #[test]
-#[ignore = "`make nightly` runs it; seeds 1 to 20 check the same invariants"]
+#[ignore = "`make nightly` runs it; seeds 1 to 5 check the same invariants"]
 fn invariants_hold_for_seeds_151_to_200() {
     run_quarter(3);
 }
 
 #[test]
 fn same_seed_gives_an_identical_run() {
-    for seed in [1, 7, 1234] {
+    assert_runs_repeat(&[1]);
+}
+
+#[test]
+#[ignore = "`make nightly` runs it; seed 1 checks the same property"]
+fn more_seeds_give_identical_runs() {
+    assert_runs_repeat(&[7, 1234]);
+}
+
+fn assert_runs_repeat(seeds: &[u64]) {
+    for &seed in seeds {
         let run_once = || {
             sim::run(&SimulationScenario::generate(seed, SimulationLength::Short), None)
                 .expect("the run should pass")
