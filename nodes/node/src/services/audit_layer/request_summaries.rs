@@ -226,6 +226,8 @@ mod tests {
             "Watch",
             "Fetch",
             "Keep",
+            "TestFlow",
+            "PreviewSpeech",
             "ServerReflectionInfo",
         ];
         for (method, roles) in rbac::method_roles() {
