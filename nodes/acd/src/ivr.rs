@@ -124,6 +124,14 @@ impl Tenant {
         self.ivr.leave_waiting_flow();
     }
 
+    /// Returns true if a queued caller's `while_waiting` flow waits for a deadline that has passed.
+    pub(crate) fn waiting_flow_is_due(&self, key: CallKey) -> bool {
+        self.calls.get(key).is_some_and(|call| {
+            call.active_queue_entry().is_some()
+                && call.execution.as_deref().is_some_and(|execution| execution.until <= self.now)
+        })
+    }
+
     /// Starts the queue's `after_talk` flow after the agent has hung up. Returns false if no flow
     /// applies.
     pub(crate) fn begin_post_call_flow(

@@ -1,6 +1,8 @@
 //! Sets timers and dispatches the ones that are due. Deadlines are replicated data, so nothing here
 //! sleeps.
 
+use std::collections::BTreeMap;
+
 use crate::calls::{CallState, ConsultationStage};
 use crate::slab_table::{CallKey, QueueKey, SlabKey};
 use crate::state_machine_output::StateMachineOutput;
@@ -13,10 +15,14 @@ use cluster_version::Feature;
 /// the heap has more than `2 * n + STALE_TIMERS_MAX` entries, where `n` is the number of timers
 /// that could be active.
 const STALE_TIMERS_MAX: usize = 4_096;
+/// How many steps of an in-queue flow may time out at once, such as a `say` step with nothing to
+/// say. A failed forward restarts that flow, so the jump limit does not end such a loop.
+const INSTANT_TIMEOUTS_MAX: u32 = 30;
 
 impl Tenant {
     /// Fires all due timers, ordered by time and then by [`TenantTimer`].
     pub(crate) fn fire_timers(&mut self, out: &mut StateMachineOutput) {
+        let mut instant_timeouts = BTreeMap::new();
         while let Some((at, timer)) = self.timers.first() {
             if at > self.now {
                 return;
@@ -37,6 +43,13 @@ impl Tenant {
                     self.calls[call].timer = None;
                     self.expire_call(call, out);
                     self.set_call_timer(call);
+                    if self.waiting_flow_is_due(call) {
+                        let count = instant_timeouts.entry(call).or_insert(0);
+                        *count += 1;
+                        if *count > INSTANT_TIMEOUTS_MAX {
+                            self.end_flow(call, out);
+                        }
+                    }
                 }
                 TenantTimer::Queue(queue) => {
                     self.queues[queue].timer = None;

@@ -553,7 +553,10 @@ fn timelines_match_the_statistics_under_random_commands() {
                     scenario.tenant = Tenant::restore_with_limits(&saved, small_limits())
                         .expect("a fresh snapshot can be restored");
                 }
-                let (entry, mut out) = (scenario.entry(), StateMachineOutput::default());
+                let (mut entry, mut out) = (scenario.entry(), StateMachineOutput::default());
+                if seed % 4 == 0 && step % 5 == 0 {
+                    entry.command = scenario.consultation_command().unwrap_or(entry.command);
+                }
                 let _ = scenario.tenant.apply(entry, &mut out);
                 scenario.timelines.check(&scenario.tenant, &out.records);
             }

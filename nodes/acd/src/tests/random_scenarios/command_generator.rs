@@ -361,6 +361,22 @@ impl RandomScenario {
         })
     }
 
+    /// Returns a command that advances a consultation to an attended transfer, which chance alone
+    /// rarely reaches.
+    pub(super) fn consultation_command(&mut self) -> Option<Kind> {
+        let (call, is_consulting) = self.tenant.calls.iter().find_map(|(_, call)| {
+            let crate::calls::CallState::Talking(conversation) = &call.state else { return None };
+            Some((call.id(), conversation.consultation.is_some()))
+        })?;
+        let agent = self.connected_agent(call);
+        Some(if is_consulting {
+            Kind::ControlCall(ControlCall { agent, call, control: CallControl::Complete.into() })
+        } else {
+            let target = proto_target(self.random_target());
+            Kind::ConsultCall(ConsultCall { agent, call, target })
+        })
+    }
+
     fn random_leg(&mut self) -> (CallId, u32) {
         let calls: Vec<CallId> = self.tenant.calls.iter().map(|(_, call)| call.id()).collect();
         if self.rng.u8(..) < 8 || calls.is_empty() {
