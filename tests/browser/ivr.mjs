@@ -176,7 +176,7 @@ await runScenario(async () => {
   await waitVisible(otto.getByText('Pressed: 2'));
   await checkPage(otto, 'ivr-counts');
   await button(otto, 'YAML').click();
-  assert.match(await otto.getByRole('textbox', { name: 'YAML' }).inputValue(), /^kind: Flow\nname: main-line\n.*closed: opening-hours/s);
+  assert.match(await otto.getByRole('textbox', { name: 'YAML' }).inputValue(), /^kind: Flow\nname: main-line\n.*closed: business-hours/s);
   await changeAudio(otto);
 
   await otto.getByRole('link', { name: 'IVR flows' }).click();

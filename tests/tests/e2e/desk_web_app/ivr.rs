@@ -35,8 +35,8 @@ fn apply(cluster: &DevCluster, yaml: &str) -> anyhow::Result<()> {
 /// Places two calls that choose the submenu. The first hangs up there, and the second chooses the
 /// support queue.
 fn call_twice(cluster: &DevCluster, caller: &TestCaller) -> anyhow::Result<()> {
-    // The opening hours from the browser must not decide whether this test passes at night.
-    apply(cluster, "{ kind: Schedule, name: opening-hours, hours: mon-sun 00:00-24:00 }")?;
+    // The business hours from the browser must not decide whether this test passes at night.
+    apply(cluster, "{ kind: Schedule, name: business-hours, hours: mon-sun 00:00-24:00 }")?;
     for keys in ["2", "21"] {
         let (call, _) = caller.call(cluster.sip(1), "7000")?;
         caller.send_dtmf(&call, keys)?;
