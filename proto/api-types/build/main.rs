@@ -64,6 +64,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .boxed(".cordboard.v1.Document.kind.queue")
         .boxed(".cordboard.v1.Document.kind.trunk")
         .boxed(".cordboard.v1.Document.kind.centre")
+        .boxed(".cordboard.v1.Document.kind.campaign")
         // Box the messages of history queries, which are much larger than other tasks and results.
         .boxed(".cordboard.v1.Task.kind.query_history")
         .boxed(".cordboard.v1.TaskResult.output.history_result")
