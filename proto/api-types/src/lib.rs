@@ -9,6 +9,7 @@
 
 pub mod call_statistics;
 pub mod csv;
+pub mod dial_policy;
 pub mod erasure;
 pub mod history_csv;
 mod leg_audio_instructions;

@@ -1,8 +1,6 @@
 //! Queued callbacks. The caller hangs up and keeps their position; when it is their turn, an agent
 //! is reserved and the caller is dialled.
 
-mod callback_dial_policy;
-
 use crate::agents::AgentCallStage;
 use crate::calls::{
     CallState, CallbackRequest, ConnectedParty, DesiredLegState, ReleaseReason, RingingLeg,
@@ -80,7 +78,7 @@ impl Tenant {
             .caller_e164
             .as_deref()
             .filter(|e164| **call.caller() == *number && e164.starts_with('+'));
-        callback_dial_policy::rejection_reason(&self.centre, number, e164)
+        api_types::dial_policy::rejection_reason(&self.centre, number, e164)
     }
 
     /// Releases the caller's leg and keeps the call in the queue as a callback.

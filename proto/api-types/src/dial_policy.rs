@@ -1,13 +1,15 @@
-//! Decides which numbers a callback may dial. Callers choose the number, so premium-rate numbers
-//! are blocked to prevent toll fraud.
+//! Decides which numbers callbacks and campaigns may dial. Callers and imported lists supply these
+//! numbers, so premium-rate numbers are blocked to prevent toll fraud.
+
+use std::sync::{LazyLock, OnceLock};
 
 use regex_lite::Regex;
 
-use crate::config_document::Centre;
+use crate::v1::Centre;
 
 /// The country codes, national prefixes and premium-rate patterns of all countries. Every Raft
 /// replica must use the same table, so changing it requires a new cluster version.
-const NUMBERING_PLANS: &str = include_str!("numbering_plans.txt");
+const NUMBERING_PLANS: &str = include_str!("dial_policy/numbering_plans.txt");
 /// Country codes of satellite and other global services (ITU-T E.164).
 const GLOBAL_SERVICES: [&str; 9] = ["808", "870", "878", "881", "882", "883", "888", "979", "991"];
 /// The common international dialling prefixes, which are recognised even if the tenant has no
@@ -25,47 +27,65 @@ const NATIONAL_DIGITS_MIN: usize = 6;
 const INTERNATIONAL_DIGITS_MIN: usize = 11;
 
 /// One country's row in the numbering plan table.
-#[derive(Clone, Copy)]
 struct NumberingPlan {
     country: &'static str,
     code: &'static str,
     national_prefix: &'static str,
     premium: &'static str,
+    /// `premium`, compiled on first use.
+    premium_regex: OnceLock<Option<Regex>>,
 }
 
-fn plans() -> impl Iterator<Item = NumberingPlan> {
-    NUMBERING_PLANS.lines().filter(|line| !line.starts_with('#')).filter_map(|line| {
+static PLANS: LazyLock<Vec<NumberingPlan>> = LazyLock::new(|| {
+    let plans = NUMBERING_PLANS.lines().filter(|line| !line.starts_with('#')).filter_map(|line| {
         let mut fields = line.split(' ').map(|field| if field == "-" { "" } else { field });
         Some(NumberingPlan {
             country: fields.next()?,
             code: fields.next()?,
             national_prefix: fields.next()?,
             premium: fields.next()?,
+            premium_regex: OnceLock::new(),
         })
-    })
-}
+    });
+    plans.collect()
+});
 
 impl NumberingPlan {
     /// Returns true if `national` starts with one of this country's premium-rate patterns. A prefix
     /// match is needed because the phone network ignores extra digits at the end.
     fn is_premium(&self, national: &str) -> bool {
-        let matches = |pattern: Regex| pattern.is_match(national);
-        !self.premium.is_empty() && Regex::new(&format!("^(?:{})", self.premium)).is_ok_and(matches)
+        let compile = || Regex::new(&format!("^(?:{})", self.premium)).ok();
+        !self.premium.is_empty()
+            && self
+                .premium_regex
+                .get_or_init(compile)
+                .as_ref()
+                .is_some_and(|it| it.is_match(national))
     }
+}
+
+/// Returns true if an E.164 number is a premium-rate or satellite number.
+#[must_use]
+pub fn is_premium_rate(e164: &str) -> bool {
+    is_premium(e164.trim_start_matches('+'))
+}
+
+/// Returns true if an E.164 number starts with an assigned country code.
+#[must_use]
+pub fn has_country_code(e164: &str) -> bool {
+    let digits = e164.trim_start_matches('+');
+    PLANS.iter().any(|plan| digits.starts_with(plan.code))
 }
 
 /// Returns the reason why a callback may not dial `number`, or `None` if it may. `e164` is its
 /// E.164 form, if known.
-pub(super) fn rejection_reason(
-    centre: &Centre,
-    number: &str,
-    e164: Option<&str>,
-) -> Option<&'static str> {
+#[must_use]
+pub fn rejection_reason(centre: &Centre, number: &str, e164: Option<&str>) -> Option<&'static str> {
     if number.contains(['*', '#']) {
         return Some("a callback number cannot contain * or #");
     }
-    let home_plan = plans().find(|plan| plan.country == centre.country);
-    let dialled: String = api_types::strip_formatting(number)
+    let home_plan = PLANS.iter().find(|plan| plan.country == centre.country);
+    let dialled: String = crate::strip_formatting(number)
         .chars()
         .filter(|c| c.is_ascii_digit() || *c == '+')
         .collect();
@@ -106,7 +126,7 @@ pub(super) fn rejection_reason(
 }
 
 /// Returns the number in E.164 form, if its country code can be determined.
-fn to_e164(dialled: &str, home_plan: Option<NumberingPlan>) -> Option<String> {
+fn to_e164(dialled: &str, home_plan: Option<&NumberingPlan>) -> Option<String> {
     let is_national = |prefix: &str| {
         prefix != "00"
             && home_plan
@@ -128,7 +148,7 @@ fn to_e164(dialled: &str, home_plan: Option<NumberingPlan>) -> Option<String> {
 
 fn is_premium(international: &str) -> bool {
     GLOBAL_SERVICES.iter().any(|code| international.starts_with(code))
-        || plans().any(|plan| {
+        || PLANS.iter().any(|plan| {
             let Some(national) = international.strip_prefix(plan.code) else { return false };
             // Some networks accept the national prefix after the country code.
             let without_prefix = national.strip_prefix('0').filter(|_| plan.national_prefix == "0");
