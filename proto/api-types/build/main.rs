@@ -9,7 +9,7 @@ mod rpc_policy_codegen;
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const FILES: [&str; 21] = [
+const FILES: [&str; 22] = [
     "says",
     "document",
     "shard",
@@ -31,6 +31,7 @@ const FILES: [&str; 21] = [
     "recording_tasks",
     "speech",
     "transcripts",
+    "campaigns",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {
