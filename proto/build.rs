@@ -22,6 +22,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "recording_api",
         "speech",
         "transcripts",
+        "sms",
         "campaigns",
     ];
     let files = files.map(|name| format!("cordboard/v1/{name}.proto"));

@@ -73,6 +73,9 @@ fn main() -> Result<(), Box<dyn Error>> {
         .boxed(".cordboard.v1.TaskResult.output.quality_result")
         .boxed(".cordboard.v1.Task.kind.query_transcripts")
         .boxed(".cordboard.v1.TaskResult.output.transcript_query_result")
+        .boxed(".cordboard.v1.Task.kind.sms")
+        .boxed(".cordboard.v1.TaskResult.output.sms_result")
+        .boxed(".cordboard.v1.Document.kind.sms_provider")
         // Few leg orders listen for speech.
         .boxed(".cordboard.v1.Hear.recognize")
         // These messages have a hand-written `Debug` that hides their secrets.

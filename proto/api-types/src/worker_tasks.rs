@@ -49,6 +49,7 @@ impl task::Kind {
             | Self::ListObjects(_)
             | Self::DeleteObject(_) => "object_store",
             Self::Webhook(_) => "webhook",
+            Self::Sms(_) => "sms",
             Self::Recording(_) => "recording",
             Self::BeginSso(_) | Self::FinishSso(_) => "sso",
             Self::StoreHistory(_) => "history_export",
