@@ -8,6 +8,7 @@
 //! audited, which [`rpc_policies`] exposes.
 
 pub mod call_statistics;
+mod campaign_settings;
 pub mod csv;
 pub mod dial_policy;
 pub mod erasure;
