@@ -12,6 +12,7 @@ mod connection;
 mod connection_pool;
 mod database;
 mod database_url;
+pub mod do_not_call;
 mod erasure;
 mod error;
 mod ingest;

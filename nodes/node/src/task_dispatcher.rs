@@ -133,7 +133,7 @@ const fn required_capability(task: &Kind) -> WorkerCapability {
         Kind::GetObject(_) | Kind::PutObject(_) | Kind::ListObjects(_) | Kind::DeleteObject(_) => {
             WorkerCapability::ObjectStore
         }
-        Kind::Quality(_) => WorkerCapability::Database,
+        Kind::Quality(_) | Kind::Campaign(_) => WorkerCapability::Database,
         Kind::EraseHistory(_) | Kind::QueryHistory(_) => WorkerCapability::Database,
         Kind::Webhook(_) => WorkerCapability::Database,
         Kind::Recording(_) => WorkerCapability::Recordings,
@@ -156,6 +156,8 @@ const fn is_repeatable(task: &Kind) -> bool {
         Kind::Recognize(_) | Kind::Transcription(_) | Kind::QueryTranscripts(_) => true,
         // A repeated change to an evaluation would be refused as a conflict with itself.
         Kind::Quality(_) => false,
+        // A repeated import would report its own rows as duplicates, and a lease is soon outdated.
+        Kind::Campaign(_) => false,
         // An authorization code must be used only once (RFC 6749, section 4.1.2).
         Kind::FinishSso(_) => false,
         // The stored cursor makes a repeated write harmless, and deleting is idempotent.

@@ -293,6 +293,10 @@ impl TaskExecutor {
                 let result = self.database()?.run_quality_task(&task).await;
                 Ok(Output::QualityResult(Box::new(result.map_err(database_failure)?)))
             }
+            Kind::Campaign(task) => {
+                let result = self.database()?.run_campaign_task(&task).await;
+                Ok(Output::CampaignResult(Box::new(result.map_err(database_failure)?)))
+            }
             Kind::ExpireHistory(task) => {
                 let has_more = self.database()?.expire(&task).await.map_err(database_failure)?;
                 Ok(Output::Done(!has_more))

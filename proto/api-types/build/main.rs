@@ -71,6 +71,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         .boxed(".cordboard.v1.TaskResult.output.history_result")
         .boxed(".cordboard.v1.Task.kind.quality")
         .boxed(".cordboard.v1.TaskResult.output.quality_result")
+        .boxed(".cordboard.v1.Task.kind.campaign")
+        .boxed(".cordboard.v1.TaskResult.output.campaign_result")
         .boxed(".cordboard.v1.Task.kind.query_transcripts")
         .boxed(".cordboard.v1.TaskResult.output.transcript_query_result")
         .boxed(".cordboard.v1.Task.kind.sms")

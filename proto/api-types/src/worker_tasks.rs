@@ -56,6 +56,7 @@ impl task::Kind {
             Self::ExpireHistory(_) => "history_retention",
             Self::QueryHistory(_) => "history_query",
             Self::Quality(_) => "quality",
+            Self::Campaign(_) => "campaign",
             Self::EraseHistory(_) => "history_erasure",
             Self::Recognize(_) => "speech_recognition",
             Self::Transcription(_) => "transcription",
