@@ -60,6 +60,7 @@ impl Database {
         if !calls.is_empty() {
             crate::recordings::erase(&mut tx, tenant, &calls).await?;
             crate::transcripts::erase_voicemails(&mut tx, tenant, &calls).await?;
+            crate::sms::erase(&mut tx, tenant, &calls).await?;
             row_redaction::redact(&mut tx, tenant, &calls).await?;
         }
         tx.commit().await

@@ -46,6 +46,7 @@ impl Database {
         crate::queries::index(&mut tx, &new_contacts).await?;
         crate::transcript_queries::unmatched_speech::insert(&mut tx, &new_contacts).await?;
         dispositions.insert(&mut tx, &new_contacts).await?;
+        crate::sms::store_requests(&mut tx, &task.records).await?;
         audit_log::insert(&mut tx, &task.cluster, &task.records).await?;
         // This comes last, because deliveries wait for the rows that it locks.
         crate::webhook_outbox::enqueue(&mut tx, task).await?;

@@ -22,6 +22,7 @@ mod quality;
 mod queries;
 pub mod recordings;
 mod retention;
+pub mod sms;
 mod sqlite;
 pub mod testing;
 #[cfg(test)]

@@ -35,6 +35,7 @@ pub(crate) const MIGRATIONS: &[Migration] = &[Migration(&[
     // Free space lets PostgreSQL update a row of totals without touching the indexes.
     Script::Postgres("ALTER TABLE contact_totals SET (fillfactor = 80)"),
     Script::Portable(include_str!("../migrations/0001_webhooks.sql")),
+    Script::Portable(include_str!("../migrations/0001_sms.sql")),
     Script::Portable(include_str!("../migrations/0001_erasure.sql")),
     Script::Postgres(include_str!("../migrations/0001_reader_access.sql")),
     Script::Postgres(

@@ -70,6 +70,7 @@ async fn expire_tenant(
     let old = "tenant = $1 AND set_at < $2 ORDER BY set_at";
     progress.add(tx.delete_some("stored_dispositions", old, &params, ROWS_PER_STEP).await?);
 
+    progress.add(crate::sms::expire(tx, tenant, before_ms).await?);
     progress.has_more |= crate::queries::expire(tx, tenant, before_ms).await?;
     progress.has_more |= crate::webhook_outbox::expire(tx, tenant, before_ms).await?;
     Ok(progress)

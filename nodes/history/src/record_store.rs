@@ -467,6 +467,7 @@ fn tag_of(record: &Record) -> Vec<u8> {
         Some(Kind::Result(result)) => result.call,
         Some(Kind::Message(message)) => message.call,
         Some(Kind::Mail(mail)) => mail.call,
+        Some(Kind::SmsRequest(request)) => request.call,
         Some(Kind::Interval(interval)) => return interval_tag(interval.from_ms),
         Some(Kind::Audit(_)) | None => 0,
     };

@@ -36,6 +36,7 @@ fn call_and_time(record: &Record) -> Option<(u64, u64)> {
         Kind::Sound(quality) => Some((quality.call, record.at_ms)),
         Kind::Result(disposition) => Some((disposition.call, record.at_ms)),
         Kind::Mail(email) => Some((email.call, record.at_ms)),
+        Kind::SmsRequest(request) => Some((request.call, record.at_ms)),
         Kind::Agent(_) | Kind::Decision(_) | Kind::Interval(_) | Kind::Audit(_) => None,
     }
 }

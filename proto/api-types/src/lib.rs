@@ -20,6 +20,7 @@ mod proto_reflection;
 mod raft_entry_encoding;
 mod recording_policy;
 pub mod rpc_policies;
+pub mod sms;
 mod spoken_caller_names;
 mod transcription_policy;
 mod webhook_events;

@@ -85,6 +85,7 @@ fn starts_recording(step: &FlowStep) -> bool {
             let intents = ask.intents.iter().flat_map(|intent| &intent.action);
             keys.chain(intents).chain(&ask.otherwise).any(is_start)
         }
+        Some(flow_step::Kind::Sms(_)) => false,
         Some(flow_step::Kind::LookUp(lookup)) => lookup.otherwise.iter().any(is_start),
         Some(flow_step::Kind::Robot(bot)) => {
             bot.intents.iter().flat_map(|intent| &intent.action).chain(&bot.otherwise).any(is_start)

@@ -24,11 +24,15 @@ pub enum WebhookEventType {
     RecordingReady,
     /// A call recording or a voicemail has been transcribed.
     TranscriptReady,
+    /// A customer sent a text message.
+    SmsReceived,
+    /// An outbound text message was sent, was delivered or failed.
+    SmsUpdated,
 }
 
 impl WebhookEventType {
     /// All event types, in the order in which the manual lists them.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 12] = [
         Self::CallOffered,
         Self::CallRinging,
         Self::CallAnswered,
@@ -39,6 +43,8 @@ impl WebhookEventType {
         Self::VoicemailUpdated,
         Self::RecordingReady,
         Self::TranscriptReady,
+        Self::SmsReceived,
+        Self::SmsUpdated,
     ];
 
     /// Returns the name that Webhook documents and request bodies use.
@@ -55,6 +61,8 @@ impl WebhookEventType {
             Self::VoicemailUpdated => "voicemail.updated",
             Self::RecordingReady => "recording.ready",
             Self::TranscriptReady => "transcript.ready",
+            Self::SmsReceived => "sms.received",
+            Self::SmsUpdated => "sms.updated",
         }
     }
 }

@@ -193,6 +193,7 @@ impl ReferenceModel {
             | record::Kind::Sound(_)
             | record::Kind::Message(_)
             | record::Kind::Mail(_)
+            | record::Kind::SmsRequest(_)
             | record::Kind::CallEvent(_)
             | record::Kind::Recording(_)
             | record::Kind::Result(_) => {}

@@ -37,7 +37,7 @@ struct TableSearch {
     examine: fn(&PersonNumber, &Row, ErasedCall) -> ErasedCall,
 }
 
-const TABLES: [TableSearch; 8] = [
+const TABLES: [TableSearch; 9] = [
     TableSearch {
         table: "stored_contacts",
         key: "contact_id",
@@ -121,6 +121,20 @@ const TABLES: [TableSearch; 8] = [
         columns: "call_id, started_at, caller",
         candidates: "caller LIKE $2",
         examine: |person, row, found| ErasedCall { caller: person.is(row.text(2)), ..found },
+    },
+    // A text message is erased under its own ID, because it may belong to another person's call.
+    TableSearch {
+        table: "sms_messages",
+        key: "position",
+        key_prefix: "tenant = $1",
+        columns: "message_id, created_at, number, text, variables",
+        candidates: "(number LIKE $3 OR text LIKE $2 OR variables LIKE $2)",
+        examine: |person, row, found| ErasedCall {
+            caller: person.is(row.text(2)),
+            variables: person.occurs_in(row.text(3))
+                || has_value_with(person, &parse_json(row.text(4))),
+            ..found
+        },
     },
     // An event can outlive its contact. Payloads have so many digits that `$2` would select all.
     TableSearch {

@@ -60,9 +60,11 @@ pub(super) async fn run(
     let segments = db.query(SEGMENTS, &id).await?.iter().map(segment_from).collect();
     let surveys = db.query(SURVEYS, &id).await?.iter().map(survey_from).collect();
     let dispositions = db.query(DISPOSITIONS, &call).await?;
+    let sms_messages = crate::sms::messages_of_call(db, &task.tenant, &contact.call_id).await?;
     let contact = ContactRecord {
         segments,
         surveys,
+        sms_messages,
         dispositions: dispositions.iter().rev().map(disposition_from).collect(),
         // The column is NULL for a call without variables.
         variables: serde_json::from_str(row.text(COLUMN_COUNT)).unwrap_or_default(),

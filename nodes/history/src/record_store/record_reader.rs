@@ -32,7 +32,7 @@ pub struct RecordFilter {
 
 impl RecordFilter {
     /// The names of all record kinds.
-    pub const KINDS: [&str; 12] = [
+    pub const KINDS: [&str; 13] = [
         "call",
         "agent",
         "decision",
@@ -45,6 +45,7 @@ impl RecordFilter {
         "mail",
         "call_event",
         "recording",
+        "sms_request",
     ];
 
     /// Parses a list of record kinds. An empty list selects all kinds.
@@ -82,6 +83,7 @@ impl RecordFilter {
             Some(Kind::Mail(_)) => "mail",
             Some(Kind::CallEvent(_)) => "call_event",
             Some(Kind::Recording(_)) => "recording",
+            Some(Kind::SmsRequest(_)) => "sms_request",
             // A kind from a later release matches only a filter that selects all kinds.
             None => "",
         };

@@ -72,6 +72,12 @@ impl ErasedCall {
             Kind::Message(voicemail) => clear_if(self.caller, &mut voicemail.caller),
             // An SMTP server's error can quote the e-mail.
             Kind::Mail(email) => clear_if(self.caller, &mut email.why),
+            Kind::SmsRequest(request) => {
+                if self.variables {
+                    request.to.clear();
+                    request.variables.clear();
+                }
+            }
             Kind::Transfer(transfer) => {
                 clear_external_if(self.targets, &mut transfer.target);
                 clear_external_if(self.connected_party, &mut transfer.agent);

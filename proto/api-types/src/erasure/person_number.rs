@@ -152,6 +152,10 @@ impl PersonNumber {
                 found.targets = recording.timeline.iter().any(|span| self.is_party(&span.party));
             }
             Kind::Message(voicemail) => found.caller = self.is(&voicemail.caller),
+            Kind::SmsRequest(request) => {
+                found.variables = self.is(&request.to)
+                    || request.variables.iter().any(|variable| self.occurs_in(&variable.value));
+            }
             Kind::Transfer(transfer) => {
                 found.targets = self.is_party(&transfer.target);
                 found.connected_party = self.is_party(&transfer.agent);

@@ -1,0 +1,59 @@
+//! Deletes messages after the retention period, and erases them for `cordctl forget`.
+
+use api_types::v1::ErasedCall;
+
+use crate::{Error, Transaction, Value, ingest::columns, retention::ROWS_PER_STEP, webhook_outbox};
+
+/// Deletes some of a tenant's messages from before a time, and returns their number.
+pub(crate) async fn expire(
+    tx: &mut Transaction,
+    tenant: &str,
+    before_ms: u64,
+) -> Result<u64, Error> {
+    let sql = format!(
+        "SELECT position FROM sms_messages WHERE tenant = $1 AND created_at < $2
+         ORDER BY created_at LIMIT {ROWS_PER_STEP}"
+    );
+    let rows = tx.query(&sql, &[tenant.into(), Value::Time(before_ms)]).await?;
+    if rows.is_empty() {
+        return Ok(0);
+    }
+    let positions: Vec<String> = rows.iter().map(|row| row.int(0).to_string()).collect();
+    let selected = format!("position IN ({})", positions.join(", "));
+    tx.execute(&format!("DELETE FROM sms_segments WHERE {selected}"), &[]).await?;
+    tx.execute(&format!("DELETE FROM sms_messages WHERE {selected}"), &[]).await
+}
+
+/// Erases messages, and stops those that have not been sent. A search reports each message as a call
+/// with the message's ID: with `caller` if it is the person's own, or with only `variables` if it
+/// mentions the person.
+pub(crate) async fn erase(
+    tx: &mut Transaction,
+    tenant: &str,
+    calls: &[ErasedCall],
+) -> Result<(), Error> {
+    let key = |call: &ErasedCall| vec![Value::from(tenant), columns::call_id(call.call).into()];
+    let sql = "SELECT message_id, position, number FROM sms_messages
+        WHERE tenant = $1 AND message_id = $2";
+    let mut erased = Vec::new();
+    for row in tx.query_each(sql, calls.iter().map(key).collect()).await? {
+        let position = [Value::from(row.int(1))];
+        let sql = "UPDATE sms_messages SET state = 'failed', error = 'the message was erased'
+            WHERE position = $1 AND state IN ('new', 'queued')";
+        tx.execute(sql, &position).await?;
+        let sql = "UPDATE sms_messages SET text = NULL, variables = NULL WHERE position = $1";
+        tx.execute(sql, &position).await?;
+        let id = u64::from_str_radix(row.text(0), 16).unwrap_or_default();
+        if calls.iter().any(|call| call.call == id && (call.caller || call.number)) {
+            let sql = "DELETE FROM sms_inbound_parts WHERE tenant = $1 AND number = $2";
+            tx.execute(sql, &[tenant.into(), row.text(2).into()]).await?;
+            tx.execute("UPDATE sms_messages SET number = NULL WHERE position = $1", &position)
+                .await?;
+        }
+        erased.push(row.text(0).to_owned());
+    }
+    if !erased.is_empty() {
+        webhook_outbox::erase_calls(tx, tenant, &erased).await?;
+    }
+    Ok(())
+}

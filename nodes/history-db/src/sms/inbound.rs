@@ -1,0 +1,194 @@
+//! Stores what providers deliver: replies, the parts of long replies, opt-outs and receipts.
+
+use api_types::{
+    sms::{is_opt_out, split},
+    v1::{DoNotCallEntry, SmsInbound, SmsPoll, SmsProvider, SmsReceipt},
+};
+
+use super::{COLUMNS, SmsScope, SmsTransaction, message_from, random_id};
+use crate::{
+    Database, Error, Row, Value, do_not_call, ingest::columns, webhook_outbox::short_hash,
+};
+
+/// How long the parts of a message wait for the others. The message is then stored with gaps.
+const REASSEMBLY_MS: u64 = 10 * 60_000;
+/// A reply belongs to the customer's latest message or call within this time.
+const CONVERSATION_MS: u64 = 7 * 24 * 3_600_000;
+/// Selects the parts of one message.
+const SAME_MESSAGE: &str = "tenant = $1 AND provider = $2 AND number = $3 AND reference = $4";
+
+/// Something that a provider delivered.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Delivery {
+    /// A complete message.
+    Message(SmsInbound),
+    /// A part of a concatenated message. The message's `text` is not used.
+    Part(SmsInbound, InboundPart),
+    /// A final delivery receipt.
+    Receipt(SmsReceipt),
+}
+
+/// A part of a concatenated message (3GPP TS 23.040, section 9.2.3.24.1).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InboundPart {
+    /// The number that all parts of the message share.
+    pub reference: u16,
+    /// The number of parts.
+    pub total: u8,
+    /// The part's number, from 1.
+    pub number: u8,
+    /// The text in UTF-16, because a surrogate pair can span two parts.
+    pub units: Vec<u16>,
+}
+
+impl Database {
+    /// Stores deliveries in one transaction. A provider may be acknowledged once it has committed.
+    pub async fn receive_sms(
+        &self,
+        scope: &SmsScope,
+        deliveries: &[Delivery],
+        now_ms: u64,
+    ) -> Result<(), Error> {
+        let mut sms = SmsTransaction::begin(self, scope, now_ms).await?;
+        for delivery in deliveries {
+            match delivery {
+                Delivery::Message(message) => sms.store_message(message).await?,
+                Delivery::Part(message, part) => sms.store_part(message, part).await?,
+                Delivery::Receipt(receipt) => sms.store_receipt(receipt).await?,
+            }
+        }
+        sms.commit().await
+    }
+}
+
+impl SmsTransaction<'_> {
+    async fn store_message(&mut self, message: &SmsInbound) -> Result<(), Error> {
+        let provider = message.provider.clone().unwrap_or_default();
+        let text = columns::stored_text(&message.text);
+        let is_opt_out = is_opt_out(&text, &provider.opt_out_keywords);
+        let (call_id, campaign) = self.conversation(&message.from).await?;
+        let key = (!message.provider_message_id.is_empty()).then(|| {
+            short_hash(&format!("inbound/{}/{}", provider.name, message.provider_message_id))
+        });
+        let sql = format!(
+            "INSERT INTO sms_messages (tenant, message_id, direction, state, number, local_number,
+                text, provider, segments, call_id, campaign, request_key, created_at, updated_at,
+                due_at)
+             VALUES ($1, $2, 'inbound', $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $12, $12)
+             ON CONFLICT DO NOTHING RETURNING {COLUMNS}"
+        );
+        let params = [
+            self.tenant(),
+            columns::call_id(random_id()?).into(),
+            if is_opt_out { "opt-out" } else { "received" }.into(),
+            columns::name(&message.from),
+            columns::name(&message.to),
+            columns::text(&text),
+            columns::name(&provider.name),
+            (split(&text).1.len() as i64).into(),
+            columns::name(&call_id),
+            columns::name(&campaign),
+            key.into(),
+            Value::Time(self.now_ms),
+        ];
+        let rows = self.tx.query(&sql, &params).await?;
+        if is_opt_out && !rows.is_empty() {
+            let entry = DoNotCallEntry {
+                number: message.from.clone(),
+                source: "sms".to_owned(),
+                added_at_ms: self.now_ms,
+                ..DoNotCallEntry::default()
+            };
+            do_not_call::add(&mut self.tx, &self.scope.tenant, &[entry]).await?;
+        }
+        self.changed.extend(rows.iter().map(message_from));
+        Ok(())
+    }
+
+    /// Returns the call ID and the campaign that a reply from this number belongs to.
+    async fn conversation(&mut self, number: &str) -> Result<(String, String), Error> {
+        let since = Value::Time(self.now_ms.saturating_sub(CONVERSATION_MS));
+        let params = [self.tenant(), columns::stored_name(number).into(), since];
+        let sql = "SELECT call_id, campaign FROM sms_messages
+            WHERE tenant = $1 AND number = $2 AND created_at >= $3 AND direction = 'outbound'
+                AND state IN ('sending', 'sent', 'delivered', 'unknown')
+            ORDER BY position DESC LIMIT 1";
+        let mut rows = self.tx.query(sql, &params).await?;
+        if rows.first().is_none_or(|row| row.is_null(0) && row.is_null(1)) {
+            let sql = "SELECT call_id, '' FROM stored_contacts
+                WHERE tenant = $1 AND caller_key = $2 AND started_at >= $3
+                ORDER BY started_at DESC LIMIT 1";
+            rows = self.tx.query(sql, &params).await?;
+        }
+        let owned = |row: &Row| (row.text(0).to_owned(), row.text(1).to_owned());
+        Ok(rows.first().map(owned).unwrap_or_default())
+    }
+
+    async fn store_part(&mut self, message: &SmsInbound, part: &InboundPart) -> Result<(), Error> {
+        let provider = message.provider.clone().unwrap_or_default();
+        let key = [
+            self.tenant(),
+            provider.name.as_str().into(),
+            columns::stored_name(&message.from).into(),
+            (i64::from(part.reference) * 256 + i64::from(part.total)).into(),
+        ];
+        let units: String = part.units.iter().map(|unit| format!("{unit:04x}")).collect();
+        let mut params = key.to_vec();
+        params.extend([i64::from(part.number).into(), columns::name(&message.to), units.into()]);
+        params.push(Value::Time(self.now_ms));
+        let sql = "INSERT INTO sms_inbound_parts
+                (tenant, provider, number, reference, part, local_number, units, received_at)
+            VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT DO NOTHING";
+        self.tx.execute(sql, &params).await?;
+        let sql = format!("SELECT part FROM sms_inbound_parts WHERE {SAME_MESSAGE}");
+        if self.tx.query(&sql, &key).await?.len() >= usize::from(part.total) {
+            self.assemble(provider, &key).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores the messages whose missing parts are overdue.
+    pub(super) async fn flush_incomplete_messages(&mut self, poll: &SmsPoll) -> Result<(), Error> {
+        let sql = "SELECT DISTINCT tenant, provider, number, reference FROM sms_inbound_parts
+            WHERE tenant = $1 AND received_at <= $2 LIMIT 100";
+        let params = [self.tenant(), Value::Time(self.now_ms.saturating_sub(REASSEMBLY_MS))];
+        for row in self.tx.query(sql, &params).await? {
+            let name = row.text(1).to_owned();
+            let mut providers = poll.providers.iter().filter_map(|it| it.document.as_ref());
+            let provider = providers.find(|provider| provider.name == name).cloned();
+            let provider = provider.unwrap_or(SmsProvider { name, ..SmsProvider::default() });
+            self.assemble(provider, row.values()).await?;
+        }
+        Ok(())
+    }
+
+    /// Replaces the parts of a message with the message. An ellipsis stands for each missing part.
+    async fn assemble(&mut self, provider: SmsProvider, key: &[Value]) -> Result<(), Error> {
+        let sql = format!(
+            "DELETE FROM sms_inbound_parts WHERE {SAME_MESSAGE}
+             RETURNING part, units, number, local_number, reference"
+        );
+        let parts = self.tx.query(&sql, key).await?;
+        let Some(first) = parts.first() else { return Ok(()) };
+        let mut units = Vec::new();
+        for number in 1..=first.int(4) % 256 {
+            match parts.iter().find(|part| part.int(0) == number) {
+                Some(part) => units.extend(parse_units(part.text(1))),
+                None => units.extend("…".encode_utf16()),
+            }
+        }
+        let message = SmsInbound {
+            provider: Some(provider),
+            provider_message_id: String::new(),
+            from: first.text(2).to_owned(),
+            to: first.text(3).to_owned(),
+            text: String::from_utf16_lossy(&units),
+        };
+        self.store_message(&message).await
+    }
+}
+
+fn parse_units(hex: &str) -> Vec<u16> {
+    let unit = |at: usize| u16::from_str_radix(hex.get(at..at + 4)?, 16).ok();
+    (0..hex.len()).step_by(4).filter_map(unit).collect()
+}

@@ -1,0 +1,199 @@
+//! Adds messages to the outbox, for flows, campaigns, agents and the REST API.
+
+use std::collections::BTreeMap;
+
+use api_types::{
+    sms::recipient_problem,
+    v1::{Record, SmsEnqueue, SmsMessage, record::Kind},
+};
+
+use super::{COLUMNS, SmsScope, message_from, optional_id, random_id};
+use crate::{
+    Database, Error, Transaction, Value, do_not_call, ingest::columns, webhook_outbox::short_hash,
+};
+
+/// How long a message waits for its provider before it fails.
+const LIFETIME_MS: u64 = 24 * 3_600_000;
+/// The API refuses messages while a tenant has this many waiting.
+const QUEUED_MAX: i64 = 100_000;
+
+/// A message from a template, which is filled in shortly before the message is sent.
+#[derive(Debug, Clone, Default)]
+pub struct NewSms {
+    /// The tenant's name in the database.
+    pub tenant: String,
+    /// The recipient in E.164 format.
+    pub number: String,
+    /// The name of the `SmsTemplate`.
+    pub template: String,
+    /// The name of the `SmsProvider`. Empty means the default provider.
+    pub provider: String,
+    /// The values for the template's placeholders.
+    pub variables: BTreeMap<String, String>,
+    /// The campaign's name, if the message belongs to one.
+    pub campaign: String,
+    /// The campaign attempt that the message is, or 0. `sms_messages.attempt_id` has it in hex.
+    pub attempt_id: u64,
+    /// The call that the message belongs to, or 0.
+    pub call_id: u64,
+    /// When the message was requested.
+    pub created_ms: u64,
+    /// The message fails if it is still unsent at this time, such as the end of the calling hours. It
+    /// never waits longer than a day, which is also the meaning of 0.
+    pub expires_ms: u64,
+}
+
+/// Queues messages. The transaction must hold their tenants' locks. A message that equals an earlier
+/// one in its attempt, call, time and template is ignored.
+pub async fn enqueue(tx: &mut Transaction, messages: &[NewSms]) -> Result<(), Error> {
+    let (mut rows, mut seen) = (Vec::new(), BTreeMap::<String, u32>::new());
+    for message in messages {
+        let NewSms { attempt_id, call_id, created_ms, template, .. } = message;
+        let request = format!("template/{attempt_id}/{call_id}/{created_ms}/{template}");
+        // One flow can send a template to several numbers in the same millisecond.
+        let repeats = *seen.entry(request.clone()).and_modify(|count| *count += 1).or_default();
+        let latest_ms = created_ms.saturating_add(LIFETIME_MS);
+        let expires_ms = match message.expires_ms {
+            0 => latest_ms,
+            expires_ms => expires_ms.min(latest_ms),
+        };
+        rows.push(vec![
+            message.tenant.as_str().into(),
+            columns::call_id(random_id()?).into(),
+            "outbound".into(),
+            "new".into(),
+            columns::name(&message.number),
+            serde_json::to_string(&message.variables).unwrap_or_default().into(),
+            columns::name(template),
+            columns::name(&message.provider),
+            optional_id(*call_id),
+            columns::name(&message.campaign),
+            optional_id(*attempt_id),
+            short_hash(&format!("{request}/{repeats}")).into(),
+            Value::Time(*created_ms),
+            Value::Time(*created_ms),
+            Value::Time(expires_ms),
+        ]);
+    }
+    let names = [
+        "tenant",
+        "message_id",
+        "direction",
+        "state",
+        "number",
+        "variables",
+        "template",
+        "provider",
+        "call_id",
+        "campaign",
+        "attempt_id",
+        "request_key",
+        "created_at",
+        "updated_at",
+        "expires_at",
+    ];
+    tx.upsert_rows("sms_messages", &names, rows, "ON CONFLICT DO NOTHING").await.map(drop)
+}
+
+/// Returns how many of a campaign's messages have no outcome yet, so that the campaign can keep pace
+/// with its provider.
+pub async fn unsent_count(
+    tx: &mut Transaction,
+    tenant: &str,
+    campaign: &str,
+) -> Result<u64, Error> {
+    let sql = "SELECT COUNT(*) FROM sms_messages
+        WHERE tenant = $1 AND campaign = $2 AND state IN ('new', 'queued', 'sending')";
+    let rows = tx.query(sql, &[tenant.into(), campaign.into()]).await?;
+    Ok(rows.first().map_or(0, |row| row.int(0).cast_unsigned()))
+}
+
+/// Queues the messages that IVR flows requested in a batch of records.
+pub(crate) async fn store_requests(tx: &mut Transaction, records: &[Record]) -> Result<(), Error> {
+    let requests = records.iter().filter(|record| !record.imported).filter_map(|record| {
+        let Some(Kind::SmsRequest(request)) = &record.kind else { return None };
+        let variables = request.variables.iter().map(|it| (it.name.clone(), it.value.clone()));
+        Some(NewSms {
+            tenant: columns::tenant(record),
+            number: request.to.clone(),
+            template: request.template.clone(),
+            provider: request.provider.clone(),
+            variables: variables.collect(),
+            campaign: request.campaign.clone(),
+            call_id: request.call,
+            created_ms: record.at_ms,
+            ..NewSms::default()
+        })
+    });
+    let messages: Vec<NewSms> = requests.collect();
+    enqueue(tx, &messages).await
+}
+
+impl Database {
+    /// Queues a message whose text and provider are known. The inner error says why it is refused.
+    pub async fn send_sms(
+        &self,
+        scope: &SmsScope,
+        request: &SmsEnqueue,
+        now_ms: u64,
+    ) -> Result<Result<SmsMessage, String>, Error> {
+        let mut tx = self.begin_for(&scope.tenant).await?;
+        let result = insert(&mut tx, &scope.tenant, request, now_ms).await?;
+        tx.commit().await.map(|()| result)
+    }
+}
+
+async fn insert(
+    tx: &mut Transaction,
+    tenant: &str,
+    request: &SmsEnqueue,
+    now_ms: u64,
+) -> Result<Result<SmsMessage, String>, Error> {
+    let message = request.message.clone().unwrap_or_default();
+    // The ID makes a repeated task harmless if the client gave no key.
+    let key = short_hash(&match request.idempotency_key.as_str() {
+        "" => format!("id/{}", message.id),
+        key => format!("key/{}/{key}", message.sent_by),
+    });
+    let sql = format!("SELECT {COLUMNS} FROM sms_messages WHERE tenant = $1 AND request_key = $2");
+    if let Some(row) = tx.query(&sql, &[tenant.into(), key.as_str().into()]).await?.first() {
+        let first = message_from(row);
+        let is_same = first.number == message.number && first.text == message.text;
+        let conflict = "the idempotency key was already used for another message";
+        return Ok(if is_same { Ok(first) } else { Err(conflict.to_owned()) });
+    }
+    if let Some(problem) = recipient_problem(&message.number) {
+        return Ok(Err(problem.to_owned()));
+    }
+    if do_not_call::contains(tx, tenant, &message.number).await? {
+        return Ok(Err("the recipient is on the do-not-call list".to_owned()));
+    }
+    let sql = "SELECT COUNT(*) FROM sms_messages WHERE tenant = $1 AND state = 'queued'";
+    if tx.query(sql, &[tenant.into()]).await?.first().is_some_and(|row| row.int(0) >= QUEUED_MAX) {
+        return Ok(Err(format!("{QUEUED_MAX} messages are waiting; see `cordctl sms providers`")));
+    }
+    let sql = format!(
+        "INSERT INTO sms_messages (tenant, message_id, direction, state, number, local_number, text,
+            template, provider, segments, sent_by, call_id, request_key, created_at, updated_at,
+            due_at, expires_at)
+         VALUES ($1, $2, 'outbound', 'queued', $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $12, $12,
+            $13)
+         RETURNING {COLUMNS}"
+    );
+    let params = [
+        tenant.into(),
+        columns::call_id(message.id).into(),
+        columns::name(&message.number),
+        columns::name(&message.local_number),
+        columns::text(&message.text),
+        columns::name(&message.template),
+        columns::name(&message.provider),
+        i64::from(message.segments).into(),
+        columns::name(&message.sent_by),
+        optional_id(message.call_id),
+        key.into(),
+        Value::Time(now_ms),
+        Value::Time(now_ms.saturating_add(LIFETIME_MS)),
+    ];
+    Ok(Ok(tx.query(&sql, &params).await?.first().map(message_from).unwrap_or_default()))
+}

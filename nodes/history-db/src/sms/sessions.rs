@@ -1,0 +1,231 @@
+//! The transactions of a session, which is the one worker task that may use a provider.
+
+use super::{SmsScope, SmsTransaction, receipts::normalise_id};
+use crate::{Database, Error, Row, Value, do_not_call, ingest::columns};
+
+/// How long a session keeps its provider without renewing its lease.
+pub(super) const LEASE_MS: u64 = 15_000;
+/// How long a message waits after its provider has certainly not accepted it.
+const RETRY_DELAY_MS: u64 = 2_000;
+pub(super) const EXPIRED: &str = "the message could not be sent in time";
+
+/// Identifies a session.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Session {
+    /// The provider's name.
+    pub provider: String,
+    /// The revision of the settings with which the session started.
+    pub revision: u64,
+    pub(super) id: i64,
+}
+
+/// The state of a session's connection.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SessionState {
+    /// The first connection is being opened.
+    Connecting,
+    /// The provider accepts messages.
+    Ready,
+    /// The provider cannot be used, for this reason.
+    Failing(String),
+}
+
+/// A message that is marked as `sending`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ClaimedSms {
+    /// Identifies the message in [`SessionUpdate::outcomes`]. It increases with each message.
+    pub position: i64,
+    /// The message's public ID in hex.
+    pub id: String,
+    /// The recipient in E.164 format.
+    pub number: String,
+    /// The text.
+    pub text: String,
+    /// The number of segments.
+    pub segments: u32,
+}
+
+/// What became of a claimed message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SubmitOutcome {
+    /// The provider accepted the whole message, and returned these IDs.
+    Sent(Vec<String>),
+    /// The provider certainly accepted nothing, and may accept the message later.
+    Retry(String),
+    /// The provider refused the message.
+    Failed(String),
+    /// The provider may have accepted the message or a part of it.
+    Unknown(String),
+}
+
+/// What a session reports and asks for in one transaction.
+#[derive(Debug, Clone, Copy)]
+pub struct SessionUpdate<'a> {
+    /// The state of the connection.
+    pub state: &'a SessionState,
+    /// The outcomes by position. Reporting one again changes nothing.
+    pub outcomes: &'a [(i64, SubmitOutcome)],
+    /// The maximum number of messages to claim.
+    pub claim_max: usize,
+}
+
+impl Database {
+    /// Returns true if a provider has a message to send now. It takes no lock.
+    pub async fn has_due_sms(
+        &self,
+        scope: &SmsScope,
+        provider: &str,
+        now_ms: u64,
+    ) -> Result<bool, Error> {
+        let sql = "SELECT 1 FROM sms_messages
+            WHERE tenant = $1 AND state = 'queued' AND provider = $2 AND due_at <= $3 LIMIT 1";
+        let params = [scope.tenant.as_str().into(), provider.into(), Value::Time(now_ms)];
+        Ok(!self.query_status(sql, &params).await?.is_empty())
+    }
+
+    /// Records outcomes, renews the session's lease and claims messages. Returns `None` if the session
+    /// must end, because it has been replaced or its settings are no longer wanted.
+    pub async fn update_sms_session(
+        &self,
+        scope: &SmsScope,
+        session: &Session,
+        update: SessionUpdate<'_>,
+        now_ms: u64,
+    ) -> Result<Option<Vec<ClaimedSms>>, Error> {
+        let mut sms = SmsTransaction::begin(self, scope, now_ms).await?;
+        for (position, outcome) in update.outcomes {
+            sms.record_outcome(session, *position, outcome).await?;
+        }
+        let claimed = match sms.renew(session, update.state).await? {
+            true => Some(sms.claim(session, update.claim_max).await?),
+            false => None,
+        };
+        sms.commit().await.map(|()| claimed)
+    }
+
+    /// Releases a session's lease, so that its successor can start at once.
+    pub async fn end_sms_session(&self, scope: &SmsScope, session: &Session) -> Result<(), Error> {
+        let mut tx = self.begin_for(&scope.tenant).await?;
+        let sql = "UPDATE sms_sessions SET leased_until = $3 WHERE tenant = $1 AND session_id = $2";
+        tx.execute(sql, &[scope.tenant.as_str().into(), session.id.into(), Value::Time(0)]).await?;
+        tx.commit().await
+    }
+}
+
+impl SmsTransaction<'_> {
+    /// Renews a lease, and returns whether the session is still wanted.
+    async fn renew(&mut self, session: &Session, state: &SessionState) -> Result<bool, Error> {
+        let (state, error) = match state {
+            SessionState::Connecting => ("connecting", ""),
+            SessionState::Ready => ("ready", ""),
+            SessionState::Failing(error) => ("failing", error.as_str()),
+        };
+        let sql = "UPDATE sms_sessions SET leased_until = $3, state = $4, error = $5
+            WHERE tenant = $1 AND session_id = $2 RETURNING revision, wanted_until";
+        let until = Value::Time(self.now_ms + LEASE_MS);
+        let params = [self.tenant(), session.id.into(), until, state.into(), columns::name(error)];
+        let rows = self.tx.query(sql, &params).await?;
+        Ok(rows.first().is_some_and(|row| {
+            row.int(0).cast_unsigned() == session.revision && row.time(1) > self.now_ms
+        }))
+    }
+
+    async fn claim(&mut self, session: &Session, count: usize) -> Result<Vec<ClaimedSms>, Error> {
+        if count == 0 {
+            return Ok(Vec::new());
+        }
+        // A campaign keeps only a short backlog here, and its messages go last.
+        let sql = format!(
+            "SELECT position, message_id, number, text, segments, expires_at FROM (
+                SELECT * FROM sms_messages
+                WHERE tenant = $1 AND state = 'queued' AND provider = $2 AND due_at <= $3
+                ORDER BY due_at LIMIT 1000) AS due
+             ORDER BY campaign IS NOT NULL AND call_id IS NULL, due_at, position LIMIT {count}"
+        );
+        let params = [self.tenant(), session.provider.as_str().into(), Value::Time(self.now_ms)];
+        let rows = self.tx.query(&sql, &params).await?;
+        let numbers: Vec<&str> = rows.iter().map(|row| row.text(2)).collect();
+        let listed = do_not_call::listed_among(&mut self.tx, &self.scope.tenant, &numbers).await?;
+        let mut claimed = Vec::new();
+        for row in &rows {
+            if listed.contains(row.text(2)) {
+                let reason = "the recipient is on the do-not-call list";
+                self.set_state(row.int(0), "blocked", reason).await?;
+            } else if row.time(5) <= self.now_ms {
+                self.set_state(row.int(0), "failed", EXPIRED).await?;
+            } else {
+                claimed.push(claimed_from(row));
+            }
+        }
+        if !claimed.is_empty() {
+            let positions: Vec<String> = claimed.iter().map(|it| it.position.to_string()).collect();
+            let sql = format!(
+                "UPDATE sms_messages SET state = 'sending', session_id = $1, updated_at = $2
+                 WHERE position IN ({})",
+                positions.join(", ")
+            );
+            self.tx.execute(&sql, &[session.id.into(), Value::Time(self.now_ms)]).await?;
+        }
+        Ok(claimed)
+    }
+
+    async fn record_outcome(
+        &mut self,
+        session: &Session,
+        position: i64,
+        outcome: &SubmitOutcome,
+    ) -> Result<(), Error> {
+        let sql = "SELECT state, text FROM sms_messages WHERE position = $1 AND session_id = $2";
+        let rows = self.tx.query(sql, &[position.into(), session.id.into()]).await?;
+        let Some(row) = rows.first() else { return Ok(()) };
+        match (row.text(0), outcome) {
+            // A session that stalled for longer than its lease can still resolve the doubt.
+            ("sending" | "unknown", SubmitOutcome::Sent(ids)) => {
+                self.insert_segments(session, position, ids).await?;
+                self.set_state(position, "sent", "").await
+            }
+            ("sending", SubmitOutcome::Retry(_)) if row.is_null(1) => {
+                self.set_state(position, "failed", "the message was erased").await
+            }
+            ("sending", SubmitOutcome::Retry(error)) => {
+                let sql = "UPDATE sms_messages
+                    SET state = 'queued', session_id = NULL, error = $2, due_at = $3
+                    WHERE position = $1";
+                let due = Value::Time(self.now_ms + RETRY_DELAY_MS);
+                self.tx.execute(sql, &[position.into(), columns::name(error), due]).await.map(drop)
+            }
+            ("sending", SubmitOutcome::Failed(error)) => {
+                self.set_state(position, "failed", error).await
+            }
+            ("sending", SubmitOutcome::Unknown(error)) => {
+                self.set_state(position, "unknown", error).await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    async fn insert_segments(
+        &mut self,
+        session: &Session,
+        position: i64,
+        ids: &[String],
+    ) -> Result<(), Error> {
+        let row = |(id, segment): (&String, i64)| -> Vec<Value> {
+            let provider = session.provider.as_str().into();
+            vec![position.into(), segment.into(), self.tenant(), provider, normalise_id(id).into()]
+        };
+        let rows = ids.iter().filter(|id| !id.is_empty()).zip(1_i64..).map(row).collect();
+        let names = ["position", "segment", "tenant", "provider", "provider_id"];
+        self.tx.insert_rows("sms_segments", &names, rows).await
+    }
+}
+
+fn claimed_from(row: &Row) -> ClaimedSms {
+    ClaimedSms {
+        position: row.int(0),
+        id: row.text(1).to_owned(),
+        number: row.text(2).to_owned(),
+        text: row.text(3).to_owned(),
+        segments: u32::try_from(row.int(4)).unwrap_or(1),
+    }
+}

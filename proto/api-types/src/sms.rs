@@ -1,0 +1,64 @@
+//! The rules for the text of an SMS, which the configuration, nodes and workers share.
+
+mod encoding;
+mod templates;
+
+pub use encoding::{Alphabet, SEGMENTS_MAX, count_segments, decode_gsm, decode_ucs2, split};
+pub use templates::{placeholders, render};
+
+use crate::dial_policy::{has_country_code, is_premium_rate};
+
+/// The replies that every provider treats as an opt-out.
+const OPT_OUT_KEYWORDS: [&str; 9] =
+    ["STOP", "STOPALL", "STOPP", "QUIT", "END", "REVOKE", "OPTOUT", "CANCEL", "UNSUBSCRIBE"];
+
+/// Returns true if a reply is an opt-out keyword, ignoring case, spaces and punctuation.
+#[must_use]
+pub fn is_opt_out(text: &str, extra_keywords: &[String]) -> bool {
+    let normalise = |text: &str| -> String {
+        text.chars().filter(|it| it.is_alphanumeric()).flat_map(char::to_uppercase).collect()
+    };
+    let reply = normalise(text);
+    !reply.is_empty()
+        && (OPT_OUT_KEYWORDS.contains(&reply.as_str())
+            || extra_keywords.iter().any(|keyword| normalise(keyword) == reply))
+}
+
+/// Returns why no SMS may be sent to a number, or `None` if one may.
+#[must_use]
+pub fn recipient_problem(number: &str) -> Option<&'static str> {
+    let is_e164 = number.strip_prefix('+').is_some_and(|digits| {
+        (7..=15).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit())
+    });
+    if !is_e164 || !has_country_code(number) {
+        Some("the recipient is not a valid international phone number")
+    } else if is_premium_rate(number) {
+        Some("the recipient is a premium-rate or satellite number")
+    } else {
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_keyword_by_itself_opts_out() {
+        let extra = ["Arrêt".to_owned(), "!".to_owned()];
+        for reply in ["STOP", " stop. ", "Opt-out", "opt out", "Stop all", "ARRÊT"] {
+            assert!(is_opt_out(reply, &extra), "{reply}");
+        }
+        for reply in ["", "?", "Please cancel my appointment", "stopover"] {
+            assert!(!is_opt_out(reply, &extra), "{reply}");
+        }
+    }
+
+    #[test]
+    fn recipient_must_be_an_ordinary_international_number() {
+        assert_eq!(recipient_problem("+4915112345678"), None);
+        for number in ["", "015112345678", "+49", "+49151x2345", "+499001234567"] {
+            assert!(recipient_problem(number).is_some(), "{number}");
+        }
+    }
+}
