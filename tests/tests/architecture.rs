@@ -152,7 +152,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
 ];
 
 /// Third-party crates that only one package may use, each paired with that package.
-const ENCAPSULATED_CRATES: [(&str, &str); 15] = [
+const ENCAPSULATED_CRATES: [(&str, &str); 16] = [
     ("raft", "cluster"),
     ("raft-engine", "cluster"),
     ("protobuf", "cluster"),
@@ -167,6 +167,7 @@ const ENCAPSULATED_CRATES: [(&str, &str); 15] = [
     ("lettre", "worker"),
     ("jsonwebtoken", "worker"),
     ("rusqlite", "history-db"),
+    ("rusmpp", "worker"),
     ("tokio-postgres", "history-db"),
 ];
 

@@ -72,7 +72,7 @@ const COMMON_FIELDS: [&str; 3] = ["tenant", "title", "standard_keys"];
 
 /// All configuration document kinds. The order must match the other fields of the protobuf message
 /// `Document`, because [`DocumentKind`] indexes both. Each name is also that of the kind's message.
-static KINDS: [DocumentKindInfo; 22] = [
+static KINDS: [DocumentKindInfo; 24] = [
     DocumentKindInfo {
         name: "Number",
         cli_names: ["number", "numbers"],
@@ -291,6 +291,26 @@ static KINDS: [DocumentKindInfo; 22] = [
             document::Kind::Category(categories::parse_category(name, fields, diagnostics))
         }),
     },
+    DocumentKindInfo {
+        name: "SmsProvider",
+        cli_names: ["sms-provider", "sms-providers"],
+        description: "An SMPP or HTTP account that sends and receives text messages",
+        scope: DocumentScope::Tenant,
+        max_count: 10,
+        parser: Some(|name, fields, diagnostics| {
+            document::Kind::SmsProvider(crate::sms::parse_provider(name, fields, diagnostics).into())
+        }),
+    },
+    DocumentKindInfo {
+        name: "SmsTemplate",
+        cli_names: ["sms-template", "sms-templates"],
+        description: "The text of an SMS, with placeholders",
+        scope: DocumentScope::Tenant,
+        max_count: 500,
+        parser: Some(|name, fields, diagnostics| {
+            document::Kind::SmsTemplate(crate::sms::parse_template(name, fields, diagnostics))
+        }),
+    },
 ];
 
 /// Returns what a message calls the kind with this YAML name, such as `evaluation form`.
@@ -495,6 +515,10 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
         document::Kind::SamplingRule(rule) => sampling_rules::print_rule(rule),
         document::Kind::Category(category) => {
             YamlMappingBuilder::document("Category", &category.name)
+        }
+        document::Kind::SmsProvider(provider) => crate::sms::print_provider(provider),
+        document::Kind::SmsTemplate(template) => {
+            YamlMappingBuilder::document("SmsTemplate", &template.name)
         }
         document::Kind::Zone(_) | document::Kind::Country(_) => return None,
     })

@@ -170,6 +170,8 @@ pub(super) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
             | document::Kind::Country(_)
             | document::Kind::Prompt(_)
             | document::Kind::Webhook(_)
+            | document::Kind::SmsProvider(_)
+            | document::Kind::SmsTemplate(_)
             | document::Kind::EvaluationForm(_)
             | document::Kind::TenantItself(_),
         )
@@ -259,6 +261,10 @@ impl<'a> ReferenceCollector<'a> {
             }
             Some(flow_step::Kind::Act(act)) => self.action(path, Some(act), step.when.is_none()),
             Some(flow_step::Kind::Set(set)) => self.skill_requirements(&set.skills),
+            Some(flow_step::Kind::Sms(sms)) => {
+                self.required(format!("{path}.sms"), "SmsTemplate", &sms.template);
+                self.required(format!("{path}.sms.provider"), "SmsProvider", &sms.provider);
+            }
             Some(flow_step::Kind::Robot(bot)) => {
                 for intent in &bot.intents {
                     self.action(

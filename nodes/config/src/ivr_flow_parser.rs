@@ -1,7 +1,7 @@
 //! Parses the YAML documents that define IVR flows, without checking references to other documents.
 
 mod dtmf_input_step;
-mod http_lookup_step;
+pub(super) mod http_lookup_step;
 mod ivr_flow_printer;
 mod ivr_step_reachability;
 mod speech_intents;
@@ -38,7 +38,7 @@ pub(super) const FLOW_ACTIONS: [&str; 10] = [
 ];
 /// The syntax of each kind of IVR step, listed in the error message for an invalid step.
 const STEP_ALLOWED: &str = "{ say: PROMPT }, { ask: PROMPT, keys: ... }, { wait: 10s }, { set: ... }, \
-    { http-lookup: URL, keep: ... }, { bot: URL }, { recording: start }, a destination such as { queue: NAME }, \
+    { http-lookup: URL, keep: ... }, { bot: URL }, { sms: TEMPLATE }, { recording: start }, a destination such as { queue: NAME }, \
     { jump: LABEL }, hang-up";
 
 pub(super) fn parse_flow(
@@ -95,6 +95,8 @@ fn parse_step(
     } else if fields.has("http-lookup") {
         step.kind =
             Some(ActionKind::LookUp(http_lookup_step::parse_http_lookup(&mut fields, diagnostics)));
+    } else if let Some(node) = fields.take("sms", diagnostics) {
+        step.kind = crate::sms::parse_step(node, &path_of("sms"), diagnostics).map(ActionKind::Sms);
     } else if fields.has("bot") {
         step.kind =
             Some(ActionKind::Robot(voice_bot_step::parse_bot_step(&mut fields, diagnostics)));

@@ -1,5 +1,5 @@
 //! Finds the stored secrets, such as API keys, that the YAML configuration refers to in HTTP
-//! lookups, SSO settings and webhooks.
+//! lookups, SSO settings, webhooks and SMS providers.
 
 use proto::v1::{Document, DocumentError, document, flow_step};
 
@@ -36,7 +36,7 @@ impl SecretReference {
 
 /// Returns the tenant and name of every secret that stored documents use.
 pub fn secrets_in_use(store: &DocumentStore) -> impl Iterator<Item = (&str, &str)> {
-    let documents = ["Flow", "Centre", "Webhook"]
+    let documents = ["Flow", "Centre", "Webhook", "SmsProvider"]
         .into_iter()
         .filter_map(DocumentKind::from_name)
         .flat_map(|kind| store.of_kind(kind));
@@ -53,6 +53,7 @@ pub(super) fn find_uses(incoming: &[ParsedDocument]) -> Vec<SecretReference> {
             let effect = match sourced.key.kind.name {
                 "Flow" => "the HTTP lookup will fail",
                 "Webhook" => "no events will be sent",
+                "SmsProvider" => "the provider will not work",
                 _ => "SSO logins will fail",
             };
             let message = format!(
@@ -107,6 +108,7 @@ fn secret_fields(document: &Document) -> Vec<(String, &str)> {
         Some(document::Kind::Webhook(webhook)) => {
             named.push(("secret".to_owned(), webhook.secret.as_str()));
         }
+        Some(document::Kind::SmsProvider(provider)) => named = crate::sms_secrets(provider),
         _ => {}
     }
     named.retain(|(_, name)| !name.is_empty());

@@ -19,6 +19,7 @@ mod reference_docs;
 mod renamed_yaml_keys;
 mod report_validation;
 mod single_document_errors;
+mod sms_validation;
 mod speech_validation;
 mod tenant_isolation;
 mod tenant_lookups;

@@ -18,6 +18,7 @@ mod node_connections;
 mod oidc;
 mod outbound_http;
 mod recordings;
+mod sms;
 mod stt;
 mod task_executor;
 #[cfg(test)]

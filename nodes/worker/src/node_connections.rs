@@ -125,6 +125,7 @@ impl NodeConnections {
             for streams in nodes.values_mut() {
                 while streams.join_next().await.is_some() {}
             }
+            self.executor.sms.stop().await;
         };
         if timeout(SHUTDOWN_TIMEOUT, drained).await.is_err() {
             tracing::warn!("some tasks did not finish in time; stopping the worker anyway");

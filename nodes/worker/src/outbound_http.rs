@@ -19,9 +19,14 @@ use proto::v1::{HttpContext, Kept, LookUp, LookupError};
 
 use self::http_client_pool::HttpClientPool;
 pub(crate) use self::{
-    access_token_cache::AccessTokenCache, egress_connector::EgressConnector,
-    egress_policy::EgressPolicy, http_error::HttpError, http_request::OutboundHttpRequest,
-    http_response::HttpResponse, oauth_grant::OAuthGrant,
+    access_token_cache::AccessTokenCache,
+    egress_connector::{EgressConnector, EgressStream, connect_raw},
+    egress_policy::EgressPolicy,
+    http_error::HttpError,
+    http_request::OutboundHttpRequest,
+    http_response::HttpResponse,
+    json_response::scalar_at,
+    oauth_grant::OAuthGrant,
 };
 use crate::http_transport::HttpTransport;
 

@@ -26,6 +26,7 @@ use crate::{
     oidc::OidcClient,
     outbound_http::{AccessTokenCache, EgressPolicy, OutboundHttpClient, OutboundRequestContext},
     recordings::RecordingArchive,
+    sms::SmsRunner,
     stt::SttEngine,
     transcription::Transcriber,
     voicemail_store::VoicemailObjectStore,
@@ -55,6 +56,7 @@ pub(crate) struct TaskExecutor {
     store_hash: String,
     history: Option<HistoryDatabase>,
     recordings: Option<RecordingArchive>,
+    pub(crate) sms: SmsRunner,
     /// The port of this process's health server, which outbound requests must not reach.
     own_port: Option<u16>,
     metrics: TaskMetrics,
@@ -91,6 +93,7 @@ impl TaskExecutor {
         let stt = config.stt.engine(&transport, metrics.stt.clone())?;
         Ok(Self {
             tokens: AccessTokenCache::default(),
+            sms: SmsRunner::new(&transport, own_port),
             mailer: Mailer::new(config.mail.clone(), OutboundHttpClient::new(&transport)),
             tts: config.speech.engine(&transport),
             transcriber: stt.clone().map(Transcriber::new),
@@ -308,6 +311,10 @@ impl TaskExecutor {
             Kind::Webhook(task) => {
                 let result = Box::pin(clients.webhooks.run(self.database()?, task)).await?;
                 Ok(Output::WebhookResult(result))
+            }
+            Kind::Sms(task) => {
+                let result = Box::pin(self.sms.run(self.database()?, *task)).await?;
+                Ok(Output::SmsResult(Box::new(result)))
             }
             Kind::Recording(task) => {
                 let archive = self.recordings.as_ref().ok_or_else(|| unsupported("recordings"))?;

@@ -3,10 +3,15 @@
 mod encoding;
 mod templates;
 
-pub use encoding::{Alphabet, SEGMENTS_MAX, count_segments, decode_gsm, decode_ucs2, split};
+pub use encoding::{Alphabet, SEGMENTS_MAX, count_segments, decode_gsm, split};
 pub use templates::{placeholders, render};
 
-use crate::dial_policy::{has_country_code, is_premium_rate};
+use crate::{
+    dial_policy::{has_country_code, is_premium_rate},
+    number_key,
+    v1::Country,
+    with_plus_sign,
+};
 
 /// The replies that every provider treats as an opt-out.
 const OPT_OUT_KEYWORDS: [&str; 9] =
@@ -22,6 +27,16 @@ pub fn is_opt_out(text: &str, extra_keywords: &[String]) -> bool {
     !reply.is_empty()
         && (OPT_OUT_KEYWORDS.contains(&reply.as_str())
             || extra_keywords.iter().any(|keyword| normalise(keyword) == reply))
+}
+
+/// Returns an address from a provider in E.164 format if it has one. Providers usually leave out the
+/// plus sign, so digits that the tenant's country cannot explain are read as international.
+#[must_use]
+pub fn normalise_number(address: &str, country: Option<&Country>) -> String {
+    let key = number_key(address.trim());
+    let international = || with_plus_sign(key.strip_prefix("00").unwrap_or(&key));
+    let e164 = country.and_then(|country| country.to_e164(&key)).or_else(international);
+    e164.unwrap_or(key)
 }
 
 /// Returns why no SMS may be sent to a number, or `None` if one may.

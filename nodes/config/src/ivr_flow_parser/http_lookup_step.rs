@@ -84,7 +84,10 @@ fn check_url_length(text: &str) -> Result<(), &'static str> {
     if text.len() <= limits::URL_CHARS_MAX { Ok(()) } else { Err("is too long") }
 }
 
-fn parse_body(fields: &mut YamlFieldReader, diagnostics: &mut ParseDiagnostics<'_>) -> String {
+pub(crate) fn parse_body(
+    fields: &mut YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> String {
     let Some(node) = fields.take("body", diagnostics) else { return String::new() };
     let problem = match node.value {
         YamlValue::Text(body) => match json_templates::check_json_template(&body) {
@@ -140,7 +143,7 @@ fn parse_timeout_ms(fields: &mut YamlFieldReader, diagnostics: &mut ParseDiagnos
     })
 }
 
-fn parse_headers(
+pub(crate) fn parse_headers(
     fields: &mut YamlFieldReader,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Vec<HttpHeader> {

@@ -37,6 +37,7 @@ fn print_step(step: &FlowStep) -> YamlOutput {
         }
         Some(ActionKind::Set(set)) => mapping.with("set", print_set_step(set)).build(),
         Some(ActionKind::LookUp(lookup)) => print_http_lookup(mapping, lookup).build(),
+        Some(ActionKind::Sms(sms)) => mapping.with("sms", crate::sms::print_step(sms)).build(),
         Some(ActionKind::Robot(bot)) => print_bot_step(mapping, bot).build(),
         Some(ActionKind::Act(act)) => match routing_yaml::print_action(act) {
             YamlOutput::Map(fields) => fields

@@ -138,7 +138,7 @@ fn successors_of(
                 || voice_bot_step::bot_actions(bot).flatten().any(continues_after_choice);
         }
         Some(ActionKind::WaitSeconds(_)) => can_exit = true,
-        Some(ActionKind::Say(_) | ActionKind::Set(_)) | None => {}
+        Some(ActionKind::Say(_) | ActionKind::Set(_) | ActionKind::Sms(_)) | None => {}
     }
     if falls_through || is_conditional(step.when.as_ref()) {
         steps.push(index + 1);

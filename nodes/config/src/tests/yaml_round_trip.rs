@@ -115,7 +115,12 @@ impl RandomConfigGenerator {
     }
 
     fn target(&mut self) -> Target {
-        let kind = match self.0.u8(0..6) {
+        let kind = match self.0.u8(0..8) {
+            6 => document::Kind::SmsProvider(self.sms_provider().into()),
+            7 => document::Kind::SmsTemplate(proto::v1::SmsTemplate {
+                name: self.name(),
+                text: "Grüße, {name}: #1\nReply \"STOP\".".to_owned(),
+            }),
             4 => target::Kind::Flow(self.name()),
             5 => self.mailbox(),
             0 => target::Kind::Agent(self.name()),
@@ -532,6 +537,28 @@ impl RandomConfigGenerator {
             0 => SamplingRule { calls_per_agent: 2, ..rule },
             _ => SamplingRule { calls_per_agent: 0, period: 0, ..rule },
         }
+    }
+
+    fn sms_provider(&mut self) -> proto::v1::SmsProvider {
+        use proto::v1::{
+            SmppSettings, SmsCallbackSettings, SmsHttpField, SmsHttpSettings, SmsProvider,
+        };
+        let (host, system_id) = ("smsc.example.net".to_owned(), self.name());
+        let smpp = SmppSettings { host, system_id, secret: self.name(), ..self.scalar_fields() };
+        let secret = SmsHttpField { name: "Key".into(), value: String::new(), secret: self.name() };
+        let text = SmsHttpField { name: "Text".into(), value: "{text}".into(), secret: "".into() };
+        let http = SmsHttpSettings {
+            url: "https://sms.example.com/{to_digits}".to_owned(),
+            headers: vec![secret.clone()],
+            form: vec![secret, text],
+            user: self.name(),
+            secret: self.name(),
+            callback: Some(SmsCallbackSettings { secret: self.name(), ..self.scalar_fields() }),
+            ..self.scalar_fields()
+        };
+        let (smpp, http) = if self.0.bool() { (Some(smpp), None) } else { (None, Some(http)) };
+        let sender = ["+4930555000", "null", "007"][self.0.usize(0..3)].to_owned();
+        SmsProvider { name: self.name(), sender, smpp, http, ..self.scalar_fields() }
     }
 
     fn document(&mut self) -> Document {

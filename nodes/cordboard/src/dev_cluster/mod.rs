@@ -91,7 +91,7 @@ async fn serve(
         let attach = || dev_database::attach(tls, node, !args.no_database);
         // Only these kinds need the database first. Other documents are applied as early as possible,
         // because `cordctl status --wait` does not wait for them.
-        let kinds = ["Webhook", "EvaluationForm", "SamplingRule", "Category"];
+        let kinds = ["Webhook", "EvaluationForm", "SamplingRule", "Category", "SmsProvider"];
         if file.as_ref().is_some_and(|file| kinds.iter().any(|kind| file.text.contains(kind))) {
             attach().await?;
         }

@@ -421,6 +421,7 @@ fn describe_step(step: &FlowStep) -> String {
         Some(flow_step::Kind::Set(_)) => "set variables".to_owned(),
         Some(flow_step::Kind::LookUp(request)) => format!("HTTP lookup {}", request.url),
         Some(flow_step::Kind::Robot(bot)) => format!("voice bot {}", bot.url),
+        Some(flow_step::Kind::Sms(sms)) => format!("send SMS {}", sms.template),
         None => String::new(),
     }
 }

@@ -9,7 +9,7 @@ use std::{
     convert::Infallible,
     future::ready,
     io,
-    net::{IpAddr, SocketAddr},
+    net::{IpAddr, Ipv6Addr, SocketAddr},
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
@@ -36,7 +36,7 @@ use tokio_rustls::{
 };
 use tower::{Service, ServiceExt as _, service_fn};
 
-use super::{EgressPolicy, HttpError, proxy_tunnel::open_tunnel};
+use super::{EgressPolicy, HttpError, OutboundRequestContext, proxy_tunnel::open_tunnel};
 use crate::http_transport::HttpTransport;
 
 /// Timeout for opening a connection, including the proxy tunnel and the TLS handshake.
@@ -207,6 +207,31 @@ impl Service<Uri> for EgressConnector {
             connected.map_err(|_| HttpError::unreachable("connecting timed out"))?.map(TokioIo::new)
         })
     }
+}
+
+/// Opens a connection for a protocol other than HTTP. The egress policy applies, but the HTTP proxy is
+/// not used.
+pub(crate) async fn connect_raw(
+    transport: &Arc<HttpTransport>,
+    context: &OutboundRequestContext,
+    (host, port): (&str, u32),
+    has_tls: bool,
+) -> Result<EgressStream, HttpError> {
+    let (transport, policy) = (Arc::clone(transport), context.policy.clone());
+    let connector = EgressConnector { transport, policy, is_grpc: false };
+    let host = if host.parse::<Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_owned() };
+    let uri: Uri = format!("http://{host}:{port}")
+        .parse()
+        .map_err(|_| HttpError::unreachable("the host or the port is invalid"))?;
+    let connect = async {
+        let mut stream = connect_tcp(&uri, connector.allowed_addresses(&uri).await?).await?;
+        if has_tls {
+            stream = connector.start_tls(stream, host_of(&uri), false).await?;
+        }
+        Ok(EgressStream { stream, is_forwarded: false })
+    };
+    let connected = timeout(CONNECT_TIMEOUT, connect).await;
+    connected.map_err(|_| HttpError::unreachable("connecting timed out"))?
 }
 
 fn is_https(uri: &Uri) -> bool {

@@ -58,7 +58,10 @@ impl HttpClientPool {
             request.headers_mut().insert(PROXY_AUTHORIZATION, authorization);
         }
         let client = self.client(request.uri(), connector);
-        client.request(request).await.map_err(|error| HttpError::from_transport(&error))
+        client.request(request).await.map_err(|error| HttpError {
+            is_unsent: error.is_connect(),
+            ..HttpError::from_transport(&error)
+        })
     }
 
     fn client(&self, uri: &Uri, connector: EgressConnector) -> HttpClient {

@@ -11,11 +11,13 @@ pub(crate) struct HttpError {
     /// The cause, which is logged. It never quotes a URL's path, a header or a body, because they
     /// can contain personal data and secrets.
     pub(crate) detail: String,
+    /// True if no connection was opened, so that the server certainly received nothing.
+    pub(crate) is_unsent: bool,
 }
 
 impl HttpError {
     pub(crate) fn new(kind: LookupError, detail: impl Into<String>) -> Self {
-        Self { kind, detail: detail.into() }
+        Self { kind, detail: detail.into(), is_unsent: false }
     }
 
     pub(crate) fn incomplete(detail: impl Into<String>) -> Self {

@@ -41,6 +41,24 @@ impl OutboundHttpRequest {
         Self { method: Method::POST, body: Some(("application/json", json)), ..Self::get(url) }
     }
 
+    /// Creates a POST request with a URL-encoded body.
+    pub(crate) fn post_form(url: Url, form: String) -> Self {
+        let body = Some(("application/x-www-form-urlencoded", form));
+        Self { method: Method::POST, body, ..Self::get(url) }
+    }
+
+    /// Adds a header whose name comes from a document.
+    pub(crate) fn with_configured_header(
+        mut self,
+        name: &str,
+        value: &str,
+    ) -> Result<Self, HttpError> {
+        let name = HeaderName::try_from(name)
+            .map_err(|_| HttpError::incomplete("a header name is invalid"))?;
+        self.headers.insert(name, sensitive_header(value)?);
+        Ok(self)
+    }
+
     /// Creates a request to an OAuth 2.0 token endpoint (RFC 6749, section 2.3.1). A public client
     /// has no secret.
     pub(crate) fn token_request(

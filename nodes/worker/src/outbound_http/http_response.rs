@@ -27,7 +27,7 @@ pub(crate) struct HttpResponse {
 
 impl HttpResponse {
     /// Reads the whole body, unless it exceeds the size limit.
-    pub(super) async fn read(response: Response<Incoming>) -> Result<Self, HttpError> {
+    pub(crate) async fn read(response: Response<Incoming>) -> Result<Self, HttpError> {
         let (head, body) = response.into_parts();
         let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await.map_err(|error| {
             if error.is::<LengthLimitError>() {

@@ -56,7 +56,7 @@ fn parse_values(response: &HttpResponse, keep: &[NamedPath]) -> Result<Vec<Kept>
 ///
 /// A key may itself contain dots, so every dot is tried as the end of the first key, from left to
 /// right. The search visits each JSON value at most once.
-fn scalar_at<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
+pub(crate) fn scalar_at<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
     let child = |key: &str| match value {
         Value::Array(items) => items.get(key.parse::<usize>().ok()?),
         other => other.get(key),

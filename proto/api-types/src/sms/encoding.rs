@@ -94,14 +94,6 @@ pub fn decode_gsm(bytes: &[u8]) -> String {
     text
 }
 
-/// Decodes big-endian UTF-16. An unpaired surrogate becomes U+FFFD.
-#[must_use]
-pub fn decode_ucs2(bytes: &[u8]) -> String {
-    let (pairs, _) = bytes.as_chunks::<2>();
-    let units: Vec<u16> = pairs.iter().map(|pair| u16::from_be_bytes(*pair)).collect();
-    String::from_utf16_lossy(&units)
-}
-
 fn encode_gsm(character: char) -> Option<Vec<u8>> {
     let basic = GSM_BASIC.chars().zip(0_u8..).find(|(known, _)| *known == character);
     match basic {
@@ -134,8 +126,7 @@ mod tests {
         assert_eq!(split("@Aü€_à"), (Alphabet::Gsm, vec![gsm.clone()]));
         assert_eq!(decode_gsm(&gsm), "@Aü€_à");
         let ucs2 = vec![0x04, 0x2f, 0xd8, 0x3d, 0xde, 0x00];
-        assert_eq!(split("Я😀"), (Alphabet::Ucs2, vec![ucs2.clone()]));
-        assert_eq!(decode_ucs2(&ucs2), "Я😀");
+        assert_eq!(split("Я😀"), (Alphabet::Ucs2, vec![ucs2]));
     }
 
     #[test]

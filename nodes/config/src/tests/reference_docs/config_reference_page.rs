@@ -9,6 +9,7 @@ mod document_kind_sections;
 mod form_schema;
 mod reference_table_rows;
 mod routing_sections;
+mod sms_sections;
 mod value_types;
 
 use std::fmt::Write as _;
@@ -136,6 +137,8 @@ fn generate() -> ConfigReferencePage {
             "Forwarding" => document_kind_sections::forwarding(&mut page, kind),
             "Centre" => document_kind_sections::centre(&mut page, kind),
             "Flow" => routing_sections::flow(&mut page, kind),
+            "SmsProvider" => sms_sections::provider(&mut page, kind),
+            "SmsTemplate" => page.kind(kind, &scalar_rows(kind.name)),
             "Prompt" => document_kind_sections::prompt(&mut page, kind),
             "EvaluationForm" => document_kind_sections::evaluation_form(&mut page, kind),
             kind_name => page.kind(

@@ -15,7 +15,7 @@ use super::{
 use crate::{limits, time_syntax::DisplayDuration, yaml_key_aliases::standard_key};
 
 /// The `says` fields that name other documents, with the kind of those documents.
-const REFERENCES: [(&str, &str); 18] = [
+const REFERENCES: [(&str, &str); 20] = [
     ("Agent.leads", "Team"),
     ("Agent.team", "Team"),
     ("Caller.agent", "Agent"),
@@ -34,6 +34,8 @@ const REFERENCES: [(&str, &str); 18] = [
     ("SamplingRule.queues", "Queue"),
     ("SamplingRule.teams", "Team"),
     ("Schedule.calendars", "Calendar"),
+    ("SmsStep.provider", "SmsProvider"),
+    ("SmsStep.template", "SmsTemplate"),
 ];
 
 /// The table row that documents one YAML key.
@@ -161,6 +163,15 @@ fn scalar_row(message: &str, field: &Field) -> Option<ReferenceTableRow> {
     {
         found = found.required();
     }
+    let required_for_sms = [
+        "SmppSettings.host",
+        "SmppSettings.secret",
+        "SmppSettings.system_id",
+        "SmsCallbackSettings.secret",
+        "SmsStep.template",
+        "SmsTemplate.text",
+    ];
+    found.is_required |= required_for_sms.contains(&source.as_str());
     if matches!(field.form, Form::Enum(_)) {
         found = found.with_values(lookup(&source).0.type_name);
     }

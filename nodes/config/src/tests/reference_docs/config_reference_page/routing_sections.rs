@@ -54,6 +54,11 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
             row("set", "FlowStep.set", section("set-step", "Set step")),
             row("http-lookup", "FlowStep.look_up", section("http-lookup-step", "HTTP lookup step")),
             row("bot", "FlowStep.robot", section("voice-bot-step", "Voice bot step")),
+            row(
+                "sms",
+                "FlowStep.sms",
+                either([Reference("SmsTemplate"), section("sms-step", "SMS step")]),
+            ),
             duration("ring", "FlowStep.ring_seconds", &limits::RING_SECONDS),
             row("press-a-key", "FlowStep.key", Boolean).with_default("false"),
         ],
@@ -178,6 +183,7 @@ pub(super) fn flow(page: &mut ConfigReferencePage, kind: DocumentKind) {
         row("secret", "OAuthClient.secret", name()).required(),
     ];
     page.nested("OAuth client", "OAuthClient", &[oauth, scalar_rows("OAuthClient")].concat());
+    page.nested("SMS step", "SmsStep", &scalar_rows("SmsStep"));
     page.nested(
         "Voice bot step",
         "Robot",

@@ -1,0 +1,130 @@
+//! Runs the SMS tasks, and the sessions that send a provider's messages.
+//!
+//! An SMPP connection must outlive a task, so a session runs in the background. A node's poll starts
+//! it, and it continues for as long as the database says that some node wants it.
+
+mod http_sender;
+mod pacer;
+mod session;
+mod smpp_link;
+mod smpp_pdus;
+mod smpp_sender;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::SystemTime,
+};
+
+use history_db::{
+    Database,
+    sms::{Delivery, SmsScope},
+};
+use proto::v1::{
+    SmsMessageList, SmsResult, SmsStatus, SmsTask, TaskFailure, sms_operation::Kind as Operation,
+    sms_result::Kind, task_failure::Reason,
+};
+use tokio::{sync::watch, task::JoinSet};
+
+use self::session::SessionConfig;
+use crate::{
+    history_tasks::database_failure, http_transport::HttpTransport,
+    outbound_http::OutboundRequestContext,
+};
+
+/// Runs the SMS tasks of all of a worker's streams. Dropping it aborts its sessions.
+pub(crate) struct SmsRunner {
+    transport: Arc<HttpTransport>,
+    /// The port of this process's health server, which connections must not reach.
+    own_port: Option<u16>,
+    sessions: Mutex<JoinSet<()>>,
+    is_stopping: watch::Sender<bool>,
+}
+
+impl SmsRunner {
+    pub(crate) fn new(transport: &Arc<HttpTransport>, own_port: Option<u16>) -> Self {
+        let (transport, is_stopping) = (Arc::clone(transport), watch::Sender::new(false));
+        Self { transport, own_port, sessions: Mutex::default(), is_stopping }
+    }
+
+    pub(crate) async fn run(
+        &self,
+        database: &Database,
+        task: SmsTask,
+    ) -> Result<SmsResult, TaskFailure> {
+        let operation = task.operation.unwrap_or_default();
+        let tenant = config::tenant_name(&operation.tenant).to_owned();
+        let scope = SmsScope { tenant, webhooks: operation.subscriptions };
+        let unsupported = || Reason::Temporary("upgrade the worker for this SMS task".into());
+        let kind = match operation.kind.ok_or_else(unsupported)? {
+            Operation::Poll(poll) => {
+                let polled = Box::pin(database.poll_sms(&scope, &poll, now_ms())).await;
+                let (status, sessions) = polled.map_err(database_failure)?;
+                let context =
+                    OutboundRequestContext::new(task.context.unwrap_or_default(), self.own_port);
+                let mut running = self.sessions.lock().unwrap_or_else(PoisonError::into_inner);
+                while running.try_join_next().is_some() {}
+                for session in sessions {
+                    let mut providers = poll.providers.iter().filter_map(|it| it.document.as_ref());
+                    let provider = providers.find(|provider| provider.name == session.provider);
+                    let config = SessionConfig {
+                        database: database.clone(),
+                        scope: scope.clone(),
+                        provider: provider.cloned().unwrap_or_default(),
+                        country: task.country.clone(),
+                        transport: Arc::clone(&self.transport),
+                        context: context.clone(),
+                    };
+                    running.spawn(session::run(config, session, self.is_stopping.subscribe()));
+                }
+                Ok(Some(Kind::Status(status)))
+            }
+            Operation::Enqueue(request) => {
+                let result = database.send_sms(&scope, &request, now_ms()).await;
+                result.map(|result| Some(result.map_or_else(Kind::Refusal, Kind::Message)))
+            }
+            Operation::List(request) => {
+                database.list_sms(&scope, &request).await.map(|list| Some(Kind::Messages(list)))
+            }
+            Operation::Get(id) => database.get_sms(&scope, id).await.map(|found| {
+                let messages = found.into_iter().collect();
+                Some(Kind::Messages(SmsMessageList { messages, ..SmsMessageList::default() }))
+            }),
+            Operation::ListProviders(_) => {
+                let providers = database.sms_providers(&scope, now_ms()).await;
+                providers.map(|providers| {
+                    Some(Kind::Status(SmsStatus { providers, ..SmsStatus::default() }))
+                })
+            }
+            Operation::Inbound(message) => {
+                receive(database, &scope, Delivery::Message(message)).await
+            }
+            Operation::Receipt(receipt) => {
+                receive(database, &scope, Delivery::Receipt(receipt)).await
+            }
+        };
+        Ok(SmsResult { kind: kind.map_err(database_failure)? })
+    }
+
+    /// Ends the sessions after their messages in progress, so that no outcome is lost.
+    pub(crate) async fn stop(&self) {
+        self.is_stopping.send_replace(true);
+        let mut sessions =
+            std::mem::take(&mut *self.sessions.lock().unwrap_or_else(PoisonError::into_inner));
+        while sessions.join_next().await.is_some() {}
+    }
+}
+
+async fn receive(
+    database: &Database,
+    scope: &SmsScope,
+    delivery: Delivery,
+) -> Result<Option<Kind>, history_db::Error> {
+    Box::pin(database.receive_sms(scope, &[delivery], now_ms())).await.map(|()| None)
+}
+
+fn now_ms() -> u64 {
+    let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+    u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
+}

@@ -1,0 +1,118 @@
+//! Sends one message through a provider's HTTP API.
+
+use std::time::{Duration, SystemTime};
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use history_db::sms::{ClaimedSms, SubmitOutcome};
+use hyper::{Response, StatusCode, body::Incoming};
+use proto::v1::SmsHttpSettings;
+use tokio::time::timeout;
+use url::form_urlencoded;
+
+use super::{pacer::Pacer, session::SessionConfig};
+use crate::{
+    http_transport::retry_after,
+    outbound_http::{HttpError, HttpResponse, OutboundHttpClient, OutboundHttpRequest, scalar_at},
+};
+
+/// How long a provider is left alone after a failure, unless it names a time.
+const PAUSE: Duration = Duration::from_secs(5);
+const PAUSE_MAX: Duration = Duration::from_secs(300);
+
+pub(super) async fn send(
+    config: &SessionConfig,
+    client: &OutboundHttpClient,
+    pacer: &Pacer,
+    message: &ClaimedSms,
+) -> SubmitOutcome {
+    let Some(http) = &config.provider.http else {
+        return SubmitOutcome::Failed("the provider has neither smpp nor http settings".to_owned());
+    };
+    let request = match build_request(config, http, message) {
+        Ok(request) => request,
+        Err(error) => return SubmitOutcome::Failed(error.detail),
+    };
+    pacer.wait(message.segments).await;
+    let sent =
+        timeout(config.timeout(), Box::pin(client.send_once(&request, &config.context))).await;
+    let (outcome, pause) = match sent {
+        Ok(Ok(response)) if response.status().is_success() => {
+            let id = timeout(config.timeout(), message_id(response, &http.id_path)).await;
+            return SubmitOutcome::Sent(id.ok().flatten().into_iter().collect());
+        }
+        Ok(Ok(response)) => {
+            let status = response.status();
+            let error = format!("the provider returned HTTP status {status}");
+            let pause = retry_after(response.headers(), SystemTime::now()).unwrap_or(PAUSE);
+            match status {
+                // These concern the account and not the message.
+                StatusCode::TOO_MANY_REQUESTS
+                | StatusCode::UNAUTHORIZED
+                | StatusCode::PAYMENT_REQUIRED => (SubmitOutcome::Retry(error), pause),
+                // A proxy can report a failure after the provider has accepted the message.
+                _ if status.is_server_error() => (SubmitOutcome::Unknown(error), pause),
+                _ => return SubmitOutcome::Failed(error),
+            }
+        }
+        Ok(Err(error)) if error.is_unsent => (SubmitOutcome::Retry(error.detail), PAUSE),
+        Ok(Err(error)) => (SubmitOutcome::Unknown(error.detail), PAUSE),
+        Err(_) => {
+            (SubmitOutcome::Unknown("the provider did not respond in time".to_owned()), PAUSE)
+        }
+    };
+    pacer.pause(pause.min(PAUSE_MAX));
+    outcome
+}
+
+fn build_request(
+    config: &SessionConfig,
+    http: &SmsHttpSettings,
+    message: &ClaimedSms,
+) -> Result<OutboundHttpRequest, HttpError> {
+    let value = |name: &str| match name {
+        "to" => Some(message.number.clone()),
+        "to_digits" => Some(message.number.trim_start_matches('+').to_owned()),
+        "from" => Some(config.provider.sender.clone()),
+        "text" => Some(message.text.clone()),
+        "id" => Some(message.id.clone()),
+        _ => None,
+    };
+    let url = config::expand_url(&http.url, value)
+        .map_err(|problem| HttpError::incomplete(format!("the URL {problem}")))?;
+    let mut request = if !http.body.is_empty() {
+        let json = config::expand_json(&http.body, value);
+        let json =
+            json.ok_or_else(|| HttpError::incomplete("the body has an unknown placeholder"))?;
+        OutboundHttpRequest::post_json(url, json)
+    } else if !http.form.is_empty() {
+        let mut form = form_urlencoded::Serializer::new(String::new());
+        for field in &http.form {
+            let text = match field.secret.as_str() {
+                "" => proto::sms::render(&field.value, value).map_err(HttpError::incomplete)?,
+                secret => config.secret(secret).to_owned(),
+            };
+            form.append_pair(&field.name, &text);
+        }
+        OutboundHttpRequest::post_form(url, form.finish())
+    } else {
+        OutboundHttpRequest::get(url)
+    };
+    if !http.user.is_empty() {
+        let credentials = STANDARD.encode(format!("{}:{}", http.user, config.secret(&http.secret)));
+        request = request.with_header("authorization", &format!("Basic {credentials}"))?;
+    }
+    for header in &http.headers {
+        let text = match header.secret.as_str() {
+            "" => header.value.as_str(),
+            secret => config.secret(secret),
+        };
+        request = request.with_configured_header(&header.name, text)?;
+    }
+    Ok(request)
+}
+
+async fn message_id(response: Response<Incoming>, path: &str) -> Option<String> {
+    let body = HttpResponse::read(response).await.ok()?.json().ok()?;
+    let id = scalar_at(&body, path)?;
+    Some(id.as_str().map_or_else(|| id.to_string(), str::to_owned))
+}

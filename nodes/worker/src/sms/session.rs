@@ -1,0 +1,180 @@
+//! Claims a provider's messages from the outbox, submits them and records their outcomes.
+
+use std::{sync::Arc, time::Duration};
+
+use history_db::{
+    Database,
+    sms::{ClaimedSms, Session, SessionState, SessionUpdate, SmsScope, SubmitOutcome},
+};
+use proto::v1::{Country, SmsProvider};
+use tokio::{
+    sync::{mpsc, watch},
+    task::JoinSet,
+    time::{Instant, sleep, timeout},
+};
+
+use super::{http_sender, now_ms, pacer::Pacer, smpp_link, smpp_sender};
+use crate::{
+    http_transport::HttpTransport,
+    outbound_http::{OutboundHttpClient, OutboundRequestContext},
+};
+
+/// Minimum time between two transactions, so that each covers several messages.
+const BUSY_INTERVAL: Duration = Duration::from_millis(20);
+/// How often an idle session looks for messages. A message is claimed at most this long before it is
+/// submitted, so the do-not-call check is fresh.
+const IDLE_INTERVAL: Duration = Duration::from_millis(200);
+/// How often an idle session renews its lease, and learns whether it is still wanted.
+const RENEW_INTERVAL: Duration = Duration::from_secs(2);
+/// How many failed transactions in a row make a session drop its outcomes, which become unknown.
+const DATABASE_FAILURES_MAX: u32 = 120;
+
+/// The settings of a session. They never change; the session is replaced instead.
+pub(super) struct SessionConfig {
+    pub(super) database: Database,
+    pub(super) scope: SmsScope,
+    /// The provider's document with its defaults filled in.
+    pub(super) provider: SmsProvider,
+    pub(super) country: Option<Country>,
+    pub(super) transport: Arc<HttpTransport>,
+    pub(super) context: OutboundRequestContext,
+}
+
+impl SessionConfig {
+    /// Returns how long the provider has to respond.
+    pub(super) fn timeout(&self) -> Duration {
+        Duration::from_secs(self.provider.timeout_seconds.into())
+    }
+
+    pub(super) fn secret(&self, name: &str) -> &str {
+        self.context.secrets.get(name).map_or("", String::as_str)
+    }
+}
+
+/// Submits messages with the provider's protocol.
+struct Sender {
+    config: Arc<SessionConfig>,
+    pacer: Pacer,
+    state: watch::Sender<SessionState>,
+    protocol: Protocol,
+}
+
+enum Protocol {
+    Smpp(mpsc::Sender<smpp_link::Submission>),
+    Http(OutboundHttpClient),
+}
+
+/// Runs a session until it is no longer wanted or the worker stops.
+pub(super) async fn run(config: SessionConfig, session: Session, stop: watch::Receiver<bool>) {
+    let (config, mut link) = (Arc::new(config), JoinSet::new());
+    let state = watch::Sender::new(SessionState::Connecting);
+    let protocol = if config.provider.smpp.is_some() {
+        let (submissions, receiver) =
+            mpsc::channel(config.provider.concurrency_max.max(1) as usize);
+        link.spawn(smpp_link::run(Arc::clone(&config), receiver, state.clone()));
+        Protocol::Smpp(submissions)
+    } else {
+        state.send_replace(SessionState::Ready);
+        Protocol::Http(OutboundHttpClient::new(&config.transport))
+    };
+    let pacer = Pacer::new(config.provider.segments_per_second_max);
+    let sender = Arc::new(Sender { config: Arc::clone(&config), pacer, state, protocol });
+    Box::pin(send_until_stopped(&sender, &session, &stop)).await;
+    // The link unbinds when its channel closes.
+    drop(sender);
+    let _ = timeout(smpp_link::CLOSE_TIMEOUT, link.join_next()).await;
+    // If this fails, the lease expires.
+    let _ = config.database.end_sms_session(&config.scope, &session).await;
+}
+
+async fn send_until_stopped(sender: &Arc<Sender>, session: &Session, stop: &watch::Receiver<bool>) {
+    let SessionConfig { database, scope, provider, .. } = &*sender.config;
+    let (mut running, mut outcomes) = (JoinSet::new(), Vec::<(i64, SubmitOutcome)>::new());
+    let (mut is_ending, mut failures) = (false, 0);
+    let (mut reported, mut renew_at) = (SessionState::Connecting, Instant::now());
+    loop {
+        is_ending |= *stop.borrow();
+        if is_ending && running.is_empty() && outcomes.is_empty() {
+            return;
+        }
+        let state = sender.state.borrow().clone();
+        let mut claim_max = if is_ending { 0 } else { sender.capacity(&state, running.len()) };
+        if claim_max > 0 && outcomes.is_empty() {
+            let has_due = database.has_due_sms(scope, &provider.name, now_ms()).await;
+            claim_max *= usize::from(has_due.unwrap_or(false));
+        }
+        let has_news = !outcomes.is_empty() || state != reported;
+        if claim_max > 0 || has_news || Instant::now() >= renew_at {
+            let update = SessionUpdate { state: &state, outcomes: &outcomes, claim_max };
+            match database.update_sms_session(scope, session, update, now_ms()).await {
+                Ok(claimed) => {
+                    is_ending |= claimed.is_none();
+                    for message in claimed.unwrap_or_default() {
+                        let sender = Arc::clone(sender);
+                        running.spawn(async move {
+                            (message.position, Box::pin(sender.send(&message)).await)
+                        });
+                    }
+                    outcomes.clear();
+                    (failures, reported, renew_at) = (0, state, Instant::now() + RENEW_INTERVAL);
+                }
+                // The transaction may have claimed messages that this session does not know. Ending
+                // the session gets them reported as unknown.
+                Err(error) => {
+                    if failures == 0 {
+                        let (tenant, provider) = (&scope.tenant, &provider.name);
+                        tracing::warn!(tenant, provider, %error, "stopped sending SMS: database error");
+                    }
+                    (is_ending, failures) = (true, failures + 1);
+                    if failures >= DATABASE_FAILURES_MAX {
+                        return;
+                    }
+                    sleep(Duration::from_secs(1)).await;
+                }
+            }
+        }
+        sleep(BUSY_INTERVAL).await;
+        if running.is_empty() {
+            sleep(IDLE_INTERVAL).await;
+        } else if let Ok(Some(finished)) = timeout(IDLE_INTERVAL, running.join_next()).await {
+            let rest = std::iter::from_fn(|| running.try_join_next());
+            for result in std::iter::once(finished).chain(rest) {
+                match result {
+                    Ok(outcome) => outcomes.push(outcome),
+                    Err(_) => is_ending = true,
+                }
+            }
+        }
+    }
+}
+
+impl Sender {
+    /// Returns the number of messages that can be submitted shortly.
+    fn capacity(&self, state: &SessionState, running: usize) -> usize {
+        // Only a request can show that an HTTP provider has recovered.
+        let limit = match (&self.protocol, state) {
+            (_, SessionState::Ready) => self.config.provider.concurrency_max as usize,
+            (Protocol::Http(_), _) => 1,
+            (Protocol::Smpp(_), _) => 0,
+        };
+        limit.saturating_sub(running).min(self.pacer.capacity(IDLE_INTERVAL))
+    }
+
+    async fn send(&self, message: &ClaimedSms) -> SubmitOutcome {
+        match &self.protocol {
+            Protocol::Smpp(link) => {
+                smpp_sender::send(&self.config, link, &self.pacer, message).await
+            }
+            Protocol::Http(client) => {
+                let outcome = http_sender::send(&self.config, client, &self.pacer, message).await;
+                self.state.send_replace(match &outcome {
+                    SubmitOutcome::Sent(_) | SubmitOutcome::Failed(_) => SessionState::Ready,
+                    SubmitOutcome::Retry(error) | SubmitOutcome::Unknown(error) => {
+                        SessionState::Failing(error.clone())
+                    }
+                });
+                outcome
+            }
+        }
+    }
+}
