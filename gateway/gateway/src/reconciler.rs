@@ -9,6 +9,7 @@
 //! orders, and `command_replies.rs` handles the replies to commands.
 
 mod call_leg;
+mod campaign_legs;
 mod command_replies;
 mod desired_leg_state;
 mod dtmf;
@@ -16,6 +17,7 @@ mod early_media;
 mod failover;
 mod inbound_sip_message;
 mod leg_end_reports;
+mod machine_detection_control;
 mod outbound_calls;
 mod phone_registrations;
 mod recorded_legs;
@@ -44,10 +46,12 @@ use sip::{
 
 use self::{
     call_leg::{CallLeg, LegAcceptanceStatus},
+    campaign_legs::CampaignLegs,
     dtmf::DtmfBatch,
     failover::FailoverQueue,
     inbound_sip_message::InboundSipMessage,
     leg_end_reports::LegEndReport,
+    machine_detection_control::LegMachineDetection,
     phone_registrations::SipFlowRegistrations,
     recorded_legs::RecordedLeg,
     speech_recognition_control::LegRecognition,
@@ -67,7 +71,7 @@ use crate::{
     registered_phones::{RegisteredPhones, SipAccessLookup},
     shard_messages::{CommandReplyTag, CommandUrgency, ShardCommand},
     sip_trace::SipTraceBuffer,
-    speech_recognition::RecognitionSession,
+    speech_recognition::{MachineDetectionSession, RecognitionSession},
     trunks::SharedTrunks,
     voice_bots::VoiceBotRequest,
     voicemail::VoicemailRecordingRequest,
@@ -111,6 +115,8 @@ pub(crate) trait ReconcilerIo: Send {
     fn start_bot(&mut self, call: VoiceBotRequest);
     /// Starts listening for an utterance. Its progress goes to `LegReconciler::on_speech_reported`.
     fn recognize_speech(&mut self, session: RecognitionSession);
+    /// Starts answering machine detection. Its results go to `LegReconciler::on_machine_detected`.
+    fn detect_machine(&mut self, session: MachineDetectionSession);
     /// Submits a command to the tenant's Raft shard. Returns false if there is no connection to it
     /// or its queue is full.
     fn submit(&mut self, tenant: u32, command: ShardCommand) -> bool;
@@ -197,6 +203,9 @@ pub(crate) struct LegReconciler {
     bots: HashMap<MediaLegId, AttachedVoiceBot>,
     /// Speech recognition by leg.
     recognitions: HashMap<MediaLegId, LegRecognition>,
+    /// Answering machine detection by leg.
+    machine_detections: HashMap<MediaLegId, LegMachineDetection>,
+    campaign_legs: CampaignLegs,
     /// Time of the latest event in Unix milliseconds.
     now_ms: u64,
     /// SIP addresses of all gateways as `host:port`.
@@ -252,6 +261,8 @@ impl LegReconciler {
             voicemail_downloads: HashMap::new(),
             bots: HashMap::new(),
             recognitions: HashMap::new(),
+            machine_detections: HashMap::new(),
+            campaign_legs: CampaignLegs::default(),
             now_ms: 0,
             gateways: Arc::default(),
             failover_queue: FailoverQueue::default(),
@@ -488,6 +499,7 @@ impl LegReconciler {
     fn remove_leg(&mut self, key: MediaLegId) {
         self.stop_bot(key);
         self.stop_recognition(key);
+        self.machine_detections.remove(&key);
         self.pending_invites.remove(&key);
         self.webrtc_deadlines.remove(key);
         self.recordings.remove(&key);
@@ -542,6 +554,7 @@ impl LegReconciler {
         self.stop_early_media(key);
         self.stop_bot(key);
         self.stop_recognition(key);
+        self.machine_detections.remove(&key);
         self.flush_dtmf_batch(key);
         let Some(leg) = self.legs.get_mut(&key).filter(|leg| leg.is_active()) else { return };
         let (tenant, generation, owner_epoch) = (leg.tenant, leg.generation, leg.owner_epoch);
@@ -568,9 +581,17 @@ impl LegReconciler {
             return;
         }
         let (call, leg) = (key.call, key.leg);
-        let (cause, sip_status) = (cause.into(), status.into());
-        let end =
-            v1::EndLeg { call, leg, cause, sip_status, tenure: owner_epoch, moved_to, sound: None };
+        let not_dialled = self.campaign_legs.is_not_dialled(key);
+        let end = v1::EndLeg {
+            call,
+            leg,
+            cause: cause.into(),
+            sip_status: if not_dialled { 0 } else { status.into() },
+            tenure: owner_epoch,
+            moved_to,
+            sound: None,
+            not_dialled,
+        };
         self.queue_end_report(
             LegEndReport { tenant, generation, end },
             had_port && may_have_statistics,

@@ -34,7 +34,7 @@ use crate::{
     shard_connector::ShardConnections,
     shard_messages::{CallLocation, ShardCommand},
     sip_trace::SipTraceBuffer,
-    speech_recognition::{RecognitionSession, SpeechRecognizer},
+    speech_recognition::{MachineDetectionSession, RecognitionSession, SpeechRecognizer},
     startup_config::GatewayConfig,
     tcp_transport::SipTcpSender,
     udp_transport::{DatagramBuffer, UdpTransport},
@@ -246,6 +246,9 @@ impl SipWorker {
             }
             SipWorkerMessage::SpeechReported { key, number, result } => {
                 reconciler.on_speech_reported(key, number, result.map(|result| *result))
+            }
+            SipWorkerMessage::MachineDetected { key, result } => {
+                reconciler.on_machine_detected(key, result)
             }
             SipWorkerMessage::MwiTarget { id, phone } => {
                 reconciler.update_mwi_target(now_ms, id, phone)
@@ -640,6 +643,10 @@ impl ReconcilerIo for SipWorkerIo {
 
     fn recognize_speech(&mut self, session: RecognitionSession) {
         self.recognizer.start(session);
+    }
+
+    fn detect_machine(&mut self, session: MachineDetectionSession) {
+        self.recognizer.detect_machine(session);
     }
 
     fn has_capacity(&self, tenant: u32) -> bool {

@@ -2,8 +2,9 @@
 //! grammar. The start of speech and the result go to the SIP worker that owns the call leg.
 //!
 //! Sessions run on the main Tokio runtime, so that they cannot delay SIP or media threads. The audio
-//! is kept in memory only.
+//! is kept in memory only. Answering machine detection runs in the same way, but needs no node.
 
+mod machine_detection_session;
 mod utterance_listener;
 
 use std::{
@@ -28,6 +29,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
+pub(crate) use self::machine_detection_session::MachineDetectionSession;
 use self::utterance_listener::listen;
 use crate::{
     cluster_config::SharedDirectory,

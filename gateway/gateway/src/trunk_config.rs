@@ -13,6 +13,8 @@ use crate::{cidr::CidrBlock, dns::SipHost};
 const PRIORITY_DEFAULT: u32 = 10;
 /// Default interval between OPTIONS health checks in seconds.
 const OPTIONS_SECONDS_DEFAULT: u32 = 30;
+/// Default percentage of a trunk's limits up to which campaigns start calls.
+const CAMPAIGN_PERCENT_DEFAULT: u32 = 80;
 /// Default registration expiry in seconds.
 const EXPIRES_SECONDS_DEFAULT: u32 = 300;
 
@@ -40,6 +42,8 @@ pub(crate) struct TrunkConfig {
     pub(crate) calls_max: Option<u32>,
     /// Maximum number of new calls per second, or `None` for no limit.
     pub(crate) calls_per_second_max: Option<u32>,
+    /// The percentage of both limits up to which campaigns start calls.
+    pub(crate) campaign_percent: u32,
     pub(crate) options_ms: u64,
     /// Credentials for the carrier's digest challenges.
     pub(crate) login: Option<ClientCredentials>,
@@ -99,6 +103,7 @@ impl TrunkConfig {
             weight: or_default(from.weight, 1),
             calls_max: Some(from.calls_max).filter(|limit| *limit > 0),
             calls_per_second_max: Some(from.calls_per_second_max).filter(|limit| *limit > 0),
+            campaign_percent: or_default(from.campaign_percent, CAMPAIGN_PERCENT_DEFAULT).min(100),
             options_ms: u64::from(or_default(from.options_seconds, OPTIONS_SECONDS_DEFAULT))
                 * 1_000,
             login: from.login.as_ref().and_then(|login| parse_login(&from.name, login)),

@@ -33,7 +33,7 @@ use trunk_health::TrunkAddressHealth;
 use trunk_registrations::TrunkRegistrations;
 
 pub(crate) use outbound_route::OutboundRoute;
-pub(crate) use route_retry::should_retry;
+pub(crate) use route_retry::{is_definite_rejection, should_retry};
 pub(crate) use trunk_call_limits::{TrunkCallSlot, TrunkLimitError};
 
 /// Maximum number of routes tried per call.
@@ -220,7 +220,17 @@ impl TrunkTable {
         trunk: &TrunkConfig,
     ) -> Result<TrunkCallSlot, TrunkLimitError> {
         let limiter = self.limiters.get_mut(&trunk.name).ok_or(TrunkLimitError::Removed)?;
-        limiter.reserve(now_ms.saturating_mul(1_000), trunk)
+        limiter.reserve(now_ms.saturating_mul(1_000), trunk, 100)
+    }
+
+    /// Reserves capacity for a campaign call, which must leave part of the trunk for other calls.
+    pub(crate) fn reserve_campaign_slot(
+        &mut self,
+        now_ms: u64,
+        trunk: &TrunkConfig,
+    ) -> Result<TrunkCallSlot, TrunkLimitError> {
+        let limiter = self.limiters.get_mut(&trunk.name).ok_or(TrunkLimitError::Removed)?;
+        limiter.reserve(now_ms.saturating_mul(1_000), trunk, trunk.campaign_percent)
     }
 
     /// Reserves capacity on a trunk for a call even if this exceeds the trunk's limits. It is used

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Instant};
 
 use bytes::Bytes;
-use media::{MediaEvent, MediaLegId};
+use media::{MediaEvent, MediaLegId, machine_detection::DetectionResult};
 use proto::v1::{EndRecording, Order, RecognitionResult};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
@@ -44,6 +44,8 @@ pub(crate) enum SipWorkerMessage {
     BotEnded { key: MediaLegId, number: u32, result: VoiceBotResult },
     /// The start of a caller's speech if `result` is `None`, or else what the caller said.
     SpeechReported { key: MediaLegId, number: u32, result: Option<Box<RecognitionResult>> },
+    /// A result of answering machine detection.
+    MachineDetected { key: MediaLegId, result: DetectionResult },
     /// A SIP message that matched no call on this gateway, and the result of asking the cluster
     /// which gateway owns its call.
     CallOwnerLocated { stray: StraySipMessage, location: CallLocation },

@@ -21,7 +21,7 @@
 //! DTLS on its RTP port (`webrtc`) and is then an ordinary SRTP leg. `voicemail_recorder` captures
 //! voicemail, and `call_capture` copies the payloads of recorded calls. For speech recognition,
 //! `speech_tap` copies the decoded audio, in which `endpointing` finds an utterance with the help of
-//! `voice_activity`.
+//! `voice_activity`. `machine_detection` tells answering machines from people in the same audio.
 //!
 //! An external media relay would implement [`MediaBackend`]. After a failover, a stream restarts
 //! with a new SSRC (announced by re-INVITE) and its music resumes at about the same position
@@ -36,6 +36,7 @@ mod event_loop;
 pub mod g711;
 pub mod jitter_buffer;
 mod leg_table;
+pub mod machine_detection;
 mod media_config;
 mod media_counters;
 mod media_error;

@@ -1,5 +1,4 @@
-//! Measures the level of one frequency in audio with the Goertzel algorithm. Only tests and load
-//! generators use it.
+//! Measures the level of one frequency in audio with the Goertzel algorithm.
 
 use std::f64::consts::TAU;
 

@@ -136,6 +136,13 @@ pub(crate) struct InviteAttempt {
     pub(crate) remaining_addresses: Vec<TransportFlow>,
 }
 
+impl OutgoingInvite {
+    /// Returns false if the call is being cancelled, or has rung and must ring only once.
+    pub(crate) fn may_retry(&self) -> bool {
+        self.termination.is_none() && !(self.rang && self.attempt.invite.ring_once)
+    }
+}
+
 impl InviteAttempt {
     pub(crate) fn new(invite: InviteParams) -> Self {
         Self {

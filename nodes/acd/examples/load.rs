@@ -208,6 +208,7 @@ impl RoutingBenchmark {
                 tenure: 0,
                 moved_to: Vec::new(),
                 sound: None,
+                not_dialled: false,
             }));
         }
         while let Some((call, leg)) = self.ringing.pop_front() {
@@ -240,6 +241,7 @@ impl RoutingBenchmark {
             tenure: 0,
             moved_to: Vec::new(),
             sound: None,
+            not_dialled: false,
         }));
         self.run_gateway();
         self.offer();

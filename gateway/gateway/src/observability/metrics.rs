@@ -18,6 +18,7 @@ use crate::{admission_control::AdmissionStats, shard_messages::ShardCommand, tru
 
 use super::call_tracing::CallTraceSampler;
 
+mod campaign_metrics;
 mod media_plane_metrics;
 mod media_quality_metrics;
 mod recording_metrics;
@@ -25,6 +26,8 @@ mod speech_recognition_metrics;
 mod trunk_metrics;
 mod voice_bot_metrics;
 
+use campaign_metrics::CampaignMetrics;
+pub(crate) use campaign_metrics::NotDialledReason;
 use media_plane_metrics::MediaPlaneMetrics;
 use media_quality_metrics::MediaQualityMetrics;
 use recording_metrics::RecordingMetrics;
@@ -156,6 +159,7 @@ pub(crate) struct GatewayMetrics {
     media_quality: MediaQualityMetrics,
     pub(crate) bots: VoiceBotMetrics,
     pub(crate) speech: SpeechRecognitionMetrics,
+    pub(crate) campaigns: CampaignMetrics,
     pub(crate) recording: RecordingMetrics,
     admission: [Counter; AdmissionStats::NAMES.len()],
     media: MediaPlaneMetrics,
@@ -277,6 +281,7 @@ impl GatewayMetrics {
         let media_quality = MediaQualityMetrics::new(registry);
         let bots = VoiceBotMetrics::new(registry);
         let speech = SpeechRecognitionMetrics::new(registry);
+        let campaigns = CampaignMetrics::new(registry);
         let recording = RecordingMetrics::new(registry);
         let trunks = TrunkMetrics::new(registry);
         Self {
@@ -305,6 +310,7 @@ impl GatewayMetrics {
             media_quality,
             bots,
             speech,
+            campaigns,
             recording,
             connections_refused,
             certificate_reloads,

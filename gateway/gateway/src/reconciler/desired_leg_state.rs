@@ -13,6 +13,7 @@ use crate::trunk_config::srtp_mode;
 use super::{
     CallLegPhase, GatewayDrainState, LegAcceptanceStatus, LegReconciler,
     call_leg::{CallLeg, DesiredLegState, LegAnnouncement},
+    outbound_calls::auto_answer_headers,
 };
 
 /// SIP header that names the queue of a call that is offered to an agent.
@@ -108,6 +109,7 @@ impl LegReconciler {
         if let Some(desired) = &order.want {
             self.update_bot(key, desired);
             self.update_recognition(key, desired);
+            self.update_machine_detection(key, desired);
         }
         let (Some(leg), Some(desired)) = (self.legs.get_mut(&key), order.want) else { return };
         let resolve_prompts = |language: &str, parts: &[String]| {
@@ -219,12 +221,15 @@ impl LegReconciler {
 
     /// Builds the INVITE that rings an agent's phone.
     pub(super) fn ring_invite(&self, ring: v1::Ring, media: LocalMedia) -> InviteParams {
+        let srtp = srtp_mode(ring.srtp());
+        let mut headers = vec![(QUEUE_HEADER.to_owned(), ring.queue)];
+        headers.extend(auto_answer_headers(ring.auto_answer));
         InviteParams {
-            srtp: srtp_mode(ring.srtp()),
+            srtp,
             caller: ring.caller,
             caller_name: ring.caller_name,
             number: ring.number,
-            headers: vec![(QUEUE_HEADER.to_owned(), ring.queue)],
+            headers,
             route: split_path(&ring.path),
             replaces: ring.replaces,
             history: ring.history,
@@ -242,6 +247,7 @@ impl LegReconciler {
             Some(DesiredLegState::Hear(sources, leg_announcement)) => {
                 if self.ensure_answered(now_ms, key) {
                     self.start_recognition(key);
+                    self.start_machine_detection(key);
                     self.apply_audio_sources(key, &sources);
                     if let Some(leg_announcement) = &leg_announcement
                         && let Some(parts) = self.playable_parts(key, leg_announcement)

@@ -136,6 +136,7 @@ impl LegReconciler {
         self.update_call_recording(key, tenant, call_recording);
         self.update_bot(key, &desired);
         self.update_recognition(key, &desired);
+        self.update_machine_detection(key, &desired);
         let resolve_prompts = |language: &str, parts: &[String]| {
             self.config.prompts.resolve_parts(&self.view, tenant, language, parts)
         };
@@ -267,6 +268,7 @@ impl LegReconciler {
         self.endpoint.forget_leg(LegId { tenant, call: key.call, leg: key.leg });
         self.stop_bot(key);
         self.stop_recognition(key);
+        self.machine_detections.remove(&key);
         self.set_phase(key, CallLegPhase::Ended);
         self.apply_recording(key, None);
         self.config.metrics.legs_yielded.inc();

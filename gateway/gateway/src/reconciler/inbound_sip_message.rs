@@ -9,6 +9,8 @@ pub(super) struct InboundSipMessage {
     pub(super) flow: TransportFlow,
     /// The raw message if it is an INVITE.
     pub(super) invite: Option<Bytes>,
+    /// The status code if the message is a response.
+    pub(super) status: Option<u16>,
     /// The Retry-After value of a 503 response in seconds, or 0 if absent.
     pub(super) retry_after_seconds: u32,
     /// True for a CANCEL of a call that was answered elsewhere.
@@ -24,6 +26,7 @@ impl InboundSipMessage {
         Self {
             flow,
             invite,
+            status: head.start.status(),
             retry_after_seconds: head.retry_after_seconds(),
             is_completed_elsewhere: head.is_completed_elsewhere(),
             refusal_reason: None,

@@ -16,12 +16,31 @@ use sip::{
 
 use super::LegReconciler;
 use crate::trunks::{
-    OutboundRoute, TrunkCallSlot, TrunkLimitError, TrunkMaintenanceRequest, lock_trunks,
-    should_retry,
+    OutboundRoute, TrunkCallSlot, TrunkLimitError, TrunkMaintenanceRequest, is_definite_rejection,
+    lock_trunks, should_retry,
 };
 
 /// Index of the SIP worker that sends the trunks' OPTIONS and REGISTER requests.
 const TRUNK_WORKER: usize = 0;
+/// The headers that ask a phone to answer by itself. Phones differ in which one they honour. The
+/// syntax requires a URI, which phones do not use.
+const AUTO_ANSWER_HEADERS: [(&str, &str); 2] = [
+    ("Call-Info", "<sip:cordboard.invalid>;answer-after=0"),
+    ("Alert-Info", "<sip:cordboard.invalid>;info=alert-autoanswer"),
+];
+
+/// The rules for trunk limits and retries that apply to an outbound call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum DialPolicy {
+    Normal,
+    /// The call ignores the trunk's limits.
+    Emergency,
+    /// The call uses only the campaigns' share of a trunk. It is retried only after a definite
+    /// rejection, and only until `dial_by_ms`.
+    Campaign {
+        dial_by_ms: u64,
+    },
+}
 
 /// The state of a ringing outbound leg, including the routes that remain to be tried.
 pub(super) struct OutboundCallAttempt {
@@ -29,13 +48,15 @@ pub(super) struct OutboundCallAttempt {
     remaining_routes: VecDeque<OutboundRoute>,
     destination: TransportFlow,
     rang: bool,
-    /// True for an emergency call, which ignores the trunk's call limits.
-    emergency: bool,
+    policy: DialPolicy,
 }
 
 impl LegReconciler {
     /// Calls a SIP URI, or a phone number over the first usable trunk route.
     pub(super) fn dial(&mut self, now_ms: u64, key: MediaLegId, tenant: u32, dial: &v1::Dial) {
+        if let Some(campaign) = &dial.campaign {
+            return self.dial_campaign_leg(now_ms, key, dial, campaign.dial_by_ms);
+        }
         let emergency = self.view.is_emergency(&dial.target);
         if !self.may_ring(key, emergency) {
             return;
@@ -66,7 +87,8 @@ impl LegReconciler {
         let remaining_routes = lock_trunks(&self.config.trunks)
             .routes_for(now_ms, &dial.target, route_seed(key))
             .into();
-        if !self.try_next_route(now_ms, key, (invite, emergency), remaining_routes) {
+        let policy = if emergency { DialPolicy::Emergency } else { DialPolicy::Normal };
+        if !self.try_next_route(now_ms, key, (invite, policy), remaining_routes) {
             self.on_leg_ended(key, v1::EndCause::Unreachable, 503);
         }
     }
@@ -94,11 +116,11 @@ impl LegReconciler {
 
     /// Sends the INVITE over the first route that is allowed and has capacity. Returns false if
     /// there is none.
-    fn try_next_route(
+    pub(super) fn try_next_route(
         &mut self,
         now_ms: u64,
         key: MediaLegId,
-        (mut invite, emergency): (InviteParams, bool),
+        (mut invite, policy): (InviteParams, DialPolicy),
         mut remaining_routes: VecDeque<OutboundRoute>,
     ) -> bool {
         let Some(leg) = self.legs.get_mut(&key) else { return true };
@@ -112,9 +134,17 @@ impl LegReconciler {
             }
             leg.trunk_slot = None;
             let mut trunks = lock_trunks(&self.config.trunks);
-            match trunks.reserve_slot(now_ms, &route.trunk) {
+            let slot = match policy {
+                DialPolicy::Campaign { .. } => trunks.reserve_campaign_slot(now_ms, &route.trunk),
+                DialPolicy::Normal | DialPolicy::Emergency => {
+                    trunks.reserve_slot(now_ms, &route.trunk)
+                }
+            };
+            match slot {
                 Ok(slot) => leg.trunk_slot = Some(slot),
-                Err(_) if emergency => leg.trunk_slot = trunks.force_slot(&route.trunk.name),
+                Err(_) if policy == DialPolicy::Emergency => {
+                    leg.trunk_slot = trunks.force_slot(&route.trunk.name)
+                }
                 Err(error) => {
                     tracing::debug!(
                         trunk = route.trunk.name,
@@ -132,7 +162,7 @@ impl LegReconciler {
                 remaining_routes,
                 destination: route.destination,
                 rang: false,
-                emergency,
+                policy,
             };
             leg.outbound = Some(Box::new(attempt));
             self.endpoint.invite(TimestampMs(now_ms), id, invite);
@@ -178,14 +208,27 @@ impl LegReconciler {
         } else if status != 0 && cause != LegEndCause::Ordered {
             lock_trunks(&self.config.trunks).on_call_succeeded(attempt.destination);
         }
-        let OutboundCallAttempt { mut invite, remaining_routes, emergency, .. } = *attempt;
+        let OutboundCallAttempt { mut invite, remaining_routes, policy, rang, .. } = *attempt;
+        if let DialPolicy::Campaign { dial_by_ms } = policy {
+            let response = self.inbound.as_ref().and_then(|inbound| inbound.status);
+            if now_ms >= dial_by_ms || !is_definite_rejection(response, rang) {
+                return false;
+            }
+        }
         // Do not retry a leg that is being ended, or while the gateway is draining.
         if !failed || leg.cause.is_some() || self.drain_state != super::GatewayDrainState::Serving {
             return false;
         }
         self.stop_early_media(key);
         invite.attempt = invite.attempt.saturating_add(1);
-        self.try_next_route(now_ms, key, (invite, emergency), remaining_routes)
+        self.try_next_route(now_ms, key, (invite, policy), remaining_routes)
+    }
+
+    /// Returns the SIP status to report for an ended leg. The SIP endpoint treats a timeout as 408
+    /// and a transport failure as 503, but a campaign must not mistake them for a carrier's response.
+    pub(super) fn status_to_report(&self, key: MediaLegId, status: u16) -> u16 {
+        let response = self.inbound.as_ref().and_then(|inbound| inbound.status);
+        if self.campaign_legs.is_dialled(key) && response != Some(status) { 0 } else { status }
     }
 
     /// Counts an inbound call against the limits of the trunk that its source address belongs to.
@@ -284,13 +327,19 @@ impl LegReconciler {
     }
 }
 
-fn is_uri(target: &str) -> bool {
+/// Returns the headers that request auto-answer if `auto_answer` is set, and otherwise none.
+pub(super) fn auto_answer_headers(auto_answer: bool) -> impl Iterator<Item = (String, String)> {
+    let headers = AUTO_ANSWER_HEADERS.into_iter().filter(move |_| auto_answer);
+    headers.map(|(name, value)| (name.to_owned(), value.to_owned()))
+}
+
+pub(super) fn is_uri(target: &str) -> bool {
     ["sip:", "sips:"].iter().any(|scheme| {
         target.get(..scheme.len()).is_some_and(|text| text.eq_ignore_ascii_case(scheme))
     })
 }
 
-fn dial_invite(dial: &v1::Dial, media: LocalMedia) -> InviteParams {
+pub(super) fn dial_invite(dial: &v1::Dial, media: LocalMedia) -> InviteParams {
     let mut invite = InviteParams::to(&dial.target, media);
     invite.caller.clone_from(&dial.caller);
     invite.caller_name.clone_from(&dial.caller_name);
@@ -298,6 +347,8 @@ fn dial_invite(dial: &v1::Dial, media: LocalMedia) -> InviteParams {
     invite.history.clone_from(&dial.history);
     invite.replaces.clone_from(&dial.replaces);
     invite.number.clone_from(&dial.number);
+    invite.headers.extend(auto_answer_headers(dial.auto_answer));
+    invite.ring_once = dial.campaign.is_some();
     invite.diverted = match dial.diverted() {
         v1::Diverted::Unspecified => DiversionReason::Unknown,
         v1::Diverted::Always => DiversionReason::Always,
@@ -311,6 +362,6 @@ fn dial_invite(dial: &v1::Dial, media: LocalMedia) -> InviteParams {
 
 /// Returns the random seed for choosing among weighted trunks. It is the same on every gateway, so
 /// that after a failover the new gateway knows which route was tried first.
-fn route_seed(key: MediaLegId) -> u64 {
+pub(super) fn route_seed(key: MediaLegId) -> u64 {
     key.call ^ u64::from(key.leg).rotate_right(16)
 }

@@ -187,6 +187,7 @@ impl LegReconciler {
                         cancelled.completed_elsewhere = true;
                     }
                     if !self.retry_on_next_route(now_ms, key(leg), cause, status) {
+                        let status = self.status_to_report(key(leg), status);
                         self.on_leg_ended(key(leg), proto_end_cause(cause), status);
                     }
                 }

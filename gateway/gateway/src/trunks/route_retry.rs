@@ -37,6 +37,12 @@ pub(crate) fn should_retry(cause: LegEndCause, status: u16, ringing: bool) -> bo
     }
 }
 
+/// Returns true if the carrier's `response` says that it did not place the call, so that trying
+/// another route cannot ring the phone twice. A timeout, which includes 408 and 504, does not.
+pub(crate) fn is_definite_rejection(response: Option<u16>, ringing: bool) -> bool {
+    !ringing && matches!(response, Some(401 | 407 | 500 | 502 | 503))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -77,6 +83,15 @@ mod tests {
             should_retry(LegEndCause::Unreachable, 503, true),
             "a 503 after a carrier's early media is retried"
         );
+    }
+
+    #[test]
+    fn timeouts_and_failures_after_ringing_are_not_definite_rejections() {
+        assert!(is_definite_rejection(Some(503), false));
+        assert!(!is_definite_rejection(Some(503), true));
+        for response in [None, Some(408), Some(504)] {
+            assert!(!is_definite_rejection(response, false), "{response:?}");
+        }
     }
 
     #[test]

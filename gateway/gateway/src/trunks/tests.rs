@@ -329,6 +329,30 @@ fn trunk_enforces_concurrent_call_and_rate_limits() {
 }
 
 #[test]
+fn campaign_calls_leave_a_share_of_each_limit_for_other_calls() {
+    let limits = |calls_max, calls_per_second_max, campaign_percent| v1::Trunk {
+        calls_max,
+        calls_per_second_max,
+        campaign_percent,
+        ..trunk("t", vec![])
+    };
+    for (settings, expected) in [
+        (limits(10, 0, 0), (8, 2)),
+        (limits(10, 0, 100), (10, 0)),
+        (limits(1, 0, 50), (1, 0)),
+        (limits(0, 10, 30), (3, 7)),
+        (limits(0, 0, 10), (20, 20)),
+    ] {
+        let mut all = trunks(vec![settings]);
+        let trunk_t = all.trunks[0].clone();
+        let campaign: Vec<_> =
+            (0..20).filter_map(|_| all.reserve_campaign_slot(0, &trunk_t).ok()).collect();
+        let others: Vec<_> = (0..20).filter_map(|_| all.reserve_slot(0, &trunk_t).ok()).collect();
+        assert_eq!((campaign.len(), others.len()), expected, "{trunk_t:?}");
+    }
+}
+
+#[test]
 fn configuration_change_keeps_the_slots_of_active_calls() {
     let of = |calls_max| v1::Trunk { calls_max, ..trunk("t", vec![]) };
     let mut trunks = trunks(vec![of(9)]);

@@ -42,18 +42,21 @@ impl TrunkCallLimiter {
         self.calls.load(Ordering::Relaxed)
     }
 
-    /// Reserves a slot for a new call if the trunk's limits allow it.
+    /// Reserves a slot for a new call if the trunk is below `percent` of its limits. The share is
+    /// rounded down, but always allows one call.
     pub(super) fn reserve(
         &mut self,
         now_us: u64,
         trunk: &TrunkConfig,
+        percent: u32,
     ) -> Result<TrunkCallSlot, TrunkLimitError> {
-        if trunk.calls_max.is_some_and(|limit| self.calls() >= limit) {
+        let share = |limit: u32| (limit.saturating_mul(percent) / 100).max(1);
+        if trunk.calls_max.is_some_and(|limit| self.calls() >= share(limit)) {
             return Err(TrunkLimitError::Calls);
         }
         if let Some(limit) = trunk.calls_per_second_max {
             let bucket = self.bucket.get_or_insert_with(|| TokenBucket::full(now_us, limit));
-            if !bucket.take(now_us, limit, limit) {
+            if !bucket.take_above(now_us, limit, limit, limit.saturating_sub(share(limit))) {
                 return Err(TrunkLimitError::Rate);
             }
         }

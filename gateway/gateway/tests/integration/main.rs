@@ -7,6 +7,7 @@ mod advertised_addresses;
 mod agent_phones;
 mod basic_calls;
 mod call_recording;
+mod campaign_calls;
 mod cancel_reasons;
 mod config_sync;
 mod egress_policy;

@@ -293,13 +293,23 @@ impl MockCluster {
     /// Instructs the gateway that took over a call to cancel a leg that the failed gateway was
     /// ringing.
     pub fn cancel_inherited_ring(&self, call: u64, leg: u32, previous_sip: &str, ring: v1::Ring) {
+        self.cancel_inherited_leg(call, leg, previous_sip, v1::takeover::Rang::Ring(ring));
+    }
+
+    /// Like `cancel_inherited_ring`, for a leg that the failed gateway was ringing or dialling.
+    pub fn cancel_inherited_leg(
+        &self,
+        call: u64,
+        leg: u32,
+        previous_sip: &str,
+        rang: v1::takeover::Rang,
+    ) {
         let mut inner = self.lock();
         inner.revision += 1;
         let owner_epoch = inner.owners.get(&call).map_or(1, |(_, owner_epoch)| *owner_epoch);
-        let rang = Some(v1::takeover::Rang::Ring(ring));
         let takeover = Some(v1::Takeover {
             former_sip: previous_sip.to_owned(),
-            rang,
+            rang: Some(rang),
             ..v1::Takeover::default()
         });
         let desired_state =

@@ -114,12 +114,10 @@ impl Endpoint {
         self.restart_invite(now, id, |attempt| InviteAttempt { without_srtp: true, ..attempt })
     }
 
-    /// Returns the outgoing call that waits for this transaction, unless it is being cancelled.
+    /// Returns the outgoing call that waits for this transaction, if its INVITE may be retried.
     fn pending_outgoing_call(&self, id: LegId, key: u64) -> Option<&OutgoingInvite> {
         match &self.legs.get(&id)?.state {
-            LegState::Outgoing(outgoing)
-                if outgoing.key == key && outgoing.termination.is_none() =>
-            {
+            LegState::Outgoing(outgoing) if outgoing.key == key && outgoing.may_retry() => {
                 Some(outgoing)
             }
             _ => None,

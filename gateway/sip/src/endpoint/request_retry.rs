@@ -63,7 +63,7 @@ impl Endpoint {
         let state = self.legs.get(&tx.leg).map(|leg| &leg.state);
         match tx.purpose {
             OutgoingRequestPurpose::Invite => {
-                matches!(state, Some(LegState::Outgoing(outgoing)) if outgoing.key == key && outgoing.termination.is_none())
+                matches!(state, Some(LegState::Outgoing(outgoing)) if outgoing.key == key && outgoing.may_retry())
             }
             OutgoingRequestPurpose::Reinvite | OutgoingRequestPurpose::Update => {
                 matches!(state, Some(LegState::Established(established)) if established.pending_request.is_some_and(|pending| pending.key == key))

@@ -50,6 +50,9 @@ pub struct InviteParams {
     /// Number of destinations that were already tried for this leg. Each one gets a separate INVITE
     /// with its own CSeq and Via branch.
     pub attempt: u8,
+    /// Whether the INVITE must not be sent again once the phone has rung, even if a retry could
+    /// satisfy the response.
+    pub ring_once: bool,
 }
 
 impl InviteParams {
@@ -76,6 +79,7 @@ impl InviteParams {
             domain: String::new(),
             max_forwards: 0,
             attempt: 0,
+            ring_once: false,
         }
     }
 

@@ -198,6 +198,7 @@ impl GoldenScriptRunner {
                     tenure: owner_epoch,
                     moved_to,
                     sound: media_quality,
+                    not_dialled: false,
                 }));
             }
             ["press", leg, digits @ ..] => {

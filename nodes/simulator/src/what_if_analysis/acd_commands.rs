@@ -39,6 +39,7 @@ pub(crate) fn to_command(action: CallPartyAction) -> Kind {
             tenure: 0,
             moved_to: Vec::new(),
             sound: None,
+            not_dialled: false,
         }),
         CallPartyAction::Refuse { call, leg, busy: false } => Kind::EndLeg(EndLeg {
             call,
@@ -48,6 +49,7 @@ pub(crate) fn to_command(action: CallPartyAction) -> Kind {
             tenure: 0,
             moved_to: Vec::new(),
             sound: None,
+            not_dialled: false,
         }),
         CallPartyAction::HangUp { call, leg } => Kind::EndLeg(EndLeg {
             call,
@@ -57,6 +59,7 @@ pub(crate) fn to_command(action: CallPartyAction) -> Kind {
             tenure: 0,
             moved_to: Vec::new(),
             sound: None,
+            not_dialled: false,
         }),
         CallPartyAction::Press { call, leg, digits } => {
             Kind::PressDigits(PressDigits { call, leg, digits, tenure: 0 })

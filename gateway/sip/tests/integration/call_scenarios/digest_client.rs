@@ -34,6 +34,34 @@ pub(super) fn challenge_response(request: &str, extra_headers: &str) -> String {
 }
 
 #[test]
+fn invite_that_must_ring_once_is_retried_only_before_ringing() {
+    for has_rung in [false, true] {
+        let mut harness = new_harness();
+        harness.from = udp("192.0.2.50:5070");
+        let invite = InviteParams {
+            login: Some(test_credentials()),
+            ring_once: true,
+            ..invite_to("sip:bob@192.0.2.50:5070")
+        };
+        harness.endpoint.invite(harness.now, LEG, invite);
+        harness.drain();
+        let first = harness.expect_sent("INVITE ");
+        if has_rung {
+            harness.receive(&response(&first, "180 Ringing", "b0", ""));
+            assert_eq!(harness.next_effect(), EndpointEffect::Ringing { leg: LEG });
+        }
+        harness.receive(&challenge_response(&first, BOTH_CHALLENGES));
+        harness.expect_sent("ACK ");
+        if has_rung {
+            assert!(matches!(harness.next_effect(), EndpointEffect::Ended { status: 401, .. }));
+        } else {
+            harness.expect_sent("INVITE ");
+        }
+        harness.expect_nothing_sent();
+    }
+}
+
+#[test]
 fn challenged_invite_is_retried_with_sha256() {
     let (mut harness, first) = start_call();
     harness.receive(&challenge_response(&first, BOTH_CHALLENGES));

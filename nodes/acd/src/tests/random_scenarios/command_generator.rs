@@ -92,6 +92,7 @@ impl RandomScenario {
                     tenure: owner_epoch,
                     moved_to,
                     sound,
+                    not_dialled: false,
                 })
             }
             560..570 if Feature::Flows.is_enabled(self.tenant.cluster_version) => {
