@@ -93,9 +93,19 @@ pub enum Mutant {
     RecordingLostInFailover,
     /// The state machine does not tell gateways that a recording is paused.
     PauseNotOrdered,
+    /// The database leases a contact again after an attempt whose outcome is unknown.
+    UnknownAttemptRetried,
+    /// The database issues a permit that can be dialled after the calling hours have ended.
+    PermitOutlivesHours,
+    /// The state machine accepts the revocation of dial permits but ignores it.
+    PermitsNotRevoked,
 }
 
 impl Mutant {
+    /// The deliberate bugs that show only in a scenario with campaigns.
+    pub const CAMPAIGN: [Self; 3] =
+        [Self::UnknownAttemptRetried, Self::PermitOutlivesHours, Self::PermitsNotRevoked];
+
     /// The deliberate bugs that show only in a scenario that records calls.
     pub const RECORDING: [Self; 3] =
         [Self::RecordingEndNotReported, Self::RecordingLostInFailover, Self::PauseNotOrdered];
@@ -153,6 +163,9 @@ impl Mutant {
             Self::RecordingEndNotReported => Some(Invariant::RecordingEnds),
             Self::RecordingLostInFailover => Some(Invariant::RecordingCoverage),
             Self::PauseNotOrdered => Some(Invariant::RecordingPause),
+            Self::UnknownAttemptRetried => Some(Invariant::ContactDialledOnce),
+            Self::PermitOutlivesHours => Some(Invariant::CallingHours),
+            Self::PermitsNotRevoked => Some(Invariant::DoNotCall),
             _ => None,
         }
     }
@@ -160,7 +173,7 @@ impl Mutant {
     /// Looks up a mutant by its variant name, ignoring case.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
-        let mut all = Self::ALL.into_iter().chain(Self::RECORDING);
+        let mut all = Self::ALL.into_iter().chain(Self::RECORDING).chain(Self::CAMPAIGN);
         all.find(|mutant| format!("{mutant:?}").eq_ignore_ascii_case(name))
     }
 }

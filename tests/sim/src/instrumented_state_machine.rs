@@ -209,6 +209,9 @@ impl InstrumentedStateMachine {
                     }
                 }
             }
+            Some(Mutant::PermitsNotRevoked) => {
+                replace_with_noop(&mut batch, |kind| matches!(kind, Kind::RevokePermits(_)))
+            }
             Some(Mutant::TimersNotExtended) => {
                 replace_with_noop(&mut batch, |kind| matches!(kind, Kind::TakeLead(_)))
             }

@@ -5,6 +5,7 @@
 pub(crate) mod agent_ringing_invariants;
 mod call_invariants;
 mod call_recording_invariants;
+pub(crate) mod campaign_invariants;
 mod clock_jump_invariants;
 mod disposition_and_secret_checks;
 mod ivr_invariants;
@@ -28,11 +29,12 @@ use crate::{
     routing_reference_model::ReferenceModel,
     shard_connection::TENANT,
     simulated_users::CallLegKey,
-    simulation_scenario::Micros,
+    simulation_scenario::{Micros, SimulationScenario},
 };
 use agent_ringing_invariants::AgentRingingChecker;
 use call_invariants::CallInvariantChecker;
 use call_recording_invariants::CallRecordingChecker;
+use campaign_invariants::CampaignChecker;
 use clock_jump_invariants::ClockJumpChecker;
 use disposition_and_secret_checks::DispositionAndSecretChecker;
 use ivr_invariants::IvrFlowChecker;
@@ -88,6 +90,10 @@ pub(crate) struct InvariantChecker {
     dispositions_and_secrets: DispositionAndSecretChecker,
     pub(crate) recordings: CallRecordingChecker,
     pub(crate) reference: ReferenceModel,
+    pub(crate) campaigns: CampaignChecker,
+    /// False if there are campaigns, because the reference model does not know that they reserve
+    /// agents.
+    uses_reference: bool,
     pub(crate) commands: u64,
     /// Legs whose remote party has hung up, whether or not a gateway noticed.
     pub(crate) hung_up: BTreeSet<CallLegKey>,
@@ -95,7 +101,7 @@ pub(crate) struct InvariantChecker {
 }
 
 impl InvariantChecker {
-    pub(crate) fn new(mutant: Option<Mutant>) -> Self {
+    pub(crate) fn new(scenario: &SimulationScenario, mutant: Option<Mutant>) -> Self {
         Self {
             logs: SHARDS
                 .into_iter()
@@ -117,6 +123,8 @@ impl InvariantChecker {
             dispositions_and_secrets: DispositionAndSecretChecker::default(),
             recordings: CallRecordingChecker::default(),
             reference: ReferenceModel::default(),
+            campaigns: CampaignChecker::new(&scenario.contacts),
+            uses_reference: !scenario.has_campaigns(),
             commands: 0,
             hung_up: BTreeSet::new(),
             now_us: 0,
@@ -292,7 +300,8 @@ impl InvariantChecker {
         self.flows.step(&step)?;
         self.dispositions_and_secrets.step(&step)?;
         self.recordings.step(&step)?;
-        self.reference.step(&step)
+        self.campaigns.step(&step)?;
+        if self.uses_reference { self.reference.step(&step) } else { Ok(()) }
     }
 
     /// Checks that the command result that a gateway received matches the result of the command in

@@ -72,6 +72,13 @@ pub enum Invariant {
     RecordingCoverage = 28,
     /// No audio is captured during a pause or a secret question.
     RecordingPause = 29,
+    /// A campaign dials a contact again only if a retry rule allows it, and reports every call.
+    ContactDialledOnce = 30,
+    /// A campaign dials a contact only within the contact's calling hours.
+    CallingHours = 31,
+    /// Once a do-not-call entry is acknowledged, the shard orders no call to the number, and an
+    /// earlier order expires within 3 seconds.
+    DoNotCall = 32,
 }
 
 impl Invariant {
@@ -131,6 +138,9 @@ impl Invariant {
             Self::RecordingEnds => "a call recording that has started ends exactly once",
             Self::RecordingCoverage => "only a fault causes a gap in a call recording",
             Self::RecordingPause => "no audio is captured during a pause or a secret question",
+            Self::ContactDialledOnce => "no contact is dialled twice, and every call is reported",
+            Self::CallingHours => "no contact is dialled outside the calling hours",
+            Self::DoNotCall => "no call is ordered after an acknowledged do-not-call entry",
             Self::IvrSteps => {
                 "IVR steps follow from prompts, DTMF digits and timeouts, and a call is in only one flow or queue"
             }

@@ -5,6 +5,7 @@
 //! [`run`] executes a scenario, [`shrink`] minimises a failing one, and [`Invariant`] lists the
 //! checks.
 
+mod campaign_database_model;
 mod injected_bugs;
 mod instrumented_state_machine;
 mod invariant_checker;
@@ -29,10 +30,10 @@ use std::{
 pub use injected_bugs::Mutant;
 pub use invariants::{Invariant, InvariantViolation};
 pub use scenario_shrinking::{ShrunkScenario, shrink};
-pub use simulation_event_loop::{RaftQuiescenceCounts, SimulationStatistics};
+pub use simulation_event_loop::{CampaignCounts, RaftQuiescenceCounts, SimulationStatistics};
 pub use simulation_scenario::{
-    AgentBehaviour, CallerBehaviour, FaultKind, Micros, ScheduledFault, SimulationLength,
-    SimulationScenario,
+    AgentBehaviour, CallerBehaviour, ContactBehaviour, FaultKind, Micros, ScheduledFault,
+    SimulationLength, SimulationScenario,
 };
 
 thread_local! {

@@ -23,6 +23,9 @@ struct SimulatorArgs {
     /// Inject faults for ten virtual minutes per seed instead of one.
     #[arg(long)]
     long: bool,
+    /// Run outbound campaigns in place of most inbound calls.
+    #[arg(long)]
+    campaigns: bool,
     /// Print the full event trace of each run, whether it passes or fails. Implies --no-shrink.
     #[arg(long, alias = "story")]
     trace: bool,
@@ -58,6 +61,7 @@ fn main() -> ExitCode {
     let (mut flow_runs, mut steps, mut voicemails) = (0, 0, 0);
     for seed in seeds.clone() {
         let scenario = SimulationScenario::generate(seed, length);
+        let scenario = if args.campaigns { scenario.with_campaigns() } else { scenario };
         let result = if args.trace {
             run_and_print_trace(&scenario, mutant)
         } else {
@@ -134,8 +138,9 @@ fn report_failure(
         }
     }
     let long = if args.long { " --long" } else { "" };
+    let campaigns = if args.campaigns { " --campaigns" } else { "" };
     let mutant = mutant.map(|mutant| format!(" --mutant {mutant:?}")).unwrap_or_default();
-    println!("\nreplay: cargo run -p sim -- --seed {}{long}{mutant}", scenario.seed);
+    println!("\nreplay: cargo run -p sim -- --seed {}{long}{campaigns}{mutant}", scenario.seed);
 }
 
 fn check_all_mutants(length: SimulationLength, seeds: u64) -> ExitCode {

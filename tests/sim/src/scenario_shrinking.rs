@@ -1,5 +1,5 @@
 //! Reduces a failing simulation scenario to a minimal one that still violates the same invariant.
-//! It tries removing faults, callers and agents, first in large groups and then one at a time.
+//! It tries removing faults, callers, agents and contacts, first in large groups and then one at a time.
 
 use crate::{Invariant, InvariantViolation, Mutant, SimulationScenario, run};
 
@@ -30,6 +30,7 @@ pub fn shrink(
         remove_items(&mut best, mutant, |scenario| &mut scenario.faults);
         remove_items(&mut best, mutant, |scenario| &mut scenario.callers);
         remove_items(&mut best, mutant, |scenario| &mut scenario.agents);
+        remove_items(&mut best, mutant, |scenario| &mut scenario.contacts);
         if item_count(&best.scenario) == size || best.runs >= RUNS_MAX {
             return best;
         }
@@ -37,7 +38,7 @@ pub fn shrink(
 }
 
 fn item_count(scenario: &SimulationScenario) -> usize {
-    scenario.faults.len() + scenario.callers.len() + scenario.agents.len()
+    scenario.faults.len() + scenario.callers.len() + scenario.agents.len() + scenario.contacts.len()
 }
 
 fn remove_items<T>(

@@ -4,12 +4,13 @@
 //! It also simulates failover. It takes over call legs from other gateways, and forgets a leg
 //! without hanging up when another gateway takes that leg over.
 
+mod campaign_legs;
 mod playback_and_recording;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use proto::v1::{
-    AnswerLeg, ConfirmLeg, EndCause, EndLeg, OfferCall, Order, RecordLeg, RejectionCode,
+    AnswerLeg, ConfirmLeg, Dial, EndCause, EndLeg, OfferCall, Order, RecordLeg, RejectionCode,
     WatchRequest, command::Kind, order::Want as WantedState,
 };
 
@@ -102,6 +103,8 @@ pub(crate) struct SimulatedGateway {
     /// instruction for it must arrive.
     order_deadlines: VecDeque<(Micros, CallLegKey, u32)>,
     audio: GatewayAudioState,
+    /// Whether each campaign leg that this process was ordered to dial has been dialled.
+    campaign_legs: BTreeMap<CallLegKey, bool>,
     now_us: Micros,
     mutant: Option<Mutant>,
     out: SimulatedGatewayOutput,
@@ -141,6 +144,7 @@ impl SimulatedGateway {
             tombstones: VecDeque::new(),
             order_deadlines: VecDeque::new(),
             audio: GatewayAudioState::default(),
+            campaign_legs: BTreeMap::new(),
             now_us: 0,
             mutant,
             out: SimulatedGatewayOutput::default(),
@@ -543,6 +547,10 @@ impl SimulatedGateway {
                 }
                 self.out.user_events.push(SimulatedUserEvent::Ringing(ring.agent, key));
             }
+            Some(WantedState::Dial(Dial { target, campaign: Some(campaign), .. })) => {
+                self.insert(key, LegAcceptanceStatus::Accepted, order.revision, order.tenure);
+                self.dial_contact(key, target, campaign);
+            }
             // An outbound call to an external number is answered immediately in the simulation.
             Some(WantedState::Dial(_)) => {
                 self.insert(key, LegAcceptanceStatus::Accepted, order.revision, order.tenure);
@@ -679,6 +687,7 @@ impl SimulatedGateway {
             leg: key.1,
             cause: cause.into(),
             tenure: owner_epoch,
+            not_dialled: self.campaign_legs.get(&key) == Some(&false),
             ..EndLeg::default()
         };
         self.connection.submit(Kind::EndLeg(end), CommandOriginTag::End(key, generation));

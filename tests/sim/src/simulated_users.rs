@@ -79,6 +79,8 @@ pub(crate) enum SimulatedUserEvent {
     Adopted(CallLegKey),
     /// The agent's phone rings.
     Ringing(String, CallLegKey),
+    /// A campaign call to this number has reached the carrier.
+    ContactDialled(String, CallLegKey),
     /// The agent learns the result of a requested state change.
     StateChangeResult {
         /// The agent's name.
@@ -149,7 +151,7 @@ impl SimulatedUsers {
             SimulatedUserEvent::Connected((call, 1)) => {
                 self.with_caller(*call, |caller| caller.on_connected(now_us))
             }
-            SimulatedUserEvent::Adopted(_) => {}
+            SimulatedUserEvent::Adopted(_) | SimulatedUserEvent::ContactDialled(..) => {}
             SimulatedUserEvent::Ended((call, 1)) => {
                 self.with_caller(*call, |caller| caller.on_ended(now_us))
             }

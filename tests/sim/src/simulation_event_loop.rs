@@ -3,6 +3,7 @@
 
 mod call_recording_checks;
 mod caller_silence_checks;
+mod campaign_simulation;
 mod cluster_invariant_monitor;
 mod fault_injection;
 mod gateway_events;
@@ -34,6 +35,8 @@ use crate::{
 };
 use call_recording_checks::CaptureTracker;
 use caller_silence_checks::CallerSilenceTracker;
+pub use campaign_simulation::CampaignCounts;
+use campaign_simulation::{CampaignEvent, SimulatedCampaigns};
 use cluster_invariant_monitor::ClusterInvariantMonitor;
 use fault_injection::InjectedFaultTracker;
 use tenant_move_requests::NodeTenantMoveRequests;
@@ -85,6 +88,7 @@ enum SimulationEvent {
         session: u64,
     },
     UsersWake,
+    Campaign(CampaignEvent),
     Fault {
         number: usize,
     },
@@ -189,6 +193,8 @@ pub struct SimulationStatistics {
     pub recordings: u64,
     /// Number of gaps of more than a second in call recordings.
     pub recording_gaps: u64,
+    /// What the outbound campaigns did.
+    pub campaigns: CampaignCounts,
     /// Number of routing decisions that were checked against the reference model.
     pub decisions: u64,
     /// Number of times that the tenant's shard got a new leader.
@@ -244,6 +250,7 @@ pub(crate) struct SimulatedSystem {
     /// What the gateways capture, if the scenario records calls.
     captures: Option<CaptureTracker>,
     moves: SimulatedTenantMoves,
+    campaigns: SimulatedCampaigns,
     /// The tenant-move requests that each node has not answered yet, indexed by node.
     mover_requests: Vec<NodeTenantMoveRequests>,
     mutant: Option<Mutant>,
@@ -287,7 +294,7 @@ impl SimulatedSystem {
             users: SimulatedUsers::new(&scenario),
             users_wake_us: None,
             callers: BTreeMap::new(),
-            checker: InvariantChecker::new(mutant),
+            checker: InvariantChecker::new(&scenario, mutant),
             applied_entries,
             faults: InjectedFaultTracker::new(scenario.faults.len()),
             monitor: ClusterInvariantMonitor::new(scenario.nodes),
@@ -295,6 +302,7 @@ impl SimulatedSystem {
             inputs: UserInputTracker::default(),
             captures: scenario.records_calls().then(|| CaptureTracker::new(scenario.seed)),
             moves: SimulatedTenantMoves::new(),
+            campaigns: SimulatedCampaigns::new(&scenario, mutant),
             mover_requests: (0..scenario.nodes)
                 .map(|_| NodeTenantMoveRequests::default())
                 .collect(),
@@ -349,6 +357,9 @@ impl SimulatedSystem {
         }
         self.apply_initial_configuration();
         self.schedule(CHECK_INTERVAL_US, SimulationEvent::PeriodicCheck);
+        if !self.scenario.contacts.is_empty() {
+            self.schedule_campaign_event(SECOND, CampaignEvent::Tick);
+        }
         self.wake_users();
         Ok(())
     }
@@ -388,6 +399,7 @@ impl SimulatedSystem {
             SimulationEvent::ConnectionClosed { session } => self.close_session(session),
             SimulationEvent::ConnectionBroken { session } => self.break_session(session),
             SimulationEvent::UsersWake => self.run_users(),
+            SimulationEvent::Campaign(event) => self.handle_campaign_event(event),
             SimulationEvent::Fault { number } => return self.inject_fault(number),
             SimulationEvent::FaultEnd { number } => return self.end_fault(number),
             SimulationEvent::PeriodicCheck => return self.run_periodic_checks(),

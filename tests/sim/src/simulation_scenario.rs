@@ -1,11 +1,14 @@
 //! The scenario that a random seed generates: configuration, callers, agents and scheduled faults.
 //! It is plain data, so a failing scenario can be minimised by removing items.
 
+mod campaign_generator;
 mod config_generator;
 pub(crate) mod ivr_flow_generator;
 mod scenario_generator;
 
-use proto::v1::Document;
+use std::ops::Range;
+
+use proto::v1::{Document, document::Kind};
 
 pub(crate) use config_generator::changed_config;
 
@@ -17,6 +20,11 @@ pub(crate) const SECOND: Micros = 1_000_000;
 pub(crate) const MILLI: Micros = 1_000;
 /// The Unix time in microseconds at which every run starts.
 pub(crate) const START_UNIX_US: u64 = 1_700_000_000_000_000;
+
+/// Converts a virtual time to Unix milliseconds.
+pub(crate) const fn unix_ms(at_us: Micros) -> u64 {
+    START_UNIX_US.saturating_add(at_us) / MILLI
+}
 
 /// The duration and size of a simulation run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,6 +52,8 @@ pub struct SimulationScenario {
     pub callers: Vec<CallerBehaviour>,
     /// The simulated agents.
     pub agents: Vec<AgentBehaviour>,
+    /// The contacts of the outbound campaigns, if the scenario has any.
+    pub contacts: Vec<ContactBehaviour>,
     /// The faults to inject.
     pub faults: Vec<ScheduledFault>,
 }
@@ -65,6 +75,17 @@ pub struct CallerBehaviour {
     pub redials: u32,
     /// Pause before each redial.
     pub redial_us: Micros,
+}
+
+/// A contact of an outbound campaign.
+#[derive(Debug, Clone)]
+pub struct ContactBehaviour {
+    /// The campaign's name.
+    pub campaign: String,
+    /// The phone number, which is unique within the run.
+    pub number: String,
+    /// The period in which the contact may be called.
+    pub calling_hours_us: Range<Micros>,
 }
 
 /// The behaviour of one simulated agent.
@@ -212,6 +233,18 @@ impl SimulationScenario {
     #[must_use]
     pub fn generate(seed: u64, length: SimulationLength) -> Self {
         scenario_generator::scenario(seed, length)
+    }
+
+    /// Adds outbound campaigns, which take the place of most inbound callers.
+    #[must_use]
+    pub fn with_campaigns(mut self) -> Self {
+        campaign_generator::add_campaigns(&mut self);
+        self
+    }
+
+    /// Returns whether the configuration has outbound campaigns.
+    pub(crate) fn has_campaigns(&self) -> bool {
+        self.documents.iter().any(|document| matches!(document.kind, Some(Kind::Campaign(_))))
     }
 }
 

@@ -119,8 +119,11 @@ impl AgentRingingChecker {
                     .and_then(|call| call.info)
                     .is_some_and(|call| call.state == "moving")
             };
-            let known =
-                is_repeat || decided.contains(&(order.call, agent.as_str())) || is_flow_target();
+            // A campaign reserves its agent without a routing decision too.
+            let known = is_repeat
+                || ring.auto_answer
+                || decided.contains(&(order.call, agent.as_str()))
+                || is_flow_target();
             ensure_invariant!(
                 known,
                 ReferenceModel,

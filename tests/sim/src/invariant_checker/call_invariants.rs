@@ -61,6 +61,10 @@ impl CallInvariantChecker {
             let count = self.records.entry(call.call).or_insert(0);
             *count += 1;
             ensure_invariant!(*count == 1, OneCdrPerCall, "call {:x} has {count} CDRs", call.call);
+            // A campaign call can fail at the carrier, or with its gateway while it rings.
+            if ends_campaign_attempt(step, call.call) {
+                continue;
+            }
             // Call legs never fail by themselves in the simulation, so a failed call is a violation
             // unless the caller hung up or the call had no gateway for too long.
             let caller_hung_up = step.hung_up.contains(&(call.call, 1));
@@ -130,4 +134,11 @@ impl CallInvariantChecker {
     pub(super) fn count(&self) -> usize {
         self.records.len()
     }
+}
+
+/// Returns true if the command ended this call as a campaign attempt.
+fn ends_campaign_attempt(step: &AppliedCommand<'_>, call: u64) -> bool {
+    step.output.records.iter().any(|record| {
+        matches!(&record.kind, Some(record::Kind::CampaignAttempt(it)) if it.attempt == call)
+    })
 }

@@ -381,6 +381,7 @@ impl SimulatedSystem {
     pub(super) fn is_finished(&self) -> bool {
         self.is_healed()
             && self.users.callers_are_done()
+            && self.campaigns_are_done()
             && self
                 .gateways
                 .iter()
@@ -412,6 +413,7 @@ impl SimulatedSystem {
     pub(super) fn finish(&mut self) -> InvariantCheckResult {
         self.checker.finish()?;
         self.check_recording_gaps()?;
+        self.finish_campaigns()?;
         self.check_replicas()?;
         for shard in SHARDS {
             let hash = self.checker.hash(shard);
@@ -447,8 +449,9 @@ impl SimulatedSystem {
         let ended: Vec<_> = ended.into_iter().map(|call| call.call).collect();
         let callers = self.users.callers_are_done();
         let agree = self.replicas_agree();
+        let attempts = self.campaigns.open_attempts();
         format!(
-            "the run did not finish in time (faults healed: {}, pending faults and configuration versions: {:?}, tenant moving: {}, callers done: {callers}, replicas agree: {agree}, missing voicemail: {:x?}, active legs: {legs:x?}, active calls: {calls:?}, ended calls: {ended:?})",
+            "the run did not finish in time (faults healed: {}, pending faults and configuration versions: {:?}, tenant moving: {}, callers done: {callers}, replicas agree: {agree}, missing voicemail: {:x?}, active legs: {legs:x?}, active calls: {calls:?}, ended calls: {ended:?}, open campaign attempts: {attempts:x?})",
             self.is_healed(),
             self.faults.pending(),
             self.moves.is_moving(),

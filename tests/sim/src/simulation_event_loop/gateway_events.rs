@@ -217,6 +217,9 @@ impl SimulatedSystem {
             SimulatedUserEvent::Ringing(agent, (call, leg)) => {
                 format!("leg {call:x}/{leg} rings agent {agent} (g{})", gateway_index + 1)
             }
+            SimulatedUserEvent::ContactDialled(number, (call, leg)) => {
+                format!("leg {call:x}/{leg} dials {number} (g{})", gateway_index + 1)
+            }
             SimulatedUserEvent::StateChangeResult { agent, number, accepted } => {
                 let result = if *accepted { "accepted" } else { "rejected" };
                 format!("state change {number} of agent {agent} is {result}")
@@ -249,6 +252,7 @@ impl SimulatedSystem {
             SimulatedUserEvent::RecordingStarted(call) => {
                 self.silence.record_activity(self.now_us, *call)
             }
+            SimulatedUserEvent::ContactDialled(number, leg) => self.ring_contact(number, *leg)?,
             SimulatedUserEvent::Ended(leg) => _ = self.checker.hung_up.insert(*leg),
             // This call leg failed over after its caller or agent had already hung up. A real phone
             // would reject the new gateway's re-INVITE, so end the leg.
@@ -350,7 +354,7 @@ impl SimulatedSystem {
         }
     }
 
-    fn perform_action(&mut self, action: SimulatedUserAction) {
+    pub(super) fn perform_action(&mut self, action: SimulatedUserAction) {
         match action {
             SimulatedUserAction::Dial { call, caller, number } => {
                 self.callers.insert(call, (caller.clone(), number.clone()));

@@ -85,6 +85,7 @@ pub(crate) fn changed_config(documents: &[Document], number: u64) -> Vec<Documen
             documents.retain(|document| match &document.kind {
                 Some(Kind::Queue(queue)) => queue.name != removed.name,
                 Some(Kind::Number(number)) => number.queue != removed.name,
+                Some(Kind::Campaign(campaign)) => campaign.queue != removed.name,
                 _ => true,
             });
             let remaining_queue = documents.iter().find_map(|document| match &document.kind {

@@ -242,7 +242,7 @@ fn step(kind: StepKind) -> FlowStep {
     FlowStep { kind: Some(kind), ..FlowStep::default() }
 }
 
-fn speech(prompt: &str) -> Speech {
+pub(super) fn speech(prompt: &str) -> Speech {
     Speech { parts: vec![SpeechPart { prompt: prompt.into(), ..SpeechPart::default() }] }
 }
 

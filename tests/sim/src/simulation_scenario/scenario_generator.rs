@@ -33,6 +33,7 @@ pub(super) fn scenario(seed: u64, length: SimulationLength) -> SimulationScenari
         documents,
         callers: (0..callers).map(|index| caller(seed, index, heal_us, queues)).collect(),
         agents: (0..agents).map(|index| agent(seed, index, heal_us)).collect(),
+        contacts: Vec::new(),
         faults: [faults(&mut rng, length, nodes, gateways, heal_us), moves(seed, length, heal_us)]
             .concat(),
     }

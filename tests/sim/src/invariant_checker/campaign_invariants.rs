@@ -1,0 +1,132 @@
+//! Checks the campaign invariants against the INVITEs that the carrier receives: no contact is
+//! dialled twice, outside the calling hours or against a do-not-call entry.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
+
+use proto::v1::{AttemptOutcome, command::Kind, order::Want, record};
+
+use super::AppliedCommand;
+use crate::{
+    campaign_database_model::ATTEMPTS_MAX,
+    invariants::{InvariantCheckResult, ensure_invariant},
+    simulation_scenario::{ContactBehaviour, MILLI, Micros, SECOND},
+};
+
+/// An order that was committed before a do-not-call entry can still be on its way to a gateway,
+/// which dials it for at most this long.
+const DIAL_ORDER_US: Micros = 3 * SECOND;
+
+/// An INVITE that the carrier received.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct CarrierInvite {
+    pub(crate) attempt: u64,
+    /// True if the carrier responds that the contact is busy, which allows another attempt.
+    pub(crate) is_busy: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct CampaignChecker {
+    calling_hours: BTreeMap<String, Range<Micros>>,
+    invites: BTreeMap<String, Vec<CarrierInvite>>,
+    /// The attempts that the shard has ordered a gateway to dial.
+    ordered: BTreeSet<u64>,
+    /// The time at which each number's revocation was committed, which is the earliest time at which
+    /// a node can acknowledge its do-not-call entry.
+    listed_us: BTreeMap<String, Micros>,
+    /// The committed campaign records that have not been exported yet.
+    records: Vec<record::Kind>,
+}
+
+impl CampaignChecker {
+    pub(super) fn new(contacts: &[ContactBehaviour]) -> Self {
+        let hours = contacts.iter().map(|it| (it.number.clone(), it.calling_hours_us.clone()));
+        Self { calling_hours: hours.collect(), ..Self::default() }
+    }
+
+    pub(super) fn step(&mut self, step: &AppliedCommand<'_>) -> InvariantCheckResult {
+        if let (Some(Kind::RevokePermits(revoke)), true) = (step.kind, step.is_new_and_accepted) {
+            for number in &revoke.numbers {
+                self.listed_us.entry(number.clone()).or_insert(step.now_us);
+            }
+        }
+        for (_, order) in &step.output.orders {
+            if let Some(Want::Dial(dial)) = &order.want
+                && self.calling_hours.contains_key(&dial.target)
+            {
+                let (number, attempt) = (&dial.target, order.call);
+                let is_new = self.ordered.insert(attempt);
+                ensure_invariant!(
+                    dial.campaign.is_some(),
+                    ContactDialledOnce,
+                    "the order to dial {number} in attempt {attempt:x} is not marked as a campaign's"
+                );
+                ensure_invariant!(
+                    !is_new || !self.listed_us.contains_key(number),
+                    DoNotCall,
+                    "attempt {attempt:x} was ordered to dial {number} after its do-not-call entry"
+                );
+            }
+        }
+        let kinds = step.output.records.iter().filter_map(|record| record.kind.as_ref());
+        let is_exported = |kind: &&record::Kind| {
+            matches!(kind, record::Kind::CampaignAttempt(_) | record::Kind::PermitWatermark(_))
+        };
+        self.records.extend(kinds.filter(is_exported).cloned());
+        Ok(())
+    }
+
+    /// Returns the campaign records that were committed since the last call.
+    pub(crate) fn take_records(&mut self) -> Vec<record::Kind> {
+        std::mem::take(&mut self.records)
+    }
+
+    pub(crate) fn check_invite(
+        &mut self,
+        now_us: Micros,
+        number: &str,
+        invite: CarrierInvite,
+    ) -> InvariantCheckResult {
+        let attempt = invite.attempt;
+        let earlier = self.invites.entry(number.to_owned()).or_default();
+        let allows_retry = |it: &CarrierInvite| it.is_busy && it.attempt != attempt;
+        ensure_invariant!(
+            earlier.len() < ATTEMPTS_MAX && earlier.iter().all(allows_retry),
+            ContactDialledOnce,
+            "attempt {attempt:x} dialled {number} after {earlier:x?}"
+        );
+        earlier.push(invite);
+        let hours = self.calling_hours.get(number);
+        ensure_invariant!(
+            hours.is_some_and(|hours| hours.contains(&now_us)),
+            CallingHours,
+            "attempt {attempt:x} dialled {number}, whose calling hours are {hours:?} us"
+        );
+        let listed_for_us = self.listed_us.get(number).map_or(0, |since_us| now_us - since_us);
+        ensure_invariant!(
+            listed_for_us <= DIAL_ORDER_US,
+            DoNotCall,
+            "attempt {attempt:x} dialled {number} {} ms after its do-not-call entry",
+            listed_for_us / MILLI
+        );
+        Ok(())
+    }
+
+    /// Checks that the database reports every attempt that reached the carrier.
+    pub(crate) fn check_outcomes(
+        &self,
+        outcomes: &BTreeMap<u64, AttemptOutcome>,
+    ) -> InvariantCheckResult {
+        for CarrierInvite { attempt, .. } in self.invites.values().flatten() {
+            let outcome = outcomes.get(attempt);
+            ensure_invariant!(
+                outcome.is_some_and(|outcome| *outcome != AttemptOutcome::NotDialled),
+                ContactDialledOnce,
+                "attempt {attempt:x} was dialled, but its stored outcome is {outcome:?}"
+            );
+        }
+        Ok(())
+    }
+}
