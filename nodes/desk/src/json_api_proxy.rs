@@ -30,8 +30,9 @@ pub(crate) const PATH_PREFIX: &str = "/api/";
 /// The only method whose JSON body may be large, because imports and bulk edits have many documents.
 const APPLY: &str = "Admin/Apply";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
-const PUBLIC_SERVICES: [&str; 12] = [
+const PUBLIC_SERVICES: [&str; 14] = [
     "Admin",
+    "Campaigns",
     "Desk",
     "Erasure",
     "Flows",
@@ -39,6 +40,7 @@ const PUBLIC_SERVICES: [&str; 12] = [
     "Messages",
     "Quality",
     "Recordings",
+    "Sms",
     "Sounds",
     "Tokens",
     "Transcripts",

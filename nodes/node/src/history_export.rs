@@ -27,7 +27,7 @@ use tokio::{
 use crate::{
     cluster_members::ClusterMembers,
     directory::Directory,
-    metrics::history_metrics::HistoryMetrics,
+    metrics::{campaign_metrics::CampaignMetrics, history_metrics::HistoryMetrics},
     monotonic_clock::now_us,
     shard_router::ShardRouter,
     task_dispatcher::{DatabaseAttachment, TaskDispatcher},
@@ -57,6 +57,7 @@ pub(crate) struct HistoryExport {
     pub(crate) records: RecordStore,
     pub(crate) dispatcher: TaskDispatcher,
     pub(crate) metrics: HistoryMetrics,
+    pub(crate) campaign_metrics: CampaignMetrics,
 }
 
 /// The exporters of this node's replicas for one database.

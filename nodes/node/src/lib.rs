@@ -24,8 +24,9 @@
 //! 5. **Background tasks** and their [`node_config`]: `config_distributor`, `placement_scheduler`,
 //!    [`tenant_moves`], `tenant_audit_tasks`, `local_erasure`, `record_backfill` and `audio_sync`.
 //!    The modules that prepare tasks for workers are also here: [`external_requests`],
-//!    `outbound_http_context`, `ivr_http_lookups`, `sso_client`, `webhook_delivery`,
+//!    `outbound_http_context`, `ivr_http_lookups`, `sso_client`, `webhook_delivery`, `sms_delivery`,
 //!    `email_delivery`, `history_export`, `erasure_replay`, `recording_archive`,
+//!    `campaign_tasks`, `campaign_dialler`,
 //!    `transcription`, `evaluation_sampling` and `prompt_synthesis`.
 //! 6. **The gRPC API**: [`services`], and `audio_uploader`, which lists voicemails through it.
 //! 7. **The process**: `readiness_check`, `health_server`, `cluster_join`, `membership_sync`,
@@ -38,6 +39,8 @@ mod audio_sync;
 mod audio_transfer;
 mod audio_uploader;
 pub mod call_traces;
+mod campaign_dialler;
+mod campaign_tasks;
 mod cluster_bootstrap;
 mod cluster_join;
 pub mod cluster_members;
@@ -78,6 +81,7 @@ pub mod shard_actor_map;
 pub mod shard_router;
 pub mod shard_tenants;
 mod sip_trace_relay;
+mod sms_delivery;
 mod sso_client;
 pub mod state_machine;
 mod task_dispatcher;

@@ -5,6 +5,7 @@
 //! cluster directory.
 
 mod audio_sync_status;
+mod campaign_queries;
 mod ended_calls;
 mod erasure_queries;
 mod live_update_stream;
@@ -12,6 +13,7 @@ mod stats_query;
 
 use api_types::erasure::PersonNumber;
 use audio_sync_status::AudioSyncStatus;
+pub(crate) use campaign_queries::TenantDialDemand;
 use ended_calls::ended_call_info;
 use history::{RecordChunk, RecordStore, source_shard, statistics_shard};
 pub(crate) use live_update_stream::DeskUpdateStream;
@@ -28,10 +30,10 @@ use std::{
 
 use proto::v1::{
     AgentList, AskReply, AskRequest, CallDetail, CallExplanation, CallList, CallRecord,
-    DirectoryDocuments, Document, DocumentKeys, GatewayList, GetDocumentsRequest,
-    HistoryExportStatus, MessageList, NodeDescription, NodeInfo, NotLeader, NothingFound, Progress,
-    QueueInfo, QueueList, Record, ReplicaInfo, ScheduleList, ShardInfo, Totals,
-    ask_reply::About as Answer, ask_request::About, record,
+    CampaignStatusList, DirectoryDocuments, Document, DocumentKeys, GatewayList,
+    GetDocumentsRequest, HistoryExportStatus, MessageList, NodeDescription, NodeInfo, NotLeader,
+    NothingFound, Progress, QueueInfo, QueueList, Record, ReplicaInfo, ScheduleList, ShardInfo,
+    Totals, ask_reply::About as Answer, ask_request::About, record,
 };
 use tokio::sync::{oneshot, watch};
 
@@ -601,6 +603,9 @@ fn query_tenant(tenant: &acd::Tenant, about: About, now_ms: u64) -> Answer {
         }
         About::CallerData(search) => {
             Answer::CallerData(tenant.caller_data(&PersonNumber::new(&search)))
+        }
+        About::Campaigns(_) => {
+            Answer::Campaigns(CampaignStatusList { campaigns: tenant.campaign_status(now_ms) })
         }
         About::Keys(_) => Answer::Keys(DocumentKeys { keys: tenant.document_keys() }),
         About::Totals(params) if params.versions_only => Answer::Totals(tenant.versions()),

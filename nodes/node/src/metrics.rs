@@ -15,19 +15,23 @@ use telemetry::{CertificateMetrics, raise_counter};
 
 use crate::resource_limits;
 
+pub mod campaign_metrics;
 pub mod cluster_metrics;
 pub mod email_metrics;
 pub mod history_metrics;
 pub mod http_lookup_metrics;
 pub mod recording_metrics;
+pub mod sms_metrics;
 pub mod transcript_metrics;
 pub mod webhook_metrics;
 
+use campaign_metrics::CampaignMetrics;
 use cluster_metrics::ClusterMetrics;
 use email_metrics::EmailMetrics;
 use history_metrics::HistoryMetrics;
 use http_lookup_metrics::HttpLookupMetrics;
 use recording_metrics::RecordingMetrics;
+use sms_metrics::SmsMetrics;
 use transcript_metrics::TranscriptMetrics;
 use webhook_metrics::WebhookMetrics;
 
@@ -265,8 +269,12 @@ pub struct NodeMetrics {
     pub lookups: HttpLookupMetrics,
     /// The metrics about webhook deliveries.
     pub webhooks: WebhookMetrics,
+    /// The metrics about text messages.
+    pub sms: SmsMetrics,
     /// The metrics about stored call recordings.
     pub recordings: RecordingMetrics,
+    /// The metrics about outbound campaigns.
+    pub campaigns: CampaignMetrics,
     /// The metrics about transcription.
     pub transcripts: TranscriptMetrics,
     /// The metrics about voicemail and report e-mails.
@@ -341,8 +349,12 @@ impl Default for NodeMetrics {
         lookups.register(registry);
         let webhooks = WebhookMetrics::default();
         webhooks.register(registry);
+        let sms = SmsMetrics::default();
+        sms.register(registry);
         let recordings = RecordingMetrics::default();
         recordings.register(registry);
+        let campaigns = CampaignMetrics::default();
+        campaigns.register(registry);
         let transcripts = TranscriptMetrics::default();
         transcripts.register(registry);
         let mails = EmailMetrics::default();
@@ -433,7 +445,9 @@ impl Default for NodeMetrics {
             cluster,
             lookups,
             webhooks,
+            sms,
             recordings,
+            campaigns,
             transcripts,
             emails: mails,
             history,
@@ -486,10 +500,16 @@ pub fn metrics_sample() -> String {
         QueueInfo { name: queue.queue, ..QueueInfo::default() },
     );
     metrics.recordings.count_failures("process", 0);
+    let provider = proto::v1::SmsProviderStatus { name: "carrier".into(), ..Default::default() };
+    metrics.sms.set_provider("", &provider);
     metrics.webhooks.count(&Default::default());
     metrics
         .webhooks
         .set(&[proto::v1::WebhookStatus { name: "crm".into(), ..Default::default() }], 0);
+    metrics.campaigns.count_attempts(&[proto::v1::AttemptOutcome::Answered]);
+    let mut campaigns = metrics.campaigns.tenant_gauges();
+    let running = vec!["renewals".to_owned()];
+    campaigns.set("main", &proto::v1::CampaignLeaseResult { running, ..Default::default() }, &[]);
     metrics.lookups.count(None, Duration::ZERO);
     for failure in proto::v1::LookupError::ALL {
         metrics.lookups.count(Some(failure), Duration::ZERO);

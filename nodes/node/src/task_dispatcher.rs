@@ -29,8 +29,8 @@ pub(crate) use database_workers::DatabaseAttachment;
 use prometheus_client::metrics::gauge::Gauge;
 use proto::v1::{
     Ask, DatabaseStatus, HttpContext, LookupError, NodeMessage, Task, TaskFailure, TaskPriority,
-    WorkerCapability, WorkerHello, WorkerMessage, node_message, task::Kind, task_failure::Reason,
-    task_result::Output, webhook_task::Operation, worker_message,
+    WorkerCapability, WorkerHello, WorkerMessage, campaign_task, node_message, task::Kind,
+    task_failure::Reason, task_result::Output, webhook_task::Operation, worker_message,
 };
 use recording_workers::{PLAYBACK_TASKS_MAX, RECORDING_TASKS_MAX};
 use tokio::{
@@ -49,6 +49,8 @@ const LIVE_TASKS_MAX: usize = 1_024;
 const BACKGROUND_TASKS_MAX: usize = 64;
 /// Maximum number of concurrent tasks that write records to the history database or expire them.
 const EXPORT_TASKS_MAX: usize = 8;
+/// Maximum number of concurrent requests for dial permits, which must not wait for reports.
+const LEASE_TASKS_MAX: usize = 8;
 /// Maximum number of concurrent searches, reports and erasures in the history database.
 const QUERY_TASKS_MAX: usize = 16;
 /// Maximum number of concurrent webhook tasks. It is large, so that endpoints that never answer do
@@ -136,6 +138,7 @@ const fn required_capability(task: &Kind) -> WorkerCapability {
         Kind::Quality(_) | Kind::Campaign(_) => WorkerCapability::Database,
         Kind::EraseHistory(_) | Kind::QueryHistory(_) => WorkerCapability::Database,
         Kind::Webhook(_) => WorkerCapability::Database,
+        Kind::Sms(_) => WorkerCapability::Database,
         Kind::Recording(_) => WorkerCapability::Recordings,
         Kind::Recognize(_) => WorkerCapability::Stt,
         Kind::Transcription(task) => transcription_workers::required_capability(task),
@@ -152,6 +155,8 @@ const fn is_repeatable(task: &Kind) -> bool {
         Kind::VoicemailEmail(_) | Kind::ReportEmail(_) => false,
         // The outbox in the database schedules the retries of webhook deliveries.
         Kind::Webhook(_) => false,
+        // A repeated callback without an ID would store a reply twice.
+        Kind::Sms(_) => false,
         Kind::Recording(_) => true,
         Kind::Recognize(_) | Kind::Transcription(_) | Kind::QueryTranscripts(_) => true,
         // A repeated change to an evaluation would be refused as a conflict with itself.
@@ -191,6 +196,7 @@ struct TaskDispatcherInner {
     background_budget: Semaphore,
     export_budget: Semaphore,
     query_budget: Semaphore,
+    lease_budget: Semaphore,
     webhook_budget: Semaphore,
     recording_budget: Semaphore,
     playback_budget: Semaphore,
@@ -240,6 +246,7 @@ impl TaskDispatcher {
             background_budget: Semaphore::new(BACKGROUND_TASKS_MAX),
             export_budget: Semaphore::new(EXPORT_TASKS_MAX),
             query_budget: Semaphore::new(QUERY_TASKS_MAX),
+            lease_budget: Semaphore::new(LEASE_TASKS_MAX),
             webhook_budget: Semaphore::new(WEBHOOK_TASKS_MAX),
             recording_budget: Semaphore::new(RECORDING_TASKS_MAX),
             playback_budget: Semaphore::new(PLAYBACK_TASKS_MAX),
@@ -258,6 +265,7 @@ impl TaskDispatcher {
             TaskPriority::Live => 2 * LIVE_TASKS_MAX,
             TaskPriority::Background => {
                 2 * (BACKGROUND_TASKS_MAX + EXPORT_TASKS_MAX + QUERY_TASKS_MAX + WEBHOOK_TASKS_MAX)
+                    + 2 * LEASE_TASKS_MAX
                     + 2 * (RECORDING_TASKS_MAX + PLAYBACK_TASKS_MAX + TRANSCRIPTION_TASKS_MAX)
             }
         });
@@ -463,6 +471,13 @@ impl TaskDispatcher {
                 Some(Operation::ListDeliveries(_) | Operation::Replay(_)) => &self.0.query_budget,
                 _ => &self.0.webhook_budget,
             },
+            // Slow reports must not hold back messages or opt-outs.
+            (Kind::Sms(_), _) => &self.0.webhook_budget,
+            (Kind::Campaign(task), _)
+                if matches!(task.operation, Some(campaign_task::Operation::Lease(_))) =>
+            {
+                &self.0.lease_budget
+            }
             (Kind::Recording(task), _) => self.recording_budget(task),
             (Kind::Transcription(_), _) => &self.0.transcription_budget,
             (Kind::StoreHistory(_) | Kind::ExpireHistory(_), _) => &self.0.export_budget,

@@ -11,6 +11,7 @@ mod call_monitoring;
 mod call_signalling;
 mod call_tracing;
 mod call_transfers;
+mod campaigns;
 mod cli_commands;
 mod cluster_bootstrap;
 mod config_changes;

@@ -39,6 +39,7 @@ const CONFIG: &str = "\
 --- { kind: EvaluationForm, name: support-call, sections: [{ name: all, questions: [{ name: polite }] }] }
 --- { kind: Schedule, name: office, hours: [Mon-Sun 0:00-24:00] }
 --- { kind: Webhook, name: crm, url: 'http://CRM/', secret: crm-signing, events: [call.ended] }
+--- { kind: Campaign, name: renewals, mode: preview, queue: support, caller_id: '+4930555000', hours: [Mon-Sun 0:00-24:00] }
 --- { kind: Tenant, name: acme }
 ";
 /// The number that `TestCaller` calls from.
@@ -113,6 +114,7 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     evaluate_call(&centre.api, &call)?;
     let recording = play_recording(&centre, &call)?;
     read_transcripts(&centre.api, &call, &recording)?;
+    run_campaign(&centre.api)?;
     read_as_another_tenant(&centre, &call, &recording)?;
     delete_recording(&centre.api, &recording)?;
     manage_tokens(&centre)?;
@@ -348,6 +350,41 @@ fn read_transcripts(api: &CheckedClient, call: &str, recording: &str) -> anyhow:
     api.check("GET /reports/unmatched-speech", "/rows", json!([])).map(drop)
 }
 
+/// Anna skips the only contact of a preview campaign. Leaves one entry on the do-not-call list.
+fn run_campaign(api: &CheckedClient) -> anyhow::Result<()> {
+    let path = "/campaigns/renewals";
+    let contact = json!({ "numbers": ["030 5551000"], "data": { "plan": "gold" } });
+    let contacts = json!({ "contacts": [contact, { "numbers": ["none"] }] });
+    api.check(&format!("POST {path}/contacts {contacts}"), "/errors/0/row", 2)?;
+    let list = api.check(&format!("GET {path}/contacts"), "/contacts/0/data/plan", "gold")?;
+    api.check("GET /campaigns", "/campaigns/0/contacts_pending", 1)?;
+    api.expect(404, "POST /campaigns/missing/start")?;
+    api.expect(200, "POST /agents/anna/login")?;
+    api.expect(200, "POST /agents/anna/ready")?;
+    api.check(&format!("POST {path}/start"), "/state", "running")?;
+    api.wait(&format!("GET {path}"), "/activity/calls_preparing", 1)?;
+    let attempts =
+        api.wait(&format!("GET {path}/attempts"), "/attempts/0/number", "+49305551000")?;
+    let call = text(&attempts["attempts"][0]["call_id"])?;
+    api.expect(200, &format!(r#"POST /calls/{call}/preview {{"agent": "anna", "skip": true}}"#))?;
+    api.wait(&format!("GET {path}/report"), "/outcomes/0/name", "skipped")?;
+    api.check(&format!("POST {path}/pause"), "/state", "paused")?;
+    let year: u32 = text(&attempts["attempts"][0]["started_at"])?[..4].parse()?;
+    let due_at = format!("{}-01-01T00:00:00Z", year + 1);
+    let id = &list["contacts"][0]["id"];
+    let callback = json!({ "contact_id": id, "due_at": due_at, "agent": "anna" });
+    api.check(&format!("POST {path}/callbacks {callback}"), "/callback_agent", "anna")?;
+    api.check(&format!("POST {path}/stop"), "/state", "stopped")?;
+    api.expect(200, "POST /agents/anna/logout")?;
+
+    let entries =
+        json!([{ "number": "030 5551001" }, { "number": "+49305551002", "reason": "sold" }]);
+    api.check(&format!("POST /do-not-call {}", json!({ "entries": entries })), "/added", 2)?;
+    api.expect(200, "DELETE /do-not-call/+49305551001")?;
+    api.expect(404, "DELETE /do-not-call/+49305551001")?;
+    api.check("GET /do-not-call", "/entries/0/number", "+49305551002").map(drop)
+}
+
 fn delete_recording(api: &CheckedClient, id: &str) -> anyhow::Result<()> {
     let path = format!("/recordings/{id}");
     api.check(
@@ -403,6 +440,7 @@ fn read_as_another_tenant(centre: &Centre, call: &str, recording: &str) -> anyho
         }
         let name = match path.split('/').nth(1) {
             Some("agents") => "anna",
+            Some("campaigns") => "renewals",
             Some("schedules") => "office",
             Some("webhooks") => "crm",
             _ => "support",
@@ -411,7 +449,7 @@ fn read_as_another_tenant(centre: &Centre, call: &str, recording: &str) -> anyho
         let url = url.replace("/recordings/{id}", &format!("/recordings/{recording}"));
         let reply =
             api.send(&format!("GET {}", url.replace("{call_id}", call).replace("{id}", "1")))?;
-        let leaks = ["support", "anna", "office", "crm", "sold", CALLER_ID, call];
+        let leaks = ["support", "anna", "office", "crm", "sold", "renewals", CALLER_ID, call];
         let is_safe = match reply.status {
             200 => !leaks.iter().any(|word| reply.text.contains(word)) && !path.contains("{id}"),
             status => matches!(status, 403 | 404),

@@ -34,6 +34,7 @@ kind: Schedule\nname: zebra-hours\nzone: UTC\nhours: [Mon-Fri 9:00-18:00]\n---\n
 kind: Report\nname: zebra-report\nmail_to: zebra@example.com\n---\n\
 kind: Webhook\nname: zebra-hook\nurl: http://127.0.0.1:1/zebra\nsecret: zebra-key\nevents: call.offered\n---\n\
 kind: EvaluationForm\nname: zebra-form\nsections: [{ name: zebra, questions: [{ name: zebra }] }]\n---\n\
+kind: Campaign\nname: zebra-campaign\nqueue: zebra-queue\ncaller_id: '+4930555000'\nhours: [Mon 9:00-18:00]\n---\n\
 kind: Prompt\nname: zebra-prompt\ntext: zebra\n---\n\
 kind: Trunk\nname: zebra-trunk\naddresses: [127.0.0.0/8]\n---\n\
 kind: Flow\nname: zebra-flow\nsteps: [{ recording: start }, { queue: zebra-queue }]\n---\n\
@@ -41,8 +42,9 @@ kind: Number\nname: '5000'\nroute: { flow: zebra-flow }\n---\n\
 kind: Tenant\nname: acme\n---\nkind: Queue\nname: own\ntenant: acme\n";
 
 /// The gRPC services that the desk web server exposes as an HTTP API. It must refuse all others.
-const SERVICES: [&str; 12] = [
+const SERVICES: [&str; 13] = [
     "Admin",
+    "Campaigns",
     "Desk",
     "Erasure",
     "Flows",
@@ -95,6 +97,10 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Admin/GetStats", json!({ "subject": "queue" })),
         ("Admin/GetStats", json!({ "subject": "agent", "name": "zebra-agent" })),
         ("Admin/GetTallies", json!({ "of": "results" })),
+        ("Campaigns/ListCampaigns", json!({})),
+        ("Campaigns/AddDoNotCall", json!({ "entries": [{ "number": "+49305551001" }] })),
+        ("Campaigns/ListDoNotCall", json!({})),
+        ("Campaigns/RemoveDoNotCall", json!({ "number": "+49305551000" })),
         ("Desk/ListRecentCalls", json!({})),
         ("History/SearchContacts", json!({})),
         ("History/SearchContacts", json!({ "queue": "zebra-queue" })),
@@ -161,6 +167,18 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Tokens/RevokeToken", json!({ "name": "zebra-token" })),
         ("Tokens/AwaitToken", json!({ "name": "zebra-token", "exists": true })),
     ];
+    let by_campaign = [
+        "Campaigns/GetCampaign",
+        "Campaigns/StartCampaign",
+        "Campaigns/PauseCampaign",
+        "Campaigns/StopCampaign",
+        "Campaigns/ImportCampaignContacts",
+        "Campaigns/ListCampaignContacts",
+        "Campaigns/ListCampaignAttempts",
+        "Campaigns/GetCampaignReport",
+        "Campaigns/ScheduleCampaignCallback",
+    ];
+    cases.extend(by_campaign.map(|method| (method, json!({ "name": "zebra-campaign" }))));
     for call in calls {
         let by_id = [
             "Admin/GetCall",
@@ -177,6 +195,8 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         for supervisor in ["supervisor", "zebra-colleague"] {
             cases.push(("Admin/MonitorCall", json!({ "call": number, "supervisor": supervisor })));
         }
+        let preview = json!({ "call_id": number, "agent": "zebra-agent" });
+        cases.push(("Campaigns/DecideCampaignPreview", preview));
         let set = json!({ "set_disposition": { "call_id": number, "note": "mine" } });
         cases.push(("Admin/ChangeAgent", json!({ "name": "agent", "command": set })));
         cases.push((
@@ -262,6 +282,15 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
     let cases = cases(&calls, &recording);
     create_token(&cluster, "main", "zebra-token")?;
     let token = create_token(&cluster, "acme", "crm")?;
+    let (desk, main_token) = (cluster.desk()?, create_token(&cluster, "main", "zebra-campaigns")?);
+    let ask_as_main = |method: &str, request: Value| {
+        let path = format!("/api/Campaigns/{method}");
+        let (head, body) = http_client::post(desk, &path, &main_token, &request.to_string())?;
+        ensure!(head.contains(" 200 "), "{method}: {head} {body}");
+        anyhow::Ok(body)
+    };
+    let entry = json!({ "number": "+49305551000", "reason": "zebra" });
+    ask_as_main("AddDoNotCall", json!({ "entries": [entry] }))?;
     let state_of_main = |cluster: &DevCluster| {
         let config = cluster.cordctl(&["--tenant", "main", "get"])?;
         ensure!(config.status.success(), "{config:?}");
@@ -274,10 +303,11 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
             agent,
             tokens,
             recordings,
+            ask_as_main("ListDoNotCall", json!({}))?,
             cluster.queued_callers("zebra-queue")?,
         ))
     };
-    let (before, desk) = (state_of_main(&cluster)?, cluster.desk()?);
+    let before = state_of_main(&cluster)?;
 
     let prompts =
         cluster.query_until(&["prompt", "list"], |prompts| prompts[0]["sound"].is_string())?;
@@ -312,6 +342,10 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
                 ensure!(
                     !(request.contains("zebra-hook") && is_success(&response)),
                     "the role {role} can use another tenant's webhook through {method}"
+                );
+                ensure!(
+                    !(request.contains("zebra-campaign") && is_success(&response)),
+                    "the role {role} can use another tenant's campaign through {method}"
                 );
                 ensure!(
                     !(request.contains(&recording) && is_success(&response)),

@@ -1,7 +1,7 @@
 //! Converts the path, the query and the JSON body of a REST request into the RPC's request.
 
 use jiff::Timestamp;
-use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, Value};
+use prost_reflect::{DynamicMessage, Kind, MapKey, MessageDescriptor, Value};
 use serde_json::{Map, Value as Json};
 
 use super::{
@@ -112,7 +112,7 @@ fn from_json(
     json: &Json,
 ) -> Result<Value, ApiError> {
     if field.descriptor.is_map() {
-        return Err(invalid(path, "cannot be set in the REST API"));
+        return text_map_from_json(field, path, json);
     }
     let item = |json: &Json| {
         let value = match (&field.format, json) {
@@ -132,6 +132,18 @@ fn from_json(
     }
     let items = json.as_array().ok_or_else(|| invalid(path, "must be a list"))?;
     items.iter().map(item).collect::<Result<_, _>>().map(Value::List)
+}
+
+/// Converts a JSON object of strings. The maps in requests all have strings as their keys.
+fn text_map_from_json(field: &Field, path: &str, json: &Json) -> Result<Value, ApiError> {
+    if !matches!(field.format, Format::Text) {
+        return Err(invalid(path, "cannot be set in the REST API"));
+    }
+    let entry = |(key, value): (&String, &Json)| {
+        Some((MapKey::String(key.clone()), Value::String(value.as_str()?.to_owned())))
+    };
+    let entries = json.as_object().and_then(|object| object.iter().map(entry).collect());
+    entries.map(Value::Map).ok_or_else(|| invalid(path, "must be an object of strings"))
 }
 
 fn message_from_json(

@@ -192,6 +192,11 @@ async fn bad_input_is_refused_with_its_cause() {
         ("POST /erasures", r#"{"number": "1", "dry_run": "no"}"#, "dry_run must be true or false"),
         ("POST /erasures", "{", "the body is not valid JSON"),
         ("POST /erasures", "[]", "the body must be a JSON object"),
+        (
+            "POST /campaigns/a/contacts",
+            r#"{"contacts": [{"data": {"age": 7}}]}"#,
+            "contacts.data must be an object of strings",
+        ),
         ("POST /queues/a/close", "", "until is required"),
         ("POST /tokens", r#"{"by": "boss"}"#, "the body has the unknown field \"by\""),
         ("PATCH /voicemails/1", r#"{"state": "read"}"#, "state must be one of new, taken, "),

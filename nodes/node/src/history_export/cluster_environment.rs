@@ -11,8 +11,8 @@ use super::{
     shard_exporter::{ExportEnvironment, PeerRecords},
 };
 use crate::{
-    record_backfill::fetch_next_chunk, task_dispatcher::WorkerTaskError,
-    webhook_delivery::subscriptions,
+    metrics::campaign_metrics::CampaignMetrics, record_backfill::fetch_next_chunk,
+    task_dispatcher::WorkerTaskError, webhook_delivery::subscriptions,
 };
 
 /// Timeout for writing one batch, including the wait for other shards' batches.
@@ -33,6 +33,7 @@ impl ExportEnvironment for ClusterEnvironment {
         previous: ExportCursor,
         cursor: ExportCursor,
         records: Vec<Record>,
+        follows_gap: bool,
     ) -> Result<ExportCursor, String> {
         let mut task = StoreHistoryTask {
             cluster: self.cluster.clone(),
@@ -41,6 +42,7 @@ impl ExportEnvironment for ClusterEnvironment {
             cursor: cursor.to_string(),
             subscriptions: Vec::new(),
             records,
+            follows_gap,
         };
         if !task.records.is_empty() {
             let tenants: BTreeSet<String> =
@@ -51,6 +53,7 @@ impl ExportEnvironment for ClusterEnvironment {
             task.subscriptions = found.await.ok_or("the shard's leader is overloaded")?;
         }
         let count = task.records.len() as u64;
+        let outcomes = CampaignMetrics::outcomes(&task.records);
         let task = Kind::StoreHistory(task);
         let stored = match self.export.dispatcher.run_database_task(task, STORE_TIMEOUT).await {
             Ok(Output::HistoryCursor(stored)) => stored.cursor,
@@ -60,6 +63,7 @@ impl ExportEnvironment for ClusterEnvironment {
         let stored = stored.parse::<ExportCursor>().map_err(|error| error.to_string())?;
         if stored == cursor {
             self.export.metrics.records.inc_by(count);
+            self.export.campaign_metrics.count_attempts(&outcomes);
         }
         Ok(stored)
     }

@@ -32,12 +32,14 @@ const GAP_TIMEOUT_WITH_NODE_DOWN: Duration = Duration::from_secs(600);
 /// The database and the other nodes, as one shard's exporter uses them.
 pub(super) trait ExportEnvironment {
     /// Writes records and `cursor` if the database holds `previous`, and returns the cursor that it
-    /// then holds. With a default `cursor`, it only reads.
+    /// then holds. With a default `cursor`, it only reads. `follows_gap` says that records between
+    /// `previous` and these were lost.
     async fn store(
         &self,
         previous: ExportCursor,
         cursor: ExportCursor,
         records: Vec<Record>,
+        follows_gap: bool,
     ) -> Result<ExportCursor, String>;
 
     /// Asks the other nodes for the earliest records of the log entries `(after, until]`.
@@ -87,6 +89,8 @@ pub(super) struct ShardExporter {
     not_before: Instant,
     /// The log index after which the export is waiting for missing records, and since when.
     gap: Option<(u64, Instant)>,
+    /// True from the loss of records until the database has been told of it.
+    follows_gap: bool,
     progress: watch::Sender<ExportProgress>,
 }
 
@@ -101,6 +105,7 @@ impl ShardExporter {
             cursor_expires: Instant::now(),
             not_before: Instant::now(),
             gap: None,
+            follows_gap: false,
             progress: watch::Sender::default(),
         }
     }
@@ -177,8 +182,8 @@ impl ShardExporter {
             if let Some(cursor) = ExportCursor::after(&chunk) {
                 self.measure_backlog().await?;
                 let records = chunk.entries.into_iter().flat_map(|(_, records)| records);
-                let stored =
-                    environment.store(previous, cursor, records.filter(is_exported).collect());
+                let records = records.filter(is_exported).collect();
+                let stored = environment.store(previous, cursor, records, self.follows_gap);
                 // If the reply is lost, the batch may or may not have been committed.
                 let stored = stored.await.inspect_err(|_| self.expire_cursor())?;
                 self.accept_cursor(stored);
@@ -189,6 +194,7 @@ impl ShardExporter {
                     self.expire_cursor();
                     return Ok(());
                 }
+                self.follows_gap = false;
             }
             self.position = Some(through);
         }
@@ -196,7 +202,7 @@ impl ShardExporter {
 
     async fn read_cursor(&mut self, environment: &impl ExportEnvironment) -> Result<(), String> {
         let none = ExportCursor::default();
-        let stored = environment.store(none, none, Vec::new()).await?;
+        let stored = environment.store(none, none, Vec::new(), false).await?;
         self.accept_cursor(stored);
         Ok(())
     }
@@ -211,7 +217,7 @@ impl ShardExporter {
     /// Returns the log index after which the export continues. That is the cursor's index, unless a
     /// quorum recovery has discarded the cursor's entry.
     async fn locate(
-        &self,
+        &mut self,
         environment: &impl ExportEnvironment,
         cursor: ExportCursor,
     ) -> Result<u64, String> {
@@ -242,6 +248,7 @@ impl ShardExporter {
             "the history database has records that the cluster lost in a quorum recovery; keeping \
              them, and exporting the records that were written after the recovery"
         );
+        self.follows_gap = true;
         Ok(index)
     }
 
@@ -287,6 +294,7 @@ impl ShardExporter {
                  down, raise --record-buffer"
             );
         }
+        self.follows_gap = true;
         Ok(RecordChunk { from: through, through, entries: Vec::new() })
     }
 

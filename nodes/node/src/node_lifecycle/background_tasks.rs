@@ -18,6 +18,7 @@ use super::{NodeContext, shard_threads::ShardActorEvents};
 use crate::{
     audio_sync::AudioSync,
     audio_uploader::AudioUploader,
+    campaign_dialler::CampaignDialler,
     cluster_join::{JoinClient, NodeRejected},
     config_distributor::ConfigDistributor,
     email_delivery::{ReportMailer, VoicemailMailer, VoicemailSender},
@@ -36,6 +37,7 @@ use crate::{
     record_backfill::RecordBackfill,
     recording_archive::{self, RecordingTasks},
     services::voicemail_service::VoicemailService,
+    sms_delivery::{SmsScheduler, SmsTasks},
     tenant_moves::TenantMover,
     transcription::{TranscriptionScheduler, TranscriptionTasks},
     webhook_delivery::{WebhookMaintenance, WebhookScheduler, WebhookTasks},
@@ -128,8 +130,15 @@ pub(super) fn spawn(
         records: records.clone(),
         dispatcher: context.dispatcher.clone(),
         metrics: metrics.history.clone(),
+        campaign_metrics: metrics.campaigns.clone(),
     };
     tasks.spawn(export.run());
+    let dialler = CampaignDialler {
+        shards: shards.clone(),
+        dispatcher: context.dispatcher.clone(),
+        metrics: metrics.campaigns.clone(),
+    };
+    tasks.spawn(dialler.run());
     let retention = HistoryRetention {
         shards: shards.clone(),
         dispatcher: context.dispatcher.clone(),
@@ -162,6 +171,9 @@ pub(super) fn spawn(
     let webhook_tasks = || WebhookTasks::new(config, shards, members, &context.dispatcher);
     let erasures = ErasureReplay::new(shards.clone(), context.dispatcher.clone());
     tasks.spawn(erasures.clone().run());
+    let sms = SmsTasks::new(config, shards, members, &context.dispatcher);
+    let sms = SmsScheduler { tasks: sms, erasures: erasures.clone(), metrics: metrics.sms.clone() };
+    tasks.spawn(sms.run());
     let recordings =
         RecordingTasks { shards: shards.clone(), dispatcher: context.dispatcher.clone() };
     tasks.spawn(recording_archive::run(recordings, erasures.clone(), metrics.recordings.clone()));

@@ -8,13 +8,13 @@ use cluster::{PeerMessage, peer_transport::PeerService};
 use mtls::AuthorizationLayer;
 use proto::v1::{
     admin_server::AdminServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
-    cluster_server::ClusterServer, erasure_server::ErasureServer, flows_server::FlowsServer,
-    history_server::HistoryServer, messages_server::MessagesServer,
-    node_erasure_server::NodeErasureServer, quality_server::QualityServer,
-    query_server::QueryServer, recordings_server::RecordingsServer, secrets_server::SecretsServer,
-    shard_server::ShardServer, sounds_server::SoundsServer,
-    speech_recognition_server::SpeechRecognitionServer, steward_server::StewardServer,
-    tenancy_server::TenancyServer, tokens_server::TokensServer,
+    campaigns_server::CampaignsServer, cluster_server::ClusterServer,
+    erasure_server::ErasureServer, flows_server::FlowsServer, history_server::HistoryServer,
+    messages_server::MessagesServer, node_erasure_server::NodeErasureServer,
+    quality_server::QualityServer, query_server::QueryServer, recordings_server::RecordingsServer,
+    secrets_server::SecretsServer, shard_server::ShardServer, sms_server::SmsServer,
+    sounds_server::SoundsServer, speech_recognition_server::SpeechRecognitionServer,
+    steward_server::StewardServer, tenancy_server::TenancyServer, tokens_server::TokensServer,
     transcripts_server::TranscriptsServer, webhooks_server::WebhooksServer,
     workers_server::WorkersServer,
 };
@@ -44,6 +44,7 @@ use crate::{
         audio_service::AudioService,
         audit_layer::{AuditLayer, AuditTrailService},
         backup_service::BackupService,
+        campaigns_service::CampaignsService,
         cluster_service::ClusterService,
         desk_service::DeskService,
         erasure_service::ErasureService,
@@ -58,6 +59,7 @@ use crate::{
         secrets_service::SecretsService,
         session_auth_layer::SessionAuthLayer,
         shard_service::ShardService,
+        sms_service::SmsService,
         speech_recognition_service::SpeechRecognitionService,
         tenant_move_service::TenantMoveService,
         tokens_service::TokensService,
@@ -69,6 +71,7 @@ use crate::{
     shard_actor_map::ShardActorMap,
     shard_router::TenantTransferHandler,
     sip_trace_relay::SipTraceRelay,
+    sms_delivery::SmsTasks,
     sso_client::SsoClient,
     webhook_delivery::WebhookTasks,
 };
@@ -194,6 +197,8 @@ pub(super) async fn open(
         members: members.clone(),
         dispatcher: context.dispatcher.clone(),
     };
+    let campaigns =
+        CampaignsService::new(shards.clone(), members.clone(), context.dispatcher.clone());
     let (close, closed) = oneshot::channel::<()>();
     let server = Server::builder()
         .http2_keepalive_interval(Some(PING_INTERVAL))
@@ -251,6 +256,7 @@ pub(super) async fn open(
                 dispatcher: context.dispatcher.clone(),
             },
         }))
+        .add_service(CampaignsServer::new(campaigns).max_decoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(SecretsServer::new(SecretsService { shards: shards.clone() }))
         .add_service(TokensServer::new(TokensService {
             shards: shards.clone(),
@@ -275,6 +281,9 @@ pub(super) async fn open(
             shards.clone(),
             context.dispatcher.clone(),
         )))
+        .add_service(SmsServer::new(SmsService {
+            tasks: SmsTasks::new(config, shards, members, &context.dispatcher),
+        }))
         .add_service(WebhooksServer::new(WebhooksService {
             tasks: WebhookTasks::new(config, shards, members, &context.dispatcher),
         }))

@@ -117,10 +117,17 @@ fn changed_since(base: u64, version: u64) -> DocumentError {
 
 /// Returns the error for a document that cannot work in a cluster without a history database.
 fn missing_database_error(document: &Document) -> Option<DocumentError> {
-    use document::Kind::{Category, EvaluationForm, SamplingRule, Webhook};
+    use document::Kind::{Campaign, Category, EvaluationForm, SamplingRule, SmsProvider, Webhook};
     if !matches!(
         document.kind,
-        Some(Webhook(_) | EvaluationForm(_) | SamplingRule(_) | Category(_))
+        Some(
+            Campaign(_)
+                | Webhook(_)
+                | SmsProvider(_)
+                | EvaluationForm(_)
+                | SamplingRule(_)
+                | Category(_)
+        )
     ) {
         return None;
     }

@@ -174,7 +174,7 @@ const USER_ROLES: [AccessRole; 6] = [
 
 /// Maps each row of the permission table in docs/security.md to the gRPC methods that it covers. A
 /// row is identified by its first words.
-const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 35] = [
+const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 40] = [
     ("Use their own desk session", &["Desk/GetSession", "Desk/EndSession", "Desk/WatchDesk"]),
     (
         "View cluster status",
@@ -285,6 +285,9 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 35] = [
             "Webhooks/EnableWebhook",
         ],
     ),
+    ("Send [text messages]", &["Sms/SendSms", "Sms/ListSmsTemplates"]),
+    ("Read text messages", &["Sms/ListSms", "Sms/GetSms"]),
+    ("View the state of SMS providers", &["Sms/ListSmsProviders"]),
     ("Download prompt", &["Sounds/Fetch"]),
     ("Search [call recordings]", &["Recordings/ListRecordings", "Recordings/GetRecording"]),
     ("Play and export call recordings", &["Recordings/GetRecordingAudio"]),
@@ -295,6 +298,30 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 35] = [
     ("Read the transcripts of voicemail", &["Transcripts/GetVoicemailTranscript"]),
     ("Report calls by category", &["Transcripts/GetCategoryReport"]),
     ("Report unmatched IVR speech", &["Transcripts/GetUnmatchedSpeechReport"]),
+    (
+        "View campaigns and",
+        &["Campaigns/ListCampaigns", "Campaigns/GetCampaign", "Campaigns/GetCampaignReport"],
+    ),
+    (
+        "View campaign contacts,",
+        &[
+            "Campaigns/ListCampaignContacts",
+            "Campaigns/ListCampaignAttempts",
+            "Campaigns/ListDoNotCall",
+        ],
+    ),
+    (
+        "Import, start, pause",
+        &[
+            "Campaigns/StartCampaign",
+            "Campaigns/PauseCampaign",
+            "Campaigns/StopCampaign",
+            "Campaigns/ImportCampaignContacts",
+            "Campaigns/AddDoNotCall",
+        ],
+    ),
+    ("Dial or skip", &["Campaigns/DecideCampaignPreview", "Campaigns/ScheduleCampaignCallback"]),
+    ("Remove do-not-call entries", &["Campaigns/RemoveDoNotCall"]),
     ("List recording keys", &["Recordings/ListRecordingKeys"]),
     (
         "Delete call recordings",

@@ -35,6 +35,8 @@ struct World {
     /// The applied index that a quorum confirms.
     confirmed: Cell<Option<u64>>,
     gaps: Cell<u32>,
+    /// The number of committed batches that reported a gap.
+    batches_after_gap: Cell<u32>,
 }
 
 impl ExportEnvironment for World {
@@ -43,6 +45,7 @@ impl ExportEnvironment for World {
         previous: ExportCursor,
         cursor: ExportCursor,
         records: Vec<Record>,
+        follows_gap: bool,
     ) -> Result<ExportCursor, String> {
         if matches!(self.fault.get(), Fault::Down) {
             return Err("down".into());
@@ -54,6 +57,7 @@ impl ExportEnvironment for World {
                 Some(Kind::Call(call)) => call.call,
                 other => panic!("{other:?} was exported"),
             }));
+            self.batches_after_gap.set(self.batches_after_gap.get() + u32::from(follows_gap));
             self.commits.set(self.commits.get() + 1);
             if matches!(self.fault.take(), Fault::LostReply) {
                 return Err("timed out".into());
@@ -216,6 +220,9 @@ async fn records_that_no_node_has_are_skipped_and_counted_after_a_timeout() {
     }
     node.lead(&world, 20).await;
     assert_eq!((world.calls(), world.gaps.get()), ([ids(1..=5), ids(16..=20)].concat(), 1));
+    node.apply(21..=22, 0);
+    node.lead(&world, 22).await;
+    assert_eq!((world.calls().last(), world.batches_after_gap.get()), (Some(&22), 1));
 }
 
 #[tokio::test]

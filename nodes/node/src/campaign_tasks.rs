@@ -1,0 +1,151 @@
+//! Prepares a tenant's campaign tasks and runs them on a worker that has the history database.
+
+use std::{sync::Arc, time::Duration};
+
+use config::{ConfigKey, DocumentKind, DocumentStore};
+use proto::v1::{
+    Campaign, CampaignResult, CampaignTask, Centre, Document, TenantRow, WebhookSubscription,
+    campaign_task::Operation, document, task::Kind, task_result::Output,
+};
+
+use crate::{
+    directory::{Directory, name_in_records},
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
+    webhook_delivery::subscriptions,
+};
+
+/// The part of the directory that a tenant's campaign tasks need.
+pub(crate) struct TenantCampaignConfig {
+    /// The tenant's number.
+    pub(crate) number: u32,
+    /// The tenant's name, which is empty for `main`.
+    pub(crate) name: String,
+    pub(crate) cluster: String,
+    documents: Arc<DocumentStore>,
+    subscriptions: Vec<WebhookSubscription>,
+}
+
+impl TenantCampaignConfig {
+    /// Reads the configuration of the first tenant that matches, if there is one.
+    pub(crate) fn read(
+        directory: &Directory,
+        matches: impl Fn(&TenantRow) -> bool,
+    ) -> Option<Self> {
+        let row = directory.tenants().find(|row| matches(row))?;
+        let name = name_in_records(row);
+        Some(Self {
+            number: row.number,
+            cluster: directory.identity()?.cluster.clone(),
+            documents: Arc::clone(directory.document_store()),
+            subscriptions: subscriptions(directory, [name.as_str()]),
+            name,
+        })
+    }
+
+    /// Returns the tenant's campaigns with their defaults filled in, ordered by name.
+    pub(crate) fn campaigns(&self) -> Vec<Campaign> {
+        let documents = self.documents_of_kind("Campaign").into_iter();
+        let campaigns = documents.filter_map(|document| match &document.kind {
+            Some(document::Kind::Campaign(campaign)) => Some(campaign.with_defaults()),
+            _ => None,
+        });
+        campaigns.collect()
+    }
+
+    pub(crate) fn time_zone(&self) -> String {
+        let zone = self.documents.zone_of(&self.name);
+        if zone.is_empty() { "UTC".to_owned() } else { zone }
+    }
+
+    pub(crate) fn has_agent(&self, name: &str) -> bool {
+        let key = DocumentKind::from_name("Agent")
+            .map(|kind| ConfigKey::new(kind, &self.name, name.to_owned()));
+        // An agent's key has no tenant.
+        key.and_then(|key| self.documents.get(&key)).is_some_and(|agent| agent.tenant == self.name)
+    }
+
+    pub(crate) fn task(
+        &self,
+        campaigns: Vec<Campaign>,
+        operation: Operation,
+        now_ms: u64,
+    ) -> CampaignTask {
+        let centre = self.documents_of_kind("Centre").into_iter().find_map(|it| match &it.kind {
+            Some(document::Kind::Centre(centre)) => Some(Centre::clone(centre)),
+            _ => None,
+        });
+        CampaignTask {
+            tenant: self.name.clone(),
+            now_ms,
+            campaigns,
+            country: self.documents.country_of(&self.name),
+            subscriptions: self.subscriptions.clone(),
+            centre,
+            operation: Some(operation),
+            ..CampaignTask::default()
+        }
+    }
+
+    fn documents_of_kind(&self, kind: &str) -> Vec<Arc<Document>> {
+        let Some(kind) = DocumentKind::from_name(kind) else { return Vec::new() };
+        let start = ConfigKey::new(kind, &self.name, String::new());
+        self.documents
+            .after(Some(&start))
+            .take_while(|(key, document)| key.kind == kind && document.tenant == self.name)
+            .map(|(_, document)| Arc::clone(document))
+            .collect()
+    }
+}
+
+/// Runs a campaign task once. After an error, its transaction may or may not have committed.
+pub(crate) async fn run(
+    dispatcher: &TaskDispatcher,
+    task: CampaignTask,
+    time_limit: Duration,
+) -> Result<CampaignResult, WorkerTaskError> {
+    match Box::pin(dispatcher.run_database_task(Kind::Campaign(Box::new(task)), time_limit)).await?
+    {
+        Output::CampaignResult(result) => Ok(*result),
+        _ => Err(WorkerTaskError::InvalidResult),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::v1::SourceFile;
+
+    use super::*;
+
+    const CONFIG: &str = "\
+--- { kind: Centre, name: main, country: DE }
+--- { kind: Centre, name: centre, tenant: acme, country: FR }
+--- { kind: Agent, name: anna }
+--- { kind: Agent, name: boris, tenant: acme }
+--- { kind: Campaign, name: renewals, queue: a, caller_id: '+4930555000', hours: [Mon 9:00-18:00] }
+--- { kind: Campaign, name: survey, tenant: acme, queue: b, caller_id: '+33155500123', hours: [Mon 9:00-18:00] }
+";
+
+    #[test]
+    fn task_has_only_the_tenants_own_documents() {
+        let parsed = config::parse(&[SourceFile { name: "f".into(), text: CONFIG.into() }]);
+        let parsed = parsed.expect("the documents are valid").into_iter();
+        let documents: DocumentStore = parsed.map(|it| Arc::unwrap_or_clone(it.document)).collect();
+        let documents = Arc::new(documents);
+        for (tenant, campaign, country, agent, stranger) in
+            [("", "renewals", "DE", "anna", "boris"), ("acme", "survey", "FR", "boris", "anna")]
+        {
+            let config = TenantCampaignConfig {
+                number: 1,
+                name: tenant.to_owned(),
+                cluster: String::new(),
+                documents: Arc::clone(&documents),
+                subscriptions: Vec::new(),
+            };
+            let task = config.task(config.campaigns(), Operation::ListCampaigns(true), 1);
+            let names: Vec<&str> = task.campaigns.iter().map(|it| it.name.as_str()).collect();
+            assert_eq!(names, [campaign]);
+            assert_eq!(task.centre.map(|centre| centre.country).as_deref(), Some(country));
+            assert!(config.has_agent(agent) && !config.has_agent(stranger));
+        }
+    }
+}

@@ -1,0 +1,240 @@
+//! The `Campaigns` gRPC service, which manages outbound campaigns and the do-not-call list.
+//!
+//! The node decides which campaigns a user may see, and a worker validates the data and runs the
+//! SQL. A change that forbids calls is acknowledged only after the tenant's shard has also revoked
+//! the permits that were issued before it (ADR 0082).
+
+mod campaign_request;
+
+use proto::v1::{
+    AddDoNotCallRequest, CampaignAttemptList, CampaignCallback, CampaignContactInfo,
+    CampaignContactList, CampaignInfo, CampaignList, CampaignReport, CampaignStateChange,
+    ChangeCampaignStateRequest, DecideCampaignPreviewReply, DecideCampaignPreviewRequest,
+    DecidePreview, DoNotCallList, GetCampaignReportRequest, GetCampaignRequest,
+    ImportCampaignContactsRequest, ListCampaignAttemptsRequest, ListCampaignContactsRequest,
+    ListCampaignsRequest, ListDoNotCallRequest, ListImportResult, PreviewDecision,
+    RemoveDoNotCallReply, RemoveDoNotCallRequest, RevokePermits, ScheduleCampaignCallbackRequest,
+    campaign_result::Reply, campaign_state_change::State, campaign_task::Operation,
+    campaigns_server, command,
+};
+use tonic::{Request, Response, Status};
+
+use super::{
+    access_control::TenantAccessLevel,
+    cluster_querier::ClusterQuerier,
+    grpc_errors::{database_status, not_found_status},
+};
+use crate::{
+    cluster_members::ClusterMembers,
+    shard_router::ShardRouter,
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
+};
+use campaign_request::CampaignRequest;
+
+/// The implementation of the `Campaigns` gRPC service.
+#[derive(Clone)]
+pub(crate) struct CampaignsService {
+    querier: ClusterQuerier,
+    dispatcher: TaskDispatcher,
+}
+
+type RpcResult<T> = Result<Response<T>, Status>;
+
+#[tonic::async_trait]
+impl campaigns_server::Campaigns for CampaignsService {
+    async fn list_campaigns(
+        &self,
+        request: Request<ListCampaignsRequest>,
+    ) -> RpcResult<CampaignList> {
+        let (context, _) = CampaignRequest::open(self, request).await?;
+        Ok(Response::new(CampaignList { campaigns: context.list().await? }))
+    }
+
+    async fn get_campaign(&self, request: Request<GetCampaignRequest>) -> RpcResult<CampaignInfo> {
+        let (mut context, request) = CampaignRequest::open(self, request).await?;
+        context.select(&request.name)?;
+        context.list().await?.pop().map(Response::new).ok_or_else(invalid_result)
+    }
+
+    async fn start_campaign(
+        &self,
+        request: Request<ChangeCampaignStateRequest>,
+    ) -> RpcResult<CampaignInfo> {
+        self.change_state(request, State::Running).await
+    }
+
+    async fn pause_campaign(
+        &self,
+        request: Request<ChangeCampaignStateRequest>,
+    ) -> RpcResult<CampaignInfo> {
+        self.change_state(request, State::Paused).await
+    }
+
+    async fn stop_campaign(
+        &self,
+        request: Request<ChangeCampaignStateRequest>,
+    ) -> RpcResult<CampaignInfo> {
+        self.change_state(request, State::Stopped).await
+    }
+
+    async fn import_campaign_contacts(
+        &self,
+        request: Request<ImportCampaignContactsRequest>,
+    ) -> RpcResult<ListImportResult> {
+        let (mut context, request) = CampaignRequest::open(self, request).await?;
+        context.select(&request.name)?;
+        match context.run(Operation::ImportContacts(request)).await? {
+            Reply::Imported(result) => Ok(Response::new(result)),
+            _ => Err(invalid_result()),
+        }
+    }
+
+    async fn list_campaign_contacts(
+        &self,
+        request: Request<ListCampaignContactsRequest>,
+    ) -> RpcResult<CampaignContactList> {
+        let (mut context, request) = CampaignRequest::open(self, request).await?;
+        context.select(&request.name)?;
+        match context.run(Operation::ListContacts(request)).await? {
+            Reply::Contacts(page) => Ok(Response::new(page)),
+            _ => Err(invalid_result()),
+        }
+    }
+
+    async fn list_campaign_attempts(
+        &self,
+        request: Request<ListCampaignAttemptsRequest>,
+    ) -> RpcResult<CampaignAttemptList> {
+        let (mut context, request) = CampaignRequest::open(self, request).await?;
+        context.select(&request.name)?;
+        context.set_period(&request.from, &request.until, &request.date)?;
+        match context.run(Operation::ListAttempts(request)).await? {
+            Reply::Attempts(page) => Ok(Response::new(page)),
+            _ => Err(invalid_result()),
+        }
+    }
+
+    async fn get_campaign_report(
+        &self,
+        request: Request<GetCampaignReportRequest>,
+    ) -> RpcResult<CampaignReport> {
+        let (mut context, request) = CampaignRequest::open(self, request).await?;
+        context.select(&request.name)?;
+        context.set_period(&request.from, &request.until, &request.date)?;
+        match context.run(Operation::Report(request)).await? {
+            Reply::Report(report) => Ok(Response::new(report)),
+            _ => Err(invalid_result()),
+        }
+    }
+
+    async fn schedule_campaign_callback(
+        &self,
+        request: Request<ScheduleCampaignCallbackRequest>,
+    ) -> RpcResult<CampaignContactInfo> {
+        let (mut context, request) = CampaignRequest::open(self, request).await?;
+        context.select(&request.name)?;
+        if !request.agent.is_empty() {
+            context.access.require_agent(&request.agent)?;
+            if !context.config.has_agent(&request.agent) {
+                return Err(not_found_status("agent", &request.agent, "agent list"));
+            }
+        }
+        let only_agent = match &context.access {
+            TenantAccessLevel::Own(user) => user.name.clone(),
+            TenantAccessLevel::All | TenantAccessLevel::Teams(_) => String::new(),
+        };
+        let callback = CampaignCallback { request: Some(request), only_agent };
+        match context.run(Operation::ScheduleCallback(callback)).await? {
+            Reply::Contact(contact) => Ok(Response::new(contact)),
+            _ => Err(invalid_result()),
+        }
+    }
+
+    async fn decide_campaign_preview(
+        &self,
+        request: Request<DecideCampaignPreviewRequest>,
+    ) -> RpcResult<DecideCampaignPreviewReply> {
+        let (context, request) = CampaignRequest::open(self, request).await?;
+        let agent = if request.agent.is_empty() { context.user.clone() } else { request.agent };
+        context.access.require_agent(&agent)?;
+        if !context.config.has_agent(&agent) {
+            return Err(not_found_status("agent", &agent, "agent list"));
+        }
+        let decision = if request.skip { PreviewDecision::Skip } else { PreviewDecision::Dial };
+        let decide = DecidePreview { call: request.call_id, agent, decision: decision.into() };
+        self.querier.submit(context.config.number, command::Kind::DecidePreview(decide)).await?;
+        Ok(Response::new(DecideCampaignPreviewReply {}))
+    }
+
+    async fn add_do_not_call(
+        &self,
+        request: Request<AddDoNotCallRequest>,
+    ) -> RpcResult<ListImportResult> {
+        let (context, request) = CampaignRequest::open(self, request).await?;
+        // A revocation without numbers would end the attempts of all contacts.
+        let revocation = |numbers: Vec<String>| {
+            (!numbers.is_empty()).then_some(RevokePermits { campaign: String::new(), numbers })
+        };
+        match context.run_and_revoke(Operation::AddDoNotCall(request), revocation).await? {
+            Reply::Imported(result) => Ok(Response::new(result)),
+            _ => Err(invalid_result()),
+        }
+    }
+
+    async fn list_do_not_call(
+        &self,
+        request: Request<ListDoNotCallRequest>,
+    ) -> RpcResult<DoNotCallList> {
+        let (context, request) = CampaignRequest::open(self, request).await?;
+        context.access.require_whole_tenant("the do-not-call list")?;
+        match context.run(Operation::ListDoNotCall(request)).await? {
+            Reply::DoNotCall(page) => Ok(Response::new(page)),
+            _ => Err(invalid_result()),
+        }
+    }
+
+    async fn remove_do_not_call(
+        &self,
+        request: Request<RemoveDoNotCallRequest>,
+    ) -> RpcResult<RemoveDoNotCallReply> {
+        let (context, request) = CampaignRequest::open(self, request).await?;
+        context.access.require_whole_tenant("the do-not-call list")?;
+        match context.run(Operation::RemoveDoNotCall(request)).await? {
+            Reply::Removed(reply) => Ok(Response::new(reply)),
+            _ => Err(invalid_result()),
+        }
+    }
+}
+
+impl CampaignsService {
+    pub(crate) fn new(
+        shards: ShardRouter,
+        members: ClusterMembers,
+        dispatcher: TaskDispatcher,
+    ) -> Self {
+        Self { querier: ClusterQuerier { shards, members }, dispatcher }
+    }
+
+    async fn change_state(
+        &self,
+        request: Request<ChangeCampaignStateRequest>,
+        state: State,
+    ) -> RpcResult<CampaignInfo> {
+        let (mut context, ChangeCampaignStateRequest { name }) =
+            CampaignRequest::open(self, request).await?;
+        context.select(&name)?;
+        let revocation = (state != State::Running)
+            .then(|| RevokePermits { campaign: name.clone(), numbers: Vec::new() });
+        let change = Operation::ChangeState(CampaignStateChange { name, state: state.into() });
+        let Reply::Campaign(mut campaign) = context.run_and_revoke(change, |_| revocation).await?
+        else {
+            return Err(invalid_result());
+        };
+        context.add_activity(std::slice::from_mut(&mut campaign)).await;
+        Ok(Response::new(campaign))
+    }
+}
+
+fn invalid_result() -> Status {
+    database_status(WorkerTaskError::InvalidResult)
+}

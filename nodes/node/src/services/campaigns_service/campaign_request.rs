@@ -1,0 +1,191 @@
+//! Resolves the tenant and the user of a `Campaigns` request, and runs its operation.
+
+use std::{sync::Arc, time::Duration};
+
+use auth::AuthenticatedUser;
+use proto::v1::{
+    AskRequest, Campaign, CampaignActivity, CampaignInfo, CampaignLiveStatus, CampaignResult,
+    CampaignStatusRequest, CampaignTask, RevokePermits, ask_reply, ask_request,
+    campaign_refusal::Cause, campaign_result::Reply, campaign_task::Operation, command,
+};
+use tonic::{Code, Request, Status};
+
+use super::{CampaignsService, invalid_result};
+use crate::{
+    campaign_tasks::{self, TenantCampaignConfig},
+    directory::Directory,
+    monotonic_clock::now_us,
+    rbac,
+    services::{
+        access_control::TenantAccessLevel,
+        grpc_errors::{database_status, not_found_status},
+        history_service::query_planning::QueryPlanner,
+        tenant_scope::TenantScope,
+    },
+    task_dispatcher::TaskDispatcher,
+};
+
+/// The time that a worker has to run a request.
+const TASK_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long a response waits for the shard's live status before it leaves it out.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// One request to the `Campaigns` service.
+pub(super) struct CampaignRequest<'a> {
+    service: &'a CampaignsService,
+    pub(super) config: TenantCampaignConfig,
+    pub(super) access: TenantAccessLevel,
+    pub(super) user: String,
+    /// The campaigns that the request covers. The worker refuses to touch any other.
+    campaigns: Vec<Campaign>,
+    period_ms: (u64, u64),
+}
+
+impl<'a> CampaignRequest<'a> {
+    /// Identifies the sender and the tenant, and returns the request's message.
+    pub(super) async fn open<T: Send>(
+        service: &'a CampaignsService,
+        request: Request<T>,
+    ) -> Result<(Self, T), Status> {
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let user = match request.extensions().get::<Arc<AuthenticatedUser>>() {
+            Some(user) => user.name.clone(),
+            None => rbac::requester_name(&request, ""),
+        };
+        let message = request.into_inner();
+        let tenant = config::tenant_name(scope.record_name().unwrap_or_default()).to_owned();
+        let read = move |directory: &Directory| {
+            TenantCampaignConfig::read(directory, |row| row.name == tenant).ok_or(tenant)
+        };
+        let config = service.querier.shards.queries().read_local_directory(read).await;
+        let config = config.ok_or_else(|| {
+            Status::unavailable("this node has not loaded the cluster configuration yet; try again")
+        })?;
+        let config = config.map_err(|tenant| not_found_status("tenant", &tenant, "tenant list"))?;
+        let mut campaigns = config.campaigns();
+        // An agent can only schedule callbacks, and the worker limits those to their own calls.
+        if !matches!(access, TenantAccessLevel::Own(_)) {
+            campaigns.retain(|campaign| access.has_queue(&campaign.queue));
+        }
+        Ok((Self { service, config, access, user, campaigns, period_ms: (0, 0) }, message))
+    }
+
+    /// Limits the request to one of the campaigns that the user may see.
+    pub(super) fn select(&mut self, name: &str) -> Result<(), Status> {
+        self.campaigns.retain(|campaign| campaign.name == name);
+        if self.campaigns.is_empty() {
+            return Err(not_found_status("campaign", name, "campaign list"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn set_period(&mut self, from: &str, until: &str, date: &str) -> Result<(), Status> {
+        let planner = QueryPlanner {
+            tenant: config::tenant_name(&self.config.name).to_owned(),
+            time_zone: self.config.time_zone(),
+            country: None,
+            visibility: None,
+            now_ms: now_us() / 1_000,
+        };
+        self.period_ms = planner.period(from, until, date).map_err(Status::invalid_argument)?;
+        Ok(())
+    }
+
+    /// Returns the state and the activity of the campaigns that the request covers.
+    pub(super) async fn list(&self) -> Result<Vec<CampaignInfo>, Status> {
+        let Reply::Campaigns(mut list) = self.run(Operation::ListCampaigns(true)).await? else {
+            return Err(invalid_result());
+        };
+        self.add_activity(&mut list.campaigns).await;
+        Ok(list.campaigns)
+    }
+
+    pub(super) async fn run(&self, operation: Operation) -> Result<Reply, Status> {
+        let (reply, _) = run_task(&self.service.dispatcher, self.task(operation)).await?;
+        Ok(reply)
+    }
+
+    /// Runs an operation, and then commits the revocation that `revocation` makes from the numbers
+    /// that were added to the do-not-call list. Both steps run even if the client disconnects.
+    pub(super) async fn run_and_revoke(
+        &self,
+        operation: Operation,
+        revocation: impl FnOnce(Vec<String>) -> Option<RevokePermits> + Send + 'static,
+    ) -> Result<Reply, Status> {
+        let CampaignsService { querier, dispatcher } = self.service.clone();
+        let (task, tenant) = (Box::new(self.task(operation)), self.config.number);
+        let change = tokio::spawn(Box::pin(async move {
+            let (reply, numbers) = run_task(&dispatcher, *task).await?;
+            if let Some(revoke) = revocation(numbers) {
+                let revoked = querier.submit(tenant, command::Kind::RevokePermits(revoke)).await;
+                revoked.map_err(|status| {
+                    Status::unavailable(format!(
+                        "the change is stored, but calls that were already prepared may still be \
+                         dialled; repeat the request ({})",
+                        status.message()
+                    ))
+                })?;
+            }
+            Ok::<_, Status>(reply)
+        }));
+        change
+            .await
+            .map_err(|_| Status::unavailable("this node is stopping; repeat the request"))?
+    }
+
+    /// Adds the calls in progress, unless the tenant's shard has no leader at the moment.
+    pub(super) async fn add_activity(&self, campaigns: &mut [CampaignInfo]) {
+        if campaigns.is_empty() {
+            return;
+        }
+        let about = Some(ask_request::About::Campaigns(CampaignStatusRequest {}));
+        let query = AskRequest { shard: self.config.number, about };
+        let reply = self.service.querier.shards.query(query, STATUS_TIMEOUT).await;
+        let Ok(Some(ask_reply::About::Campaigns(live))) = reply.map(|reply| reply.about) else {
+            return;
+        };
+        for campaign in campaigns {
+            let status = live.campaigns.iter().find(|status| status.campaign == campaign.name);
+            campaign.activity = status.map(activity);
+        }
+    }
+
+    fn task(&self, operation: Operation) -> CampaignTask {
+        let (from_ms, until_ms) = self.period_ms;
+        let task = self.config.task(self.campaigns.clone(), operation, now_us() / 1_000);
+        CampaignTask { user: self.user.clone(), from_ms, until_ms, ..task }
+    }
+}
+
+/// Returns a task's reply and the numbers that it put on the do-not-call list.
+async fn run_task(
+    dispatcher: &TaskDispatcher,
+    task: CampaignTask,
+) -> Result<(Reply, Vec<String>), Status> {
+    let result = Box::pin(campaign_tasks::run(dispatcher, task, TASK_TIMEOUT)).await;
+    let CampaignResult { reply, listed_numbers } = result.map_err(database_status)?;
+    match reply.ok_or_else(invalid_result)? {
+        Reply::Refusal(refusal) => {
+            let code = match refusal.cause() {
+                Cause::InvalidArgument => Code::InvalidArgument,
+                Cause::NotFound => Code::NotFound,
+                Cause::PermissionDenied => Code::PermissionDenied,
+                Cause::FailedPrecondition => Code::FailedPrecondition,
+            };
+            Err(Status::new(code, refusal.message))
+        }
+        reply => Ok((reply, listed_numbers)),
+    }
+}
+
+fn activity(status: &CampaignLiveStatus) -> CampaignActivity {
+    CampaignActivity {
+        calls_preparing: status.previewing + status.connecting,
+        calls_ringing: status.ringing,
+        calls_connected: status.waiting + status.connected,
+        agents_available: status.agents_idle,
+        limited_by: status.limited_by.clone(),
+        answered_today: status.answered_today,
+        abandoned_today: status.abandoned_today,
+    }
+}
