@@ -150,7 +150,7 @@ fn signed_events_arrive_in_order_despite_failures() -> anyhow::Result<()> {
 }
 
 #[test]
-fn cluster_without_a_database_refuses_webhooks_and_evaluations() -> anyhow::Result<()> {
+fn cluster_without_a_database_refuses_webhooks_evaluations_and_campaigns() -> anyhow::Result<()> {
     let dev_flags = vec!["--no-database".to_owned()];
     let options = DevClusterOptions::with_config("{ kind: Queue, name: support }");
     let cluster = DevCluster::start(DevClusterOptions { nodes: 1, dev_flags, ..options })?;
@@ -159,8 +159,10 @@ fn cluster_without_a_database_refuses_webhooks_and_evaluations() -> anyhow::Resu
     let form =
         "{ kind: EvaluationForm, name: a, sections: [{ name: b, questions: [{ name: c }] }] }";
     let list = |command| cluster.query(&[command, "list"]).map(drop);
-    for result in [cluster.apply(webhook), list("webhook"), cluster.apply(form), list("evaluation")]
-    {
+    let campaign =
+        "{ kind: Campaign, name: a, queue: support, caller_id: '5000', hours: [Mon 9:00-18:00] }";
+    let applied = [webhook, form, campaign].map(|document| cluster.apply(document));
+    for result in applied.into_iter().chain(["webhook", "evaluation", "campaign"].map(list)) {
         let error = result.err().context("the command succeeded")?.to_string();
         ensure!(error.contains("a history database; start a worker with --database"), "{error}");
     }
