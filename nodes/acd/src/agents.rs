@@ -118,7 +118,11 @@ impl Tenant {
         reason: &str,
         out: &mut StateMachineOutput,
     ) {
-        let reserved = self.agents[key].reserved_call();
+        // An agent who already hears a campaign call ringing finishes it first.
+        let is_offer = |call: &CallKey| {
+            self.calls[*call].dialling().is_none_or(|dialling| !dialling.has_connected_agent())
+        };
+        let reserved = self.agents[key].reserved_call().filter(is_offer);
         let id = reserved.map_or(0, |call| self.calls[call].id());
         if let Some(call) = reserved {
             self.stop_ringing_agent(call, key, ReleaseReason::Withdrawn, out);

@@ -233,6 +233,7 @@ impl Tenant {
         out: &mut StateMachineOutput,
     ) -> Arc<CallRecord> {
         self.close_recording(key, out);
+        self.finish_attempt(key, out);
         self.end_timeline(key, outcome);
         let record = self.call_record(key, queue, outcome, ended_by);
         self.write_record(RecordKind::Call(self.calls[key].with_timeline(&record)), out);
@@ -327,6 +328,7 @@ impl Tenant {
             CallState::CallingBack { leg: called, .. } if *called == leg => {
                 self.callback_answered(key, out)
             }
+            &CallState::Dialling(dialling) => self.campaign_leg_answered(key, dialling, leg, out),
             CallState::Transferring(transfer)
                 if transfer.ringing.iter().any(|(_, ringing)| *ringing == leg) =>
             {
@@ -461,6 +463,7 @@ impl Tenant {
                 self.end_segments(key, SegmentKind::Ring, cause.into());
                 self.callback_missed(key, out);
             }
+            &CallState::Dialling(dialling) => self.campaign_leg_ended(key, dialling, leg, end, out),
             CallState::Transferring(_) if leg == caller => self.caller_left(key, cause, out),
             CallState::Transferring(_) => self.target_failed(key, leg, cause, moved_to, out),
             CallState::Talking(_) if leg == caller => {
@@ -544,6 +547,7 @@ impl Tenant {
             | CallState::Offered(_)
             | CallState::CallingBack { .. }
             | CallState::Transferring(_) => CallOutcome::Abandoned,
+            CallState::Dialling(_) => CallOutcome::Refused,
             CallState::FinalPrompt { done, .. } => final_prompt_outcome(done),
         };
         self.end_call(key, outcome, &ended_by, ReleaseReason::Cleared, out);
@@ -581,6 +585,7 @@ impl Tenant {
                 self.dequeue(key);
                 self.unassign_call(agent, key, "call ended", out);
             }
+            CallState::Dialling(_) => self.stop_dialling(key, release, out),
             CallState::Transferring(_) => self.cancel_transfer(key, "caller-left", out),
             CallState::Talking(_) => self.end_conversation(key, out),
             CallState::InFlow | CallState::FinalPrompt { .. } => {}

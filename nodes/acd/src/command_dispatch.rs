@@ -278,6 +278,10 @@ impl Tenant {
                 self.request_callback(request.call, &request.number, out)
             }
             Kind::CancelCallback(request) => self.cancel_callback(request.call, &request.by, out),
+            Kind::OfferPermits(offer) => self.offer_permits(offer, out),
+            Kind::RevokePermits(request) => self.revoke_permits(&request, out),
+            Kind::DecidePreview(request) => self.decide_preview(&request, out),
+            Kind::ReportMachineDetection(report) => self.report_machine_detection(&report, out),
             Kind::AdvanceClock(_) | Kind::TakeLead(_) => Ok(CommandAccepted),
         }
     }

@@ -258,6 +258,10 @@ impl Tenant {
         let changed_schedules = self.update_schedules(change);
         self.update_centre(change);
         self.numbers.update_numbers(change);
+        if change.affects_kind("Campaign") {
+            let campaigns = self.documents.range(config_document::keys_of("Campaign"));
+            self.campaigns.configure(campaigns.filter_map(|(_, it)| config_document::campaign(it)));
+        }
         changed_schedules
     }
 

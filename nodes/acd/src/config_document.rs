@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 pub(crate) use api_types::v1::Feast;
-use api_types::v1::{Flow, flow_step};
+use api_types::v1::{Campaign, Flow, flow_step};
 use api_types::{Fields, Value};
 
 pub use api_types::v1::{
@@ -19,7 +19,7 @@ pub use api_types::v1::{
 
 /// The kinds of configuration document that the ACD state machine uses, in the order in which they
 /// are applied.
-const KINDS: [&str; 13] = [
+const KINDS: [&str; 14] = [
     "Skill",
     "Zone",
     "Calendar",
@@ -33,6 +33,7 @@ const KINDS: [&str; 13] = [
     "Region",
     "Prompt",
     "Flow",
+    "Campaign",
 ];
 
 /// The identity of a configuration document: the index of its kind in `KINDS`, and its name.
@@ -79,7 +80,7 @@ macro_rules! of_kind {
 
 of_kind!(
     skill Skill, zone Zone, schedule Schedule, centre Centre, caller Caller, queue Queue, agent Agent,
-    forwarding Forwarding, number Number, flow Flow
+    forwarding Forwarding, number Number, flow Flow, campaign Campaign
 );
 
 /// Unwraps an optional protobuf action to the variant of its `oneof` field.

@@ -33,6 +33,7 @@ impl Tenant {
         self.check_speech_input()?;
         self.check_agents()?;
         self.check_monitoring()?;
+        self.check_campaigns()?;
         self.check_member_counts()?;
         self.check_waiting_lists()?;
         self.check_pools()?;
@@ -112,7 +113,8 @@ impl Tenant {
                 );
             }
             ensure!(call.arrived_at <= self.now, "call {id}: offered in the future");
-            ensure!(is_callback || !call.legs().is_empty(), "call {id}: no legs");
+            let needs_no_leg = is_callback || call.dialling().is_some();
+            ensure!(needs_no_leg || !call.legs().is_empty(), "call {id}: no legs");
             let monitor_legs_max = MONITORS_PER_CALL_MAX * self.limits.contacts_per_agent_max;
             ensure!(
                 call.legs().len() <= self.limits.legs_per_call_max.max(8) + monitor_legs_max,
@@ -493,6 +495,9 @@ impl Tenant {
                     && desired_states.len() == 1
                     && rings(leg)
                     && has_stage(*agent, &[AgentCallStage::Reserved])
+            }
+            CallState::Dialling(dialling) => {
+                self.dialling_is_consistent(key, call, *dialling, &desired_states)
             }
             CallState::Transferring(transfer) => {
                 let all = transfer.ringing.iter().all(|(party, leg)| match party {

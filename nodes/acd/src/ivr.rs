@@ -323,6 +323,11 @@ impl Tenant {
                 self.calls.apply_set_step(key, set);
                 self.calls.next_step(key);
             }
+            Some(ActionKind::Sms(sms)) => {
+                self.record_step(key);
+                self.request_sms(key, sms, out);
+                self.calls.next_step(key);
+            }
             // The HTTP lookup has already been requested, and a DTMF digit caused this step to run
             // again. Keep waiting.
             Some(ActionKind::LookUp(_)) if self.calls.execution_mut(key).lookup_id > 0 => {
@@ -503,6 +508,10 @@ impl Tenant {
         if let Action::Recording(action) = action {
             let action = RecordingAction::try_from(*action).unwrap_or_default();
             self.execute_recording_action(key, action, out);
+            return self.calls.next_step(key);
+        }
+        if let Action::DoNotCall(_) = action {
+            self.opt_out_in_flow(key, out);
             return self.calls.next_step(key);
         }
         if self.has_dtmf_rules() {

@@ -17,6 +17,7 @@
 //! | `voicemail` | `VoicemailStore` | drafts, playback sessions, the e-mail schedule |
 //! | `gateways` | `Gateways` | gateway IDs, pending handovers |
 //! | `monitoring` | `MonitorStore` | supervisors' sessions, unconfirmed audit records |
+//! | `campaigns` | `CampaignStore` | attempts in progress, recent permits, pacing, opt-outs |
 //!
 //! DIDs, caller IDs, skills, schedules and statistics periods have smaller types of the same kind.
 //! Each module has a store submodule, such as `agents::agent_store`, that defines the type. Only
@@ -63,6 +64,7 @@ mod business_hours;
 mod call_recording;
 mod caller_erasure;
 mod calls;
+mod campaigns;
 mod command_deduplication;
 mod command_dispatch;
 mod config_changes;

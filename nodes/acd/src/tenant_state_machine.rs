@@ -8,6 +8,7 @@ use crate::agents::skills::SkillRegistry;
 use crate::agents::{AgentReadyOrder, AgentStore};
 use crate::business_hours::ScheduleStore;
 use crate::calls::CallStore;
+use crate::campaigns::CampaignStore;
 use crate::command_deduplication::{ReplyCache, ReplyCacheLookup};
 use crate::command_dispatch::{
     self, Command, CommandAccepted, CommandEntry, CommandId, CommandRejection, RejectionCode,
@@ -70,6 +71,7 @@ pub struct Tenant {
     pub(crate) voicemail: VoicemailStore,
     pub(crate) gateways: GatewayStore,
     pub(crate) monitoring: MonitorStore,
+    pub(crate) campaigns: CampaignStore,
     pub(crate) numbers: PhoneNumberStore,
     pub(crate) callers: CallerIdLookup,
     pub(crate) skills: SkillRegistry,
@@ -152,6 +154,7 @@ impl Tenant {
             voicemail: VoicemailStore::default(),
             gateways: GatewayStore::default(),
             monitoring: MonitorStore::default(),
+            campaigns: CampaignStore::default(),
             numbers: PhoneNumberStore::default(),
             callers: CallerIdLookup::default(),
             skills: SkillRegistry::default(),
@@ -201,6 +204,7 @@ impl Tenant {
         }
         self.drain_input(out);
         self.fire_timers(out);
+        self.update_campaigns(out);
         self.distribute(out);
         for _ in 0..ROUNDS_MAX {
             self.update_monitoring(out);
@@ -215,6 +219,7 @@ impl Tenant {
             }
             self.fire_timers(out);
             self.drain_input(out);
+            self.update_campaigns(out);
             self.distribute(out);
         }
         self.hand_over_stable_calls();

@@ -84,8 +84,15 @@ fn describe_desired_state(call: CallId, order: &Order) -> String {
         replaces => format!(" in place of {replaces}"),
     };
     let Some(want) = &order.want else { return String::new() };
-    if let Some(Hear { prompt, legs, announcement, record, robot: bot, recognize }) =
-        want.audio_sources()
+    if let Some(Hear {
+        prompt,
+        legs,
+        announcement,
+        record,
+        robot: bot,
+        recognize,
+        detect_machine,
+    }) = want.audio_sources()
     {
         // Format the name of a leg whose audio this leg receives. A call ID of 0 means that both
         // legs belong to the same call.
@@ -125,6 +132,9 @@ fn describe_desired_state(call: CallId, order: &Order) -> String {
             description +=
                 &format!(", recognition {} in {}: {expected}", recognize.number, grammar.language);
         }
+        if detect_machine {
+            description += ", detect answering machine";
+        }
         return description;
     }
     match want {
@@ -139,8 +149,9 @@ fn describe_desired_state(call: CallId, order: &Order) -> String {
                 Srtp::Offered => ", SRTP: offered",
                 Srtp::Required => ", SRTP: required",
             };
+            let auto_answer = if ring.auto_answer { ", auto-answer" } else { "" };
             format!(
-                "ring {} at {}{path}{}{srtp}",
+                "ring {} at {}{path}{}{srtp}{auto_answer}",
                 ring.agent,
                 ring.contact,
                 replacing(&ring.replaces)

@@ -196,6 +196,7 @@ impl Tenant {
                 CallState::Transferring(transfer) => {
                     transfer.until = transfer.until.saturating_add(ms)
                 }
+                CallState::Dialling(dialling) => dialling.extend_timeout(ms),
                 CallState::Talking(conversation) => {
                     postpone(&mut conversation.star_code.last_key_at);
                     if let Some(consultation) = &mut conversation.consultation

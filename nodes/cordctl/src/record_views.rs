@@ -2,6 +2,7 @@
 //! prints. CDRs and agent state changes can also be deserialized, because they are the input of
 //! `cordctl simulate`.
 
+mod campaign_views;
 mod record_descriptions;
 mod recording_views;
 mod timeline_views;
@@ -17,6 +18,7 @@ use proto::v1::{
 use serde::{Deserialize, Serialize};
 
 use crate::{call_statistics::serialize_counts, output_rendering::non_empty};
+use campaign_views::{CampaignAttemptView, DoNotCallView};
 use recording_views::RecordingEventView;
 use timeline_views::{CallEventView, SegmentView, SurveyView};
 use utterance_views::UtteranceView;
@@ -43,6 +45,10 @@ pub(crate) enum RecordBody {
     Result(DispositionView),
     Message(VoicemailEvent),
     Mail(VoicemailEmailEvent),
+    SmsRequest(SmsRequestView),
+    CampaignAttempt(Box<CampaignAttemptView>),
+    DoNotCall(DoNotCallView),
+    PermitWatermark,
     Interval(Box<StatisticsInterval>),
     Audit(AuditEvent),
     /// A record type from a newer release.
@@ -235,6 +241,16 @@ pub(crate) struct VoicemailEvent {
     by: Option<String>,
 }
 
+/// A text message that an IVR flow requested.
+#[derive(Debug, Serialize)]
+pub(crate) struct SmsRequestView {
+    call: String,
+    to: String,
+    template: String,
+    provider: String,
+    campaign: String,
+}
+
 /// A voicemail e-mail that was sent or has failed permanently.
 #[derive(Debug, Serialize)]
 pub(crate) struct VoicemailEmailEvent {
@@ -325,6 +341,18 @@ impl From<Record> for RecordView {
                 })
             }
             Some(record::Kind::Message(message)) => RecordBody::Message(message.into()),
+            Some(record::Kind::SmsRequest(request)) => RecordBody::SmsRequest(SmsRequestView {
+                call: format_call_id(request.call),
+                to: request.to,
+                template: request.template,
+                provider: request.provider,
+                campaign: request.campaign,
+            }),
+            Some(record::Kind::CampaignAttempt(attempt)) => {
+                RecordBody::CampaignAttempt(Box::new(attempt.into()))
+            }
+            Some(record::Kind::DoNotCall(opt_out)) => RecordBody::DoNotCall(opt_out.into()),
+            Some(record::Kind::PermitWatermark(_)) => RecordBody::PermitWatermark,
             Some(record::Kind::Mail(mail)) => {
                 let state = mail.state().word();
                 let MailRecord { message, call, to, tries, why, .. } = mail;

@@ -469,7 +469,9 @@ fn tag_of(record: &Record) -> Vec<u8> {
         Some(Kind::Mail(mail)) => mail.call,
         Some(Kind::SmsRequest(request)) => request.call,
         Some(Kind::Interval(interval)) => return interval_tag(interval.from_ms),
-        Some(Kind::Audit(_)) | None => 0,
+        Some(Kind::CampaignAttempt(attempt)) => attempt.attempt,
+        Some(Kind::DoNotCall(opt_out)) => opt_out.call,
+        Some(Kind::Audit(_) | Kind::PermitWatermark(_)) | None => 0,
     };
     if call == 0 { Vec::new() } else { call.to_be_bytes().to_vec() }
 }

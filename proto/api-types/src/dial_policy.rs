@@ -77,6 +77,19 @@ pub fn has_country_code(e164: &str) -> bool {
     PLANS.iter().any(|plan| digits.starts_with(plan.code))
 }
 
+/// Returns a national or international number in E.164 form, or `None` if it is not a phone number
+/// or its country is unknown.
+#[must_use]
+pub fn e164_form(centre: &Centre, number: &str) -> Option<String> {
+    let dialled = crate::strip_formatting(number);
+    let digits = dialled.strip_prefix('+').unwrap_or(&dialled);
+    if digits.len() < NATIONAL_DIGITS_MIN || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
+        return None;
+    }
+    let home_plan = PLANS.iter().find(|plan| plan.country == centre.country);
+    to_e164(&dialled, home_plan).filter(|e164| e164.len() <= 1 + E164_DIGITS_MAX)
+}
+
 /// Returns the reason why a callback may not dial `number`, or `None` if it may. `e164` is its
 /// E.164 form, if known.
 #[must_use]

@@ -194,6 +194,9 @@ impl ReferenceModel {
             | record::Kind::Message(_)
             | record::Kind::Mail(_)
             | record::Kind::SmsRequest(_)
+            | record::Kind::CampaignAttempt(_)
+            | record::Kind::PermitWatermark(_)
+            | record::Kind::DoNotCall(_)
             | record::Kind::CallEvent(_)
             | record::Kind::Recording(_)
             | record::Kind::Result(_) => {}

@@ -67,7 +67,7 @@ impl Tenant {
         if !Feature::CallDispositions.is_enabled(self.cluster_version) {
             return;
         }
-        let queue = self.calls[call].queue().and_then(|queue| self.queues.get(queue));
+        let queue = self.settings_queue(&self.calls[call]).and_then(|queue| self.queues.get(queue));
         let queue: Option<Name> = queue.map(|queue| queue.name().clone());
         let call = self.calls[call].id();
         let has_disposition =
@@ -159,6 +159,7 @@ impl Tenant {
         let agent = self.agents[key].name().clone();
         self.keep_note(call, &agent, &note);
         let (agent, team) = (agent.to_string(), self.team_of(key));
+        self.opt_out_by_disposition(call, &agent, &disposition, out);
         let record = ResultRecord { call, agent, result: disposition, team, note };
         self.write_record(RecordKind::Result(record), out);
     }

@@ -70,7 +70,8 @@ impl Tenant {
 
     fn call_policies(&self, call: &Call) -> CallPolicies {
         let number = self.numbers.get(&*call.number).filter(|number| !number.removed);
-        let queue = call.queue().and_then(|queue| self.queues.get(queue)).filter(|it| !it.removed);
+        let queue = self.settings_queue(call).and_then(|queue| self.queues.get(queue));
+        let queue = queue.filter(|queue| !queue.removed);
         let direction = self.centre.recording.as_ref().and_then(|defaults| {
             RecordingPolicy::parse(match call.recording_direction() {
                 CallDirection::Inbound | CallDirection::Unspecified => &defaults.inbound,

@@ -413,7 +413,7 @@ impl Call {
         }
     }
 
-    /// Returns true if an agent dialled an external party.
+    /// Returns true if an agent or a campaign dialled an external party.
     pub(crate) fn is_outbound(&self) -> bool {
         self.direction() == CallDirection::Outbound
     }

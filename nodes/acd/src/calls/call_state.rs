@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::campaigns::Dialling;
 use crate::config_document::Target;
 use crate::dtmf_rules::StarCodeEntry;
 use crate::slab_table::{AgentKey, QueueKey};
@@ -135,6 +136,8 @@ pub(crate) enum CallState {
         queue: QueueKey,
         until: Timestamp,
     },
+    /// A campaign call whose contact has not reached an agent or an IVR flow yet.
+    Dialling(Dialling),
     Transferring(Box<PendingTransfer>),
     Talking(Box<Conversation>),
     /// The caller is hearing a last announcement before being disconnected. `done` selects the CDR

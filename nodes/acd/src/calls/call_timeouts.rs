@@ -18,6 +18,7 @@ impl Tenant {
             | CallState::CallingBack { until, .. }
             | CallState::FinalPrompt { until, .. } => Some(*until),
             CallState::Offered(offer) => Some(offer.until),
+            CallState::Dialling(dialling) => Some(dialling.until),
             CallState::Transferring(transfer) => Some(transfer.until),
             CallState::Talking(_) => match call.consultation_stage() {
                 Some(crate::calls::ConsultationStage::Ringing { until }) => Some(until),
@@ -57,6 +58,9 @@ impl Tenant {
             CallState::CallingBack { until, .. } if *until <= now => self.callback_missed(key, out),
             CallState::Transferring(transfer) if transfer.until <= now => {
                 self.expire_transfer(key, out)
+            }
+            &CallState::Dialling(dialling) if dialling.until <= now => {
+                self.expire_dialling(key, dialling, out)
             }
             CallState::Talking(_) => self.expire_consultation(key, out),
             CallState::FinalPrompt { until, done } if *until <= now => {

@@ -131,14 +131,14 @@ impl Tenant {
             call.parts.push(part);
         }
         let caller = call.caller().clone();
-        let mut wrap_up_seconds = 0;
+        let settings = self.settings_queue(&self.calls[key]).map(|it| &self.queues[it].policy);
+        let wrap_up_seconds = settings.map_or(0, |policy| policy.document.wrap_up_seconds);
         if let Some(queue) = queue {
             let row = &mut self.queues[queue];
             row.conversation_ended();
             row.totals.talk_ms += handle_ms;
             row.counts.talk_ms += talk_ms;
             row.counts.hold_ms += hold_ms;
-            wrap_up_seconds = row.policy.document.wrap_up_seconds;
         }
         if let ConnectedParty::Agent(agent_key) = party
             && self.calls[key].is_internal()

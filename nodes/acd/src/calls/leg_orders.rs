@@ -175,6 +175,7 @@ impl Tenant {
                     number: call.number.to_string(),
                     queue: queue.map_or_else(String::new, |queue| queue.name().to_string()),
                     srtp: (*srtp).into(),
+                    auto_answer: call.answers_automatically(leg),
                 })
             }
             DesiredLegState::Dial { target, replaces, caller_id: presentation } => {
@@ -218,6 +219,7 @@ impl Tenant {
                     record,
                     robot: bot,
                     recognize: self.recognition_order(call, leg).map(Box::new),
+                    detect_machine: call.detects_machine(leg),
                 }
                 .into_order(self.cluster_version)
             }
@@ -262,6 +264,8 @@ impl Tenant {
                 .early_media_listener(leg.number())
                 .filter(|by| call.leg(*by).is_some_and(|by| by.origin().is_none()))
                 .unwrap_or_default(),
+            campaign: call.campaign_dial(leg),
+            auto_answer: call.answers_automatically(leg),
         }
     }
 }

@@ -8,6 +8,7 @@ use api_types::MEDIA_CONNECT_TIMEOUT_MS;
 use cluster_version::Feature;
 
 use crate::calls::{CallLeg, CallState, ConsultationStage, DesiredLegState};
+use crate::campaigns::DialStage;
 use crate::slab_table::CallKey;
 use crate::tenant_state_machine::Tenant;
 
@@ -38,6 +39,9 @@ impl Tenant {
         let until = match &mut self.calls[key].state {
             CallState::Offered(offer) => &mut offer.until,
             CallState::Transferring(transfer) => &mut transfer.until,
+            CallState::Dialling(dialling) if dialling.stage == DialStage::ConnectingAgent => {
+                &mut dialling.until
+            }
             CallState::Talking(conversation) => {
                 match conversation.consultation.as_mut().map(|consultation| &mut consultation.stage)
                 {
@@ -49,6 +53,7 @@ impl Tenant {
             | CallState::Waiting
             | CallState::ExternalRouting { .. }
             | CallState::CallingBack { .. }
+            | CallState::Dialling(_)
             | CallState::FinalPrompt { .. }
             | CallState::Ended { .. } => return,
         };

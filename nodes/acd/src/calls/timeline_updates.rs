@@ -48,6 +48,18 @@ impl Tenant {
         Some(index)
     }
 
+    /// Gives a campaign call its timeline and writes its `offered` event.
+    pub(crate) fn begin_outbound_timeline(
+        &mut self,
+        key: CallKey,
+        agent: Option<AgentKey>,
+        out: &mut StateMachineOutput,
+    ) {
+        let timeline = CallTimeline::new(CallDirection::Outbound, String::new());
+        self.calls[key].timeline = Some(Box::new(timeline));
+        self.write_call_event(key, CallEventKind::Offered, agent, out);
+    }
+
     /// Adds the queue that a new call has joined to its `offered` event. The event is written
     /// before routing, so that it precedes all other records of the call.
     pub(super) fn add_queue_to_event(

@@ -5,7 +5,7 @@
 //! gateway are rejected.
 //!
 //! A ringing leg cannot be taken over. The new gateway cancels its INVITE and rings the same phone
-//! again.
+//! again, unless it is the phone of a campaign's contact.
 
 use crate::calls::{
     CallState, CallStore, ConnectedParty, ConsultationStage, DesiredLegState, ReleaseReason,
@@ -67,6 +67,10 @@ impl Tenant {
     fn mark_orphaned(&mut self, key: CallKey, from: GatewayKey, out: &mut StateMachineOutput) {
         debug_assert_eq!(self.calls[key].gateway(), from);
         self.calls.set_gateway(key, from);
+        self.campaign_gateway_lost(key, false, out);
+        if self.calls.get(key).is_none() {
+            return; // The call was a preview, which has no legs.
+        }
         if self.calls[key].awaits_callback() {
             // A queued callback has no connected caller, so it can survive without a gateway. An
             // interrupted attempt does not count towards its retry limit.
@@ -140,6 +144,7 @@ impl Tenant {
             leg.previous_gateway.get_or_insert_with(|| previous_sip.clone());
             self.calls.resend_order(key, *number);
         }
+        self.campaign_gateway_lost(key, true, out);
         self.resume_flow_after_handover(key);
         let supervisors = self.cancel_monitor_ringing(key);
         self.drop_disconnected_phones(key, out);
@@ -195,6 +200,7 @@ impl Tenant {
             CallState::InFlow
             | CallState::Waiting
             | CallState::ExternalRouting { .. }
+            | CallState::Dialling(_)
             | CallState::FinalPrompt { .. }
             | CallState::Ended { .. } => {}
         }

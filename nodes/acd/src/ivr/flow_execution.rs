@@ -128,6 +128,10 @@ pub(crate) struct CallAttributes {
     pub(crate) references: u32,
     /// The number of the latest utterance that a gateway was told to listen for.
     pub(crate) recognitions: u32,
+    /// The number of text messages that flows have requested.
+    pub(crate) sms_requests: u8,
+    /// The number of variables from a campaign's contact, which do not count towards the limit.
+    pub(crate) contact_variables: u32,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -166,7 +170,9 @@ impl CallAttributes {
         let value = FlowVariable { name: name.to_owned(), value, secret, masked: None };
         match self.variables.iter().position(|variable| variable.name == name) {
             Some(at) => self.variables[at] = value,
-            None if self.variables.len() < VARIABLES_MAX => self.variables.push(value),
+            None if self.variables.len() < VARIABLES_MAX + self.contact_variables as usize => {
+                self.variables.push(value)
+            }
             None => {}
         }
     }

@@ -69,7 +69,8 @@ impl Tenant {
             match &step.kind {
                 Some(ActionKind::Ask(question)) if accepts(question, digit) => return true,
                 Some(ActionKind::Ask(_) | ActionKind::Robot(_)) => {}
-                Some(ActionKind::Say(_) | ActionKind::WaitSeconds(_)) | None => pending.push(next),
+                Some(ActionKind::Say(_) | ActionKind::WaitSeconds(_) | ActionKind::Sms(_))
+                | None => pending.push(next),
                 Some(ActionKind::Set(set)) => {
                     self.calls.apply_set_step(key, set);
                     pending.push(next);

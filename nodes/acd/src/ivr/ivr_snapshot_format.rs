@@ -94,6 +94,8 @@ stored! {
         lookups_since_key: uint32 = 11,
         surveys: repeated message<SurveyAnswer> = 12, // Since cluster version 14.
         recognitions: uint32 = 13, // Since cluster version 14.
+        sms_requests: uint32 = 200, // Since cluster version 14.
+        contact_variables: uint32 = 201, // Since cluster version 14.
     }
     save(row) {
         priority: uint32 = 2 => row.priority.into(),

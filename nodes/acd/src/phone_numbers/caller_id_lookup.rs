@@ -185,10 +185,14 @@ impl Tenant {
         Some(caller.title.as_str()).filter(|title| !title.is_empty())
     }
 
-    /// Returns the display name of the configured `Caller` whom an outbound call has dialled.
-    pub(crate) fn called_party_title(&self, call: &Call) -> Option<&str> {
+    /// Returns the display name of the campaign contact or configured `Caller` whom an outbound call
+    /// has dialled.
+    pub(crate) fn called_party_title<'a>(&'a self, call: &'a Call) -> Option<&'a str> {
         if !call.is_outbound() {
             return None;
+        }
+        if let Some(name) = call.contact_name() {
+            return Some(name);
         }
         let callers = &self.callers.callers;
         let name =

@@ -220,6 +220,7 @@ impl Tenant {
                 self.release_leg(key, leg, release);
                 self.requeue(key);
             }
+            CallState::Dialling(_) => self.withdraw_campaign_agent(key, release, out),
             CallState::InFlow
             | CallState::Waiting
             | CallState::ExternalRouting { .. }

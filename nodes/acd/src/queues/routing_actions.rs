@@ -169,6 +169,7 @@ impl Tenant {
                 // If the callback is rejected, the caller keeps waiting.
                 let _ = self.begin_callback(key, &caller, out);
             }
+            Action::DoNotCall(_) => self.opt_out_in_flow(key, out),
             // Nothing is left to do for these actions:
             // - `execute_action` has already handled `Forward` and `HangUp`.
             // - `Go` is replaced by another action when the configuration is loaded.

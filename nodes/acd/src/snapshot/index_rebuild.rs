@@ -48,6 +48,7 @@ pub(super) fn check_keys(tenant: &Tenant) -> Result<()> {
                 agent(*key)?;
                 queue(*at)?;
             }
+            CallState::Dialling(dialling) => dialling.agent.map_or(Ok(()), agent)?,
             CallState::Transferring(transfer) => {
                 transfer.return_to.map_or(Ok(()), agent)?;
                 transfer.ringing.iter().try_for_each(|(party, _)| check_party(party))?;

@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use api_types::v1::{
-    Mailbox, Question, RecordingRecord, RecordingSpan, SkillDemand, StepRecord, SurveyAnswer,
-    hear::Robot,
+    Campaign, Kept, Mailbox, Question, RecordingRecord, RecordingSpan, SkillDemand, StepRecord,
+    SurveyAnswer, hear::Robot,
 };
 
 use super::Result;
@@ -199,7 +199,7 @@ conversions! {
     bool, u32, u64, i32, String => Self: Clone::clone, |saved| saved;
     Mailbox, Question, Robot, SkillDemand, StepRecord, SurveyAnswer => Self:
         Clone::clone, |saved| saved;
-    RecordingRecord, RecordingSpan => Self: Clone::clone, |saved| saved;
+    Campaign, Kept, RecordingRecord, RecordingSpan => Self: Clone::clone, |saved| saved;
     u8, u16 => u32: |number| u32::from(*number), |saved| saved as Self;
     AgentKey, CallKey, GatewayKey, QueueKey => u32: |key| key.slot(), SlabKey::from_slot;
     Name => String: |name| String::from(&**name), Into::into;

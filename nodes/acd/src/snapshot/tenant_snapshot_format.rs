@@ -13,6 +13,7 @@ use crate::agents::agent_snapshot_format::{SavedAgent, restore_agent};
 use crate::business_hours::ScheduleStore;
 use crate::calls::CallStore;
 use crate::calls::call_snapshot_format::{SavedCall, restore_call};
+use crate::campaigns::{CampaignStore, SavedCampaignStore};
 use crate::config_document::{self, Document};
 use crate::gateways::GatewayStore;
 use crate::gateways::gateway_snapshot_format::SavedGateway;
@@ -72,6 +73,8 @@ stored! {
         voicemail: optional message<SavedVoicemailStore> = 30 => save_store(&tenant.voicemail),
         // Snapshots contain monitoring sessions from cluster version 14 on.
         monitoring: optional message<SavedMonitorStore> = 110 => tenant.monitoring.save(),
+        // Snapshots contain campaigns from cluster version 14 on.
+        campaigns: optional message<SavedCampaignStore> = 200 => tenant.campaigns.save(),
         // Save the old versions of IVR flows that active calls are still running. This field exists
         // since cluster version 14.
         retired_flows: repeated message<SavedRetiredFlow> = 31 => tenant.ivr.retired_flows().iter()
@@ -147,6 +150,7 @@ pub(super) fn restore_tenant(mut saved: SavedTenant, limits: TenantLimits) -> Re
     let regions = regions.collect::<Result<_>>()?;
     tenant.voicemail = restore_store(saved.voicemail.unwrap_or_default())?;
     tenant.monitoring = MonitorStore::restore(saved.monitoring.unwrap_or_default())?;
+    tenant.campaigns = CampaignStore::restore(saved.campaigns.unwrap_or_default(), &tenant.calls)?;
     let closures = saved.closed_schedules.into_iter().map(|row| (row.schedule, row.until));
     tenant.schedules = ScheduleStore::restore(closures.collect());
     tenant.reply_cache.rows =

@@ -110,7 +110,7 @@ impl Tenant {
         match (&call.state, call.queue_entry()) {
             (CallState::Ended { record }, _) => &record.queue,
             (_, Some(enqueued)) => self.queues[enqueued.queue].name(),
-            (_, None) => "",
+            (_, None) => self.settings_queue(call).map_or("", |queue| self.queues[queue].name()),
         }
     }
 }
@@ -449,7 +449,7 @@ impl TenantView<'_> {
             CallState::Talking(conversation) => {
                 call.parts.first().map_or(conversation.since, |part| part.from_ms)
             }
-            CallState::InFlow => call.arrived_at,
+            CallState::InFlow | CallState::Dialling(_) => call.arrived_at,
             // The caller is only hearing a final prompt before the hang-up, so the reported wait
             // time should not grow with the wall clock. Use the time of the last applied command
             // instead.
@@ -531,7 +531,7 @@ impl Tenant {
             CallState::Waiting => "waiting",
             CallState::ExternalRouting { .. } => "asking",
             CallState::Offered(_) => "offered",
-            CallState::CallingBack { .. } => "calling",
+            CallState::CallingBack { .. } | CallState::Dialling(_) => "calling",
             CallState::Transferring(_) => "moving",
             CallState::Talking(conversation) => {
                 match conversation.consultation.as_ref().map(|consultation| consultation.stage) {
@@ -552,6 +552,7 @@ impl Tenant {
         let first = match &call.state {
             CallState::Offered(offer) => offer.ringing.first().map(|ringing| name(ringing.agent)),
             CallState::CallingBack { agent, .. } => Some(name(*agent)),
+            CallState::Dialling(dialling) => dialling.agent.map(name),
             CallState::Transferring(transfer) => {
                 transfer.ringing.first().map(|(ringing, _)| self.agents.party_name(ringing))
             }

@@ -86,11 +86,13 @@ impl Tenant {
         let state = match (assigned.is_empty(), ringing) {
             (true, _) if self.monitored_call(key).is_some() => LampState::Talks,
             (true, _) => LampState::Free,
-            // Show the agent as ringing if their only call is being offered to them. The exception
-            // is a callback that is still dialling the customer, because the agent's phone is not
-            // ringing yet.
+            // Show the agent as ringing if their only call is being offered to them. The exceptions
+            // are a callback that is still dialling the customer, because the agent's phone is not
+            // ringing yet, and a campaign call, which the phone answers by itself.
             (false, Some(call))
-                if assigned.len() == 1 && !matches!(call.state, CallState::CallingBack { .. }) =>
+                if assigned.len() == 1
+                    && !matches!(call.state, CallState::CallingBack { .. })
+                    && call.dialling().is_none() =>
             {
                 LampState::Rings
             }

@@ -4,6 +4,7 @@
 use api_types::v1::DeskParty;
 
 use crate::calls::{Call, CallState, ConnectedParty, ConsultationStage};
+use crate::campaigns::DialStage;
 use crate::slab_table::AgentKey;
 use crate::tenant_state_machine::Tenant;
 
@@ -58,6 +59,7 @@ impl Tenant {
             CallState::Talking(conversation) if conversation.held_since.is_some() => "held",
             CallState::Talking(_) => "talking",
             CallState::CallingBack { .. } => "ringing",
+            CallState::Dialling(dialling) if dialling.stage == DialStage::Ringing => "ringing",
             _ => "waiting",
         };
         match self.caller_side(call) {
@@ -72,6 +74,9 @@ impl Tenant {
                 offer.ringing.iter().for_each(|leg| visit("target", agent(leg.agent), "ringing"));
             }
             CallState::CallingBack { agent: key, .. } => visit("target", agent(*key), "waiting"),
+            CallState::Dialling(dialling) => {
+                dialling.agent.into_iter().for_each(|key| visit("agent", agent(key), "waiting"));
+            }
             CallState::Transferring(transfer) => {
                 let is_dialling_out = call.is_outbound() && call.calling_agent.is_some();
                 let role = if is_dialling_out { CUSTOMER } else { "target" };

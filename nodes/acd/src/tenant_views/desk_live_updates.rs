@@ -242,6 +242,7 @@ impl Tenant {
             .hash(&mut fingerprint);
         (call.awaits_callback(), call.calling_agent.is_some()).hash(&mut fingerprint);
         (call.recording_state_name(), self.can_start_recording(call)).hash(&mut fingerprint);
+        (call.campaign_card_stage(), self.queue_name_of(call)).hash(&mut fingerprint);
         (call.notes(), self.called_party_title(call)).hash(&mut fingerprint);
         self.visit_parties(call, |party| party.hash(&mut fingerprint));
         (
@@ -327,6 +328,7 @@ impl Tenant {
                 })
                 .collect(),
             can_record: self.can_start_recording(call),
+            campaign: call.campaign_card(),
             calling: call
                 .calling_agent
                 .and_then(|key| self.agents.get(key))

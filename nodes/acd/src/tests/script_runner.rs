@@ -6,6 +6,7 @@
 //! - `speak c1.1` and `recognise c1.1 match intent=billing` report speech. See `speech_commands.rs`.
 //! - `hold c1 a1` and `transfer c1 a1 agent:a2` are agent commands.
 //! - `monitor c1 sam whisper`, `follow a1 sam listen` and `stop-monitoring sam` are a supervisor's.
+//! - `permit c1 renewals +4930111` offers a dial permit. See `campaign_commands.rs`.
 //! - `record c1 pause by=kim` controls the recording of a call.
 //! - `wait 20s` fires each deadline on time, `jump 20s` fires them late, and `outage 20s` simulates
 //!   a period without a Raft leader.
@@ -16,6 +17,7 @@
 //!
 //! `config_commands.rs` describes the lines that edit the configuration.
 
+mod campaign_commands;
 mod config_commands;
 mod record_formatting;
 mod script_syntax;
@@ -194,11 +196,11 @@ impl GoldenScriptRunner {
                     call,
                     leg,
                     cause,
-                    sip_status: 0,
+                    sip_status: setting("status").parse().unwrap_or(0),
                     tenure: owner_epoch,
                     moved_to,
                     sound: media_quality,
-                    not_dialled: false,
+                    not_dialled: settings.contains_key("not-dialled"),
                 }));
             }
             ["press", leg, digits @ ..] => {
@@ -378,6 +380,7 @@ impl GoldenScriptRunner {
                     by: setting("by").to_owned(),
                 }));
             }
+            ["permit", call, campaign, number] => self.permit(call, campaign, number, &settings),
             ["forget", number] => self.forget(number),
             ["do", command] => self.send(build_command(command, &settings)),
             ["rules", version] => self.send(Kind::SetRules(SetRules {

@@ -9,6 +9,7 @@ use cluster_version::Feature;
 use crate::call_statistics::Counts;
 use crate::calls::call_timeline::SEGMENTS_MAX;
 use crate::calls::{Call, CallState, ConsultationStage, TransferKind};
+use crate::campaigns::DialStage;
 use crate::{CallId, CallRecord, Record, RecordKind, Tenant};
 
 /// For each queue, the statistics counters minus the totals of its queue segments. The order is
@@ -135,6 +136,11 @@ fn check_segments_in_progress(tenant: &Tenant, call: &Call, so_far: &CallRecord)
             ringing.extend(offer.ringing.iter().map(|it| tenant.agents[it.agent].name().clone()));
         }
         CallState::CallingBack { .. } => expected.push(SegmentKind::Ring),
+        CallState::Dialling(dialling) => {
+            let rings_agent = dialling.agent_leg.is_some_and(|leg| dialling.rings_agent_on(leg));
+            let is_ringing = rings_agent || dialling.stage == DialStage::Ringing;
+            expected.extend(is_ringing.then_some(SegmentKind::Ring));
+        }
         CallState::Transferring(transfer) => {
             expected
                 .extend((transfer.kind != TransferKind::Dialled).then_some(SegmentKind::Transfer));

@@ -103,6 +103,12 @@ pub(crate) enum RecordKind {
     Message,
     /// Final delivery status of a voicemail-to-e-mail notification.
     Mail,
+    /// Text message requested by an IVR flow.
+    SmsRequest,
+    /// Step of an outbound campaign's attempt to call a contact.
+    CampaignAttempt,
+    /// Customer's request not to be called again.
+    DoNotCall,
     /// Call disposition set by an agent. In JSON output, disposition records have the `type` value
     /// `result`.
     #[value(name = "disposition", alias = "result")]
@@ -149,6 +155,9 @@ impl RecordKind {
             Self::Result => "result",
             Self::Message => "message",
             Self::Mail => "mail",
+            Self::SmsRequest => "sms_request",
+            Self::CampaignAttempt => "campaign_attempt",
+            Self::DoNotCall => "do_not_call",
         }
     }
 }

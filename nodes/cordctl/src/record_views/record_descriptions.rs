@@ -41,6 +41,10 @@ impl RecordBody {
             }
             Self::Message(voicemail) => vec![voicemail.describe()],
             Self::Mail(email) => vec![email.describe()],
+            Self::SmsRequest(sms) => vec![format!("requested the SMS {}", sms.template)],
+            Self::CampaignAttempt(attempt) => vec![attempt.describe()],
+            Self::DoNotCall(opt_out) => vec![opt_out.describe()],
+            Self::PermitWatermark => vec!["unused dial permits expired".to_owned()],
             Self::Interval(interval) => vec![interval.describe()],
             Self::Audit(change) => vec![change.describe()],
             Self::Unknown => vec!["unknown record type; upgrade cordctl to read it".to_owned()],
@@ -58,9 +62,12 @@ impl RecordBody {
             | Self::Result(DispositionView { call, .. }) => Some(call),
             Self::Agent(AgentStateChange { call, .. }) => call.as_deref(),
             Self::Call(ended) => ended.call.as_deref(),
+            Self::SmsRequest(sms) => Some(&sms.call),
             Self::CallEvent(event) => Some(&event.call),
             Self::Recording(recording) => Some(&recording.call),
-            Self::Interval(_) | Self::Audit(_) | Self::Unknown => None,
+            Self::CampaignAttempt(attempt) => Some(&attempt.call),
+            Self::DoNotCall(opt_out) => Some(&opt_out.call),
+            Self::PermitWatermark | Self::Interval(_) | Self::Audit(_) | Self::Unknown => None,
         }
     }
 }

@@ -32,7 +32,7 @@ pub struct RecordFilter {
 
 impl RecordFilter {
     /// The names of all record kinds.
-    pub const KINDS: [&str; 13] = [
+    pub const KINDS: [&str; 16] = [
         "call",
         "agent",
         "decision",
@@ -46,6 +46,9 @@ impl RecordFilter {
         "call_event",
         "recording",
         "sms_request",
+        "campaign_attempt",
+        "permit_watermark",
+        "do_not_call",
     ];
 
     /// Parses a list of record kinds. An empty list selects all kinds.
@@ -84,6 +87,9 @@ impl RecordFilter {
             Some(Kind::CallEvent(_)) => "call_event",
             Some(Kind::Recording(_)) => "recording",
             Some(Kind::SmsRequest(_)) => "sms_request",
+            Some(Kind::CampaignAttempt(_)) => "campaign_attempt",
+            Some(Kind::PermitWatermark(_)) => "permit_watermark",
+            Some(Kind::DoNotCall(_)) => "do_not_call",
             // A kind from a later release matches only a filter that selects all kinds.
             None => "",
         };

@@ -64,7 +64,10 @@ impl LocalReplicaQueries {
 
 pub(super) fn ended_call_info(call: &CallRecord) -> CallInfo {
     let waited_until = if call.answered_ms > 0 { call.answered_ms } else { call.ended_ms };
-    let direction = if call.made_by.is_empty() { CallDirection::Inbound } else { call.direction() };
+    let direction = match call.direction() {
+        CallDirection::Unspecified if call.made_by.is_empty() => CallDirection::Inbound,
+        direction => direction,
+    };
     CallInfo {
         direction: acd::tenant_views::direction_name(direction).to_owned(),
         call: acd_proto_conversion::id_to_hex(call.call),

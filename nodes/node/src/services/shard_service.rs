@@ -287,6 +287,9 @@ fn is_allowed_for_clients(submission: &Submission) -> bool {
                     | Kind::FollowAgent(_)
                     | Kind::StopMonitoring(_)
                     | Kind::ConfirmAudit(_)
+                    | Kind::OfferPermits(_)
+                    | Kind::RevokePermits(_)
+                    | Kind::DecidePreview(_)
                     | Kind::SetRules(_)
                     | Kind::ImportStatistics(_),
                 ),

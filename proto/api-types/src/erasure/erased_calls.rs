@@ -84,6 +84,14 @@ impl ErasedCall {
             }
             Kind::Sound(quality) => clear_external_if(self.targets, &mut quality.party),
             Kind::Result(disposition) => disposition.note.clear(),
+            Kind::CampaignAttempt(attempt) => {
+                clear_if(self.caller, &mut attempt.number);
+                clear_external_if(self.connected_party, &mut attempt.agent);
+                if self.variables {
+                    attempt.answers.clear();
+                }
+            }
+            Kind::DoNotCall(_) | Kind::PermitWatermark(_) => {}
             Kind::Agent(_) | Kind::Decision(_) | Kind::Interval(_) | Kind::Audit(_) => {}
         }
     }

@@ -152,6 +152,10 @@ impl PersonNumber {
                 found.targets = recording.timeline.iter().any(|span| self.is_party(&span.party));
             }
             Kind::Message(voicemail) => found.caller = self.is(&voicemail.caller),
+            Kind::CampaignAttempt(attempt) => {
+                found.caller = self.is(&attempt.number);
+                found.variables = attempt.answers.iter().any(|it| self.occurs_in(&it.value));
+            }
             Kind::SmsRequest(request) => {
                 found.variables = self.is(&request.to)
                     || request.variables.iter().any(|variable| self.occurs_in(&variable.value));
@@ -172,7 +176,8 @@ impl PersonNumber {
     fn find_in_cdr(&self, call: &CallRecord, found: &mut ErasedCall) {
         found.caller = self.is_caller(&call.caller, &call.caller_normal);
         // The dialled number of an inbound call is the contact centre's own.
-        found.number = !call.made_by.is_empty() && self.is(&call.number);
+        let is_placed = !call.made_by.is_empty() || call.direction() == CallDirection::Outbound;
+        found.number = is_placed && self.is(&call.number);
         found.targets = call.segments.iter().any(|segment| self.is_party(&segment.target));
         found.connected_party = self.is_party(&call.agent)
             || call.parts.iter().any(|part| self.is_party(&part.agent))

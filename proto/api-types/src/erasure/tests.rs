@@ -180,6 +180,25 @@ fn outbound_call_loses_the_number_in_every_record() {
 }
 
 #[test]
+fn campaign_call_loses_the_number_and_the_answers_but_an_opt_out_is_kept() {
+    use crate::v1::{CallDirection, CampaignAttemptRecord, DoNotCallRecord, Kept};
+    let number = || "030555123".to_owned();
+    let direction = CallDirection::Outbound.into();
+    let call = CallRecord { number: number(), direction, ..cdr(&number(), 1_000) };
+    let answers = vec![Kept { name: "rating".into(), value: "excellent".into() }];
+    let attempt =
+        CampaignAttemptRecord { attempt: 7, number: number(), answers, ..Default::default() };
+    let opt_out = DoNotCallRecord { call: 7, number: number(), ..Default::default() };
+    let records = [Kind::Call(call), Kind::CampaignAttempt(attempt), Kind::DoNotCall(opt_out)]
+        .map(|kind| record(2_000, kind));
+    let erased = search(&records, None);
+    let [call, attempt, opt_out] = records.map(|it| erased.redacted(&it));
+    let redacted = format!("{:?}", [call, attempt].map(|it| it.expect("it changes")));
+    assert!(!redacted.contains("555123") && !redacted.contains("excellent"), "{redacted}");
+    assert_eq!(opt_out, None);
+}
+
+#[test]
 fn recording_record_loses_the_caller_and_external_parties() {
     let span = |party: &str| RecordingSpan { party: party.into(), ..RecordingSpan::default() };
     let recording = |caller: &str, consulted: &str| {

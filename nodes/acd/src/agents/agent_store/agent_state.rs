@@ -39,7 +39,7 @@ impl From<AfterCallState> for AgentPresence {
 /// The stage of an agent's part in a call. The discriminants are stored in snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AgentCallStage {
-    /// The agent's phone is ringing, or the agent is reserved for a callback that is being dialled.
+    /// The agent's phone is ringing, or the agent is reserved for a callback or a campaign call.
     Reserved = 0,
     Talking = 1,
     Held = 2,

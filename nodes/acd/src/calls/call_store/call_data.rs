@@ -4,6 +4,7 @@ use crate::call_recording::CallRecordingState;
 use crate::calls::call_timeline::CallTimeline;
 use crate::calls::desk_details::DeskDetails;
 use crate::calls::{CALLER_LEG, CallLeg, CallState, ConnectedParty, NewCallDetails, QueueEntry};
+use crate::campaigns::CampaignAttempt;
 use crate::command_dispatch::Diverted;
 use crate::ivr::{CallAttributes, FlowExecution};
 use crate::slab_table::{AgentKey, GatewayKey, QueueKey};
@@ -78,6 +79,8 @@ pub(crate) struct Call {
     /// The call recording, and what flows and users have asked of it.
     pub(crate) recording: Option<Box<CallRecordingState>>,
     pub(crate) desk_details: Option<Box<DeskDetails>>,
+    /// The attempt, if an outbound campaign placed the call.
+    pub(crate) campaign: Option<Box<CampaignAttempt>>,
     /// The deadline of the call's pending timer.
     pub(crate) timer: Option<Timestamp>,
 }
@@ -125,8 +128,16 @@ impl Call {
             timeline: None,
             recording: None,
             desk_details: None,
+            campaign: None,
             timer: None,
         }
+    }
+
+    /// Leaves leg number 1 unused in a new call that does not begin with an incoming INVITE, because
+    /// that number always means the leg on which a call arrived.
+    pub(crate) fn skip_caller_leg_number(&mut self) {
+        debug_assert_eq!(self.legs_created, 0);
+        self.legs_created = CALLER_LEG;
     }
 
     pub(crate) fn id(&self) -> CallId {
@@ -159,10 +170,11 @@ impl Call {
     }
 
     /// Returns the leg that should hear the early media of the ringing `leg`: the caller during a
-    /// transfer, or the agent during a consultation. Otherwise returns `None`.
+    /// transfer, or the agent during a consultation or a campaign call. Otherwise returns `None`.
     pub(crate) fn early_media_listener(&self, leg: u32) -> Option<u32> {
         match &self.state {
             CallState::Transferring(_) => Some(self.caller_leg),
+            CallState::Dialling(dialling) if leg == self.caller_leg => dialling.agent_leg,
             CallState::Talking(conversation)
                 if conversation
                     .consultation
@@ -179,6 +191,7 @@ impl Call {
     pub(crate) fn rings_an_agent(&self, leg: u32) -> bool {
         match &self.state {
             CallState::Offered(offer) => offer.ringing.iter().any(|ringing| ringing.leg == leg),
+            CallState::Dialling(dialling) => dialling.rings_agent_on(leg),
             CallState::Transferring(transfer) => transfer.ringing.iter().any(|(party, ringing)| {
                 *ringing == leg && matches!(party, ConnectedParty::Agent(_))
             }),
@@ -237,6 +250,7 @@ impl Call {
             | CallState::Offered(_)
             | CallState::CallingBack { .. } => self.queue_entry.as_deref(),
             CallState::InFlow
+            | CallState::Dialling(_)
             | CallState::Transferring(_)
             | CallState::Talking(_)
             | CallState::FinalPrompt { .. }
@@ -270,6 +284,7 @@ impl Call {
         match &self.state {
             CallState::Offered(offer) => ringing = &offer.ringing,
             CallState::CallingBack { agent, .. } => called = Some(*agent),
+            CallState::Dialling(dialling) => called = dialling.agent,
             CallState::Transferring(transfer) => targets = &transfer.ringing,
             CallState::Talking(talking) => conversation = Some(talking),
             CallState::InFlow

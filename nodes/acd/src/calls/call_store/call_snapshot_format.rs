@@ -16,6 +16,7 @@ use crate::calls::desk_details::SavedDeskDetails;
 use crate::calls::{
     AgentPreference, CALLER_LEG, Call, CallState, CallbackRequest, PreferredAgent, QueueEntry,
 };
+use crate::campaigns::SavedAttempt;
 use crate::command_dispatch::Diverted;
 use crate::ivr::ivr_snapshot_format::{SavedCallAttributes, SavedFlowExecution};
 use crate::queues::QueueSortKey;
@@ -55,10 +56,11 @@ stored! {
         static_contact_agent: optional uint32 = 50, // Since cluster version 14.
         timeline: optional message<SavedCallTimeline> = 51, // Since cluster version 14.
         desk_details: optional message<SavedDeskDetails> = 52, // Since cluster version 14.
+        campaign: optional message<SavedAttempt> = 200, // Since cluster version 14.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `save_call` replaces with the call's table index.
-        state: oneof(SavedCallState) in "12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 23, 42" =>
+        state: oneof(SavedCallState) in "12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 23, 42, 201" =>
             Some(save_state(&row.state)),
         caller_leg: uint32 = 25 => row.caller_leg,
         announcement_number: uint32 = 30 => row.announcement.number,

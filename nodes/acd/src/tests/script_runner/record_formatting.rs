@@ -3,7 +3,7 @@
 
 use api_types::v1::{RecordingChannel, RecordingRecord, RecordingSpan, RecordingSpanKind};
 
-use super::{GoldenScriptRunner, START, seconds};
+use super::{GoldenScriptRunner, START, campaign_commands, seconds};
 use crate::calls::CallState;
 use crate::{CallOutcome, CallRecord, Record, RecordKind, SoundRecord, SoundWay};
 
@@ -214,6 +214,20 @@ impl GoldenScriptRunner {
                 &labelled("Call-ID", &event.sip_call_id),
             ]),
             RecordKind::Recording(recording) => format_recording(recording),
+            RecordKind::CampaignAttempt(attempt) => campaign_commands::format_attempt(attempt),
+            RecordKind::PermitWatermark(watermark) => {
+                format!("permits until {} are settled", seconds(watermark.at_ms - START))
+            }
+            RecordKind::DoNotCall(opt_out) => join_words(&[
+                &format!("c{} do not call {}: {}", opt_out.call, opt_out.number, opt_out.source),
+                &labelled("in", &opt_out.campaign),
+                &labelled("by", &opt_out.agent),
+            ]),
+            RecordKind::SmsRequest(sms) => join_words(&[
+                &format!("c{} SMS {} to {:?}", sms.call, sms.template, sms.to),
+                &labelled("in", &sms.campaign),
+                &labelled("with", &campaign_commands::format_variables(&sms.variables)),
+            ]),
             RecordKind::Audit(_) => panic!("a tenant never writes audit records"),
         }
     }
@@ -279,10 +293,10 @@ pub(super) fn format_timeline(call: &CallRecord) -> Vec<String> {
     lines
 }
 
-fn labelled(label: &str, value: &str) -> String {
+pub(super) fn labelled(label: &str, value: &str) -> String {
     if value.is_empty() { String::new() } else { format!("{label} {value}") }
 }
 
-fn join_words(words: &[&str]) -> String {
+pub(super) fn join_words(words: &[&str]) -> String {
     words.iter().copied().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }

@@ -236,6 +236,7 @@ fn fill<'a>(message: &mut dyn Fields, settings: impl Iterator<Item = (&'a str, &
                         let word = message.fields()[at].words.iter().find(|it| it.word == value);
                         message.set(at, Value::Enum(word.expect("the enum value exists").value));
                     }
+                    None if name == "do_not_call" => message.set(at, Value::Bool(true)),
                     None => message.set(at, Value::Text(value)),
                 }
             }

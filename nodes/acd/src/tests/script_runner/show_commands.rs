@@ -71,6 +71,7 @@ impl GoldenScriptRunner {
             let name = if party.agent.is_empty() { &party.number } else { &party.agent };
             self.lines.push(format!("{} {name}: {}", party.role, party.state));
         }
+        self.lines.extend(card.campaign.as_ref().map(super::campaign_commands::format_card));
         let notes = card.notes.iter().map(|note| format!("note by {}: {}", note.agent, note.text));
         self.lines.extend(notes);
     }
@@ -78,6 +79,7 @@ impl GoldenScriptRunner {
     pub(super) fn show(&mut self, what: &[&str]) {
         match what {
             ["speech", call] => self.show_speech(call),
+            ["campaigns"] => self.show_campaigns(),
             ["queue", name] => {
                 let Some(queue) = self.tenant.view_at(0).queue(name, 0) else {
                     return self.lines.push("no such queue".to_owned());

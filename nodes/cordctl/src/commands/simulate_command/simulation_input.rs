@@ -155,6 +155,10 @@ pub(super) async fn from_cluster(
                 | RecordBody::Result(_)
                 | RecordBody::Message(_)
                 | RecordBody::Mail(_)
+                | RecordBody::SmsRequest(_)
+                | RecordBody::CampaignAttempt(_)
+                | RecordBody::DoNotCall(_)
+                | RecordBody::PermitWatermark
                 | RecordBody::Interval(_)
                 | RecordBody::Audit(_)
                 | RecordBody::Unknown => Ok(()),

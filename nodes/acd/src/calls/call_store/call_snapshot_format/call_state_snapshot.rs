@@ -9,6 +9,7 @@ use crate::calls::{
     CallOffer, CallState, ConnectedParty, Consultation, ConsultationStage, Conversation,
     PendingTransfer, RingingLeg, TransferKind,
 };
+use crate::campaigns::SavedDialling;
 use crate::config_document::Target;
 use crate::dtmf_rules::StarCodeEntry;
 use crate::ivr::CallAttributes;
@@ -46,6 +47,9 @@ pub(crate) enum SavedCallState {
     /// The call is in an IVR flow, since cluster version 11.
     #[prost(message, tag = "42")]
     InFlow(()),
+    /// A campaign call is being dialled, since cluster version 14.
+    #[prost(message, tag = "201")]
+    Dialling(SavedDialling),
 }
 
 message! {
@@ -105,6 +109,7 @@ pub(crate) fn save_state(state: &CallState) -> SavedCallState {
         CallState::Talking(conversation) => SavedCallState::Connected(conversation.save()),
         CallState::FinalPrompt { until, .. } => SavedCallState::FinalPrompt(*until),
         CallState::InFlow => SavedCallState::InFlow(()),
+        CallState::Dialling(dialling) => SavedCallState::Dialling(dialling.save()),
         CallState::Ended { record } => SavedCallState::Ended(SavedCallRecord {
             queue: record.queue.clone(),
             agent: record.agent.clone(),
@@ -136,6 +141,7 @@ pub(crate) fn restore_state(state: SavedCallState, call: &SavedCall) -> Result<C
         SavedCallState::Connected(saved) => CallState::Talking(SnapshotValue::restore(saved)?),
         SavedCallState::FinalPrompt(until) => CallState::FinalPrompt { until, done: call.done },
         SavedCallState::InFlow(()) => CallState::InFlow,
+        SavedCallState::Dialling(saved) => CallState::Dialling(SnapshotValue::restore(saved)?),
         SavedCallState::Ended(record) => {
             CallState::Ended { record: Arc::new(restore_record(record, call)?) }
         }

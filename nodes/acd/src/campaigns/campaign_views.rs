@@ -1,0 +1,97 @@
+//! Read-only queries about campaigns: the demand for permits, live status, and the agent's card.
+
+use api_types::v1::{CampaignCard, CampaignDemand, CampaignLiveStatus, PermitDemand};
+
+use super::attempt::{DialStage, Dialling};
+use super::campaign_store::{AttemptPhase, CampaignState};
+use super::permits::PERMITS_PER_OFFER_MAX;
+use crate::Timestamp;
+use crate::calls::Call;
+use crate::tenant_state_machine::Tenant;
+
+/// The maximum length of `PermitDemand.free_agents`.
+const FREE_AGENTS_MAX: usize = 100;
+
+impl Tenant {
+    /// Returns true if the tenant has a Campaign document of any mode.
+    pub fn has_campaigns(&self) -> bool {
+        self.campaigns.iter().any(|campaign| !campaign.removed)
+    }
+
+    /// Returns the number of dial permits that each voice campaign can use at `now`.
+    pub fn campaign_demand(&self, now: Timestamp) -> CampaignDemand {
+        let demand = |campaign: &CampaignState| {
+            let capacity = self.dial_capacity(campaign, now.max(self.now));
+            let listed = if capacity.with_agent > 0 { FREE_AGENTS_MAX } else { 0 };
+            let free_agents = capacity.idle_agents.iter().take(listed);
+            PermitDemand {
+                campaign: campaign.settings.name.clone(),
+                permits: capacity.permits().min(PERMITS_PER_OFFER_MAX) as u32,
+                free_agents: free_agents.map(|key| self.agents[*key].name().to_string()).collect(),
+            }
+        };
+        CampaignDemand {
+            permit_epoch: self.campaigns.permit_epoch,
+            campaigns: self.campaigns.iter().filter(|it| it.dials()).map(demand).collect(),
+        }
+    }
+
+    /// Returns the calls in progress and the pacing of each voice campaign, ordered by name.
+    pub fn campaign_status(&self, now: Timestamp) -> Vec<CampaignLiveStatus> {
+        let status = |campaign: &CampaignState| {
+            let count = |phase| campaign.count(phase) as u32;
+            let queue = self.campaign_queue(campaign);
+            CampaignLiveStatus {
+                campaign: campaign.settings.name.clone(),
+                previewing: count(AttemptPhase::Preview),
+                connecting: count(AttemptPhase::ConnectingAgent),
+                ringing: count(AttemptPhase::RingingSafely)
+                    + count(AttemptPhase::RingingWithoutAgent)
+                    + count(AttemptPhase::DetectingWithoutAgent),
+                waiting: count(AttemptPhase::AwaitingAgent),
+                connected: count(AttemptPhase::Connected),
+                agents_idle: queue.map_or(0, |queue| self.idle_agents(queue).count() as u32),
+                answered_today: campaign.budget.answered,
+                abandoned_today: campaign.budget.abandoned,
+                answer_rate: campaign.history.answer_rate(),
+                talk_ms: campaign.history.talk_ms(),
+                limited_by: self.dial_capacity(campaign, now.max(self.now)).limited_by.to_owned(),
+            }
+        };
+        self.campaigns.iter().filter(|campaign| campaign.dials()).map(status).collect()
+    }
+}
+
+impl Call {
+    /// Returns the contact's card, if a campaign placed the call.
+    pub(crate) fn campaign_card(&self) -> Option<CampaignCard> {
+        let attempt = self.campaign.as_ref()?;
+        let (stage, preview_until_ms) = self.campaign_card_stage();
+        Some(CampaignCard {
+            campaign: attempt.campaign.to_string(),
+            contact: attempt.contact,
+            number: self.caller().to_string(),
+            name: attempt.name.clone(),
+            data: attempt.data.clone(),
+            stage: stage.to_owned(),
+            preview_until_ms,
+        })
+    }
+
+    /// Returns the fields of the card that change: its stage, and the end of the preview.
+    pub(crate) fn campaign_card_stage(&self) -> (&'static str, Timestamp) {
+        match self.dialling() {
+            Some(Dialling { stage: DialStage::Preview, until, .. }) => ("preview", until),
+            Some(Dialling { stage: DialStage::ConnectingAgent, .. }) => ("connecting", 0),
+            Some(Dialling { stage: DialStage::Ringing | DialStage::Detecting, .. }) => {
+                ("dialling", 0)
+            }
+            Some(_) | None => ("answered", 0),
+        }
+    }
+
+    /// Returns the name of the campaign's contact, if the call has one.
+    pub(crate) fn contact_name(&self) -> Option<&str> {
+        Some(self.campaign.as_ref()?.name.as_str()).filter(|name| !name.is_empty())
+    }
+}

@@ -1,0 +1,251 @@
+//! Accepts, refuses and revokes dial permits.
+//!
+//! A permit gets a record only the first time that it is seen, and is remembered until it is too
+//! late to be offered again. The database can therefore trust a `not-dialled` outcome.
+
+use std::collections::BTreeMap;
+
+use api_types::v1::{
+    AttemptOutcome, AttemptStage, CampaignAttemptRecord, CampaignMode, DialPermit, OfferPermits,
+    PermitWatermarkRecord, RevokePermits,
+};
+
+use super::attempt::{CampaignAttempt, DialStage, Dialling};
+use super::campaign_store::{AttemptPhase, CampaignState};
+use super::dial_capacity::DialCapacity;
+use crate::Name;
+use crate::calls::{Call, NewCallDetails};
+use crate::command_dispatch::{CommandAccepted, CommandRejection, invalid};
+use crate::phone_numbers::caller_id_lookup::CALLER_NAME;
+use crate::slab_table::{AgentKey, CallKey};
+use crate::state_machine_output::{RecordKind, StateMachineOutput};
+use crate::tenant_state_machine::Tenant;
+
+/// The maximum number of permits in one command.
+pub(super) const PERMITS_PER_OFFER_MAX: usize = 500;
+const NUMBERS_PER_REVOCATION_MAX: usize = 10_000;
+/// A permit that could still be offered after this time is ignored, which limits how long the shard
+/// must remember its ID.
+const OFFER_WINDOW_MS_MAX: u64 = 60_000;
+const CONTACT_FIELDS_MAX: usize = 200;
+const CONTACT_BYTES_MAX: usize = 64 << 10;
+
+impl Tenant {
+    pub(crate) fn offer_permits(
+        &mut self,
+        offer: OfferPermits,
+        out: &mut StateMachineOutput,
+    ) -> Result<CommandAccepted, CommandRejection> {
+        if offer.permits.len() > PERMITS_PER_OFFER_MAX {
+            return invalid("too many dial permits in one command; send at most 500");
+        }
+        self.campaigns.forget_expired_permits(self.now);
+        let mut capacities = BTreeMap::new();
+        for permit in offer.permits {
+            if !self.is_first_timely_offer(&permit) {
+                continue;
+            }
+            let refusal = match self.admit(&permit, offer.epoch, &mut capacities) {
+                Ok(agent) => {
+                    self.start_attempt(permit, agent, out);
+                    continue;
+                }
+                Err(reason) => reason,
+            };
+            let record = CampaignAttemptRecord {
+                attempt: permit.attempt,
+                campaign: permit.campaign,
+                contact: permit.contact,
+                number: permit.number,
+                stage: AttemptStage::Ended.into(),
+                outcome: AttemptOutcome::NotDialled.into(),
+                ended_ms: self.now,
+                reason: refusal.to_owned(),
+                ..CampaignAttemptRecord::default()
+            };
+            self.write_record(RecordKind::CampaignAttempt(record), out);
+        }
+        if offer.confirm {
+            let watermark = PermitWatermarkRecord { at_ms: self.now };
+            self.write_record(RecordKind::PermitWatermark(watermark), out);
+        }
+        Ok(CommandAccepted)
+    }
+
+    pub(crate) fn revoke_permits(
+        &mut self,
+        request: &RevokePermits,
+        out: &mut StateMachineOutput,
+    ) -> Result<CommandAccepted, CommandRejection> {
+        if request.numbers.len() > NUMBERS_PER_REVOCATION_MAX {
+            return invalid("too many numbers in one revocation; send at most 10000");
+        }
+        self.campaigns.permit_epoch = self.campaigns.permit_epoch.wrapping_add(1);
+        let is_selected = |campaign: &CampaignState| {
+            request.campaign.is_empty() || request.campaign == campaign.settings.name
+        };
+        for number in &request.numbers {
+            let key = self.campaigns.call_to(number).and_then(|id| self.calls.find(id));
+            if key.and_then(|key| self.campaign_of(&self.calls[key])).is_some_and(is_selected) {
+                self.stop_dialling_number(number, out);
+            }
+        }
+        if request.numbers.is_empty() {
+            let held = self.campaigns.iter().filter(|it| is_selected(it)).flat_map(|campaign| {
+                let connecting = campaign.calls_in(AttemptPhase::ConnectingAgent);
+                campaign.calls_in(AttemptPhase::Preview).chain(connecting)
+            });
+            let held: Vec<CallKey> = held.filter_map(|id| self.calls.find(id)).collect();
+            held.into_iter().for_each(|key| self.cancel_attempt(key, "revoked", out));
+        }
+        Ok(CommandAccepted)
+    }
+
+    /// Ends the attempt to call a number, unless the call has been answered.
+    pub(super) fn stop_dialling_number(&mut self, number: &str, out: &mut StateMachineOutput) {
+        let Some(key) = self.campaigns.call_to(number).and_then(|id| self.calls.find(id)) else {
+            return;
+        };
+        if let Some(DialStage::Preview | DialStage::ConnectingAgent | DialStage::Ringing) =
+            self.calls[key].dialling().map(|dialling| dialling.stage)
+        {
+            self.cancel_attempt(key, "do-not-call", out);
+        }
+    }
+
+    fn is_first_timely_offer(&mut self, permit: &DialPermit) -> bool {
+        permit.attempt != 0
+            && (self.now + 1..=self.now + OFFER_WINDOW_MS_MAX).contains(&permit.offer_by_ms)
+            && self.calls.find(permit.attempt).is_none()
+            && self.campaigns.remember_permit(permit.attempt, permit.offer_by_ms)
+    }
+
+    /// Returns the agent to reserve for a permit, if it needs one, or the reason to refuse it.
+    /// `capacities` keeps what is left of each campaign's capacity during one command.
+    fn admit(
+        &self,
+        permit: &DialPermit,
+        epoch: u64,
+        capacities: &mut BTreeMap<String, DialCapacity>,
+    ) -> Result<Option<AgentKey>, &'static str> {
+        let campaign = self.campaigns.get(&permit.campaign).filter(|campaign| campaign.dials());
+        let campaign = campaign.ok_or("campaign-removed")?;
+        let refusals = [
+            (epoch != self.campaigns.permit_epoch, "revoked"),
+            (!is_well_formed(permit), "invalid"),
+            (self.campaigns.opt_outs.is_blocked(&permit.number), "do-not-call"),
+            (permit.dial_by_ms <= self.now, "expired"),
+            (self.campaigns.call_to(&permit.number).is_some(), "duplicate-number"),
+        ];
+        if let Some((_, reason)) = refusals.into_iter().find(|(applies, _)| *applies) {
+            return Err(reason);
+        }
+        if !capacities.contains_key(&permit.campaign) {
+            // The previous campaign's attempts may have used agents that this one shares.
+            capacities.clear();
+        }
+        let capacity = capacities
+            .entry(permit.campaign.clone())
+            .or_insert_with(|| self.dial_capacity(campaign, self.now));
+        let needs_agent = campaign.settings.mode().uses_agents()
+            && (capacity.without_agent == 0 || permit.agent_guaranteed || !permit.agent.is_empty());
+        if capacity.total == 0 || needs_agent && capacity.with_agent == 0 {
+            return Err("pacing");
+        }
+        let mut agent = None;
+        if needs_agent {
+            let is_allowed = |key: &AgentKey| {
+                permit.agent.is_empty() || **self.agents[*key].name() == *permit.agent
+            };
+            let index = capacity.idle_agents.iter().position(is_allowed).ok_or("agent")?;
+            agent = Some(capacity.idle_agents.remove(index));
+        }
+        capacity.total -= 1;
+        capacity.with_agent = capacity.with_agent.saturating_sub(1);
+        capacity.without_agent = capacity.without_agent.saturating_sub(1);
+        Ok(agent)
+    }
+
+    /// Creates the call of an admitted permit.
+    fn start_attempt(
+        &mut self,
+        permit: DialPermit,
+        agent: Option<AgentKey>,
+        out: &mut StateMachineOutput,
+    ) {
+        let gateway = self.gateways.least_loaded(&self.calls);
+        let (Some(gateway), Some(campaign)) = (gateway, self.campaigns.get_mut(&permit.campaign))
+        else {
+            return;
+        };
+        campaign.count_accepted(self.now);
+        let (mode, preview_seconds) = (campaign.settings.mode(), campaign.settings.preview_seconds);
+        let number: Name = permit.number.into();
+        // The contact is both the dialled number, as in other outbound calls, and the caller, whom
+        // agents' phones show and IVR flows serve.
+        let details = NewCallDetails {
+            number: number.clone(),
+            caller: number.clone(),
+            caller_e164: Some(number),
+            caller_name: self.empty_name.clone(),
+            trace: None,
+        };
+        let mut call = Call::new(permit.attempt, gateway, details, self.now);
+        call.skip_caller_leg_number();
+        let attempt = CampaignAttempt {
+            campaign: permit.campaign.into(),
+            contact: permit.contact,
+            name: permit.name,
+            data: permit.data,
+            mode,
+            dial_by: permit.dial_by_ms,
+            contact_leg: 0,
+            agent: agent.map(|key| self.agents[key].name().to_string()).unwrap_or_default(),
+            dialled_at: 0,
+            answered_at: 0,
+            connected_at: 0,
+            outcome: AttemptOutcome::Unspecified,
+            sip_status: 0,
+            reason: String::new(),
+        };
+        let attributes = call.attributes.get_or_insert_default();
+        attributes.contact_variables = attempt.variables().count() as u32;
+        attempt.variables().for_each(|(name, value)| attributes.set_variable(name, value, false));
+        if attempt.name.len() <= self.limits.name_bytes_max {
+            call.caller_name = attempt.name.as_str().into();
+        }
+        call.campaign = Some(Box::new(attempt));
+        let key = self.calls.insert(call);
+        self.begin_outbound_timeline(key, agent, out);
+        self.write_attempt_record(key, AttemptStage::Accepted, out);
+        let until = match preview_seconds {
+            0 => permit.dial_by_ms,
+            seconds => permit.dial_by_ms.min(self.now + u64::from(seconds) * 1000),
+        };
+        let dialling = Dialling { stage: DialStage::Preview, agent, agent_leg: None, until };
+        self.set_dialling(key, dialling);
+        let Some(agent) = agent else { return self.dial_contact(key, dialling, out) };
+        self.reserve_agent(key, agent, out);
+        if mode != CampaignMode::Preview {
+            self.connect_reserved_agent(key, dialling, out);
+        }
+    }
+}
+
+impl CampaignAttempt {
+    /// Returns the call variables that describe the contact. Later ones replace earlier ones.
+    pub(super) fn variables(&self) -> impl Iterator<Item = (&str, &str)> {
+        let names = [CALLER_NAME, "name"].into_iter().filter(|_| !self.name.is_empty());
+        let data = self.data.iter().map(|field| (field.name.as_str(), field.value.as_str()));
+        names.map(|variable| (variable, self.name.as_str())).chain(data)
+    }
+}
+
+fn is_well_formed(permit: &DialPermit) -> bool {
+    let digits = permit.number.strip_prefix('+').unwrap_or_default();
+    let bytes: usize = permit.data.iter().map(|field| field.name.len() + field.value.len()).sum();
+    (1..=15).contains(&digits.len())
+        && digits.bytes().all(|digit| digit.is_ascii_digit())
+        && permit.data.len() <= CONTACT_FIELDS_MAX
+        && bytes + permit.name.len() <= CONTACT_BYTES_MAX
+}
