@@ -39,6 +39,9 @@ const SUBMIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Dialling stops while outcomes take longer than this to reach the database, because opt-outs and
 /// carrier failures are among them.
 const HISTORY_LAG_MAX_MS: u64 = 30_000;
+/// How long leasing continues after a tenant's last campaign is deleted. The database stops a
+/// campaign whose document has been missing for two minutes.
+const DELETION_TIME: Duration = Duration::from_secs(150);
 /// How long leasing must fail before it is logged. Short failures are normal during a failover.
 const OUTAGE_LOG_DELAY: Duration = Duration::from_secs(3);
 
@@ -108,10 +111,14 @@ impl TenantDialler {
     /// Runs until this node stops leading the tenant, or the database knows that the tenant's last
     /// campaign was deleted.
     async fn run(mut self) {
+        let mut last_configured = Instant::now();
         while let Some(wanted) = self.node.shards.queries().dial_demand(self.tenant).await {
+            if wanted.has_campaigns {
+                last_configured = Instant::now();
+            }
             if self.schedule.is_due(&wanted.demand.campaigns, Instant::now()) {
                 let result = Box::pin(self.run_round(&wanted)).await;
-                if result.is_ok() && !wanted.has_campaigns {
+                if result.is_ok() && last_configured.elapsed() > DELETION_TIME {
                     return;
                 }
                 self.report(result);
