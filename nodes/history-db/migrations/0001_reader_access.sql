@@ -13,6 +13,10 @@ ALTER TABLE stored_transcripts ENABLE ROW LEVEL SECURITY;
 ALTER TABLE stored_transcript_segments ENABLE ROW LEVEL SECURITY;
 ALTER TABLE stored_transcript_categories ENABLE ROW LEVEL SECURITY;
 ALTER TABLE stored_unmatched_utterances ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_campaigns ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_campaign_contacts ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_campaign_attempts ENABLE ROW LEVEL SECURITY;
+ALTER TABLE stored_do_not_call ENABLE ROW LEVEL SECURITY;
 
 -- Lets a role read one tenant, or with '*' all tenants and the audit log. It replaces the role's earlier access.
 -- Ingest waits while this function waits for a running report, so the wait is kept short.
@@ -37,6 +41,7 @@ BEGIN
         RAISE WARNING 'tenant % has no contacts yet; check its spelling', tenant;
     END IF;
     FOREACH stored IN ARRAY ARRAY[
+        'stored_campaigns', 'stored_campaign_contacts', 'stored_campaign_attempts', 'stored_do_not_call',
         'stored_contacts', 'stored_segments', 'stored_surveys', 'stored_agent_states', 'stored_dispositions',
         'stored_recordings', 'stored_evaluations', 'stored_evaluation_answers', 'stored_evaluation_notes',
         'stored_transcripts', 'stored_transcript_segments', 'stored_transcript_categories', 'stored_unmatched_utterances'
@@ -51,6 +56,7 @@ BEGIN
     EXECUTE format('GRANT SELECT ON evaluations, evaluation_answers, evaluation_notes TO %I', reader);
     EXECUTE format('GRANT SELECT ON transcripts, transcript_segments, transcript_categories TO %I', reader);
     EXECUTE format('GRANT SELECT ON unmatched_utterances TO %I', reader);
+    EXECUTE format('GRANT SELECT ON campaigns, campaign_contacts, campaign_attempts, do_not_call TO %I', reader);
     IF tenant = '*' THEN
         EXECUTE format('GRANT SELECT ON audit_log, stored_audit_log TO %I', reader);
     ELSE

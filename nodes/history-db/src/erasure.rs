@@ -43,6 +43,10 @@ impl Database {
         match &task.step {
             Some(Step::Find(search)) => return number_search::find(self, search).await,
             Some(Step::Erase(tombstone)) => self.erase_calls(tombstone).await?,
+            Some(Step::EraseCampaignContacts(search)) => {
+                crate::campaigns::erase_contacts(self, stored_tenant(&search.tenant), search)
+                    .await?;
+            }
             Some(Step::Vacuum(_)) => self.vacuum().await?,
             None => return Err(Error::InvalidRequest("unknown step; upgrade the worker".into())),
         }
@@ -98,6 +102,14 @@ impl Database {
         }
         writer.script("UPDATE erased_calls SET vacuumed = TRUE WHERE NOT vacuumed").await
     }
+}
+
+/// Makes the next vacuum step rebuild a SQLite file, after an erasure that concerns no call. The row
+/// that it stores selects no data.
+pub(crate) async fn request_vacuum(tx: &mut Transaction, tenant: &str) -> Result<(), Error> {
+    let suffix = format!("ON CONFLICT ({}) DO UPDATE SET vacuumed = FALSE", COLUMNS.join(", "));
+    let rows = vec![to_row(tenant, &ErasedCall::default())];
+    tx.upsert_rows("erased_calls", &COLUMNS, rows, &suffix).await.map(drop)
 }
 
 /// Returns a batch without the data of erased calls. The transaction must hold the tenants' locks.

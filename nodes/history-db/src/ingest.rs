@@ -34,7 +34,8 @@ impl Database {
         let advance = "UPDATE export_cursors SET cursor = $3 WHERE cluster = $1 AND shard = $2";
         let (cluster, shard) = (task.cluster.as_str().into(), i64::from(task.shard).into());
         tx.execute(advance, &[cluster, shard, task.cursor.as_str().into()]).await?;
-        lock_tenants(&mut tx, &task.records).await?;
+        let gap_tenants = crate::campaigns::tenants_affected_by_gap(&mut tx, task).await?;
+        lock_tenants(&mut tx, &task.records, &gap_tenants).await?;
         let task = &*crate::erasure::without_erased_data(&mut tx, task).await?;
 
         agent_states::merge(&mut tx, &task.records).await?;
@@ -48,6 +49,7 @@ impl Database {
         dispositions.insert(&mut tx, &new_contacts).await?;
         crate::sms::store_requests(&mut tx, &task.records).await?;
         audit_log::insert(&mut tx, &task.cluster, &task.records).await?;
+        Box::pin(crate::campaigns::store(&mut tx, task, &gap_tenants, &new_contacts)).await?;
         // This comes last, because deliveries wait for the rows that it locks.
         crate::webhook_outbox::enqueue(&mut tx, task).await?;
         tx.commit().await?;
@@ -64,13 +66,17 @@ async fn lock_cursor(tx: &mut Transaction, task: &StoreHistoryTask) -> Result<St
 }
 
 /// Locks the batch's tenants. After a tenant has moved, two shards can export its records at once.
-async fn lock_tenants(tx: &mut Transaction, records: &[Record]) -> Result<(), Error> {
+async fn lock_tenants(
+    tx: &mut Transaction,
+    records: &[Record],
+    others: &[String],
+) -> Result<(), Error> {
     // The audit log belongs to no tenant.
     let tenants: BTreeSet<String> = records
         .iter()
         .filter(|record| !matches!(record.kind, Some(Kind::Audit(_))))
         .map(columns::tenant)
         .collect();
-    let tenants: Vec<&str> = tenants.iter().map(String::as_str).collect();
+    let tenants: Vec<&str> = tenants.iter().chain(others).map(String::as_str).collect();
     tx.lock_tenants(&tenants).await
 }

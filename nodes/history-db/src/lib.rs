@@ -8,6 +8,7 @@
 //! cursor, and every row has a natural key, so a record that arrives again under another cursor
 //! changes nothing.
 
+mod campaigns;
 mod connection;
 mod connection_pool;
 mod database;

@@ -36,6 +36,8 @@ pub(crate) const MIGRATIONS: &[Migration] = &[Migration(&[
     Script::Postgres("ALTER TABLE contact_totals SET (fillfactor = 80)"),
     Script::Portable(include_str!("../migrations/0001_webhooks.sql")),
     Script::Portable(include_str!("../migrations/0001_sms.sql")),
+    Script::Portable(include_str!("../migrations/0001_campaigns.sql")),
+    Script::Portable(include_str!("../migrations/0001_campaign_views.sql")),
     Script::Portable(include_str!("../migrations/0001_erasure.sql")),
     Script::Postgres(include_str!("../migrations/0001_reader_access.sql")),
     Script::Postgres(

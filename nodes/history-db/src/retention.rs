@@ -71,6 +71,7 @@ async fn expire_tenant(
     progress.add(tx.delete_some("stored_dispositions", old, &params, ROWS_PER_STEP).await?);
 
     progress.add(crate::sms::expire(tx, tenant, before_ms).await?);
+    progress.add(crate::campaigns::expire(tx, tenant, before_ms).await?);
     progress.has_more |= crate::queries::expire(tx, tenant, before_ms).await?;
     progress.has_more |= crate::webhook_outbox::expire(tx, tenant, before_ms).await?;
     Ok(progress)

@@ -156,7 +156,7 @@ fn optional_id(id: u64) -> Value {
     (id != 0).then(|| columns::call_id(id)).into()
 }
 
-fn random_id() -> Result<u64, Error> {
+pub(crate) fn random_id() -> Result<u64, Error> {
     let mut bytes = [0; 8];
     let filled = SystemRandom::new().fill(&mut bytes);
     filled.map_err(|_| Error::Unavailable("the system provides no random numbers".into()))?;

@@ -60,6 +60,15 @@ const DELIVERY_COLUMNS: [&str; 11] = [
     "due_at",
 ];
 
+/// An event that no single record causes.
+pub(crate) struct WorkerEvent {
+    pub(crate) event_type: WebhookEventType,
+    /// A call ID or a [`short_hash`]. Events with the same subject are sent in order.
+    pub(crate) subject: String,
+    pub(crate) at_ms: u64,
+    pub(crate) data: serde_json::Value,
+}
+
 /// Returns the ID and the body of a `webhook.test` event.
 #[must_use]
 pub fn test_event(webhook: &WebhookSubscription, now_ms: u64) -> (String, String) {
@@ -90,6 +99,35 @@ pub(crate) async fn enqueue_worker_event(
         let is_subscribed = webhook.events.iter().any(|name| name == events[0].event_type.name());
         if is_subscribed && tenant_name(&webhook.tenant) == tenant {
             enqueue_for(transaction, webhook, &events, system_time_ms()).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Queues any number of events like [`enqueue_worker_event`], with a few statements per webhook.
+pub(crate) async fn enqueue_worker_events(
+    transaction: &mut Transaction,
+    webhooks: &[WebhookSubscription],
+    tenant: &str,
+    events: Vec<WorkerEvent>,
+) -> Result<(), Error> {
+    for webhook in in_lock_order(webhooks) {
+        let mut subscribed = Vec::new();
+        for WorkerEvent { event_type, subject, at_ms, data } in &events {
+            if tenant_name(&webhook.tenant) == tenant
+                && webhook.events.iter().any(|name| name == event_type.name())
+            {
+                subscribed.push(Event::from_worker(
+                    *event_type,
+                    tenant,
+                    subject,
+                    data.clone(),
+                    *at_ms,
+                ));
+            }
+        }
+        if !subscribed.is_empty() {
+            enqueue_for(transaction, webhook, &subscribed, system_time_ms()).await?;
         }
     }
     Ok(())

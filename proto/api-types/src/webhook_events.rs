@@ -28,11 +28,15 @@ pub enum WebhookEventType {
     SmsReceived,
     /// An outbound text message was sent, was delivered or failed.
     SmsUpdated,
+    /// A campaign was started, paused or stopped, or it finished.
+    CampaignStateChanged,
+    /// A campaign's attempt to reach a contact ended.
+    CampaignAttemptEnded,
 }
 
 impl WebhookEventType {
     /// All event types, in the order in which the manual lists them.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 14] = [
         Self::CallOffered,
         Self::CallRinging,
         Self::CallAnswered,
@@ -45,6 +49,8 @@ impl WebhookEventType {
         Self::TranscriptReady,
         Self::SmsReceived,
         Self::SmsUpdated,
+        Self::CampaignStateChanged,
+        Self::CampaignAttemptEnded,
     ];
 
     /// Returns the name that Webhook documents and request bodies use.
@@ -63,6 +69,8 @@ impl WebhookEventType {
             Self::TranscriptReady => "transcript.ready",
             Self::SmsReceived => "sms.received",
             Self::SmsUpdated => "sms.updated",
+            Self::CampaignStateChanged => "campaign.state_changed",
+            Self::CampaignAttemptEnded => "campaign.attempt_ended",
         }
     }
 }

@@ -112,9 +112,11 @@ impl Event {
         Self { event_type, subject: call_id.to_owned(), occurred_ms: at_ms, body }
     }
 
-    /// Returns the ID of the event's call, unless it is an agent event.
+    /// Returns the ID of the event's call, unless it concerns an agent or a whole campaign.
     pub(super) fn call_id(&self) -> Option<&str> {
-        (self.event_type != WebhookEventType::AgentStateChanged).then_some(self.subject.as_str())
+        let without_call =
+            [WebhookEventType::AgentStateChanged, WebhookEventType::CampaignStateChanged];
+        (!without_call.contains(&self.event_type)).then_some(self.subject.as_str())
     }
 }
 

@@ -305,9 +305,10 @@ impl PersonalDataStore for HistoryDatabase<'_> {
     }
 
     async fn find(&self, subject: &DataSubject) -> Result<Found, StoreError> {
-        let ErasedHistory { found, held_recordings } =
+        let ErasedHistory { found, held_recordings, campaign_contacts } =
             self.run(Step::Find(subject.search.clone())).await?;
-        Ok(Found { held_recordings, ..found.unwrap_or_default().into() })
+        let found = Found::from(found.unwrap_or_default());
+        Ok(Found { held_recordings, count: found.count + campaign_contacts as usize, ..found })
     }
 
     async fn erase(&self, subject: &DataSubject, all: &[Arc<Tombstone>]) -> Result<(), StoreError> {
@@ -315,6 +316,7 @@ impl PersonalDataStore for HistoryDatabase<'_> {
         erase_from_database(&self.0.dispatcher, &subject.search.tenant, &calls)
             .await
             .map_err(database_error)?;
+        self.run(Step::EraseCampaignContacts(subject.search.clone())).await?;
         self.run(Step::Vacuum(true)).await.map(drop)
     }
 }

@@ -1,0 +1,165 @@
+//! Outbound campaigns: contact lists, dial permits, attempts and retries. See `docs/adr/0082`.
+//!
+//! ```text
+//! contact:  pending <──> in-progress ──> done or do-not-call
+//! attempt:  leased ──> accepted ──> dialled ──> ended        (an SMS: queued ──> ended)
+//! ```
+//!
+//! - **At most once.** A contact is `in-progress` from the transaction that leases its attempt until
+//!   that attempt has ended. An attempt without records is released only by its shard's watermark.
+//! - **Locking.** Every change holds its tenant's lock, so leasing never overlaps with ingest, with
+//!   an import or with a new do-not-call entry.
+
+mod attempt_row;
+mod callbacks;
+mod calling_hours;
+mod campaign_row;
+mod cleanup;
+mod contact_row;
+mod do_not_call_requests;
+mod import;
+mod ingest;
+mod leasing;
+mod listings;
+mod outcomes;
+mod report;
+mod return_calls;
+mod sms_attempts;
+mod state_changes;
+mod validation;
+mod working_set;
+
+use api_types::v1::{
+    Campaign, CampaignRefusal, CampaignResult, CampaignTask, RemoveDoNotCallReply,
+    campaign_refusal::Cause, campaign_result::Reply, campaign_task::Operation,
+};
+
+pub(crate) use self::{
+    cleanup::{count_contacts, erase_contacts, expire},
+    ingest::{store, tenants_affected_by_gap},
+};
+use crate::{Database, Error, Transaction, Value};
+
+const MINUTE_MS: u64 = 60_000;
+const DAY_MS: u64 = 86_400_000;
+/// The maximum number of rows in one import request.
+const BATCH_ROWS_MAX: usize = 5_000;
+
+/// Why a request has no result.
+#[derive(Debug)]
+enum Failure {
+    /// The user must correct the request.
+    Refused(Cause, String),
+    Database(Error),
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self::Database(error)
+    }
+}
+
+impl Database {
+    /// Runs a request that a node has authorized, or a round of leasing.
+    pub async fn run_campaign_task(&self, task: &CampaignTask) -> Result<CampaignResult, Error> {
+        match Box::pin(run(self, task)).await {
+            Ok(result) => Ok(result),
+            Err(Failure::Refused(cause, message)) => {
+                let refusal = CampaignRefusal { cause: cause.into(), message };
+                Ok(CampaignResult { reply: Some(Reply::Refusal(refusal)), ..Default::default() })
+            }
+            Err(Failure::Database(error)) => Err(error),
+        }
+    }
+}
+
+async fn run(db: &Database, task: &CampaignTask) -> Result<CampaignResult, Failure> {
+    let mut listed_numbers = Vec::new();
+    let Some(operation) = &task.operation else {
+        return Err(invalid("the worker does not support this request; upgrade the worker"));
+    };
+    let reply = match operation {
+        Operation::Lease(lease) => Reply::Lease(Box::pin(leasing::run(db, task, lease)).await?),
+        Operation::ListCampaigns(_) => Reply::Campaigns(listings::campaigns(db, task).await?),
+        Operation::ChangeState(change) => {
+            Reply::Campaign(Box::pin(state_changes::run(db, task, change)).await?)
+        }
+        Operation::ImportContacts(request) => {
+            Reply::Imported(Box::pin(import::run(db, task, request)).await?)
+        }
+        Operation::ListContacts(request) => {
+            Reply::Contacts(listings::contacts(db, task, request).await?)
+        }
+        Operation::ListAttempts(request) => {
+            Reply::Attempts(listings::attempts(db, task, request).await?)
+        }
+        Operation::Report(request) => Reply::Report(report::run(db, task, &request.name).await?),
+        Operation::ScheduleCallback(callback) => {
+            Reply::Contact(Box::pin(callbacks::schedule(db, task, callback)).await?)
+        }
+        Operation::AddDoNotCall(request) => {
+            let (result, numbers) = do_not_call_requests::add(db, task, request).await?;
+            listed_numbers = numbers;
+            Reply::Imported(result)
+        }
+        Operation::ListDoNotCall(request) => {
+            Reply::DoNotCall(do_not_call_requests::list(db, task, request).await?)
+        }
+        Operation::RemoveDoNotCall(request) => {
+            do_not_call_requests::remove(db, task, &request.number).await?;
+            Reply::Removed(RemoveDoNotCallReply {})
+        }
+    };
+    Ok(CampaignResult { reply: Some(reply), listed_numbers })
+}
+
+/// Returns the name under which the database stores the task's tenant.
+fn tenant_of(task: &CampaignTask) -> &str {
+    if task.tenant.is_empty() { "main" } else { &task.tenant }
+}
+
+/// Returns the document of the campaign that a request names.
+fn document_of<'a>(task: &'a CampaignTask, name: &str) -> Result<&'a Campaign, Failure> {
+    task.campaigns.iter().find(|campaign| campaign.name == name).ok_or_else(|| {
+        let message = format!("campaign {name} does not exist; apply its Campaign document first");
+        Failure::Refused(Cause::NotFound, message)
+    })
+}
+
+fn invalid(message: impl Into<String>) -> Failure {
+    Failure::Refused(Cause::InvalidArgument, message.into())
+}
+
+fn check_batch_size(rows: usize) -> Result<(), Failure> {
+    if rows > BATCH_ROWS_MAX {
+        return Err(invalid(format!(
+            "the request has {rows} rows, but the limit is {BATCH_ROWS_MAX}; send several requests"
+        )));
+    }
+    Ok(())
+}
+
+/// Commits a transaction if its request has succeeded.
+async fn finish<T>(tx: Transaction, result: Result<T, Failure>) -> Result<T, Failure> {
+    match &result {
+        Ok(_) => tx.commit().await?,
+        Err(Failure::Refused(..)) => tx.rollback().await?,
+        Err(Failure::Database(_)) => {}
+    }
+    result
+}
+
+/// Converts a time. 0 is NULL.
+fn optional_time(ms: u64) -> Value {
+    if ms == 0 { Value::Null } else { Value::Time(ms) }
+}
+
+/// Returns an ON CONFLICT clause that overwrites these columns.
+fn overwrite(key: &str, columns: &[&str]) -> String {
+    let assignments: Vec<_> = columns.iter().map(|it| format!("{it} = excluded.{it}")).collect();
+    format!("ON CONFLICT ({key}) DO UPDATE SET {}", assignments.join(", "))
+}
+
+fn parse_attempt_id(text: &str) -> u64 {
+    u64::from_str_radix(text, 16).unwrap_or_default()
+}

@@ -1,0 +1,130 @@
+//! Deletes campaign data after the retention period, and erases it for `cordctl forget`. Neither
+//! touches the do-not-call list.
+
+use api_types::{erasure::PersonNumber, v1::NumberSearch};
+
+use super::contact_row::{ContactKey, number_key};
+use crate::{Database, Error, Row, Transaction, Value, retention::ROWS_PER_STEP, webhook_outbox};
+
+/// The number of contacts that one statement searches for a phone number.
+const PAGE_CONTACTS: i64 = 20_000;
+
+/// The contacts that hold a person's phone number.
+#[derive(Default)]
+struct Matches {
+    own: Vec<ContactKey>,
+    /// Other people's contacts, whose name or data mentions the number.
+    mentions: Vec<ContactKey>,
+}
+
+/// Deletes some of the ended attempts and closed contacts from before a time, and returns their
+/// number. Pending contacts are kept.
+pub(crate) async fn expire(
+    tx: &mut Transaction,
+    tenant: &str,
+    before_ms: u64,
+) -> Result<u64, Error> {
+    let params = [tenant.into(), Value::Time(before_ms)];
+    let old = "tenant = $1 AND stage = 'ended' AND started_at < $2 AND ended_at < $2
+        ORDER BY started_at";
+    let attempts = tx.delete_some("stored_campaign_attempts", old, &params, ROWS_PER_STEP).await?;
+    let sql = format!(
+        "SELECT campaign_id, campaign_contact_id FROM stored_campaign_contacts
+         WHERE campaign_id IN (SELECT campaign_id FROM stored_campaigns WHERE tenant = $1)
+            AND state IN ('done', 'do-not-call') AND updated_at < $2 LIMIT {ROWS_PER_STEP}"
+    );
+    let mut contacts: Vec<ContactKey> = tx.query(&sql, &params).await?.iter().map(key_of).collect();
+    contacts.sort_unstable();
+    for contacts in contacts.chunk_by(|a, b| a.0 == b.0) {
+        delete_contacts(tx, contacts).await?;
+    }
+    Ok(attempts + contacts.len() as u64)
+}
+
+/// Returns the number of contacts that [`erase_contacts`] would erase.
+pub(crate) async fn count_contacts(
+    db: &Database,
+    tenant: &str,
+    search: &NumberSearch,
+) -> Result<u64, Error> {
+    let found = find(db, tenant, search).await?;
+    Ok((found.own.len() + found.mentions.len()) as u64)
+}
+
+/// Deletes a person's contacts, and keeps their attempts as anonymous rows for the reports.
+pub(crate) async fn erase_contacts(
+    db: &Database,
+    tenant: &str,
+    search: &NumberSearch,
+) -> Result<(), Error> {
+    let found = find(db, tenant, search).await?;
+    if found.own.is_empty() && found.mentions.is_empty() {
+        return Ok(());
+    }
+    let mut tx = db.begin_for(tenant).await?;
+    for key in found.own {
+        let sql = "UPDATE stored_campaign_attempts SET number = NULL, answers = NULL
+            WHERE campaign_id = $1 AND campaign_contact_id = $2 RETURNING attempt_id";
+        let rows = tx.query(sql, &[key.0.into(), key.1.into()]).await?;
+        let attempts: Vec<String> = rows.iter().map(|row| row.text(0).to_owned()).collect();
+        webhook_outbox::erase_calls(&mut tx, tenant, &attempts).await?;
+        delete_contacts(&mut tx, &[key]).await?;
+    }
+    for (campaign, id) in found.mentions {
+        let sql = "UPDATE stored_campaign_contacts SET name = NULL, data = NULL
+            WHERE campaign_id = $1 AND campaign_contact_id = $2";
+        tx.execute(sql, &[campaign.into(), id.into()]).await?;
+    }
+    crate::erasure::request_vacuum(&mut tx, tenant).await?;
+    tx.commit().await
+}
+
+async fn find(db: &Database, tenant: &str, search: &NumberSearch) -> Result<Matches, Error> {
+    let (person, mut found) = (PersonNumber::new(search), Matches::default());
+    let pattern: String = person.suffix().chars().flat_map(|digit| ['%', digit]).collect();
+    let sql = "SELECT campaign_id, last_contact_id FROM stored_campaigns WHERE tenant = $1";
+    for campaign in db.query(sql, &[tenant.into()]).await? {
+        let sql = "SELECT campaign_id, campaign_contact_id, numbers, name, data
+            FROM stored_campaign_contacts
+            WHERE campaign_id = $1 AND campaign_contact_id > $2 AND campaign_contact_id <= $3
+                AND (numbers LIKE $4 OR name LIKE $4 OR data LIKE $4)";
+        for after in (0..campaign.int(1)).step_by(PAGE_CONTACTS as usize) {
+            let (id, until) = (campaign.int(0), after + PAGE_CONTACTS);
+            let params = [id.into(), after.into(), until.into(), format!("{pattern}%").into()];
+            for row in db.query(sql, &params).await? {
+                if row.text(2).split(' ').any(|number| person.is(number)) {
+                    found.own.push(key_of(&row));
+                } else if person.occurs_in(row.text(3)) || person.occurs_in(row.text(4)) {
+                    found.mentions.push(key_of(&row));
+                }
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Deletes contacts of one campaign.
+async fn delete_contacts(tx: &mut Transaction, contacts: &[ContactKey]) -> Result<(), Error> {
+    let Some(&(campaign, _)) = contacts.first() else { return Ok(()) };
+    let ids: Vec<String> = contacts.iter().map(|(_, id)| id.to_string()).collect();
+    let sql = format!(
+        "DELETE FROM stored_campaign_contacts
+         WHERE campaign_id = $1 AND campaign_contact_id IN ({}) RETURNING numbers",
+        ids.join(", ")
+    );
+    let rows = tx.query(&sql, &[campaign.into()]).await?;
+    let numbers = rows.iter().flat_map(|row| row.text(0).split(' '));
+    let numbers: Vec<String> = numbers.map(|number| number_key(number).to_string()).collect();
+    if numbers.is_empty() {
+        return Ok(());
+    }
+    let sql = format!(
+        "DELETE FROM campaign_numbers WHERE campaign_id = $1 AND number IN ({})",
+        numbers.join(", ")
+    );
+    tx.execute(&sql, &[campaign.into()]).await.map(drop)
+}
+
+fn key_of(row: &Row) -> ContactKey {
+    (row.int(0), row.int(1))
+}

@@ -1,0 +1,107 @@
+//! The requests with which users add, list and remove do-not-call entries.
+
+use std::collections::BTreeMap;
+
+use api_types::v1::{
+    AddDoNotCallRequest, CampaignTask, DoNotCallEntry, DoNotCallList, ListDoNotCallRequest,
+    ListImportResult, campaign_refusal::Cause,
+};
+
+use super::{
+    Failure, check_batch_size, invalid,
+    listings::{invalid_token, page_size},
+    tenant_of,
+    validation::{row_error, row_number, to_e164},
+};
+use crate::{Database, Row, do_not_call};
+
+const REASON_CHARS_MAX: usize = 200;
+
+/// Adds numbers. Returns the result, and the valid numbers unless the request is a dry run.
+pub(super) async fn add(
+    db: &Database,
+    task: &CampaignTask,
+    request: &AddDoNotCallRequest,
+) -> Result<(ListImportResult, Vec<String>), Failure> {
+    check_batch_size(request.entries.len())?;
+    let (mut result, mut entries) = (ListImportResult::default(), BTreeMap::new());
+    for (index, row) in request.entries.iter().enumerate() {
+        match to_e164(row.number.trim(), task.country.as_ref()) {
+            Ok(number) => {
+                // A long reason is cut, because it must not keep a number off the list.
+                entries.entry(number.clone()).or_insert_with(|| DoNotCallEntry {
+                    number,
+                    source: "user".into(),
+                    reason: row.reason.chars().take(REASON_CHARS_MAX).collect(),
+                    added_by: task.user.clone(),
+                    added_at_ms: task.now_ms,
+                });
+            }
+            Err(message) => {
+                result.errors.push(row_error(row_number(row.row, index), "invalid", message));
+            }
+        }
+    }
+    let (mut numbers, entries): (Vec<String>, Vec<DoNotCallEntry>) = entries.into_iter().unzip();
+    let mut tx = db.begin_for(tenant_of(task)).await?;
+    let added = do_not_call::add(&mut tx, tenant_of(task), &entries).await?;
+    if request.dry_run {
+        tx.rollback().await?;
+        numbers.clear();
+    } else {
+        tx.commit().await?;
+    }
+    result.added = added as u32;
+    result.duplicates = (request.entries.len() - result.errors.len() - added) as u32;
+    Ok((result, numbers))
+}
+
+pub(super) async fn list(
+    db: &Database,
+    task: &CampaignTask,
+    request: &ListDoNotCallRequest,
+) -> Result<DoNotCallList, Failure> {
+    let (comparison, number) = match (request.number.as_str(), request.page_token.as_str()) {
+        ("", "") => (">", String::new()),
+        ("", token) => (">", format!("+{}", token.parse::<u64>().map_err(|_| invalid_token())?)),
+        (number, _) => ("=", to_e164(number, task.country.as_ref()).map_err(invalid)?),
+    };
+    let size = page_size(request.page_size);
+    let sql = format!(
+        "SELECT number, source, reason, added_by, added_at FROM stored_do_not_call
+         WHERE tenant = $1 AND number {comparison} $2 ORDER BY number LIMIT {}",
+        size + 1
+    );
+    let rows = db.query(&sql, &[tenant_of(task).into(), number.into()]).await?;
+    let entries: Vec<DoNotCallEntry> = rows.iter().take(size).map(entry_from).collect();
+    let last = entries.last().filter(|_| rows.len() > size);
+    let next_page_token = last.map_or("", |it| it.number.trim_start_matches('+')).to_owned();
+    Ok(DoNotCallList { entries, next_page_token })
+}
+
+pub(super) async fn remove(
+    db: &Database,
+    task: &CampaignTask,
+    written: &str,
+) -> Result<(), Failure> {
+    let number = to_e164(written, task.country.as_ref()).map_err(invalid)?;
+    let mut tx = db.begin_for(tenant_of(task)).await?;
+    let sql = "DELETE FROM stored_do_not_call WHERE tenant = $1 AND number = $2";
+    let removed = tx.execute(sql, &[tenant_of(task).into(), number.as_str().into()]).await?;
+    tx.commit().await?;
+    if removed == 0 {
+        let message = format!("{number} is not on the do-not-call list");
+        return Err(Failure::Refused(Cause::NotFound, message));
+    }
+    Ok(())
+}
+
+fn entry_from(row: &Row) -> DoNotCallEntry {
+    DoNotCallEntry {
+        number: row.text(0).to_owned(),
+        source: row.text(1).to_owned(),
+        reason: row.text(2).to_owned(),
+        added_by: row.text(3).to_owned(),
+        added_at_ms: row.time(4),
+    }
+}

@@ -1,0 +1,111 @@
+//! Imports one batch of contacts.
+
+use std::collections::{BTreeSet, HashMap};
+
+use api_types::v1::{
+    CampaignTask, ImportCampaignContactsRequest, ListImportResult, campaign_refusal::Cause,
+};
+
+use super::{
+    Failure,
+    campaign_row::CampaignState,
+    check_batch_size,
+    contact_row::{Contact, number_key},
+    document_of, finish, tenant_of,
+    validation::{row_error, row_number, to_contact},
+    working_set::WorkingSet,
+};
+use crate::{Database, Transaction, do_not_call};
+
+/// The maximum number of contacts that are ever added to one campaign.
+pub(super) const CONTACTS_MAX: i64 = 10_000_000;
+/// The maximum number of distinct `zones` in a campaign. Each costs a lookup in every lease.
+const ZONE_LISTS_MAX: usize = 1_000;
+
+pub(super) async fn run(
+    db: &Database,
+    task: &CampaignTask,
+    request: &ImportCampaignContactsRequest,
+) -> Result<ListImportResult, Failure> {
+    document_of(task, &request.name)?;
+    check_batch_size(request.contacts.len())?;
+    let (mut result, mut valid) = (ListImportResult::default(), Vec::new());
+    for (index, imported) in request.contacts.iter().enumerate() {
+        let row = row_number(imported.row, index);
+        match to_contact(row, imported, task.country.as_ref(), task.now_ms) {
+            Ok(contact) => valid.push((row, contact)),
+            Err(error) => result.errors.push(error),
+        }
+    }
+    let mut tx = db.begin_for(tenant_of(task)).await?;
+    let stored = store(&mut tx, task, request, valid, &mut result).await;
+    finish(tx, stored).await?;
+    result.errors.sort_by_key(|error| error.row);
+    Ok(result)
+}
+
+/// Adds the contacts whose numbers are new and not on the do-not-call list, and reports the others.
+async fn store(
+    tx: &mut Transaction,
+    task: &CampaignTask,
+    request: &ImportCampaignContactsRequest,
+    valid: Vec<(u32, Contact)>,
+    result: &mut ListImportResult,
+) -> Result<(), Failure> {
+    let tenant = tenant_of(task);
+    let mut set = WorkingSet::load(tx, tenant).await?;
+    let campaign = set.confirm(tx, document_of(task, &request.name)?, task).await?;
+    let mut numbers = Vec::new();
+    for (_, contact) in &valid {
+        numbers.extend(contact.numbers.iter().map(String::as_str));
+    }
+    let existing = Contact::ids_by_number(tx, campaign.id, &numbers).await?;
+    let listed = do_not_call::listed_among(tx, tenant, &numbers).await?;
+    let sql = "SELECT zones FROM campaign_zones WHERE campaign_id = $1";
+    let rows = tx.query(sql, &[campaign.id.into()]).await?;
+    let mut zones: BTreeSet<String> = rows.iter().map(|row| row.text(0).to_owned()).collect();
+
+    let (mut rows_by_number, mut contacts) = (HashMap::<i64, u32>::new(), Vec::<Contact>::new());
+    for (row, mut contact) in valid {
+        let duplicate = contact.numbers.iter().find_map(|number| {
+            let key = number_key(number);
+            match rows_by_number.get(&key) {
+                Some(first) => Some(format!("{number} is also in row {first}")),
+                None => existing.get(&key).map(|_| format!("{number} is already in the campaign")),
+            }
+        });
+        if let Some(message) = duplicate {
+            result.duplicates += 1;
+            result.errors.push(row_error(row, "duplicate", message));
+        } else if let Some(number) = contact.numbers.iter().find(|it| listed.contains(*it)) {
+            let message = format!("{number} is on the do-not-call list");
+            result.errors.push(row_error(row, "do-not-call", message));
+        } else if zones.len() >= ZONE_LISTS_MAX && !zones.contains(&contact.zones) {
+            let message =
+                format!("a campaign can have at most {ZONE_LISTS_MAX} combinations of time zones");
+            result.errors.push(row_error(row, "invalid", message));
+        } else {
+            rows_by_number.extend(contact.numbers.iter().map(|it| (number_key(it), row)));
+            zones.insert(contact.zones.clone());
+            contact.key = (campaign.id, campaign.last_contact_id + contacts.len() as i64 + 1);
+            contacts.push(contact);
+        }
+    }
+    result.added = contacts.len() as u32;
+    let last_contact_id = campaign.last_contact_id + contacts.len() as i64;
+    if last_contact_id > CONTACTS_MAX {
+        let message =
+            format!("a campaign can have at most {CONTACTS_MAX} contacts; create another campaign");
+        return Err(Failure::Refused(Cause::FailedPrecondition, message));
+    }
+    if request.dry_run || contacts.is_empty() {
+        return Ok(());
+    }
+    Contact::insert(tx, tenant, &contacts).await?;
+    set.campaigns.current.entry(campaign.id).and_modify(|it| it.last_contact_id = last_contact_id);
+    // A new list is not dialled until somebody starts the campaign.
+    if campaign.state == CampaignState::Finished {
+        set.set_state(campaign.id, CampaignState::Stopped, "", task.now_ms);
+    }
+    Ok(set.save(tx, &task.subscriptions).await?)
+}

@@ -1,0 +1,189 @@
+//! The rows of one tenant that a transaction reads and changes. They are loaded and written in a few
+//! statements, however many attempts the transaction handles.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api_types::{
+    WebhookEventType,
+    v1::{Campaign, CampaignTask, DoNotCallEntry, WebhookSubscription},
+};
+use serde_json::json;
+
+use super::{
+    attempt_row::Attempt,
+    campaign_row::{CampaignRow, CampaignState},
+    contact_row::{Contact, ContactKey, ContactState},
+};
+use crate::{
+    Error, Transaction, do_not_call,
+    webhook_outbox::{self, WorkerEvent, short_hash},
+};
+
+/// Rows by key, together with their stored values, so that only changed rows are written.
+pub(super) struct Rows<K, V> {
+    pub(super) current: BTreeMap<K, V>,
+    stored: BTreeMap<K, V>,
+}
+
+impl<K: Ord + Copy, V: Clone + PartialEq> Rows<K, V> {
+    const fn new() -> Self {
+        Self { current: BTreeMap::new(), stored: BTreeMap::new() }
+    }
+
+    /// Adds a row as it was read, unless it is already present.
+    fn add_stored(&mut self, key: K, row: V) {
+        self.current.entry(key).or_insert_with(|| row.clone());
+        self.stored.entry(key).or_insert(row);
+    }
+
+    fn changed(&self) -> Vec<&V> {
+        let changed = self.current.iter().filter(|(key, row)| self.stored.get(key) != Some(row));
+        changed.map(|(_, row)| row).collect()
+    }
+}
+
+pub(super) struct WorkingSet<'a> {
+    pub(super) tenant: &'a str,
+    /// All of the tenant's campaigns.
+    pub(super) campaigns: Rows<i64, CampaignRow>,
+    pub(super) contacts: Rows<ContactKey, Contact>,
+    pub(super) attempts: Rows<u64, Attempt>,
+    /// The entries to add to the do-not-call list.
+    pub(super) opt_outs: Vec<DoNotCallEntry>,
+    pub(super) events: Vec<WorkerEvent>,
+}
+
+impl<'a> WorkingSet<'a> {
+    /// Loads the campaigns of a tenant whose lock the transaction holds.
+    pub(super) async fn load(tx: &mut Transaction, tenant: &'a str) -> Result<Self, Error> {
+        let mut campaigns = Rows::new();
+        for campaign in CampaignRow::load_all(tx, tenant).await? {
+            campaigns.add_stored(campaign.id, campaign);
+        }
+        let (contacts, attempts) = (Rows::new(), Rows::new());
+        Ok(Self { tenant, campaigns, contacts, attempts, opt_outs: Vec::new(), events: Vec::new() })
+    }
+
+    /// Stores a campaign's current document, creating its row if necessary, and returns that row.
+    pub(super) async fn confirm(
+        &mut self,
+        tx: &mut Transaction,
+        document: &Campaign,
+        task: &CampaignTask,
+    ) -> Result<CampaignRow, Error> {
+        let mut campaign = match self.campaign_named(&document.name).cloned() {
+            Some(campaign) => campaign,
+            None => CampaignRow::create(tx, self.tenant, &document.name).await?,
+        };
+        campaign.confirm(document, task);
+        self.campaigns.current.insert(campaign.id, campaign.clone());
+        Ok(campaign)
+    }
+
+    pub(super) fn campaign_named(&self, name: &str) -> Option<&CampaignRow> {
+        self.campaigns.current.values().find(|campaign| campaign.name == name)
+    }
+
+    pub(super) async fn load_contacts(
+        &mut self,
+        tx: &mut Transaction,
+        mut keys: BTreeSet<ContactKey>,
+    ) -> Result<(), Error> {
+        keys.retain(|key| !self.contacts.current.contains_key(key));
+        for contact in Contact::load(tx, keys).await? {
+            self.contacts.add_stored(contact.key, contact);
+        }
+        Ok(())
+    }
+
+    /// Adds attempts that were just read, and loads their contacts and those contacts' other
+    /// attempts, which the retry rules count.
+    pub(super) async fn add_attempts(
+        &mut self,
+        tx: &mut Transaction,
+        attempts: Vec<Attempt>,
+    ) -> Result<(), Error> {
+        let contacts: BTreeSet<ContactKey> = attempts.iter().map(|it| it.contact).collect();
+        let others = Attempt::load_for_contacts(tx, contacts.clone()).await?;
+        for attempt in attempts.into_iter().chain(others) {
+            self.attempts.add_stored(attempt.id, attempt);
+        }
+        self.load_contacts(tx, contacts).await
+    }
+
+    /// Changes a campaign's state, and announces the change to webhooks.
+    pub(super) fn set_state(&mut self, id: i64, state: CampaignState, reason: &str, at_ms: u64) {
+        let Some(campaign) = self.campaigns.current.get_mut(&id) else { return };
+        if campaign.state == state {
+            return;
+        }
+        self.events.push(WorkerEvent {
+            event_type: WebhookEventType::CampaignStateChanged,
+            subject: short_hash(&format!("campaign/{}", campaign.name)),
+            at_ms,
+            data: json!({
+                "call_id": null,
+                "campaign": campaign.name,
+                "state": state.name(),
+                "previous_state": campaign.state.name(),
+                "reason": reason,
+            }),
+        });
+        (campaign.state, campaign.state_changed_ms) = (state, at_ms);
+        (campaign.carrier_failures, campaign.invalid_numbers) = (0, 0);
+        reason.clone_into(&mut campaign.pause_reason);
+    }
+
+    /// Makes a finished campaign run again, because one of its contacts has become pending.
+    pub(super) fn resume_if_finished(&mut self, id: i64, at_ms: u64) {
+        if self.campaigns.current.get(&id).is_some_and(|it| it.state == CampaignState::Finished) {
+            self.set_state(id, CampaignState::Running, "", at_ms);
+        }
+    }
+
+    /// Stores the new opt-outs, and closes each loaded contact that has a listed number. A person who
+    /// opted out on one number is not called on another.
+    pub(super) async fn apply_do_not_call(&mut self, tx: &mut Transaction) -> Result<(), Error> {
+        let opt_outs = std::mem::take(&mut self.opt_outs);
+        do_not_call::add(tx, self.tenant, &opt_outs).await?;
+        let mut numbers = Vec::new();
+        for contact in self.contacts.current.values().filter(|contact| is_closable(contact)) {
+            numbers.extend(contact.numbers.iter().map(String::as_str));
+        }
+        let listed = do_not_call::listed_among(tx, self.tenant, &numbers).await?;
+        for contact in self.contacts.current.values_mut() {
+            if is_closable(contact) && contact.numbers.iter().any(|it| listed.contains(it)) {
+                contact.close(ContactState::DoNotCall);
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes all changes, and queues their webhook events.
+    pub(super) async fn save(
+        mut self,
+        tx: &mut Transaction,
+        webhooks: &[WebhookSubscription],
+    ) -> Result<(), Error> {
+        self.save_contacts(tx).await?;
+        Attempt::save(tx, self.tenant, &self.attempts.changed()).await?;
+        for campaign in self.campaigns.changed() {
+            campaign.save(tx).await?;
+        }
+        webhook_outbox::enqueue_worker_events(tx, webhooks, self.tenant, self.events).await
+    }
+
+    /// Writes the changes to contacts, so that later statements see them.
+    pub(super) async fn save_contacts(&mut self, tx: &mut Transaction) -> Result<(), Error> {
+        if !self.opt_outs.is_empty() {
+            self.apply_do_not_call(tx).await?;
+        }
+        Contact::update(tx, self.tenant, &self.contacts.changed()).await?;
+        self.contacts.stored.clone_from(&self.contacts.current);
+        Ok(())
+    }
+}
+
+fn is_closable(contact: &Contact) -> bool {
+    matches!(contact.state, ContactState::Pending | ContactState::Done)
+}
