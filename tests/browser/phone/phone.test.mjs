@@ -87,6 +87,25 @@ test('a call rings, is answered, and the caller hangs up', async () => {
   await hangUpRemotely(dialog);
 });
 
+test('a call with Call-Info answer-after is answered automatically after its delay', async () => {
+  const gateway = activeGateway();
+  const invite = (call, value) => gateway.request('INVITE', 1, { call, extra: [['call-info', value]] }, sdp('caller'));
+  for (const [index, seconds] of [0, 3].entries()) {
+    const call = `auto-${index}`;
+    gateway.request('INVITE', index + 2, { call, extra: [['call-info', `<sip:gateway>;answer-after=${seconds}`]] }, sdp('caller'));
+    await gateway.waitFor('180 INVITE');
+    assert.equal(phone.state, seconds ? 'ringing' : 'talking');
+    const dialog = { call, to: (await gateway.waitFor('200 INVITE')).get('to') };
+    gateway.request('ACK', index + 2, dialog);
+    await until(() => peers.at(-1).connectionState === 'connected');
+    await hangUpRemotely(dialog);
+    await advance(60_000);
+  }
+  invite('manual', '<sip:gateway;answer-after=0>;purpose=info');
+  await advance(5_000);
+  assert.equal(phone.state, 'ringing', 'a parameter of the URI is not a request to answer');
+});
+
 test('unsupported methods are rejected inside and outside a dialog', async () => {
   const [gateway, dialog] = [activeGateway(), await answerIncomingCall()];
   const expected = [['REFER', 405], ['UPDATE', 405], ['INFO', 405], ['MESSAGE', 405], ['SUBSCRIBE', 405], ['PRACK', 405], ['DANCE', 501]];

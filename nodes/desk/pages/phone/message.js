@@ -93,6 +93,12 @@ export function headerParam(value, name) {
   return pairs.find(([key]) => key?.trim().toLowerCase() === name)?.[1]?.trim() ?? '';
 }
 
+/** Returns the seconds after which an INVITE asks to be answered automatically, or undefined if it does not. @param {Message} invite */
+export function autoAnswerSeconds(invite) {
+  const seconds = invite.getAll('call-info').map((value) => headerParam(value, 'answer-after')).find((value) => /^\d{1,3}$/.test(value));
+  return seconds === undefined ? undefined : Number(seconds);
+}
+
 /** Parses an address with or without a display name (RFC 3261 20.10). @param {string} value */
 export function parseAddress(value) {
   const [, quoted = '', bare = '', inner] = /^(?:"((?:[^"\\]|\\.)*)"|([^"<]*))\s*<([^<>]*)>/.exec(value) ?? [];

@@ -3,7 +3,7 @@
 import { Call } from './call.js';
 import { Devices } from './devices.js';
 import { UserAgent } from './user-agent.js';
-import { parse, randomToken } from './message.js';
+import { autoAnswerSeconds, parse, randomToken } from './message.js';
 import { rejectUnsupported } from './methods.js';
 import { TabLock } from './tab-lock.js';
 import { startTimer } from './timers.js';
@@ -181,9 +181,24 @@ export class Phone extends EventTarget {
     if (request.method === 'INVITE') {
       // A new INVITE replaces a call that is still ringing.
       if (this.#call?.state === 'ringing') this.#call.hangUp();
-      return this.#call ? transaction.respond(486, 'Busy') : this.#newCall()?.ring(transaction);
+      return this.#call ? transaction.respond(486, 'Busy') : this.#ring(transaction);
     }
     transaction.respond(200, 'OK');
+  }
+
+  /** Rings for an incoming call, and answers it if the INVITE asks for that, as those of campaigns do. @param {ServerTransaction} transaction */
+  #ring(transaction) {
+    const [call, seconds] = [this.#newCall(), autoAnswerSeconds(transaction.request)];
+    call?.ring(transaction);
+    // While the browser blocks audio, the agent would not notice that the microphone is on.
+    if (!call || seconds === undefined || this.autoplayBlocked) return;
+    const answer = () => {
+      if (call.state !== 'ringing') return;
+      void call.answer();
+      this.#tones.play('autoAnswer');
+    };
+    if (seconds) startTimer(seconds * 1000, answer);
+    else answer();
   }
 
   /** @returns {PhoneState} */

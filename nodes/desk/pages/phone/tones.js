@@ -10,6 +10,7 @@ const TONES = {
   busy: [4, [425, 0.5], [0, 0.5]],
   lost: [60, [740, 0.3], [554, 0.3], [370, 0.6], [0, 8]],
   test: [1, [440, 1]],
+  autoAnswer: [0.2, [880, 0.2]],
 };
 const SAMPLE_RATE = 8_000;
 
@@ -24,11 +25,11 @@ export class Tones {
   }
 
   /**
-   * Plays one tone at a time. An empty name stops the current tone, except for the short busy and test tones, which play to their end.
+   * Plays one tone at a time. An empty name stops the current tone, except for the short busy, test and auto-answer tones, which play to their end.
    * @param {string} name
    */
   play(name) {
-    if (name === this.#name || (!name && ['busy', 'test'].includes(this.#name))) return;
+    if (name === this.#name || (!name && ['busy', 'test', 'autoAnswer'].includes(this.#name))) return;
     this.#stop();
     [this.#name, this.#stop] = [name, () => {}];
     const [seconds, ...pattern] = TONES[name] ?? [0];
