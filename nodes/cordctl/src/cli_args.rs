@@ -21,7 +21,7 @@ use crate::{
         delete_command, evaluation_command, explain_config_field, forget_command, gateway_command,
         get_config_command, import_command, ivr_flow_command, man_pages, node_command,
         queue_command, recording_command, records_command, report_command, schedule_command,
-        secret_command, shard_command, shell_completion, simulate_command, stats_command,
+        secret_command, shard_command, shell_completion, simulate_command, sms_command, stats_command,
         status_command, tenant_command, token_command, top_dashboard, transcript_command,
         upgrade_command, voicemail_command, webhook_command,
     },
@@ -204,6 +204,8 @@ pub(crate) enum CliCommand {
     Report(report_command::ReportCommand),
     #[command(subcommand)]
     Webhook(webhook_command::WebhookCommand),
+    #[command(subcommand)]
+    Sms(sms_command::SmsCommand),
     Apply(apply_command::ApplyArgs),
     Diff(apply_command::DiffArgs),
     History(config_history_command::ConfigHistoryArgs),
@@ -255,6 +257,7 @@ const EXAMPLES: &[&str] = &[
     transcript_command::EXAMPLES,
     report_command::EXAMPLES,
     webhook_command::EXAMPLES,
+    sms_command::EXAMPLES,
     apply_command::EXAMPLES,
     config_history_command::EXAMPLES,
     import_command::EXAMPLES,

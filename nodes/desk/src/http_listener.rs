@@ -22,7 +22,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::{WebServerState, json_api_proxy, live_updates, rest_api, tls::ReloadingTlsAcceptor};
+use crate::{WebServerState, json_api_proxy, live_updates, rest_api, sms_callbacks, tls::ReloadingTlsAcceptor};
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum time to wait for a request's headers. An idle HTTP keep-alive connection is also closed
@@ -134,6 +134,9 @@ async fn route(
         path if rest_api::serves(path) => rest_api::handle(&desk, request, address).await,
         path if path.starts_with(json_api_proxy::PATH_PREFIX) => {
             Box::pin(json_api_proxy::handle(&desk, request, address)).await
+        }
+        path if path.starts_with(sms_callbacks::PATH_PREFIX) => {
+            Box::pin(sms_callbacks::handle(&desk, request, address)).await
         }
         "/settings" if is_get => (
             [(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "no-store")],

@@ -17,6 +17,7 @@ mod node_client;
 mod protobuf_json;
 mod rest_api;
 mod session_cookies;
+mod sms_callbacks;
 mod spreadsheet_upload;
 mod static_assets;
 mod tls;

@@ -45,6 +45,7 @@ impl Args {
             // `flow show` prints a tree, which has no CSV form.
             (CliCommand::Flow(_), "show") => CommandOutputKind::Report,
             (CliCommand::Evaluation(_), "report") => CommandOutputKind::List,
+            (CliCommand::Sms(_), "providers") => CommandOutputKind::List,
             (CliCommand::Webhook(_), "deliveries") => CommandOutputKind::List,
             (CliCommand::Recording(RecordingCommand::Key(KeyCommand::List)), _) => {
                 CommandOutputKind::List

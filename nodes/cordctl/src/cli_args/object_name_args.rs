@@ -43,6 +43,8 @@ fn object_kind(path: &[String], id: &str, values: &ArgValues) -> Option<NamedObj
         (["call", "list"], "number") => NamedObjectKind::NUMBER,
         (["evaluation", ..], "form") => NamedObjectKind::Document("EvaluationForm"),
         (["schedule", ..], "name") => NamedObjectKind::Document("Schedule"),
+        (["sms", ..], "template") => NamedObjectKind::Document("SmsTemplate"),
+        (["sms", ..], "provider") => NamedObjectKind::Document("SmsProvider"),
         (["webhook", ..], "name") => NamedObjectKind::Document("Webhook"),
         (["tenant", ..], "name") | (_, "tenant") => NamedObjectKind::TENANT,
         (["context", ..], "name") | (_, "context") => NamedObjectKind::Context,

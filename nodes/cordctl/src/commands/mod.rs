@@ -41,6 +41,7 @@ pub(crate) mod secret_command;
 pub(crate) mod shard_command;
 pub(crate) mod shell_completion;
 pub(crate) mod simulate_command;
+pub(crate) mod sms_command;
 pub(crate) mod stats_command;
 pub(crate) mod status_command;
 pub(crate) mod tenant_command;
@@ -191,6 +192,7 @@ async fn run(
         CliCommand::Report(subcommand) => {
             report_command::run(subcommand, &mut cluster()?, output).await
         }
+        CliCommand::Sms(subcommand) => sms_command::run(subcommand, &mut cluster()?, output).await,
         CliCommand::Webhook(subcommand) => {
             webhook_command::run(subcommand, &mut cluster()?, output).await
         }

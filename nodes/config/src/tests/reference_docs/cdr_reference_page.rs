@@ -38,7 +38,7 @@ reported by the `pruned` field of the `RecordBatch` message. |
 ";
 
 /// The section title in `docs/records.md` for each record type.
-const TITLES: [(&str, &str); 12] = [
+const TITLES: [(&str, &str); 13] = [
     ("call", "Call detail record"),
     ("agent", "Agent state change"),
     ("decision", "Routing decision"),
@@ -51,6 +51,7 @@ const TITLES: [(&str, &str); 12] = [
     ("mail", "Voicemail email"),
     ("call_event", "Call event"),
     ("recording", "Call recording"),
+    ("sms_request", "SMS request"),
 ];
 
 /// The record fields whose name in JSON output differs from their protobuf name. Each entry pairs

@@ -1,0 +1,245 @@
+//! The `Sms` gRPC service: sends and lists text messages, and receives providers' callbacks.
+
+mod provider_callbacks;
+
+use std::sync::Arc;
+
+use api_types::sms::{count_segments, normalise_number, placeholders, recipient_problem, render};
+use auth::AuthenticatedUser;
+use proto::v1::{
+    GetSmsRequest, ListSmsProvidersRequest, ListSmsRequest, ListSmsTemplatesRequest,
+    SendSmsRequest, SmsCallbackReply, SmsCallbackRequest, SmsEnqueue, SmsMessage, SmsMessageList,
+    SmsProviderList, SmsProviderStatus, SmsTemplate, SmsTemplateInfo, SmsTemplateList,
+    sms_operation::Kind as Operation, sms_result::Kind, sms_server,
+};
+use tonic::{Code, Request, Response, Status};
+
+use super::{
+    access_control::TenantAccessLevel,
+    grpc_errors::{database_status, not_found_status},
+    tenant_scope::TenantScope,
+};
+use crate::{
+    directory::Directory,
+    sms_delivery::{SmsTasks, SmsTenant},
+    task_dispatcher::WorkerTaskError,
+};
+
+const STATES: [&str; 10] = [
+    "queued",
+    "sending",
+    "sent",
+    "delivered",
+    "undelivered",
+    "failed",
+    "blocked",
+    "unknown",
+    "received",
+    "opt-out",
+];
+
+/// The implementation of the `Sms` gRPC service.
+pub(crate) struct SmsService {
+    pub(crate) tasks: SmsTasks,
+}
+
+#[tonic::async_trait]
+impl sms_server::Sms for SmsService {
+    async fn send_sms(
+        &self,
+        request: Request<SendSmsRequest>,
+    ) -> Result<Response<SmsMessage>, Status> {
+        let tenant = self.tenant(TenantScope::of(&request)?).await?;
+        let user = request.extensions().get::<Arc<AuthenticatedUser>>();
+        let sent_by = user.map(|user| user.name.clone()).unwrap_or_default();
+        let request = request.into_inner();
+        let message = SmsMessage { sent_by, ..compose(&tenant, &request)? };
+        if request.dry_run {
+            return Ok(Response::new(message));
+        }
+        let id = getrandom::u64().map_err(|_| Status::internal("cannot create a random ID"))?;
+        let message = Some(SmsMessage { id: id.max(1), ..message });
+        let enqueue = SmsEnqueue { message, idempotency_key: request.idempotency_key };
+        match self.run(&tenant, Operation::Enqueue(enqueue)).await? {
+            Some(Kind::Message(message)) => Ok(Response::new(message)),
+            Some(Kind::Refusal(reason)) => Err(Status::failed_precondition(reason)),
+            _ => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+
+    async fn list_sms(
+        &self,
+        request: Request<ListSmsRequest>,
+    ) -> Result<Response<SmsMessageList>, Status> {
+        let tenant = self.tenant(TenantScope::of(&request)?).await?;
+        let access = TenantAccessLevel::of(&request);
+        let mut filter = request.into_inner();
+        filter.number = normalise_number(&filter.number, tenant.country.as_ref());
+        if filter.number.is_empty() && filter.call_id == 0 {
+            access.require_whole_tenant("all text messages; give a number or a call ID")?;
+        }
+        check_choice("direction", &filter.direction, &["outbound", "inbound"])?;
+        check_choice("state", &filter.state, &STATES)?;
+        self.messages(&tenant, Operation::List(filter)).await.map(Response::new)
+    }
+
+    async fn get_sms(
+        &self,
+        request: Request<GetSmsRequest>,
+    ) -> Result<Response<SmsMessage>, Status> {
+        let tenant = self.tenant(TenantScope::of(&request)?).await?;
+        let id = request.into_inner().id;
+        let found = self.messages(&tenant, Operation::Get(id)).await?.messages.pop();
+        let missing = || not_found_status("text message", &format!("{id:016x}"), "sms list");
+        found.map(Response::new).ok_or_else(missing)
+    }
+
+    async fn list_sms_templates(
+        &self,
+        request: Request<ListSmsTemplatesRequest>,
+    ) -> Result<Response<SmsTemplateList>, Status> {
+        let tenant = self.tenant(TenantScope::of(&request)?).await?;
+        let info = |(template, title): (&SmsTemplate, &str)| SmsTemplateInfo {
+            name: template.name.clone(),
+            title: title.to_owned(),
+            text: template.text.clone(),
+            placeholders: placeholders(&template.text).unwrap_or_default(),
+        };
+        let templates = tenant.templates().map(info).collect();
+        Ok(Response::new(SmsTemplateList { templates }))
+    }
+
+    async fn list_sms_providers(
+        &self,
+        request: Request<ListSmsProvidersRequest>,
+    ) -> Result<Response<SmsProviderList>, Status> {
+        let tenant = self.tenant(TenantScope::of(&request)?).await?;
+        let Some(Kind::Status(stored)) = self.run(&tenant, Operation::ListProviders(true)).await?
+        else {
+            return Err(database_status(WorkerTaskError::InvalidResult));
+        };
+        let mut providers = Vec::new();
+        for provider in tenant.providers() {
+            let known = stored.providers.iter().find(|it| it.name == provider.name).cloned();
+            let new = SmsProviderStatus { state: "connecting".into(), ..Default::default() };
+            let protocol = if provider.smpp.is_some() { "smpp" } else { "http" }.to_owned();
+            providers.push(SmsProviderStatus {
+                name: provider.name,
+                protocol,
+                ..known.unwrap_or(new)
+            });
+        }
+        providers.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(Response::new(SmsProviderList { providers }))
+    }
+
+    async fn receive_sms_callback(
+        &self,
+        request: Request<SmsCallbackRequest>,
+    ) -> Result<Response<SmsCallbackReply>, Status> {
+        let request = request.into_inner();
+        // One error covers every cause, so that it does not reveal which tenants exist.
+        let refused = || Status::unauthenticated("the tenant, the provider or the key is wrong");
+        let tenant = match self.tenant(TenantScope::for_tenant(&request.tenant)).await {
+            Err(status) if status.code() == Code::NotFound => return Err(refused()),
+            result => result?,
+        };
+        let provider = tenant.providers().into_iter().find(|it| it.name == request.provider);
+        let provider = provider.ok_or_else(refused)?;
+        let settings = provider.http.as_ref().and_then(|http| http.callback.clone());
+        let settings = settings.ok_or_else(refused)?;
+        let key = self.tasks.secret(&tenant, &settings.secret).await.ok_or_else(refused)?;
+        if !provider_callbacks::is_key(&request.key, &key) {
+            return Err(refused());
+        }
+        let country = tenant.country.as_ref();
+        if let Some(operation) =
+            provider_callbacks::interpret(provider, &settings, country, &request)?
+        {
+            self.run(&tenant, operation).await?;
+        }
+        Ok(Response::new(SmsCallbackReply {}))
+    }
+}
+
+impl SmsService {
+    /// Returns the tenant in scope, or `main` if the client named none.
+    async fn tenant(&self, scope: TenantScope) -> Result<SmsTenant, Status> {
+        let scope = TenantScope::for_tenant(scope.record_name().unwrap_or_default());
+        let read = move |directory: &Directory| -> Result<_, Status> {
+            let rows = scope.filter(directory.tenants().cloned().collect())?;
+            Ok(rows.first().map(|row| SmsTenant::of(directory, row)))
+        };
+        let tenant = self.tasks.shards.queries().read_local_directory(read).await.transpose()?;
+        tenant.flatten().ok_or_else(|| {
+            Status::unavailable("this node has not loaded the cluster configuration yet; try again")
+        })
+    }
+
+    async fn run(&self, tenant: &SmsTenant, operation: Operation) -> Result<Option<Kind>, Status> {
+        self.tasks.run(tenant, operation, None).await.map_err(database_status)
+    }
+
+    async fn messages(
+        &self,
+        tenant: &SmsTenant,
+        operation: Operation,
+    ) -> Result<SmsMessageList, Status> {
+        match self.run(tenant, operation).await? {
+            Some(Kind::Messages(messages)) => Ok(messages),
+            _ => Err(database_status(WorkerTaskError::InvalidResult)),
+        }
+    }
+}
+
+/// Checks a request and builds its message. No error quotes the number or the text, because errors
+/// are written to the audit log.
+fn compose(tenant: &SmsTenant, request: &SendSmsRequest) -> Result<SmsMessage, Status> {
+    let number = match &tenant.country {
+        Some(country) => country.to_e164(&request.to).unwrap_or_default(),
+        None => api_types::number_key(&request.to),
+    };
+    if let Some(problem) = recipient_problem(&number) {
+        return Err(Status::invalid_argument(problem));
+    }
+    let text = match (request.text.as_str(), request.template.as_str()) {
+        (text, "") => text.to_owned(),
+        ("", name) => {
+            let missing = || not_found_status("SMS template", name, "get sms-templates");
+            let template = tenant.template(name).ok_or_else(missing)?;
+            let value = |name: &str| {
+                request.variables.iter().find(|it| it.name == name).map(|it| it.value.clone())
+            };
+            render(&template.text, value).map_err(Status::invalid_argument)?
+        }
+        _ => return Err(Status::invalid_argument("give either a text or a template, not both")),
+    };
+    let segments = count_segments(&text).map_err(Status::invalid_argument)?;
+    let mut providers = tenant.providers().into_iter();
+    let provider = match request.provider.as_str() {
+        "" => providers.next().ok_or_else(|| {
+            Status::failed_precondition("the tenant has no SMS provider; apply an SmsProvider")
+        })?,
+        name => providers
+            .find(|provider| provider.name == name)
+            .ok_or_else(|| not_found_status("SMS provider", name, "sms providers"))?,
+    };
+    Ok(SmsMessage {
+        direction: "outbound".to_owned(),
+        number,
+        local_number: provider.sender,
+        text,
+        segments,
+        provider: provider.name,
+        template: request.template.clone(),
+        call_id: request.call_id,
+        ..SmsMessage::default()
+    })
+}
+
+fn check_choice(field: &str, value: &str, allowed: &[&str]) -> Result<(), Status> {
+    if value.is_empty() || allowed.contains(&value) {
+        return Ok(());
+    }
+    Err(Status::invalid_argument(format!("`{field}` must be one of {}", allowed.join(", "))))
+}

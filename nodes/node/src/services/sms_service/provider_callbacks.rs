@@ -1,0 +1,96 @@
+//! Interprets the callbacks of HTTP providers as inbound messages and delivery receipts.
+
+use api_types::sms::normalise_number;
+use proto::v1::{
+    Country, SmsCallbackRequest, SmsCallbackSettings, SmsInbound, SmsProvider, SmsReceipt,
+    sms_operation::Kind as Operation,
+};
+use sha2::{Digest as _, Sha256};
+use tonic::Status;
+
+/// A shorter key could be guessed, so it matches nothing.
+const KEY_CHARS_MIN: usize = 16;
+const UNDELIVERED: [&str; 4] = ["undelivered", "failed", "rejected", "expired"];
+
+/// Compares hashes, so that the time taken reveals nothing about the key.
+pub(super) fn is_key(given: &str, key: &str) -> bool {
+    key.len() >= KEY_CHARS_MIN && Sha256::digest(given) == Sha256::digest(key)
+}
+
+/// Returns what to store. A status that is not final, such as `sent`, has nothing.
+pub(super) fn interpret(
+    provider: SmsProvider,
+    settings: &SmsCallbackSettings,
+    country: Option<&Country>,
+    request: &SmsCallbackRequest,
+) -> Result<Option<Operation>, Status> {
+    let field = |name: &String| request.fields.get(name).map_or("", String::as_str);
+    let missing = |name: &String| {
+        Status::invalid_argument(format!(
+            "the callback has no field {name:?}; check the provider's `callback` settings"
+        ))
+    };
+    let (id, status) = (field(&settings.id_field), field(&settings.status_field).to_lowercase());
+    if status.is_empty() || status == "received" {
+        let from = normalise_number(field(&settings.from_field), country);
+        if from.is_empty() {
+            return Err(missing(&settings.from_field));
+        }
+        let text = request.fields.get(&settings.text_field);
+        return Ok(Some(Operation::Inbound(SmsInbound {
+            provider: Some(provider),
+            provider_message_id: id.to_owned(),
+            from,
+            to: normalise_number(field(&settings.to_field), country),
+            text: text.cloned().ok_or_else(|| missing(&settings.text_field))?,
+        })));
+    }
+    let is_listed = |list: &[String]| list.iter().any(|known| known.to_lowercase() == status);
+    let is_delivered = status == "delivered" || is_listed(&settings.delivered);
+    let is_undelivered = UNDELIVERED.contains(&status.as_str()) || is_listed(&settings.undelivered);
+    if !is_delivered && !is_undelivered {
+        return Ok(None);
+    }
+    if id.is_empty() {
+        return Err(missing(&settings.id_field));
+    }
+    Ok(Some(Operation::Receipt(SmsReceipt {
+        provider: provider.name,
+        provider_message_id: id.to_owned(),
+        is_delivered,
+        detail: status,
+        number: String::new(),
+    })))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn interpreted(fields: &[(&str, &str)]) -> Result<Option<Operation>, Status> {
+        let mut settings =
+            SmsCallbackSettings { undelivered: vec!["Bounced".into()], ..Default::default() };
+        api_types::fill_defaults(&mut settings);
+        let fields = fields.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        let request = SmsCallbackRequest { fields: fields.collect(), ..Default::default() };
+        interpret(SmsProvider::default(), &settings, None, &request)
+    }
+
+    #[test]
+    fn status_tells_a_receipt_from_a_reply() {
+        let reply = interpreted(&[("from", "4915112340001"), ("text", "Yes")]);
+        assert!(matches!(reply, Ok(Some(Operation::Inbound(it))) if it.from == "+4915112340001"));
+        let receipt = interpreted(&[("id", "7"), ("status", "BOUNCED"), ("text", "STOP")]);
+        assert!(matches!(receipt, Ok(Some(Operation::Receipt(it))) if !it.is_delivered));
+        assert!(matches!(interpreted(&[("id", "7"), ("status", "sent")]), Ok(None)));
+        for incomplete in [("status", "delivered"), ("from", "4915112340001"), ("text", "Yes")] {
+            assert!(interpreted(&[incomplete]).is_err(), "{incomplete:?}");
+        }
+    }
+
+    #[test]
+    fn short_key_matches_nothing() {
+        assert!(is_key("0123456789abcdef", "0123456789abcdef"));
+        assert!(!is_key("0123456789abcdeF", "0123456789abcdef") && !is_key("short", "short"));
+    }
+}

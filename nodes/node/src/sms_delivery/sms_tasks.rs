@@ -1,0 +1,167 @@
+//! Reads a tenant's SMS configuration, and runs SMS tasks on a worker that has the history database.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use config::DocumentKind;
+use proto::v1::{
+    Country, Document, HttpContext, SmsOperation, SmsProvider, SmsTask, SmsTemplate, TenantRow,
+    WebhookSubscription, document, sms_operation::Kind as Operation, sms_result::Kind, task,
+    task_result::Output,
+};
+
+use crate::{
+    cluster_members::ClusterMembers,
+    directory::{Directory, name_in_records},
+    node_config::NodeConfig,
+    outbound_http_context::OutboundHttpContextBuilder,
+    shard_router::ShardRouter,
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
+    webhook_delivery::subscriptions,
+};
+
+/// Timeout for a poll. It is shorter than the time for which a session continues without one.
+const POLL_TIMEOUT: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Runs SMS tasks for the scheduler and for the `Sms` service.
+pub(crate) struct SmsTasks {
+    pub(crate) shards: ShardRouter,
+    pub(crate) contexts: OutboundHttpContextBuilder,
+    dispatcher: TaskDispatcher,
+}
+
+/// A tenant's SMS configuration at one moment.
+pub(crate) struct SmsTenant {
+    /// The tenant's name in records, which is empty for `main`.
+    pub(crate) name: String,
+    pub(crate) number: u32,
+    pub(crate) country: Option<Country>,
+    pub(crate) webhooks: Vec<WebhookSubscription>,
+    /// The providers and the templates, each ordered by name.
+    documents: Vec<Arc<Document>>,
+}
+
+impl SmsTasks {
+    pub(crate) fn new(
+        config: &NodeConfig,
+        shards: &ShardRouter,
+        members: &ClusterMembers,
+        dispatcher: &TaskDispatcher,
+    ) -> Self {
+        let contexts = OutboundHttpContextBuilder::new(config, shards.clone(), members.clone());
+        Self { shards: shards.clone(), contexts, dispatcher: dispatcher.clone() }
+    }
+
+    /// Runs an operation. Only a poll needs a `context`.
+    pub(crate) async fn run(
+        &self,
+        tenant: &SmsTenant,
+        operation: Operation,
+        context: Option<HttpContext>,
+    ) -> Result<Option<Kind>, WorkerTaskError> {
+        let is_poll = matches!(operation, Operation::Poll(_));
+        let operation = SmsOperation {
+            tenant: tenant.name.clone(),
+            subscriptions: tenant.webhooks.clone(),
+            kind: Some(operation),
+        };
+        let task = SmsTask { operation: Some(operation), context, country: tenant.country.clone() };
+        let time_limit = if is_poll { POLL_TIMEOUT } else { REQUEST_TIMEOUT };
+        let task = task::Kind::Sms(Box::new(task));
+        match Box::pin(self.dispatcher.run_database_task(task, time_limit)).await? {
+            Output::SmsResult(result) => Ok(result.kind),
+            _ => Err(WorkerTaskError::InvalidResult),
+        }
+    }
+
+    /// Returns the values of a provider's secrets, or which one is missing and what to do about it.
+    pub(crate) async fn secrets(
+        &self,
+        tenant: &SmsTenant,
+        provider: &SmsProvider,
+    ) -> Result<BTreeMap<String, String>, String> {
+        let mut secrets = BTreeMap::new();
+        for (_, name) in config::sms_secrets(provider) {
+            let Some(value) = self.secret(tenant, name).await else {
+                let flag = match tenant.name.as_str() {
+                    "" => String::new(),
+                    tenant => format!("--tenant {tenant} "),
+                };
+                return Err(format!(
+                    "the secret {name} does not exist; set it with `cordctl {flag}secret set {name}`"
+                ));
+            };
+            secrets.insert(name.to_owned(), value);
+        }
+        Ok(secrets)
+    }
+
+    pub(crate) async fn secret(&self, tenant: &SmsTenant, name: &str) -> Option<String> {
+        let (owner, secret) = (tenant.name.clone(), name.to_owned());
+        let read = move |directory: &Directory| directory.secret(&owner, &secret);
+        let access = self.shards.queries().read_local_directory(read).await?;
+        self.contexts.secret(&tenant.name, name, access).await
+    }
+}
+
+impl SmsTenant {
+    pub(crate) fn of(directory: &Directory, row: &TenantRow) -> Self {
+        let name = name_in_records(row);
+        let documents = sms_documents(directory).filter(|it| it.tenant == name).cloned().collect();
+        Self {
+            number: row.number,
+            country: directory.document_store().country_of(&name),
+            webhooks: subscriptions(directory, [name.as_str()]),
+            documents,
+            name,
+        }
+    }
+
+    pub(super) fn is_any_configured(directory: &Directory) -> bool {
+        sms_documents(directory).next().is_some()
+    }
+
+    /// Returns the tenants that have a provider or a template.
+    pub(super) fn all(directory: &Directory) -> Vec<Self> {
+        let names: BTreeSet<&str> = sms_documents(directory).map(|it| it.tenant.as_str()).collect();
+        let rows = directory.tenants().filter(|row| names.contains(name_in_records(row).as_str()));
+        rows.map(|row| Self::of(directory, row)).collect()
+    }
+
+    /// Returns the providers with their defaults filled in. The default provider comes first.
+    pub(crate) fn providers(&self) -> Vec<SmsProvider> {
+        let mut providers = Vec::new();
+        for document in &self.documents {
+            if let Some(document::Kind::SmsProvider(provider)) = &document.kind {
+                let mut provider = SmsProvider::clone(provider);
+                api_types::fill_defaults(&mut provider);
+                providers.push(provider);
+            }
+        }
+        providers.sort_by_key(|provider| !provider.default);
+        providers
+    }
+
+    /// Returns each template with its title.
+    pub(crate) fn templates(&self) -> impl Iterator<Item = (&SmsTemplate, &str)> {
+        self.documents.iter().filter_map(|document| match &document.kind {
+            Some(document::Kind::SmsTemplate(template)) => {
+                Some((template, document.title.as_str()))
+            }
+            _ => None,
+        })
+    }
+
+    pub(crate) fn template(&self, name: &str) -> Option<&SmsTemplate> {
+        self.templates().map(|(template, _)| template).find(|template| template.name == name)
+    }
+}
+
+fn sms_documents(directory: &Directory) -> impl Iterator<Item = &Arc<Document>> {
+    let kinds = ["SmsProvider", "SmsTemplate"].into_iter().filter_map(DocumentKind::from_name);
+    kinds.flat_map(|kind| directory.document_store().of_kind(kind))
+}
