@@ -10,6 +10,7 @@ import type { DocumentFormProps } from './document-form.tsx';
 import { DocumentPages } from './document-pages.tsx';
 import { t } from './messages.ts';
 import { PromptForm } from './prompt-form.tsx';
+import { SmsProviderForm } from './sms-provider-form.tsx';
 import { groupTitles, pageSummaries, pageTitles } from './titles.ts';
 import { TokensPage } from './tokens-page.tsx';
 import { VersionHistory } from './version-history.tsx';
@@ -31,6 +32,7 @@ const GROUPS: [title: string, pages: Page[]][] = [
     { id: 'recording', View: RecordingPolicyPage }, { id: 'categories', kind: 'Category' }, { id: 'evaluation-forms', kind: 'EvaluationForm' },
     { id: 'sampling-rules', kind: 'SamplingRule' }, { id: 'reports', kind: 'Report' },
   ]],
+  [groupTitles.sms, [{ id: 'sms-providers', kind: 'SmsProvider', Form: SmsProviderForm }, { id: 'sms-templates', kind: 'SmsTemplate' }]],
   [groupTitles.system, [
     { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', isClusterWide: true }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
     { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory, isClusterWide: true },
@@ -38,7 +40,7 @@ const GROUPS: [title: string, pages: Page[]][] = [
 ];
 
 /** The kinds that have sections of their own. */
-const OTHER_SECTIONS = new Map([['flows', 'ivr'], ['agents', 'users']]);
+const OTHER_SECTIONS = new Map([['flows', 'ivr'], ['agents', 'users'], ['campaigns', 'campaigns']]);
 
 export default function ConfigurationPage(): VNode {
   const [{ session }, [, id = '', ...rest]] = [useApp(), useRoute().path];

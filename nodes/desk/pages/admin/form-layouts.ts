@@ -42,6 +42,17 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
   Forwarding: { initial: { rules: [{ when: 'no-answer', to: [{}] }] }, notCopied: ['agent'] },
   Trunk: { primary: ['addresses', 'hosts', 'login', 'registration'] },
   Webhook: { primary: ['url', 'secret', 'events'] },
+  Campaign: {
+    primary: ['mode', 'queue', 'flow', 'sms_template', 'sms_provider', 'caller_id', 'preview_seconds', 'hours', 'zone'],
+    groups: {
+      pacing: ['ring_seconds', 'calls_max', 'calls_per_second_max', 'blending', 'inbound_reserve_agents', 'abandon_percent_max', 'abandon_prompt'],
+      retries: ['attempts_max', 'retries', 'return_abandoned'],
+      machineDetection: ['machine_detection', 'machine_prompt'],
+    },
+    initial: { hours: ['mon-fri 09:00-18:00'] },
+    notCopied: ['return_abandoned'],
+  },
+  SmsProvider: { primary: ['sender', 'smpp', 'http', 'default'], notCopied: ['default'] },
   EvaluationForm: { primary: ['pass_percent', 'sections'], initial: { sections: [{ questions: [{}] }] } },
   SamplingRule: {
     primary: ['form', 'percent', 'calls_per_agent', 'period', 'due_days', 'evaluators'],

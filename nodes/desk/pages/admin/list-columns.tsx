@@ -24,6 +24,8 @@ const COLUMN_KEYS: Record<string, string[]> = {
   Forwarding: ['agent', 'rules'],
   Trunk: ['hosts', 'addresses'],
   Webhook: ['url', 'events'],
+  SmsProvider: ['sender'],
+  SmsTemplate: ['text'],
   Category: ['phrases', 'speaker', 'queues'],
   EvaluationForm: ['sections', 'pass_percent'],
   SamplingRule: ['form', 'evaluators'],

@@ -45,6 +45,7 @@ export const sectionTitles = defineMessages({
   supervisor: ['Supervisor', 'Supervisor', 'Супервизор'],
   wallboard: ['Wallboard', 'Wallboard', 'Табло'],
   contacts: ['Contacts', 'Kontakte', 'Обращения'],
+  campaigns: ['Campaigns', 'Kampagnen', 'Кампании'],
   reports: ['Reports', 'Berichte', 'Отчёты'],
   quality: ['Quality', 'Qualität', 'Качество'],
   users: ['Users', 'Benutzer', 'Пользователи'],

@@ -32,6 +32,7 @@ export const SECTIONS: Section[] = [
   { id: 'desk', isAvailable: takesCalls, load: () => import('../agent/desk-page.tsx') },
   { id: 'wallboard', formerId: 'wall', isAvailable: (session) => session.role !== 'auditor', load: () => import('../wallboard/wallboard-page.tsx') },
   { id: 'contacts', isAvailable: canSearchContacts, load: () => import('../contacts/contacts-page.tsx') },
+  { id: 'campaigns', isAvailable: (session) => can(session, 'Campaigns/ListCampaigns'), load: () => import('../campaigns/campaigns-page.tsx') },
   { id: 'reports', isAvailable: canMonitor, load: () => import('../reports/reports-page.tsx') },
   { id: 'quality', isAvailable: (session) => can(session, 'Quality/ListEvaluations'), load: () => import('../quality/quality-page.tsx') },
   { id: 'users', isAvailable: canConfigure, load: () => import('../admin/users-page.tsx') },

@@ -1,0 +1,56 @@
+// A campaign's contacts, each with its result so far.
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { can, rpc } from '../api/client.ts';
+import type { CampaignContactInfo } from '../api/types.ts';
+import { formatDateTime, useNames } from '../contacts/display-names.ts';
+import { labelOf } from '../i18n.ts';
+import { useApp } from '../shell/app-context.ts';
+import { showConversationDialog } from '../sms/conversation.tsx';
+import { Field, Options } from '../ui/field.tsx';
+import { MenuButton } from '../ui/menu.tsx';
+import { common } from '../ui/messages.ts';
+import { showCallbackDialog } from './callback-dialog.tsx';
+import { attemptOutcomes, contactStates, t } from './messages.ts';
+import { NumberFilter, PagedTable } from './paged-table.tsx';
+import { contactSheet } from './result-sheets.ts';
+
+export function ContactTable({ name }: { name: string }): VNode {
+  const [{ session }, names] = [useApp(), useNames()];
+  const [state, setState] = useState('');
+  const [number, setNumber] = useState('');
+  const time = (ms: number): string => ms ? formatDateTime(ms, session.zone) : '';
+  const actions = (contact: CampaignContactInfo, reload: () => void): VNode => {
+    const party = contact.name || contact.numbers.join(', ');
+    return (
+      <MenuButton icon="more" variant="plain" label={`${common.actions}: ${party}`} items={() => [
+        can(session, 'Campaigns/ScheduleCampaignCallback') && contact.state !== 'do-not-call' && {
+          label: t.scheduleCallback,
+          onSelect: () => showCallbackDialog({ party, target: { name, contact_id: contact.id }, agents: [['', t.anyAgent], ...names.agents] }).then(reload),
+        },
+        ...contact.numbers.map((one) => ({ label: `SMS: ${one}`, onSelect: () => showConversationDialog(one, session.zone) })),
+      ]} />
+    );
+  };
+  return (
+    <PagedTable<CampaignContactInfo> label={t.contacts} search={`${state} ${number}`} rowKey={({ id }) => String(id)} actions={actions}
+      fileName={`${name}-contacts`} toSheet={(rows) => contactSheet(rows, session.zone)}
+      loadPage={(page) => rpc('Campaigns/ListCampaignContacts', { name, state, number, ...page }).then((list) => [list.contacts, list.next_page_token])}
+      columns={[
+        { title: t.number, render: (contact) => contact.numbers.join(', ') },
+        { title: t.name, render: (contact) => contact.name },
+        { title: common.status, render: (contact) => labelOf(contactStates, contact.state) },
+        { title: t.attempts, render: (contact) => contact.attempts, numeric: true },
+        { title: t.outcome, render: (contact) => labelOf(attemptOutcomes, contact.outcome) },
+        { title: common.disposition, render: (contact) => contact.disposition },
+        { title: common.agent, render: (contact) => names.agent(contact.agent) },
+        { title: t.lastAttempt, render: (contact) => time(contact.last_attempt_at_ms) },
+        { title: t.nextAttempt, render: (contact) => [time(contact.next_attempt_at_ms), names.agent(contact.callback_agent)].filter(Boolean).join(' · ') },
+      ]}>
+      <NumberFilter onSearch={setNumber} />
+      <Field label={common.status}>
+        {(attributes) => <select {...attributes} value={state} onChange={(event) => setState(event.currentTarget.value)}><Options options={[['', t.all], ...Object.entries(contactStates)]} /></select>}
+      </Field>
+    </PagedTable>
+  );
+}
