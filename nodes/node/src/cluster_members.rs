@@ -34,6 +34,8 @@ struct ClusterMemberEntry {
     pinned: Option<FirstSeenRegistration>,
     /// The endpoint from the command line, which remains a fallback for the life of the process.
     startup_endpoint: Option<String>,
+    /// When the registration that `member.disk_id` comes from was committed, or 0.
+    registered_ms: u64,
 }
 
 /// The disk ID and boot count that the node registry listed for a peer when this process first saw
@@ -76,6 +78,7 @@ impl ClusterMembers {
                 member,
                 pinned: Some(FirstSeenRegistration::default()),
                 startup_endpoint,
+                registered_ms: 0,
             };
             if members.insert(parse_node_number(id)?, entry).is_some() {
                 return Err(PeerListError::Duplicate(id.to_owned()));
@@ -103,13 +106,19 @@ impl ClusterMembers {
                 members.remove(&row.number);
                 continue;
             }
+            // The leader's reply can arrive after the local replica has applied a later
+            // registration. Restoring the previous disk ID would lock that node out.
+            let is_newer = |entry: &ClusterMemberEntry| entry.registered_ms > row.announced_ms;
+            if current && members.get(&row.number).is_some_and(is_newer) {
+                continue;
+            }
             let reported = (row.seal, row.life);
-            if let Some(ClusterMemberEntry { member, pinned: Some(pinned), .. }) =
+            if let Some(ClusterMemberEntry { member, pinned: Some(pinned), registered_ms, .. }) =
                 members.get_mut(&row.number)
                 && !current
                 && *pinned.0.get_or_insert(reported) == reported
             {
-                member.disk_id = row.seal;
+                (member.disk_id, *registered_ms) = (row.seal, row.announced_ms);
             } else if !row.endpoint.is_empty() {
                 let member = ClusterMember {
                     id: row.id.clone(),
@@ -120,7 +129,12 @@ impl ClusterMembers {
                     members.remove(&row.number).and_then(|entry| entry.startup_endpoint);
                 members.insert(
                     row.number,
-                    ClusterMemberEntry { member, pinned: None, startup_endpoint },
+                    ClusterMemberEntry {
+                        member,
+                        pinned: None,
+                        startup_endpoint,
+                        registered_ms: row.announced_ms,
+                    },
                 );
             }
         }
@@ -137,6 +151,7 @@ impl ClusterMembers {
                 member,
                 pinned: Some(FirstSeenRegistration::default()),
                 startup_endpoint: None,
+                registered_ms: 0,
             },
         );
     }
@@ -282,6 +297,26 @@ mod tests {
         ];
         members.merge_from_leader(&rows);
         assert_eq!(members.endpoints(), ["a:1", "elsewhere:2", "e:5"]);
+    }
+
+    #[test]
+    fn latest_disk_is_kept_whichever_source_reports_it_first() {
+        let row = |seal, announced_ms| NodeRow {
+            number: 2,
+            id: node_id(2),
+            endpoint: "b:2".into(),
+            seal,
+            announced_ms,
+            ..NodeRow::default()
+        };
+        for (from_replica, from_leader) in [(row(8, 20), row(7, 10)), (row(7, 10), row(8, 20))] {
+            for peers in [vec![], vec!["n2=b:2".to_owned()]] {
+                let members = ClusterMembers::parse(&peers).expect("the peer list is valid");
+                members.merge_from_replica([&from_replica]);
+                members.merge_from_leader([&from_leader]);
+                assert_eq!(members.get(2).map(|member| member.disk_id), Some(8));
+            }
+        }
     }
 
     #[test]
