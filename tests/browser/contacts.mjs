@@ -54,6 +54,9 @@ async function findCall(maria) {
 async function playRecording(maria) {
   let audioRequests = 0;
   maria.on('request', (request) => { audioRequests += Number(request.url().endsWith('/audio')); });
+  maria.on('response', async (response) => {
+    if (response.url().endsWith('/audio') && response.status() >= 500) console.error('the audio request failed:', response.status(), await response.text().catch(String));
+  });
   const slider = maria.getByRole('slider', { name: 'Playback position' });
   await waitVisible(slider.getByTitle('Recording paused'));
   await slider.press('End');

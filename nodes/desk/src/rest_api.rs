@@ -99,7 +99,9 @@ async fn respond(
     address: IpAddr,
     operation: &mut &'static str,
 ) -> Result<Response, ApiError> {
-    let api = RestApi::get()?;
+    // Building the API on a runtime thread can delay the reply to a node's ping, and the node then
+    // closes the connection that this request needs.
+    let api = convert(RestApi::get).await?;
     let (parts, body) = request.into_parts();
     let method = if parts.method == Method::HEAD { Method::GET } else { parts.method.clone() };
     let path = parts.uri.path().strip_prefix(PATH_PREFIX).unwrap_or_default();
@@ -108,8 +110,9 @@ async fn respond(
         if method != Method::GET {
             return Err(ApiError::method_not_allowed(&method, &[&Method::GET]));
         }
-        let document = api.openapi.get_or_init(|| openapi::document(api).to_string().into());
-        return Ok(body_response(JSON, document.clone()));
+        let build = move || openapi::document(api).to_string().into();
+        let document = convert(move || Ok(api.openapi.get_or_init(build).clone())).await?;
+        return Ok(body_response(JSON, document));
     }
     let route = routes::find(&api.routes, &method, path)?;
     *operation = route.id.as_str();
@@ -148,7 +151,7 @@ fn body_response(content_type: &'static str, body: impl Into<Body>) -> Response 
     (StatusCode::OK, [(header::CONTENT_TYPE, content_type)], body.into()).into_response()
 }
 
-/// Runs the conversion of a response that may be large, without blocking other requests.
+/// Runs slow work, such as the conversion of a large response, without blocking other requests.
 async fn convert<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
 ) -> Result<T, ApiError> {
