@@ -44,6 +44,11 @@ try {
   assert.deepEqual(await anna.context().cookies(home), [], 'logging out must delete the session cookie');
   await assertAccessible(anna, 'log-in');
 
+  // The SSO button appears even if the first request for it fails.
+  await anna.route('**/ListLogIns', (route) => route.abort(), { times: 1 });
+  await anna.reload();
+  await anna.getByRole('button', { name: 'Log in with Acme' }).waitFor();
+
   const unknownUser = await startLogin();
   await logInAs(unknownUser, 'zoe');
   await waitForAlert(unknownUser, 'has no Cordboard user. Ask an administrator to add this user: zoe');

@@ -198,9 +198,20 @@ fn find_method(desk: &WebServerState, name: &str) -> Option<MethodDescriptor> {
 /// methods and logins may be retried. Completing an SSO login may not, because its OIDC
 /// authorization code works only once.
 fn is_mutating(method: &MethodDescriptor) -> bool {
-    !["Get", "List", "Explain", "Trace", "Watch", "Stream", "Fetch", "LogIn", "BeginLogIn"]
-        .iter()
-        .any(|prefix| method.name().starts_with(prefix))
+    ![
+        "Get",
+        "List",
+        "Explain",
+        "Trace",
+        "Watch",
+        "Stream",
+        "Fetch",
+        "LogIn",
+        "BeginLogIn",
+        "PreviewSpeech",
+    ]
+    .iter()
+    .any(|prefix| method.name().starts_with(prefix))
 }
 
 fn decode_error(error: impl Into<anyhow::Error>) -> Status {

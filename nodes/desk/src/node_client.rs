@@ -180,8 +180,7 @@ impl NodeConnectionPool {
             let index = from.wrapping_add(step) % count;
             let remaining = deadline.saturating_duration_since(Instant::now());
             let share = remaining / u32::try_from(count - step).unwrap_or(1);
-            let message = stream::iter([grpc_request.message.clone()]);
-            let attempt = Box::pin(send(channel(&self.all[index]).clone(), grpc_request, message));
+            let attempt = Box::pin(send_reconnecting(channel(&self.all[index]), grpc_request));
             match timeout(share, attempt).await {
                 Ok(Ok(response)) => return Ok((index, response)),
                 Ok(Err(status)) if grpc_request.is_mutating && may_have_been_applied(&status) => {
@@ -194,6 +193,24 @@ impl NodeConnectionPool {
             }
         }
         Err(last_error)
+    }
+}
+
+/// Sends a request to one node, and repeats a read once if the connection broke. A healthy node
+/// closes the connection of a desk that was too busy to answer its ping.
+async fn send_reconnecting(
+    channel: &Channel,
+    grpc_request: &GrpcRequest,
+) -> Result<GrpcResponse, Status> {
+    let attempt = || {
+        let message = stream::iter([grpc_request.message.clone()]);
+        Box::pin(send(channel.clone(), grpc_request, message))
+    };
+    match attempt().await {
+        Err(status) if !grpc_request.is_mutating && may_have_been_applied(&status) => {
+            attempt().await
+        }
+        result => result,
     }
 }
 

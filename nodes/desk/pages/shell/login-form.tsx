@@ -1,6 +1,6 @@
 // Password and SSO login.
 import type { VNode } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiError, rpc } from '../api/client.ts';
 import type { Session } from '../api/types.ts';
 import { Button } from '../ui/button.tsx';
@@ -10,6 +10,8 @@ import { useQuery } from '../ui/hooks.ts';
 import { t } from './messages.ts';
 import { ssoErrorMessage, ssoProviders, startSsoLogin } from './sso.ts';
 
+/** SSO users cannot log in without their button, so a failed request for the providers is repeated. */
+const PROVIDERS_RETRY_MS = 5000;
 const LOGIN_ERRORS: Record<string, string> = { Unauthenticated: t.wrongPassword, ResourceExhausted: t.tooManyLogins };
 
 /** `message` appears above the form, for example to say that the session has expired. */
@@ -17,7 +19,11 @@ export function LoginForm({ message, onLogin }: { message: string, onLogin: (ses
   const [error, setError] = useState(message);
   const [isBusy, setBusy] = useState(false);
   const [name, password] = [useRef<HTMLInputElement>(null), useRef<HTMLInputElement>(null)];
-  const providers = useQuery(ssoProviders, []).data ?? [];
+  const { data: providers = [], error: providersError, reload: reloadProviders } = useQuery(ssoProviders, []);
+  useEffect(() => {
+    const timer = providersError && setTimeout(reloadProviders, PROVIDERS_RETRY_MS);
+    return () => clearTimeout(timer);
+  }, [providersError, reloadProviders]);
   useLayoutEffect(() => name.current?.focus(), [name]);
 
   async function logIn(event: Event): Promise<void> {
