@@ -351,8 +351,15 @@ async fn refused_calls_are_reported_with_their_reason() {
         (gateway.directory_version() == 2).then_some(())
     })
     .await;
-    caller.send(&caller.invite("three", "5000")).await;
-    caller.expect("SIP/2.0 403").await;
+    // The SIP worker receives the configuration a moment later, and responds with 404 until then.
+    for attempt in 0.. {
+        assert!(attempt < 1000, "the SIP worker still accepts the removed trunk");
+        caller.send(&caller.invite(&format!("later{attempt}"), "4711")).await;
+        if caller.expect("SIP/2.0 40").await.0.starts_with("SIP/2.0 403") {
+            break;
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+    }
     let unknown_caller = wait_until("the report of the call from an unknown source", || {
         cluster.refused().into_iter().find(|row| row.trunk.is_empty())
     });
