@@ -498,6 +498,13 @@ impl AuthenticatedUser {
         })
     }
 
+    /// Returns true if the user's tenant has an `SmsProvider` document.
+    pub fn has_sms_provider(&self) -> bool {
+        let kind = DocumentKind::from_name("SmsProvider");
+        let mut providers = kind.into_iter().flat_map(|kind| self.documents.of_kind(kind));
+        providers.any(|document| document.tenant == self.tenant)
+    }
+
     fn team_named(&self, name: &str) -> Option<&Team> {
         let document = self.documents.get(&ConfigKey::new(
             DocumentKind::from_name("Team")?,

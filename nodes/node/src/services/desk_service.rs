@@ -139,6 +139,7 @@ impl DeskService {
             zone: user.zone(),
             queues: user.queue_titles().collect(),
             queue_dispositions: agent_call_details::queue_dispositions(user),
+            has_sms_provider: user.has_sms_provider(),
         })
     }
 
