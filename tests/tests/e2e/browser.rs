@@ -105,6 +105,7 @@ fn make_agent_ready(cluster: &DevCluster, browser: &mut BrowserPhone) -> anyhow:
 }
 
 #[test]
+#[ignore = "slow; `make test` covers ICE restarts in `sip`"]
 fn browser_call_keeps_audio_after_hold_and_ice_restart() -> anyhow::Result<()> {
     let mut session = WebRtcCallFixture::connect(1)?;
     session.check_two_way_audio()?;
@@ -126,6 +127,7 @@ fn browser_call_keeps_audio_after_hold_and_ice_restart() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "slow; `make test` covers page reloads in `sip`"]
 fn page_reload_keeps_call_and_closed_page_requeues_it() -> anyhow::Result<()> {
     let mut session = WebRtcCallFixture::connect(1)?;
     session.check_two_way_audio()?;
@@ -149,6 +151,7 @@ fn page_reload_keeps_call_and_closed_page_requeues_it() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "slow; `make test` has `desk_call_survives_gateway_crash`"]
 fn browser_call_survives_gateway_crash() -> anyhow::Result<()> {
     let mut session = WebRtcCallFixture::connect(2)?;
     session.check_two_way_audio()?;

@@ -224,6 +224,7 @@ fn kill_gateway_of_call(cluster: &mut DevCluster) -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "slow; `make test` has `call_transfers`"]
 fn browser_agents_transfer_softphone_customer() -> anyhow::Result<()> {
     let config = "kind: Queue\nname: support\nwrap_up_seconds: 0\n---\nkind: Queue\nname: sales\n---\n\
         kind: Flow\nname: front\nsteps: [{ ask: welcome, wait: 60s, keys: { 1: { queue: support } } }]\n---\n\
@@ -300,6 +301,7 @@ fn browser_agents_transfer_softphone_customer() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "slow; `make test` covers SSO in `node` and `desk`"]
 fn sso_login_survives_node_crash() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let port = ports.next_port()?;

@@ -49,6 +49,7 @@ fn reliable_ringing_is_acknowledged_with_prack() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "slow; `make test` covers session timers in `sip`"]
 fn session_timer_is_negotiated_refreshed_and_has_minimum() -> anyhow::Result<()> {
     let fixture = CallFixture::start("")?;
     SippScenario::new("caller_has_sessions", fixture.sip()).run(&fixture.ports)

@@ -29,8 +29,8 @@ pub struct FaultScenario {
 
 /// All scenarios that can run on one cluster, in suite order.
 pub const ALL: [FaultScenario; 21] = [
-    FaultScenario { name: "leader-killed", run: leader_faults::leader_killed, short: true },
-    FaultScenario { name: "leader-stopped", run: leader_faults::leader_stopped, short: true },
+    FaultScenario { name: "leader-killed", run: leader_faults::leader_killed, short: false },
+    FaultScenario { name: "leader-stopped", run: leader_faults::leader_stopped, short: false },
     FaultScenario {
         name: "leader-in-minority",
         run: leader_faults::leader_in_minority,
@@ -47,9 +47,9 @@ pub const ALL: [FaultScenario; 21] = [
         short: false,
     },
     FaultScenario { name: "nodes-restarted", run: leader_faults::nodes_restarted, short: false },
-    FaultScenario { name: "disk-full", run: disk_faults::disk_full, short: true },
+    FaultScenario { name: "disk-full", run: disk_faults::disk_full, short: false },
     FaultScenario { name: "fsync-fails", run: disk_faults::fsync_fails, short: false },
-    FaultScenario { name: "node-wiped", run: disk_faults::node_wiped, short: true },
+    FaultScenario { name: "node-wiped", run: disk_faults::node_wiped, short: false },
     FaultScenario { name: "slow-disk", run: degradation_faults::slow_disk, short: false },
     FaultScenario { name: "slow-cpu", run: degradation_faults::slow_cpu, short: false },
     FaultScenario { name: "packets-lost", run: degradation_faults::packets_lost, short: false },
@@ -77,7 +77,7 @@ pub const ALL: [FaultScenario; 21] = [
         short: true,
     },
     FaultScenario { name: "members-change", run: membership_changes::members_change, short: false },
-    FaultScenario { name: "all-nodes-killed", run: leader_faults::all_nodes_killed, short: true },
+    FaultScenario { name: "all-nodes-killed", run: leader_faults::all_nodes_killed, short: false },
 ];
 
 /// Returns the IDs of all nodes except the given one.
