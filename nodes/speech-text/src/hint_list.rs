@@ -6,7 +6,7 @@ use api_types::v1::{GrammarIntent, SpeechGrammar};
 
 use crate::{
     language::Language,
-    tokenizer::{Word, words},
+    tokenizer::{Boundary, Word, words},
     yes_no::Answer,
 };
 
@@ -39,6 +39,10 @@ pub(crate) fn detect_echo(grammar: &SpeechGrammar, utterance: &[Word]) -> Echo {
         .map(|hint| words(hint, language).map(|word| word.text).collect())
         .collect();
     let said: Vec<String> = utterance.iter().map(|word| word.text.clone()).collect();
+    // Russian "да нет" means no. An echo would have the comma that separates the hints.
+    if said == ["да", "нет"] && utterance[1].boundary == Boundary::Word {
+        return Echo::Unlikely;
+    }
     let all = hints.concat();
     if hints.len() >= 4 && said.windows(all.len()).any(|window| window == all) {
         return Echo::Certain;

@@ -23,7 +23,7 @@ const MAX_PHRASE_WORDS: usize = 16;
 /// How many other words may stand between the keywords of a phrase.
 const MAX_GAP_WORDS: usize = 6;
 /// In an utterance with more keywords, a single weakly similar word is probably a coincidence.
-const MAX_KEYWORDS_FOR_WEAK_MATCH: usize = 3;
+const MAX_KEYWORDS_FOR_WEAK_MATCH: usize = 4;
 
 /// The intents that fit an utterance.
 #[derive(Debug)]

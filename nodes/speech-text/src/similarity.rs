@@ -52,8 +52,17 @@ impl Term {
         if self.is_same_as(heard) || is_derived(&self.stem, &heard.stem, language) {
             return Some(Similarity::Close);
         }
-        let compound = (language == Language::German).then(|| self.compare_compound(heard));
-        compound.flatten().max(self.compare_spelling(heard))
+        let compound = match language {
+            Language::German => self.compare_compound(heard),
+            Language::English => self.begins_compound(heard).then_some(Similarity::Weak),
+            Language::Russian | Language::Other => None,
+        };
+        compound.max(self.compare_spelling(heard))
+    }
+
+    /// Finds "sales" in "salesperson". English compounds often change the meaning, as in "password".
+    fn begins_compound(&self, heard: &Self) -> bool {
+        self.chars >= 5 && heard.text.strip_prefix(&self.text).is_some_and(|rest| rest.len() >= 3)
     }
 
     /// Finds "Rechnung" in "Rechnungsfrage" and "Handyrechnung".

@@ -24,28 +24,40 @@ use tests::{
     test_tones,
 };
 
-/// The menu of an online electronics shop: each queue with the phrases of its intent.
+/// The menu of an online electronics shop: each queue with the phrases of its intent. The phrases were
+/// tuned with other sentences than those of the test.
 const MENU: [(&str, &str); 5] = [
     (
         "billing",
         "billing, bill, invoice, payment, pay, charge, overcharged, fee, receipt, balance, \
-         credit card, direct debit",
+         credit card, direct debit, card, bank, statement, owe, instalment, installment, finance, \
+         tax, VAT, overdue, transaction, debited, accounts department, subscription, autopay",
     ),
     (
         "support",
         "support, technical, technician, broken, does not work, stopped working, error, repair, \
-         fix, faulty, crash, password, log in, install, set up, connect",
+         fix, faulty, crash, password, log in, install, set up, connect, does not turn on, \
+         does not start, does not charge, freeze, frozen, no sound, no picture, screen, battery, \
+         wifi, bluetooth, software, firmware, reset, restart, overheating, flickering, \
+         troubleshoot, disconnect, noise, tech, pairing, does not respond, dead",
     ),
     (
         "delivery",
         "delivery, deliver, shipping, shipment, package, parcel, tracking, courier, arrive, \
-         where is my order, order status",
+         where is my order, order status, driver, dispatch, address, never received, \
+         never came, delayed, show up, turn up, depot, transit",
     ),
-    ("returns", "return, refund, exchange, money back, send back, send it back, wrong item"),
+    (
+        "returns",
+        "return, refund, exchange, money back, send back, send it back, wrong item, swap, \
+         changed my mind, take it back, give it back, bring it back, replacement, wrong size, \
+         wrong model, wrong colour, wrong color, store credit, by mistake",
+    ),
     (
         "sales",
         "sales, buy, purchase, price, cost, quote, discount, offer, upgrade, in stock, \
-         place an order, new customer",
+         place an order, new customer, sell, looking for, available, recommend, deal, \
+         how much is, interested in, like to order, want to order, pre-order, shopping, cheapest",
     ),
 ];
 const QUESTION: &str = "how-can-we-help";

@@ -32,6 +32,7 @@ fn english_phrases_match_natural_sentences_and_small_errors() {
          support: The phone stopped working | nothing works | I can't get it to work | it broke
          support: It's broken and it won't work | tech suport
          billing?: Building. | Filling | the voice | a billion
+         support?: Can I talk to the supportdesk?
          -: What is the weather like? | I have a question | It works | I am at work
          -: I am willing to wait for the next free person",
     );
@@ -134,7 +135,8 @@ fn yes_and_no_need_no_phrases() {
     check(
         &answers("ru"),
         "yes: Да. | да, конечно | Всё верно | ага
-         no: Нет | да нет же | не надо | неправильно | конечно нет
+         no: Нет | да нет | да нет же | не надо | неправильно | конечно нет
+         silence: да, нет.
          -: не знаю | может быть",
     );
     check(&grammar("fr", &[("yes", &["oui"]), ("no", &["non"])]), "yes: Oui.\nno: non merci");
