@@ -75,6 +75,8 @@ fn call_and_voicemail_are_searchable_until_they_are_erased() -> anyhow::Result<(
     let found = cluster.query_until(&search("main", "cancel"), is_one)?;
     let id = found[0]["recording_id"].as_str().context("the hit has no recording")?;
     let transcript = cluster.query(&["--tenant", "main", "transcript", "get", id])?;
+    let call_id = transcript["call_id"].as_str().context("the transcript has no call")?;
+    ensure!(cluster.query(&["--tenant", "main", "transcript", "get", call_id])? == transcript);
     let said = |speaker: &str, text: &str| {
         let mut segments = transcript["segments"].as_array().into_iter().flatten();
         segments.any(|segment| segment["speaker"] == speaker && segment["text"] == text)

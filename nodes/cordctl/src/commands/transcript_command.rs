@@ -6,7 +6,7 @@ pub(super) mod transcript_views;
 use clap::{Args, Subcommand};
 use proto::v1::{
     GetRecordingTranscriptRequest, GetVoicemailTranscriptRequest, SearchTranscriptsRequest,
-    transcripts_client::TranscriptsClient,
+    Transcript, transcripts_client::TranscriptsClient,
 };
 use tonic::transport::Channel;
 
@@ -55,7 +55,7 @@ pub(crate) enum TranscriptCommand {
     ///   `agent_talk_share`, `silence_ms`, `customer_interruptions` and `agent_interruptions`.
     #[command(visible_alias = "show")]
     Get {
-        /// Recording ID, as `cordctl recording list` shows it.
+        /// Recording ID, as `cordctl recording list` shows it, or the ID of a call with one recording.
         #[arg(value_name = "RECORDING_ID", value_parser = hex_id, required_unless_present = "voicemail")]
         recording: Option<u64>,
         /// Show the transcript of this voicemail instead.
@@ -128,15 +128,45 @@ pub(super) async fn run(
             cluster.send_to_service(&what, GetVoicemailTranscriptRequest { id }, rpc).await?
         }
         TranscriptCommand::Get { recording, voicemail: None } => {
-            let rpc = async |node: &mut Channel, request| {
-                client(node).get_recording_transcript(request).await
-            };
             let id = recording.unwrap_or_default();
-            let what = format!("transcript get {id:016x}");
-            cluster.send_to_service(&what, GetRecordingTranscriptRequest { id }, rpc).await?
+            match get_by_recording(id, cluster).await {
+                Err(error @ CliError::NotFound { .. }) => {
+                    let recording = recording_of_call(id, cluster).await?.ok_or(error)?;
+                    get_by_recording(recording, cluster).await?
+                }
+                result => result?,
+            }
         }
     };
     TranscriptView::from(transcript).render(output)
+}
+
+async fn get_by_recording(
+    id: u64,
+    cluster: &mut ClusterConnection,
+) -> Result<Transcript, CliError> {
+    let rpc = async |node: &mut Channel, it| client(node).get_recording_transcript(it).await;
+    let what = format!("transcript get {id:016x}");
+    cluster.send_to_service(&what, GetRecordingTranscriptRequest { id }, rpc).await
+}
+
+/// Returns the ID of a call's only transcribed recording.
+async fn recording_of_call(
+    call_id: u64,
+    cluster: &mut ClusterConnection,
+) -> Result<Option<u64>, CliError> {
+    let source = "recording".to_owned();
+    let request = SearchTranscriptsRequest { call_id, source, ..Default::default() };
+    let rpc = async |node: &mut Channel, it| client(node).search_transcripts(it).await;
+    let found = cluster.send_to_service("transcript get", request, rpc).await?.transcripts;
+    match found.as_slice() {
+        [] => Ok(None),
+        [only] => Ok(Some(only.recording_id)),
+        _ => Err(CliError::Usage(format!(
+            "the call has several recordings; list them with `cordctl transcript search --call \
+             {call_id:016x}`"
+        ))),
+    }
 }
 
 async fn search(

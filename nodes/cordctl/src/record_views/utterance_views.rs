@@ -28,6 +28,9 @@ impl UtteranceView {
         let Self { text, outcome, .. } = self;
         let verb = if self.is_confirmation { "answered" } else { "said" };
         match &self.intent {
+            _ if outcome == recognition_outcome_name(RecognitionOutcome::EngineFailed) => {
+                "the STT engine failed or timed out (the nodes and workers log why)".to_owned()
+            }
             _ if text.is_empty() => format!("nothing was recognised ({outcome})"),
             Some(intent) => format!("{verb} \"{text}\" ({outcome}: {intent})"),
             None => format!("{verb} \"{text}\" ({outcome})"),
