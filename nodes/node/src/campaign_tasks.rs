@@ -23,6 +23,7 @@ pub(crate) struct TenantCampaignConfig {
     pub(crate) cluster: String,
     documents: Arc<DocumentStore>,
     subscriptions: Vec<WebhookSubscription>,
+    creation_times: Vec<(String, u64)>,
 }
 
 impl TenantCampaignConfig {
@@ -38,6 +39,7 @@ impl TenantCampaignConfig {
             cluster: directory.identity()?.cluster.clone(),
             documents: Arc::clone(directory.document_store()),
             subscriptions: subscriptions(directory, [name.as_str()]),
+            creation_times: directory.campaign_creation_times(&name),
             name,
         })
     }
@@ -81,6 +83,7 @@ impl TenantCampaignConfig {
             country: self.documents.country_of(&self.name),
             subscriptions: self.subscriptions.clone(),
             centre,
+            created_ms_by_campaign: self.creation_times.iter().cloned().collect(),
             operation: Some(operation),
             ..CampaignTask::default()
         }
@@ -140,6 +143,7 @@ mod tests {
                 cluster: String::new(),
                 documents: Arc::clone(&documents),
                 subscriptions: Vec::new(),
+                creation_times: Vec::new(),
             };
             let task = config.task(config.campaigns(), Operation::ListCampaigns(true), 1);
             let names: Vec<&str> = task.campaigns.iter().map(|it| it.name.as_str()).collect();

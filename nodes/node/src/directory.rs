@@ -5,6 +5,7 @@
 mod api_tokens;
 pub mod audit_log;
 mod backup_status;
+mod campaign_registry;
 mod config_history;
 mod config_version_cache;
 mod directory_snapshot;
@@ -81,6 +82,7 @@ pub struct Directory {
     desk_displays: NoticesAndWallboards,
     report_deliveries: ReportDeliveries,
     webhooks: webhook_registry::WebhookRegistry,
+    campaigns: campaign_registry::CampaignRegistry,
     recording_keys: recording_keys::RecordingKeyStore,
     login_passwords: LoginPasswords,
     sso: SsoBindings,
@@ -292,6 +294,7 @@ impl Directory {
             self.sync_report_deliveries();
         }
         touching.iter().for_each(|document| self.track_webhook(document));
+        touching.iter().for_each(|document| self.track_campaign(document));
         touching.iter().for_each(|document| self.mark_tenants_changed(document));
         self.recent_configs.remember(self.version, &self.documents, count);
         Ok(parts)

@@ -11,6 +11,7 @@ use proto::v1::{BroughtDocument, DirectorySnapshot, Screen, Tombstone};
 
 use super::{
     ClusterIdentity, Directory, Tombstones, audit_log,
+    campaign_registry::CampaignRegistry,
     config_history::{ConfigHistory, key_from_proto, key_to_proto},
     config_version_cache::ConfigVersionCache,
     gateway_config_view::GatewayConfigChangeLog,
@@ -166,6 +167,7 @@ impl Directory {
             versions: self.config_history.list().rev().cloned().collect(),
             sounds: self.prompt_audio.save(),
             webhooks: self.webhooks.save(),
+            campaigns: self.campaigns.save(),
             recording_keys: self.recording_keys.save(),
             login_passwords: self.login_passwords.save(),
             sso_bindings: self.sso.save(),
@@ -216,6 +218,7 @@ impl Directory {
         let desk_displays = NoticesAndWallboards::restore(&mut snapshot);
         let report_deliveries = ReportDeliveries::restore(&mut snapshot);
         let webhooks = WebhookRegistry::restore(&mut snapshot);
+        let campaigns = CampaignRegistry::restore(&mut snapshot);
         let recording_keys = RecordingKeyStore::restore(&mut snapshot);
         let login_passwords = LoginPasswords::restore(&mut snapshot);
         let sso = SsoBindings::restore(&mut snapshot);
@@ -251,6 +254,7 @@ impl Directory {
             desk_displays,
             report_deliveries,
             webhooks,
+            campaigns,
             recording_keys,
             login_passwords,
             sso,

@@ -141,10 +141,10 @@ impl ConfigChangeResult {
     }
 
     fn queue_follow_up(&mut self, document: Arc<Document>) {
-        use document::Kind::{Country, Report, TenantItself, Webhook, Zone};
+        use document::Kind::{Campaign, Country, Report, TenantItself, Webhook, Zone};
         let has_wider_effects = matches!(
             document.kind,
-            Some(Zone(_) | Country(_) | TenantItself(_) | Report(_) | Webhook(_))
+            Some(Zone(_) | Country(_) | TenantItself(_) | Report(_) | Webhook(_) | Campaign(_))
         );
         let name = document_tenant(&document);
         if !self.changed_tenants.contains(name) {
