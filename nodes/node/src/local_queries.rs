@@ -607,6 +607,9 @@ fn query_tenant(tenant: &acd::Tenant, about: About, now_ms: u64) -> Answer {
         About::Campaigns(_) => {
             Answer::Campaigns(CampaignStatusList { campaigns: tenant.campaign_status(now_ms) })
         }
+        About::DialOrders(revocation) => {
+            Answer::DialOrdersValidMs(tenant.dial_orders_valid_ms(&revocation, now_ms))
+        }
         About::Keys(_) => Answer::Keys(DocumentKeys { keys: tenant.document_keys() }),
         About::Totals(params) if params.versions_only => Answer::Totals(tenant.versions()),
         About::Totals(_) => Answer::Totals(tenant.totals()),

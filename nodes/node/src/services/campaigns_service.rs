@@ -2,7 +2,7 @@
 //!
 //! The node decides which campaigns a user may see, and a worker validates the data and runs the
 //! SQL. A change that forbids calls is acknowledged only after the tenant's shard has also revoked
-//! the permits that were issued before it (ADR 0082).
+//! the permits that were issued before it, and its dial orders have expired (ADR 0082).
 
 mod campaign_request;
 

@@ -18,6 +18,7 @@ use crate::{
     rbac,
     services::{
         access_control::TenantAccessLevel,
+        cluster_querier::ClusterQuerier,
         grpc_errors::{database_status, not_found_status},
         history_service::query_planning::QueryPlanner,
         tenant_scope::TenantScope,
@@ -117,14 +118,7 @@ impl<'a> CampaignRequest<'a> {
         let change = tokio::spawn(Box::pin(async move {
             let (reply, numbers) = run_task(&dispatcher, *task).await?;
             if let Some(revoke) = revocation(numbers) {
-                let revoked = querier.submit(tenant, command::Kind::RevokePermits(revoke)).await;
-                revoked.map_err(|status| {
-                    Status::unavailable(format!(
-                        "the change is stored, but calls that were already prepared may still be \
-                         dialled; repeat the request ({})",
-                        status.message()
-                    ))
-                })?;
+                revoke_permits(&querier, tenant, revoke).await?;
             }
             Ok::<_, Status>(reply)
         }));
@@ -155,6 +149,30 @@ impl<'a> CampaignRequest<'a> {
         let task = self.config.task(self.campaigns.clone(), operation, now_us() / 1_000);
         CampaignTask { user: self.user.clone(), from_ms, until_ms, ..task }
     }
+}
+
+/// Commits a revocation, and waits until no gateway can dial a call that it covers.
+async fn revoke_permits(
+    querier: &ClusterQuerier,
+    tenant: u32,
+    revocation: RevokePermits,
+) -> Result<(), Status> {
+    let revoked = querier.submit(tenant, command::Kind::RevokePermits(revocation.clone())).await;
+    revoked.map_err(|status| {
+        Status::unavailable(format!(
+            "the change is stored, but calls that were already prepared may still be dialled; \
+             repeat the request ({})",
+            status.message()
+        ))
+    })?;
+    let about = Some(ask_request::About::DialOrders(revocation));
+    let reply = querier.shards.query(AskRequest { shard: tenant, about }, STATUS_TIMEOUT).await;
+    let valid_ms = match reply.map(|reply| reply.about) {
+        Ok(Some(ask_reply::About::DialOrdersValidMs(valid_ms))) => valid_ms,
+        _ => acd::DIAL_ORDER_VALID_MS_MAX,
+    };
+    tokio::time::sleep(Duration::from_millis(valid_ms.min(acd::DIAL_ORDER_VALID_MS_MAX))).await;
+    Ok(())
 }
 
 /// Returns a task's reply and the numbers that it put on the do-not-call list.
