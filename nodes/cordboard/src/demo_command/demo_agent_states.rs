@@ -1,12 +1,16 @@
 //! Keeps the demo's simulated agents logged in and ready for calls. If the cluster makes one of
 //! them not ready, for example after a missed call, this module makes them ready again. A not-ready
-//! state that a user has set is left alone.
+//! state that a user has set is left alone. It also watches whether a campaign needs the agents.
 
-use std::time::Duration;
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
 
 use mtls::{ClusterTls, ExpectedServerIdentity};
 use proto::v1::{
-    AgentChange, AgentInfo, ChangeAgentRequest, ListAgentsRequest, admin_client::AdminClient,
+    AgentChange, AgentInfo, ChangeAgentRequest, ListAgentsRequest, ListCampaignsRequest,
+    admin_client::AdminClient, campaigns_client::CampaignsClient,
 };
 use tokio::time::sleep;
 use tonic::transport::{Channel, Endpoint};
@@ -33,8 +37,25 @@ pub(crate) async fn keep_agents_ready(tls: &ClusterTls, nodes: &[String]) {
     }
 }
 
+/// Runs forever, and keeps `is_running` true while a campaign with agents is running.
+pub(crate) async fn watch_campaigns(tls: &ClusterTls, nodes: &[String], is_running: &AtomicBool) {
+    for node in nodes.iter().cycle() {
+        while let Ok(found) = has_running_campaign(tls, node).await {
+            is_running.store(found, Ordering::Relaxed);
+            sleep(POLL_INTERVAL).await;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn has_running_campaign(tls: &ClusterTls, node: &str) -> anyhow::Result<bool> {
+    let mut client = CampaignsClient::new(connect(tls, node).await?);
+    let campaigns = client.list_campaigns(ListCampaignsRequest {}).await?.into_inner().campaigns;
+    Ok(campaigns.iter().any(|campaign| campaign.state == "running" && !campaign.queue.is_empty()))
+}
+
 async fn update_agents(tls: &ClusterTls, node: &str, is_first_pass: bool) -> anyhow::Result<()> {
-    let mut admin = connect(tls, node).await?;
+    let mut admin = AdminClient::new(connect(tls, node).await?);
     for agent in demo_agents(&mut admin).await? {
         let wanted = match agent.state.as_str() {
             "logged-out" if is_first_pass => Some(AgentChange::LogIn),
@@ -55,18 +76,18 @@ async fn update_agents(tls: &ClusterTls, node: &str, is_first_pass: bool) -> any
 
 /// Logs out the demo agents, so that they are not rung while their phones are not running.
 pub(crate) async fn log_out(tls: &ClusterTls, node: &str) -> anyhow::Result<()> {
-    let mut admin = connect(tls, node).await?;
+    let mut admin = AdminClient::new(connect(tls, node).await?);
     for agent in demo_agents(&mut admin).await?.iter().filter(|agent| agent.state != "logged-out") {
         change_agent(&mut admin, &agent.name, AgentChange::LogOut).await?;
     }
     Ok(())
 }
 
-async fn connect(tls: &ClusterTls, node: &str) -> anyhow::Result<AdminClient<Channel>> {
+async fn connect(tls: &ClusterTls, node: &str) -> anyhow::Result<Channel> {
     let endpoint = Endpoint::from_shared(format!("http://{node}"))?
         .connect_timeout(REQUEST_TIMEOUT)
         .timeout(REQUEST_TIMEOUT);
-    Ok(AdminClient::new(tls.connect(&endpoint, ExpectedServerIdentity::AnyNode).await?))
+    Ok(tls.connect(&endpoint, ExpectedServerIdentity::AnyNode).await?)
 }
 
 async fn demo_agents(admin: &mut AdminClient<Channel>) -> anyhow::Result<Vec<AgentInfo>> {

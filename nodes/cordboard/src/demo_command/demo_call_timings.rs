@@ -6,6 +6,10 @@ pub(crate) const CALLERS_MAX: usize = 12;
 pub(crate) const SILENCE_MS: u64 = 3_000;
 /// Maximum duration of a conversation.
 pub(crate) const TALK_MS_MAX: u64 = 30_000;
+/// How long an agent stays on a campaign call if the contact never hangs up.
+pub(crate) const CAMPAIGN_CALL_MS_MAX: u64 = 300_000;
+/// While a campaign runs, one call in this many arrives, so that the agents have time for it.
+pub(crate) const CAMPAIGN_ARRIVAL_DIVISOR: u8 = 6;
 
 const ARRIVAL_GAP_MEAN_MS: f64 = 3_500.0;
 const ARRIVAL_GAP_MS: std::ops::RangeInclusive<f64> = 300.0..=12_000.0;
@@ -31,7 +35,12 @@ pub(crate) fn ring_ms() -> u64 {
     fastrand::u64(1_000..3_000)
 }
 
-/// Returns how long an agent talks before hanging up.
+/// Returns how long the phone of a campaign's contact rings before the contact answers.
+pub(crate) fn contact_ring_ms() -> u64 {
+    fastrand::u64(2_000..5_000)
+}
+
+/// Returns how long an agent or a campaign's contact talks before hanging up.
 pub(crate) fn talk_ms() -> u64 {
     fastrand::u64(5_000..15_000)
 }

@@ -1,10 +1,14 @@
 //! Simulates all demo phones on one thread and one UDP socket, with `sip::Endpoint` as the user
-//! agent of both callers and agents.
+//! agent of callers, agents and the carrier.
 
 use std::{
     collections::{BTreeMap, HashMap},
     io::ErrorKind,
     net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
@@ -16,14 +20,17 @@ use sip::{
 };
 
 use super::{
-    AGENTS, NUMBERS, demo_call_timings,
+    AGENTS, NUMBERS, demo_call_timings, demo_carrier,
     rtp_tone_stream::{FRAME_MS, PartyTone, RtpToneStream},
 };
 
-/// The tenant ID given to the simulated agents' call legs. Agents and callers share one SIP
-/// endpoint, so the demo uses this ID and `CALLERS_TENANT` only to tell their legs apart.
+/// The tenant ID given to the simulated agents' call legs. All phones share one SIP endpoint, so
+/// the demo uses these three IDs only to tell their legs apart.
 const AGENTS_TENANT: u32 = 1;
 const CALLERS_TENANT: u32 = 2;
+const CARRIER_TENANT: u32 = 3;
+/// The Call-Info parameter that asks a phone to answer by itself.
+const AUTO_ANSWER: &[u8] = b";answer-after=0";
 /// Time without any response to an INVITE after which the next gateway is tried.
 const GATEWAY_TIMEOUT_MS: u64 = 2_000;
 /// Maximum time that the demo phones' thread blocks on its SIP socket.
@@ -46,13 +53,14 @@ pub(crate) struct DemoPhones {
     /// Each simulated agent's most recent call leg, by agent name. If a new call arrives for the
     /// agent, the previous leg is hung up.
     agent_legs: HashMap<String, LegId>,
+    is_campaign_running: Arc<AtomicBool>,
 }
 
 /// One call leg of a simulated phone.
 #[derive(Debug)]
 struct DemoCallLeg {
     stream: RtpToneStream,
-    /// Index of the gateway that a caller dialled, or `None` for an agent.
+    /// Index of the gateway that a caller dialled, or `None` for an incoming call.
     gateway: Option<usize>,
     next_action: NextPhoneAction,
     /// Time at which `next_action` is due, in Unix milliseconds.
@@ -61,10 +69,12 @@ struct DemoCallLeg {
 
 /// The action that a simulated person takes at `due_ms`.
 #[derive(Debug)]
-enum NextPhoneAction {
-    /// The agent answers the ringing phone.
-    Answer,
-    /// The agent hangs up after the conversation.
+pub(super) enum NextPhoneAction {
+    /// The agent or contact answers the ringing phone, and hangs up after `talk_ms`.
+    Answer { talk_ms: u64 },
+    /// The carrier rejects the call with this SIP status and reason phrase.
+    Reject(u16, &'static str),
+    /// The agent or contact hangs up after the conversation.
     HangUp,
     /// The waiting caller abandons the call.
     Abandon,
@@ -93,12 +103,13 @@ impl MonotonicClock {
 }
 
 /// The access policy of the demo phones' SIP endpoint, which accepts calls from loopback addresses
-/// to the demo agents.
+/// to the demo agents and to the carrier.
 struct DemoSipAccessPolicy;
 
 impl DidAndAuthLookup for DemoSipAccessPolicy {
     fn tenant_of_number(&self, number: &str) -> Option<u32> {
-        AGENTS.contains(&number).then_some(AGENTS_TENANT)
+        let agent = AGENTS.contains(&number).then_some(AGENTS_TENANT);
+        agent.or_else(|| demo_carrier::is_external(number).then_some(CARRIER_TENANT))
     }
 
     fn trunk_allows(&self, ip: IpAddr) -> bool {
@@ -112,7 +123,11 @@ impl DidAndAuthLookup for DemoSipAccessPolicy {
 
 impl DemoPhones {
     /// Creates phones on `socket` that call the first of `gateways` and fail over to the next.
-    pub(crate) fn new(socket: UdpSocket, gateways: Vec<SocketAddr>) -> anyhow::Result<Self> {
+    pub(crate) fn new(
+        socket: UdpSocket,
+        gateways: Vec<SocketAddr>,
+        is_campaign_running: Arc<AtomicBool>,
+    ) -> anyhow::Result<Self> {
         let port = socket.local_addr()?.port();
         let mut secret = [0; 32];
         getrandom::fill(&mut secret).context("cannot generate a random secret")?;
@@ -132,6 +147,7 @@ impl DemoPhones {
             next_frame_ms: now_ms,
             legs: BTreeMap::new(),
             agent_legs: HashMap::new(),
+            is_campaign_running,
         })
     }
 
@@ -141,7 +157,7 @@ impl DemoPhones {
         loop {
             let now_ms = self.clock.now_ms();
             self.run_timers(now_ms);
-            self.process_effects(now_ms);
+            self.process_effects(now_ms, false);
             self.receive_sip(&mut buffer)?;
         }
     }
@@ -156,7 +172,11 @@ impl DemoPhones {
         }
         if self.next_call_ms <= now_ms {
             self.next_call_ms = now_ms + demo_call_timings::arrival_gap_ms();
-            self.place_call(now_ms);
+            if !self.is_campaign_running.load(Ordering::Relaxed)
+                || fastrand::u8(..demo_call_timings::CAMPAIGN_ARRIVAL_DIVISOR) == 0
+            {
+                self.place_call(now_ms);
+            }
         }
         let due: Vec<_> = self
             .legs
@@ -183,7 +203,9 @@ impl DemoPhones {
                 NextPhoneAction::Talk { until_ms } => {
                     demo_leg.due_ms = until_ms.min(now_ms + demo_call_timings::SILENCE_MS)
                 }
-                NextPhoneAction::Answer | NextPhoneAction::HangUp => {}
+                NextPhoneAction::Answer { .. }
+                | NextPhoneAction::Reject(..)
+                | NextPhoneAction::HangUp => {}
             }
         }
     }
@@ -223,20 +245,25 @@ impl DemoPhones {
         // Move this leg's timer far into the future. Otherwise the action would be due again, and
         // be repeated, while the other side is still responding to it.
         demo_leg.due_ms = now_ms + demo_call_timings::TALK_MS_MAX;
-        if let NextPhoneAction::Answer = demo_leg.next_action {
+        let (status, reason) = match demo_leg.next_action {
+            NextPhoneAction::Reject(status, reason) => (status, reason),
+            _ => (200, "goodbye"),
+        };
+        if let NextPhoneAction::Answer { talk_ms } = demo_leg.next_action {
             demo_leg.next_action = NextPhoneAction::HangUp;
-            demo_leg.due_ms = now_ms + demo_call_timings::talk_ms();
+            demo_leg.due_ms = now_ms + talk_ms;
             if let Ok(port) = demo_leg.stream.port() {
                 // Answering fails only if the leg has just ended, which `EndpointEffect::Ended`
                 // reports separately.
                 let _ = self.endpoint.answer(TimestampMs(now_ms), leg, local_media(port));
             }
-        } else if self.endpoint.end(TimestampMs(now_ms), leg, 200, "goodbye").is_err() {
+        } else if self.endpoint.end(TimestampMs(now_ms), leg, status, reason).is_err() {
             self.remove_leg(leg);
         }
     }
 
-    fn process_effects(&mut self, now_ms: u64) {
+    /// `is_auto_answer` is true if the message that caused the effects asks for auto-answer.
+    fn process_effects(&mut self, now_ms: u64, is_auto_answer: bool) {
         while let Some(effect) = self.endpoint.poll() {
             match effect {
                 // Ignore UDP send errors, because the SIP transaction layer retransmits.
@@ -244,7 +271,10 @@ impl DemoPhones {
                     drop(self.socket.send_to(&bytes, flow.remote))
                 }
                 EndpointEffect::Offered { leg, number, media, .. } => {
-                    self.on_invite(now_ms, leg, number, media)
+                    self.on_invite(now_ms, leg, number, is_auto_answer);
+                    if let Some(media) = media {
+                        self.connect(leg, media);
+                    }
                 }
                 EndpointEffect::Answered { leg, media, .. }
                 | EndpointEffect::MediaChanged { leg, media } => self.connect(leg, media),
@@ -283,25 +313,28 @@ impl DemoPhones {
         }
     }
 
-    fn on_invite(&mut self, now_ms: u64, leg: LegId, agent: String, media: Option<RemoteMedia>) {
-        // Hang up the agent's previous call if it is still active. The cluster never rings a busy
-        // agent, so that call must be left over from a gateway that failed.
-        if let Some(old) = self.agent_legs.insert(agent, leg) {
-            let _ = self.endpoint.end(TimestampMs(now_ms), old, 200, "another call");
-        }
-        let Some((stream, _)) = open_stream(PartyTone::Agent) else {
+    fn on_invite(&mut self, now_ms: u64, leg: LegId, number: String, is_auto_answer: bool) {
+        let (tone, (next_action, delay_ms)) = if leg.tenant == CARRIER_TENANT {
+            (PartyTone::Caller, demo_carrier::reaction(&number))
+        } else {
+            // Hang up the agent's previous call if it is still active. The cluster never rings a
+            // busy agent, so that call must be left over from a gateway that failed.
+            if let Some(old) = self.agent_legs.insert(number, leg) {
+                let _ = self.endpoint.end(TimestampMs(now_ms), old, 200, "another call");
+            }
+            let (ring_ms, talk_ms) = match is_auto_answer {
+                true => (0, demo_call_timings::CAMPAIGN_CALL_MS_MAX),
+                false => (demo_call_timings::ring_ms(), demo_call_timings::talk_ms()),
+            };
+            (PartyTone::Agent, (NextPhoneAction::Answer { talk_ms }, ring_ms))
+        };
+        let Some((stream, _)) = open_stream(tone) else {
             let _ = self.endpoint.end(TimestampMs(now_ms), leg, 500, "no port");
             return;
         };
-        let due_ms = now_ms + demo_call_timings::ring_ms();
-        self.legs.insert(
-            leg,
-            DemoCallLeg { stream, gateway: None, next_action: NextPhoneAction::Answer, due_ms },
-        );
+        let due_ms = now_ms + delay_ms;
+        self.legs.insert(leg, DemoCallLeg { stream, gateway: None, next_action, due_ms });
         let _ = self.endpoint.alert(TimestampMs(now_ms), leg);
-        if let Some(media) = media {
-            self.connect(leg, media);
-        }
     }
 
     fn connect(&mut self, leg: LegId, media: RemoteMedia) {
@@ -360,7 +393,8 @@ impl DemoPhones {
                         &buffer[..length],
                         &DemoSipAccessPolicy,
                     );
-                    self.process_effects(now_ms);
+                    let mut parts = buffer[..length].windows(AUTO_ANSWER.len());
+                    self.process_effects(now_ms, parts.any(|part| part == AUTO_ANSWER));
                 }
                 Err(error)
                     if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) =>

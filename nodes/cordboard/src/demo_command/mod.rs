@@ -1,12 +1,16 @@
-//! The `cordboard demo` command, which simulates callers and agents for a development cluster. It
-//! runs as a child of `cordboard dev --demo` and uses SIP and RTP like any phone.
+//! The `cordboard demo` command, which simulates callers, agents and a carrier for a development
+//! cluster. It runs as a child of `cordboard dev --demo` and uses SIP and RTP like any phone.
 
 mod demo_agent_states;
 mod demo_call_timings;
+pub(crate) mod demo_carrier;
 mod demo_phones;
 mod rtp_tone_stream;
 
-use std::net::{Ipv4Addr, UdpSocket};
+use std::{
+    net::{Ipv4Addr, UdpSocket},
+    sync::{Arc, atomic::AtomicBool},
+};
 
 use anyhow::Context as _;
 use proto::v1::SourceFile;
@@ -52,13 +56,15 @@ pub(crate) async fn run(args: DemoArgs, stop: impl Future<Output = ()>) -> anyho
     let socket = UdpSocket::bind(address).with_context(|| {
         format!("the demo phones cannot listen on {}:{} (UDP)", address.0, address.1)
     })?;
-    let phones = DemoPhones::new(socket, args.gateway)?;
+    let is_campaign_running = Arc::<AtomicBool>::default();
+    let phones = DemoPhones::new(socket, args.gateway, Arc::clone(&is_campaign_running))?;
     // The simulation thread is never stopped and ends with the process. Its calls are not hung up,
     // because the cluster must also cope with real callers that vanish.
     let simulation = tokio::task::spawn_blocking(move || phones.run());
     tokio::select! {
         outcome = simulation => outcome?,
         () = demo_agent_states::keep_agents_ready(&tls, &args.nodes) => Ok(()),
+        () = demo_agent_states::watch_campaigns(&tls, &args.nodes, &is_campaign_running) => Ok(()),
         () = stop => Ok(()),
     }
 }

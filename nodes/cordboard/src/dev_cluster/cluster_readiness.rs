@@ -16,7 +16,7 @@ use tonic_health::pb::{
     HealthCheckRequest, health_check_response::ServingStatus, health_client::HealthClient,
 };
 
-use super::child_processes::DevProcesses;
+use super::{child_processes::DevProcesses, demo_config::CONTACTS_FILE};
 use crate::cli_args::DevArgs;
 
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -154,6 +154,11 @@ pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, has_demo:
         line("speak to the IVR", format!("sip:5004@{first} ({speech})"));
         if !args.no_database {
             line("find a recording", format!("{cordctl} recording list"));
+        }
+        if args.demo && !args.no_database {
+            let import = format!("{cordctl} campaign import renewals {dir}/{CONTACTS_FILE} --yes");
+            line("import contacts", import);
+            line("call the contacts", format!("{cordctl} campaign start renewals"));
         }
     }
     line("watch the queues", format!("{cordctl} top"));

@@ -1,23 +1,36 @@
 //! Builds the YAML configuration of the demo: all of it for a new cluster, and only the missing
 //! parts for an existing cluster, so that the user's changes are preserved.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fs, io, path::Path};
 
 use proto::v1::SourceFile;
 
-use crate::demo_command;
+use crate::demo_command::{self, demo_carrier};
 
 const DEMO_CONFIG: &str = include_str!("demo_centre.yaml");
 pub(super) const DEMO_QUALITY: &str = include_str!("demo_quality.yaml");
+const DEMO_CAMPAIGN: &str = include_str!("demo_campaign.yaml");
+/// The sample contact list. Ofcom reserves its numbers for drama.
+const DEMO_CONTACTS: &str = include_str!("demo_contacts.csv");
+/// The name of the sample contact list in `--dir`.
+pub(super) const CONTACTS_FILE: &str = "renewals.csv";
 
-/// Returns the demo's YAML configuration for a new cluster. It includes the simulated agents if
-/// `phones` gives the port of their phones.
+/// Writes the sample contact list, unless the file exists.
+pub(super) fn write_contacts(dir: &Path) -> io::Result<()> {
+    let file = dir.join(CONTACTS_FILE);
+    if file.exists() { Ok(()) } else { fs::write(file, DEMO_CONTACTS) }
+}
+
+/// Returns the demo's YAML configuration for a new cluster. It includes the simulated agents, the
+/// carrier and a campaign if `phones` gives the port of the simulated phones.
 pub(super) fn for_new_cluster(phones: Option<u16>, can_record: bool) -> Vec<SourceFile> {
-    // A cluster that can record also has the history database that evaluations need.
-    let documents = match can_record {
+    // A cluster that can record also has the history database that evaluations and campaigns need.
+    let mut documents = match can_record {
         true => vec![DEMO_CONFIG.to_owned(), DEMO_QUALITY.to_owned()],
         false => vec![without_recording()],
     };
+    documents.extend(phones.map(demo_carrier::trunk_document));
+    documents.extend(phones.filter(|_| can_record).map(|_| DEMO_CAMPAIGN.to_owned()));
     source_file("demo.yaml", documents)
         .into_iter()
         .chain(phones.map(demo_command::agent_documents))
@@ -28,9 +41,14 @@ pub(super) fn for_new_cluster(phones: Option<u16>, can_record: bool) -> Vec<Sour
 /// current configuration, and `phones` is the SIP port of the simulated phones.
 ///
 /// If the simulated agents already exist, only their SIP port is updated. Otherwise they are added,
-/// along with any missing demo documents.
+/// along with any missing demo documents. The carrier's trunk is replaced if its port is outdated.
 pub(super) fn for_existing_cluster(present: &str, phones: u16) -> Vec<SourceFile> {
     let present = split_documents(present);
+    let has_carrier = present.iter().any(|document| {
+        kind_and_name(document) == ("Trunk", demo_carrier::TRUNK)
+            && document.contains(&format!("port: {phones}"))
+    });
+    let carrier = (!has_carrier).then(|| demo_carrier::trunk_document(phones));
     let agents = present.iter().filter(|document| {
         demo_command::AGENTS.iter().any(|name| kind_and_name(document) == ("Agent", *name))
     });
@@ -38,7 +56,7 @@ pub(super) fn for_existing_cluster(present: &str, phones: u16) -> Vec<SourceFile
     if agents.peek().is_some() {
         return source_file(
             "demo-agents.yaml",
-            agents.filter_map(|document| with_contact_port(document, phones)),
+            agents.filter_map(|document| with_contact_port(document, phones)).chain(carrier),
         )
         .into_iter()
         .collect();
@@ -48,7 +66,7 @@ pub(super) fn for_existing_cluster(present: &str, phones: u16) -> Vec<SourceFile
     let missing = split_documents(&without_recording())
         .into_iter()
         .filter(|document| !known.contains(&kind_and_name(document)));
-    source_file("demo.yaml", missing)
+    source_file("demo.yaml", missing.chain(carrier))
         .into_iter()
         .chain([demo_command::agent_documents(phones)])
         .collect()
@@ -145,7 +163,7 @@ mod tests {
         let changed = split_documents(&file.text);
         assert_eq!(
             changed.iter().map(|document| kind_and_name(document).1).collect::<Vec<_>>(),
-            ["demo1", "demo3", "demo4"]
+            ["demo1", "demo3", "demo4", "demo-carrier"]
         );
         assert!(
             changed[0].contains("wrap_up_seconds: 7\ncontact: sip:demo1@127.0.0.1:6080\n"),

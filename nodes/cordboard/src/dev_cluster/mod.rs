@@ -55,6 +55,9 @@ pub(crate) async fn run(args: DevArgs) -> anyhow::Result<()> {
     {
         println!("The history database now has four weeks of generated calls.");
     }
+    if args.demo {
+        demo_config::write_contacts(&dir).context("cannot write the sample contact list")?;
+    }
     let phones = args.demo.then(|| ports.phones());
 
     let certificates = DevCertificates::prepare(&dir, args.open)?;
@@ -91,7 +94,8 @@ async fn serve(
         let attach = || dev_database::attach(tls, node, !args.no_database);
         // Only these kinds need the database first. Other documents are applied as early as possible,
         // because `cordctl status --wait` does not wait for them.
-        let kinds = ["Webhook", "EvaluationForm", "SamplingRule", "Category", "SmsProvider"];
+        let kinds =
+            ["Campaign", "Webhook", "EvaluationForm", "SamplingRule", "Category", "SmsProvider"];
         if file.as_ref().is_some_and(|file| kinds.iter().any(|kind| file.text.contains(kind))) {
             attach().await?;
         }
