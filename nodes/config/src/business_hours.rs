@@ -14,7 +14,8 @@ use super::{
     yaml_value_readers::{read_entries, read_one_or_more, read_text},
 };
 
-const WEEKLY_ALLOWED: &str = "days and hours, such as mon-fri 09:00-17:30 or sat,sun 22:00-06:00";
+pub(super) const WEEKLY_ALLOWED: &str =
+    "days and hours, such as mon-fri 09:00-17:30 or sat,sun 22:00-06:00";
 const DAILY_ALLOWED: &str = "closed, or hours such as 09:00-17:30";
 
 /// Parses a business hours schedule. Its own special dates take precedence over those of the
@@ -140,7 +141,7 @@ fn print_dates(dates: &[DateHours]) -> impl Iterator<Item = (String, YamlOutput)
 }
 
 /// Prints opening hours. A single range is printed without a list.
-fn print_hours(hours: &[Hours]) -> YamlOutput {
+pub(super) fn print_hours(hours: &[Hours]) -> YamlOutput {
     match hours {
         [] => YamlOutput::text("closed"),
         [range] => YamlOutput::Text(time_syntax::format_hours(range)),
@@ -182,7 +183,7 @@ pub(super) fn parse_zone(
 
 /// Parses opening hours: `closed`, one time range or a list of ranges. If `weekly` is set, each
 /// range starts with weekdays, as in `mon-fri 09:00-17:00`.
-fn parse_hours(
+pub(super) fn parse_hours(
     node: YamlNode,
     path: &str,
     weekly: bool,

@@ -8,7 +8,7 @@ use proto::v1::{Document, Skill, Tenant, document};
 
 use super::{
     ConfigKey, MAIN_TENANT, ParsedDocument, SourceLocation, agent_parser, audio_prompt_yaml,
-    business_hours, categories, evaluation_forms, ivr_flow_parser,
+    business_hours, campaigns, categories, evaluation_forms, ivr_flow_parser,
     limits::{NAME_ALLOWED, TENANTS_MAX, TITLE_CHARS_MAX},
     phone_number_parser, queue_parser, routing_yaml, sampling_rules, scheduled_report_yaml,
     tenant_settings_parser, trunks, webhooks,
@@ -72,7 +72,7 @@ const COMMON_FIELDS: [&str; 3] = ["tenant", "title", "standard_keys"];
 
 /// All configuration document kinds. The order must match the other fields of the protobuf message
 /// `Document`, because [`DocumentKind`] indexes both. Each name is also that of the kind's message.
-static KINDS: [DocumentKindInfo; 24] = [
+static KINDS: [DocumentKindInfo; 25] = [
     DocumentKindInfo {
         name: "Number",
         cli_names: ["number", "numbers"],
@@ -292,13 +292,25 @@ static KINDS: [DocumentKindInfo; 24] = [
         }),
     },
     DocumentKindInfo {
+        name: "Campaign",
+        cli_names: ["campaign", "campaigns"],
+        description: "An outbound campaign that calls or texts a list of contacts",
+        scope: DocumentScope::Tenant,
+        max_count: 200,
+        parser: Some(|name, fields, diagnostics| {
+            document::Kind::Campaign(campaigns::parse_campaign(name, fields, diagnostics).into())
+        }),
+    },
+    DocumentKindInfo {
         name: "SmsProvider",
         cli_names: ["sms-provider", "sms-providers"],
         description: "An SMPP or HTTP account that sends and receives text messages",
         scope: DocumentScope::Tenant,
         max_count: 10,
         parser: Some(|name, fields, diagnostics| {
-            document::Kind::SmsProvider(crate::sms::parse_provider(name, fields, diagnostics).into())
+            document::Kind::SmsProvider(
+                crate::sms::parse_provider(name, fields, diagnostics).into(),
+            )
         }),
     },
     DocumentKindInfo {
@@ -516,6 +528,7 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
         document::Kind::Category(category) => {
             YamlMappingBuilder::document("Category", &category.name)
         }
+        document::Kind::Campaign(campaign) => campaigns::print_campaign(campaign),
         document::Kind::SmsProvider(provider) => crate::sms::print_provider(provider),
         document::Kind::SmsTemplate(template) => {
             YamlMappingBuilder::document("SmsTemplate", &template.name)

@@ -148,6 +148,17 @@ pub(super) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
                 collector.required(format!("queues[{index}]"), "Queue", name);
             }
         }
+        Some(document::Kind::Campaign(campaign)) => {
+            collector.required("queue".to_owned(), "Queue", &campaign.queue);
+            collector.required("flow".to_owned(), "Flow", &campaign.flow);
+            collector.prompt("abandon_prompt".to_owned(), &campaign.abandon_prompt);
+            collector.prompt("machine_prompt".to_owned(), &campaign.machine_prompt);
+            for (index, name) in campaign.return_abandoned.iter().enumerate() {
+                collector.required(format!("return_abandoned[{index}]"), "Queue", name);
+            }
+            collector.required("sms_template".to_owned(), "SmsTemplate", &campaign.sms_template);
+            collector.required("sms_provider".to_owned(), "SmsProvider", &campaign.sms_provider);
+        }
         Some(document::Kind::Centre(centre)) => {
             collector.prompt("transfer_prompt".to_owned(), &centre.transfer_prompt);
             collector.target("transfer_failed", centre.transfer_failed.as_ref(), false);
@@ -341,7 +352,8 @@ impl<'a> ReferenceCollector<'a> {
                 | action::Kind::OfferCallback(_)
                 | action::Kind::TakeCallback(_)
                 | action::Kind::Jump(_)
-                | action::Kind::Recording(_),
+                | action::Kind::Recording(_)
+                | action::Kind::DoNotCall(_),
             )
             | None => {}
         }

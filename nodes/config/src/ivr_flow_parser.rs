@@ -24,7 +24,7 @@ use super::{
 };
 
 /// The routing actions that an IVR step may use.
-pub(super) const FLOW_ACTIONS: [&str; 10] = [
+pub(super) const FLOW_ACTIONS: [&str; 11] = [
     "queue",
     "agent",
     "number",
@@ -35,11 +35,12 @@ pub(super) const FLOW_ACTIONS: [&str; 10] = [
     "callback",
     "hang-up",
     "recording",
+    "do-not-call",
 ];
 /// The syntax of each kind of IVR step, listed in the error message for an invalid step.
 const STEP_ALLOWED: &str = "{ say: PROMPT }, { ask: PROMPT, keys: ... }, { wait: 10s }, { set: ... }, \
-    { http-lookup: URL, keep: ... }, { bot: URL }, { sms: TEMPLATE }, { recording: start }, a destination such as { queue: NAME }, \
-    { jump: LABEL }, hang-up";
+    { http-lookup: URL, keep: ... }, { bot: URL }, { sms: TEMPLATE }, { recording: start }, \
+    a destination such as { queue: NAME }, { jump: LABEL }, do-not-call, hang-up";
 
 pub(super) fn parse_flow(
     name: String,

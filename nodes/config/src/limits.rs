@@ -155,6 +155,8 @@ pub const STAR_CODES_MAX: usize = 64;
 pub const STAR_CODE_DIGITS_MAX: usize = 4;
 /// Maximum number of names shown in a routing loop error.
 pub const LOOP_SHOWN_MAX: usize = 10;
+/// The maximum number of retry rules in a campaign.
+pub const RETRY_RULES_MAX: usize = 100;
 
 /// Allowed range of the ring timeout, in seconds.
 pub const RING_SECONDS: RangeInclusive<u32> = 1..=300;

@@ -92,7 +92,8 @@ pub(super) fn parse_action(
         read_single_entry(node, path, &allowed.join(", "), diagnostics)?;
     let key = standard_key(&written_key);
     if !allowed.contains(&key) {
-        let message = if ["take-callback", "callback", "jump", "recording"].contains(&key)
+        let message = if ["take-callback", "callback", "jump", "recording", "do-not-call"]
+            .contains(&key)
             || OVERFLOW_ACTIONS.contains(&key)
         {
             format!("the action {} cannot be used here", QuotedInput(&written_key))
@@ -104,7 +105,7 @@ pub(super) fn parse_action(
     }
     diagnostics.standard_keys |= former_key(&written_key) != written_key;
     let bare = matches!(node.value, YamlValue::Null);
-    if bare && !["offer-callback", "take-callback", "hang-up"].contains(&key) {
+    if bare && !["offer-callback", "take-callback", "hang-up", "do-not-call"].contains(&key) {
         diagnostics.report(
             line,
             &path,
@@ -140,6 +141,7 @@ pub(super) fn parse_action(
         "recording" => {
             action::Kind::Recording(read_enum(node, &path, RecordingAction::WORDS, diagnostics)?)
         }
+        "do-not-call" => action::Kind::DoNotCall(parse_flag_action(node, &path, diagnostics)?),
         "offer-callback" => {
             action::Kind::OfferCallback(parse_flag_action(node, &path, diagnostics)?)
         }

@@ -224,6 +224,7 @@ pub(super) fn print_action(action: &Action) -> YamlOutput {
         }
         Some(action::Kind::Announce(prompt)) => ("announce", YamlOutput::text(prompt)),
         Some(action::Kind::TakeCallback(_)) => return YamlOutput::text("take-callback"),
+        Some(action::Kind::DoNotCall(_)) => return YamlOutput::text("do-not-call"),
         Some(action::Kind::Jump(label)) => ("jump", YamlOutput::text(label)),
         Some(action::Kind::CallBack(queue)) => ("callback", YamlOutput::text(queue)),
         Some(action::Kind::Recording(action)) => {

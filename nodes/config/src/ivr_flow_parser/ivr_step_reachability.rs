@@ -149,11 +149,14 @@ fn successors_of(
 }
 
 /// Returns true if the flow may continue with its next step after this action. It does so if a
-/// queue is full or a phone is not answered, after a voicemail, and after a `recording` action.
+/// queue is full or a phone is not answered, after a voicemail, and after a `recording` or
+/// `do-not-call` action.
 fn may_return(act: &Action) -> bool {
     match &act.kind {
         Some(action::Kind::Go(target)) => !matches!(target.kind, Some(target::Kind::Flow(_))),
-        Some(action::Kind::CallBack(_) | action::Kind::Recording(_)) => true,
+        Some(
+            action::Kind::CallBack(_) | action::Kind::Recording(_) | action::Kind::DoNotCall(_),
+        ) => true,
         _ => false,
     }
 }
@@ -166,12 +169,16 @@ fn continues_after_choice(act: &Action) -> bool {
         Some(
             action::Kind::Go(Target { kind: Some(target::Kind::Message(_)) })
                 | action::Kind::Recording(_)
+                | action::Kind::DoNotCall(_)
         )
     )
 }
 
 fn leaves_flow(act: &Action) -> bool {
-    !matches!(act.kind, Some(action::Kind::Jump(_) | action::Kind::Recording(_)))
+    !matches!(
+        act.kind,
+        Some(action::Kind::Jump(_) | action::Kind::Recording(_) | action::Kind::DoNotCall(_))
+    )
 }
 
 /// Returns for each step whether it is reachable from the first step.
