@@ -112,10 +112,14 @@ fn main() -> ExitCode {
 
 /// Runs a node, together with its embedded worker unless that is disabled.
 async fn run_node(args: NodeArgs, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
-    let embedded_worker =
-        if args.embedded_worker { worker::embed(&args.executor)? } else { Vec::new() };
+    let embedded = args.embedded_worker.then(|| worker::embed(&args.executor));
+    let (worker, streams) = embedded.transpose()?.unzip();
     let config = node::NodeConfig { voicemail_store: args.executor.voicemail_store, ..args.config };
-    Box::pin(node::run(config, embedded_worker, stop)).await
+    let outcome = Box::pin(node::run(config, streams.unwrap_or_default(), stop)).await;
+    if let Some(worker) = worker {
+        worker.stop().await;
+    }
+    outcome
 }
 
 /// Runs the desk's spreadsheet parser with limited memory, and without core dumps, which would

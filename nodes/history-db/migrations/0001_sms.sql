@@ -17,6 +17,8 @@ CREATE TABLE sms_messages (
     segments BIGINT NOT NULL DEFAULT 0,
     error TEXT,
     sent_by TEXT,
+    -- For a reply, the user who sent the message that it follows.
+    reply_to_user TEXT,
     call_id TEXT COLLATE "C",
     campaign TEXT COLLATE "C",
     attempt_id TEXT COLLATE "C",

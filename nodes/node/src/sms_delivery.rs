@@ -147,8 +147,8 @@ impl SmsScheduler {
         };
         let templates = state.status.templates_needed.iter().map(template).collect();
         let poll = Operation::Poll(SmsPoll { providers, templates });
-        let Some(Kind::Status(mut status)) = self.tasks.run(tenant, poll, Some(context)).await?
-        else {
+        let result = self.tasks.run(tenant, poll, Some(context), None).await?;
+        let Some(Kind::Status(mut status)) = result else {
             return Err(WorkerTaskError::InvalidResult);
         };
         for (reached, count) in &status.counts {

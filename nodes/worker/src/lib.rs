@@ -1,6 +1,6 @@
 //! The worker, a stateless executor of slow and external tasks: HTTP lookups, external routing,
-//! SSO, text-to-speech (TTS), speech-to-text (STT), audio decoding, e-mail, call recordings, and
-//! access to the object store and the history database.
+//! SSO, text-to-speech (TTS), speech-to-text (STT), audio decoding, e-mail, SMS, call recordings,
+//! and access to the object store and the history database.
 //!
 //! Nodes decide what is due, and send each task with everything that it needs (`worker.proto`). A
 //! `TaskExecutor` runs the tasks of each stream. [`run`] connects it to all nodes over gRPC, and
@@ -29,11 +29,11 @@ mod voicemail_store;
 mod webhooks;
 mod worker_config;
 
-use std::sync::Arc;
+use std::{fmt, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use proto::v1::{NodeMessage, WorkerHello, WorkerMessage};
-use tokio::{net::TcpListener, sync::mpsc, task::JoinSet};
+use tokio::{net::TcpListener, sync::mpsc, task::JoinSet, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
 
 pub use crate::{
@@ -51,10 +51,31 @@ use crate::{
     task_executor::{PRIORITIES, STREAM_CAPACITY, TaskExecutor},
 };
 
+/// Maximum time that a stopped node waits for the responses to its embedded worker's text messages.
+const EMBEDDED_STOP_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// The node's end of an in-process stream: the worker's first message, the channel for tasks and
 /// the channel for results.
 pub type EmbeddedWorkerStream =
     (WorkerHello, mpsc::Sender<NodeMessage>, mpsc::Receiver<WorkerMessage>);
+
+/// A worker in a node's process.
+pub struct EmbeddedWorker(Arc<TaskExecutor>);
+
+impl EmbeddedWorker {
+    /// Waits for the outcomes of the text messages that are being sent, and unbinds from SMSCs.
+    pub async fn stop(self) {
+        if timeout(EMBEDDED_STOP_TIMEOUT, self.0.sms.stop()).await.is_err() {
+            tracing::warn!("an SMS provider did not respond in time; stopping the worker anyway");
+        }
+    }
+}
+
+impl fmt::Debug for EmbeddedWorker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("EmbeddedWorker").finish_non_exhaustive()
+    }
+}
 
 /// Runs a worker until `stop` completes, then finishes the tasks in progress.
 ///
@@ -86,12 +107,12 @@ pub async fn run(mut config: WorkerConfig, stop: impl Future<Output = ()>) -> an
     connections.run(stop).await
 }
 
-/// Starts a worker on the current Tokio runtime, for a node in the same process. The worker stops
-/// when the returned streams are dropped.
+/// Starts a worker on the current Tokio runtime, for a node in the same process. It takes tasks
+/// until the returned streams are dropped. Call [`EmbeddedWorker::stop`] before the process exits.
 ///
 /// # Errors
 /// Fails if a flag is invalid.
-pub fn embed(config: &TaskExecutorConfig) -> anyhow::Result<Vec<EmbeddedWorkerStream>> {
+pub fn embed(config: &TaskExecutorConfig) -> anyhow::Result<(EmbeddedWorker, Vec<EmbeddedWorkerStream>)> {
     let database = config.database.as_deref().map(history_tasks::parse_url).transpose()?;
     anyhow::ensure!(
         database.is_none_or(|url| url.sqlite_path().is_none()),
@@ -105,7 +126,8 @@ pub fn embed(config: &TaskExecutorConfig) -> anyhow::Result<Vec<EmbeddedWorkerSt
         tokio::spawn(Arc::clone(&executor).serve(ReceiverStream::new(tasks), results));
         (executor.hello("embedded", priority), task_sender, result_receiver)
     };
-    Ok(PRIORITIES.map(open_stream).into())
+    let streams = PRIORITIES.map(open_stream).into();
+    Ok((EmbeddedWorker(executor), streams))
 }
 
 /// Returns the worker's metrics with example values, for generating the documentation.

@@ -121,6 +121,7 @@ impl NodeConnections {
         }
         tracing::info!("stopping the worker after the tasks in progress");
         self.is_draining.send_replace(true);
+        self.executor.sms.begin_stop();
         let drained = async {
             for streams in nodes.values_mut() {
                 while streams.join_next().await.is_some() {}

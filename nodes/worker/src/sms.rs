@@ -56,6 +56,7 @@ impl SmsRunner {
         let operation = task.operation.unwrap_or_default();
         let tenant = config::tenant_name(&operation.tenant).to_owned();
         let scope = SmsScope { tenant, webhooks: operation.subscriptions };
+        let visibility = operation.visibility.as_ref();
         let unsupported = || Reason::Temporary("upgrade the worker for this SMS task".into());
         let kind = match operation.kind.ok_or_else(unsupported)? {
             Operation::Poll(poll) => {
@@ -85,9 +86,10 @@ impl SmsRunner {
                 result.map(|result| Some(result.map_or_else(Kind::Refusal, Kind::Message)))
             }
             Operation::List(request) => {
-                database.list_sms(&scope, &request).await.map(|list| Some(Kind::Messages(list)))
+                let list = database.list_sms(&scope, &request, visibility).await;
+                list.map(|list| Some(Kind::Messages(list)))
             }
-            Operation::Get(id) => database.get_sms(&scope, id).await.map(|found| {
+            Operation::Get(id) => database.get_sms(&scope, id, visibility).await.map(|found| {
                 let messages = found.into_iter().collect();
                 Some(Kind::Messages(SmsMessageList { messages, ..SmsMessageList::default() }))
             }),
@@ -107,9 +109,14 @@ impl SmsRunner {
         Ok(SmsResult { kind: kind.map_err(database_failure)? })
     }
 
+    /// Makes the sessions claim no further messages.
+    pub(crate) fn begin_stop(&self) {
+        self.is_stopping.send_replace(true);
+    }
+
     /// Ends the sessions after their messages in progress, so that no outcome is lost.
     pub(crate) async fn stop(&self) {
-        self.is_stopping.send_replace(true);
+        self.begin_stop();
         let mut sessions =
             std::mem::take(&mut *self.sessions.lock().unwrap_or_else(PoisonError::into_inner));
         while sessions.join_next().await.is_some() {}

@@ -6,9 +6,7 @@ use api_types::{
 };
 
 use super::{COLUMNS, SmsScope, SmsTransaction, message_from, random_id};
-use crate::{
-    Database, Error, Row, Value, do_not_call, ingest::columns, webhook_outbox::short_hash,
-};
+use crate::{Database, Error, Value, do_not_call, ingest::columns, webhook_outbox::short_hash};
 
 /// How long the parts of a message wait for the others. The message is then stored with gaps.
 const REASSEMBLY_MS: u64 = 10 * 60_000;
@@ -41,6 +39,14 @@ pub struct InboundPart {
     pub units: Vec<u16>,
 }
 
+/// What a reply belongs to. Each field may be empty.
+struct Conversation {
+    call_id: String,
+    campaign: String,
+    /// The user who sent the latest message to the customer.
+    user: String,
+}
+
 impl Database {
     /// Stores deliveries in one transaction. A provider may be acknowledged once it has committed.
     pub async fn receive_sms(
@@ -66,15 +72,15 @@ impl SmsTransaction<'_> {
         let provider = message.provider.clone().unwrap_or_default();
         let text = columns::stored_text(&message.text);
         let is_opt_out = is_opt_out(&text, &provider.opt_out_keywords);
-        let (call_id, campaign) = self.conversation(&message.from).await?;
+        let Conversation { call_id, campaign, user } = self.conversation(&message.from).await?;
         let key = (!message.provider_message_id.is_empty()).then(|| {
             short_hash(&format!("inbound/{}/{}", provider.name, message.provider_message_id))
         });
         let sql = format!(
             "INSERT INTO sms_messages (tenant, message_id, direction, state, number, local_number,
                 text, provider, segments, call_id, campaign, request_key, created_at, updated_at,
-                due_at)
-             VALUES ($1, $2, 'inbound', $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $12, $12)
+                due_at, reply_to_user)
+             VALUES ($1, $2, 'inbound', $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $12, $12, $13)
              ON CONFLICT DO NOTHING RETURNING {COLUMNS}"
         );
         let params = [
@@ -90,6 +96,7 @@ impl SmsTransaction<'_> {
             columns::name(&campaign),
             key.into(),
             Value::Time(self.now_ms),
+            columns::name(&user),
         ];
         let rows = self.tx.query(&sql, &params).await?;
         if is_opt_out && !rows.is_empty() {
@@ -105,23 +112,29 @@ impl SmsTransaction<'_> {
         Ok(())
     }
 
-    /// Returns the call ID and the campaign that a reply from this number belongs to.
-    async fn conversation(&mut self, number: &str) -> Result<(String, String), Error> {
+    /// Returns what a reply from this number belongs to.
+    async fn conversation(&mut self, number: &str) -> Result<Conversation, Error> {
         let since = Value::Time(self.now_ms.saturating_sub(CONVERSATION_MS));
         let params = [self.tenant(), columns::stored_name(number).into(), since];
-        let sql = "SELECT call_id, campaign FROM sms_messages
+        let sql = "SELECT call_id, campaign, sent_by FROM sms_messages
             WHERE tenant = $1 AND number = $2 AND created_at >= $3 AND direction = 'outbound'
                 AND state IN ('sending', 'sent', 'delivered', 'unknown')
             ORDER BY position DESC LIMIT 1";
-        let mut rows = self.tx.query(sql, &params).await?;
-        if rows.first().is_none_or(|row| row.is_null(0) && row.is_null(1)) {
-            let sql = "SELECT call_id, '' FROM stored_contacts
+        let rows = self.tx.query(sql, &params).await?;
+        let text = |column| rows.first().map_or("", |row| row.text(column)).to_owned();
+        let mut conversation = Conversation { call_id: text(0), campaign: text(1), user: text(2) };
+        if conversation.call_id.is_empty() && conversation.campaign.is_empty() {
+            let sql = "SELECT call_id, started_at FROM stored_contacts
                 WHERE tenant = $1 AND caller_key = $2 AND started_at >= $3
+                UNION ALL SELECT call_id, started_at FROM stored_contacts
+                WHERE tenant = $1 AND number_key = $2 AND started_at >= $3
+                    AND direction = 'outbound'
                 ORDER BY started_at DESC LIMIT 1";
-            rows = self.tx.query(sql, &params).await?;
+            if let Some(call) = self.tx.query(sql, &params).await?.first() {
+                call.text(0).clone_into(&mut conversation.call_id);
+            }
         }
-        let owned = |row: &Row| (row.text(0).to_owned(), row.text(1).to_owned());
-        Ok(rows.first().map(owned).unwrap_or_default())
+        Ok(conversation)
     }
 
     async fn store_part(&mut self, message: &SmsInbound, part: &InboundPart) -> Result<(), Error> {

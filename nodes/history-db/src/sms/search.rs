@@ -1,9 +1,15 @@
 //! Reads messages and the state of providers.
 
-use api_types::v1::{ListSmsRequest, SmsMessage, SmsMessageList, SmsProviderStatus};
+use api_types::v1::{
+    HistoryVisibility, ListSmsRequest, SmsMessage, SmsMessageList, SmsProviderStatus,
+};
 
 use super::{COLUMN_COUNT, COLUMNS, SmsScope, message_from};
-use crate::{Database, Error, Row, Value, ingest::columns};
+use crate::{
+    Database, Error, Row,
+    ingest::columns,
+    queries::{is_contact_visible, statement::Statement},
+};
 
 const PAGE_SIZE_DEFAULT: usize = 100;
 const PAGE_SIZE_MAX: usize = 1_000;
@@ -14,9 +20,10 @@ impl Database {
         &self,
         scope: &SmsScope,
         request: &ListSmsRequest,
+        visibility: Option<&HistoryVisibility>,
     ) -> Result<SmsMessageList, Error> {
-        let mut params: Vec<Value> = vec![scope.tenant.as_str().into()];
-        let mut conditions = vec!["tenant = $1".to_owned()];
+        let mut statement = Statement::new(self, &scope.tenant);
+        let mut conditions = vec![is_visible(&mut statement, visibility)];
         let is_queued = request.state == "queued";
         let call_id = (request.call_id != 0).then(|| columns::call_id(request.call_id));
         for (column, value) in [
@@ -27,8 +34,7 @@ impl Database {
             ("call_id", call_id.as_deref().unwrap_or_default()),
         ] {
             if !value.is_empty() {
-                params.push(value.into());
-                conditions.push(format!("{column} = ${}", params.len()));
+                conditions.push(format!("{column} = {}", statement.bind(value)));
             }
         }
         conditions.extend(is_queued.then(|| "state IN ('new', 'queued')".to_owned()));
@@ -42,11 +48,12 @@ impl Database {
             size => size.min(PAGE_SIZE_MAX),
         };
         let sql = format!(
-            "SELECT {COLUMNS}, position FROM sms_messages WHERE {} ORDER BY position DESC LIMIT {}",
+            "SELECT {COLUMNS}, position FROM sms_messages m WHERE {}
+             ORDER BY position DESC LIMIT {}",
             conditions.join(" AND "),
             size + 1
         );
-        let rows = self.query(&sql, &params).await?;
+        let rows = statement.query(&sql).await?;
         let last = rows.get(size - 1).filter(|_| rows.len() > size);
         Ok(SmsMessageList {
             messages: rows.iter().take(size).map(message_from).collect(),
@@ -54,12 +61,19 @@ impl Database {
         })
     }
 
-    /// Returns the tenant's message with this ID.
-    pub async fn get_sms(&self, scope: &SmsScope, id: u64) -> Result<Option<SmsMessage>, Error> {
+    /// Returns the tenant's message with this ID, if the user may see it.
+    pub async fn get_sms(
+        &self,
+        scope: &SmsScope,
+        id: u64,
+        visibility: Option<&HistoryVisibility>,
+    ) -> Result<Option<SmsMessage>, Error> {
+        let mut statement = Statement::new(self, &scope.tenant);
+        let visible = is_visible(&mut statement, visibility);
+        let id = statement.bind(columns::call_id(id));
         let sql =
-            format!("SELECT {COLUMNS} FROM sms_messages WHERE tenant = $1 AND message_id = $2");
-        let params = [scope.tenant.as_str().into(), columns::call_id(id).into()];
-        Ok(self.query(&sql, &params).await?.first().map(message_from))
+            format!("SELECT {COLUMNS} FROM sms_messages m WHERE {visible} AND message_id = {id}");
+        Ok(statement.query(&sql).await?.first().map(message_from))
     }
 
     /// Returns the state and the backlog of each provider that has ever been polled.
@@ -85,6 +99,20 @@ impl Database {
         let rows = self.query_status(sql, &[scope.tenant.as_str().into()]).await?;
         Ok(rows.iter().map(status).collect())
     }
+}
+
+/// Returns the condition that the user may see the message `m`. A user with limited visibility sees the
+/// messages that their agents sent, the replies to these, and the messages of visible contacts.
+fn is_visible(statement: &mut Statement<'_>, visibility: Option<&HistoryVisibility>) -> String {
+    let Some((visible, contact)) = visibility.zip(is_contact_visible(statement, visibility)) else {
+        return "m.tenant = $1".to_owned();
+    };
+    let agents = statement.bind_list(&visible.agents);
+    format!(
+        "m.tenant = $1 AND (m.sent_by IN {agents} OR m.reply_to_user IN {agents} OR EXISTS (
+            SELECT 1 FROM stored_contacts c
+            WHERE c.tenant = $1 AND c.call_id = m.call_id AND {contact}))"
+    )
 }
 
 /// Returns the first messages of a call, oldest first.

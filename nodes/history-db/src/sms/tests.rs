@@ -1,9 +1,10 @@
 //! Tests the outbox, receipts and replies on both engines.
 
 use api_types::v1::{
-    EraseHistoryTask, ExpireHistoryTask, Kept, ListSmsRequest, NumberSearch, Record, SmsEnqueue,
-    SmsInbound, SmsPoll, SmsProvider, SmsProviderConfig, SmsReceipt, SmsRequestRecord, SmsStatus,
-    SmsTemplate, StoreHistoryTask, Tombstone, erase_history_task::Step, record::Kind,
+    CallRecord, EraseHistoryTask, ExpireHistoryTask, HistoryVisibility, Kept, ListSmsRequest,
+    NumberSearch, Record, SmsEnqueue, SmsInbound, SmsPoll, SmsProvider, SmsProviderConfig,
+    SmsReceipt, SmsRequestRecord, SmsStatus, SmsTemplate, StoreHistoryTask, Tombstone,
+    erase_history_task::Step, record::Kind,
 };
 
 use super::*;
@@ -60,12 +61,21 @@ impl Outbox {
     }
 
     async fn send(&self, number: &str, key: &str) -> Result<SmsMessage, String> {
+        self.send_with(number, key, SmsMessage::default()).await
+    }
+
+    async fn send_with(
+        &self,
+        number: &str,
+        key: &str,
+        fields: SmsMessage,
+    ) -> Result<SmsMessage, String> {
         let message = SmsMessage {
             id: random_id().expect("the system has random numbers"),
             number: number.into(),
             text: "Hi".into(),
             provider: "carrier".into(),
-            ..SmsMessage::default()
+            ..fields
         };
         let request = SmsEnqueue { message: Some(message), idempotency_key: key.into() };
         self.db.send_sms(&self.scope, &request, NOW).await.expect("the database works")
@@ -87,7 +97,7 @@ impl Outbox {
 
     /// Returns all messages, oldest first.
     async fn messages(&self) -> Vec<SmsMessage> {
-        let list = self.db.list_sms(&self.scope, &ListSmsRequest::default()).await;
+        let list = self.db.list_sms(&self.scope, &ListSmsRequest::default(), None).await;
         list.expect("the database works").messages.into_iter().rev().collect()
     }
 
@@ -184,6 +194,48 @@ async fn flow_message_is_queued_once_and_its_long_reply_joins_the_call() {
         let messages = messages_of_call(&outbox.db, "main", "0000000000000007").await;
         let texts: Vec<_> = messages.expect("it works").into_iter().map(|it| it.text).collect();
         assert_eq!(texts, ["Hello Ada", "", "", "Yes 😀", "Yes…"]);
+    }
+}
+
+#[tokio::test]
+async fn agent_sees_only_own_messages_their_replies_and_the_messages_of_own_calls() {
+    for database in TestDatabase::both() {
+        let outbox = Outbox::open(&database).await;
+        let call = CallRecord {
+            call: 7,
+            caller: BOB.into(),
+            agent: "clara".into(),
+            started_ms: NOW - 9_000,
+            answered_ms: NOW - 8_000,
+            ended_ms: NOW - 1_000,
+            ..CallRecord::default()
+        };
+        let record = Record { at_ms: NOW, kind: Some(Kind::Call(call)), ..Record::default() };
+        let task =
+            StoreHistoryTask { cursor: "1".into(), records: vec![record], ..Default::default() };
+        outbox.db.store(&task).await.expect("the batch is stored");
+        for (user, answer) in [("anna", "For Anna"), ("boris", "For Boris")] {
+            let fields = SmsMessage { sent_by: user.into(), ..SmsMessage::default() };
+            outbox.send_with(ADA, "", fields).await.expect("the message is queued");
+            outbox.claim().await;
+            outbox.receive(&[Delivery::Message(reply(ADA, answer))]).await;
+        }
+        outbox.receive(&[Delivery::Message(reply(BOB, "For Clara"))]).await;
+
+        let all = outbox.messages().await;
+        for (agent, expected) in
+            [("anna", &all[..2]), ("boris", &all[2..4]), ("clara", &all[4..]), ("dora", &[])]
+        {
+            let (db, scope, request) = (&outbox.db, &outbox.scope, ListSmsRequest::default());
+            let visibility = HistoryVisibility { agents: vec![agent.into()], ..Default::default() };
+            let list = db.list_sms(scope, &request, Some(&visibility)).await;
+            let list = list.expect("the database works").messages;
+            assert!(list.iter().rev().eq(expected), "{agent}: {list:?}");
+            for message in &all {
+                let found = db.get_sms(scope, message.id, Some(&visibility)).await;
+                assert_eq!(found.expect("it works").is_some(), expected.contains(message));
+            }
+        }
     }
 }
 

@@ -17,6 +17,7 @@ use tonic::{Code, Request, Response, Status};
 use super::{
     access_control::TenantAccessLevel,
     grpc_errors::{database_status, not_found_status},
+    history_service::visibility,
     tenant_scope::TenantScope,
 };
 use crate::{
@@ -75,12 +76,13 @@ impl sms_server::Sms for SmsService {
         let access = TenantAccessLevel::of(&request);
         let mut filter = request.into_inner();
         filter.number = normalise_number(&filter.number, tenant.country.as_ref());
+        // A search for one agent's messages among all others would read the whole table.
         if filter.number.is_empty() && filter.call_id == 0 {
             access.require_whole_tenant("all text messages; give a number or a call ID")?;
         }
         check_choice("direction", &filter.direction, &["outbound", "inbound"])?;
         check_choice("state", &filter.state, &STATES)?;
-        self.messages(&tenant, Operation::List(filter)).await.map(Response::new)
+        self.messages(&tenant, &access, Operation::List(filter)).await.map(Response::new)
     }
 
     async fn get_sms(
@@ -88,8 +90,8 @@ impl sms_server::Sms for SmsService {
         request: Request<GetSmsRequest>,
     ) -> Result<Response<SmsMessage>, Status> {
         let tenant = self.tenant(TenantScope::of(&request)?).await?;
-        let id = request.into_inner().id;
-        let found = self.messages(&tenant, Operation::Get(id)).await?.messages.pop();
+        let (access, id) = (TenantAccessLevel::of(&request), request.get_ref().id);
+        let found = self.messages(&tenant, &access, Operation::Get(id)).await?.messages.pop();
         let missing = || not_found_status("text message", &format!("{id:016x}"), "sms list");
         found.map(Response::new).ok_or_else(missing)
     }
@@ -177,15 +179,17 @@ impl SmsService {
     }
 
     async fn run(&self, tenant: &SmsTenant, operation: Operation) -> Result<Option<Kind>, Status> {
-        self.tasks.run(tenant, operation, None).await.map_err(database_status)
+        self.tasks.run(tenant, operation, None, None).await.map_err(database_status)
     }
 
     async fn messages(
         &self,
         tenant: &SmsTenant,
+        access: &TenantAccessLevel,
         operation: Operation,
     ) -> Result<SmsMessageList, Status> {
-        match self.run(tenant, operation).await? {
+        let result = self.tasks.run(tenant, operation, None, visibility(access)).await;
+        match result.map_err(database_status)? {
             Some(Kind::Messages(messages)) => Ok(messages),
             _ => Err(database_status(WorkerTaskError::InvalidResult)),
         }

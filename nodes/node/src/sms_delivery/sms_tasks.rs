@@ -8,9 +8,9 @@ use std::{
 
 use config::DocumentKind;
 use proto::v1::{
-    Country, Document, HttpContext, SmsOperation, SmsProvider, SmsTask, SmsTemplate, TenantRow,
-    WebhookSubscription, document, sms_operation::Kind as Operation, sms_result::Kind, task,
-    task_result::Output,
+    Country, Document, HistoryVisibility, HttpContext, SmsOperation, SmsProvider, SmsTask,
+    SmsTemplate, TenantRow, WebhookSubscription, document, sms_operation::Kind as Operation,
+    sms_result::Kind, task, task_result::Output,
 };
 
 use crate::{
@@ -56,18 +56,20 @@ impl SmsTasks {
         Self { shards: shards.clone(), contexts, dispatcher: dispatcher.clone() }
     }
 
-    /// Runs an operation. Only a poll needs a `context`.
+    /// Runs an operation. Only a poll needs a `context`, and only a search needs a `visibility`.
     pub(crate) async fn run(
         &self,
         tenant: &SmsTenant,
         operation: Operation,
         context: Option<HttpContext>,
+        visibility: Option<HistoryVisibility>,
     ) -> Result<Option<Kind>, WorkerTaskError> {
         let is_poll = matches!(operation, Operation::Poll(_));
         let operation = SmsOperation {
             tenant: tenant.name.clone(),
             subscriptions: tenant.webhooks.clone(),
             kind: Some(operation),
+            visibility,
         };
         let task = SmsTask { operation: Some(operation), context, country: tenant.country.clone() };
         let time_limit = if is_poll { POLL_TIMEOUT } else { REQUEST_TIMEOUT };

@@ -38,10 +38,14 @@ impl Pacer {
         *next = (Instant::now() + duration).max(*next);
     }
 
+    /// Returns how long the next segment would wait.
+    pub(super) fn backlog(&self) -> Duration {
+        self.next().saturating_duration_since(Instant::now())
+    }
+
     /// Returns the number of segments that could start within `window`.
     pub(super) fn capacity(&self, window: Duration) -> usize {
-        let backlog = self.next().saturating_duration_since(Instant::now());
-        let Some(free) = window.checked_sub(backlog) else { return 0 };
+        let Some(free) = window.checked_sub(self.backlog()) else { return 0 };
         1 + (free.as_micros() / self.interval.as_micros().max(1)) as usize
     }
 

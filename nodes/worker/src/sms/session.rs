@@ -21,9 +21,11 @@ use crate::{
 
 /// Minimum time between two transactions, so that each covers several messages.
 const BUSY_INTERVAL: Duration = Duration::from_millis(20);
-/// How often an idle session looks for messages. A message is claimed at most this long before it is
-/// submitted, so the do-not-call check is fresh.
+/// How often an idle session looks for messages. It claims only those that can start within this time.
 const IDLE_INTERVAL: Duration = Duration::from_millis(200);
+/// A claimed message that would wait longer returns to the outbox, so that the do-not-call list and its
+/// expiry are checked again.
+const CLAIM_WAIT_MAX: Duration = Duration::from_secs(2);
 /// How often an idle session renews its lease, and learns whether it is still wanted.
 const RENEW_INTERVAL: Duration = Duration::from_secs(2);
 /// How many failed transactions in a row make a session drop its outcomes, which become unknown.
@@ -161,6 +163,9 @@ impl Sender {
     }
 
     async fn send(&self, message: &ClaimedSms) -> SubmitOutcome {
+        if self.pacer.backlog() > CLAIM_WAIT_MAX {
+            return SubmitOutcome::Retry("the provider's rate limit was reached".to_owned());
+        }
         match &self.protocol {
             Protocol::Smpp(link) => {
                 smpp_sender::send(&self.config, link, &self.pacer, message).await

@@ -39,7 +39,7 @@ impl InProcessNode {
                 tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
             let runtime = runtime.expect("the Tokio runtime starts");
             let ended = runtime.block_on(async {
-                let embedded_worker = worker::embed(&worker::TaskExecutorConfig::default())?;
+                let (_, embedded_worker) = worker::embed(&worker::TaskExecutorConfig::default())?;
                 let stop = async {
                     let _ = stopped.await;
                 };
