@@ -15,9 +15,9 @@ await runScenario(async () => {
   const page = await visit(browser, `${home}/#wall`);
   const sectionsByUser = {
     anna: 'Desk, Wallboard, Quality',
-    'aldo@acme': 'Contacts, Quality',
-    vera: 'Supervisor, Wallboard, Contacts, Reports',
-    otto: 'Supervisor, Wallboard, Contacts, Reports, Users, IVR, Configuration',
+    'aldo@acme': 'Contacts, Campaigns, Quality',
+    vera: 'Supervisor, Wallboard, Contacts, Campaigns, Reports',
+    otto: 'Supervisor, Wallboard, Contacts, Campaigns, Reports, Users, IVR, Configuration',
   };
   for (const [user, sections] of Object.entries(sectionsByUser)) {
     await logIn(page, user, 'a-secret');

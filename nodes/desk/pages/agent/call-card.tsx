@@ -11,8 +11,11 @@ import { useQuery } from '../ui/hooks.ts';
 import { Timer } from '../ui/timer.tsx';
 import { CallContext, ColleagueNotes, Participants } from './call-context.tsx';
 import { CallControls, RecordingControls } from './call-controls.tsx';
-import { incomingCallDetails, isOutgoing, isRingingFor, otherParty, placedBy } from './call-details.ts';
+import { campaignCallDetails, customerOf, incomingCallDetails, isOutgoing, isRingingFor, otherParty, placedBy } from './call-details.ts';
+import { campaignStageLabels, campaignTexts } from './campaign-messages.ts';
+import { PreviewButtons } from './campaign-preview.tsx';
 import type { Handover } from './dial-targets.ts';
+import { FollowUpButtons } from './follow-up-buttons.tsx';
 import { directionLabels, monitorModeLabels, t } from './messages.ts';
 import { isInThisTab } from './microphone-permission.ts';
 import { phoneTexts, qualityProblemLabels } from './phone-messages.ts';
@@ -30,7 +33,9 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
   const usesBrowserPhone: boolean = isInThisTab(phone);
   const isPlacedByAgent = placedBy(call) === agent.name;
   const isRinging = isRingingFor(call, agent);
-  const isDialling = isPlacedByAgent && !call.talks_since_ms && call.state !== 'in-flow';
+  const stage = call.campaign?.stage ?? 'answered';
+  const isPreview = stage === 'preview';
+  const isDialling = stage !== 'answered' || (isPlacedByAgent && !call.talks_since_ms && call.state !== 'in-flow');
   // A consulted agent hangs up only their own leg, which the server cannot do for an external phone.
   const isConsulted = ['conference', 'consulting'].includes(call.state) && call.agent !== agent.name;
   const hasCustomer = call.direction === 'outbound' || !isPlacedByAgent;
@@ -48,10 +53,14 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
     if (failedAtMs) reloadContext();
   }, [failedAtMs, reloadContext]);
 
+  // Browsers open a window only in response to a user action. Nodes accept only web URLs as screen pops.
+  function openScreenPop(): void {
+    if (context.data?.screen_pop) open(context.data.screen_pop, '_blank', 'noopener,noreferrer');
+  }
+
   function answer(): void {
     phone?.answer();
-    // Browsers open a window only in response to a user action. Nodes accept only web URLs as screen pops.
-    if (context.data?.screen_pop) open(context.data.screen_pop, '_blank', 'noopener,noreferrer');
+    openScreenPop();
   }
 
   function hangUp(): void {
@@ -66,29 +75,38 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
     return phone?.call?.answered ? t.connectingAudio : '';
   }
 
+  function stateText(): string {
+    if (stage !== 'answered') return labelOf(campaignStageLabels, stage);
+    return isRinging || isDialling ? t.ringing : call.state === 'conference' ? t.conference : labelOf(stateLabels, agent.state);
+  }
+
   const party = otherParty(call, agent.name, live);
-  const details = isOutgoing(call, agent.name) ? [] : incomingCallDetails(call, waitMs, session.queues[call.queue]);
+  const details = call.campaign ? campaignCallDetails(call, call.campaign)
+    : isOutgoing(call, agent.name) ? [] : incomingCallDetails(call, waitMs, session.queues[call.queue]);
   return (
-    <section class="card agent-call" data-state={isRinging ? 'ringing' : agent.state} aria-label={t.call}>
+    <section class="card agent-call" data-state={isRinging || isPreview ? 'ringing' : agent.state} aria-label={t.call}>
       <header class="agent-call-header">
         <div class="agent-call-party">
           <h2>{party.name}</h2>
           <p class="muted">{[party.number, call.region, labelOf(directionLabels, call.direction)].filter(Boolean).join(' · ')}</p>
         </div>
         <div class="agent-call-clock">
-          <Timer sinceMs={isRinging ? agent.since_ms : call.talks_since_ms || call.since_ms} />
-          <p class="muted">{isRinging || isDialling ? t.ringing : call.state === 'conference' ? t.conference : labelOf(stateLabels, agent.state)}</p>
+          <Timer sinceMs={isRinging ? agent.since_ms : call.talks_since_ms || call.since_ms} untilMs={call.campaign?.preview_until_ms} />
+          <p class="muted">{stateText()}</p>
         </div>
         <div class="buttons">
           {isRinging && phone?.state === 'ringing' && <Button key="answer" icon="phone" variant="primary" shortcut="a" onClick={answer}>{phoneTexts.answer}</Button>}
-          {(usesBrowserPhone || !(isRinging || isConsulted)) && (
+          {isPreview && <PreviewButtons callId={call.call} onDial={openScreenPop} />}
+          {!isPreview && (usesBrowserPhone || !(isRinging || isConsulted)) && (
             <Button key="hang-up" icon="hangUp" variant="danger" shortcut="e" onClick={hangUp}>{isRinging && !isPlacedByAgent ? phoneTexts.decline : phoneTexts.hangUp}</Button>
           )}
         </div>
       </header>
-      {!isRinging && <CallControls call={call} agent={agent} isDialling={isDialling} onHandover={onHandover} />}
+      {!isRinging && !isPreview && <CallControls call={call} agent={agent} isDialling={isDialling} onHandover={onHandover} />}
+      {!isRinging && !isDialling && <FollowUpButtons callId={call.call} party={party.name} customer={customerOf(call)} />}
       <RecordingControls call={call} isConnected={!isRinging && !isDialling} />
       <p class="warning-box agent-notice" role="status">{warning()}</p>
+      {isPreview && <p class="visually-hidden" role="alert">{campaignTexts.contactToPreview}: {party.name}</p>}
       <p class="info-box agent-notice" role="status">
         {call.monitors.map(({ supervisor, mode }) => `${labelOf(monitorModeLabels, mode)}: ${live.agents.get(supervisor)?.title || supervisor}`).join(' · ')}
       </p>

@@ -1,9 +1,18 @@
 // Describes a call from the point of view of one agent.
 import type { LiveState } from '../api/live-state.ts';
-import type { DeskAgent, DeskCall } from '../api/types.ts';
+import type { CampaignCard, DeskAgent, DeskCall } from '../api/types.ts';
 import { formatDuration } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
+import { campaignTexts } from './campaign-messages.ts';
 import { t } from './messages.ts';
+
+/** What an SMS or a scheduled callback needs to know about the customer of a call. */
+export interface Customer {
+  number: string;
+  /** The campaign that placed the call. It is empty for other calls. */
+  campaign: string;
+  variables: [name: string, value: string][];
+}
 
 /** Returns the agent who dialled the call, if any. During an upgrade, nodes of the previous release send only `calling`. */
 export function placedBy(call: DeskCall): string {
@@ -17,20 +26,40 @@ export function isOutgoing(call: DeskCall, agent: string): boolean {
 
 /** Returns whether the call is ringing on the agent's phone. A consulted agent's phone rings for a call that is connected to another agent. */
 export function isRingingFor(call: DeskCall, agent: DeskAgent): boolean {
+  // An agent is also reserved while previewing a campaign's contact, and while that contact's phone rings.
+  if (['preview', 'dialling'].includes(call.campaign?.stage ?? '')) return false;
   return agent.state === 'reserved' && !(call.talks_since_ms && call.agent === agent.name);
 }
 
 /** Returns the other party's name, and their number if it differs from the name. */
 export function otherParty(call: DeskCall, agent: string, live: Pick<LiveState, 'agents' | 'queues'>): { name: string, number: string } {
   const [title, number] = isOutgoing(call, agent)
-    ? [call.number_title || (live.agents.get(call.number) ?? live.queues.get(call.number))?.title, call.number]
+    ? [call.campaign?.name || call.number_title || (live.agents.get(call.number) ?? live.queues.get(call.number))?.title, call.number]
     : [call.caller_title, call.caller];
   return { name: title || number || t.unknownNumber, number: title ? number : '' };
 }
 
+function callVariables(call: DeskCall): [name: string, value: string][] {
+  return call.kept.map((pair) => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)]);
+}
+
+export function customerOf(call: DeskCall): Customer {
+  const number = call.direction === 'internal' ? '' : call.direction === 'outbound' ? call.number : call.caller;
+  return { number, campaign: call.campaign?.campaign ?? '', variables: callVariables(call) };
+}
+
+/** Returns the contact's imported data, then what an IVR flow has added, and the campaign. */
+export function campaignCallDetails(call: DeskCall, { campaign, data, name: contactName }: CampaignCard): [label: string, value: string][] {
+  const values = new Map([...data.map(({ name, value }) => [name, value] as const), ...callVariables(call)]);
+  // The card's heading shows the name.
+  for (const variable of ['name', 'caller-name']) if (values.get(variable) === contactName) values.delete(variable);
+  const details: [string, string][] = [...values, [campaignTexts.campaign, campaign], [t.ivrPath, call.steps.join(' → ')]];
+  return details.filter(([, value]) => value);
+}
+
 /** Returns the labelled details of an incoming call, most important first. The wait time is left out if it is unknown. */
 export function incomingCallDetails(call: DeskCall, waitMs: number | undefined, queueTitle: string | undefined): [label: string, value: string][] {
-  const variables = call.kept.map((pair): [string, string] => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)]);
+  const variables = callVariables(call);
   const speech = new Map([['speech-text', t.callerSaid], ['speech-intent', t.intent]]);
   const details: [string, string][] = [
     ...[...speech].map(([variable, label]): [string, string] => [label, variables.find(([name]) => name === variable)?.[1] ?? '']),

@@ -9,6 +9,7 @@ import { common } from '../ui/messages.ts';
 import { CAN_PICK_UP, isWithCaller } from './agent-state.tsx';
 import { ActiveCall } from './call-card.tsx';
 import { isRingingFor, otherParty } from './call-details.ts';
+import { campaignStageLabels } from './campaign-messages.ts';
 import { DialPad } from './dial-pad.tsx';
 import type { Handover } from './dial-targets.ts';
 import { Directory } from './directory.tsx';
@@ -50,13 +51,14 @@ function Desk(): VNode {
     searchField.current?.focus();
   };
 
-  const ringingCall = agent && calls.find((call) => isRingingFor(call, agent));
-  useRingingTitle(ringingCall && otherParty(ringingCall, session.name, live).name);
+  const campaignStage = calls.map((call) => call.campaign?.stage).find((stage) => stage && stage !== 'answered');
+  const offeredCall = agent && calls.find((call) => isRingingFor(call, agent) || call.campaign?.stage === 'preview');
+  useOfferTitle(offeredCall && `${campaignStage === 'preview' ? campaignStageLabels.preview : t.ringing}: ${otherParty(offeredCall, session.name, live).name}`);
 
   return (
     <>
       <div class="stack">
-        {agent && <StatusCard agent={agent} canBecomeReady={canBecomeReady} />}
+        {agent && <StatusCard agent={agent} campaignStage={campaignStage} canBecomeReady={canBecomeReady} />}
         <PhoneStatus />
         {agent && <MyQueues agent={agent} canPickUp={canPickUp} />}
         {agent && <TodayCard agent={agent} />}
@@ -85,12 +87,12 @@ function NoActiveCall({ agent }: { agent: DeskAgent | undefined }): VNode {
   );
 }
 
-/** Shows the caller in the tab's title while a call rings. */
-function useRingingTitle(caller: string | undefined): void {
+/** Replaces the tab's title while a call rings or a contact waits in preview. */
+function useOfferTitle(title: string | undefined): void {
   useLayoutEffect(() => {
-    if (!caller) return undefined;
-    document.title = `${t.ringing}: ${caller}`;
+    if (!title) return undefined;
+    document.title = title;
     // The browser phone changes the title too, so the previous title may be out of date.
     return () => { document.title = `${sectionTitles.desk} – Cordboard`; };
-  }, [caller]);
+  }, [title]);
 }

@@ -2,6 +2,7 @@
 // another call.
 import { ApiError, decimalCallId, rpc } from '../api/client.ts';
 import type { Session } from '../api/types.ts';
+import type { Customer } from './call-details.ts';
 
 /** The delay between typing and saving a note, and between retries of a failed save. */
 export const SAVE_DELAY_MS = 3000;
@@ -10,6 +11,8 @@ export interface Draft {
   call: string;
   /** The other party's name. It is empty for a call that ended before the page was opened. */
   party: string;
+  /** It is undefined for a call that ended before the page was opened. */
+  customer?: Customer;
   choices: string[];
   isRequired: boolean;
   disposition: string;
@@ -19,7 +22,7 @@ export interface Draft {
 }
 
 /** What the page knows about a call before the server has answered. */
-type KnownCall = Pick<Draft, 'party' | 'choices'>;
+type KnownCall = Pick<Draft, 'party' | 'customer' | 'choices'>;
 
 /** It emits `change` when a draft changes, and `saved` when the cluster has stored one. */
 export class DispositionDrafts extends EventTarget {

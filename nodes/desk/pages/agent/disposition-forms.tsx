@@ -11,8 +11,9 @@ import { Field } from '../ui/field.tsx';
 import { useChanges } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { isWithCaller } from './agent-state.tsx';
-import { otherParty } from './call-details.ts';
+import { customerOf, otherParty } from './call-details.ts';
 import { dispositionDrafts, SAVE_DELAY_MS, type DispositionDrafts, type Draft } from './disposition-drafts.ts';
+import { FollowUpButtons } from './follow-up-buttons.tsx';
 import { t } from './messages.ts';
 
 /** The server rejects longer notes. */
@@ -44,19 +45,20 @@ export function DispositionForms({ agent, calls, recentCalls }: DispositionForms
     const connected = isWithCaller(agent) ? calls : [];
     for (const call of connected.filter((one) => !loadedStages.current.includes(stageOf(one)))) {
       const party = otherParty(call, session.name, live).name;
-      void store.load(call.call, { party, choices: queueDispositions(session, call.queue) });
+      void store.load(call.call, { party, customer: customerOf(call), choices: queueDispositions(session, call.queue) });
     }
     loadedStages.current = connected.map(stageOf);
     const focusedCall = document.activeElement?.closest<HTMLElement>('.agent-disposition')?.dataset.call;
     store.prune([...calls.map(({ call }) => call), dueCall, focusedCall]);
   });
 
+  const hasEnded = (draft: Draft): boolean => !calls.some(({ call }) => call === draft.call);
   const partyOf = (draft: Draft): string => draft.party || (recentCalls.find(({ call }) => call === draft.call)?.party ?? '');
   return (
     <>
       {[...store.drafts.values()].reverse().map((draft, index) => (
         <DispositionForm key={draft.call} store={store} draft={draft} party={partyOf(draft)} isDue={draft.call === dueCall}
-          isEarlier={(index > 0 || isWithCaller(agent)) && !calls.some(({ call }) => call === draft.call)} />
+          hasEnded={hasEnded(draft)} isEarlier={(index > 0 || isWithCaller(agent)) && hasEnded(draft)} />
       ))}
     </>
   );
@@ -67,11 +69,12 @@ interface DispositionFormProps {
   draft: Draft;
   party: string;
   isDue: boolean;
+  hasEnded: boolean;
   /** Whether the form's call has ended and a later call has begun. */
   isEarlier: boolean;
 }
 
-function DispositionForm({ store, draft, party, isDue, isEarlier }: DispositionFormProps): VNode {
+function DispositionForm({ store, draft, party, isDue, hasEnded, isEarlier }: DispositionFormProps): VNode {
   const { call, disposition, note } = draft;
   const title = party ? `${common.disposition}: ${party}` : common.disposition;
   const error = store.errors.get(call);
@@ -93,6 +96,7 @@ function DispositionForm({ store, draft, party, isDue, isEarlier }: DispositionF
             onInput={(event) => store.edit(call, { note: event.currentTarget.value }, SAVE_DELAY_MS)} />
         )}
       </Field>
+      {hasEnded && draft.customer && <FollowUpButtons callId={call} party={party} customer={draft.customer} />}
       {error && (
         <p class="error-box" role="alert">
           <span>{t.notSaved} {error.code === 'Unavailable' ? t.retrying : errorMessage(error)}</span>

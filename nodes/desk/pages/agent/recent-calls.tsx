@@ -1,10 +1,12 @@
-// The agent's own call history, with redial.
+// The agent's own call history, with redial and SMS.
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError, can, rpc } from '../api/client.ts';
 import type { Contact, ContactRecord } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
+import { showConversationDialog } from '../sms/conversation.tsx';
+import { canSendSmsTo } from '../sms/recipients.ts';
 import { Button } from '../ui/button.tsx';
 import { QueryResult, withErrorToast } from '../ui/errors.tsx';
 import { formatDuration, formatTimestamp } from '../ui/format.ts';
@@ -117,6 +119,7 @@ function RecentCall({ contact }: { contact: ListedCall }): VNode {
       <Icon name={direction === 'inbound' || direction === 'outbound' ? direction : 'people'} />
       <span class="agent-list-name">{name}<small>{details.filter(Boolean).join(' · ')}</small>{contact.note && <small>{contact.note}</small>}</span>
       {contact.result && <span class="badge">{contact.result}</span>}
+      {canSendSmsTo(session, party) && <Button icon="talk" label={`SMS: ${name}`} onClick={() => showConversationDialog(session, { number: party, callId: contact.call })} />}
       {phone && party && <Button icon="phone" label={`${t.redial}: ${name}`} disabled={phone.state !== 'ready'} onClick={() => phone.dial(party)} />}
     </li>
   );

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { can } from '../api/client.ts';
 import type { DeskAgent } from '../api/types.ts';
+import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
@@ -9,13 +10,21 @@ import { formatTimestamp } from '../ui/format.ts';
 import { Icon } from '../ui/icon.tsx';
 import { MenuButton } from '../ui/menu.tsx';
 import { changeAgent, isWithCaller, makeReady, startBreak, StateBadge, StateTimer } from './agent-state.tsx';
+import { campaignStageLabels } from './campaign-messages.ts';
 import { t } from './messages.ts';
 
 const WRAP_UP_EXTENSION_SECONDS = 60;
 /** The break reason that is used when the contact centre has configured none. */
 const DEFAULT_BREAK_REASON = 'break';
 
-export function StatusCard({ agent, canBecomeReady }: { agent: DeskAgent, canBecomeReady: boolean }): VNode {
+interface StatusCardProps {
+  agent: DeskAgent;
+  /** The stage of the agent's campaign call, until its contact answers. */
+  campaignStage: string | undefined;
+  canBecomeReady: boolean;
+}
+
+export function StatusCard({ agent, campaignStage, canBecomeReady }: StatusCardProps): VNode {
   const { session, phone } = useApp();
   const [isReady, isLoggedOut, isInWrapUp] = [agent.state === 'ready', agent.state === 'logged-out', agent.state === 'wrap-up'];
   const hasNoPhone = !agent.reachable && !isLoggedOut && (!phone || phone.state === 'off');
@@ -31,7 +40,9 @@ export function StatusCard({ agent, canBecomeReady }: { agent: DeskAgent, canBec
       {/* A user who has just logged in to the desk would be confused by the heading "Logged out". */}
       {isLoggedOut
         ? <span class="agent-state" data-state="logged-out"><Icon name="power" />{t.notReady}</span>
-        : <StateBadge agent={isBreakPending ? { ...agent, reason: '' } : agent} />}
+        : campaignStage
+          ? <span class="agent-state" data-state="reserved"><Icon name="outbound" />{labelOf(campaignStageLabels, campaignStage)}</span>
+          : <StateBadge agent={isBreakPending ? { ...agent, reason: '' } : agent} />}
       {!isLoggedOut && <StateTimer agent={agent} />}
       <p class="muted">{detail}</p>
       <p class="warning-box agent-notice" role="status">{agent.disposition_due ? t.dispositionRequired : hasNoPhone && t.noPhone}</p>

@@ -34,6 +34,20 @@ export interface Methods {
   'Admin/ListReports': [ListReportsRequest, ReportList];
   'Admin/ResendReport': [ResendReportRequest, ReportList];
   'Admin/DrainGateway': [DrainGatewayRequest, GatewayInfo];
+  'Campaigns/ListCampaigns': [ListCampaignsRequest, CampaignList];
+  'Campaigns/GetCampaign': [GetCampaignRequest, CampaignInfo];
+  'Campaigns/StartCampaign': [ChangeCampaignStateRequest, CampaignInfo];
+  'Campaigns/PauseCampaign': [ChangeCampaignStateRequest, CampaignInfo];
+  'Campaigns/StopCampaign': [ChangeCampaignStateRequest, CampaignInfo];
+  'Campaigns/ImportCampaignContacts': [ImportCampaignContactsRequest, ListImportResult];
+  'Campaigns/ListCampaignContacts': [ListCampaignContactsRequest, CampaignContactList];
+  'Campaigns/ListCampaignAttempts': [ListCampaignAttemptsRequest, CampaignAttemptList];
+  'Campaigns/GetCampaignReport': [GetCampaignReportRequest, CampaignReport];
+  'Campaigns/ScheduleCampaignCallback': [ScheduleCampaignCallbackRequest, CampaignContactInfo];
+  'Campaigns/DecideCampaignPreview': [DecideCampaignPreviewRequest, DecideCampaignPreviewReply];
+  'Campaigns/AddDoNotCall': [AddDoNotCallRequest, ListImportResult];
+  'Campaigns/ListDoNotCall': [ListDoNotCallRequest, DoNotCallList];
+  'Campaigns/RemoveDoNotCall': [RemoveDoNotCallRequest, RemoveDoNotCallReply];
   'Desk/LogIn': [LogInRequest, Session];
   'Desk/ListLogIns': [ListLogInsRequest, LogInList];
   'Desk/BeginLogIn': [BeginLogInRequest, BegunLogIn];
@@ -83,6 +97,12 @@ export interface Methods {
   'Recordings/ListRecordingKeys': [ListRecordingKeysRequest, RecordingKeyList];
   'Recordings/RotateRecordingKey': [RotateRecordingKeyRequest, RecordingKeyInfo];
   'Recordings/ReencryptRecordingKeys': [ReencryptRecordingKeysRequest, RecordingKeyList];
+  'Sms/SendSms': [SendSmsRequest, SmsMessage];
+  'Sms/ListSms': [ListSmsRequest, SmsMessageList];
+  'Sms/GetSms': [GetSmsRequest, SmsMessage];
+  'Sms/ListSmsTemplates': [ListSmsTemplatesRequest, SmsTemplateList];
+  'Sms/ListSmsProviders': [ListSmsProvidersRequest, SmsProviderList];
+  'Sms/ReceiveSmsCallback': [SmsCallbackRequest, SmsCallbackReply];
   'Sounds/Keep': [SoundPiece, SoundKept];
   'Sounds/Store': [SoundPiece, SoundKept];
   'Sounds/ListPrompts': [ListPromptsRequest, ListPromptsReply];
@@ -141,6 +161,12 @@ export interface Action {
   jump?: string;
   call_back?: string;
   recording?: RecordingAction;
+  do_not_call?: boolean;
+}
+
+export interface AddDoNotCallRequest {
+  entries: DoNotCallImportRow[];
+  dry_run: boolean;
 }
 
 export interface AddEvaluationNoteRequest {
@@ -308,6 +334,10 @@ export interface AttachGateway {
   sip: string;
 }
 
+export type AttemptOutcome = 'ATTEMPT_OUTCOME_UNSPECIFIED' | 'ATTEMPT_OUTCOME_ANSWERED' | 'ATTEMPT_OUTCOME_ABANDONED' | 'ATTEMPT_OUTCOME_NO_ANSWER' | 'ATTEMPT_OUTCOME_BUSY' | 'ATTEMPT_OUTCOME_MACHINE' | 'ATTEMPT_OUTCOME_SKIPPED' | 'ATTEMPT_OUTCOME_INVALID_NUMBER' | 'ATTEMPT_OUTCOME_CARRIER_FAILURE' | 'ATTEMPT_OUTCOME_NOT_DIALLED' | 'ATTEMPT_OUTCOME_UNKNOWN' | 'ATTEMPT_OUTCOME_SENT' | 'ATTEMPT_OUTCOME_CANCELLED';
+
+export type AttemptStage = 'ATTEMPT_STAGE_UNSPECIFIED' | 'ATTEMPT_STAGE_ACCEPTED' | 'ATTEMPT_STAGE_DIALLED' | 'ATTEMPT_STAGE_ENDED';
+
 export interface Audit {
   who: string;
   role: string;
@@ -352,6 +382,8 @@ export interface BegunLogIn {
   url: string;
   state: string;
 }
+
+export type Blending = 'BLENDING_UNSPECIFIED' | 'BLENDING_INBOUND_FIRST' | 'BLENDING_OUTBOUND_FIRST';
 
 export interface Calendar {
   name: string;
@@ -530,6 +562,150 @@ export interface Caller {
   title: string;
 }
 
+export interface Campaign {
+  name: string;
+  mode: CampaignMode;
+  queue: string;
+  flow: string;
+  caller_id: string;
+  hours: Hours[];
+  zone: string;
+  ring_seconds: number;
+  calls_max: number;
+  calls_per_second_max: number;
+  blending: Blending;
+  inbound_reserve_agents: number;
+  abandon_percent_max: number;
+  abandon_prompt: string;
+  attempts_max: number;
+  retries: RetryRule[];
+  machine_detection: MachineDetection;
+  machine_prompt: string;
+  preview_seconds: number;
+  return_abandoned: string[];
+  sms_template: string;
+  sms_provider: string;
+}
+
+export interface CampaignActivity {
+  calls_preparing: number;
+  calls_ringing: number;
+  calls_connected: number;
+  agents_available: number;
+  limited_by: string;
+  answered_today: number;
+  abandoned_today: number;
+}
+
+export interface CampaignAttemptInfo {
+  call_id: number | string;
+  campaign: string;
+  contact_id: number;
+  contact_name: string;
+  number: string;
+  outcome: string;
+  disposition: string;
+  agent: string;
+  started_at_ms: number;
+  dialled_at_ms: number;
+  answered_at_ms: number;
+  ended_at_ms: number;
+  sip_status: number;
+  answers: { [key: string]: string };
+}
+
+export interface CampaignAttemptList {
+  attempts: CampaignAttemptInfo[];
+  next_page_token: string;
+}
+
+export interface CampaignAttemptRecord {
+  attempt: number;
+  campaign: string;
+  contact: number;
+  number: string;
+  stage: AttemptStage;
+  outcome: AttemptOutcome;
+  agent: string;
+  accepted_ms: number;
+  dialled_ms: number;
+  answered_ms: number;
+  connected_ms: number;
+  ended_ms: number;
+  sip_status: number;
+  answers: Kept[];
+  reason: string;
+}
+
+export interface CampaignCard {
+  campaign: string;
+  contact: number;
+  number: string;
+  name: string;
+  data: Kept[];
+  stage: string;
+  preview_until_ms: number;
+}
+
+export interface CampaignContactInfo {
+  id: number;
+  name: string;
+  numbers: string[];
+  time_zone: string;
+  state: string;
+  attempts: number;
+  outcome: string;
+  disposition: string;
+  agent: string;
+  last_attempt_at_ms: number;
+  next_attempt_at_ms: number;
+  callback_agent: string;
+  data: { [key: string]: string };
+  answers: { [key: string]: string };
+}
+
+export interface CampaignContactList {
+  contacts: CampaignContactInfo[];
+  next_page_token: string;
+}
+
+export interface CampaignInfo {
+  name: string;
+  mode: string;
+  queue: string;
+  state: string;
+  pause_reason: string;
+  state_changed_at_ms: number;
+  contacts: number;
+  contacts_pending: number;
+  contacts_in_progress: number;
+  contacts_done: number;
+  activity?: CampaignActivity;
+}
+
+export interface CampaignList {
+  campaigns: CampaignInfo[];
+}
+
+export type CampaignMode = 'CAMPAIGN_MODE_UNSPECIFIED' | 'CAMPAIGN_MODE_PROGRESSIVE' | 'CAMPAIGN_MODE_PREVIEW' | 'CAMPAIGN_MODE_PREDICTIVE' | 'CAMPAIGN_MODE_AGENTLESS' | 'CAMPAIGN_MODE_SMS';
+
+export interface CampaignReport {
+  name: string;
+  attempts: number;
+  answered: number;
+  abandoned: number;
+  contact_rate?: number;
+  abandonment_rate?: number;
+  talk_ms: number;
+  outcomes: CampaignReportCount[];
+  dispositions: CampaignReportCount[];
+}
+
+export interface CampaignReportCount {
+  name: string;
+  count: number;
+}
+
 export interface CancelCallback {
   call: number | string;
   by: string;
@@ -610,6 +786,10 @@ export interface ChangeCall {
   boost_seconds: number;
   move_to: string;
   by: string;
+}
+
+export interface ChangeCampaignStateRequest {
+  name: string;
 }
 
 export interface ChangeDocuments {
@@ -721,6 +901,10 @@ export interface Command {
   import_statistics?: ImportStatistics;
   forget_caller?: ForgetCaller;
   report_speech?: ReportSpeech;
+  offer_permits?: OfferPermits;
+  revoke_permits?: RevokePermits;
+  decide_preview?: DecidePreview;
+  report_machine_detection?: ReportMachineDetection;
 }
 
 export interface CommandSettled {
@@ -795,6 +979,14 @@ export interface ContactDisposition {
   set_at_ms: number;
 }
 
+export interface ContactImportRow {
+  row: number;
+  numbers: string[];
+  name: string;
+  time_zone: string;
+  data: { [key: string]: string };
+}
+
 export interface ContactRecord {
   contact_id: number;
   call_id: string;
@@ -826,6 +1018,7 @@ export interface ContactRecord {
   variables: { [key: string]: string };
   categories: string[];
   conversation?: ConversationMetrics;
+  sms_messages: SmsMessage[];
 }
 
 export interface ContactReport {
@@ -965,6 +1158,20 @@ export interface DateHours {
   feast_days: number;
 }
 
+export type DecideCampaignPreviewReply = { [key: string]: never };
+
+export interface DecideCampaignPreviewRequest {
+  call_id: number | string;
+  agent: string;
+  skip: boolean;
+}
+
+export interface DecidePreview {
+  call: number | string;
+  agent: string;
+  decision: PreviewDecision;
+}
+
 export interface DecisionRecord {
   call: number | string;
   queue: string;
@@ -1070,6 +1277,7 @@ export interface DeskCall {
   parties: DeskParty[];
   notes: DeskNote[];
   can_record: boolean;
+  campaign?: CampaignCard;
 }
 
 export interface DeskNews {
@@ -1134,12 +1342,52 @@ export interface DeskQueue {
   overdue_at_ms: number[];
 }
 
+export interface DialPermit {
+  attempt: number;
+  campaign: string;
+  contact: number;
+  number: string;
+  name: string;
+  data: Kept[];
+  agent: string;
+  offer_by_ms: number;
+  dial_by_ms: number;
+  agent_guaranteed: boolean;
+}
+
 export interface Disposition {
   call: string;
   result: string;
   note: string;
   choices: string[];
   required: boolean;
+}
+
+export interface DoNotCallEntry {
+  number: string;
+  source: string;
+  reason: string;
+  added_by: string;
+  added_at_ms: number;
+}
+
+export interface DoNotCallImportRow {
+  row: number;
+  number: string;
+  reason: string;
+}
+
+export interface DoNotCallList {
+  entries: DoNotCallEntry[];
+  next_page_token: string;
+}
+
+export interface DoNotCallRecord {
+  number: string;
+  source: string;
+  call: number | string;
+  campaign: string;
+  agent: string;
 }
 
 export interface Document {
@@ -1165,6 +1413,9 @@ export interface Document {
   evaluation_form?: EvaluationForm;
   sampling_rule?: SamplingRule;
   category?: Category;
+  sms_provider?: SmsProvider;
+  sms_template?: SmsTemplate;
+  campaign?: Campaign;
   tenant: string;
   title: string;
   standard_keys: boolean;
@@ -1230,6 +1481,7 @@ export interface EndLeg {
   tenure: number;
   moved_to: string[];
   sound?: Sound;
+  not_dialled: boolean;
 }
 
 export interface EndLogInRequest {
@@ -1445,6 +1697,7 @@ export interface FlowStep {
   set?: FlowSet;
   look_up?: LookUp;
   robot?: Robot;
+  sms?: SmsStep;
   ring_seconds: number;
   key: boolean;
   otherwise?: Action;
@@ -1549,6 +1802,17 @@ export interface GetCallRequest {
   call: string;
 }
 
+export interface GetCampaignReportRequest {
+  name: string;
+  from: string;
+  until: string;
+  date: string;
+}
+
+export interface GetCampaignRequest {
+  name: string;
+}
+
 export interface GetCategoryReportRequest {
   queue: string;
   agent: string;
@@ -1629,6 +1893,10 @@ export interface GetRecordingTranscriptRequest {
 
 export type GetSessionRequest = { [key: string]: never };
 
+export interface GetSmsRequest {
+  id: number;
+}
+
 export type GetStatusRequest = { [key: string]: never };
 
 export interface GetUnmatchedSpeechReportRequest {
@@ -1702,6 +1970,12 @@ export interface IceServer {
 }
 
 export type IdleSince = 'IDLE_SINCE_UNSPECIFIED' | 'IDLE_SINCE_READY' | 'IDLE_SINCE_LAST_CALL';
+
+export interface ImportCampaignContactsRequest {
+  name: string;
+  contacts: ContactImportRow[];
+  dry_run: boolean;
+}
 
 export interface ImportStatistics {
   backup_ms: number;
@@ -1791,6 +2065,33 @@ export interface ListCallsRequest {
   search?: SearchCursor;
 }
 
+export interface ListCampaignAttemptsRequest {
+  name: string;
+  contact_id: number;
+  outcome: string;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
+}
+
+export interface ListCampaignContactsRequest {
+  name: string;
+  state: string;
+  number: string;
+  page_size: number;
+  page_token: string;
+}
+
+export type ListCampaignsRequest = { [key: string]: never };
+
+export interface ListDoNotCallRequest {
+  number: string;
+  page_size: number;
+  page_token: string;
+}
+
 export type ListEvaluationFormsRequest = { [key: string]: never };
 
 export interface ListEvaluationsRequest {
@@ -1809,6 +2110,18 @@ export interface ListEvaluationsRequest {
 }
 
 export type ListGatewaysRequest = { [key: string]: never };
+
+export interface ListImportError {
+  row: number;
+  code: string;
+  message: string;
+}
+
+export interface ListImportResult {
+  added: number;
+  duplicates: number;
+  errors: ListImportError[];
+}
 
 export interface ListLogInsRequest {
   tenant: string;
@@ -1867,6 +2180,20 @@ export type ListScreensRequest = { [key: string]: never };
 
 export type ListShardsRequest = { [key: string]: never };
 
+export type ListSmsProvidersRequest = { [key: string]: never };
+
+export interface ListSmsRequest {
+  number: string;
+  direction: string;
+  state: string;
+  campaign: string;
+  call_id: number | string;
+  page_size: number;
+  page_token: string;
+}
+
+export type ListSmsTemplatesRequest = { [key: string]: never };
+
 export type ListTokensRequest = { [key: string]: never };
 
 export type ListVersionsRequest = { [key: string]: never };
@@ -1918,6 +2245,10 @@ export interface LoseGateway {
   gateway: string;
   incarnation: number;
 }
+
+export type MachineDetection = 'MACHINE_DETECTION_UNSPECIFIED' | 'MACHINE_DETECTION_OFF' | 'MACHINE_DETECTION_HANG_UP' | 'MACHINE_DETECTION_MESSAGE';
+
+export type MachineDetectionResult = 'MACHINE_DETECTION_RESULT_UNSPECIFIED' | 'MACHINE_DETECTION_RESULT_PERSON' | 'MACHINE_DETECTION_RESULT_MACHINE' | 'MACHINE_DETECTION_RESULT_BEEP' | 'MACHINE_DETECTION_RESULT_NO_BEEP';
 
 export interface MailRecord {
   message: number;
@@ -2087,6 +2418,12 @@ export interface OfferCall {
   sip_call_id: string;
 }
 
+export interface OfferPermits {
+  epoch: number;
+  permits: DialPermit[];
+  confirm: boolean;
+}
+
 export interface OrderHeard {
   leg: number;
   want: string;
@@ -2101,6 +2438,10 @@ export interface OverflowStep {
 export interface PasswordStatus {
   login_password_set_at_ms: number;
   has_sip_password: boolean;
+}
+
+export interface PermitWatermarkRecord {
+  at_ms: number;
 }
 
 export type PersonRole = 'PERSON_ROLE_UNSPECIFIED' | 'PERSON_ROLE_AGENT' | 'PERSON_ROLE_VIEWER' | 'PERSON_ROLE_SUPERVISOR' | 'PERSON_ROLE_OPERATOR' | 'PERSON_ROLE_ADMIN' | 'PERSON_ROLE_AUDITOR';
@@ -2119,6 +2460,8 @@ export interface PressDigits {
   digits: string;
   tenure: number;
 }
+
+export type PreviewDecision = 'PREVIEW_DECISION_UNSPECIFIED' | 'PREVIEW_DECISION_DIAL' | 'PREVIEW_DECISION_SKIP';
 
 export interface PreviewSpeechRequest {
   text: string;
@@ -2325,6 +2668,10 @@ export interface Record {
   mail?: MailRecord;
   call_event?: CallEventRecord;
   recording?: RecordingRecord;
+  sms_request?: SmsRequestRecord;
+  campaign_attempt?: CampaignAttemptRecord;
+  permit_watermark?: PermitWatermarkRecord;
+  do_not_call?: DoNotCallRecord;
   tenant: string;
   imported: boolean;
 }
@@ -2463,6 +2810,12 @@ export interface ReleaseLegalHoldRequest {
   id: number;
 }
 
+export type RemoveDoNotCallReply = { [key: string]: never };
+
+export interface RemoveDoNotCallRequest {
+  number: string;
+}
+
 export interface ReopenEvaluationRequest {
   id: number;
   base_version: number;
@@ -2493,6 +2846,13 @@ export type ReportEvery = 'REPORT_EVERY_UNSPECIFIED' | 'REPORT_EVERY_DAY' | 'REP
 
 export interface ReportList {
   mails: ReportMail[];
+}
+
+export interface ReportMachineDetection {
+  call: number | string;
+  leg: number;
+  owner_epoch: number;
+  result: MachineDetectionResult;
 }
 
 export interface ReportMail {
@@ -2564,9 +2924,24 @@ export interface ResultRecord {
   note: string;
 }
 
+export type RetryAction = 'RETRY_ACTION_UNSPECIFIED' | 'RETRY_ACTION_RETRY' | 'RETRY_ACTION_DONE' | 'RETRY_ACTION_DO_NOT_CALL';
+
+export interface RetryRule {
+  outcome: AttemptOutcome;
+  disposition: string;
+  action: RetryAction;
+  delay_minutes: number;
+  attempts_max: number;
+}
+
 export interface RevealedDigit {
   reference: string;
   digit: string;
+}
+
+export interface RevokePermits {
+  campaign: string;
+  numbers: string[];
 }
 
 export interface RevokeTokenRequest {
@@ -2626,6 +3001,14 @@ export interface Schedule {
   dates: DateHours[];
   seasons: Season[];
   calendars: string[];
+}
+
+export interface ScheduleCampaignCallbackRequest {
+  name: string;
+  call_id: number | string;
+  contact_id: number;
+  due_at_ms: number;
+  agent: string;
 }
 
 export interface ScheduleInfo {
@@ -2735,6 +3118,17 @@ export interface SectionScore {
 
 export type SegmentKind = 'SEGMENT_KIND_UNSPECIFIED' | 'SEGMENT_KIND_IVR' | 'SEGMENT_KIND_QUEUE' | 'SEGMENT_KIND_RING' | 'SEGMENT_KIND_TALK' | 'SEGMENT_KIND_HOLD' | 'SEGMENT_KIND_CONSULT' | 'SEGMENT_KIND_TRANSFER' | 'SEGMENT_KIND_CONFERENCE';
 
+export interface SendSmsRequest {
+  to: string;
+  text: string;
+  template: string;
+  variables: Kept[];
+  provider: string;
+  call_id: number | string;
+  idempotency_key: string;
+  dry_run: boolean;
+}
+
 export interface Session {
   token: string;
   name: string;
@@ -2750,6 +3144,7 @@ export interface Session {
   zone: string;
   queues: { [key: string]: string };
   queue_dispositions: QueueDispositions[];
+  has_sms_provider: boolean;
 }
 
 export type SessionsEnded = { [key: string]: never };
@@ -2828,6 +3223,130 @@ export interface SkillDemand {
 export interface SkillLevel {
   skill: string;
   level: number;
+}
+
+export interface SmppSettings {
+  host: string;
+  port: number;
+  tls: boolean;
+  system_id: string;
+  secret: string;
+  system_type: string;
+}
+
+export type SmsCallbackReply = { [key: string]: never };
+
+export interface SmsCallbackRequest {
+  tenant: string;
+  provider: string;
+  key: string;
+  fields: { [key: string]: string };
+}
+
+export interface SmsCallbackSettings {
+  secret: string;
+  id_field: string;
+  from_field: string;
+  to_field: string;
+  text_field: string;
+  status_field: string;
+  delivered: string[];
+  undelivered: string[];
+}
+
+export interface SmsHttpField {
+  name: string;
+  value: string;
+  secret: string;
+}
+
+export interface SmsHttpSettings {
+  url: string;
+  headers: SmsHttpField[];
+  form: SmsHttpField[];
+  body: string;
+  user: string;
+  secret: string;
+  id_path: string;
+  callback?: SmsCallbackSettings;
+}
+
+export interface SmsMessage {
+  id: number;
+  direction: string;
+  number: string;
+  local_number: string;
+  text: string;
+  state: string;
+  error: string;
+  segments: number;
+  provider: string;
+  template: string;
+  sent_by: string;
+  call_id: number | string;
+  campaign: string;
+  created_at_ms: number;
+  updated_at_ms: number;
+}
+
+export interface SmsMessageList {
+  messages: SmsMessage[];
+  next_page_token: string;
+}
+
+export interface SmsProvider {
+  name: string;
+  sender: string;
+  smpp?: SmppSettings;
+  http?: SmsHttpSettings;
+  default: boolean;
+  segments_per_second_max: number;
+  concurrency_max: number;
+  timeout_seconds: number;
+  opt_out_keywords: string[];
+}
+
+export interface SmsProviderList {
+  providers: SmsProviderStatus[];
+}
+
+export interface SmsProviderStatus {
+  name: string;
+  protocol: string;
+  state: string;
+  error: string;
+  queued: number;
+}
+
+export interface SmsRequestRecord {
+  call: number | string;
+  to: string;
+  template: string;
+  provider: string;
+  variables: Kept[];
+  campaign: string;
+}
+
+export interface SmsStep {
+  template: string;
+  to: string;
+  provider: string;
+}
+
+export interface SmsTemplate {
+  name: string;
+  text: string;
+}
+
+export interface SmsTemplateInfo {
+  name: string;
+  title: string;
+  text: string;
+  placeholders: string[];
+}
+
+export interface SmsTemplateList {
+  templates: SmsTemplateInfo[];
 }
 
 export interface Sound {
@@ -3194,6 +3713,7 @@ export interface Trunk {
   numbers: NumberForm;
   dtmf_mode: DtmfMode;
   inbound_e164: boolean;
+  campaign_percent: number;
 }
 
 export interface TrunkHost {

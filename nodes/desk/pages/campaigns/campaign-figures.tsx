@@ -6,10 +6,10 @@ import { labelOf, locale } from '../i18n.ts';
 import { DataTable } from '../ui/data-table.tsx';
 import { QueryResult } from '../ui/errors.tsx';
 import { formatNumber, formatRoundedDuration } from '../ui/format.ts';
-import { useQuery } from '../ui/hooks.ts';
+import { useQuery, useRefresh } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
-import { CampaignProgress, useRefresh } from './campaign-state.tsx';
-import { attemptOutcomes, t } from './messages.ts';
+import { CampaignProgress } from './campaign-state.tsx';
+import { attemptOutcomes, diallingLimits, t } from './messages.ts';
 import { PeriodFields, usePeriod } from './period-fields.tsx';
 
 /** A report reads all attempts of its period, so it is refreshed less often than the calls in progress. */
@@ -39,6 +39,7 @@ export function CampaignFigures({ campaign }: { campaign: CampaignInfo }): VNode
           [t.contactsPending, formatNumber(campaign.contacts_pending)], [t.contactsDone, formatNumber(campaign.contacts_done)],
           ...mode === 'sms' ? [] : calls, ...['sms', 'agentless'].includes(mode) ? [] : agents,
         ]} />
+        {campaign.state === 'running' && <p class="muted campaigns-dialling">{diallingStatus(campaign)}</p>}
       </section>
       <section class="card" aria-label={t.results}>
         <h2>{t.results}</h2>
@@ -57,6 +58,13 @@ export function CampaignFigures({ campaign }: { campaign: CampaignInfo }): VNode
       </section>
     </>
   );
+}
+
+/** Explains why a running campaign starts no more calls now. */
+function diallingStatus({ activity, contacts_pending, contacts_in_progress }: CampaignInfo): string {
+  if (!activity || !contacts_pending) return '';
+  if (activity.limited_by) return labelOf(diallingLimits, activity.limited_by);
+  return contacts_in_progress ? '' : t.noContactDue;
 }
 
 function callFigures({ answered, contact_rate, abandonment_rate, talk_ms }: CampaignReport): Figure[] {

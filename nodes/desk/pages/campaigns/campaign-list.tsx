@@ -8,9 +8,9 @@ import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { routeTo } from '../shell/router.ts';
 import { DataTable, type Column } from '../ui/data-table.tsx';
-import { useQuery } from '../ui/hooks.ts';
+import { useQuery, useRefresh } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
-import { CampaignBadge, CampaignControls, CampaignProgress, CampaignResult, LIVE_REFRESH_MS, useRefresh } from './campaign-state.tsx';
+import { CampaignBadge, CampaignControls, CampaignProgress, CampaignResult, LIVE_REFRESH_MS } from './campaign-state.tsx';
 import { campaignStates, t } from './messages.ts';
 
 export function CampaignList(): VNode {

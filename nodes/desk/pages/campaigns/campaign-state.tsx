@@ -1,6 +1,6 @@
-// Shows and changes the state of a campaign, and keeps its figures up to date.
+// Shows and changes the state of a campaign.
 import type { ComponentChildren, VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { can, rpc } from '../api/client.ts';
 import type { CampaignInfo } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
@@ -15,15 +15,6 @@ import { campaignStates, t } from './messages.ts';
 export const LIVE_REFRESH_MS = 2000;
 
 const STATE_BADGES: Record<string, string> = { running: 'badge success', paused: 'badge warning', finished: 'badge info' };
-
-/** Repeats a query after each response, while the browser tab is visible. */
-export function useRefresh({ isLoading, reload }: Query<unknown>, intervalMs: number): void {
-  useEffect(() => {
-    if (isLoading) return undefined;
-    const timer = setInterval(() => document.hidden || reload(), intervalMs);
-    return () => clearInterval(timer);
-  }, [isLoading, reload, intervalMs]);
-}
 
 /** Like `QueryResult`, but explains a missing history database. */
 export function CampaignResult<T>({ query, children }: { query: Query<T>, children: (data: T) => ComponentChildren }): VNode {

@@ -1,6 +1,7 @@
 // A campaign's contacts, each with its result so far.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { campaignTexts } from '../agent/campaign-messages.ts';
 import { can, rpc } from '../api/client.ts';
 import type { CampaignContactInfo } from '../api/types.ts';
 import { formatDateTime, useNames } from '../contacts/display-names.ts';
@@ -20,15 +21,19 @@ export function ContactTable({ name }: { name: string }): VNode {
   const [state, setState] = useState('');
   const [number, setNumber] = useState('');
   const time = (ms: number): string => ms ? formatDateTime(ms, session.zone) : '';
-  const actions = (contact: CampaignContactInfo, reload: () => void): VNode => {
+  const actions = (contact: CampaignContactInfo, reload: () => void): VNode | null => {
     const party = contact.name || contact.numbers.join(', ');
+    const canCallBack = can(session, 'Campaigns/ScheduleCampaignCallback') && contact.state !== 'do-not-call';
+    if (!canCallBack && !session.has_sms_provider) return null;
     return (
       <MenuButton icon="more" variant="plain" label={`${common.actions}: ${party}`} items={() => [
-        can(session, 'Campaigns/ScheduleCampaignCallback') && contact.state !== 'do-not-call' && {
-          label: t.scheduleCallback,
-          onSelect: () => showCallbackDialog({ party, target: { name, contact_id: contact.id }, agents: [['', t.anyAgent], ...names.agents] }).then(reload),
+        canCallBack && {
+          label: campaignTexts.scheduleCallback,
+          onSelect: () => showCallbackDialog({ party, target: { name, contact_id: contact.id }, zone: session.zone, agents: names.agents }).then(reload),
         },
-        ...contact.numbers.map((one) => ({ label: `SMS: ${one}`, onSelect: () => showConversationDialog(one, session.zone) })),
+        ...contact.numbers.map((one) => session.has_sms_provider && {
+          label: `SMS: ${one}`, onSelect: () => showConversationDialog(session, { number: one, variables: [['name', contact.name], ...Object.entries(contact.data)] }),
+        }),
       ]} />
     );
   };

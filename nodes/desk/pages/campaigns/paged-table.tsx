@@ -50,8 +50,8 @@ export function PagedTable<Row>({ label, search, loadPage, rowKey, columns, acti
         <Button onClick={query.reload}>{t.refresh}</Button>
         <ExportButtons name={fileName} sheet={exportAll} />
       </div>
-      <CampaignResult query={query}>
-        {([rows]) => <DataTable label={label} rows={rows} rowKey={rowKey} columns={columns} emptyText={common.noMatches} actions={actions && ((row) => actions(row, query.reload))} />}
+      <CampaignResult<[Row[], string]> query={query}>
+        {([rows]) => <DataTable<Row> label={label} rows={rows} rowKey={rowKey} columns={columns} emptyText={common.noMatches} actions={actions && ((row) => actions(row, query.reload))} />}
       </CampaignResult>
       <Pager paging={paging} count={query.data?.[0].length} nextToken={query.data?.[1]} />
     </section>

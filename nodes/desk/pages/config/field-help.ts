@@ -150,6 +150,11 @@ export const FIELD_HELP: Record<string, Translations> = {
   ],
   'centre.language': ['The default language of prompts, such as en.', 'Die Standardsprache der Ansagen, etwa de.', 'Язык аудиороликов по умолчанию, например ru.'],
   'centre.number': ['The number that called parties see.', 'Die Nummer, die Angerufene sehen.', 'Номер, который видят вызываемые абоненты.'],
+  'campaign.hours': [
+    'In each contact’s time zone. Nobody is called or texted outside these hours.',
+    'In der Zeitzone des jeweiligen Kontakts. Außerhalb dieser Zeiten wird niemand angerufen und keine SMS gesendet.',
+    'В часовом поясе каждого контакта. Вне этих часов кампания не звонит и не отправляет SMS.',
+  ],
   hours: ['For a whole day, enter midnight as both the start and the end.', 'Für einen ganzen Tag geben Sie 00:00 bis 00:00 ein.', 'Для целых суток укажите с 00:00 до 00:00.'],
   dates: ['These dates override the weekly hours.', 'Diese Tage haben Vorrang vor den wöchentlichen Zeiten.', 'Эти даты важнее часов по дням недели.'],
   calendars: ['The dates in these calendars apply too.', 'Die Tage dieser Kalender gelten ebenfalls.', 'Даты из этих календарей тоже действуют.'],

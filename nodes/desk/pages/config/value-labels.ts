@@ -163,6 +163,10 @@ export const VALUE_LABELS: Record<string, Translations> = {
   'voicemail.updated': ['Voicemail updated', 'Voicemail geändert', 'Голосовое сообщение изменено'],
   'recording.ready': ['Recording ready', 'Aufzeichnung verfügbar', 'Запись готова'],
   'transcript.ready': ['Transcript ready', 'Transkript verfügbar', 'Расшифровка готова'],
+  'sms.received': ['SMS received', 'SMS empfangen', 'SMS получено'],
+  'sms.updated': ['SMS status changed', 'SMS-Status geändert', 'Статус SMS изменён'],
+  'campaign.state_changed': ['Campaign status changed', 'Kampagnenstatus geändert', 'Статус кампании изменён'],
+  'campaign.attempt_ended': ['Campaign attempt ended', 'Kampagnenversuch beendet', 'Попытка кампании завершена'],
 
   'shrove-monday': ['Shrove Monday', 'Rosenmontag', 'Розенмонтаг'],
   'ash-wednesday': ['Ash Wednesday', 'Aschermittwoch', 'Пепельная среда'],

@@ -1,4 +1,4 @@
-// The page of one ended call: its recording, transcript, timeline, details, dispositions and evaluations.
+// The page of one ended call: its recording, transcript, timeline, details, dispositions, text messages and evaluations.
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { ApiError, can, rpc } from '../api/client.ts';
@@ -7,6 +7,7 @@ import { labelOf } from '../i18n.ts';
 import { ContactEvaluations } from '../quality/contact-evaluations.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { routeTo } from '../shell/router.ts';
+import { ContactMessages } from '../sms/contact-messages.tsx';
 import { ConversationCard } from '../transcripts/conversation-card.tsx';
 import type { SearchHit } from '../transcripts/search-filters.ts';
 import { TranscriptCards } from '../transcripts/transcript-card.tsx';
@@ -42,7 +43,7 @@ export function ContactDetails({ callId, contactId, hit, backRoute }: { callId: 
       </div>
       <QueryResult query={query}>
         {() => {
-          if (contact) return <StoredContact contact={contact} hit={hit} />;
+          if (contact) return <StoredContact contact={contact} hit={hit} onChanged={query.reload} />;
           return explanation ? <Timeline entries={callTimeline(explanation.records, names)} /> : <p class="warning-box" role="alert">{t.notFound}</p>;
         }}
       </QueryResult>
@@ -61,7 +62,7 @@ async function findCall(session: Session, callId: string, contactId: number): Pr
   return { explanation: await rpc('Admin/ExplainCall', { call: callId }).catch(ignoreAbsence) };
 }
 
-function StoredContact({ contact, hit }: { contact: ContactRecord, hit: SearchHit }): VNode {
+function StoredContact({ contact, hit, onChanged }: { contact: ContactRecord, hit: SearchHit, onChanged: () => void }): VNode {
   const [{ session }, names] = [useApp(), useNames()];
   const call = useCallPlayback(contact.call_id, contact.started_at_ms, contact.ended_at_ms);
   const [{ playback }, hasRecordings] = [call, call.recordings.data !== undefined];
@@ -111,6 +112,7 @@ function StoredContact({ contact, hit }: { contact: ContactRecord, hit: SearchHi
             </div>
           ))}
         </section>
+        <ContactMessages contact={contact} onChanged={onChanged} />
         {variables.length > 0 && <section class="card" aria-label={t.variables}><h2>{t.variables}</h2><Details rows={variables} /></section>}
       </div>
     </div>

@@ -10,15 +10,13 @@ import { errorMessage, showToast } from '../ui/errors.tsx';
 import { Field } from '../ui/field.tsx';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
-import { FILE_MEGABYTES_MAX, applyImport, previewImport, type ColumnChoice, type ImportPreview } from './import-preview.ts';
+import { SPREADSHEET_TYPES, readChosenFile } from './chosen-file.ts';
+import { applyImport, previewImport, type ColumnChoice, type ImportPreview } from './import-preview.ts';
 import { meaningLabels, t, titles } from './messages.ts';
 import { Changes, ColumnMapping, Problems } from './preview-parts.tsx';
 
 /** The kinds of document that can be imported. */
 export const IMPORTABLE_KINDS: readonly string[] = Object.keys(titles);
-
-const SPREADSHEET_TYPES = '.xlsx,.xls,.ods,.csv,.tsv,.txt';
-const FILE_NAME_LENGTH_MAX = 80;
 
 /** Resolves to true if a file was imported. */
 export async function showImportDialog(kind: string): Promise<boolean> {
@@ -45,13 +43,11 @@ function ImportDialog({ kind, onClose }: { kind: string, onClose: (isImported: b
 
   async function chooseFile(chosen: File | undefined): Promise<void> {
     if (!chosen) return;
-    const isTooLarge = chosen.size > FILE_MEGABYTES_MAX * 2 ** 20;
-    // The content is copied, because a browser refuses to read a file again after it has been edited.
-    const content = isTooLarge ? undefined : await chosen.arrayBuffer().catch(() => undefined);
-    const name = [...chosen.name].slice(-FILE_NAME_LENGTH_MAX).join('');
-    if (name !== file?.name) setChoices([]);
-    setFile(content && { name, content: new Blob([content]) });
-    setFileError(content ? undefined : isTooLarge ? t.tooLarge(FILE_MEGABYTES_MAX) : t.unreadable);
+    const read = await readChosenFile(chosen);
+    const [next, error] = typeof read === 'string' ? [undefined, read] : [read, undefined];
+    if (next?.name !== file?.name) setChoices([]);
+    setFile(next);
+    setFileError(error);
     setSaveError(undefined);
   }
 

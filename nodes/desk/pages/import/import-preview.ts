@@ -4,9 +4,6 @@ import type { ApplyReply, DocumentError } from '../api/types.ts';
 import { ATTEMPTS_MAX, isStale } from '../config/documents.ts';
 import { describeError } from '../config/server-errors.ts';
 
-/** The server's limit for an imported file. */
-export const FILE_MEGABYTES_MAX = 8;
-
 /** The user's correction of one column. An empty `meaning` ignores the column. */
 export interface ColumnChoice {
   sheet: number;

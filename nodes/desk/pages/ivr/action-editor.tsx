@@ -84,6 +84,7 @@ function TargetFields({ index, path, action, place, kind }: ActionEditorProps & 
         {(attributes) => <select {...attributes} value={asText(value)} onChange={(event) => set(event.currentTarget.value)}><Options options={Object.entries(recordingActions)} /></select>}
       </InputFrame>
     );
+    case 'do-not-call': return <p class="muted ivr-wide">{t.doNotCallHelp}</p>;
     case 'jump': {
       const jumpTo = (target: number): void => {
         const { steps, label } = ensureLabel(editor.steps, target);

@@ -8,10 +8,10 @@ export type Action = ConfigValue;
 export const STEPS_MAX = 500;
 export const DTMF_KEYS = [...'1234567890*#'];
 
-export const ACTION_KINDS = ['queue', 'agent', 'number', 'sip', 'voicemail', 'callback', 'flow', 'jump', 'recording', 'hang-up'] as const;
+export const ACTION_KINDS = ['queue', 'agent', 'number', 'sip', 'voicemail', 'callback', 'flow', 'jump', 'recording', 'do-not-call', 'hang-up'] as const;
 export type ActionKind = typeof ACTION_KINDS[number] | 'again';
 /** An `ask` step is a `menu`, collects `digits` or is a `survey`. */
-export type StepKind = ActionKind | 'say' | 'menu' | 'digits' | 'survey' | 'wait' | 'set' | 'http-lookup' | 'bot' | 'unknown';
+export type StepKind = ActionKind | 'say' | 'menu' | 'digits' | 'survey' | 'wait' | 'set' | 'http-lookup' | 'bot' | 'sms' | 'unknown';
 
 /** The keys that a spoken intent may have beside its action and its `phrases`. */
 export const CONFIRM_PROMPT = 'confirm-prompt';
@@ -57,7 +57,7 @@ export function stepKind(step: Step | undefined): StepKind {
   const has = (key: string): boolean => valueOf(step, key) !== undefined;
   if (has('say')) return 'say';
   if (has('ask')) return has('keep') ? 'digits' : has('csat') ? 'survey' : 'menu';
-  return (['http-lookup', 'bot', 'wait', 'set'] as const).find(has) ?? actionKind(step) ?? 'unknown';
+  return (['http-lookup', 'bot', 'wait', 'set', 'sms'] as const).find(has) ?? actionKind(step) ?? 'unknown';
 }
 
 export function isConditional(step: Step | undefined): boolean {
@@ -112,7 +112,7 @@ export function continuesToNext(step: Step | undefined): boolean {
   const kind = stepKind(step);
   if (isConditional(step)) return true;
   if (kind !== 'menu' && kind !== 'bot') return mayReturn(step);
-  return branchesOf(step).some(({ group, action }) => group === 'otherwise' ? mayReturn(action) : ['voicemail', 'recording'].includes(actionKind(action) ?? ''));
+  return branchesOf(step).some(({ group, action }) => group === 'otherwise' ? mayReturn(action) : ['voicemail', 'recording', 'do-not-call'].includes(actionKind(action) ?? ''));
 }
 
 /** Returns the field that holds what a step plays. */
@@ -125,6 +125,12 @@ export function promptOfAction(action: Action | undefined): string {
   const hangUp = valueOf(action, 'hang-up');
   if (typeof hangUp === 'string') return hangUp;
   return isMapping(hangUp) ? asText(hangUp['prompt']) : asText(asMapping(valueOf(action, 'voicemail'))['greeting']);
+}
+
+/** Returns the settings of an `sms` step, which may be written as only the name of its template. */
+export function smsSettings(step: Step | undefined): ConfigMapping {
+  const value = valueOf(step, 'sms');
+  return isMapping(value) ? value : { template: asText(value) };
 }
 
 /** Returns the prompts that a step can play, once for each use. */

@@ -2,7 +2,7 @@
 import { asList, asMapping, type ConfigDocument } from '../config/values.ts';
 import { promptVersions } from '../prompts/prompt-content.ts';
 import { layOut } from './flow-layout.ts';
-import { BUILT_IN_INTENTS, actionKind, branchesOf, isSpokenIntent, keyOf, phrasesOf, promptsOf, stepKind, textOf, valueOf, type Action, type Branch } from './flow-model.ts';
+import { BUILT_IN_INTENTS, actionKind, branchesOf, isSpokenIntent, keyOf, phrasesOf, promptsOf, smsSettings, stepKind, textOf, valueOf, type Action, type Branch } from './flow-model.ts';
 import { t } from './messages.ts';
 
 export const stepPath = (index: number): string => `steps[${index}]`;
@@ -29,6 +29,7 @@ export function findProblems(flow: ConfigDocument, findPrompt: (name: string) =>
     if (!reachable.has(index)) problems.set(path, t.unreachable);
     if (stepKind(step) === 'menu' && branches.length === 1 && !valueOf(step, 'extensions')) problems.set(`${path}.keys`, t.needsKey);
     for (const [key, value] of Object.entries(asMapping(valueOf(step, 'when')))) if (value === '') problems.set(`${path}.when.${key}`, t.incompleteCondition);
+    if (stepKind(step) === 'sms' && !smsSettings(step)['template']) problems.set(`${path}.sms.template`, t.chooseTemplate);
     checkAction(step, path);
     for (const branch of branches) checkAction(branch.action, branchPath(index, branch));
     for (const branch of branches.filter((other) => isSpokenIntent(step, other) && !BUILT_IN_INTENTS.includes(other.name))) {

@@ -20,6 +20,8 @@ export const stepNames = defineMessages({
   'flow': ['Go to flow', 'Zu Ablauf wechseln', 'Переход к сценарию'],
   'jump': ['Go to step', 'Zu Schritt springen', 'Переход к шагу'],
   'recording': ['Call recording', 'Gesprächsaufzeichnung', 'Запись разговора'],
+  'sms': ['Send SMS', 'SMS senden', 'Отправить SMS'],
+  'do-not-call': ['Add to do-not-call list', 'Auf die Sperrliste setzen', 'Добавить в стоп-лист'],
   'hang-up': ['Hang up', 'Auflegen', 'Завершить вызов'],
   'again': ['Repeat menu', 'Menü wiederholen', 'Повторить меню'],
   'unknown': ['Unknown step', 'Unbekannter Schritt', 'Неизвестный шаг'],
@@ -194,6 +196,11 @@ export const t = defineMessages({
   editHours: ['Edit hours', 'Zeiten bearbeiten', 'Изменить часы'],
   newHours: ['New business hours', 'Neue Öffnungszeiten', 'Новые часы работы'],
   useHours: ['Use these hours', 'Zeiten übernehmen', 'Применить'],
+  doNotCallHelp: [
+    'Campaigns no longer call or text the customer’s number. The flow then continues with its next step.',
+    'Kampagnen rufen die Nummer des Kunden nicht mehr an und senden ihr keine SMS. Danach geht der Ablauf mit dem nächsten Schritt weiter.',
+    'Кампании больше не будут звонить и отправлять SMS на номер клиента. Затем сценарий переходит к следующему шагу.',
+  ],
 
   // Errors.
   unreachable: [
@@ -203,6 +210,7 @@ export const t = defineMessages({
   ],
   chooseStep: ['Choose the step to go to.', 'Wählen Sie den Zielschritt.', 'Выберите шаг для перехода.'],
   chooseMailbox: ['Choose who receives the voicemail.', 'Wählen Sie, wer die Voicemail erhält.', 'Выберите получателя голосовой почты.'],
+  chooseTemplate: ['Choose the SMS template.', 'Wählen Sie die SMS-Vorlage.', 'Выберите шаблон SMS.'],
   chooseDestination: ['Choose where the call goes.', 'Wählen Sie, wohin der Anruf geht.', 'Укажите, куда направить вызов.'],
   incompleteCondition: ['Complete the condition.', 'Vervollständigen Sie die Bedingung.', 'Заполните условие.'],
   needsKey: ['Add at least one key or spoken intent.', 'Fügen Sie mindestens eine Taste oder einen Intent hinzu.', 'Добавьте хотя бы одну клавишу или намерение.'],

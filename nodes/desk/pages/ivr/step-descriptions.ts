@@ -5,7 +5,7 @@ import { BUILT_IN_PROMPTS } from '../prompts/built-in-prompts.ts';
 import { versionFor, type PromptVersion } from '../prompts/prompt-content.ts';
 import type { IconName } from '../ui/icon.tsx';
 import type { FlowEditor } from './flow-editor-state.ts';
-import { isConditional, promptOfAction, speechKey, stepKind, textOf, valueOf, type Branch, type Step, type StepKind } from './flow-model.ts';
+import { isConditional, promptOfAction, smsSettings, speechKey, stepKind, textOf, valueOf, type Branch, type Step, type StepKind } from './flow-model.ts';
 import { conditionNames, recordingActions, stepNames, t } from './messages.ts';
 
 /** A conditional jump is drawn as a decision, which is `hours` if it checks only the opening hours. */
@@ -14,7 +14,7 @@ export type CardKind = StepKind | 'hours' | 'condition';
 export const STEP_ICONS: Record<CardKind, IconName> = {
   'say': 'speaker', 'menu': 'keypad', 'digits': 'keypad', 'survey': 'check', 'wait': 'pause', 'set': 'settings', 'http-lookup': 'globe', 'bot': 'talk',
   'queue': 'people', 'agent': 'headset', 'number': 'phone', 'sip': 'phone', 'voicemail': 'voicemail', 'callback': 'outbound', 'flow': 'branch', 'jump': 'forward',
-  'recording': 'record', 'hang-up': 'hangUp', 'again': 'undo', 'hours': 'clock', 'condition': 'branch', 'unknown': 'warning',
+  'recording': 'record', 'sms': 'mail', 'do-not-call': 'lock', 'hang-up': 'hangUp', 'again': 'undo', 'hours': 'clock', 'condition': 'branch', 'unknown': 'warning',
 };
 
 export function cardKind(step: Step | undefined): CardKind {
@@ -71,7 +71,8 @@ export function describeStep(editor: FlowEditor, step: Step | undefined): string
     return asList(valueOf(step, speech)).map((part) => isMapping(part) ? `{${describeValue(Object.values(part)[0])}}` : describePrompt(editor, asText(part))).join(' ');
   }
   switch (kind) {
-    case 'again': return '';
+    case 'again': case 'do-not-call': return '';
+    case 'sms': return asText(smsSettings(step)['template']) || t.notChosen;
     case 'unknown': return describeValue(step);
     case 'hang-up': return promptOfAction(step) && describePrompt(editor, promptOfAction(step));
     case 'recording': return labelOf(recordingActions, textOf(step, kind));

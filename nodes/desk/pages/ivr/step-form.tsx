@@ -10,7 +10,7 @@ import { BranchEditor, NamedBranches } from './branch-editors.tsx';
 import { ConditionEditor } from './condition-editor.tsx';
 import { replaceStep, setLabel, withField } from './flow-edits.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
-import { actionKind, fieldsOf, isConditional, speechKey, stepKind, textOf, valueOf, type Action, type Step, type StepKind } from './flow-model.ts';
+import { actionKind, fieldsOf, isConditional, smsSettings, speechKey, stepKind, textOf, valueOf, type Action, type Step, type StepKind } from './flow-model.ts';
 import { stepPath } from './flow-problems.ts';
 import { t } from './messages.ts';
 import { SpeechEditor } from './speech-editor.tsx';
@@ -65,6 +65,7 @@ export function StepForm({ index, onClose }: { index: number, onClose: () => voi
       {kind === 'set' && (
         <SchemaFields section="set-step" path={`${path}.set`} errors={errors} value={asMapping(valueOf(step, 'set'))} onChange={(set) => setStep(withField(step, 'set', set))} />
       )}
+      {kind === 'sms' && <SchemaFields section="sms-step" path={`${path}.sms`} errors={errors} value={smsSettings(step)} onChange={(sms) => setStep(withField(step, 'sms', sms))} />}
       {kind === 'unknown' && <p class="muted">{t.unknownStepHelp}</p>}
       {schemaFields(main)}
       {(kind === 'menu' || kind === 'bot' || valueOf(step, 'keys') !== undefined) && <NamedBranches index={index} group={kind === 'bot' ? 'intents' : 'keys'} />}

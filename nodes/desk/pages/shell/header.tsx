@@ -1,6 +1,7 @@
 // The header of every page: navigation, connection status, the user menu and banners.
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { PreviewBanner } from '../agent/campaign-preview.tsx';
 import { PhoneBanner } from '../agent/phone-banner.tsx';
 import { showChangePasswordDialog } from '../passwords/password-dialogs.tsx';
 import { AlertBanner } from '../supervisor/alert-banner.tsx';
@@ -43,6 +44,7 @@ export function Header({ sections, current, onLogOut }: { sections: Section[], c
         <p class="banner stale-banner" role="alert"><Icon name="warning" /><span>{t.connectionLost} {formatTimeWithSeconds(live.updatedAtMs)}</span></p>
       )}
       <PhoneBanner />
+      <PreviewBanner />
       {canMonitor(session) && <><MonitoringBar /><AlertBanner /></>}
       <Broadcasts />
     </header>

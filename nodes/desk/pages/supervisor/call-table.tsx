@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { stateLabel, stateRank } from '../agent/agent-state.tsx';
 import { placedBy } from '../agent/call-details.ts';
+import { campaignStageLabels } from '../agent/campaign-messages.ts';
 import { decimalCallId, rpc, type Request } from '../api/client.ts';
 import type { LiveState } from '../api/live-state.ts';
 import { serverTime } from '../api/server-clock.ts';
@@ -24,21 +25,23 @@ import { severityAtLeast, type Severity } from './thresholds.ts';
 const DEFAULT_PRIORITY = 5;
 
 const sinceMs = (call: DeskCall): number => call.talks_since_ms || call.waits_since_ms || call.since_ms;
-/** Returns the other party of a call: its caller, or the number that an agent has dialled. */
-const partyOf = (call: DeskCall): string => placedBy(call) ? call.number_title || call.number : call.caller_title || call.caller || t.unknownCaller;
+const isDialled = (call: DeskCall): boolean => Boolean(call.campaign ?? placedBy(call));
+/** Returns the other party of a call: its caller, or the number that an agent or a campaign has dialled. */
+const partyOf = (call: DeskCall): string => isDialled(call) ? call.campaign?.name || call.number_title || call.number : call.caller_title || call.caller || t.unknownCaller;
 
 export function CallTable({ filter }: { filter: RowFilter }): VNode {
   const [app, settings] = [useApp(), useAlertSettings()];
   const { session, live } = app;
   const queueOf = (call: DeskCall): string => titleIn(live.queues, call.queue);
   const agentOf = (call: DeskCall): string => titleIn(live.agents, placedBy(call) && call.hands.includes(placedBy(call)) ? placedBy(call) : call.agent);
-  const stateOf = (call: DeskCall): string => labelOf(callStateLabels, call.state);
+  const stateOf = (call: DeskCall): string => (
+    call.campaign && call.campaign.stage !== 'answered' ? labelOf(campaignStageLabels, call.campaign.stage) : labelOf(callStateLabels, call.state));
   function severityOf(call: DeskCall): Severity {
     const seconds = (serverTime() - sinceMs(call)) / 1000;
     return call.talks_since_ms ? severityAtLeast(seconds / 60, settings.call) : call.waits_since_ms && !call.callback ? severityAtLeast(seconds, settings.longest) : 0;
   }
   const columns: Column<DeskCall>[] = [
-    { title: common.caller, value: partyOf, render: (call) => <>{placedBy(call) && <span role="img" aria-label={t.outbound}><Icon name="outbound" /></span>}{partyOf(call)}</> },
+    { title: common.caller, value: partyOf, render: (call) => <>{isDialled(call) && <span role="img" aria-label={t.outbound}><Icon name="outbound" /></span>}{partyOf(call)}</> },
     { title: common.status, value: stateOf },
     { title: common.time, value: (call) => -sinceMs(call), render: (call) => <Measured severity={severityOf(call)}><Timer sinceMs={sinceMs(call)} /></Measured>, numeric: true },
     { title: common.queue, value: queueOf },
@@ -50,7 +53,7 @@ export function CallTable({ filter }: { filter: RowFilter }): VNode {
       <ListenButton app={app} call={call} name={partyOf(call)} />
       <RowMenu name={partyOf(call)} items={() => [
         ...monitorMenuItems(app, call),
-        ...call.talks_since_ms ? [] : waitingCallItems(live, call),
+        ...call.talks_since_ms || (call.campaign && call.state === 'calling') ? [] : waitingCallItems(live, call),
         { label: t.hangUp, danger: true, onSelect: () => hangUp(call) },
       ]} />
     </>

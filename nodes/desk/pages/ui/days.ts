@@ -24,7 +24,12 @@ export function wallClockMs(ms: number, zone: string): number {
 
 /** Returns the timestamp at which a day starts in a time zone. */
 export function startOfDay(date: string, zone: string): number {
-  const utc = Date.parse(`${date}T00:00:00Z`);
+  return timestampOf(`${date}T00:00`, zone);
+}
+
+/** Returns the first timestamp at which a time zone's clock has reached the value of a `datetime-local` input, such as `2026-05-01T14:00`. */
+export function timestampOf(dateTime: string, zone: string): number {
+  const utc = Date.parse(`${dateTime}Z`);
   // The UTC offsets of the day before and the day after differ around a daylight saving change, which can even skip midnight.
   const candidates = [utc - DAY_MS, utc + DAY_MS].map((ms) => utc - (wallClockMs(ms, zone) - ms));
   return Math.min(...candidates.filter((ms) => wallClockMs(ms, zone) >= utc));

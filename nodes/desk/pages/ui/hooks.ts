@@ -37,6 +37,15 @@ export function useQuery<T>(load: () => Promise<T>, dependencies: readonly unkno
   return { data: current?.data, error: current?.error, isLoading: current?.attempt !== attempt, reload };
 }
 
+/** Repeats a query after each response, while the browser tab is visible. */
+export function useRefresh({ isLoading, reload }: Query<unknown>, intervalMs: number): void {
+  useEffect(() => {
+    if (isLoading) return undefined;
+    const timer = setInterval(() => document.hidden || reload(), intervalMs);
+    return () => clearInterval(timer);
+  }, [isLoading, reload, intervalMs]);
+}
+
 let lastId = 0;
 
 /** Returns an element ID. Preact's `useId` is unique only within one render root, and each dialog has its own. */

@@ -1,0 +1,83 @@
+// The dialog that schedules another call to a campaign's contact. Agents and supervisors both use it.
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { rpc, type Request } from '../api/client.ts';
+import { serverTime } from '../api/server-clock.ts';
+import type { ScheduleCampaignCallbackRequest } from '../api/types.ts';
+import { defineMessages } from '../i18n.ts';
+import { Button } from '../ui/button.tsx';
+import { DAY_MS, dateTimeOf, timestampOf } from '../ui/days.ts';
+import { Dialog, showDialog } from '../ui/dialog.tsx';
+import { errorMessage, showToast } from '../ui/errors.tsx';
+import { Field, Options } from '../ui/field.tsx';
+import { common } from '../ui/messages.ts';
+
+const t = defineMessages({
+  schedule: ['Schedule', 'Planen', 'Запланировать'],
+  title: [(party: string) => `Callback: ${party}`, (party: string) => `Rückruf: ${party}`, (party: string) => `Обратный звонок: ${party}`],
+  time: ['Date and time', 'Datum und Uhrzeit', 'Дата и время'],
+  timeHelp: [
+    (zone: string) => `In ${zone}. The contact is called only within the calling hours, while the campaign runs.`,
+    (zone: string) => `In ${zone}. Der Kontakt wird nur innerhalb der Anrufzeiten angerufen, solange die Kampagne läuft.`,
+    (zone: string) => `Пояс ${zone}. Звонок состоится только в часы обзвона и при запущенной кампании.`,
+  ],
+  anyAgent: ['Any agent', 'Beliebiger Agent', 'Любой оператор'],
+  scheduled: ['The callback was scheduled.', 'Der Rückruf wurde geplant.', 'Обратный звонок запланирован.'],
+});
+
+interface CallbackOptions {
+  /** The contact's name or number. */
+  party: string;
+  /** The campaign, and either the call or the contact. */
+  target: Request<Pick<ScheduleCampaignCallbackRequest, 'name' | 'call_id' | 'contact_id'>>;
+  /** The tenant's time zone. */
+  zone: string;
+  /** The agents for whom the callback can be reserved. */
+  agents: readonly (readonly [name: string, title: string])[];
+  /** The agent who is selected at first. If unset, any agent can take the callback. */
+  agent?: string;
+}
+
+export function showCallbackDialog(options: CallbackOptions): Promise<unknown> {
+  return showDialog((close) => <CallbackDialog {...options} onClose={() => close()} />);
+}
+
+function CallbackDialog({ party, target, zone, agents, agent: initialAgent = '', onClose }: CallbackOptions & { onClose: () => void }): VNode {
+  const inputValue = (daysAhead: number): string => dateTimeOf(serverTime() + daysAhead * DAY_MS, zone).slice(0, 16).replace(' ', 'T');
+  const [time, setTime] = useState(() => inputValue(1));
+  const [agent, setAgent] = useState(initialAgent);
+  const [isSaving, setSaving] = useState(false);
+  const [error, setError] = useState('');
+
+  async function save(event: Event): Promise<void> {
+    event.preventDefault();
+    if (isSaving) return;
+    setSaving(true);
+    try {
+      await rpc('Campaigns/ScheduleCampaignCallback', { ...target, due_at_ms: timestampOf(time, zone), agent });
+      onClose();
+      showToast(t.scheduled);
+    } catch (failure) {
+      setError(errorMessage(failure));
+      setSaving(false);
+    }
+  }
+
+  return (
+    <Dialog title={t.title(party)} onClose={onClose}>
+      <form class="stack" onSubmit={save}>
+        <Field label={t.time} help={t.timeHelp(zone || 'UTC')}>
+          {(attributes) => <input {...attributes} type="datetime-local" required min={inputValue(0)} max={inputValue(365)} value={time} onInput={(event) => setTime(event.currentTarget.value)} />}
+        </Field>
+        <Field label={common.agent}>
+          {(attributes) => <select {...attributes} value={agent} onChange={(event) => setAgent(event.currentTarget.value)}><Options options={[['', t.anyAgent], ...agents]} /></select>}
+        </Field>
+        {error && <p class="error-box" role="alert">{error}</p>}
+        <footer>
+          <Button onClick={onClose}>{common.cancel}</Button>
+          <Button type="submit" variant="primary" aria-disabled={isSaving}>{t.schedule}</Button>
+        </footer>
+      </form>
+    </Dialog>
+  );
+}
