@@ -174,3 +174,10 @@ test('a spoken intent follows its label, and keeps its phrases when its steps ar
   assert.deepEqual(problemPaths(deleteStep(steps, 1)), ['steps[0].intents.billing.jump']);
   assert.deepEqual(problemPaths([withIntentSetting(SPOKEN_MENU, 'billing', 'phrases', undefined)]), ['steps[0].intents.billing.phrases']);
 });
+
+test('the flow continues after an SMS and after a do-not-call key', () => {
+  const steps = [{ sms: 'reminder' }, { sms: { to: 'mobile' } }, { ask: 'menu', keys: { 9: 'do-not-call' }, otherwise: 'hang-up' }, 'do-not-call', 'hang-up'];
+  assert.deepEqual(steps.map(stepKind), ['sms', 'sms', 'menu', 'do-not-call', 'hang-up']);
+  assert.deepEqual(steps.map(continuesToNext), [true, true, true, true, false]);
+  assert.deepEqual([...findProblems({ kind: 'Flow', name: 'renewal', steps }, () => undefined).keys()], ['steps[1].sms.template']);
+});
