@@ -10,8 +10,10 @@ CREATE TABLE stored_campaigns (
     -- The Campaign document and the relevant part of the Centre document, as hexadecimal protobuf. Ingest reads them.
     document TEXT,
     centre TEXT,
-    -- When a node last confirmed that the document exists.
+    -- When the document was created, when a node last confirmed that it exists, and when it was found to be deleted.
+    created_at TIMESTAMPTZ,
     confirmed_at TIMESTAMPTZ,
+    deleted_at TIMESTAMPTZ,
     -- The failures since the last attempt that the carrier accepted.
     carrier_failures BIGINT NOT NULL DEFAULT 0,
     invalid_numbers BIGINT NOT NULL DEFAULT 0,
@@ -51,6 +53,8 @@ CREATE TABLE stored_campaign_contacts (
 CREATE INDEX campaign_contacts_by_state ON stored_campaign_contacts (campaign_id, state, campaign_contact_id);
 CREATE INDEX campaign_contacts_by_due_time
     ON stored_campaign_contacts (campaign_id, due_list, priority, due_at, campaign_contact_id) WHERE due_list IS NOT NULL;
+CREATE INDEX campaign_contacts_by_closing_time
+    ON stored_campaign_contacts (tenant, updated_at) WHERE state IN ('done', 'do-not-call');
 
 -- Finds duplicates. A number is stored as an integer, which halves the index that an import writes at random.
 CREATE TABLE campaign_numbers (

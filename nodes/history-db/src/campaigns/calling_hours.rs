@@ -1,8 +1,8 @@
 //! Checks a campaign's calling hours in every time zone that a contact may be in.
 //!
 //! The contact's own time zones come first, and then the campaign's `zone`. Without either, the
-//! tenant's time zone applies to numbers in its country, and a foreign number must be within the
-//! hours in all time zones of its country.
+//! time must be within the hours in all time zones of the number's country. That includes the
+//! tenant's own country, because 09:00 in New York is 06:00 in California.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -68,8 +68,7 @@ fn candidates<'a>(campaign: &'a CampaignRow, item: &'a str) -> &'a str {
     } else if !campaign.document.zone.is_empty() {
         &campaign.document.zone
     } else {
-        let foreign = COUNTRY_ZONES.get(item).copied();
-        foreign.filter(|zones| zones.split(' ').all(|it| it != tenant_zone)).unwrap_or(tenant_zone)
+        COUNTRY_ZONES.get(item).copied().unwrap_or(tenant_zone)
     }
 }
 

@@ -7,7 +7,8 @@ use super::{MINUTE_MS, optional_time};
 use crate::{Error, Row, Transaction, Value, ingest::columns};
 
 const COLUMNS: &str = "campaign_id, campaign, state, pause_reason, state_changed_at, document,
-    centre, confirmed_at, carrier_failures, invalid_numbers, last_contact_id";
+    centre, confirmed_at, carrier_failures, invalid_numbers, last_contact_id, created_at,
+    deleted_at";
 
 /// Whether a campaign dials.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,7 +43,10 @@ pub(super) struct CampaignRow {
     pub(super) document: Campaign,
     /// The tenant's time zone, country and rules for callback numbers.
     pub(super) centre: Centre,
+    pub(super) created_ms: u64,
     pub(super) confirmed_ms: u64,
+    /// 0 while the document exists.
+    pub(super) deleted_ms: u64,
     pub(super) carrier_failures: i64,
     pub(super) invalid_numbers: i64,
     pub(super) last_contact_id: i64,
@@ -73,6 +77,7 @@ impl CampaignRow {
     /// a minute, so that most leases do not write the row.
     pub(super) fn confirm(&mut self, document: &Campaign, task: &CampaignTask) {
         self.document = document.with_defaults();
+        (self.created_ms, self.deleted_ms) = (creation_time(task, &self.name), 0);
         if let Some(centre) = &task.centre {
             self.centre = Centre {
                 zone: centre.zone.clone(),
@@ -91,9 +96,9 @@ impl CampaignRow {
         let sql =
             "UPDATE stored_campaigns SET state = $2, pause_reason = $3, state_changed_at = $4,
                 document = $5, centre = $6, confirmed_at = $7, carrier_failures = $8,
-                invalid_numbers = $9, last_contact_id = $10
+                invalid_numbers = $9, last_contact_id = $10, created_at = $11, deleted_at = $12
             WHERE campaign_id = $1";
-        let params: [Value; 10] = [
+        let params: [Value; 12] = [
             self.id.into(),
             self.state.name().into(),
             columns::text(&self.pause_reason),
@@ -104,6 +109,8 @@ impl CampaignRow {
             self.carrier_failures.into(),
             self.invalid_numbers.into(),
             self.last_contact_id.into(),
+            optional_time(self.created_ms),
+            optional_time(self.deleted_ms),
         ];
         tx.execute(sql, &params).await.map(drop)
     }
@@ -123,8 +130,15 @@ impl CampaignRow {
             carrier_failures: row.int(8),
             invalid_numbers: row.int(9),
             last_contact_id: row.int(10),
+            created_ms: row.time(11),
+            deleted_ms: row.time(12),
         }
     }
+}
+
+/// Returns when a campaign's current document was created.
+pub(super) fn creation_time(task: &CampaignTask, name: &str) -> u64 {
+    task.created_ms_by_campaign.get(name).copied().unwrap_or_default()
 }
 
 fn to_hex(message: &impl Message) -> String {

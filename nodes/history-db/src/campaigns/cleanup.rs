@@ -18,7 +18,7 @@ struct Matches {
 }
 
 /// Deletes some of the ended attempts and closed contacts from before a time, and returns their
-/// number. Pending contacts are kept.
+/// number. Pending contacts are kept unless their campaign was deleted before that time.
 pub(crate) async fn expire(
     tx: &mut Transaction,
     tenant: &str,
@@ -28,17 +28,46 @@ pub(crate) async fn expire(
     let old = "tenant = $1 AND stage = 'ended' AND started_at < $2 AND ended_at < $2
         ORDER BY started_at";
     let attempts = tx.delete_some("stored_campaign_attempts", old, &params, ROWS_PER_STEP).await?;
+    // An erasure finds attempts through their contacts, so the attempts must be deleted first.
+    if attempts == ROWS_PER_STEP {
+        return Ok(attempts);
+    }
     let sql = format!(
         "SELECT campaign_id, campaign_contact_id FROM stored_campaign_contacts
-         WHERE campaign_id IN (SELECT campaign_id FROM stored_campaigns WHERE tenant = $1)
-            AND state IN ('done', 'do-not-call') AND updated_at < $2 LIMIT {ROWS_PER_STEP}"
+         WHERE tenant = $1 AND state IN ('done', 'do-not-call') AND updated_at < $2
+         ORDER BY updated_at LIMIT {ROWS_PER_STEP}"
     );
     let mut contacts: Vec<ContactKey> = tx.query(&sql, &params).await?.iter().map(key_of).collect();
     contacts.sort_unstable();
     for contacts in contacts.chunk_by(|a, b| a.0 == b.0) {
         delete_contacts(tx, contacts).await?;
     }
-    Ok(attempts + contacts.len() as u64)
+    let mut deleted = attempts + contacts.len() as u64;
+    let sql = "SELECT campaign_id FROM stored_campaigns WHERE tenant = $1 AND deleted_at < $2";
+    for campaign in tx.query(sql, &params).await? {
+        if deleted < ROWS_PER_STEP {
+            deleted += expire_campaign(tx, campaign.int(0)).await?;
+        }
+    }
+    Ok(deleted)
+}
+
+/// Deletes some of the rows of a deleted campaign, and returns their number.
+async fn expire_campaign(tx: &mut Transaction, campaign: i64) -> Result<u64, Error> {
+    let (params, mut deleted) = ([campaign.into()], 0);
+    for table in [
+        "stored_campaign_attempts",
+        "stored_campaign_contacts",
+        "campaign_numbers",
+        "campaign_zones",
+        "stored_campaigns",
+    ] {
+        deleted += tx.delete_some(table, "campaign_id = $1", &params, ROWS_PER_STEP).await?;
+        if deleted >= ROWS_PER_STEP {
+            break;
+        }
+    }
+    Ok(deleted)
 }
 
 /// Returns the number of contacts that [`erase_contacts`] would erase.

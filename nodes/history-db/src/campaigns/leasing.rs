@@ -25,8 +25,10 @@ const PERMITS_MAX: usize = 500;
 /// The permits of one lease become one Raft log entry, so their data is limited.
 const PERMIT_BYTES_MAX: usize = 512 << 10;
 /// The contacts that are read beyond those that are wanted, because some may be on the do-not-call
-/// list.
-const SPARE_CANDIDATES: usize = 16;
+/// list. The second amount is read only if the first is not enough.
+const SPARE_CANDIDATES: [usize; 2] = [16, 2_000];
+/// A search for candidates reads about this many rows at most, however many time zones are open.
+const CANDIDATE_ROWS_MAX: usize = 20_000;
 /// The time for connecting an agent, after the preview if there is one.
 const DIAL_WINDOW_MS: u64 = MINUTE_MS;
 /// How long an agent can preview a contact if the campaign sets no limit.
@@ -109,24 +111,32 @@ pub(super) async fn lease_contacts(
         return Ok(Vec::new());
     }
     let mut hours = CallingHours::new(campaign, quota.now_ms, quota.until_ms);
-    let candidates = find_candidates(tx, campaign.id, quota, &mut hours).await?;
-    set.load_contacts(tx, candidates.iter().copied().collect()).await?;
-    set.apply_do_not_call(tx).await?;
+    let mut candidates = Vec::new();
+    for limit in SPARE_CANDIDATES.map(|spare| quota.contacts + spare) {
+        candidates = find_candidates(tx, campaign.id, quota, limit, &mut hours).await?;
+        let has_more = candidates.len() == limit;
+        set.load_contacts(tx, candidates.iter().copied().collect()).await?;
+        set.apply_do_not_call(tx).await?;
+        candidates.retain(|key| {
+            let Some(contact) = set.contacts.current.get_mut(key) else { return false };
+            close_if_exhausted(contact, campaign);
+            contact.state == ContactState::Pending
+        });
+        if !has_more || candidates.len() >= quota.contacts {
+            break;
+        }
+    }
 
     let (mut leased, mut bytes, mut busy_agents) = (Vec::new(), 0, BTreeSet::new());
     for key in candidates {
-        let contact = set.contacts.current.get_mut(&key);
-        let Some(contact) = contact.filter(|it| it.state == ContactState::Pending) else {
-            continue;
-        };
-        // The limit may have been lowered since the retry was scheduled.
-        let may_try = contact.callback_ms != 0
-            || contact.attempts < i64::from(campaign.document.attempts_max);
-        let Some(number) = contact.number_to_dial().filter(|_| may_try).map(str::to_owned) else {
-            contact.close(ContactState::Done);
-            continue;
-        };
-        if leased.len() >= quota.contacts || bytes >= quota.bytes || !hours.allow(&contact.zones) {
+        if leased.len() >= quota.contacts || bytes >= quota.bytes {
+            break;
+        }
+        let Some(contact) = set.contacts.current.get_mut(&key) else { continue };
+        let Some(number) = contact.number_to_dial().map(str::to_owned) else { continue };
+        // The shard would refuse this contact until an agent can be reserved.
+        let is_predictive = campaign.document.mode() == CampaignMode::Predictive;
+        if is_predictive && contact.agent_guaranteed && quota.free_agents.is_empty() {
             continue;
         }
         let agent = &contact.callback_agent;
@@ -150,11 +160,22 @@ pub(super) async fn lease_contacts(
     Ok(leased)
 }
 
+/// Closes a pending contact that cannot be tried again. The attempt limit may have been lowered
+/// since its retry was scheduled.
+fn close_if_exhausted(contact: &mut Contact, campaign: &CampaignRow) {
+    let may_try =
+        contact.callback_ms != 0 || contact.attempts < i64::from(campaign.document.attempts_max);
+    if contact.state == ContactState::Pending && (!may_try || contact.number_to_dial().is_none()) {
+        contact.close(ContactState::Done);
+    }
+}
+
 /// Returns the first due contacts of the free agents and of the time zones that may be called.
 async fn find_candidates(
     tx: &mut Transaction,
     campaign: i64,
     quota: &Quota<'_>,
+    limit: usize,
     hours: &mut CallingHours<'_>,
 ) -> Result<Vec<ContactKey>, Error> {
     let sql = "SELECT zones FROM campaign_zones WHERE campaign_id = $1";
@@ -169,11 +190,11 @@ async fn find_candidates(
             keys.push(vec![campaign.into(), list, priority.into(), now]);
         }
     }
-    let limit = quota.contacts + SPARE_CANDIDATES;
+    let list_limit = limit.min((CANDIDATE_ROWS_MAX / lists.len().max(1)).max(1));
     let sql = format!(
         "SELECT priority, due_at, campaign_contact_id, zones FROM stored_campaign_contacts
          WHERE campaign_id = $1 AND due_list = $2 AND priority = $3 AND due_at <= $4
-         ORDER BY due_at, campaign_contact_id LIMIT {limit}"
+         ORDER BY due_at, campaign_contact_id LIMIT {list_limit}"
     );
     let rows = tx.query_each(&sql, keys).await?;
     // An agent's list has contacts in any time zone.
@@ -201,12 +222,15 @@ async fn confirm_documents(
     }
     // A campaign that was confirmed recently may just be newer than this task's documents.
     let is_deleted = |campaign: &&CampaignRow| {
-        !ids.contains(&campaign.id) && campaign.confirmed_ms + 2 * MINUTE_MS < task.now_ms
+        !ids.contains(&campaign.id)
+            && campaign.deleted_ms == 0
+            && campaign.confirmed_ms + 2 * MINUTE_MS < task.now_ms
     };
     let deleted: Vec<i64> =
         set.campaigns.current.values().filter(is_deleted).map(|it| it.id).collect();
     for id in deleted {
-        set.set_state(id, CampaignState::Stopped, "", task.now_ms);
+        set.stop(tx, id, task.now_ms).await?;
+        set.campaigns.current.entry(id).and_modify(|it| it.deleted_ms = task.now_ms);
     }
     Ok(ids)
 }

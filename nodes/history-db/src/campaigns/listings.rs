@@ -9,6 +9,7 @@ use api_types::v1::{
 use super::{
     Failure,
     attempt_row::parse_outcome,
+    campaign_row::creation_time,
     contact_row::{ContactKey, ContactState, NEW_PRIORITY, number_key},
     document_of, invalid, parse_attempt_id, tenant_of,
     validation::to_e164,
@@ -67,7 +68,7 @@ impl Select {
 pub(super) async fn campaigns(db: &Database, task: &CampaignTask) -> Result<CampaignList, Error> {
     let mut campaigns = Vec::new();
     for document in &task.campaigns {
-        campaigns.push(campaign(db, tenant_of(task), document).await?);
+        campaigns.push(campaign(db, task, document).await?);
     }
     campaigns.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(CampaignList { campaigns })
@@ -75,7 +76,7 @@ pub(super) async fn campaigns(db: &Database, task: &CampaignTask) -> Result<Camp
 
 pub(super) async fn campaign(
     db: &Database,
-    tenant: &str,
+    task: &CampaignTask,
     document: &Campaign,
 ) -> Result<CampaignInfo, Error> {
     let mut info = CampaignInfo {
@@ -85,12 +86,15 @@ pub(super) async fn campaign(
         state: "stopped".to_owned(),
         ..CampaignInfo::default()
     };
-    let sql = "SELECT campaign_id, state, pause_reason, state_changed_at FROM stored_campaigns
-        WHERE tenant = $1 AND campaign = $2";
-    let rows = db.query(sql, &[tenant.into(), document.name.as_str().into()]).await?;
+    let sql = "SELECT campaign_id, state, pause_reason, state_changed_at, created_at
+        FROM stored_campaigns WHERE tenant = $1 AND campaign = $2";
+    let rows = db.query(sql, &[tenant_of(task).into(), document.name.as_str().into()]).await?;
     let Some(row) = rows.first() else { return Ok(info) };
-    (info.state, info.pause_reason) = (row.text(1).to_owned(), row.text(2).to_owned());
-    info.state_changed_at_ms = row.time(3);
+    // Until the next lease, the row can have the state of a deleted campaign with the same name.
+    if row.time(4) == creation_time(task, &document.name) {
+        (info.state, info.pause_reason) = (row.text(1).to_owned(), row.text(2).to_owned());
+        info.state_changed_at_ms = row.time(3);
+    }
     let sql = "SELECT state, COUNT(*) FROM stored_campaign_contacts WHERE campaign_id = $1
         GROUP BY state";
     for row in db.query(sql, &[row.int(0).into()]).await? {

@@ -155,6 +155,10 @@ impl WorkingSet<'_> {
             attempt.outcome == AttemptOutcome::CarrierFailure && campaign.carrier_failures == 0;
         match attempt.outcome {
             AttemptOutcome::CarrierFailure => campaign.carrier_failures += 1,
+            // The phone may have rung, so the attempt counts for the contact, but the carrier failed.
+            AttemptOutcome::Unknown | AttemptOutcome::NoAnswer if attempt.reason == "carrier" => {
+                campaign.carrier_failures += 1;
+            }
             AttemptOutcome::InvalidNumber => campaign.invalid_numbers += 1,
             AttemptOutcome::Answered
             | AttemptOutcome::Abandoned
@@ -176,8 +180,8 @@ impl WorkingSet<'_> {
                 status => format!(" (last SIP status: {status})"),
             };
             format!(
-                "the carrier refused {CARRIER_FAILURES_MAX} attempts in a row{status}; check the \
-                 trunk or the SMS provider"
+                "the carrier refused or failed {CARRIER_FAILURES_MAX} attempts in a row{status}; \
+                 check the trunk or the SMS provider"
             )
         } else if campaign.invalid_numbers >= INVALID_NUMBERS_MAX {
             format!(

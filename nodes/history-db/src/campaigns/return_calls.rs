@@ -15,6 +15,9 @@ use super::{
 };
 use crate::{Error, Transaction, ingest::contacts::NewContact};
 
+/// The data field of a contact that was added for a return call.
+const QUEUE_FIELD: &str = "abandoned_queue";
+
 /// Handles the calls that a batch has stored for the first time.
 pub(super) async fn apply(
     tx: &mut Transaction,
@@ -60,8 +63,11 @@ pub(super) async fn apply(
                 (contact.next_number, contact.updated_ms) = (position.unwrap_or(0), call.ended_ms);
                 contact.schedule(CALLBACK_PRIORITY, call.ended_ms);
                 set.resume_if_finished(campaign.id, call.ended_ms);
-            } else if call.answered_ms != 0 && contact.state == ContactState::Pending {
-                // The caller has reached an agent in the meantime.
+            } else if call.answered_ms != 0
+                && contact.state == ContactState::Pending
+                && contact.data().contains_key(QUEUE_FIELD)
+            {
+                // The caller has reached an agent in the meantime. Imported contacts stay pending.
                 contact.updated_ms = call.ended_ms;
                 contact.close(ContactState::Done);
             }
@@ -94,7 +100,7 @@ fn is_returnable(campaign: &CampaignRow, call: &CallRecord) -> bool {
 fn new_contact(call: &CallRecord) -> Option<Contact> {
     let row = ContactImportRow {
         numbers: vec![call.caller_normal.clone()],
-        data: [("abandoned_queue".to_owned(), call.queue.clone())].into(),
+        data: [(QUEUE_FIELD.to_owned(), call.queue.clone())].into(),
         ..ContactImportRow::default()
     };
     let contact = to_contact(1, &row, None, call.ended_ms).ok();

@@ -6,8 +6,9 @@ use api_types::v1::{
 };
 
 use super::{
-    Failure,
+    DAY_MS, Failure,
     campaign_row::{CampaignRow, CampaignState},
+    contact_row::RETRY_PRIORITY,
     document_of, finish, listings, sms_attempts, tenant_of,
     working_set::WorkingSet,
 };
@@ -22,7 +23,7 @@ pub(super) async fn run(
     let mut tx = db.begin_for(tenant_of(task)).await?;
     let result = apply(&mut tx, task, change).await;
     finish(tx, result).await?;
-    Ok(listings::campaign(db, tenant_of(task), document).await?)
+    Ok(listings::campaign(db, task, document).await?)
 }
 
 async fn apply(
@@ -46,6 +47,7 @@ async fn apply(
         sms_attempts::withdraw(tx, tenant, name, task.now_ms).await?;
     } else if !campaign.pause_reason.is_empty() {
         retry_carrier_failures(tx, &campaign, task.now_ms).await?;
+        retry_invalid_numbers(tx, &campaign, task.now_ms).await?;
     }
     set.set_state(campaign.id, state, "", task.now_ms);
     Ok(set.save(tx, &task.subscriptions).await?)
@@ -62,6 +64,34 @@ async fn retry_carrier_failures(
             AND (campaign_contact_id, last_attempt_id) IN (
                 SELECT campaign_contact_id, attempt_id FROM stored_campaign_attempts
                 WHERE campaign_id = $1 AND started_at >= $3 AND outcome = 'carrier-failure')";
-    let since = Value::Time(campaign.state_changed_ms.saturating_sub(super::DAY_MS));
+    let since = Value::Time(campaign.state_changed_ms.saturating_sub(DAY_MS));
     tx.execute(sql, &[campaign.id.into(), Value::Time(now_ms), since]).await.map(drop)
+}
+
+/// Reopens the contacts whose numbers were reported as invalid just before an automatic pause,
+/// because the trunk's number format may have been the cause. Their attempts still count, so a list
+/// of numbers that really are invalid comes to an end.
+async fn retry_invalid_numbers(
+    tx: &mut Transaction,
+    campaign: &CampaignRow,
+    now_ms: u64,
+) -> Result<(), Error> {
+    let sql = "SELECT MAX(ended_at) FROM stored_campaign_attempts
+        WHERE campaign_id = $1 AND started_at >= $2 AND ended_at < $3
+            AND outcome IN ('answered', 'abandoned', 'no-answer', 'busy', 'machine')";
+    let day_ago_ms = campaign.state_changed_ms.saturating_sub(DAY_MS);
+    let (id, since) = (Value::Int(campaign.id), Value::Time(day_ago_ms));
+    let params = [id.clone(), since.clone(), Value::Time(campaign.state_changed_ms)];
+    let last_success_ms = tx.query(sql, &params).await?.first().map_or(0, |row| row.time(0));
+    let sql = "UPDATE stored_campaign_contacts SET state = 'pending', due_list = 'zones:' || zones,
+            priority = $5, due_at = $4, updated_at = $4, invalid_numbers = 0
+        WHERE campaign_id = $1 AND state || '' = 'done' AND attempts < $6
+            AND (campaign_contact_id, last_attempt_id) IN (
+                SELECT campaign_contact_id, attempt_id FROM stored_campaign_attempts
+                WHERE campaign_id = $1 AND started_at >= $2 AND ended_at >= $3
+                    AND outcome = 'invalid-number')";
+    let (last_success, now) = (Value::Time(last_success_ms), Value::Time(now_ms));
+    let attempts_max = i64::from(campaign.document.attempts_max).into();
+    let params = [id, since, last_success, now, RETRY_PRIORITY.into(), attempts_max];
+    tx.execute(sql, &params).await.map(drop)
 }

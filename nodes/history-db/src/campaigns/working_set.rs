@@ -11,8 +11,9 @@ use serde_json::json;
 
 use super::{
     attempt_row::Attempt,
-    campaign_row::{CampaignRow, CampaignState},
+    campaign_row::{CampaignRow, CampaignState, creation_time},
     contact_row::{Contact, ContactKey, ContactState},
+    sms_attempts,
 };
 use crate::{
     Error, Transaction, do_not_call,
@@ -65,12 +66,18 @@ impl<'a> WorkingSet<'a> {
     }
 
     /// Stores a campaign's current document, creating its row if necessary, and returns that row.
+    /// A document that replaces a deleted one inherits its contacts, but must be started again.
     pub(super) async fn confirm(
         &mut self,
         tx: &mut Transaction,
         document: &Campaign,
         task: &CampaignTask,
     ) -> Result<CampaignRow, Error> {
+        let created_ms = creation_time(task, &document.name);
+        let replaced = self.campaign_named(&document.name).filter(|it| it.created_ms != created_ms);
+        if let Some(id) = replaced.map(|campaign| campaign.id) {
+            self.stop(tx, id, task.now_ms).await?;
+        }
         let mut campaign = match self.campaign_named(&document.name).cloned() {
             Some(campaign) => campaign,
             None => CampaignRow::create(tx, self.tenant, &document.name).await?,
@@ -132,6 +139,18 @@ impl<'a> WorkingSet<'a> {
         (campaign.state, campaign.state_changed_ms) = (state, at_ms);
         (campaign.carrier_failures, campaign.invalid_numbers) = (0, 0);
         reason.clone_into(&mut campaign.pause_reason);
+    }
+
+    /// Stops a campaign whose document was deleted.
+    pub(super) async fn stop(
+        &mut self,
+        tx: &mut Transaction,
+        id: i64,
+        at_ms: u64,
+    ) -> Result<(), Error> {
+        self.set_state(id, CampaignState::Stopped, "", at_ms);
+        let Some(campaign) = self.campaigns.current.get(&id) else { return Ok(()) };
+        sms_attempts::withdraw(tx, self.tenant, &campaign.name, at_ms).await
     }
 
     /// Makes a finished campaign run again, because one of its contacts has become pending.

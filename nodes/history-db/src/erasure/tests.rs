@@ -113,6 +113,7 @@ async fn store(db: &Database, previous: &str, cursor: &str, records: Vec<Record>
         cursor: cursor.into(),
         records,
         subscriptions: vec![webhook],
+        follows_gap: false,
     };
     assert_eq!(db.store(&task).await.expect("the batch is stored"), cursor);
 }
