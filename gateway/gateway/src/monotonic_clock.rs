@@ -4,6 +4,12 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tokio::time::Instant;
 
+/// Returns the system time in Unix milliseconds, which jumps when the clock is corrected.
+pub(crate) fn system_time_ms() -> u64 {
+    let unix = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(unix.as_millis()).unwrap_or(u64::MAX / 2)
+}
+
 /// A clock that adds elapsed monotonic time to the wall-clock time at startup.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MonotonicClock {
@@ -13,11 +19,7 @@ pub(crate) struct MonotonicClock {
 
 impl MonotonicClock {
     pub(crate) fn start() -> Self {
-        let unix = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        Self {
-            started: Instant::now(),
-            started_unix_ms: u64::try_from(unix.as_millis()).unwrap_or(u64::MAX / 2),
-        }
+        Self { started: Instant::now(), started_unix_ms: system_time_ms() }
     }
 
     pub(crate) fn now_ms(&self) -> u64 {

@@ -117,6 +117,8 @@ pub(crate) trait ReconcilerIo: Send {
     fn recognize_speech(&mut self, session: RecognitionSession);
     /// Starts answering machine detection. Its results go to `LegReconciler::on_machine_detected`.
     fn detect_machine(&mut self, session: MachineDetectionSession);
+    /// Returns the system time in Unix milliseconds. Unlike `now_ms`, it follows clock corrections.
+    fn system_time_ms(&self) -> u64;
     /// Submits a command to the tenant's Raft shard. Returns false if there is no connection to it
     /// or its queue is full.
     fn submit(&mut self, tenant: u32, command: ShardCommand) -> bool;

@@ -26,7 +26,7 @@ use crate::{
     blf::BlfWatcher,
     cluster_config::{ClusterConfigView, SharedDirectory},
     dns::{DnsResolver, ResolvedAddress, SipHost},
-    monotonic_clock::MonotonicClock,
+    monotonic_clock::{MonotonicClock, system_time_ms},
     observability::metrics::GatewayMetrics,
     reconciler::{LegReconciler, ReconcilerConfig, ReconcilerIo},
     refused_calls::OVERLOAD,
@@ -647,6 +647,10 @@ impl ReconcilerIo for SipWorkerIo {
 
     fn detect_machine(&mut self, session: MachineDetectionSession) {
         self.recognizer.detect_machine(session);
+    }
+
+    fn system_time_ms(&self) -> u64 {
+        system_time_ms()
     }
 
     fn has_capacity(&self, tenant: u32) -> bool {

@@ -280,6 +280,19 @@ impl TrunkTable {
         self.registrations_dirty = true;
     }
 
+    /// Records that a campaign call got no response at all from the server at `destination`.
+    pub(crate) fn on_no_response(&mut self, now_ms: u64, destination: TransportFlow) {
+        if let Some(address) = self.addresses.get_mut(&without_connection(destination)) {
+            address.health.on_no_response(now_ms);
+        }
+    }
+
+    /// Returns true if campaigns must avoid the server at `destination`.
+    pub(crate) fn is_unresponsive(&self, now_ms: u64, destination: TransportFlow) -> bool {
+        let address = self.addresses.get(&without_connection(destination));
+        address.is_some_and(|address| address.health.is_unresponsive(now_ms))
+    }
+
     /// Marks the carrier's server at `destination` as healthy after it has delivered a call. A
     /// rejection by the called party also counts as delivered.
     pub(crate) fn on_call_succeeded(&mut self, destination: TransportFlow) {

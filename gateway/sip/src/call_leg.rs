@@ -137,9 +137,10 @@ pub(crate) struct InviteAttempt {
 }
 
 impl OutgoingInvite {
-    /// Returns false if the call is being cancelled, or has rung and must ring only once.
-    pub(crate) fn may_retry(&self) -> bool {
-        self.termination.is_none() && !(self.rang && self.attempt.invite.ring_once)
+    /// Returns false if the call is being cancelled, or if its `retry_deadline` forbids a retry.
+    pub(crate) fn may_retry(&self, now: TimestampMs) -> bool {
+        let deadline = self.attempt.invite.retry_deadline;
+        self.termination.is_none() && deadline.is_none_or(|deadline| now < deadline && !self.rang)
     }
 }
 

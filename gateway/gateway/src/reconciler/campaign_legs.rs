@@ -8,6 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use media::MediaLegId;
 use proto::v1::{self, EndCause};
+use sip::{DidAndAuthLookup as _, InviteParams, TimestampMs};
 
 use super::{
     LegReconciler,
@@ -48,11 +49,6 @@ impl CampaignLegs {
     pub(super) fn is_not_dialled(&self, key: MediaLegId) -> bool {
         self.invited.get(&key) == Some(&false)
     }
-
-    /// Returns true if the leg is a campaign leg for which an INVITE was sent.
-    pub(super) fn is_dialled(&self, key: MediaLegId) -> bool {
-        self.invited.get(&key) == Some(&true)
-    }
 }
 
 impl LegReconciler {
@@ -64,6 +60,8 @@ impl LegReconciler {
         dial: &v1::Dial,
         dial_by_ms: u64,
     ) {
+        // The deadline is in system time, which may have been corrected since the gateway started.
+        let dial_by_ms = dial_by_ms.saturating_add(now_ms).saturating_sub(self.io.system_time_ms());
         if !self.campaign_legs.admit(now_ms, key, dial_by_ms) {
             let is_not_dialled = self.campaign_legs.is_not_dialled(key);
             let cause = if is_not_dialled { EndCause::Unreachable } else { EndCause::Lost };
@@ -74,7 +72,7 @@ impl LegReconciler {
             Err(reason) => {
                 self.config.metrics.campaigns.record_not_dialled(reason);
                 let cause = match reason {
-                    NotDialledReason::NoRoute => EndCause::Rejected,
+                    NotDialledReason::NoRoute | NotDialledReason::TrunkDown => EndCause::Rejected,
                     NotDialledReason::Late
                     | NotDialledReason::Gateway
                     | NotDialledReason::TrunkLimit => EndCause::Unreachable,
@@ -100,6 +98,14 @@ impl LegReconciler {
         if routes.is_empty() || is_uri(&dial.target) || self.view.is_emergency(&dial.target) {
             return Err(NotDialledReason::NoRoute);
         }
+        // A contact whose INVITE gets no response is never dialled again, so a host that has stopped
+        // responding must not use up the list.
+        routes.retain(|route| {
+            !lock_trunks(&self.config.trunks).is_unresponsive(now_ms, route.destination)
+        });
+        if routes.is_empty() {
+            return Err(NotDialledReason::TrunkDown);
+        }
         if !self.may_ring(key, false) {
             return Err(NotDialledReason::Gateway);
         }
@@ -107,7 +113,9 @@ impl LegReconciler {
         if let Some(leg) = self.legs.get_mut(&key) {
             leg.early_media_listener = dial.heard_by;
         }
-        let call = (dial_invite(dial, media), DialPolicy::Campaign { dial_by_ms });
+        let retry_deadline = Some(TimestampMs(dial_by_ms));
+        let invite = InviteParams { retry_deadline, ..dial_invite(dial, media) };
+        let call = (invite, DialPolicy::Campaign { dial_by_ms });
         let is_sent = self.try_next_route(now_ms, key, call, routes.into());
         is_sent.then_some(()).ok_or(NotDialledReason::TrunkLimit)
     }

@@ -208,9 +208,13 @@ impl LegReconciler {
         } else if status != 0 && cause != LegEndCause::Ordered {
             lock_trunks(&self.config.trunks).on_call_succeeded(attempt.destination);
         }
-        let OutboundCallAttempt { mut invite, remaining_routes, policy, rang, .. } = *attempt;
+        let OutboundCallAttempt { mut invite, remaining_routes, destination, rang, policy } =
+            *attempt;
         if let DialPolicy::Campaign { dial_by_ms } = policy {
             let response = self.inbound.as_ref().and_then(|inbound| inbound.status);
+            if failed && response.is_none() {
+                lock_trunks(&self.config.trunks).on_no_response(now_ms, destination);
+            }
             if now_ms >= dial_by_ms || !is_definite_rejection(response, rang) {
                 return false;
             }
@@ -224,11 +228,26 @@ impl LegReconciler {
         self.try_next_route(now_ms, key, (invite, policy), remaining_routes)
     }
 
-    /// Returns the SIP status to report for an ended leg. The SIP endpoint treats a timeout as 408
-    /// and a transport failure as 503, but a campaign must not mistake them for a carrier's response.
-    pub(super) fn status_to_report(&self, key: MediaLegId, status: u16) -> u16 {
+    /// Returns the cause and the SIP status to report for an ended leg. Those of an unanswered
+    /// campaign leg must show whether the contact's phone may have rung.
+    pub(super) fn end_to_report(
+        &self,
+        key: MediaLegId,
+        cause: v1::EndCause,
+        status: u16,
+    ) -> (v1::EndCause, u16) {
+        use v1::EndCause::{Moved, NoAnswer, Rejected, Unreachable};
+        let attempt = self.legs.get(&key).and_then(|leg| leg.outbound.as_deref());
+        let Some(OutboundCallAttempt { policy: DialPolicy::Campaign { .. }, rang, .. }) = attempt
+        else {
+            return (cause, status);
+        };
+        let failed_after_ringing = *rang && matches!(cause, Rejected | Unreachable | Moved);
+        // The SIP endpoint treats a timeout as 408 and a transport failure as 503, but the shard
+        // must not mistake them for the carrier's response.
         let response = self.inbound.as_ref().and_then(|inbound| inbound.status);
-        if self.campaign_legs.is_dialled(key) && response != Some(status) { 0 } else { status }
+        let status = if response == Some(status) { status } else { 0 };
+        (if failed_after_ringing { NoAnswer } else { cause }, status)
     }
 
     /// Counts an inbound call against the limits of the trunk that its source address belongs to.
@@ -348,7 +367,6 @@ pub(super) fn dial_invite(dial: &v1::Dial, media: LocalMedia) -> InviteParams {
     invite.replaces.clone_from(&dial.replaces);
     invite.number.clone_from(&dial.number);
     invite.headers.extend(auto_answer_headers(dial.auto_answer));
-    invite.ring_once = dial.campaign.is_some();
     invite.diverted = match dial.diverted() {
         v1::Diverted::Unspecified => DiversionReason::Unknown,
         v1::Diverted::Always => DiversionReason::Always,

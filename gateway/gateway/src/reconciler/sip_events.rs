@@ -186,9 +186,9 @@ impl LegReconciler {
                     {
                         cancelled.completed_elsewhere = true;
                     }
+                    let report = self.end_to_report(key(leg), proto_end_cause(cause), status);
                     if !self.retry_on_next_route(now_ms, key(leg), cause, status) {
-                        let status = self.status_to_report(key(leg), status);
-                        self.on_leg_ended(key(leg), proto_end_cause(cause), status);
+                        self.on_leg_ended(key(leg), report.0, report.1);
                     }
                 }
                 EndpointEffect::Register {

@@ -9,6 +9,9 @@ const RETRY_AFTER_SECONDS_MAX: u32 = 300;
 /// If neither a response nor a timeout is reported for an OPTIONS health check within this time,
 /// the check is sent again.
 const OPTIONS_TIMEOUT_MS: u64 = 40_000;
+/// How long campaigns avoid an address that is down and has not responded to a call. The time is
+/// limited, because some carriers never answer the OPTIONS request that would end it.
+const UNRESPONSIVE_MS: u64 = 60_000;
 
 /// The health state of one trunk address.
 #[derive(Clone, Debug)]
@@ -18,6 +21,7 @@ pub(super) struct TrunkAddressHealth {
     /// The time at which the Retry-After period of this address's last 503 response ends. No
     /// requests are sent to the address before then.
     retry_after_until_ms: u64,
+    unresponsive_until_ms: u64,
     next_check_ms: u64,
     pub(super) options_ms: u64,
 }
@@ -29,6 +33,7 @@ impl TrunkAddressHealth {
             failures: 0,
             down: false,
             retry_after_until_ms: 0,
+            unresponsive_until_ms: 0,
             next_check_ms: now_ms,
             options_ms,
         }
@@ -36,6 +41,15 @@ impl TrunkAddressHealth {
 
     pub(super) fn is_up(&self, now_ms: u64) -> bool {
         !self.down && self.retry_after_until_ms <= now_ms
+    }
+
+    /// Returns true if the address is down and a recent call got no response from it.
+    pub(super) fn is_unresponsive(&self, now_ms: u64) -> bool {
+        self.down && now_ms < self.unresponsive_until_ms
+    }
+
+    pub(super) fn on_no_response(&mut self, now_ms: u64) {
+        self.unresponsive_until_ms = now_ms.saturating_add(UNRESPONSIVE_MS);
     }
 
     /// Returns true if an OPTIONS request is due, and marks it as sent.
@@ -74,6 +88,7 @@ impl TrunkAddressHealth {
         self.failures = 0;
         self.down = false;
         self.retry_after_until_ms = 0;
+        self.unresponsive_until_ms = 0;
     }
 
     /// Records a failed call and schedules an immediate health check.

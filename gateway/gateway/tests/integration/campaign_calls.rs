@@ -114,17 +114,43 @@ async fn call_that_has_rung_is_not_dialled_again() {
     let invite = fixture.first.expect("INVITE").await;
     fixture.first.send(&invite.response("180 Ringing", "", "")).await;
     fixture.first.send(&invite.response("503 Service Unavailable", "", "")).await;
-    assert_eq!(fixture.end_of(1).await, (EndCause::Unreachable, 503, true));
+    assert_eq!(fixture.end_of(1).await, (EndCause::NoAnswer, 503, true));
     fixture.second.expect_none("INVITE", QUIET).await;
     fixture.gateway.stop().await;
 }
 
 #[tokio::test]
-async fn call_without_any_response_is_not_dialled_again() {
+async fn call_without_any_response_is_not_dialled_again_and_later_calls_avoid_the_host() {
     let mut fixture = CampaignFixture::start(v1::Trunk::default()).await;
-    fixture.cluster.order(1, 1, dial("+4930"));
+    for call in [1, 2] {
+        fixture.cluster.order(call, 1, dial("+4930"));
+    }
     fixture.first.expect("INVITE").await;
-    assert_eq!(fixture.end_of(1).await, (EndCause::Unreachable, 0, true));
+    for call in [1, 2] {
+        assert_eq!(fixture.end_of(call).await, (EndCause::Unreachable, 0, true));
+    }
+    fixture.second.expect_none("INVITE", QUIET).await;
+    // The second host's port is closed, so its calls fail at once with an ICMP error.
+    fixture.second.close_udp_port().await;
+    let mut ends = Vec::new();
+    for call in 3..=5 {
+        fixture.cluster.order(call, 1, dial("+4930"));
+        ends.push(fixture.end_of(call).await);
+    }
+    assert_eq!(ends[0], (EndCause::Unreachable, 0, true));
+    assert_eq!(ends[2], (EndCause::Rejected, 0, false));
+    fixture.gateway.stop().await;
+}
+
+#[tokio::test]
+async fn rejected_call_does_not_move_to_the_next_host_after_its_deadline() {
+    let mut fixture = CampaignFixture::start(v1::Trunk::default()).await;
+    fixture.cluster.order(1, 1, Want::Dial(campaign_dial("+4930", 1_500)));
+    let invite = fixture.first.expect("INVITE").await;
+    fixture.first.send(&invite.response("100 Trying", "", "")).await;
+    fixture.second.expect_none("INVITE", Duration::from_millis(1_510)).await;
+    fixture.first.send(&invite.response("503 Service Unavailable", "", "")).await;
+    assert_eq!(fixture.end_of(1).await, (EndCause::Unreachable, 503, true));
     fixture.second.expect_none("INVITE", QUIET).await;
     fixture.gateway.stop().await;
 }

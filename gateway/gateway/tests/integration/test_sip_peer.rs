@@ -96,6 +96,12 @@ impl SipPeer {
         Self::new(SipPeerSocket::Udp(socket), address, gateway).await
     }
 
+    /// Makes the UDP port look closed to the gateway, but keeps other tests from taking it.
+    pub async fn close_udp_port(&self) {
+        let SipPeerSocket::Udp(socket) = &self.socket else { panic!("the peer does not use UDP") };
+        socket.connect(self.rtp.local_addr().unwrap()).await.unwrap();
+    }
+
     pub async fn tcp(gateway: SocketAddr) -> Self {
         let stream = TcpStream::connect(gateway).await.unwrap();
         let address = stream.local_addr().unwrap();

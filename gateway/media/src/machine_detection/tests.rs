@@ -17,13 +17,19 @@ fn length_ms(audio: &[i16]) -> usize {
     audio.len() / 8
 }
 
-/// Returns a built-in phrase without the silence around it.
+/// Returns a built-in phrase without the silence around it. Its pauses are shortened to 400 ms,
+/// because a greeting with a long pause counts as a person.
 fn phrase(language: Language, name: &str) -> Vec<i16> {
     let clip = builtin_voice::find(language, name).expect("the phrase is built in");
     let is_loud = |sample: &i16| sample.unsigned_abs() > 500;
     let start = clip.samples().iter().position(is_loud).expect("the phrase is audible");
     let end = clip.samples().iter().rposition(is_loud).expect("the phrase is audible");
-    clip.samples()[start..end].to_vec()
+    let mut quiet_samples = 0;
+    let is_kept = |sample: &i16| {
+        quiet_samples = if is_loud(sample) { 0 } else { quiet_samples + 1 };
+        quiet_samples <= 400 * 8
+    };
+    clip.samples()[start..end].iter().copied().filter(is_kept).collect()
 }
 
 /// Returns a recorded greeting of several seconds.

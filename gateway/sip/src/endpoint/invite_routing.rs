@@ -49,7 +49,7 @@ impl Endpoint {
     /// gateway at which it registered.
     pub(super) fn try_fallback_route(&mut self, now: TimestampMs, id: LegId, key: u64) -> bool {
         let Some(outgoing) =
-            self.pending_outgoing_call(id, key).filter(|outgoing| !outgoing.got_provisional)
+            self.pending_outgoing_call(now, id, key).filter(|outgoing| !outgoing.got_provisional)
         else {
             return false;
         };
@@ -64,7 +64,7 @@ impl Endpoint {
     /// 3263 4.3). Returns whether another address was left.
     pub(super) fn try_next_address(&mut self, now: TimestampMs, id: LegId, key: u64) -> bool {
         if self
-            .pending_outgoing_call(id, key)
+            .pending_outgoing_call(now, id, key)
             .is_none_or(|outgoing| outgoing.attempt.remaining_addresses.is_empty())
         {
             return false;
@@ -91,7 +91,7 @@ impl Endpoint {
         let to_browser = self.legs.get(&id).is_some_and(|leg| leg.audio.webrtc.is_some());
         if to_browser
             && matches!(status, 415 | 488 | 606)
-            && self.pending_outgoing_call(id, key).is_some()
+            && self.pending_outgoing_call(now, id, key).is_some()
         {
             return self.restart_invite(now, id, |attempt| InviteAttempt {
                 without_webrtc: true,
@@ -107,7 +107,7 @@ impl Endpoint {
             |outgoing: &OutgoingInvite| outgoing.attempt.invite.srtp == SrtpPolicy::Optional;
         if !offered_srtp
             || !matches!(status, 415 | 488 | 606)
-            || !self.pending_outgoing_call(id, key).is_some_and(is_srtp_optional)
+            || !self.pending_outgoing_call(now, id, key).is_some_and(is_srtp_optional)
         {
             return false;
         }
@@ -115,9 +115,14 @@ impl Endpoint {
     }
 
     /// Returns the outgoing call that waits for this transaction, if its INVITE may be retried.
-    fn pending_outgoing_call(&self, id: LegId, key: u64) -> Option<&OutgoingInvite> {
+    fn pending_outgoing_call(
+        &self,
+        now: TimestampMs,
+        id: LegId,
+        key: u64,
+    ) -> Option<&OutgoingInvite> {
         match &self.legs.get(&id)?.state {
-            LegState::Outgoing(outgoing) if outgoing.key == key && outgoing.may_retry() => {
+            LegState::Outgoing(outgoing) if outgoing.key == key && outgoing.may_retry(now) => {
                 Some(outgoing)
             }
             _ => None,

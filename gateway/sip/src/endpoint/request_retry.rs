@@ -43,7 +43,7 @@ impl Endpoint {
             tx.state,
             ClientTransactionState::Trying { .. } | ClientTransactionState::Proceeding { .. }
         );
-        if !is_pending || tx.retries >= RETRIES_MAX || !self.is_still_needed(key, &tx) {
+        if !is_pending || tx.retries >= RETRIES_MAX || !self.is_still_needed(now, key, &tx) {
             return Some(tx);
         }
         let cseq = self.next_cseq(&tx);
@@ -59,11 +59,11 @@ impl Endpoint {
 
     /// Returns whether a rejected request is still worth retrying. For example, an INVITE is
     /// retried only if its leg is still unanswered and is not being hung up.
-    fn is_still_needed(&self, key: u64, tx: &ClientTransaction) -> bool {
+    fn is_still_needed(&self, now: TimestampMs, key: u64, tx: &ClientTransaction) -> bool {
         let state = self.legs.get(&tx.leg).map(|leg| &leg.state);
         match tx.purpose {
             OutgoingRequestPurpose::Invite => {
-                matches!(state, Some(LegState::Outgoing(outgoing)) if outgoing.key == key && outgoing.may_retry())
+                matches!(state, Some(LegState::Outgoing(outgoing)) if outgoing.key == key && outgoing.may_retry(now))
             }
             OutgoingRequestPurpose::Reinvite | OutgoingRequestPurpose::Update => {
                 matches!(state, Some(LegState::Established(established)) if established.pending_request.is_some_and(|pending| pending.key == key))

@@ -1,6 +1,6 @@
 //! Parameters of an outgoing INVITE.
 
-use super::{Codec, LocalMedia, SrtpPolicy, TransportFlow};
+use super::{Codec, LocalMedia, SrtpPolicy, TimestampMs, TransportFlow};
 
 /// Parameters of an outgoing INVITE.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,9 +50,9 @@ pub struct InviteParams {
     /// Number of destinations that were already tried for this leg. Each one gets a separate INVITE
     /// with its own CSeq and Via branch.
     pub attempt: u8,
-    /// Whether the INVITE must not be sent again once the phone has rung, even if a retry could
-    /// satisfy the response.
-    pub ring_once: bool,
+    /// If set, the INVITE is not retried from this time on or once the phone has rung, even if a
+    /// retry could satisfy the response.
+    pub retry_deadline: Option<TimestampMs>,
 }
 
 impl InviteParams {
@@ -79,7 +79,7 @@ impl InviteParams {
             domain: String::new(),
             max_forwards: 0,
             attempt: 0,
-            ring_once: false,
+            retry_deadline: None,
         }
     }
 

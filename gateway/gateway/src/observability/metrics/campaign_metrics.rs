@@ -3,7 +3,7 @@
 use media::machine_detection::DetectionResult;
 use prometheus_client::{metrics::counter::Counter, registry::Registry};
 
-const REASONS: [&str; 4] = ["late", "no-route", "gateway", "trunk-limit"];
+const REASONS: [&str; 5] = ["late", "no-route", "gateway", "trunk-limit", "trunk-down"];
 const RESULTS: [&str; 4] = ["person", "machine", "beep", "no-beep"];
 
 /// Why a gateway sent no INVITE for a campaign leg.
@@ -17,6 +17,8 @@ pub(crate) enum NotDialledReason {
     Gateway,
     /// Every trunk has reached its share for campaigns.
     TrunkLimit,
+    /// Every trunk host has stopped responding.
+    TrunkDown,
 }
 
 pub(crate) struct CampaignMetrics {
@@ -38,12 +40,13 @@ impl CampaignMetrics {
     }
 
     pub(crate) fn record_not_dialled(&self, reason: NotDialledReason) {
-        let [late, no_route, gateway, trunk_limit] = &self.not_dialled;
+        let [late, no_route, gateway, trunk_limit, trunk_down] = &self.not_dialled;
         let counter = match reason {
             NotDialledReason::Late => late,
             NotDialledReason::NoRoute => no_route,
             NotDialledReason::Gateway => gateway,
             NotDialledReason::TrunkLimit => trunk_limit,
+            NotDialledReason::TrunkDown => trunk_down,
         };
         counter.inc();
     }

@@ -34,13 +34,13 @@ pub(super) fn challenge_response(request: &str, extra_headers: &str) -> String {
 }
 
 #[test]
-fn invite_that_must_ring_once_is_retried_only_before_ringing() {
-    for has_rung in [false, true] {
+fn invite_with_a_retry_deadline_is_retried_only_in_time_and_before_ringing() {
+    for (has_rung, time_left_ms) in [(false, 1), (true, 1), (false, 0)] {
         let mut harness = new_harness();
         harness.from = udp("192.0.2.50:5070");
         let invite = InviteParams {
             login: Some(test_credentials()),
-            ring_once: true,
+            retry_deadline: Some(sip::TimestampMs(harness.now.0 + time_left_ms)),
             ..invite_to("sip:bob@192.0.2.50:5070")
         };
         harness.endpoint.invite(harness.now, LEG, invite);
@@ -52,7 +52,7 @@ fn invite_that_must_ring_once_is_retried_only_before_ringing() {
         }
         harness.receive(&challenge_response(&first, BOTH_CHALLENGES));
         harness.expect_sent("ACK ");
-        if has_rung {
+        if has_rung || time_left_ms == 0 {
             assert!(matches!(harness.next_effect(), EndpointEffect::Ended { status: 401, .. }));
         } else {
             harness.expect_sent("INVITE ");
