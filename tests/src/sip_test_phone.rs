@@ -32,7 +32,8 @@ use sip_user_agent::SipUserAgent;
 pub enum CallAnswerPolicy {
     /// The test phone responds with 180 Ringing and then 200 OK.
     Answer,
-    /// The test phone responds with 180 Ringing and waits for [`SipTestPhone::answer`].
+    /// The test phone responds with 180 Ringing and waits for [`SipTestPhone::answer`], unless
+    /// the INVITE requests auto-answer.
     Ring,
     /// Rejects the call with this status code.
     Reject(u16),
@@ -217,6 +218,11 @@ impl SipTestPhone {
     /// Answers a ringing call.
     pub fn answer(&self, id: &str) {
         self.with_agent(|agent| agent.answer(id));
+    }
+
+    /// Rejects a ringing call with this status code.
+    pub fn reject(&self, id: &str, status: u16) {
+        self.with_agent(|agent| agent.reject(id, status, CallEndReason::Refused(status), ""));
     }
 
     /// Ends a call with BYE.

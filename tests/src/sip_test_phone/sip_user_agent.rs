@@ -441,14 +441,15 @@ impl SipUserAgent {
                     "",
                 );
                 self.outbox.send(from, ringing);
-                if self.policy == CallAnswerPolicy::Answer {
+                let is_auto_answer = message.header("Call-Info").contains(";answer-after=0");
+                if self.policy == CallAnswerPolicy::Answer || is_auto_answer {
                     self.answer(id);
                 }
             }
         }
     }
 
-    fn reject(&mut self, id: &str, status: u16, end: CallEndReason, extra_headers: &str) {
+    pub(super) fn reject(&mut self, id: &str, status: u16, end: CallEndReason, extra_headers: &str) {
         let Some(dialog) = self.calls.get_mut(id) else { return };
         let Some(invite) = dialog.incoming.clone() else { return };
         let Some(message) = ParsedSipMessage::parse(&invite) else { return };
