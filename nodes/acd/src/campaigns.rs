@@ -30,21 +30,23 @@ mod flow_steps;
 mod opt_outs;
 mod permits;
 mod predictive_pacing;
+mod recent_dial_orders;
 
 pub(crate) use attempt::{CampaignAttempt, DialStage, Dialling, SavedAttempt, SavedDialling};
 pub(crate) use campaign_store::{CampaignStore, SavedCampaignStore};
+pub use recent_dial_orders::DIAL_ORDER_VALID_MS_MAX;
 
 use crate::calls::{Call, CallState};
 use crate::slab_table::{CallKey, QueueKey};
 use crate::state_machine_output::StateMachineOutput;
 use crate::tenant_state_machine::Tenant;
-use campaign_store::{AttemptPhase, CampaignState};
+use campaign_store::CampaignState;
 
 impl Tenant {
     /// Gives idle agents to the contacts who have answered, and enforces the abandonment cap. It
     /// runs before inbound calls are distributed, because a contact can wait for only 2 seconds.
     pub(crate) fn update_campaigns(&mut self, out: &mut StateMachineOutput) {
-        for id in self.campaigns.calls_in_phase(AttemptPhase::AwaitingAgent) {
+        for id in self.campaigns.waiting_calls() {
             if let Some(key) = self.calls.find(id) {
                 self.find_agent_for_contact(key, out);
             }

@@ -112,7 +112,9 @@ impl TenantDialler {
     /// campaign was deleted.
     async fn run(mut self) {
         let mut last_configured = Instant::now();
-        while let Some(wanted) = self.node.shards.queries().dial_demand(self.tenant).await {
+        while let Some(wanted) =
+            self.node.shards.queries().dial_demand(self.tenant, self.schedule.active()).await
+        {
             if wanted.has_campaigns {
                 last_configured = Instant::now();
             }

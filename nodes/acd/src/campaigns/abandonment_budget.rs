@@ -21,9 +21,14 @@ impl AbandonmentBudget {
 
     /// Returns how many more calls can be answered and abandoned without exceeding the cap.
     pub(super) fn remaining(self, cap_percent: u32) -> usize {
+        self.remaining_fraction(cap_percent) as usize
+    }
+
+    /// Returns the remaining budget without rounding it down to whole calls.
+    pub(super) fn remaining_fraction(self, cap_percent: u32) -> f64 {
         let cap = u64::from(cap_percent.min(99));
         let allowed = cap * u64::from(self.answered);
-        (allowed.saturating_sub(100 * u64::from(self.abandoned)) / (100 - cap)) as usize
+        allowed.saturating_sub(100 * u64::from(self.abandoned)) as f64 / (100 - cap) as f64
     }
 }
 

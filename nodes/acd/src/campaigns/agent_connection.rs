@@ -125,6 +125,7 @@ impl Tenant {
             attempt.connected_at = self.now;
         }
         self.set_outcome(key, AttemptOutcome::Answered, "");
+        self.set_phone_failure(key, false);
         self.agents[agent].counts.offered += 1;
         self.connect_party(key, &ConnectedParty::Agent(agent), leg, 0, out);
         self.campaigns.index_call(&self.calls[key]);
@@ -151,6 +152,7 @@ impl Tenant {
         cause: EndCause,
         out: &mut StateMachineOutput,
     ) {
+        self.set_phone_failure(key, true);
         let agent = self.detach_agent(key, ReleaseReason::NoAnswer, cause.into());
         match (agent, self.settings_queue(&self.calls[key])) {
             (Some(agent), Some(queue)) => {
@@ -160,6 +162,15 @@ impl Tenant {
             (None, _) => {}
         }
         self.continue_without_agent(key, out);
+    }
+
+    /// Notes whether the latest agent's phone that the call's campaign rang has failed to answer.
+    pub(super) fn set_phone_failure(&mut self, key: CallKey, has_failed: bool) {
+        if let Some(attempt) = &self.calls[key].campaign
+            && let Some(campaign) = self.campaigns.get_mut(&attempt.campaign)
+        {
+            campaign.has_phone_failure = has_failed;
+        }
     }
 
     /// Takes the reserved agent off a campaign call. The calling function must update the agent's

@@ -1,7 +1,7 @@
 //! [`CampaignStore`] owns a tenant's campaigns, the IDs of recent permits and recent opt-outs, and
 //! indexes the attempts in progress. This file also has their snapshot format.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use api_types::v1::{Campaign, CampaignMode};
 
@@ -9,6 +9,7 @@ use super::abandonment_budget::{AbandonmentBudget, SavedBudget};
 use super::attempt::DialStage;
 use super::opt_outs::{OptOuts, SavedOptOuts};
 use super::predictive_pacing::{CallHistory, SavedCallHistory};
+use super::recent_dial_orders::{RecentDialOrders, SavedDialOrders};
 use crate::calls::{Call, CallStore};
 use crate::invariant_checks::ensure;
 use crate::snapshot::{Result, SnapshotValue};
@@ -27,6 +28,7 @@ pub(crate) struct CampaignStore {
     /// The attempt in progress for each phone number. It is not saved.
     by_number: BTreeMap<Name, CallId>,
     pub(super) opt_outs: OptOuts,
+    pub(super) dial_orders: RecentDialOrders,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -41,14 +43,33 @@ pub(super) struct CampaignState {
     accepted_at: VecDeque<Timestamp>,
     /// No permit is accepted before this time, because a gateway had no capacity.
     pub(super) backoff_until: Timestamp,
+    /// True if an agent's phone has failed to answer, until another phone succeeds.
+    pub(super) has_phone_failure: bool,
     attempts: AttemptIndex,
 }
 
 /// The attempts of one campaign that are in progress.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct AttemptIndex {
-    phases: BTreeMap<CallId, AttemptPhase>,
-    counts: [usize; AttemptPhase::Connected as usize + 1],
+    /// Each attempt's phase, and the time at which its contact answered, or else 0.
+    phases: BTreeMap<CallId, (AttemptPhase, Timestamp)>,
+    /// The attempts of each phase, in the order in which their contacts answered.
+    by_phase: [BTreeSet<(Timestamp, CallId)>; AttemptPhase::Connected as usize + 1],
+}
+
+impl AttemptIndex {
+    /// Returns false if the call was not in the index.
+    fn remove(&mut self, id: CallId) -> bool {
+        let Some((phase, answered_at)) = self.phases.remove(&id) else { return false };
+        self.by_phase[phase as usize].remove(&(answered_at, id))
+    }
+
+    fn insert(&mut self, call: &Call) {
+        let phase = AttemptPhase::of(call);
+        let answered_at = call.campaign.as_ref().map_or(0, |attempt| attempt.answered_at);
+        self.phases.insert(call.id(), (phase, answered_at));
+        self.by_phase[phase as usize].insert((answered_at, call.id()));
+    }
 }
 
 /// What an attempt means for pacing.
@@ -60,7 +81,10 @@ pub(super) enum AttemptPhase {
     RingingSafely,
     RingingWithoutAgent,
     DetectingWithoutAgent,
+    /// A person has answered, and no agent is free.
     AwaitingAgent,
+    /// A person has answered, and an agent's phone is about to answer too.
+    AwaitingPhone,
     /// The call has reached an agent, an IVR flow or a recorded message.
     Connected,
 }
@@ -76,6 +100,7 @@ impl AttemptPhase {
             DialStage::Ringing | DialStage::Detecting if is_safe => Self::RingingSafely,
             DialStage::Ringing => Self::RingingWithoutAgent,
             DialStage::Detecting => Self::DetectingWithoutAgent,
+            DialStage::AwaitingAgent if is_safe => Self::AwaitingPhone,
             DialStage::AwaitingAgent => Self::AwaitingAgent,
             DialStage::AwaitingBeep => Self::Connected,
         }
@@ -97,23 +122,32 @@ impl CampaignState {
     }
 
     pub(super) fn count(&self, phase: AttemptPhase) -> usize {
-        self.attempts.counts[phase as usize]
+        self.attempts.by_phase[phase as usize].len()
     }
 
     pub(super) fn calls_in(&self, phase: AttemptPhase) -> impl Iterator<Item = CallId> {
-        let calls = self.attempts.phases.iter().filter(move |(_, other)| **other == phase);
-        calls.map(|(id, _)| *id).take(self.count(phase))
+        self.attempts.by_phase[phase as usize].iter().map(|(_, id)| *id)
     }
 
-    /// Returns the number of answered calls that can still be abandoned.
-    pub(super) fn answered_at_risk(&self) -> usize {
+    /// Returns the number of answered calls that need an agent and have none.
+    pub(super) fn answered_without_agent(&self) -> usize {
         self.count(AttemptPhase::DetectingWithoutAgent) + self.count(AttemptPhase::AwaitingAgent)
     }
 
-    /// Returns how many calls may be abandoned, in addition to all answered calls that are at risk.
+    /// Returns how many more calls may be abandoned if all answered calls without an agent are.
+    /// After a phone has failed, calls whose agent's phone has not answered yet count as well.
     pub(super) fn spare_budget(&self) -> usize {
         let remaining = self.budget.remaining(self.settings.abandon_percent_max);
-        remaining.saturating_sub(self.answered_at_risk())
+        let doubtful =
+            if self.has_phone_failure { self.count(AttemptPhase::AwaitingPhone) } else { 0 };
+        remaining.saturating_sub(self.answered_without_agent() + doubtful)
+    }
+
+    /// Returns the sort key by which campaigns take turns with their queue's agents. The campaign
+    /// that occupies the fewest agents goes first, and then the one that has waited longest.
+    pub(super) fn turn(&self) -> (usize, Option<Timestamp>) {
+        let agents = self.call_count() - self.count(AttemptPhase::RingingWithoutAgent);
+        (agents, self.accepted_at.back().copied())
     }
 
     pub(super) fn accepted_in_last_second(&self, now: Timestamp) -> usize {
@@ -153,10 +187,12 @@ impl CampaignStore {
     /// Drops removed campaigns that have no calls, and starts the abandonment budgets of a new day.
     pub(super) fn expire(&mut self, now: Timestamp, day_ends: Timestamp) {
         self.opt_outs.expire(now);
+        self.dial_orders.expire(now);
         self.campaigns.retain(|_, campaign| {
             // Calls without an agent rely on the budget of the day on which they were dialled.
-            let at_risk =
-                campaign.count(AttemptPhase::RingingWithoutAgent) + campaign.answered_at_risk();
+            let at_risk = campaign.count(AttemptPhase::RingingWithoutAgent)
+                + campaign.count(AttemptPhase::AwaitingPhone)
+                + campaign.answered_without_agent();
             if campaign.budget.day_ends <= now && at_risk == 0 {
                 campaign.budget = AbandonmentBudget { day_ends, ..AbandonmentBudget::default() };
             }
@@ -182,12 +218,16 @@ impl CampaignStore {
         self.by_number.get(number).copied()
     }
 
-    pub(super) fn calls_in_phase(&self, phase: AttemptPhase) -> Vec<CallId> {
-        self.iter().flat_map(|campaign| campaign.calls_in(phase)).collect()
+    /// Returns the calls whose contacts wait for an agent, in the order in which they answered.
+    pub(super) fn waiting_calls(&self) -> Vec<CallId> {
+        let waiting = AttemptPhase::AwaitingAgent as usize;
+        let mut calls: Vec<_> = self.iter().flat_map(|it| &it.attempts.by_phase[waiting]).collect();
+        calls.sort_unstable();
+        calls.into_iter().map(|(_, id)| *id).collect()
     }
 
-    /// Returns the ringing calls whose answer would exceed the cap if no agent took it. Pacing keeps
-    /// a margin, so there are such calls only after agents have left or failed to answer.
+    /// Returns the ringing calls whose answer would exceed the cap if no agent took it. Pacing slows
+    /// down as the budget shrinks, so such calls are rare unless agents leave unexpectedly.
     pub(super) fn calls_beyond_budget(&self) -> Vec<CallId> {
         let exhausted = self.iter().filter(|campaign| campaign.spare_budget() == 0);
         exhausted.flat_map(|it| it.calls_in(AttemptPhase::RingingWithoutAgent)).collect()
@@ -196,18 +236,15 @@ impl CampaignStore {
     /// Updates the indexes after a campaign call has begun or has changed its state.
     pub(super) fn index_call(&mut self, call: &Call) {
         let Some(index) = self.index_of(call) else { return };
-        let phase = AttemptPhase::of(call);
-        index.counts[phase as usize] += 1;
-        match index.phases.insert(call.id(), phase) {
-            Some(previous) => index.counts[previous as usize] -= 1,
-            None => _ = self.by_number.insert(call.caller().clone(), call.id()),
+        let is_new = !index.remove(call.id());
+        index.insert(call);
+        if is_new {
+            self.by_number.insert(call.caller().clone(), call.id());
         }
     }
 
     pub(super) fn unindex_call(&mut self, call: &Call) {
-        let Some(index) = self.index_of(call) else { return };
-        if let Some(phase) = index.phases.remove(&call.id()) {
-            index.counts[phase as usize] -= 1;
+        if self.index_of(call).is_some_and(|index| index.remove(call.id())) {
             self.by_number.remove(call.caller());
         }
     }
@@ -244,6 +281,7 @@ impl CampaignStore {
             campaigns: self.iter().map(SnapshotValue::save).collect(),
             seen_permits: self.seen_permits.iter().map(permit).collect(),
             opt_outs: self.opt_outs.save(),
+            dial_orders: self.dial_orders.save(),
         };
         (saved != SavedCampaignStore::default()).then_some(saved)
     }
@@ -257,6 +295,7 @@ impl CampaignStore {
             seen_permits: saved.seen_permits.iter().map(|it| (it.id, it.offer_by)).collect(),
             by_number: BTreeMap::new(),
             opt_outs: SnapshotValue::restore(saved.opt_outs)?,
+            dial_orders: SnapshotValue::restore(saved.dial_orders)?,
         };
         store.index_calls(calls);
         Ok(store)
@@ -269,6 +308,7 @@ message! {
         campaigns: repeated message<SavedCampaign> = 2,
         seen_permits: repeated message<SavedPermit> = 3,
         opt_outs: required message<SavedOptOuts> = 4,
+        dial_orders: required message<SavedDialOrders> = 230,
     }
 
     SavedPermit {
@@ -285,6 +325,7 @@ stored! {
         history: required message<SavedCallHistory> = 4,
         accepted_at: repeated uint64 = 5,
         backoff_until: uint64 = 6,
+        has_phone_failure: bool = 7,
     }
     save(_row) {}
     restore(saved) {

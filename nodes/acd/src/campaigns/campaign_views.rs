@@ -1,9 +1,12 @@
 //! Read-only queries about campaigns: the demand for permits, live status, and the agent's card.
 
+use std::collections::BTreeSet;
+
 use api_types::v1::{CampaignCard, CampaignDemand, CampaignLiveStatus, PermitDemand};
 
 use super::attempt::{DialStage, Dialling};
 use super::campaign_store::{AttemptPhase, CampaignState};
+use super::dial_capacity::{DialCapacity, share_agents};
 use super::permits::PERMITS_PER_OFFER_MAX;
 use crate::Timestamp;
 use crate::calls::Call;
@@ -18,11 +21,26 @@ impl Tenant {
         self.campaigns.iter().any(|campaign| !campaign.removed)
     }
 
-    /// Returns the number of dial permits that each voice campaign can use at `now`.
+    /// Returns the number of dial permits that each voice campaign can use at `now`, if no other
+    /// campaign dials at the same time.
     pub fn campaign_demand(&self, now: Timestamp) -> CampaignDemand {
-        let demand = |campaign: &CampaignState| {
-            let capacity = self.dial_capacity(campaign, now.max(self.now));
-            let listed = if capacity.with_agent > 0 { FREE_AGENTS_MAX } else { 0 };
+        self.shared_campaign_demand(now, &BTreeSet::new())
+    }
+
+    /// Returns the demand for dial permits, given the `active` campaigns, which are running and have
+    /// contacts to dial. Active campaigns with the same queue take turns with its agents.
+    pub fn shared_campaign_demand(
+        &self,
+        now: Timestamp,
+        active: &BTreeSet<String>,
+    ) -> CampaignDemand {
+        let campaigns = self.campaigns.iter().filter(|campaign| campaign.dials());
+        let mut capacities: Vec<_> =
+            campaigns.map(|it| (it, self.dial_capacity(it, now.max(self.now)))).collect();
+        share_agents(capacities.iter_mut().filter(|(it, _)| active.contains(&it.settings.name)));
+        let demand = |(campaign, capacity): (&CampaignState, DialCapacity)| {
+            let listed =
+                if capacity.with_agent.min(capacity.total) > 0 { FREE_AGENTS_MAX } else { 0 };
             let free_agents = capacity.idle_agents.iter().take(listed);
             PermitDemand {
                 campaign: campaign.settings.name.clone(),
@@ -32,7 +50,7 @@ impl Tenant {
         };
         CampaignDemand {
             permit_epoch: self.campaigns.permit_epoch,
-            campaigns: self.campaigns.iter().filter(|it| it.dials()).map(demand).collect(),
+            campaigns: capacities.into_iter().map(demand).collect(),
         }
     }
 
@@ -48,7 +66,7 @@ impl Tenant {
                 ringing: count(AttemptPhase::RingingSafely)
                     + count(AttemptPhase::RingingWithoutAgent)
                     + count(AttemptPhase::DetectingWithoutAgent),
-                waiting: count(AttemptPhase::AwaitingAgent),
+                waiting: count(AttemptPhase::AwaitingAgent) + count(AttemptPhase::AwaitingPhone),
                 connected: count(AttemptPhase::Connected),
                 agents_idle: queue.map_or(0, |queue| self.idle_agents(queue).count() as u32),
                 answered_today: campaign.budget.answered,

@@ -1,10 +1,13 @@
 //! Computes how many attempts a campaign can start: its limits, blending with inbound calls, and
 //! pacing within the abandonment budget.
 
+use std::collections::BTreeMap;
+
 use api_types::v1::{Blending, CampaignMode, MachineDetection};
 
 use super::campaign_store::{AttemptPhase, CampaignState};
-use super::predictive_pacing::PacingInput;
+use super::dialling::{AGENT_WAIT_AFTER_DETECTION_MS, AGENT_WAIT_MS};
+use super::predictive_pacing::{PacingInput, RingingCalls};
 use crate::Timestamp;
 use crate::agents::{AfterCallState, AgentState};
 use crate::slab_table::{AgentKey, QueueKey};
@@ -12,11 +15,10 @@ use crate::tenant_state_machine::Tenant;
 
 /// Campaigns start calls only while the tenant is below this percentage of its call limit.
 const TENANT_CALLS_PERCENT: usize = 80;
-/// The accepted risk of one more call is a multiple of the cap, which grows with the spare budget.
-/// This feedback spends unused budget, and slows dialling down when many calls are abandoned.
-const RISK_PER_SPARE_BUDGET: f64 = 0.6;
-const RISK_MIN: f64 = 0.3;
-const RISK_MAX: f64 = 2.5;
+/// The minimum ring time, which is the lowest value of `Campaign.ring_seconds`.
+const RING_MS_MIN: u64 = 15_000;
+/// The usual time that an agent's phone takes to answer by itself.
+const AUTO_ANSWER_MS: u64 = 200;
 
 /// The attempts that a campaign can start now.
 #[derive(Debug, Default)]
@@ -31,6 +33,8 @@ pub(super) struct DialCapacity {
     pub(super) idle_agents: Vec<AgentKey>,
     /// See `CampaignLiveStatus.limited_by`.
     pub(super) limited_by: &'static str,
+    /// True if the campaign's own limits allow a call, so that it only needs agents.
+    competes_for_agents: bool,
 }
 
 impl DialCapacity {
@@ -66,31 +70,62 @@ impl Tenant {
         if settings.blending() != Blending::OutboundFirst && self.queues[queue].waiting() > 0 {
             return DialCapacity::none("inbound-first");
         }
+        DialCapacity { total, ..self.agent_capacity(campaign, queue, now) }
+    }
+
+    /// Returns the attempts that the queue's agents and the abandonment budget allow.
+    fn agent_capacity(
+        &self,
+        campaign: &CampaignState,
+        queue: QueueKey,
+        now: Timestamp,
+    ) -> DialCapacity {
         let idle_agents: Vec<AgentKey> = self.idle_agents(queue).collect();
-        let agents_needed = self.agents_needed_elsewhere(campaign);
+        let sharing = || self.campaigns_sharing_queue(campaign);
+        let agents_needed = campaign.settings.inbound_reserve_agents as usize
+            + sharing().map(CampaignState::answered_without_agent).sum::<usize>();
         let spare_agents = idle_agents.len().saturating_sub(agents_needed);
-        let ringing = campaign.count(AttemptPhase::RingingWithoutAgent);
+        let ringing: usize = sharing().map(|it| it.count(AttemptPhase::RingingWithoutAgent)).sum();
         let mut with_agent = spare_agents.saturating_sub(ringing);
+        // The idle agents whom no ringing call needs, even if every campaign's budget is used up.
+        let beyond_budget =
+            |it: &CampaignState| self.calls_to_cover(it, now).saturating_sub(it.spare_budget());
+        let unclaimed = spare_agents.saturating_sub(sharing().map(beyond_budget).sum());
+        if campaign.call_count() == 0 {
+            // Otherwise, a predictive campaign would keep this one from ever starting.
+            with_agent = with_agent.max(unclaimed.min(1));
+        }
         let mut without_agent = 0;
-        if let Some(overdial_max) = overdial_max(campaign, now) {
-            let input = self.pacing_input(campaign, queue, agents_needed, now);
-            // The budget must survive the abandonment of every call for which no agent is idle or
-            // about to finish wrap-up.
-            let covering = input.free_in_ms.iter().filter(|ms| **ms <= input.ring_ms).count();
-            let affordable = (covering + overdial_max).saturating_sub(agents_needed + ringing);
+        if campaign.settings.mode() == CampaignMode::Predictive
+            && campaign.spare_budget() > 0
+            && now < campaign.budget.day_ends
+        {
+            // An agent can be lost during machine detection, when it is too late to cancel the call.
+            let covering = if detects_machines(campaign) { 0 } else { unclaimed };
+            let affordable = covering
+                + campaign.spare_budget().saturating_sub(self.calls_to_cover(campaign, now));
             if affordable > 0 {
-                without_agent = campaign.history.calls_to_add(&input).min(affordable);
+                let input = self.pacing_input(campaign, queue, agents_needed, now);
+                without_agent =
+                    campaign.history.calls_to_add(&input).max(with_agent).min(affordable);
             }
             // Lets a contact who is guaranteed an agent take the place of a paced call.
-            with_agent = with_agent.max(spare_agents.min(without_agent));
-            without_agent = without_agent.max(with_agent);
+            with_agent = with_agent.max(unclaimed.min(without_agent));
         }
         let limited_by = match without_agent + with_agent {
             0 if idle_agents.is_empty() => "no-agents",
             0 => "pacing",
             _ => "",
         };
-        DialCapacity { total, without_agent, with_agent, idle_agents, limited_by }
+        let competes_for_agents = true;
+        DialCapacity {
+            total: 0,
+            without_agent,
+            with_agent,
+            idle_agents,
+            limited_by,
+            competes_for_agents,
+        }
     }
 
     /// Returns the queue's agents who can take a campaign call, in the order of its strategy.
@@ -113,28 +148,57 @@ impl Tenant {
         agent.membership(queue).is_some() && self.queues[queue].policy.skills.iter().all(has)
     }
 
-    /// Returns the number of idle agents to leave for inbound calls, for contacts who have answered,
-    /// and for the ringing calls of other campaigns with the same queue.
-    fn agents_needed_elsewhere(&self, campaign: &CampaignState) -> usize {
-        let sharing =
-            self.campaigns.iter().filter(|it| it.settings.queue == campaign.settings.queue);
-        let calls = sharing
-            .map(|other| other.answered_at_risk() + other.count(AttemptPhase::RingingWithoutAgent));
-        calls.sum::<usize>() - campaign.count(AttemptPhase::RingingWithoutAgent)
-            + campaign.settings.inbound_reserve_agents as usize
+    /// Returns the campaigns that use the same queue as `campaign`, including that campaign.
+    fn campaigns_sharing_queue<'a>(
+        &'a self,
+        campaign: &'a CampaignState,
+    ) -> impl Iterator<Item = &'a CampaignState> {
+        self.campaigns.iter().filter(|other| other.settings.queue == campaign.settings.queue)
     }
 
-    fn pacing_input(
+    /// Returns how long each of the campaign's calls without an agent has been ringing.
+    fn ringing_for_ms(
         &self,
         campaign: &CampaignState,
+        now: Timestamp,
+    ) -> impl Iterator<Item = u64> {
+        let calls = campaign.calls_in(AttemptPhase::RingingWithoutAgent);
+        let attempts = calls.filter_map(|id| self.calls[self.calls.find(id)?].campaign.as_ref());
+        attempts.map(move |attempt| now.saturating_sub(attempt.dialled_at))
+    }
+
+    /// Returns the number of ringing calls that each need an idle agent or a place in the
+    /// abandonment budget. A call that has had its minimum ring time can be cancelled instead.
+    fn calls_to_cover(&self, campaign: &CampaignState, now: Timestamp) -> usize {
+        let ringing = self.ringing_for_ms(campaign, now);
+        ringing.filter(|ms| *ms < RING_MS_MIN || detects_machines(campaign)).count()
+    }
+
+    fn pacing_input<'a>(
+        &'a self,
+        campaign: &'a CampaignState,
         queue: QueueKey,
         agents_needed: usize,
         now: Timestamp,
-    ) -> PacingInput {
+    ) -> PacingInput<'a> {
+        let ringing = self.campaigns_sharing_queue(campaign).map(|other| {
+            let mut for_ms: Vec<u64> = self.ringing_for_ms(other, now).collect();
+            for_ms.sort_unstable();
+            RingingCalls { history: &other.history, ring_ms: other.ring_ms(), for_ms }
+        });
+        let wait_ms =
+            if detects_machines(campaign) { AGENT_WAIT_AFTER_DETECTION_MS } else { AGENT_WAIT_MS };
+        let cap_percent = campaign.settings.abandon_percent_max;
         let mut input = PacingInput {
             ring_ms: campaign.ring_ms(),
+            answer_wait_ms: wait_ms - AUTO_ANSWER_MS,
+            ringing: ringing.filter(|calls| !calls.for_ms.is_empty()).collect(),
             wrap_up_ms: u64::from(self.queues[queue].policy.document.wrap_up_seconds) * 1000,
-            agents_needed,
+            // Waiting inbound callers take the agents who finish their wrap-up.
+            agents_needed: agents_needed + self.queues[queue].waiting(),
+            abandonment_cap: f64::from(cap_percent) / 100.0,
+            spare_budget: campaign.budget.remaining_fraction(cap_percent)
+                - campaign.answered_without_agent() as f64,
             ..PacingInput::default()
         };
         for &key in self.queues[queue].members() {
@@ -150,28 +214,32 @@ impl Tenant {
                 _ => {}
             }
         }
-        let ringing = campaign.calls_in(AttemptPhase::RingingWithoutAgent);
-        let attempts = ringing.filter_map(|id| self.calls[self.calls.find(id)?].campaign.as_ref());
-        input.ringing_for_ms = attempts.map(|it| now.saturating_sub(it.dialled_at)).collect();
-        input.ringing_for_ms.sort_unstable();
-        let agents = (input.free_in_ms.len() + input.talking).max(1);
-        // Chance varies with the square root of the number of agents, and so does the budget that
-        // overdialling needs.
-        let spare = campaign.spare_budget() as f64 / (agents as f64).sqrt();
-        let multiple = (RISK_PER_SPARE_BUDGET * spare).clamp(RISK_MIN, RISK_MAX);
-        input.risk_max = multiple * f64::from(campaign.settings.abandon_percent_max) / 100.0;
         input
     }
 }
 
-/// Returns how many calls a predictive campaign may ring beyond its agents. It returns `None`
-/// if the budget is too small to dial without an agent, and the campaign then works progressively.
-fn overdial_max(campaign: &CampaignState, now: Timestamp) -> Option<usize> {
-    let settings = &campaign.settings;
-    // An answered call is at risk until its agent is connected, which takes longer with machine
-    // detection. The margin pays for that time, so that the other calls can keep ringing.
-    let margin = if settings.machine_detection() == MachineDetection::Off { 1 } else { 3 };
-    let is_predictive = settings.mode() == CampaignMode::Predictive;
-    let overdial = campaign.spare_budget().saturating_sub(margin);
-    (is_predictive && now < campaign.budget.day_ends && overdial > 0).then_some(overdial)
+/// Lets only one campaign of each queue dial, and only its share of what the agents allow. The
+/// others wait even if that campaign has no agent yet, or they would take every agent before it.
+pub(super) fn share_agents<'a, 'b: 'a>(
+    active: impl Iterator<Item = &'a mut (&'b CampaignState, DialCapacity)>,
+) {
+    let mut by_queue: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+    for (campaign, capacity) in active.filter(|(_, capacity)| capacity.competes_for_agents) {
+        by_queue.entry(&campaign.settings.queue).or_default().push((*campaign, capacity));
+    }
+    for mut rivals in by_queue.into_values() {
+        // A campaign that leaves more agents free for inbound calls does not make the others wait.
+        let reserve = |campaign: &CampaignState| campaign.settings.inbound_reserve_agents;
+        let lowest = rivals.iter().map(|(campaign, _)| reserve(campaign)).min();
+        rivals.retain(|(it, capacity)| capacity.permits() > 0 || Some(reserve(it)) == lowest);
+        rivals.sort_by_key(|(campaign, _)| campaign.turn());
+        let count = rivals.len();
+        for (place, (_, capacity)) in rivals.into_iter().enumerate() {
+            capacity.total = if place == 0 { capacity.permits().div_ceil(count) } else { 0 };
+        }
+    }
+}
+
+fn detects_machines(campaign: &CampaignState) -> bool {
+    campaign.settings.machine_detection() != MachineDetection::Off
 }

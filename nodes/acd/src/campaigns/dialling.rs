@@ -14,13 +14,13 @@ use crate::state_machine_output::StateMachineOutput;
 use crate::tenant_state_machine::Tenant;
 
 /// How long a gateway may still act on an order to dial.
-const DIAL_ORDER_MS: u64 = 3_000;
+pub(super) const DIAL_ORDER_MS: u64 = 3_000;
 /// The time that is added to the ring time for the order to reach the gateway.
 const ORDER_DELAY_MS: u64 = 250;
 /// How long a person waits for an agent. The rest of the 2 seconds is for starting the prompt.
-const AGENT_WAIT_MS: u64 = 1_800;
+pub(super) const AGENT_WAIT_MS: u64 = 1_800;
 /// The wait after machine detection, which reports up to a second after the greeting has ended.
-const AGENT_WAIT_AFTER_DETECTION_MS: u64 = 1_000;
+pub(super) const AGENT_WAIT_AFTER_DETECTION_MS: u64 = 1_000;
 // A gateway reports within 5 and 60 seconds, so these timeouts apply only if its report is lost.
 const DETECTION_MS_MAX: u64 = 6_000;
 const BEEP_MS_MAX: u64 = 65_000;
@@ -47,6 +47,8 @@ impl Tenant {
         let (now, target) = (self.now, call.caller().clone());
         let until = now + campaign.ring_ms() + ORDER_DELAY_MS;
         let caller_id: Option<Name> = Some(campaign.settings.caller_id.as_str().into());
+        let name: Name = campaign.settings.name.as_str().into();
+        self.campaigns.dial_orders.add(name, target.clone(), now);
         self.begin_ring(key, &ConnectedParty::External(target.clone()));
         let leg =
             self.add_leg(key, None, DesiredLegState::Dial { target, replaces: None, caller_id });
@@ -132,7 +134,7 @@ impl Tenant {
         if dialling.stage != DialStage::Ringing {
             return self.contact_hung_up(key, end.cause(), out);
         }
-        let outcome = outcome_of_unanswered_call(end);
+        let (outcome, reason) = outcome_of_unanswered_call(end);
         self.end_segments(key, SegmentKind::Ring, end.cause().into());
         if let Some(attempt) = &mut self.calls[key].campaign {
             attempt.sip_status = end.sip_status;
@@ -143,7 +145,7 @@ impl Tenant {
                 }
             }
         }
-        self.end_attempt(key, outcome, if end.not_dialled { "gateway" } else { "" }, out);
+        self.end_attempt(key, outcome, reason, out);
     }
 
     /// Handles the timeout of the call's current stage.
@@ -167,6 +169,9 @@ impl Tenant {
             }
             DialStage::AwaitingBeep => self.end_attempt(key, AttemptOutcome::Machine, "", out),
             DialStage::AwaitingAgent => {
+                if dialling.agent.is_some() {
+                    self.set_phone_failure(key, true);
+                }
                 self.free_campaign_agent(key, "too late", out);
                 self.set_outcome(key, AttemptOutcome::Abandoned, "");
                 let campaign = self.campaign_of(&self.calls[key]);
@@ -268,17 +273,23 @@ impl Call {
     }
 }
 
-/// Interprets the end of a contact's leg that was not answered (RFC 3261 section 21).
-fn outcome_of_unanswered_call(end: &EndLeg) -> AttemptOutcome {
+/// Returns the outcome and its reason for a contact's leg that was not answered (RFC 3261 section
+/// 21). A carrier failure is retried without counting as an attempt, so it requires proof that the
+/// phone did not ring. After ringing, the gateway reports a failure response as `NoAnswer`.
+fn outcome_of_unanswered_call(end: &EndLeg) -> (AttemptOutcome, &'static str) {
     match (end.cause(), end.sip_status) {
-        (EndCause::Rejected, _) if end.not_dialled => AttemptOutcome::CarrierFailure,
-        _ if end.not_dialled => AttemptOutcome::NotDialled,
-        (_, 404 | 410 | 484 | 604) => AttemptOutcome::InvalidNumber,
-        (EndCause::Busy, _) | (_, 603) => AttemptOutcome::Busy,
-        (EndCause::NoAnswer, _) | (_, 480) => AttemptOutcome::NoAnswer,
-        (EndCause::Rejected | EndCause::Unreachable | EndCause::Moved, _) | (_, 300..) => {
-            AttemptOutcome::CarrierFailure
+        (EndCause::Rejected, _) if end.not_dialled => (AttemptOutcome::CarrierFailure, "gateway"),
+        _ if end.not_dialled => (AttemptOutcome::NotDialled, "gateway"),
+        (_, 404 | 410 | 484 | 604) => (AttemptOutcome::InvalidNumber, ""),
+        (EndCause::Busy, _) | (_, 603) => (AttemptOutcome::Busy, ""),
+        (EndCause::NoAnswer, 0 | 408 | 487) | (_, 480) => (AttemptOutcome::NoAnswer, ""),
+        (EndCause::NoAnswer, _) => (AttemptOutcome::NoAnswer, "carrier"),
+        (EndCause::Unreachable, 0 | 408 | 504) | (EndCause::Media, _) => {
+            (AttemptOutcome::Unknown, "carrier")
         }
-        _ => AttemptOutcome::Unknown,
+        (EndCause::Rejected | EndCause::Unreachable | EndCause::Moved, _) => {
+            (AttemptOutcome::CarrierFailure, "")
+        }
+        _ => (AttemptOutcome::Unknown, ""),
     }
 }

@@ -3,8 +3,6 @@
 //! A permit gets a record only the first time that it is seen, and is remembered until it is too
 //! late to be offered again. The database can therefore trust a `not-dialled` outcome.
 
-use std::collections::BTreeMap;
-
 use api_types::v1::{
     AttemptOutcome, AttemptStage, CampaignAttemptRecord, CampaignMode, DialPermit, OfferPermits,
     PermitWatermarkRecord, RevokePermits,
@@ -33,19 +31,23 @@ const CONTACT_BYTES_MAX: usize = 64 << 10;
 impl Tenant {
     pub(crate) fn offer_permits(
         &mut self,
-        offer: OfferPermits,
+        mut offer: OfferPermits,
         out: &mut StateMachineOutput,
     ) -> Result<CommandAccepted, CommandRejection> {
         if offer.permits.len() > PERMITS_PER_OFFER_MAX {
             return invalid("too many dial permits in one command; send at most 500");
         }
         self.campaigns.forget_expired_permits(self.now);
-        let mut capacities = BTreeMap::new();
+        // Campaigns that share a queue can ask for the same agents.
+        offer.permits.sort_by_cached_key(|permit| {
+            (self.campaigns.get(&permit.campaign).map(CampaignState::turn), permit.campaign.clone())
+        });
+        let mut capacity = None;
         for permit in offer.permits {
             if !self.is_first_timely_offer(&permit) {
                 continue;
             }
-            let refusal = match self.admit(&permit, offer.epoch, &mut capacities) {
+            let refusal = match self.admit(&permit, offer.epoch, &mut capacity) {
                 Ok(agent) => {
                     self.start_attempt(permit, agent, out);
                     continue;
@@ -121,12 +123,12 @@ impl Tenant {
     }
 
     /// Returns the agent to reserve for a permit, if it needs one, or the reason to refuse it.
-    /// `capacities` keeps what is left of each campaign's capacity during one command.
+    /// `remaining` keeps the capacity that is left to the campaign of the previous permit.
     fn admit(
         &self,
         permit: &DialPermit,
         epoch: u64,
-        capacities: &mut BTreeMap<String, DialCapacity>,
+        remaining: &mut Option<(String, DialCapacity)>,
     ) -> Result<Option<AgentKey>, &'static str> {
         let campaign = self.campaigns.get(&permit.campaign).filter(|campaign| campaign.dials());
         let campaign = campaign.ok_or("campaign-removed")?;
@@ -140,13 +142,10 @@ impl Tenant {
         if let Some((_, reason)) = refusals.into_iter().find(|(applies, _)| *applies) {
             return Err(reason);
         }
-        if !capacities.contains_key(&permit.campaign) {
-            // The previous campaign's attempts may have used agents that this one shares.
-            capacities.clear();
-        }
-        let capacity = capacities
-            .entry(permit.campaign.clone())
-            .or_insert_with(|| self.dial_capacity(campaign, self.now));
+        remaining.take_if(|(name, _)| *name != permit.campaign);
+        let (_, capacity) = remaining.get_or_insert_with(|| {
+            (permit.campaign.clone(), self.dial_capacity(campaign, self.now))
+        });
         let needs_agent = campaign.settings.mode().uses_agents()
             && (capacity.without_agent == 0 || permit.agent_guaranteed || !permit.agent.is_empty());
         if capacity.total == 0 || needs_agent && capacity.with_agent == 0 {

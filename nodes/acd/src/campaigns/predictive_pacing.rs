@@ -18,12 +18,18 @@ const TALK_AVERAGE_CALLS: u64 = 50;
 /// The ring time is divided into this many histogram buckets.
 const BUCKETS: usize = 50;
 /// The look-ahead advances by this many buckets at a time.
-const BUCKETS_PER_STEP: usize = 4;
-/// How long an answered call can wait for an agent who is about to become free.
-const ANSWER_WAIT_MS: u64 = 1_000;
+const BUCKETS_PER_STEP: usize = 2;
+/// The accepted risk of one more call is a multiple of the cap, which grows with the spare budget.
+/// This feedback spends unused budget, and slows dialling down when many calls are abandoned.
+const RISK_BASE: f64 = 0.5;
+const RISK_PER_SPARE_BUDGET: f64 = 1.33;
+const RISK_MAX: f64 = 5.0;
+/// A call's risk is increased by the amount that it would fall in this time at its present rate, so
+/// that pacing waits when a short delay makes the call much safer.
+const DELAY_GAIN_MS: f64 = 4_000.0;
 /// A larger campaign is paced as several equal groups of at most this many agents or calls, which
 /// bounds the time that one calculation takes.
-const GROUP_SIZE_MAX: usize = 48;
+const GROUP_SIZE_MAX: usize = 96;
 /// The maximum number of ringing calls for each agent who is free or about to be.
 const CALLS_PER_AGENT_MAX: usize = 10;
 
@@ -46,10 +52,12 @@ struct RingResult {
 
 /// The calls and agents of a campaign at one moment.
 #[derive(Debug, Default)]
-pub(super) struct PacingInput {
+pub(super) struct PacingInput<'a> {
     pub(super) ring_ms: u64,
-    /// How long each call without an agent has been ringing, in ascending order.
-    pub(super) ringing_for_ms: Vec<u64>,
+    /// How long an answered call can wait for an agent who is about to become free.
+    pub(super) answer_wait_ms: u64,
+    /// The calls without an agent, of all campaigns that use these agents.
+    pub(super) ringing: Vec<RingingCalls<'a>>,
     /// The time until each idle agent or agent in wrap-up is free.
     pub(super) free_in_ms: Vec<u64>,
     /// The number of those agents who are needed for other calls.
@@ -57,8 +65,34 @@ pub(super) struct PacingInput {
     /// The number of agents in a conversation.
     pub(super) talking: usize,
     pub(super) wrap_up_ms: u64,
-    /// The highest acceptable probability that a new call, if it is answered, causes an abandonment.
-    pub(super) risk_max: f64,
+    /// The cap on the abandonment rate, as a fraction.
+    pub(super) abandonment_cap: f64,
+    /// The number of calls that may still be abandoned.
+    pub(super) spare_budget: f64,
+}
+
+/// The calls of one campaign that ring without an agent.
+#[derive(Debug)]
+pub(super) struct RingingCalls<'a> {
+    pub(super) history: &'a CallHistory,
+    pub(super) ring_ms: u64,
+    /// How long each call has been ringing, in ascending order.
+    pub(super) for_ms: Vec<u64>,
+}
+
+impl PacingInput<'_> {
+    /// Returns the highest acceptable probability that a new call, if it is answered, causes an
+    /// abandonment.
+    fn risk_max(&self, groups: usize) -> f64 {
+        let agents = (self.free_in_ms.len() + self.talking).max(1);
+        // Chance varies with the square root of the number of agents, and so does the budget that
+        // overdialling needs.
+        let spare = self.spare_budget / (agents as f64).sqrt();
+        // One more call matters less when there are calls for many free agents.
+        let free = (self.free_in_ms.len().saturating_sub(self.agents_needed) / groups).max(1);
+        let multiple = (RISK_BASE + RISK_PER_SPARE_BUDGET * spare) / (free as f64).sqrt();
+        multiple.min(RISK_MAX) * self.abandonment_cap
+    }
 }
 
 impl CallHistory {
@@ -86,42 +120,58 @@ impl CallHistory {
     }
 
     /// Returns the number of calls to dial now, in addition to those that are ringing.
-    pub(super) fn calls_to_add(&self, input: &PacingInput) -> usize {
-        let ringing = input.ringing_for_ms.len();
+    pub(super) fn calls_to_add(&self, input: &PacingInput<'_>) -> usize {
+        let ringing: usize = input.ringing.iter().map(|calls| calls.for_ms.len()).sum();
         let free = input.free_in_ms.len().saturating_sub(input.agents_needed);
         let size = ringing.max(input.free_in_ms.len() + input.talking);
         let groups = size.div_ceil(GROUP_SIZE_MAX).max(1);
-        let curve = AnswerCurve::new(&self.calls, input.ring_ms);
-        let starts = (0..BUCKETS).step_by(BUCKETS_PER_STEP);
-        let mut steps: Vec<Step> =
-            starts.map(|start| self.step(start, &curve, input, groups)).collect();
         let room = (free.max(1) * CALLS_PER_AGENT_MAX).saturating_sub(ringing) / groups;
-        let mut added = 0;
-        while added < room && risk_of_new_call(&steps) <= input.risk_max {
+        let curve = AnswerCurve::new(&self.calls, input.ring_ms);
+        let step_ms = BUCKETS_PER_STEP as u64 * curve.bucket_ms;
+        let ends = (1..=(BUCKETS / BUCKETS_PER_STEP) as u64).map(|step| step * step_ms);
+        let mut steps: Vec<Step> = ends.map(|end| self.step(end, &curve, input, groups)).collect();
+        for calls in &input.ringing {
+            let curve = AnswerCurve::new(&calls.history.calls, calls.ring_ms);
+            for &ringing_ms in calls.for_ms.iter().skip(groups / 2).step_by(groups) {
+                for step in &mut steps {
+                    step.add_demand(curve.answer_probability(ringing_ms, step.end_ms));
+                }
+            }
+        }
+        let (risk_max, mut added) = (input.risk_max(groups), 0);
+        while added < room {
+            let [risk, later] = risks_of_new_call(&steps);
+            if risk + (risk - later) * DELAY_GAIN_MS / step_ms as f64 > risk_max {
+                break;
+            }
             steps.iter_mut().for_each(|step| step.add_demand(step.answered_by_end));
             added += 1;
         }
         added * groups
     }
 
-    /// Looks ahead, for one group, to the step that begins `start` buckets from now.
-    fn step(&self, start: usize, curve: &AnswerCurve, input: &PacingInput, groups: usize) -> Step {
-        let end = start + BUCKETS_PER_STEP;
-        let horizon_ms = start as u64 * curve.bucket_ms + ANSWER_WAIT_MS;
+    /// Looks ahead, for the agents of one group, to the step that ends `end_ms` from now.
+    fn step(
+        &self,
+        end_ms: u64,
+        curve: &AnswerCurve,
+        input: &PacingInput<'_>,
+        groups: usize,
+    ) -> Step {
+        let middle_ms = end_ms - BUCKETS_PER_STEP as u64 * curve.bucket_ms / 2;
+        let horizon_ms = middle_ms + input.answer_wait_ms;
         let free = input.free_in_ms.iter().filter(|ms| **ms <= horizon_ms).count();
         // A conversation frees its agent in time only if the wrap-up fits in too.
         let talk_left_ms = horizon_ms.saturating_sub(input.wrap_up_ms);
         let talking = if talk_left_ms > 0 && self.talk_ms > 0 { input.talking } else { 0 };
         let agents = (free + talking).saturating_sub(input.agents_needed) / groups;
         let mut step = Step {
-            answered_by_end: curve.answer_probability(0, end),
+            end_ms,
+            answered_by_end: curve.answer_probability(0, end_ms),
             demand: (0..agents).map(|busy| if busy == 0 { 1.0 } else { 0.0 }).collect(),
         };
         for _ in 0..talking.div_ceil(groups) {
             step.add_demand(self.talk_ms as f64 / (self.talk_ms + talk_left_ms) as f64);
-        }
-        for ringing_ms in input.ringing_for_ms.iter().step_by(groups) {
-            step.add_demand(curve.answer_probability(curve.bucket(*ringing_ms), end));
         }
         step
     }
@@ -129,6 +179,7 @@ impl CallHistory {
 
 /// The expected situation at the end of one step of the look-ahead.
 struct Step {
+    end_ms: u64,
     /// The probability that a call that is dialled now has been answered.
     answered_by_end: f64,
     /// Element `n` is the probability that exactly `n` agents are busy. There is one element per
@@ -147,15 +198,18 @@ impl Step {
 }
 
 /// Returns the probability that a new call, if it is answered, finds no agent or takes the agent
-/// whom a later answer needs.
-fn risk_of_new_call(steps: &[Step]) -> f64 {
-    let (mut risk, mut shortage) = (0.0, 0.0_f64);
+/// whom a later answer needs. The second element is for a call that is dialled one step later.
+fn risks_of_new_call(steps: &[Step]) -> [f64; 2] {
+    let (mut risks, mut later_shortage) = ([0.0; 2], None);
     for (index, step) in steps.iter().enumerate().rev() {
-        shortage = shortage.max(1.0 - step.demand.iter().sum::<f64>());
+        let shortage = (1.0 - step.demand.iter().sum::<f64>()).max(later_shortage.unwrap_or(0.0));
         let earlier = index.checked_sub(1).map_or(0.0, |before| steps[before].answered_by_end);
-        risk += shortage * (step.answered_by_end - earlier);
+        let answers = step.answered_by_end - earlier;
+        risks[0] += shortage * answers;
+        risks[1] += later_shortage.unwrap_or(shortage) * answers;
+        later_shortage = Some(shortage);
     }
-    steps.last().map_or(1.0, |last| risk / last.answered_by_end)
+    risks.map(|risk| steps.last().map_or(1.0, |last| risk / last.answered_by_end))
 }
 
 /// The distribution of ring times in the recent calls.
@@ -188,10 +242,12 @@ impl AnswerCurve {
         (ring_ms / self.bucket_ms).min(BUCKETS as u64 - 1) as usize
     }
 
-    /// Returns the probability that a call in bucket `from` is answered within `buckets` more. The
-    /// history is extended by one imaginary answered call, so that little data gives careful pacing.
-    fn answer_probability(&self, from: usize, buckets: usize) -> f64 {
-        let until = (from + buckets).min(BUCKETS);
+    /// Returns the probability that a call that has rung for `ringing_ms` is answered within the
+    /// next `within_ms`. The history is extended by one imaginary answered call, so that little data
+    /// gives careful pacing.
+    fn answer_probability(&self, ringing_ms: u64, within_ms: u64) -> f64 {
+        let from = self.bucket(ringing_ms);
+        let until = (from + within_ms.div_ceil(self.bucket_ms) as usize).min(BUCKETS);
         let imaginary = (until - from) as f64 / (BUCKETS - from) as f64;
         let answered = f64::from(self.answered[from] - self.answered[until]);
         (answered + imaginary) / f64::from(self.ringing[from] + 1)
@@ -227,9 +283,15 @@ mod tests {
         history
     }
 
-    fn agents(count: usize, free_in_ms: u64) -> PacingInput {
-        let free_in_ms = vec![free_in_ms; count];
-        PacingInput { ring_ms: 25_000, free_in_ms, risk_max: 0.05, ..PacingInput::default() }
+    fn agents(count: usize, free_in_ms: u64) -> PacingInput<'static> {
+        PacingInput {
+            ring_ms: 25_000,
+            answer_wait_ms: 1_600,
+            free_in_ms: vec![free_in_ms; count],
+            abandonment_cap: 0.03,
+            spare_budget: 2.0 * (count as f64).sqrt(),
+            ..PacingInput::default()
+        }
     }
 
     #[test]
@@ -247,9 +309,21 @@ mod tests {
 
     #[test]
     fn call_that_is_past_the_usual_answer_time_needs_no_agent() {
-        let ringing = |ms| PacingInput { ringing_for_ms: vec![ms], ..agents(1, 0) };
-        assert_eq!(history(30).calls_to_add(&ringing(2_000)), 0);
-        assert_eq!(history(30).calls_to_add(&ringing(15_000)), 1);
+        let history = history(30);
+        let calls = [2_000, 15_000].map(|ms| {
+            let ringing =
+                vec![RingingCalls { history: &history, ring_ms: 25_000, for_ms: vec![ms] }];
+            history.calls_to_add(&PacingInput { ringing, ..agents(1, 0) })
+        });
+        assert_eq!(calls, [0, 1]);
+    }
+
+    #[test]
+    fn larger_budget_dials_more_calls() {
+        let calls = [1.0, 20.0].map(|spare_budget| {
+            history(30).calls_to_add(&PacingInput { spare_budget, ..agents(10, 0) })
+        });
+        assert!(calls[0] < calls[1], "{calls:?}");
     }
 
     #[test]
@@ -264,7 +338,7 @@ mod tests {
 
     #[test]
     fn large_campaign_is_paced_in_groups() {
-        let calls = history(30).calls_to_add(&agents(4_800, 0));
-        assert_eq!(calls, 100 * history(30).calls_to_add(&agents(48, 0)));
+        let calls = history(30).calls_to_add(&agents(9_600, 0));
+        assert_eq!(calls, 100 * history(30).calls_to_add(&agents(96, 0)));
     }
 }

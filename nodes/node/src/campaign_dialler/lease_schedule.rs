@@ -32,6 +32,11 @@ impl LeaseSchedule {
             || demand.iter().any(is_urgent)
     }
 
+    /// Returns the running campaigns that have contacts to dial.
+    pub(super) fn active(&self) -> BTreeSet<String> {
+        self.running.difference(&self.exhausted).cloned().collect()
+    }
+
     pub(super) fn poll_interval(&self) -> Duration {
         if self.running.is_empty() { IDLE_INTERVAL } else { ACTIVE_INTERVAL }
     }

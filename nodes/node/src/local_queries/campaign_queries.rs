@@ -3,6 +3,8 @@
 //! These reads need no read index. A deposed leader can only see an older permit epoch, and the
 //! shard refuses permits with an old epoch.
 
+use std::collections::BTreeSet;
+
 use proto::v1::{CampaignDemand, CampaignLiveStatus};
 
 use super::LocalReplicaQueries;
@@ -36,12 +38,17 @@ impl LocalReplicaQueries {
     }
 
     /// Returns a tenant's demand for dial permits, or `None` if this node does not lead the tenant.
-    pub(crate) async fn dial_demand(&self, tenant: u32) -> Option<TenantDialDemand> {
-        self.read_led_tenant(tenant, |state, shard, now_ms| TenantDialDemand {
+    /// The `active` campaigns take turns with the agents that they share.
+    pub(crate) async fn dial_demand(
+        &self,
+        tenant: u32,
+        active: BTreeSet<String>,
+    ) -> Option<TenantDialDemand> {
+        self.read_led_tenant(tenant, move |state, shard, now_ms| TenantDialDemand {
             shard,
             now_ms,
             has_campaigns: state.has_campaigns(),
-            demand: state.campaign_demand(now_ms),
+            demand: state.shared_campaign_demand(now_ms, &active),
         })
         .await
     }

@@ -1,4 +1,4 @@
-//! Simulates the database, gateways, contacts and agents of one campaign.
+//! Simulates the database, gateways, contacts and agents of campaigns that share one queue.
 //!
 //! A contact who answers does so after 5 to 20 seconds, and other calls ring for 25 seconds. Talk
 //! times are log-normal, with a standard deviation of 80% of their mean. Wrap-up takes 20 seconds.
@@ -28,6 +28,12 @@ pub(super) struct SimulatedCentre {
     pub(super) talk_ms: f64,
     pub(super) agents_answer: bool,
     pub(super) abandon_prompts: usize,
+    /// The number of contacts that each campaign has connected to an agent.
+    pub(super) reached: BTreeMap<String, usize>,
+    /// The number of calls that were cancelled before they had rung for 15 seconds.
+    pub(super) cancelled_early: usize,
+    /// The campaigns that got a permit when they last asked for one.
+    active: BTreeSet<String>,
     conversations: usize,
     tenant: Tenant,
     rng: fastrand::Rng,
@@ -39,6 +45,8 @@ pub(super) struct SimulatedCentre {
     sequence: u64,
     /// The only leg on which each contact has been dialled.
     dialled: BTreeMap<CallId, u32>,
+    /// When each person answered, or was recognised by machine detection.
+    answered_at: BTreeMap<CallId, Timestamp>,
     /// The legs whose answer has been decided.
     ringing: BTreeSet<(CallId, u32)>,
     /// The accepted attempts that have not ended.
@@ -52,21 +60,29 @@ pub(super) struct SimulatedCentre {
 
 impl SimulatedCentre {
     pub(super) fn new(settings: Campaign, agents: usize, seed: u64) -> Self {
-        let campaign = Campaign { name: "c".into(), queue: "q".into(), ..settings };
+        Self::with_campaigns(&[settings], agents, seed)
+    }
+
+    /// The campaigns are named `c0`, `c1` and so on, and must have the same abandonment cap.
+    pub(super) fn with_campaigns(campaigns: &[Campaign], agents: usize, seed: u64) -> Self {
         let mut centre = SimulatedCentre {
             answer_percent: 30,
             talk_ms: 100_000.0,
             agents_answer: true,
             abandon_prompts: 0,
+            reached: BTreeMap::new(),
+            cancelled_early: 0,
+            active: BTreeSet::new(),
             conversations: 0,
             tenant: Tenant::new(),
             rng: fastrand::Rng::with_seed(seed),
             now: START,
             agents,
-            cap_percent: campaign.with_defaults().abandon_percent_max as usize,
+            cap_percent: campaigns[0].with_defaults().abandon_percent_max as usize,
             reports: BTreeMap::new(),
             sequence: 0,
             dialled: BTreeMap::new(),
+            answered_at: BTreeMap::new(),
             ringing: BTreeSet::new(),
             in_progress: BTreeSet::new(),
             ended: BTreeSet::new(),
@@ -76,11 +92,11 @@ impl SimulatedCentre {
         };
         let queue = Queue { name: "q".into(), wrap_up_seconds: 20, ..Queue::default() };
         let number = Number { name: "5000".into(), queue: "q".into(), ..Number::default() };
-        let mut documents = vec![
-            Document::Queue(Box::new(queue)),
-            Document::Number(number),
-            Document::Campaign(Box::new(campaign)),
-        ];
+        let mut documents = vec![Document::Queue(Box::new(queue)), Document::Number(number)];
+        documents.extend(campaigns.iter().enumerate().map(|(index, settings)| {
+            let (name, queue) = (format!("c{index}"), "q".to_owned());
+            Document::Campaign(Box::new(Campaign { name, queue, ..settings.clone() }))
+        }));
         documents.extend((0..agents).map(|index| {
             Document::Agent(Agent {
                 name: format!("a{index}"),
@@ -130,14 +146,40 @@ impl SimulatedCentre {
         100.0 * busy_ms as f64 / (self.now - START) as f64 / self.agents as f64
     }
 
+    /// Returns the share of the answered calls that were abandoned.
+    pub(super) fn abandoned_percent(&self) -> f64 {
+        100.0 * self.abandon_prompts as f64 / (self.abandon_prompts + self.conversations) as f64
+    }
+
+    pub(super) fn dial_count(&self) -> usize {
+        self.dialled.len()
+    }
+
+    /// Sends all agents on a break, which begins after their current calls.
+    pub(super) fn pause_agents(&mut self) {
+        for index in 0..self.agents {
+            let (agent, reason) = (format!("a{index}"), "break".to_owned());
+            self.apply(Command::MakeAgentNotReady(MakeAgentNotReady { agent, reason }));
+        }
+    }
+
+    pub(super) fn offer_inbound_call(&mut self, gateway: &str) {
+        let (call, gateway, number) = (self.next_sequence(), gateway.into(), "5000".into());
+        let offer = OfferCall { call, gateway, incarnation: 1, number, ..Default::default() };
+        self.apply(Command::OfferCall(offer));
+    }
+
     fn offer_permits(&mut self) {
-        let demand = self.tenant.campaign_demand(self.now);
-        let permits: Vec<DialPermit> = (0..demand.campaigns[0].permits)
-            .map(|_| {
+        let demand = self.tenant.shared_campaign_demand(self.now, &self.active);
+        let wanted = demand.campaigns.iter().filter(|it| it.permits > 0);
+        self.active.extend(wanted.clone().map(|it| it.campaign.clone()));
+        let permits: Vec<DialPermit> = wanted
+            .flat_map(|it| (0..it.permits).map(|_| it.campaign.clone()))
+            .map(|campaign| {
                 let id = self.next_sequence();
                 DialPermit {
                     attempt: id,
-                    campaign: "c".into(),
+                    campaign,
                     number: format!("+4930{id}"),
                     offer_by_ms: self.now + 5_000,
                     dial_by_ms: self.now + 60_000,
@@ -169,7 +211,10 @@ impl SimulatedCentre {
             25..=30 => self.apply(Command::OfferPermits(self.last_offer.clone())),
             31 | 32 => {
                 let numbers = self.rng.bool().then(|| format!("+4930{call}")).into_iter().collect();
-                self.apply(Command::RevokePermits(RevokePermits { campaign: "c".into(), numbers }));
+                self.apply(Command::RevokePermits(RevokePermits {
+                    campaign: "c0".into(),
+                    numbers,
+                }));
             }
             33 => self.apply(Command::ClearCall(ClearCall { call, by: String::new() })),
             34..=39 => {
@@ -180,12 +225,7 @@ impl SimulatedCentre {
                 self.now += 3_000;
                 self.apply(Command::TakeLead(TakeLead {}));
             }
-            41 | 42 => {
-                let (call, gateway, number) = (self.next_sequence(), gateway.into(), "5000".into());
-                let offer =
-                    OfferCall { call, gateway, incarnation: 1, number, ..Default::default() };
-                self.apply(Command::OfferCall(offer));
-            }
+            41 | 42 => self.offer_inbound_call(gateway),
             43..=48 => {
                 let restored = Tenant::restore(&self.tenant.save()).expect("the snapshot restores");
                 assert_eq!(restored.hash(), self.tenant.hash());
@@ -238,6 +278,12 @@ impl SimulatedCentre {
                 self.in_progress.remove(&attempt.attempt);
                 self.ended.insert(attempt.attempt);
                 *self.outcomes.entry(attempt.outcome()).or_default() += 1;
+                let is_early = attempt.ended_ms < attempt.dialled_ms + 15_000;
+                let is_cancelled = attempt.outcome() == AttemptOutcome::Cancelled;
+                self.cancelled_early += usize::from(is_cancelled && is_early);
+                if attempt.outcome() == AttemptOutcome::Answered {
+                    *self.reached.entry(attempt.campaign).or_default() += 1;
+                }
             } else {
                 self.in_progress.insert(attempt.attempt);
             }
@@ -260,6 +306,7 @@ impl SimulatedCentre {
                 assert_eq!(self.dialled.insert(call, leg), None, "a contact is dialled only once");
                 if self.rng.u32(..100) < self.answer_percent {
                     let delay_ms = self.rng.u64(5_000..20_000);
+                    self.answered_at.insert(call, self.now + delay_ms);
                     self.report(delay_ms, answer);
                 }
             }
@@ -276,6 +323,7 @@ impl SimulatedCentre {
         use MachineDetectionResult::{Beep, Machine, Person};
         if hear.detect_machine {
             let is_machine = self.rng.u32(..4) == 0;
+            self.answered_at.insert(call, self.now + 2_000);
             let results: &[_] = if is_machine { &[Machine, Beep] } else { &[Person] };
             for (delay_ms, result) in [2_000, 9_000].into_iter().zip(results) {
                 let result = (*result).into();
@@ -284,13 +332,17 @@ impl SimulatedCentre {
             }
         }
         if let Some(announcement) = &hear.announcement {
-            self.abandon_prompts += usize::from(announcement.parts == ["all-busy"]);
+            if announcement.parts == ["all-busy"] {
+                self.abandon_prompts += 1;
+                let waited_ms = self.answered_at.get(&call).map(|at| self.now - at);
+                assert!(self.checker.is_some() || waited_ms.is_some_and(|ms| ms < 2_000));
+            }
             let end = EndSpeech { call, leg, tenure: 0, number: announcement.number };
             self.report(3_000, Command::EndSpeech(end));
         }
         let is_customer = leg == self.dialled.get(&call).copied().unwrap_or(1);
         if is_customer && !hear.legs.is_empty() {
-            self.conversations += 1;
+            self.conversations += usize::from(self.dialled.contains_key(&call));
             let talk_ms = self.random_talk_ms();
             self.report(talk_ms, end_leg(call, leg, EndCause::Hangup));
         }

@@ -65,7 +65,8 @@ impl GoldenScriptRunner {
 }
 
 pub(super) fn format_attempt(record: &CampaignAttemptRecord) -> String {
-    let head = format!("attempt c{} {}", record.attempt, record.stage().word());
+    let stage = format!("{:?}", record.stage()).to_lowercase();
+    let head = format!("attempt c{} {stage}", record.attempt);
     if record.stage() != AttemptStage::Ended {
         return head;
     }
