@@ -75,6 +75,7 @@ nightly: packages build former ## Run the slow tests: long simulations, every in
 	target/kubernetes/bin/buf lint proto
 	k8s/python.sh k8s/release_test.py $(TARGET_DIR)/release
 	$(CARGO) run -q --release --locked -p sim -- --long --seeds $(or $(SEEDS),150)
+	$(CARGO) run -q --release --locked -p sim -- --campaigns --seeds $(or $(SEEDS),1000)
 	$(CARGO) run --release --locked -p tests --bin faults
 	$(CARGO) run --release --locked -p tests --bin faults -- --former target/former/$(FORMER)/target/release/cordboard
 	$(CARGO) run --release --locked -p tests --bin faults -- --former target/former/$(PREVIOUS)/target/release/cordboard
@@ -94,10 +95,12 @@ load-acd: ## Benchmark the ACD routing core: throughput, scaling, memory and sna
 	$(CARGO) run -q --release --locked -p acd --example load
 
 LOAD_HISTORY := $(CARGO) run -q --release --locked -p history-db --example load_history --
-load-history: packages ## Benchmark searches, reports and ingest in the history database: make load-history [LOAD="postgres 1000000"]
+load-history: packages ## Benchmark searches, reports, ingest and campaigns in the history database: make load-history [LOAD="postgres 1000000"]
 	$(LOAD_HISTORY) $(or $(LOAD),sqlite 1000000)
 	$(if $(LOAD),,$(LOAD_HISTORY) postgres 10000000)
 	$(if $(LOAD),,$(LOAD_HISTORY) postgres 1000000 transcripts)
+	$(if $(LOAD),,$(LOAD_HISTORY) sqlite 1000000 campaigns)
+	$(if $(LOAD),,$(LOAD_HISTORY) postgres 1000000 campaigns)
 
 advisories: packages ## Check the dependencies for security advisories (downloads the advisory database)
 	cargo deny --config .config/deny.toml check advisories

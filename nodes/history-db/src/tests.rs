@@ -1,5 +1,6 @@
 //! Tests against real databases. Starting PostgreSQL is slow, so each test makes several checks.
 
+mod campaigns;
 mod failures;
 mod ingest;
 mod manual;

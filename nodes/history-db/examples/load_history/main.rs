@@ -9,11 +9,13 @@
 //! recordings are added last, so that they do not affect the other figures.
 //!
 //! With the third argument `transcripts`, it instead benchmarks the search in that number of
-//! transcripts, in a temporary database.
+//! transcripts, in a temporary database. With `campaigns`, it benchmarks the import and the
+//! dialling of a campaign with that number of contacts.
 #![allow(clippy::print_stdout, reason = "this benchmark prints its results")]
 #![allow(clippy::unwrap_used, reason = "the benchmark aborts if it cannot continue")]
 
 mod call_generator;
+mod campaign_dialling;
 mod day_copies;
 mod query_timing;
 mod recording_search;
@@ -53,6 +55,14 @@ fn main() {
             report(timings, &mut figures);
             figures
         }
+        ([subject], Some(temporary)) if subject == "campaigns" => {
+            let mut figures = serde_json::Map::from_iter([("contacts".to_owned(), count.into())]);
+            let db = temporary.open();
+            let timings =
+                runtime.block_on(Box::pin(campaign_dialling::measure(&db, count, &mut figures)));
+            report(timings, &mut figures);
+            figures
+        }
         _ => {
             drop(temporary);
             exit_with_usage()
@@ -63,7 +73,7 @@ fn main() {
 
 fn exit_with_usage() -> ! {
     eprintln!("usage: load_history sqlite|postgres|DATABASE CONTACTS");
-    eprintln!("       load_history sqlite|postgres COUNT transcripts");
+    eprintln!("       load_history sqlite|postgres COUNT transcripts|campaigns");
     std::process::exit(2)
 }
 

@@ -113,9 +113,19 @@ impl Attempt {
         stages: &[Stage],
         until_ms: u64,
     ) -> Result<Vec<Self>, Error> {
-        let key = |stage: &Stage| vec![tenant.into(), stage.name().into(), Value::Time(until_ms)];
-        let keys = stages.iter().map(key).collect();
-        Self::select(tx, "tenant = $1 AND stage = $2 AND started_at <= $3", keys).await
+        // Each stage gets its own statement, because PostgreSQL must see the value to know that it
+        // is rare. Otherwise it may scan the ended attempts too.
+        let sql = format!(
+            "SELECT {} FROM {TABLE} WHERE tenant = $1 AND stage = $2 AND started_at <= $3
+             ORDER BY started_at",
+            COLUMNS.join(", ")
+        );
+        let mut attempts = Vec::new();
+        for stage in stages {
+            let params = [tenant.into(), stage.name().into(), Value::Time(until_ms)];
+            attempts.extend(tx.query(&sql, &params).await?.iter().map(Self::from_row));
+        }
+        Ok(attempts)
     }
 
     /// Inserts or updates attempts.

@@ -180,23 +180,24 @@ async fn find_candidates(
 ) -> Result<Vec<ContactKey>, Error> {
     let sql = "SELECT zones FROM campaign_zones WHERE campaign_id = $1";
     let zones = tx.query(sql, &[campaign.into()]).await?;
-    let open = zones.iter().map(|row| row.text(0)).filter(|zones| hours.allow(zones));
-    let agents = quota.free_agents.iter().map(|agent| agent_list(agent));
-    let lists: BTreeSet<String> = open.map(zones_list).chain(agents).collect();
+    let open: Vec<&str> =
+        zones.iter().map(|row| row.text(0)).filter(|zones| hours.allow(zones)).collect();
+    let agents: BTreeSet<String> = quota.free_agents.iter().map(|it| agent_list(it)).collect();
+    let list_limit = limit.min((CANDIDATE_ROWS_MAX / open.len().max(1)).max(1));
+    let key = |list: String| vec![campaign.into(), list.into(), Value::Time(quota.now_ms)];
+    let due = "SELECT priority, due_at, campaign_contact_id, zones FROM stored_campaign_contacts
+        WHERE campaign_id = $1 AND due_list = $2 AND due_at <= $3";
+
+    // Each priority is searched separately, which skips the many retries that are not due yet.
     let mut keys: Vec<Vec<Value>> = Vec::new();
-    for list in &lists {
-        for priority in CALLBACK_PRIORITY..=NEW_PRIORITY {
-            let (list, now) = (list.as_str().into(), Value::Time(quota.now_ms));
-            keys.push(vec![campaign.into(), list, priority.into(), now]);
-        }
+    for priority in CALLBACK_PRIORITY..=NEW_PRIORITY {
+        keys.extend(open.iter().map(|it| [key(zones_list(it)), vec![priority.into()]].concat()));
     }
-    let list_limit = limit.min((CANDIDATE_ROWS_MAX / lists.len().max(1)).max(1));
-    let sql = format!(
-        "SELECT priority, due_at, campaign_contact_id, zones FROM stored_campaign_contacts
-         WHERE campaign_id = $1 AND due_list = $2 AND priority = $3 AND due_at <= $4
-         ORDER BY due_at, campaign_contact_id LIMIT {list_limit}"
-    );
-    let rows = tx.query_each(&sql, keys).await?;
+    let sql =
+        format!("{due} AND priority = $4 ORDER BY due_at, campaign_contact_id LIMIT {list_limit}");
+    let mut rows = tx.query_each(&sql, keys).await?;
+    let sql = format!("{due} ORDER BY priority, due_at, campaign_contact_id LIMIT {limit}");
+    rows.extend(tx.query_each(&sql, agents.into_iter().map(key).collect()).await?);
     // An agent's list has contacts in any time zone.
     let allowed = rows.iter().filter(|row| hours.allow(row.text(3)));
     let mut found: Vec<_> = allowed.map(|row| (row.int(0), row.time(1), row.int(2))).collect();
