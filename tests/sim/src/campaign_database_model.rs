@@ -12,7 +12,8 @@ use crate::{
     simulation_scenario::{ContactBehaviour, unix_ms},
 };
 
-/// A contact who was busy is dialled again, up to this many attempts. No other outcome is retried.
+/// A contact is dialled again after a busy line or a carrier failure, up to this many attempts. No
+/// other outcome is retried.
 pub(crate) const ATTEMPTS_MAX: usize = 2;
 /// How long the shard may accept a permit.
 const OFFER_MS: u64 = 5_000;
@@ -29,7 +30,7 @@ struct ContactRow {
     closes_ms: u64,
     /// False while an attempt is in progress, and once the contact is done.
     is_due: bool,
-    busy_attempts: usize,
+    attempts: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,7 +59,7 @@ impl CampaignDatabase {
             opens_ms: unix_ms(contact.calling_hours_us.start) + 1,
             closes_ms: unix_ms(contact.calling_hours_us.end),
             is_due: true,
-            busy_attempts: 0,
+            attempts: 0,
         };
         let mut contacts: Vec<_> = contacts.iter().map(row).collect();
         contacts.sort_by_key(|contact| contact.closes_ms);
@@ -103,7 +104,10 @@ impl CampaignDatabase {
 
     /// Returns the leased attempts whose time to be offered has passed.
     pub(crate) fn expired_leases(&self, now_ms: u64) -> Vec<u64> {
-        let is_expired = |state: AttemptState| matches!(state, AttemptState::Leased { offer_by_ms } if offer_by_ms <= now_ms);
+        let is_expired = |state: AttemptState| match state {
+            AttemptState::Leased { offer_by_ms } => offer_by_ms <= now_ms,
+            AttemptState::Accepted => false,
+        };
         self.open.iter().filter(|(_, (_, state))| is_expired(*state)).map(|(id, _)| *id).collect()
     }
 
@@ -151,10 +155,12 @@ impl CampaignDatabase {
         let Some((index, _)) = self.open.remove(&attempt) else { return };
         self.outcomes.insert(attempt, outcome);
         let contact = &mut self.contacts[index];
-        contact.busy_attempts += usize::from(outcome == AttemptOutcome::Busy);
+        contact.attempts += usize::from(outcome != AttemptOutcome::NotDialled);
         contact.is_due = match outcome {
             AttemptOutcome::NotDialled => true,
-            AttemptOutcome::Busy => contact.busy_attempts < ATTEMPTS_MAX,
+            AttemptOutcome::Busy | AttemptOutcome::CarrierFailure => {
+                contact.attempts < ATTEMPTS_MAX
+            }
             AttemptOutcome::Unknown => self.mutant == Some(Mutant::UnknownAttemptRetried),
             _ => false,
         };

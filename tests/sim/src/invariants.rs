@@ -76,8 +76,7 @@ pub enum Invariant {
     ContactDialledOnce = 30,
     /// A campaign dials a contact only within the contact's calling hours.
     CallingHours = 31,
-    /// Once a do-not-call entry is acknowledged, the shard orders no call to the number, and an
-    /// earlier order expires within 3 seconds.
+    /// Once a do-not-call entry is acknowledged, no call to the number reaches the carrier.
     DoNotCall = 32,
 }
 
@@ -140,7 +139,7 @@ impl Invariant {
             Self::RecordingPause => "no audio is captured during a pause or a secret question",
             Self::ContactDialledOnce => "no contact is dialled twice, and every call is reported",
             Self::CallingHours => "no contact is dialled outside the calling hours",
-            Self::DoNotCall => "no call is ordered after an acknowledged do-not-call entry",
+            Self::DoNotCall => "no number is dialled after its acknowledged do-not-call entry",
             Self::IvrSteps => {
                 "IVR steps follow from prompts, DTMF digits and timeouts, and a call is in only one flow or queue"
             }

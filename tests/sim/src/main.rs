@@ -52,16 +52,15 @@ fn main() -> ExitCode {
         None => None,
     };
     if args.mutants {
-        return check_all_mutants(length, args.seeds.min(100));
+        return check_all_mutants(&args, length);
     }
     let seeds = args.seed.map_or(args.from..args.from + args.seeds, |seed| seed..seed + 1);
     let began = Instant::now();
     let (mut calls, mut commands, mut decisions, mut simulated_us, mut leaders) = (0, 0, 0, 0, 0);
     let (mut moves_completed, mut moves_rolled_back, mut sleeps) = (0, 0, 0);
-    let (mut flow_runs, mut steps, mut voicemails) = (0, 0, 0);
+    let (mut flow_runs, mut steps, mut voicemails, mut dialled) = (0, 0, 0, 0);
     for seed in seeds.clone() {
-        let scenario = SimulationScenario::generate(seed, length);
-        let scenario = if args.campaigns { scenario.with_campaigns() } else { scenario };
+        let scenario = generate(&args, seed, length);
         let result = if args.trace {
             run_and_print_trace(&scenario, mutant)
         } else {
@@ -73,6 +72,7 @@ fn main() -> ExitCode {
                     println!("{stats:#?}");
                 }
                 calls += stats.calls;
+                dialled += stats.campaigns.dialled;
                 commands += stats.commands;
                 flow_runs += stats.flow_calls;
                 steps += stats.steps;
@@ -91,6 +91,9 @@ fn main() -> ExitCode {
         }
     }
     let count = seeds.end - seeds.start;
+    if args.campaigns {
+        println!("campaigns dialled {dialled} calls");
+    }
     let noun = if count == 1 { "seed" } else { "seeds" };
     println!(
         "{count} {noun} passed: {calls} calls, {flow_runs} IVR calls with {steps} steps, {voicemails} voicemails, \
@@ -143,17 +146,22 @@ fn report_failure(
     println!("\nreplay: cargo run -p sim -- --seed {}{long}{campaigns}{mutant}", scenario.seed);
 }
 
-fn check_all_mutants(length: SimulationLength, seeds: u64) -> ExitCode {
-    let mut missed = 0;
-    for mutant in Mutant::ALL {
+fn generate(args: &SimulatorArgs, seed: u64, length: SimulationLength) -> SimulationScenario {
+    let scenario = SimulationScenario::generate(seed, length);
+    if args.campaigns { scenario.with_campaigns() } else { scenario }
+}
+
+fn check_all_mutants(args: &SimulatorArgs, length: SimulationLength) -> ExitCode {
+    let mutants: &[Mutant] = if args.campaigns { &Mutant::CAMPAIGN } else { &Mutant::ALL };
+    let (seeds, mut missed) = (args.seeds.min(100), 0);
+    for &mutant in mutants {
         // Most mutants (injected bugs) violate several invariants. If a mutant targets a specific
         // invariant, only a violation of that one counts as catching it.
         let is_expected = |failure: &InvariantViolation| {
             mutant.target_invariant().is_none_or(|invariant| failure.invariant == invariant)
         };
         let caught = (1..=seeds).find_map(|seed| {
-            let failure =
-                sim::run(&SimulationScenario::generate(seed, length), Some(mutant)).err()?;
+            let failure = sim::run(&generate(args, seed, length), Some(mutant)).err()?;
             is_expected(&failure).then_some((seed, failure))
         });
         match caught {

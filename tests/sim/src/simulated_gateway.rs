@@ -328,7 +328,7 @@ impl SimulatedGateway {
             603 => EndCause::Rejected,
             _ => EndCause::Unreachable,
         };
-        self.end_leg(key, cause);
+        self.end_leg_with_status(key, cause, status);
     }
 
     pub(crate) fn hang_up(&mut self, key: CallLegKey) {
@@ -546,6 +546,9 @@ impl SimulatedGateway {
                     leg.order = Some(WantedState::Ring(ring.clone()));
                 }
                 self.out.user_events.push(SimulatedUserEvent::Ringing(ring.agent, key));
+                if ring.auto_answer {
+                    self.out.user_events.push(SimulatedUserEvent::AutoAnswerRequested(key));
+                }
             }
             Some(WantedState::Dial(Dial { target, campaign: Some(campaign), .. })) => {
                 self.insert(key, LegAcceptanceStatus::Accepted, order.revision, order.tenure);
@@ -667,6 +670,10 @@ impl SimulatedGateway {
     }
 
     fn end_leg(&mut self, key: CallLegKey, cause: EndCause) {
+        self.end_leg_with_status(key, cause, 0);
+    }
+
+    fn end_leg_with_status(&mut self, key: CallLegKey, cause: EndCause, sip_status: u32) {
         let Some(leg) = self.legs.get_mut(&key).filter(|leg| !leg.has_ended) else { return };
         leg.has_ended = true;
         let (generation, known, owner_epoch) =
@@ -686,6 +693,7 @@ impl SimulatedGateway {
             call: key.0,
             leg: key.1,
             cause: cause.into(),
+            sip_status,
             tenure: owner_epoch,
             not_dialled: self.campaign_legs.get(&key) == Some(&false),
             ..EndLeg::default()

@@ -79,6 +79,8 @@ pub(crate) enum SimulatedUserEvent {
     Adopted(CallLegKey),
     /// The agent's phone rings.
     Ringing(String, CallLegKey),
+    /// The INVITE that rings an agent's phone on this leg requests auto-answer.
+    AutoAnswerRequested(CallLegKey),
     /// A campaign call to this number has reached the carrier.
     ContactDialled(String, CallLegKey),
     /// The agent learns the result of a requested state change.
@@ -163,6 +165,9 @@ impl SimulatedUsers {
             }
             SimulatedUserEvent::Ringing(name, leg) => {
                 self.with_agent(name, |agent| agent.on_ringing(now_us, *leg))
+            }
+            SimulatedUserEvent::AutoAnswerRequested(leg) => {
+                self.agents.iter_mut().for_each(|agent| agent.on_auto_answer(now_us, *leg))
             }
             SimulatedUserEvent::StateChangeResult { agent, number, accepted } => {
                 self.with_agent(agent, |agent| agent.on_change_result(now_us, *number, *accepted))

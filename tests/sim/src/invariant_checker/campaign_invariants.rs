@@ -12,19 +12,15 @@ use super::AppliedCommand;
 use crate::{
     campaign_database_model::ATTEMPTS_MAX,
     invariants::{InvariantCheckResult, ensure_invariant},
-    simulation_scenario::{ContactBehaviour, MILLI, Micros, SECOND},
+    simulation_scenario::{ContactBehaviour, MILLI, Micros, unix_ms},
 };
-
-/// An order that was committed before a do-not-call entry can still be on its way to a gateway,
-/// which dials it for at most this long.
-const DIAL_ORDER_US: Micros = 3 * SECOND;
 
 /// An INVITE that the carrier received.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CarrierInvite {
     pub(crate) attempt: u64,
-    /// True if the carrier responds that the contact is busy, which allows another attempt.
-    pub(crate) is_busy: bool,
+    /// True if the carrier rejects the call without ringing, which allows another attempt.
+    pub(crate) is_rejected: bool,
 }
 
 #[derive(Debug, Default)]
@@ -33,9 +29,9 @@ pub(crate) struct CampaignChecker {
     invites: BTreeMap<String, Vec<CarrierInvite>>,
     /// The attempts that the shard has ordered a gateway to dial.
     ordered: BTreeSet<u64>,
-    /// The time at which each number's revocation was committed, which is the earliest time at which
-    /// a node can acknowledge its do-not-call entry.
-    listed_us: BTreeMap<String, Micros>,
+    /// For each number whose revocation has been committed, the earliest time at which a node can
+    /// acknowledge its do-not-call entry. The node first waits for earlier dial orders to expire.
+    acknowledged_us: BTreeMap<String, Micros>,
     /// The committed campaign records that have not been exported yet.
     records: Vec<record::Kind>,
 }
@@ -48,8 +44,9 @@ impl CampaignChecker {
 
     pub(super) fn step(&mut self, step: &AppliedCommand<'_>) -> InvariantCheckResult {
         if let (Some(Kind::RevokePermits(revoke)), true) = (step.kind, step.is_new_and_accepted) {
+            let wait_us = step.tenant.dial_orders_valid_ms(revoke, unix_ms(step.now_us)) * MILLI;
             for number in &revoke.numbers {
-                self.listed_us.entry(number.clone()).or_insert(step.now_us);
+                self.acknowledged_us.entry(number.clone()).or_insert(step.now_us + wait_us);
             }
         }
         for (_, order) in &step.output.orders {
@@ -64,7 +61,7 @@ impl CampaignChecker {
                     "the order to dial {number} in attempt {attempt:x} is not marked as a campaign's"
                 );
                 ensure_invariant!(
-                    !is_new || !self.listed_us.contains_key(number),
+                    !is_new || !self.acknowledged_us.contains_key(number),
                     DoNotCall,
                     "attempt {attempt:x} was ordered to dial {number} after its do-not-call entry"
                 );
@@ -91,7 +88,7 @@ impl CampaignChecker {
     ) -> InvariantCheckResult {
         let attempt = invite.attempt;
         let earlier = self.invites.entry(number.to_owned()).or_default();
-        let allows_retry = |it: &CarrierInvite| it.is_busy && it.attempt != attempt;
+        let allows_retry = |it: &CarrierInvite| it.is_rejected && it.attempt != attempt;
         ensure_invariant!(
             earlier.len() < ATTEMPTS_MAX && earlier.iter().all(allows_retry),
             ContactDialledOnce,
@@ -104,12 +101,12 @@ impl CampaignChecker {
             CallingHours,
             "attempt {attempt:x} dialled {number}, whose calling hours are {hours:?} us"
         );
-        let listed_for_us = self.listed_us.get(number).map_or(0, |since_us| now_us - since_us);
+        let acknowledged_us = self.acknowledged_us.get(number).copied().unwrap_or(Micros::MAX);
         ensure_invariant!(
-            listed_for_us <= DIAL_ORDER_US,
+            now_us < acknowledged_us,
             DoNotCall,
-            "attempt {attempt:x} dialled {number} {} ms after its do-not-call entry",
-            listed_for_us / MILLI
+            "attempt {attempt:x} dialled {number} {} ms after its do-not-call entry was acknowledged",
+            (now_us - acknowledged_us) / MILLI
         );
         Ok(())
     }

@@ -161,6 +161,13 @@ impl SimulatedAgent {
         }
     }
 
+    /// Lets the ringing phone respond at once. A phone that ignores the call still does so.
+    pub(super) fn on_auto_answer(&mut self, now_us: Micros, leg: CallLegKey) {
+        if let Some((at_us, _)) = self.ringing.get_mut(&leg) {
+            *at_us = now_us + 50 * MILLI;
+        }
+    }
+
     pub(super) fn on_connected(&mut self, now_us: Micros, leg: CallLegKey) {
         if self.rung.contains(&leg) {
             self.talking.entry(leg).or_insert(now_us + self.plan.talk_us);

@@ -139,10 +139,11 @@ impl SimulatedSystem {
         let hang_up = CampaignEvent::Contact(SimulatedUserAction::HangUp(leg));
         let reject = |status| (0, CampaignEvent::Contact(SimulatedUserAction::Reject(leg, status)));
         let detect = |after_us, result| (after_us, CampaignEvent::Detect(leg, result));
-        let is_busy = draw < 3;
         let events = match draw {
-            _ if is_busy => vec![reject(486)],
-            3 => vec![reject(503)],
+            0 | 1 => vec![reject(486)],
+            2 => vec![reject(503)],
+            // The carrier does not respond or reports a timeout, so the phone may have rung.
+            3 => vec![reject([0, 408, 504][rng.usize(0..3)])],
             4 => Vec::new(),
             5..=7 => {
                 vec![
@@ -157,7 +158,7 @@ impl SimulatedSystem {
         for (after_us, event) in events {
             self.schedule_campaign_event(ring_us + after_us, event);
         }
-        let invite = CarrierInvite { attempt: leg.0, is_busy };
+        let invite = CarrierInvite { attempt: leg.0, is_rejected: draw <= 2 };
         self.checker.campaigns.check_invite(self.now_us, number, invite)
     }
 

@@ -217,6 +217,9 @@ impl SimulatedSystem {
             SimulatedUserEvent::Ringing(agent, (call, leg)) => {
                 format!("leg {call:x}/{leg} rings agent {agent} (g{})", gateway_index + 1)
             }
+            SimulatedUserEvent::AutoAnswerRequested((call, leg)) => {
+                format!("leg {call:x}/{leg} requests auto-answer")
+            }
             SimulatedUserEvent::ContactDialled(number, (call, leg)) => {
                 format!("leg {call:x}/{leg} dials {number} (g{})", gateway_index + 1)
             }
