@@ -6,6 +6,7 @@ mod leasing;
 mod listings;
 mod privacy;
 mod retries;
+mod text_messages;
 
 use api_types::v1::{
     AddDoNotCallRequest, AttemptOutcome, AttemptStage, Campaign, CampaignAttemptRecord,

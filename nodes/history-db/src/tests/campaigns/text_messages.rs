@@ -1,0 +1,52 @@
+//! SMS campaigns. The test changes the states in the outbox as a provider's session would.
+
+use api_types::v1::CampaignMode;
+
+use super::*;
+
+async fn set_message_state(db: &Database, contact: u64, state: &str) {
+    let mut tx = db.begin().await.expect("a transaction starts");
+    let sql = "UPDATE sms_messages SET state = $2 WHERE number = $1";
+    assert_eq!(tx.execute(sql, &[number(contact).into(), state.into()]).await, Ok(1));
+    tx.commit().await.expect("the transaction commits");
+}
+
+#[tokio::test]
+async fn sms_campaign_queues_each_contact_within_its_limits() {
+    for test in TestDatabase::both() {
+        let db = test.open();
+        let mut fixture = Fixture::running(&db, "", 0).await;
+        let document = fixture.document();
+        document.set_mode(CampaignMode::Sms);
+        (document.calls_max, document.calls_per_second_max) = (5, 3);
+        document.sms_template = "reminder".into();
+        let named = |id| ContactImportRow { name: "Ada".into(), ..row(&[&number(id)]) };
+        fixture.import((1..=6).map(named).collect()).await;
+        for (delay_ms, queued) in [(0, 3), (999, 3), (1, 5), (1_000, 5)] {
+            fixture.advance(delay_ms);
+            assert_eq!(fixture.lease(5).await, []);
+            let messages = select(&db, "SELECT template, variables FROM sms_messages").await;
+            assert_eq!(messages, vec![r#"reminder|{"name":"Ada"}"#; queued]);
+        }
+
+        for (contact, state) in (1..).zip(["delivered", "unknown", "failed", "blocked"]) {
+            set_message_state(&db, contact, state).await;
+        }
+        fixture.add_do_not_call([number(4)]).await;
+        fixture.set_state(State::Paused).await;
+        fixture.lease(0).await;
+        assert_eq!(
+            fixture.attempts("outcome").await,
+            ["sent", "unknown", "carrier-failure", "not-dialled", "not-dialled"]
+        );
+
+        fixture.advance(HOUR_MS);
+        fixture.set_state(State::Running).await;
+        fixture.lease(0).await;
+        assert_eq!(
+            select(&db, "SELECT number FROM sms_messages WHERE state = 'new' ORDER BY 1").await,
+            [3, 5, 6].map(number)
+        );
+        assert_eq!(fixture.contacts().await[..2], ["done|1", "done|1"]);
+    }
+}
