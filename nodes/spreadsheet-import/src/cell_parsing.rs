@@ -259,7 +259,7 @@ fn expand_exact_exponent(text: &str) -> Option<String> {
 }
 
 /// Returns true for scientific notation that has lost digits, such as `4.93055E+11`.
-fn is_rounded_exponent(text: &str) -> bool {
+pub(super) fn is_rounded_exponent(text: &str) -> bool {
     let parts = text
         .split_once(['E', 'e'])
         .and_then(|(mantissa, exponent)| Some((mantissa, exponent.strip_prefix('+')?)));

@@ -17,7 +17,7 @@ use super::{
 };
 
 /// Number of rows searched for the header, because a title or notes may precede it.
-const HEADER_SEARCH_ROWS: usize = 30;
+pub(super) const HEADER_SEARCH_ROWS: usize = 30;
 /// Maximum number of columns of a worksheet that are described to the user.
 const DESCRIBED_COLUMNS_MAX: usize = 200;
 /// Maximum length of a header or an example value in such a description, in characters.
@@ -347,7 +347,7 @@ fn is_total(row: SpreadsheetRow<'_>) -> bool {
 }
 
 /// Converts a zero-based column index to letters, so that 0 is A and 26 is AA.
-fn column_letters(at: usize) -> String {
+pub(super) fn column_letters(at: usize) -> String {
     let last = char::from(b'A' + u8::try_from(at % 26).unwrap_or_default());
     if at < 26 { last.to_string() } else { column_letters(at / 26 - 1) + &last.to_string() }
 }

@@ -14,39 +14,69 @@ const DETECTION_LINES: usize = 50;
 /// Number of bytes that are examined to detect the delimiter.
 const DETECTION_BYTES: usize = 256 * 1024;
 
+/// Splits text with LF line endings into rows.
+pub(super) struct CsvRowReader {
+    reader: Reader,
+    cell: Vec<u8>,
+    /// The number of the last row that was read.
+    number: u32,
+}
+
 /// Parses a table from text with LF line endings.
 pub(super) fn read(file: &str, text: &str) -> Result<Vec<SpreadsheetTable>, String> {
-    let (first_line, rest) = text.split_once('\n').unwrap_or((text, ""));
-    let declared = first_line.trim_start().trim_start_matches('"').strip_prefix("sep=");
-    let declared = declared.and_then(|declared| declared.bytes().next());
-    let delimiter = declared.unwrap_or_else(|| detect_delimiter(text));
-    let mut reader = ReaderBuilder::new().delimiter(delimiter).build();
-    let (mut input, mut number) = match declared {
-        Some(_) => (rest.as_bytes(), 1),
-        None => (text.as_bytes(), 0),
-    };
+    let (mut rows, body) = CsvRowReader::new(text);
+    let mut input = body.as_bytes();
     let mut table = TableCollector::default();
     table.begin_sheet("")?;
-    // A character takes up to four bytes.
-    let mut cell = vec![0; 4 * CELL_CHARS_MAX + 1];
-    while let Some(empty_rows) = input.iter().position(|byte| *byte != b'\n') {
+    while !input.is_empty() {
+        rows.read_row(&mut input, |number, column, text| {
+            table.add_cell(number, column, SpreadsheetCell::text(text))
+        })?;
+    }
+    Ok(table.finish(file))
+}
+
+impl CsvRowReader {
+    /// Creates the reader for a file that starts with `text`. Also returns the text from which to
+    /// read rows, which excludes a `sep=` line.
+    pub(super) fn new(text: &str) -> (Self, &str) {
+        let (first_line, rest) = text.split_once('\n').unwrap_or((text, ""));
+        let declared = first_line.trim_start().trim_start_matches('"').strip_prefix("sep=");
+        let declared = declared.and_then(|declared| declared.bytes().next());
+        let delimiter = declared.unwrap_or_else(|| detect_delimiter(text));
+        let reader = ReaderBuilder::new().delimiter(delimiter).build();
+        let (body, number) = if declared.is_some() { (rest, 1) } else { (text, 0) };
+        // A character takes up to four bytes.
+        (Self { reader, cell: vec![0; 4 * CELL_CHARS_MAX + 1], number }, body)
+    }
+
+    /// Removes one row from `input` and returns its number. `add_cell` receives the row number,
+    /// column and text of each non-empty cell.
+    pub(super) fn read_row(
+        &mut self,
+        input: &mut &[u8],
+        mut add_cell: impl FnMut(u32, usize, &str) -> Result<(), String>,
+    ) -> Result<u32, String> {
+        self.number = self.number.saturating_add(1);
+        let number = self.number;
         // The reader skips empty lines, but a spreadsheet shows them as rows.
-        input = &input[empty_rows..];
-        number += u32::try_from(empty_rows + 1).unwrap_or_default();
+        if let Some(rest) = input.strip_prefix(b"\n") {
+            *input = rest;
+            return Ok(number);
+        }
         for column in 0.. {
-            let (length, is_last) = read_cell(&mut reader, &mut input, &mut cell, number)?;
-            if length > 0 {
-                let text = String::from_utf8_lossy(&cell[..length]);
-                table.add_cell(number, column, SpreadsheetCell::text(&text))?;
-            } else if column >= COLUMNS_MAX {
+            let (length, is_last) = read_cell(&mut self.reader, input, &mut self.cell, number)?;
+            if column >= COLUMNS_MAX {
                 return Err(wide_row_message(number));
+            } else if length > 0 {
+                add_cell(number, column, &String::from_utf8_lossy(&self.cell[..length]))?;
             }
             if is_last {
                 break;
             }
         }
+        Ok(number)
     }
-    Ok(table.finish(file))
 }
 
 /// Moves the next cell of row `number` from `input` to `cell`. Returns the cell's length and whether

@@ -1,5 +1,5 @@
 //! Converts spreadsheets and calendars into YAML configuration resources (documents) for `cordctl
-//! import` and the web application, without any I/O.
+//! import` and the web application, without opening any file itself.
 //!
 //! - `csv_reader`, `workbook_reader` and `icalendar_reader` parse files into a `spreadsheet_table`.
 //! - `column_headers`, `known_exports` and `column_mapping` identify the columns.
@@ -9,6 +9,7 @@
 //!   `import_drafts` collects them with their errors and warnings.
 //! - `import_preview` runs a whole import for the web application, whose user can correct the
 //!   column mapping.
+//! - `phone_list` reads the contact lists of campaigns and do-not-call lists.
 //! - `text_encoding` decodes text files.
 
 mod caller_id_checks;
@@ -24,6 +25,7 @@ mod import_builder;
 mod import_drafts;
 mod import_preview;
 mod known_exports;
+pub mod phone_list;
 mod row_names;
 mod spreadsheet_table;
 #[cfg(test)]

@@ -2,10 +2,12 @@
 //! an error instead of being guessed.
 
 mod code_page_detection;
+mod stream_detection;
 mod typographic_punctuation;
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
+pub(crate) use stream_detection::detect_stream_encoding;
 pub use typographic_punctuation::normalize_punctuation;
 
 /// Number of bytes from which a legacy code page is detected. Detection is far slower than decoding.
@@ -31,27 +33,37 @@ pub fn decode(bytes: &[u8], requested: Option<&'static Encoding>) -> Result<Deco
         (None, Some(requested)) => (requested, bytes, None),
         (None, None) => {
             let detected = detect_encoding(bytes)?;
-            (
-                detected,
-                bytes,
-                Some(detected.name()).filter(|_| ![UTF_8, UTF_16LE, UTF_16BE].contains(&detected)),
-            )
+            (detected, bytes, code_page_name(detected))
         }
     };
     let text = encoding
         .decode_without_bom_handling_and_without_replacement(bytes)
-        .ok_or_else(|| format!("the file is not valid {}; save it as UTF-8", encoding.name()))?;
+        .ok_or_else(|| invalid_text_message(encoding))?;
+    check_no_nul(&text)?;
+    Ok(DecodedText { text: with_lf_line_endings(&text), code_page })
+}
+
+pub(crate) fn invalid_text_message(encoding: &'static Encoding) -> String {
+    format!("the file is not valid {}; save it as UTF-8", encoding.name())
+}
+
+pub(crate) fn check_no_nul(text: &str) -> Result<(), String> {
     if text.contains('\0') {
         return Err(
             "the file is not text: it contains NUL characters; save the file as UTF-8 text"
                 .to_owned(),
         );
     }
-    Ok(DecodedText { text: with_lf_line_endings(&text), code_page })
+    Ok(())
+}
+
+/// Returns the name of an encoding, unless it is a Unicode encoding.
+fn code_page_name(encoding: &'static Encoding) -> Option<&'static str> {
+    (![UTF_8, UTF_16LE, UTF_16BE].contains(&encoding)).then(|| encoding.name())
 }
 
 /// Replaces CRLF and CR with LF.
-fn with_lf_line_endings(text: &str) -> String {
+pub(crate) fn with_lf_line_endings(text: &str) -> String {
     let mut parts = text.split('\r');
     let mut converted = String::with_capacity(text.len());
     converted.extend(parts.next());
@@ -82,19 +94,24 @@ fn detect_encoding(bytes: &[u8]) -> Result<&'static Encoding, String> {
             .ok_or_else(|| "the file is not text: it contains NUL bytes".to_owned());
     }
     let Err(broken) = str::from_utf8(bytes) else { return Ok(UTF_8) };
-    let sample = non_ascii_sample(bytes);
+    let line = bytes[..broken.valid_up_to()].iter().filter(|byte| **byte == b'\n').count() + 1;
+    detect_code_page(&non_ascii_sample(bytes), line)
+}
+
+/// Detects the code page of a file whose first invalid UTF-8 is in `line`. A file that is mostly
+/// valid UTF-8 is reported as damaged instead.
+fn detect_code_page(sample: &[u8], line: usize) -> Result<&'static Encoding, String> {
     let (valid_count, invalid_count) =
         sample.utf8_chunks().fold((0, 0), |(valid_count, invalid_count), chunk| {
             let letters = chunk.valid().chars().filter(|letter| !letter.is_ascii()).count();
             (valid_count + letters, invalid_count + usize::from(!chunk.invalid().is_empty()))
         });
     if valid_count > invalid_count {
-        let line = bytes[..broken.valid_up_to()].iter().filter(|byte| **byte == b'\n').count() + 1;
         return Err(format!(
             "invalid UTF-8 in line {line}; correct that line or save the file as UTF-8 again"
         ));
     }
-    code_page_detection::detect(&sample)
+    code_page_detection::detect(sample)
 }
 
 /// Returns a small file whole, and of a large file the first lines that are not plain ASCII.

@@ -4,7 +4,7 @@
 mod number_formats;
 mod ods_reader;
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 mod xls_records;
 mod zip_bomb_limits;
 
@@ -46,6 +46,11 @@ pub(super) fn read(file: &str, bytes: &[u8]) -> Result<Option<ImportTables>, Str
         .then(|| format!("{file}: skipped hidden sheets: {}", list_examples(&hidden)));
     let warnings = warning.into_iter().collect();
     Ok(Some(ImportTables { tables: visible.finish(file), warnings, summary: Vec::new() }))
+}
+
+/// Returns true if a file with these first bytes is a workbook.
+pub(super) fn is_workbook(start: &[u8]) -> bool {
+    matches!(start, [b'P', b'K', 3, 4, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..])
 }
 
 fn unreadable(error: impl std::fmt::Display) -> String {

@@ -17,7 +17,7 @@ fn zip_archive(parts: &[(&str, &str)]) -> Vec<u8> {
 }
 
 /// Builds an .xlsx file in which style 1 has the given number format.
-fn xlsx(rows: &str, format: &str, shared_string: &str) -> Vec<u8> {
+pub(crate) fn xlsx(rows: &str, format: &str, shared_string: &str) -> Vec<u8> {
     let relationship = |kind: &str, target: &str| {
         format!(
             "<Relationships><Relationship Id=\"r1\" Target=\"{target}\" \
