@@ -17,13 +17,14 @@ use crate::{
     cli_error::EXIT_CODES,
     commands::{
         agent_command, apply_command, audio_prompt_command, audit_command, backup_command,
-        call_command, config_history_command, contact_command, context_command, database_command,
-        delete_command, evaluation_command, explain_config_field, forget_command, gateway_command,
-        get_config_command, import_command, ivr_flow_command, man_pages, node_command,
-        queue_command, recording_command, records_command, report_command, schedule_command,
-        secret_command, shard_command, shell_completion, simulate_command, sms_command, stats_command,
-        status_command, tenant_command, token_command, top_dashboard, transcript_command,
-        upgrade_command, voicemail_command, webhook_command,
+        call_command, campaign_command, config_history_command, contact_command, context_command,
+        database_command, delete_command, do_not_call_command, evaluation_command,
+        explain_config_field, forget_command, gateway_command, get_config_command, import_command,
+        ivr_flow_command, man_pages, node_command, queue_command, recording_command,
+        records_command, report_command, schedule_command, secret_command, shard_command,
+        shell_completion, simulate_command, sms_command, stats_command, status_command,
+        tenant_command, token_command, top_dashboard, transcript_command, upgrade_command,
+        voicemail_command, webhook_command,
     },
     object_name_lookup::NamedObjectKind,
     output_rendering::OutputFormat,
@@ -205,6 +206,10 @@ pub(crate) enum CliCommand {
     #[command(subcommand)]
     Webhook(webhook_command::WebhookCommand),
     #[command(subcommand)]
+    Campaign(campaign_command::CampaignCommand),
+    #[command(subcommand)]
+    DoNotCall(do_not_call_command::DoNotCallCommand),
+    #[command(subcommand)]
     Sms(sms_command::SmsCommand),
     Apply(apply_command::ApplyArgs),
     Diff(apply_command::DiffArgs),
@@ -257,6 +262,8 @@ const EXAMPLES: &[&str] = &[
     transcript_command::EXAMPLES,
     report_command::EXAMPLES,
     webhook_command::EXAMPLES,
+    campaign_command::EXAMPLES,
+    do_not_call_command::EXAMPLES,
     sms_command::EXAMPLES,
     apply_command::EXAMPLES,
     config_history_command::EXAMPLES,

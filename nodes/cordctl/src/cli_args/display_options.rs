@@ -45,6 +45,9 @@ impl Args {
             // `flow show` prints a tree, which has no CSV form.
             (CliCommand::Flow(_), "show") => CommandOutputKind::Report,
             (CliCommand::Evaluation(_), "report") => CommandOutputKind::List,
+            (CliCommand::Campaign(_), "contacts" | "attempts") => CommandOutputKind::List,
+            (CliCommand::Campaign(_), "get") => CommandOutputKind::Object,
+            (CliCommand::Campaign(_), "report") => CommandOutputKind::Report,
             (CliCommand::Sms(_), "providers") => CommandOutputKind::List,
             (CliCommand::Webhook(_), "deliveries") => CommandOutputKind::List,
             (CliCommand::Recording(RecordingCommand::Key(KeyCommand::List)), _) => {

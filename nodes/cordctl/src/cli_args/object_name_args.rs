@@ -41,6 +41,7 @@ fn object_kind(path: &[String], id: &str, values: &ArgValues) -> Option<NamedObj
         (["node", ..], "id" | "with") | (["shard", "lead"], "to") => NamedObjectKind::Node,
         (["call", ..], "id") => NamedObjectKind::Call,
         (["call", "list"], "number") => NamedObjectKind::NUMBER,
+        (["campaign", ..], "name") => NamedObjectKind::Document("Campaign"),
         (["evaluation", ..], "form") => NamedObjectKind::Document("EvaluationForm"),
         (["schedule", ..], "name") => NamedObjectKind::Document("Schedule"),
         (["sms", ..], "template") => NamedObjectKind::Document("SmsTemplate"),

@@ -34,7 +34,7 @@ pub(crate) struct PeriodArgs {
 /// How many rows of a list to fetch.
 #[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct LimitArgs {
-    /// Maximum number of rows to show. --sort-by sorts only these newest rows.
+    /// Maximum number of rows to show. --sort-by sorts only these rows.
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
     limit: u32,
     /// Show all rows. With `-o csv`, rows are written as they arrive, so an export can have any size.

@@ -10,6 +10,7 @@ pub(crate) mod audit_command;
 pub(crate) mod backup_command;
 pub(crate) mod call_command;
 mod call_trace;
+pub(crate) mod campaign_command;
 mod cluster_readiness;
 mod config_files;
 pub(crate) mod config_history_command;
@@ -18,6 +19,7 @@ pub(crate) mod contact_command;
 pub(crate) mod context_command;
 pub(crate) mod database_command;
 pub(crate) mod delete_command;
+pub(crate) mod do_not_call_command;
 pub(crate) mod evaluation_command;
 mod explain_call;
 pub(crate) mod explain_config_field;
@@ -27,6 +29,7 @@ pub(crate) mod get_config_command;
 mod history_queries;
 pub(crate) mod import_command;
 pub(crate) mod ivr_flow_command;
+mod list_import;
 mod login_password;
 pub(crate) mod man_pages;
 pub(crate) mod node_command;
@@ -191,6 +194,12 @@ async fn run(
         }
         CliCommand::Report(subcommand) => {
             report_command::run(subcommand, &mut cluster()?, output).await
+        }
+        CliCommand::Campaign(command) => {
+            Box::pin(campaign_command::run(command, &mut cluster()?, output)).await
+        }
+        CliCommand::DoNotCall(command) => {
+            Box::pin(do_not_call_command::run(command, &mut cluster()?, output)).await
         }
         CliCommand::Sms(subcommand) => sms_command::run(subcommand, &mut cluster()?, output).await,
         CliCommand::Webhook(subcommand) => {

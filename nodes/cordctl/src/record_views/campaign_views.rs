@@ -37,7 +37,12 @@ impl From<CampaignAttemptRecord> for CampaignAttemptView {
     fn from(record: CampaignAttemptRecord) -> Self {
         Self {
             call: format_call_id(record.attempt),
-            stage: record.stage().word(),
+            stage: match record.stage() {
+                AttemptStage::Unspecified => "",
+                AttemptStage::Accepted => "accepted",
+                AttemptStage::Dialled => "dialled",
+                AttemptStage::Ended => "ended",
+            },
             outcome: (record.stage() == AttemptStage::Ended).then(|| record.outcome().word()),
             campaign: record.campaign,
             contact: record.contact,

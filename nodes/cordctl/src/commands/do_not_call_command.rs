@@ -1,0 +1,190 @@
+//! Implements `cordctl do-not-call`, which manages the numbers that campaigns never call or text.
+
+use clap::Subcommand;
+use proto::v1::{
+    AddDoNotCallRequest, DoNotCallEntry, DoNotCallImportRow, ListDoNotCallRequest,
+    RemoveDoNotCallRequest,
+};
+use serde::Serialize;
+use serde_json::json;
+use tonic::transport::Channel;
+
+use super::{
+    campaign_command::{EXTRA_TIMEOUT, client},
+    history_queries::{self, LimitArgs},
+    list_import::{self, ImportTarget, ListFileArgs},
+};
+use crate::{
+    cli_error::{CliError, pluralize},
+    cluster_connection::ClusterConnection,
+    list_rendering::TableRow,
+    output_rendering::{OutputRenderer, non_empty, sanitize},
+    table_columns::TableColumn,
+    write_stdout,
+};
+
+/// Manage the do-not-call (DNC) list: the numbers that campaigns never call or text.
+#[derive(Debug, Subcommand)]
+pub(crate) enum DoNotCallCommand {
+    /// Add phone numbers. No campaign dials them after the command returns.
+    ///
+    /// The exit code is 1 if a number is invalid; the other numbers are still added. JSON output is
+    /// an object with the counts `added` and `duplicates`.
+    Add {
+        /// The phone numbers. A national number needs `country` in the Centre document.
+        #[arg(value_name = "NUMBER", required = true)]
+        numbers: Vec<String>,
+        /// Why the numbers are listed.
+        #[arg(long)]
+        reason: Option<String>,
+    },
+    /// Add the phone numbers in a spreadsheet.
+    ///
+    /// The file has a `phone` column and an optional `reason` column, or just one number on each
+    /// line. Invalid numbers are reported by row on stderr and make the exit code 1; the other
+    /// numbers are still added. JSON output is the same as for `cordctl campaign import`.
+    Import(ListFileArgs),
+    /// List the entries, ordered by number.
+    ///
+    /// JSON output is an array with one object for each entry, with its `number`, `source` (`user`,
+    /// `flow`, `disposition` or `sms`), `reason`, `added_by` and `added_at_ms`.
+    List {
+        /// Show only the entry of this phone number.
+        #[arg(long)]
+        number: Option<String>,
+        #[command(flatten)]
+        rows: LimitArgs,
+    },
+    /// Remove a phone number, so that campaigns can call and text it again.
+    ///
+    /// JSON output is an object whose `removed` field is the number.
+    Remove {
+        /// The phone number.
+        number: String,
+    },
+}
+
+pub(crate) const EXAMPLES: &str = "\
+cordctl do-not-call add +4915112345678 --reason complaint
+cordctl do-not-call import opt-outs.csv --yes
+cordctl do-not-call list --number +4915112345678
+cordctl do-not-call list --all -o csv > do-not-call.csv
+cordctl do-not-call remove +4915112345678
+";
+
+#[derive(Serialize)]
+struct EntryView {
+    number: String,
+    source: String,
+    reason: Option<String>,
+    added_by: Option<String>,
+    added_at_ms: u64,
+}
+
+pub(super) async fn run(
+    command: DoNotCallCommand,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    cluster.extend_timeout(EXTRA_TIMEOUT);
+    match command {
+        DoNotCallCommand::Add { numbers, reason } => {
+            add(numbers, &reason.unwrap_or_default(), cluster, output).await
+        }
+        DoNotCallCommand::Import(args) => {
+            let what = "do-not-call import";
+            let summary = list_import::run(what, ImportTarget::DoNotCall, &args, cluster).await?;
+            let text = summary.render(output)?;
+            if summary.rejected == 0 {
+                return Ok(text);
+            }
+            write_stdout(&text)?;
+            let rejected = pluralize(summary.rejected as usize, "error");
+            let left =
+                format!("the file has {rejected}; correct the rows above and import it again");
+            Err(CliError::Incomplete { what: what.to_owned(), left })
+        }
+        DoNotCallCommand::List { number, rows } => {
+            let (what, number) = ("do-not-call list", number.unwrap_or_default());
+            let fetch = async |page_size: u32, page_token: String| {
+                let request =
+                    ListDoNotCallRequest { number: number.clone(), page_size, page_token };
+                let rpc = async |node: &mut Channel, request| {
+                    client(node).list_do_not_call(request).await
+                };
+                let page = cluster.send_to_service(what, request, rpc).await?;
+                let rows: Vec<_> = page.entries.into_iter().map(EntryView::from).collect();
+                Ok::<_, CliError>((rows, page.next_page_token))
+            };
+            history_queries::list(what, rows, output, fetch).await
+        }
+        DoNotCallCommand::Remove { number } => {
+            let request = RemoveDoNotCallRequest { number: number.clone() };
+            let rpc =
+                async |node: &mut Channel, request| client(node).remove_do_not_call(request).await;
+            cluster.send_to_service("do-not-call remove", request, rpc).await?;
+            output.show(&json!({ "removed": number }), |page| {
+                page.line(format!("removed {number} from the do-not-call list"));
+            })
+        }
+    }
+}
+
+async fn add(
+    numbers: Vec<String>,
+    reason: &str,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let what = "do-not-call add";
+    let entry = |number| DoNotCallImportRow { row: 0, number, reason: reason.to_owned() };
+    let entries = numbers.into_iter().map(entry).collect();
+    let rpc = async |node: &mut Channel, request| client(node).add_do_not_call(request).await;
+    let result =
+        cluster.send_to_service(what, AddDoNotCallRequest { entries, dry_run: false }, rpc).await?;
+    let text = output.show(
+        &json!({ "added": result.added, "duplicates": result.duplicates }),
+        |page| {
+            let listed = match result.duplicates {
+                0 => String::new(),
+                count => format!("; {count} already listed"),
+            };
+            let added = pluralize(result.added as usize, "number");
+            page.line(format!("added {added} to the do-not-call list{listed}"));
+        },
+    )?;
+    if result.errors.is_empty() {
+        return Ok(text);
+    }
+    write_stdout(&text)?;
+    let errors: Vec<_> = result.errors.iter().map(|error| sanitize(&error.message)).collect();
+    Err(CliError::Incomplete { what: what.to_owned(), left: errors.join("\n") })
+}
+
+impl TableRow for EntryView {
+    const COLUMNS: &'static [TableColumn<Self>] = &[
+        TableColumn::text("NUMBER", |it| it.number.clone()),
+        TableColumn::text("SOURCE", |it| it.source.clone()),
+        TableColumn::timestamp("ADDED", |it| Some(it.added_at_ms)),
+        TableColumn::text("ADDED BY", |it| it.added_by.clone().unwrap_or_default()),
+        TableColumn::text("REASON", |it| it.reason.clone().unwrap_or_default()),
+    ];
+
+    fn name(&self) -> String {
+        self.number.clone()
+    }
+}
+
+impl From<DoNotCallEntry> for EntryView {
+    fn from(
+        DoNotCallEntry { number, source, reason, added_by, added_at_ms }: DoNotCallEntry,
+    ) -> Self {
+        Self {
+            number,
+            source,
+            reason: non_empty(reason),
+            added_by: non_empty(added_by),
+            added_at_ms,
+        }
+    }
+}

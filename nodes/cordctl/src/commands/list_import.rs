@@ -1,0 +1,286 @@
+//! Imports a spreadsheet into a campaign or the do-not-call list, one batch at a time.
+
+mod progress_bar;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::File,
+    io::{self, Read, Seek as _},
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use encoding_rs::Encoding;
+use proto::v1::{
+    AddDoNotCallRequest, ContactImportRow, Country, DoNotCallImportRow, GetDocumentsRequest,
+    ImportCampaignContactsRequest, ListImportError, ListImportResult, document,
+};
+use serde::Serialize;
+use spreadsheet_import::{
+    phone_list::{ColumnMeaning, ListColumn, ListFile, ListKind, to_e164},
+    text_encoding::parse_encoding,
+};
+use tonic::transport::Channel;
+
+use self::progress_bar::ProgressBar;
+use super::{campaign_command::client, config_files};
+use crate::{
+    cli_error::{CliError, pluralize},
+    cluster_connection::{AdminGrpcClient, ClusterConnection},
+    output_rendering::{OutputRenderer, sanitize, tenant_or_main},
+};
+
+/// Maximum number of errors in JSON and YAML output. All errors are printed on stderr.
+const ERRORS_KEPT_MAX: usize = 1_000;
+/// Maximum size of a list that is read from a pipe, and therefore copied to a temporary file.
+const PIPED_BYTES_MAX: u64 = 4 << 30;
+
+#[derive(Debug, Args)]
+pub(crate) struct ListFileArgs {
+    /// Spreadsheet (.csv, .tsv, .xlsx, .xls or .ods), or - for stdin.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// Import the rows. Without --yes, cordctl only checks them and stores nothing.
+    #[arg(short, long)]
+    yes: bool,
+    /// Check the rows and store nothing. This is the default.
+    #[arg(long, conflicts_with = "yes")]
+    dry_run: bool,
+    /// Character encoding, such as windows-1252, of a file that has no byte-order mark. Without
+    /// --encoding, cordctl detects the encoding automatically.
+    #[arg(long, value_name = "ENCODING", value_parser = parse_encoding)]
+    encoding: Option<&'static Encoding>,
+}
+
+/// The list into which the rows go.
+#[derive(Clone, Copy)]
+pub(super) enum ImportTarget<'a> {
+    Campaign(&'a str),
+    DoNotCall,
+}
+
+/// The result of an import.
+#[derive(Default, Serialize)]
+pub(super) struct ImportSummary {
+    dry_run: bool,
+    rows: u64,
+    added: u64,
+    duplicates: u64,
+    /// The number of errors other than duplicates.
+    pub(super) rejected: u64,
+    errors: Vec<RowErrorView>,
+    #[serde(skip)]
+    noun: &'static str,
+}
+
+#[derive(Serialize)]
+struct RowErrorView {
+    row: u32,
+    code: String,
+    message: String,
+}
+
+/// The numbers that a dry run has accepted. A dry run stores nothing, so the cluster cannot find
+/// the duplicates between two batches.
+struct DryRunNumbers {
+    country: Option<Country>,
+    /// The first row of each number, by the digits of its E.164 form.
+    rows: BTreeMap<u64, u32>,
+}
+
+/// Imports or checks a file, and prints each rejected row on stderr.
+pub(super) async fn run(
+    what: &str,
+    target: ImportTarget<'_>,
+    args: &ListFileArgs,
+    cluster: &mut ClusterConnection,
+) -> Result<ImportSummary, CliError> {
+    let usage_error = |problem: String| CliError::Usage(format!("{what}: {}", sanitize(&problem)));
+    let (kind, noun) = match target {
+        ImportTarget::Campaign(_) => (ListKind::Contacts, "contact"),
+        ImportTarget::DoNotCall => (ListKind::DoNotCall, "number"),
+    };
+    let is_stdin = config_files::is_stdin(&args.file);
+    let name = if is_stdin { "stdin".to_owned() } else { args.file.display().to_string() };
+    let source = open_seekable(&args.file)
+        .map_err(|error| usage_error(format!("cannot read {name}: {error}")))?;
+    let mut file = ListFile::open(kind, &name, source, args.encoding).map_err(usage_error)?;
+    config_files::report_code_page(&name, file.code_page);
+    file.warnings.iter().for_each(|warning| eprintln!("warning: {}", sanitize(warning)));
+    let columns: Vec<_> = file.columns().map(describe_column).collect();
+    eprintln!("{}", sanitize(&format!("{name}: columns: {}", columns.join(", "))));
+
+    let dry_run = args.dry_run || !args.yes;
+    let mut seen = if dry_run { Some(DryRunNumbers::new(what, cluster).await?) } else { None };
+    let mut summary = ImportSummary { dry_run, noun, ..ImportSummary::default() };
+    let progress = ProgressBar::new(file.row_count);
+    while let Some(batch) = file.next_batch().map_err(usage_error)? {
+        progress.draw(summary.rows);
+        let sent = match target {
+            ImportTarget::Campaign(campaign) => {
+                send_contacts(what, campaign, batch.contacts, seen.as_mut(), cluster).await
+            }
+            ImportTarget::DoNotCall => {
+                send_entries(what, batch.entries, seen.as_mut(), cluster).await
+            }
+        };
+        progress.clear();
+        if sent.is_err() && !dry_run && summary.rows > 0 {
+            let added = summary.count_added();
+            eprintln!("the import stopped after adding {added}; run it again to add the rest");
+        }
+        let mut result = sent?;
+        result.errors.extend(batch.errors);
+        summary.add(&name, batch.row_count, result);
+    }
+    Ok(summary)
+}
+
+async fn send_contacts(
+    what: &str,
+    campaign: &str,
+    contacts: Vec<ContactImportRow>,
+    seen: Option<&mut DryRunNumbers>,
+    cluster: &mut ClusterConnection,
+) -> Result<ListImportResult, CliError> {
+    let numbers = |contact: &ContactImportRow| (contact.row, contact.numbers.clone());
+    let seen = seen.map(|seen| (seen, contacts.iter().map(numbers).collect::<Vec<_>>()));
+    let request = ImportCampaignContactsRequest {
+        name: campaign.to_owned(),
+        contacts,
+        dry_run: seen.is_some(),
+    };
+    let rpc =
+        async |node: &mut Channel, request| client(node).import_campaign_contacts(request).await;
+    let mut result = cluster.send_to_service(what, request, rpc).await?;
+    let Some((seen, rows)) = seen else { return Ok(result) };
+    let rejected: BTreeSet<u32> = result.errors.iter().map(|error| error.row).collect();
+    for (row, numbers) in rows.iter().filter(|(row, _)| !rejected.contains(row)) {
+        if let Some(message) = seen.find_or_insert(*row, numbers) {
+            result.added = result.added.saturating_sub(1);
+            result.duplicates += 1;
+            result.errors.push(ListImportError { row: *row, code: "duplicate".into(), message });
+        }
+    }
+    Ok(result)
+}
+
+async fn send_entries(
+    what: &str,
+    mut entries: Vec<DoNotCallImportRow>,
+    seen: Option<&mut DryRunNumbers>,
+    cluster: &mut ClusterConnection,
+) -> Result<ListImportResult, CliError> {
+    let (count, dry_run) = (entries.len(), seen.is_some());
+    if let Some(seen) = seen {
+        entries
+            .retain(|it| seen.find_or_insert(it.row, std::slice::from_ref(&it.number)).is_none());
+    }
+    let repeated = u32::try_from(count - entries.len()).unwrap_or(u32::MAX);
+    let rpc = async |node: &mut Channel, request| client(node).add_do_not_call(request).await;
+    let mut result =
+        cluster.send_to_service(what, AddDoNotCallRequest { entries, dry_run }, rpc).await?;
+    result.duplicates += repeated;
+    Ok(result)
+}
+
+impl ImportSummary {
+    pub(super) fn render(&self, output: OutputRenderer) -> Result<String, CliError> {
+        output.show(self, |page| {
+            page.line(format!(
+                "{} {} from {}; {}, {} rejected",
+                if self.dry_run { "would add" } else { "added" },
+                self.count_added(),
+                pluralize(self.rows as usize, "row"),
+                pluralize(self.duplicates as usize, "duplicate"),
+                self.rejected,
+            ));
+            if self.dry_run {
+                page.line("nothing was stored; repeat the command with --yes to import the list");
+            }
+        })
+    }
+
+    fn count_added(&self) -> String {
+        pluralize(self.added as usize, self.noun)
+    }
+
+    /// Adds the result of a batch of `rows` rows, and prints its errors.
+    fn add(&mut self, file: &str, rows: usize, mut result: ListImportResult) {
+        self.rows += rows as u64;
+        self.added += u64::from(result.added);
+        self.duplicates += u64::from(result.duplicates);
+        result.errors.sort_by_key(|error| error.row);
+        let mut lines = String::new();
+        for ListImportError { row, code, message } in result.errors {
+            self.rejected += u64::from(code != "duplicate");
+            lines += &sanitize(&format!("{file}: row {row}: {code}: {message}"));
+            lines.push('\n');
+            if self.errors.len() < ERRORS_KEPT_MAX {
+                self.errors.push(RowErrorView { row, code, message });
+            }
+        }
+        eprint!("{lines}");
+    }
+}
+
+impl DryRunNumbers {
+    /// Reads the tenant's country, whose dialling rules decide which numbers are equal.
+    async fn new(what: &str, cluster: &mut ClusterConnection) -> Result<Self, CliError> {
+        let request = GetDocumentsRequest { kind: "Centre".to_owned(), name: String::new() };
+        let rpc = async |admin: &mut AdminGrpcClient, request| admin.get_documents(request).await;
+        let documents = cluster.send(what, request, rpc).await?.documents;
+        let tenant = tenant_or_main(cluster.tenant());
+        let country = documents.into_iter().find_map(|document| match document.kind {
+            Some(document::Kind::Centre(centre))
+                if tenant_or_main(document.tenant.clone()) == tenant =>
+            {
+                config::find_country(&centre.country)
+            }
+            _ => None,
+        });
+        Ok(Self { country, rows: BTreeMap::new() })
+    }
+
+    /// Returns an error message if an earlier row has one of the numbers, and stores them otherwise.
+    fn find_or_insert(&mut self, row: u32, numbers: &[String]) -> Option<String> {
+        let digits = |number: &String| to_e164(number, self.country.as_ref())?.parse::<u64>().ok();
+        let keys: Vec<u64> = numbers.iter().filter_map(digits).collect();
+        if let Some((key, first)) = keys.iter().find_map(|key| self.rows.get_key_value(key)) {
+            return Some(format!("+{key} is also in row {first}"));
+        }
+        self.rows.extend(keys.into_iter().map(|key| (key, row)));
+        None
+    }
+}
+
+fn describe_column(column: &ListColumn) -> String {
+    let meaning = match column.meaning {
+        ColumnMeaning::Phone => "phone number".to_owned(),
+        ColumnMeaning::Name => "name".to_owned(),
+        ColumnMeaning::TimeZone => "time zone".to_owned(),
+        ColumnMeaning::Reason => "reason".to_owned(),
+        ColumnMeaning::Data => format!("variable {}", column.variable),
+        ColumnMeaning::Ignored => "ignored".to_owned(),
+    };
+    format!("{} ({meaning})", column.header)
+}
+
+/// Opens a file that can be read several times. Stdin and pipes are copied to a temporary file.
+fn open_seekable(path: &Path) -> io::Result<File> {
+    let pipe: Box<dyn Read> = if config_files::is_stdin(path) {
+        Box::new(io::stdin().lock())
+    } else {
+        let file = File::open(path)?;
+        if file.metadata()?.is_file() {
+            return Ok(file);
+        }
+        Box::new(file)
+    };
+    let mut copy = tempfile::tempfile()?;
+    if io::copy(&mut pipe.take(PIPED_BYTES_MAX + 1), &mut copy)? > PIPED_BYTES_MAX {
+        return Err(io::Error::other(format!("it is larger than {} GiB", PIPED_BYTES_MAX >> 30)));
+    }
+    copy.rewind()?;
+    Ok(copy)
+}
