@@ -1,5 +1,6 @@
 //! Handles `POST /api/import/KIND?options=JSON`, which converts an uploaded spreadsheet or calendar
 //! into documents. It changes nothing: the browser passes the documents to `Admin/Apply`.
+//! The kinds `CampaignContacts` and `DoNotCall` yield rows for the `Campaigns` service instead.
 //!
 //! The file is parsed in a child process, so that a damaged or hostile workbook that crashes the
 //! parser, loops or exhausts its memory cannot affect the desk server.
@@ -12,13 +13,19 @@ use std::{
 };
 
 use anyhow::Context as _;
-use axum::body::{Body, to_bytes};
+use axum::{
+    body::{Body, to_bytes},
+    http::uri::PathAndQuery,
+};
 use bytes::Bytes;
 use jiff::tz::Offset;
 use prost::Message;
-use proto::v1::{DocumentList, GetDocumentsRequest};
+use proto::v1::{Country, DocumentList, GetDocumentsRequest, Session, document};
 use serde_json::{Value, json};
-use spreadsheet_import::{ImportKind, ImportOptions};
+use spreadsheet_import::{
+    ImportKind, ImportOptions,
+    phone_list::{ListKind, list_preview},
+};
 use tokio::{io::AsyncWriteExt as _, process::Command, time::timeout};
 use tonic::Status;
 
@@ -30,7 +37,8 @@ use crate::{
 
 /// What follows `/api/` in the path, before the document kind.
 pub(crate) const PATH_PREFIX: &str = "import/";
-/// The method that an import calls, and whose permissions it therefore requires.
+/// The method that an import calls, and whose permissions it therefore requires. Supervisors may
+/// not call it, but can upload contact lists and do-not-call lists.
 pub(crate) const METHOD: &str = "Admin/GetDocuments";
 /// The hidden `cordboard` command that runs [`run_import_parser`].
 pub const IMPORT_PARSER_COMMAND: &str = "parse-import";
@@ -62,15 +70,27 @@ pub(crate) async fn import(
     query: &str,
     file: Body,
 ) -> Result<Vec<u8>, Status> {
-    let import_kind = ImportKind::from_document_kind(kind).ok_or_else(|| {
-        Status::invalid_argument("only Agent, Caller, Number, Region and Calendar can be imported")
-    })?;
+    let is_supervisor = list_kind(kind).is_some() && is_supervisor(desk, &get_documents).await?;
+    let needed_kinds = match ImportKind::from_document_kind(kind) {
+        Some(import_kind) => [&[import_kind.document_kind()], import_kind.related_kinds()].concat(),
+        None if is_supervisor => Vec::new(),
+        None if list_kind(kind).is_some() => vec!["Centre"],
+        None => {
+            return Err(Status::invalid_argument(
+                "only Agent, Caller, Number, Region, Calendar, CampaignContacts and DoNotCall can be imported",
+            ));
+        }
+    };
     let mut parameters = url::form_urlencoded::parse(query.as_bytes());
     let options = parameters.find(|(name, _)| name == "options");
     let options = options.map_or_else(|| "{}".to_owned(), |(_, value)| value.into_owned());
     serde_json::from_str::<ImportOptions>(&options)
         .map_err(|error| Status::invalid_argument(format!("invalid options: {error}")))?;
-    let _slot = desk.admit_large_request(&get_documents).await?;
+    let _slot = if is_supervisor {
+        desk.limits.acquire_large_request().map_err(|limit| desk.too_many_requests(limit))?
+    } else {
+        desk.admit_large_request(&get_documents).await?
+    };
     let file = timeout(LARGE_BODY_TIMEOUT, to_bytes(file, LARGE_REQUEST_BYTES_MAX)).await;
     let file = file.ok().and_then(Result::ok).ok_or_else(|| {
         Status::invalid_argument(format!(
@@ -80,12 +100,33 @@ pub(crate) async fn import(
     })?;
     let _parser = desk.limits.wait_for_import_parser().await;
     let mut existing = Vec::new();
-    for kind in [&import_kind.document_kind()].into_iter().chain(import_kind.related_kinds()) {
-        let request = GetDocumentsRequest { kind: (*kind).to_owned(), name: String::new() };
+    for kind in needed_kinds {
+        let request = GetDocumentsRequest { kind: kind.to_owned(), name: String::new() };
         get_documents.message = request.encode_to_vec().into();
         existing.push(desk.nodes.send(&get_documents).await?.into_single_message().await?);
     }
     parse_in_child_process(&ParseJob { kind: kind.to_owned(), options, existing, file }).await
+}
+
+/// Asks a node whether the user of `request` is a supervisor.
+async fn is_supervisor(desk: &WebServerState, request: &GrpcRequest) -> Result<bool, Status> {
+    let get_session = GrpcRequest {
+        path: PathAndQuery::from_static("/cordboard.v1.Desk/GetSession"),
+        message: Bytes::new(),
+        is_mutating: false,
+        session: request.session.clone(),
+        browser: request.browser,
+    };
+    let reply = desk.nodes.send(&get_session).await?.into_single_message().await?;
+    Ok(Session::decode(reply).is_ok_and(|session| session.role == "supervisor"))
+}
+
+fn list_kind(kind: &str) -> Option<ListKind> {
+    match kind {
+        "CampaignContacts" => Some(ListKind::Contacts),
+        "DoNotCall" => Some(ListKind::DoNotCall),
+        _ => None,
+    }
 }
 
 async fn parse_in_child_process(job: &ParseJob) -> Result<Vec<u8>, Status> {
@@ -128,7 +169,6 @@ pub fn run_import_parser() -> anyhow::Result<()> {
     let mut input = Vec::new();
     io::stdin().read_to_end(&mut input)?;
     let job = ParseJob::decode(Bytes::from(input))?;
-    let import_kind = ImportKind::from_document_kind(&job.kind).context("unknown kind")?;
     let (mut version, mut documents) = (None, Vec::new());
     let reply = |json: Value| {
         let mut output = io::stdout();
@@ -146,9 +186,19 @@ pub fn run_import_parser() -> anyhow::Result<()> {
         version.get_or_insert(list.version);
         documents.extend(list.documents);
     }
+    let options: ImportOptions = serde_json::from_str(&job.options)?;
+    if let Some(kind) = list_kind(&job.kind) {
+        let country = match documents.first().and_then(|document| document.kind.as_ref()) {
+            Some(document::Kind::Centre(centre)) => config::find_country(&centre.country),
+            // The Centre document was not read, so only the node can convert national numbers.
+            _ if version.is_none() => Some(Country::default()),
+            _ => None,
+        };
+        return Ok(reply(list_preview(kind, &options.file_name, &job.file, country.as_ref()))?);
+    }
     let now = jiff::Timestamp::from_second(UNIX_EPOCH.elapsed()?.as_secs().try_into()?);
     let year = now.map_or(0, |now| Offset::UTC.to_datetime(now).year().unsigned_abs().into());
-    let options = serde_json::from_str(&job.options)?;
+    let import_kind = ImportKind::from_document_kind(&job.kind).context("unknown kind")?;
     let preview = spreadsheet_import::preview(import_kind, &job.file, &options, documents, year);
     Ok(reply(json!({ "version": version, "preview": preview }))?)
 }
