@@ -46,6 +46,7 @@ mod secret_dtmf_digits;
 mod sip_tcp_and_tls;
 mod sip_trunks;
 mod slow_network_link;
+mod sms;
 mod softphone;
 mod speech_accuracy;
 mod speech_recognition;

@@ -1,0 +1,109 @@
+// An SMS carrier on loopback for the end-to-end tests: an SMSC built on the `smpp` package, an HTTP provider and a webhook
+// receiver. It prints its two ports, and exits when its standard input closes.
+//
+// The recipient's last digits select what the SMSC does: 02 reports the message as undeliverable, 03 throttles the first
+// submission of each segment, 04 withholds the response until `POST /release`, and 05 refuses the message.
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+// @ts-expect-error The package has no type declarations.
+import smpp from 'smpp';
+
+const PASSWORD = 'hush';
+
+/** @type {Record<'sessions' | 'submits' | 'requests' | 'webhooks', unknown[]>} */
+const log = { sessions: [], submits: [], requests: [], webhooks: [] };
+/** @type {(() => void)[]} */
+const withheld = [];
+const throttled = new Set();
+/** @type {any} */
+let bound;
+let lastId = 0xa00;
+
+/**
+ * Accepts a segment. Like many SMSCs, it returns the ID in hex and names it in decimal in the receipt.
+ * @param {any} session
+ * @param {any} pdu
+ */
+function accept(session, pdu) {
+  const id = ++lastId;
+  const state = pdu.destination_addr.endsWith('02') ? 'UNDELIV err:011' : 'DELIVRD err:000';
+  session.send(pdu.response({ message_id: id.toString(16) }));
+  if (!pdu.registered_delivery) return;
+  const receipt = `id:${String(id).padStart(10, '0')} sub:001 dlvrd:001 submit date:2601010000 done date:2601010000 stat:${state} text:`;
+  session.deliver_sm({ source_addr: pdu.destination_addr, destination_addr: pdu.source_addr, esm_class: 4, short_message: receipt });
+}
+
+/**
+ * @param {any} session
+ * @param {any} pdu
+ */
+function submit(session, pdu) {
+  const { destination_addr: to, source_addr: from, data_coding: coding, short_message: { message, udh } } = pdu;
+  const key = `${to} ${message}`;
+  const isThrottled = to.endsWith('03') && !throttled.has(key);
+  log.submits.push({ to, from, coding, text: message, header: udh && [...udh[0]], throttled: isThrottled, at_ms: Date.now() });
+  if (isThrottled) {
+    throttled.add(key);
+    session.send(pdu.response({ command_status: smpp.ESME_RTHROTTLED }));
+  } else if (to.endsWith('04')) {
+    withheld.push(() => accept(session, pdu));
+  } else if (to.endsWith('05')) {
+    session.send(pdu.response({ command_status: smpp.ESME_RINVDSTADR }));
+  } else {
+    accept(session, pdu);
+  }
+}
+
+/**
+ * Delivers a reply with one segment for each of `parts`, last part first, and returns the statuses of the responses.
+ * @param {{ from: string, parts: string[] }} reply
+ */
+function deliver({ from, parts }) {
+  const segments = parts.map((message, index) => {
+    const udh = parts.length > 1 ? Buffer.from([5, 0, 3, 7, parts.length, index + 1]) : undefined;
+    return { source_addr_ton: 1, source_addr: from, dest_addr_ton: 1, destination_addr: '4930555000', short_message: { message, udh } };
+  });
+  return Promise.all(segments.reverse().map((segment) => new Promise((done) => {
+    bound.deliver_sm(segment, (/** @type {any} */ response) => done(response.command_status));
+  })));
+}
+
+const smsc = smpp.createServer((/** @type {any} */ session) => {
+  session.on('error', () => session.destroy());
+  session.on('pdu', (/** @type {any} */ pdu) => {
+    if (pdu.command === 'bind_transceiver') {
+      const isValid = pdu.system_id === 'acme' && pdu.password === PASSWORD && pdu.interface_version === 0x34;
+      session.send(pdu.response({ command_status: isValid ? 0 : smpp.ESME_RINVPASWD }));
+      if (isValid) bound = session;
+      log.sessions.push(isValid ? 'bind' : 'refused');
+    } else if (pdu.command === 'submit_sm') {
+      submit(session, pdu);
+    } else if (!pdu.isResponse()) {
+      if (pdu.command === 'unbind') log.sessions.push('unbind');
+      session.send(pdu.response());
+    }
+  });
+});
+
+const http = createServer(async (request, response) => {
+  const body = await text(request);
+  let result;
+  if (request.url === '/messages') {
+    log.requests.push({ ...Object.fromEntries(new URLSearchParams(body)), authorization: request.headers.authorization });
+    result = { sid: `SM${log.requests.length}` };
+  } else if (request.url === '/webhook') {
+    log.webhooks.push(JSON.parse(body));
+  } else if (request.url === '/deliver') {
+    result = await deliver(JSON.parse(body));
+  } else if (request.url === '/release') {
+    withheld.splice(0).forEach((respond) => respond());
+  } else {
+    result = log;
+  }
+  response.setHeader('content-type', 'application/json').end(JSON.stringify(result ?? null));
+});
+
+await Promise.all([smsc, http].map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
+console.log([smsc, http].map((server) => server.address().port).join(' '));
+process.stdin.on('end', () => process.exit()).resume();

@@ -1,0 +1,87 @@
+//! Runs `tests/browser/sms-carrier.mjs`, which has an SMSC, an HTTP provider and a webhook receiver.
+
+use std::{
+    io::{BufRead as _, BufReader},
+    net::SocketAddr,
+    path::Path,
+    process::{Child, Command, Stdio},
+};
+
+use anyhow::{Context as _, ensure};
+use serde_json::{Value, json};
+use tests::{condition_polling::wait_for, http_client};
+
+/// The carrier's process, which is killed on drop.
+pub(super) struct Carrier {
+    child: Child,
+    pub(super) smpp_port: u16,
+    pub(super) http: SocketAddr,
+}
+
+impl Carrier {
+    pub(super) fn start() -> anyhow::Result<Self> {
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("browser/sms-carrier.mjs");
+        let mut command = Command::new("node");
+        let mut child = command.arg(script).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let mut line = String::new();
+        BufReader::new(child.stdout.take().context("no output")?).read_line(&mut line)?;
+        let (smpp, http) = line.trim().split_once(' ').context("the carrier did not start")?;
+        Ok(Self { child, smpp_port: smpp.parse()?, http: ([127, 0, 0, 1], http.parse()?).into() })
+    }
+
+    /// Returns the `sessions`, `submits`, `requests` or `webhooks` so far.
+    pub(super) fn log(&self, name: &str) -> anyhow::Result<Vec<Value>> {
+        Ok(serde_json::from_value(self.post("/log", &Value::Null)?[name].take())?)
+    }
+
+    /// Returns the segments that were submitted for a number, including those that were refused.
+    pub(super) fn submits(&self, number: &str) -> anyhow::Result<Vec<Value>> {
+        let mut submits = self.log("submits")?;
+        submits.retain(|submit| submit["to"] == number.trim_start_matches('+'));
+        Ok(submits)
+    }
+
+    pub(super) fn wait_for_submit(&self, number: &str) -> anyhow::Result<Value> {
+        wait_for(&format!("the SMSC gets a message for {number}"), || {
+            self.submits(number).ok()?.pop()
+        })
+    }
+
+    /// Waits for a webhook event whose `data` has this value in a field, and returns the data.
+    pub(super) fn wait_for_event(
+        &self,
+        event_type: &str,
+        field: &str,
+        value: &str,
+    ) -> anyhow::Result<Value> {
+        wait_for(&format!("the event {event_type} with {field} {value:?}"), || {
+            let mut events = self.log("webhooks").ok()?.into_iter();
+            let event = events.find(|it| it["type"] == event_type && it["data"][field] == value);
+            event.map(|mut event| event["data"].take())
+        })
+    }
+
+    /// Delivers a reply over SMPP with one segment for each part, and checks that it is acknowledged.
+    pub(super) fn reply(&self, number: &str, parts: &[&str]) -> anyhow::Result<()> {
+        let reply = json!({ "from": number.trim_start_matches('+'), "parts": parts });
+        let statuses = self.post("/deliver", &reply)?;
+        ensure!(statuses == json!(vec![0; parts.len()]), "the reply was refused: {statuses}");
+        Ok(())
+    }
+
+    /// Sends the responses that the SMSC has withheld.
+    pub(super) fn release(&self) -> anyhow::Result<()> {
+        self.post("/release", &Value::Null).map(drop)
+    }
+
+    fn post(&self, path: &str, body: &Value) -> anyhow::Result<Value> {
+        Ok(serde_json::from_str(&http_client::post(self.http, path, "", &body.to_string())?.1)?)
+    }
+}
+
+impl Drop for Carrier {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
