@@ -4,6 +4,7 @@
 pub mod audio_gap_monitor;
 pub mod browser_phone;
 pub mod call_fixture;
+pub mod campaign_fixture;
 pub mod cli_runner;
 pub mod condition_polling;
 pub mod dev_cluster;

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use crate::{condition_polling::wait_with_timeout, port_reservation::ReservedPortRange};
 
-/// Timeout for a whole scenario.
+/// The default timeout for a whole scenario.
 const TIMEOUT_SECONDS: u64 = 60;
 
 /// A SIPp scenario and its run options.
@@ -26,6 +26,7 @@ pub struct SippScenario {
     port: Option<u16>,
     number: String,
     calls: u32,
+    timeout_seconds: u64,
     tcp: bool,
     credentials: Option<(String, String)>,
 }
@@ -41,6 +42,7 @@ impl SippScenario {
             port: None,
             number: "5000".to_owned(),
             calls: 1,
+            timeout_seconds: TIMEOUT_SECONDS,
             tcp: false,
             credentials: None,
         }
@@ -63,6 +65,12 @@ impl SippScenario {
     #[must_use]
     pub fn calls(self, calls: u32) -> Self {
         Self { calls, ..self }
+    }
+
+    /// Sets the timeout for the whole scenario.
+    #[must_use]
+    pub fn timeout_seconds(self, timeout_seconds: u64) -> Self {
+        Self { timeout_seconds, ..self }
     }
 
     /// Sets the local SIP port.
@@ -119,8 +127,8 @@ impl SippScenario {
             ("-s", self.number.clone()),
             ("-m", self.calls.to_string()),
             ("-l", self.calls.to_string()),
-            ("-timeout", format!("{TIMEOUT_SECONDS}s")),
-            ("-recv_timeout", (TIMEOUT_SECONDS * 1_000).to_string()),
+            ("-timeout", format!("{}s", self.timeout_seconds)),
+            ("-recv_timeout", (self.timeout_seconds * 1_000).to_string()),
             ("-error_file", "errors".to_owned()),
             ("-message_file", "messages".to_owned()),
         ] {
@@ -144,7 +152,7 @@ impl SippScenario {
         command.stdin(Stdio::null()).stdout(screen.try_clone()?).stderr(screen);
         let child =
             command.spawn().context("cannot start SIPp; install the Debian package sip-tester")?;
-        Ok(SippProcess { name: self.name, port, child, dir })
+        Ok(SippProcess { name: self.name, port, timeout_seconds: self.timeout_seconds, child, dir })
     }
 
     /// Runs the scenario to completion and fails if SIPp reports an error.
@@ -159,6 +167,7 @@ pub struct SippProcess {
     name: String,
     /// SIPp's local SIP port.
     pub port: u16,
+    timeout_seconds: u64,
     child: Child,
     dir: TempDir,
 }
@@ -167,7 +176,7 @@ impl SippProcess {
     /// Waits until SIPp has completed all calls successfully. An error includes its error and
     /// message logs.
     pub fn finish(mut self) -> anyhow::Result<()> {
-        let timeout = Duration::from_secs(TIMEOUT_SECONDS + 15);
+        let timeout = Duration::from_secs(self.timeout_seconds + 15);
         let ended =
             wait_with_timeout("SIPp exits", timeout, || self.child.try_wait().ok().flatten());
         match ended {

@@ -14,8 +14,8 @@ Usage: load [OPTIONS]
 
 Options:
   --only NAME       Run only this scenario (repeatable) [default: all except centre]
-  --calls N         Number of calls in setup and history; also scales direct and steps [default: 6000]
-  --rate N          Calls per second in direct, setup, history and steps [default: 100]
+  --calls N         Number of calls in setup, history and dialling; also scales direct, steps and answer [default: 6000]
+  --rate N          Calls per second in direct, setup, history and steps; dialling may reach twice this [default: 100]
   --waiting N       Queued callers in queue and music [default: 4000]
   --served N        Callers that agents serve in queue [default: 600]
   --talking N       Connected calls, and as many queued calls, in killed and drained [default: 1000]
@@ -34,6 +34,8 @@ Scenarios:
   idle        CPU use of a cluster without calls
   setup       Call setup latency and CPU per call, with 500 agents
   history     Time from the end of a call until its row is in SQLite or PostgreSQL
+  dialling    Calls per second and CPU per call of an outbound campaign
+  answer      Time from the answer of a campaign's contact until the contact hears the agent
   recording   Gateway CPU and memory with and without call recording, and worker CPU per minute
   queue       Time until a free agent rings, queue order and memory per queued call
   music       Memory per queued call with music on hold

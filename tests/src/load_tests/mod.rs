@@ -4,6 +4,7 @@
 mod baseline_benchmark;
 mod benchmark_statistics;
 mod call_setup_benchmark;
+mod campaign_benchmark;
 mod gateway_failover_benchmark;
 mod history_lag_benchmark;
 mod ivr_apply_benchmark;
@@ -118,6 +119,8 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
     scenario("idle", &call_setup_benchmark::idle)?;
     scenario("setup", &call_setup_benchmark::run)?;
     scenario("history", &history_lag_benchmark::run)?;
+    scenario("dialling", &campaign_benchmark::dial_rate)?;
+    scenario("answer", &campaign_benchmark::answer_latency)?;
     scenario("recording", &recording_benchmark::run)?;
     scenario("queue", &queue_benchmark::queue)?;
     scenario("music", &queue_benchmark::music)?;
