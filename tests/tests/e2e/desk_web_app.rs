@@ -3,6 +3,7 @@
 
 mod admin;
 mod agent;
+mod campaigns;
 mod contacts;
 mod ivr;
 mod monitoring;
