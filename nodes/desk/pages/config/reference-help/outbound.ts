@@ -100,6 +100,8 @@ export const OUTBOUND_HELP: Record<string, readonly [de: string, ru: string]> = 
     'Ein Platzhalter {NAME} wird durch die gleichnamige Anrufvariable oder Spalte des Kontakts ersetzt. Fehlt der Wert, wird die Nachricht nicht gesendet.',
     'Подстановка {NAME} заменяется переменной вызова или столбцом контакта с этим именем. Если значения нет, сообщение не отправляется.',
   ],
+  'actions.do-not-call': ['Setzt die Nummer des Kunden auf die Sperrliste. Der Ablauf geht danach weiter.', 'Добавляет номер клиента в стоп-лист. Затем сценарий продолжается.'],
+  'flow-step.sms': ['Sendet eine SMS nach einer Vorlage.', 'Отправляет SMS по шаблону.'],
   'sms-step.template': ['Die Platzhalter werden mit den Anrufvariablen gefüllt.', 'Поля шаблона заполняются переменными вызова.'],
   'sms-step.to': ['Ohne Angabe geht die Nachricht an den Kunden dieses Anrufs.', 'Если пусто, сообщение получает клиент этого звонка.'],
   'sms-step.provider': ['Ohne Angabe wird der Standardanbieter verwendet.', 'Если пусто, используется провайдер по умолчанию.'],
