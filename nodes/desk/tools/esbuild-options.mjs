@@ -9,6 +9,8 @@ export const ESBUILD_OPTIONS = {
   // With the hash in its name, a page that was opened before an upgrade can never load a section of another release.
   chunkNames: '[name]-[hash]',
   outdir: 'bundle',
+  // The hash covers the paths of the sources, which must not depend on where a linked node_modules folder is stored.
+  preserveSymlinks: true,
   bundle: true,
   splitting: true,
   minify: true,
