@@ -77,6 +77,16 @@ fn eight_hours_of_predictive_mode_reach_the_target_with_20_agents() {
     assert!(mean_occupancy_over_eight_hours(CampaignMode::Predictive, 20) >= 87.0);
 }
 
+/// So many agents are paced in several groups.
+#[test]
+#[ignore = "`make nightly` runs it; a unit test checks the groups"]
+fn large_predictive_campaign_keeps_its_agents_busy() {
+    let settings = Campaign { calls_max: 1_000, ..campaign(CampaignMode::Predictive) };
+    let mut centre = SimulatedCentre::new(settings, 200, 9);
+    centre.run(3 * HOUR_MS);
+    assert!(report("Predictive with 200 agents for three hours", &[centre]) >= 90.0);
+}
+
 /// Runs a predictive campaign whose answer rate doubles halfway through.
 fn double_answer_rate(agents: usize, duration_ms: u64, seed: u64) -> SimulatedCentre {
     let mut centre = simulate(CampaignMode::Predictive, agents, duration_ms / 2, seed);
@@ -162,7 +172,7 @@ fn cost_of_a_call_does_not_grow_with_the_dialling_rate() {
             calls_per_second_max: per_second as u32,
             ..campaign(CampaignMode::Predictive)
         };
-        let mut centre = SimulatedCentre::new(settings, 20 * per_second, 8);
+        let mut centre = SimulatedCentre::new(settings, 35 * per_second, 8);
         centre.talk_ms = 20_000.0;
         centre.run(2 * MINUTE_MS);
         let samples = [(); 3].map(|()| {

@@ -1,6 +1,7 @@
 //! Applies seeded random sequences of valid and invalid commands to a tenant, and checks all
 //! invariants after every command.
 
+mod campaign_scenarios;
 mod command_generator;
 mod config_generator;
 mod monitoring_scenarios;
@@ -59,6 +60,9 @@ struct RandomScenario {
     verbose: bool,
     /// True if supervisors monitor calls.
     has_monitoring: bool,
+    /// True if campaigns dial.
+    has_campaigns: bool,
+    attempt_outcomes: BTreeSet<api_types::v1::AttemptOutcome>,
     /// The bytes that the incremental snapshot in progress must produce.
     expected_snapshot: Option<Vec<u8>>,
     clock: u64,
@@ -94,6 +98,8 @@ impl RandomScenario {
             strategy: None,
             verbose: false,
             has_monitoring: false,
+            has_campaigns: false,
+            attempt_outcomes: BTreeSet::new(),
             expected_snapshot: None,
             clock: 1_000_000,
             version: 0,
@@ -320,6 +326,7 @@ impl RandomScenario {
         if reply.is_ok() {
             self.calls_created += u64::from(self.is_new(before, entry));
         }
+        self.count_attempts(&out.records);
         let records =
             out.records.iter().filter(|record| matches!(record.kind, Some(RecordKind::Call(_))));
         self.recorded += records.count() as u64;

@@ -39,7 +39,10 @@ impl RandomScenario {
             995..999 => self.clock + self.rng.u64(..60_000),
             _ => self.clock + self.rng.u64(..8_000_000),
         };
-        let command = self.command();
+        let mut command = self.command();
+        if self.has_campaigns {
+            command = self.add_campaigns(command);
+        }
         // `self.clock` sometimes goes backwards, like a real leader's clock. The state machine's
         // own clock must never follow it.
         CommandEntry {
