@@ -98,6 +98,7 @@ fn the_examples_of_other_guides_are_valid_apart_from_references_to_other_pages()
         ("recording.md", true),
         ("from-asterisk.md", true),
         ("sso.md", true),
+        ("campaigns.md", false),
         ("lookups.md", false),
         ("quality.md", false),
         ("voice-bots.md", false),
@@ -211,6 +212,7 @@ fn every_accepted_key_is_in_the_reference() {
                 hosts: [{ x: 1 }]\nlogin: { x: 1 }\nregistration: { x: 1 }\n";
     let more = "kind: Team\nname: t\nx: 1\n---\nkind: Region\nname: r\nx: 1\n---\nkind: Calendar\nname: c\nx: 1\n---\n\
                 kind: Tenant\nname: t\nx: 1\n---\nkind: Report\nname: r\nx: 1\n---\nkind: Prompt\nname: p\nx: 1\n---\n\
+                kind: Campaign\nname: c\nx: 1\nretries: [{ x: 1 }]\n---\n\
                 kind: Centre\nname: d\nsso: { x: 1 }\ncodes: { '*1': x }\n---\n\
                 kind: Number\nname: m\nroute: { first: [{ queue: q, x: 1 }], timed: [{ x: 1 }] }\n---\n\
                 kind: Queue\nname: s\nsteps: [{ x: 1 }]\nchooser: { x: 1 }\njoin: [{ x: 1, do: x }]\n---\n\

@@ -1,6 +1,7 @@
 //! Property tests with random documents: printed YAML parses back unchanged, and no input causes a
 //! panic.
 
+mod random_campaigns;
 mod random_ivr_flows;
 
 use std::{ops::RangeInclusive, sync::Arc};
@@ -115,12 +116,7 @@ impl RandomConfigGenerator {
     }
 
     fn target(&mut self) -> Target {
-        let kind = match self.0.u8(0..8) {
-            6 => document::Kind::SmsProvider(self.sms_provider().into()),
-            7 => document::Kind::SmsTemplate(proto::v1::SmsTemplate {
-                name: self.name(),
-                text: "Grüße, {name}: #1\nReply \"STOP\".".to_owned(),
-            }),
+        let kind = match self.0.u8(0..6) {
             4 => target::Kind::Flow(self.name()),
             5 => self.mailbox(),
             0 => target::Kind::Agent(self.name()),
@@ -562,7 +558,13 @@ impl RandomConfigGenerator {
     }
 
     fn document(&mut self) -> Document {
-        let kind = match self.0.u8(0..22) {
+        let kind = match self.0.u8(0..25) {
+            22 => document::Kind::Campaign(self.campaign().into()),
+            23 => document::Kind::SmsProvider(self.sms_provider().into()),
+            24 => document::Kind::SmsTemplate(proto::v1::SmsTemplate {
+                name: self.name(),
+                text: "Grüße, {name}: #1\nReply \"STOP\".".to_owned(),
+            }),
             21 => document::Kind::Category(proto::v1::Category {
                 name: self.name(),
                 phrases: vec!["cancel".to_owned(), "zu teuer: \"nein\"".to_owned()],

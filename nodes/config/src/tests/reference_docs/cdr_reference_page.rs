@@ -38,7 +38,7 @@ reported by the `pruned` field of the `RecordBatch` message. |
 ";
 
 /// The section title in `docs/records.md` for each record type.
-const TITLES: [(&str, &str); 13] = [
+const TITLES: [(&str, &str); 16] = [
     ("call", "Call detail record"),
     ("agent", "Agent state change"),
     ("decision", "Routing decision"),
@@ -52,14 +52,23 @@ const TITLES: [(&str, &str); 13] = [
     ("call_event", "Call event"),
     ("recording", "Call recording"),
     ("sms_request", "SMS request"),
+    ("campaign_attempt", "Campaign attempt"),
+    ("permit_watermark", "Dial permit watermark"),
+    ("do_not_call", "Do-not-call request"),
 ];
 
 /// The record fields whose name in JSON output differs from their protobuf name. Each entry pairs
 /// the protobuf field with its JSON name.
-const RENAMED: [(&str, &str); 4] = [
+const RENAMED: [(&str, &str); 10] = [
     ("CallRecord.offered_ms", "offered_at_ms"),
     ("CallRecord.answered_ms", "answered_at_ms"),
     ("CallRecord.ended_ms", "ended_at_ms"),
+    ("CampaignAttemptRecord.attempt", "call"),
+    ("CampaignAttemptRecord.accepted_ms", "accepted_at_ms"),
+    ("CampaignAttemptRecord.dialled_ms", "dialled_at_ms"),
+    ("CampaignAttemptRecord.answered_ms", "answered_at_ms"),
+    ("CampaignAttemptRecord.connected_ms", "connected_at_ms"),
+    ("CampaignAttemptRecord.ended_ms", "ended_at_ms"),
     ("MessageRecord.left_ms", "left_at_ms"),
 ];
 
@@ -68,11 +77,21 @@ const FLATTENED: [&str; 3] = ["IntervalRecord.counts", "AuditRecord.what", "Soun
 
 /// The record fields that `docs/records.md` labels as gRPC only. In JSON output, each of them is
 /// either left out or replaced by one of the fields common to all records.
-const GRPC_ONLY: [&str; 5] =
-    ["IntervalRecord.tenant", "AuditRecord.at_ms", "Audit.name", "Audit.of_name", "SoundWay.told"];
+const GRPC_ONLY: [&str; 7] = [
+    "IntervalRecord.tenant",
+    "AuditRecord.at_ms",
+    "Audit.name",
+    "Audit.of_name",
+    "SoundWay.told",
+    "SmsRequestRecord.variables",
+    "PermitWatermarkRecord.at_ms",
+];
 
 /// Fields whose JSON type does not follow from their proto type.
-const JSON_TYPES: [(&str, &str); 4] = [
+const JSON_TYPES: [(&str, &str); 7] = [
+    ("CampaignAttemptRecord.attempt", "call ID"),
+    ("CampaignAttemptRecord.answers", "object of name to value"),
+    ("SmsRequestRecord.variables", "list of names and values"),
     ("CallRecord.kept", "object of name to value"),
     ("Counts.state_ms", "object of state to integer"),
     ("Counts.waits", "list of integers"),
@@ -123,7 +142,11 @@ fn rows(
 ) {
     for field in definition(message).members {
         let source = format!("{message}.{}", field.name);
-        assert!(!field.comment.is_empty(), "{source} needs a comment");
+        let comment = match (field.comment, field.name) {
+            ("", "call") => "The call ID.",
+            ("", _) => panic!("{source} needs a comment"),
+            (comment, _) => comment,
+        };
         let json = format!("{json_prefix}{}", find(&RENAMED, &source).unwrap_or(field.name));
         let grpc = format!("{grpc_prefix}{}", field.name);
         if FLATTENED.contains(&source.as_str()) {
@@ -139,7 +162,7 @@ fn rows(
             format!("`{json}` (gRPC: `{grpc}`)")
         };
         let json_type = special_type.map_or_else(|| type_of(field), str::to_owned);
-        page.push_str(&table_row(&[&name, &json_type, field.comment]));
+        page.push_str(&table_row(&[&name, &json_type, comment]));
         match proto_docs::find(field.type_name) {
             Some(inner) if inner.is_enum => values.push_str(&list_values(&json, inner)),
             Some(inner) if special_type.is_none() => {

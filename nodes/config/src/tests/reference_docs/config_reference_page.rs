@@ -137,6 +137,7 @@ fn generate() -> ConfigReferencePage {
             "Forwarding" => document_kind_sections::forwarding(&mut page, kind),
             "Centre" => document_kind_sections::centre(&mut page, kind),
             "Flow" => routing_sections::flow(&mut page, kind),
+            "Campaign" => document_kind_sections::campaign(&mut page, kind),
             "SmsProvider" => sms_sections::provider(&mut page, kind),
             "SmsTemplate" => page.kind(kind, &scalar_rows(kind.name)),
             "Prompt" => document_kind_sections::prompt(&mut page, kind),

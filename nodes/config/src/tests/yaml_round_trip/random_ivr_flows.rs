@@ -57,10 +57,12 @@ impl RandomConfigGenerator {
     fn flow_step(&mut self) -> FlowStep {
         let when = self.0.bool().then(|| Condition { queue: self.name(), ..self.condition() });
         let mut step = FlowStep { when, ..FlowStep::default() };
-        step.kind = Some(match self.0.u8(0..9) {
-            8 => {
-                ActionKind::Sms(proto::v1::SmsStep { template: self.name(), ..self.scalar_fields() })
-            }
+        step.kind = Some(match self.0.u8(0..10) {
+            9 => ActionKind::Act(action::Kind::DoNotCall(true).into()),
+            8 => ActionKind::Sms(proto::v1::SmsStep {
+                template: self.name(),
+                ..self.scalar_fields()
+            }),
             0 => {
                 step.otherwise = self.0.bool().then(|| self.exit_step_action());
                 ActionKind::Say(self.speech())

@@ -328,6 +328,20 @@ pub(super) fn evaluation_form(page: &mut ConfigReferencePage, kind: DocumentKind
     }
 }
 
+pub(super) fn campaign(page: &mut ConfigReferencePage, kind: DocumentKind) {
+    let mut rows = scalar_rows("Campaign");
+    let after = |rows: &[ReferenceTableRow], key: &str| {
+        rows.iter().position(|row| row.key == key).expect("the campaign has the field") + 1
+    };
+    let at = after(&rows, "caller_id");
+    rows.insert(at, row("hours", "Campaign.hours", weekly_hours()).required());
+    rows.insert(at + 1, row("zone", "Campaign.zone", time_zone()));
+    let rules = list(section("retry-rule", "rule"), limits::RETRY_RULES_MAX);
+    rows.insert(after(&rows, "attempts_max"), row("retries", "Campaign.retries", rules));
+    page.kind(kind, &rows);
+    page.nested("Retry rule", "RetryRule", &scalar_rows("RetryRule"));
+}
+
 pub(super) fn forwarding(page: &mut ConfigReferencePage, kind: DocumentKind) {
     page.kind(
         kind,

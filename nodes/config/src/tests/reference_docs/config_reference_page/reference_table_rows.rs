@@ -15,12 +15,19 @@ use super::{
 use crate::{limits, time_syntax::DisplayDuration, yaml_key_aliases::standard_key};
 
 /// The `says` fields that name other documents, with the kind of those documents.
-const REFERENCES: [(&str, &str); 20] = [
+const REFERENCES: [(&str, &str); 27] = [
     ("Agent.leads", "Team"),
     ("Agent.team", "Team"),
     ("Caller.agent", "Agent"),
     ("Caller.language", "Skill"),
     ("Caller.queue", "Queue"),
+    ("Campaign.abandon_prompt", "Prompt"),
+    ("Campaign.flow", "Flow"),
+    ("Campaign.machine_prompt", "Prompt"),
+    ("Campaign.queue", "Queue"),
+    ("Campaign.return_abandoned", "Queue"),
+    ("Campaign.sms_provider", "SmsProvider"),
+    ("Campaign.sms_template", "SmsTemplate"),
     ("Category.queues", "Queue"),
     ("Centre.transfer_prompt", "Prompt"),
     ("Queue.after_talk", "Flow"),

@@ -302,6 +302,7 @@ pub(super) fn actions(page: &mut ConfigReferencePage) {
         row("callback", "Action.call_back", Reference("Queue")),
         row("jump", "Action.jump", name()),
         choice("recording", "Action.recording"),
+        row("do-not-call", "Action.do_not_call", Empty),
     ];
     for action in &mut rows {
         let allowed = contexts.iter().filter(|(_, keys)| keys.iter().any(|key| *key == action.key));
