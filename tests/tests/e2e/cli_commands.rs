@@ -18,6 +18,7 @@ use tests::{
     condition_polling::{hold_for, wait_for},
     dev_cluster::{DevCluster, DevClusterOptions, binary},
     fake_clock::FakeClock,
+    mock_crm::MockCrm,
     port_reservation::ReservedPortRange,
     sip_test_phone::{CallAnswerPolicy, TestCallState},
     standalone_node::StandaloneNode,
@@ -96,6 +97,8 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     control_calls(&cli, &phones, &call)?;
     handle_voicemail(&cli, &phones.caller)?;
     operate_webhook(&cli)?;
+    send_sms(&cli)?;
+    run_campaign(&cli)?;
     manage_recordings(&cli, &call)?;
     evaluate_call(&cli, &call)?;
     read_history(&cli, &call)?;
@@ -168,6 +171,70 @@ fn manage_tokens(cli: &Cli) -> anyhow::Result<()> {
     ensure!(cli.run("token list")? == json!([]));
     ensure!(!cli.cluster.logs().contains(token), "a log contains the token");
     Ok(())
+}
+
+fn send_sms(cli: &Cli) -> anyhow::Result<()> {
+    let provider = MockCrm::start()?;
+    let http = format!("{{ url: 'http://{}/?to={{to}}&text={{text}}' }}", provider.address);
+    cli.write(
+        "sms.yaml",
+        &format!("{{ kind: SmsProvider, name: web, sender: Acme, http: {http} }}"),
+    )?;
+    cli.run("apply -f sms.yaml")?;
+    cli.expect(
+        "sms send 015112340001 Hello",
+        json!({ "number": "+4915112340001", "segments": 1 }),
+    )?;
+    cli.wait("sms list", json!([{ "text": "Hello", "state": "sent" }]))?;
+    cli.expect("sms providers", json!([{ "name": "web", "protocol": "http", "queued": 0 }]))?;
+    cli.run("delete sms-provider web --yes").map(drop)
+}
+
+/// The campaign's queue has no agent, so nobody is dialled.
+fn run_campaign(cli: &Cli) -> anyhow::Result<()> {
+    let fields = "queue: outbound, caller_id: '+4930555000', hours: [Mon-Sun 0:00-24:00]";
+    cli.write(
+        "campaign.yaml",
+        &format!(
+            "{{ kind: Queue, name: outbound }}\n--- {{ kind: Campaign, name: renewals, {fields} }}"
+        ),
+    )?;
+    cli.run("apply -f campaign.yaml")?;
+    cli.expect("do-not-call add 0305550008 --reason complaint", json!({ "added": 1 }))?;
+    cli.write("opt-outs.csv", "030 5550008\n030 5550009\n")?;
+    cli.expect("do-not-call import opt-outs.csv --yes", json!({ "added": 1, "duplicates": 1 }))?;
+    cli.expect("do-not-call list", json!([{ "number": "+49305550008", "reason": "complaint" }]))?;
+    cli.run("do-not-call remove 0305550009")?;
+    let invalid = cli.run("do-not-call add unknown").err().context("the number was accepted")?;
+    ensure!(invalid.to_string().contains("is not a valid phone number"), "{invalid}");
+
+    cli.write(
+        "list.csv",
+        "Phone;Name;Plan\n030 5550009;=1+1;gold\n\n+49305550009\nnone\n0900 1234567\n0305550008\n4,9E+11\n",
+    )?;
+    let errors =
+        [(4, "duplicate"), (5, "invalid"), (6, "premium-rate"), (7, "do-not-call"), (8, "invalid")];
+    let errors = errors.map(|(row, code)| json!({ "row": row, "code": code }));
+    let imported =
+        json!({ "rows": 6, "added": 1, "duplicates": 1, "rejected": 4, "errors": errors });
+    cli.expect("campaign import renewals list.csv", imported.clone())?;
+    cli.expect("campaign list", json!([{ "name": "renewals", "contacts": 0 }]))?;
+    cli.expect("campaign import renewals list.csv --yes", imported)?;
+    cli.expect("campaign start renewals", json!({ "state": "running" }))?;
+    cli.wait("campaign get renewals", json!({ "activity": { "limited_by": "no-agents" } }))?;
+    cli.expect("campaign pause renewals", json!({ "state": "paused" }))?;
+    cli.expect("campaign stop renewals", json!({ "state": "stopped", "contacts_pending": 1 }))?;
+    let contact = json!([{ "numbers": ["+49305550009"], "data": { "plan": "gold" } }]);
+    let id = cli.expect("campaign contacts renewals --state pending", contact)?[0]["id"].take();
+    let callback = format!("campaign callback renewals --contact {id} --at +2h --agent anna");
+    cli.expect(&callback, json!({ "callback_agent": "anna" }))?;
+    ensure!(cli.run("campaign attempts renewals")? == json!([]));
+    cli.expect("campaign report renewals --date today", json!({ "attempts": 0 }))?;
+    cli.expect("campaign results renewals results.csv", json!({ "contacts": 1 }))?;
+    let csv = fs::read_to_string(cli.cluster.dir().join("results.csv"))?;
+    ensure!(csv.contains(",'=1+1,'+49305550009,") && csv.ends_with(",anna,gold\r\n"), "{csv}");
+    cli.run("delete campaign renewals --yes")?;
+    cli.run("delete queue outbound --yes").map(drop)
 }
 
 fn operate_webhook(cli: &Cli) -> anyhow::Result<()> {

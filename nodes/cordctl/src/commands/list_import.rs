@@ -7,6 +7,7 @@ use std::{
     fs::File,
     io::{self, Read, Seek as _},
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use clap::Args;
@@ -20,7 +21,7 @@ use spreadsheet_import::{
     phone_list::{ColumnMeaning, ListColumn, ListFile, ListKind, to_e164},
     text_encoding::parse_encoding,
 };
-use tonic::transport::Channel;
+use tonic::{Request, Response, Status, transport::Channel};
 
 use self::progress_bar::ProgressBar;
 use super::{campaign_command::client, config_files};
@@ -32,6 +33,9 @@ use crate::{
 
 /// Maximum number of errors in JSON and YAML output. All errors are printed on stderr.
 const ERRORS_KEPT_MAX: usize = 1_000;
+/// How often a batch is repeated while the cluster is temporarily unavailable.
+const RETRIES_MAX: u32 = 3;
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// Maximum size of a list that is read from a pipe, and therefore copied to a temporary file.
 const PIPED_BYTES_MAX: u64 = 4 << 30;
 
@@ -152,7 +156,7 @@ async fn send_contacts(
     };
     let rpc =
         async |node: &mut Channel, request| client(node).import_campaign_contacts(request).await;
-    let mut result = cluster.send_to_service(what, request, rpc).await?;
+    let mut result = send_batch(what, request, rpc, cluster).await?;
     let Some((seen, rows)) = seen else { return Ok(result) };
     let rejected: BTreeSet<u32> = result.errors.iter().map(|error| error.row).collect();
     for (row, numbers) in rows.iter().filter(|(row, _)| !rejected.contains(row)) {
@@ -179,9 +183,30 @@ async fn send_entries(
     let repeated = u32::try_from(count - entries.len()).unwrap_or(u32::MAX);
     let rpc = async |node: &mut Channel, request| client(node).add_do_not_call(request).await;
     let mut result =
-        cluster.send_to_service(what, AddDoNotCallRequest { entries, dry_run }, rpc).await?;
+        send_batch(what, AddDoNotCallRequest { entries, dry_run }, rpc, cluster).await?;
     result.duplicates += repeated;
     Ok(result)
+}
+
+/// Sends a batch, and repeats it while a worker or the database fails over.
+async fn send_batch<Q: Clone>(
+    what: &str,
+    request: Q,
+    rpc: impl AsyncFn(&mut Channel, Request<Q>) -> Result<Response<ListImportResult>, Status>,
+    cluster: &mut ClusterConnection,
+) -> Result<ListImportResult, CliError> {
+    for _ in 0..RETRIES_MAX {
+        match cluster.send_to_service(what, request.clone(), &rpc).await {
+            Err(CliError::Unreachable { answered: true, .. }) => {
+                eprintln!(
+                    "\rwarning: the cluster is temporarily unavailable; retrying. Rows that it has just stored count as duplicates"
+                );
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+            result => return result,
+        }
+    }
+    cluster.send_to_service(what, request, &rpc).await
 }
 
 impl ImportSummary {

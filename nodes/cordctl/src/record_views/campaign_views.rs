@@ -19,6 +19,11 @@ pub(crate) struct CampaignAttemptView {
     outcome: Option<&'static str>,
     reason: Option<String>,
     agent: Option<String>,
+    accepted_at_ms: Option<u64>,
+    dialled_at_ms: Option<u64>,
+    answered_at_ms: Option<u64>,
+    connected_at_ms: Option<u64>,
+    ended_at_ms: Option<u64>,
     sip_status: Option<u32>,
     answers: BTreeMap<String, String>,
 }
@@ -35,6 +40,7 @@ pub(crate) struct DoNotCallView {
 
 impl From<CampaignAttemptRecord> for CampaignAttemptView {
     fn from(record: CampaignAttemptRecord) -> Self {
+        let time_if_set = |ms: u64| (ms > 0).then_some(ms);
         Self {
             call: format_call_id(record.attempt),
             stage: match record.stage() {
@@ -49,6 +55,11 @@ impl From<CampaignAttemptRecord> for CampaignAttemptView {
             number: record.number,
             reason: non_empty(record.reason),
             agent: non_empty(record.agent),
+            accepted_at_ms: time_if_set(record.accepted_ms),
+            dialled_at_ms: time_if_set(record.dialled_ms),
+            answered_at_ms: time_if_set(record.answered_ms),
+            connected_at_ms: time_if_set(record.connected_ms),
+            ended_at_ms: time_if_set(record.ended_ms),
             sip_status: (record.sip_status != 0).then_some(record.sip_status),
             answers: record.answers.into_iter().map(|it| (it.name, it.value)).collect(),
         }

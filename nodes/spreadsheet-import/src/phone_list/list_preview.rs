@@ -5,7 +5,7 @@ use std::io::Cursor;
 use proto::v1::Country;
 use serde_json::{Value, json};
 
-use super::{ListFile, ListKind, to_e164};
+use super::{ListFile, ListKind};
 
 /// Maximum number of rows that the web application imports from one file.
 const ROWS_MAX: u64 = 100_000;
@@ -13,7 +13,7 @@ const ROWS_MAX: u64 = 100_000;
 const TEXT_BYTES_MAX: usize = 32 * 1024 * 1024;
 
 /// Returns a file's `rows`, `errors`, `warnings` and `columns`, or a `refusal` if the whole file is
-/// unusable. Valid numbers are converted to E.164 with the dialling rules of the tenant's `country`.
+/// unusable. If the tenant's `country` is known, valid numbers are converted to E.164.
 pub fn list_preview(kind: ListKind, name: &str, bytes: &[u8], country: Option<&Country>) -> Value {
     read(kind, name, bytes, country).unwrap_or_else(|problem| json!({ "refusal": problem }))
 }
@@ -31,7 +31,9 @@ fn read(
     if file.row_count > ROWS_MAX {
         return Err(too_large(format!("{ROWS_MAX} rows")));
     }
-    let number = |written: &String| to_e164(written, country).unwrap_or_else(|| written.clone());
+    let number = |written: &String| {
+        country.and_then(|country| country.to_e164(written)).unwrap_or_else(|| written.clone())
+    };
     let (mut rows, mut errors, mut text_bytes) = (Vec::new(), Vec::new(), 0);
     while let Some(batch) = file.next_batch()? {
         text_bytes += batch.text_bytes;
