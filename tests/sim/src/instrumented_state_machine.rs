@@ -34,12 +34,27 @@ pub(crate) struct AppliedRaftEntry {
     pub(crate) shard: u32,
     pub(crate) index: u64,
     pub(crate) data: Vec<u8>,
-    /// Hash of the replica's state after the entry.
-    pub(crate) hash: u64,
+    /// Hash of the replica's state after the entry, if the states are compared at this index.
+    pub(crate) hash: Option<u64>,
 }
 
 /// The shared list to which replicas report applied entries.
-pub(crate) type AppliedRaftEntries = Rc<RefCell<Vec<AppliedRaftEntry>>>;
+#[derive(Clone, Debug)]
+pub(crate) struct AppliedRaftEntries {
+    entries: Rc<RefCell<Vec<AppliedRaftEntry>>>,
+    /// The replicas' states are compared once per this many entries.
+    hash_interval: u64,
+}
+
+impl AppliedRaftEntries {
+    pub(crate) fn new(hash_interval: u64) -> Self {
+        Self { entries: Rc::default(), hash_interval }
+    }
+
+    pub(crate) fn take(&self) -> Vec<AppliedRaftEntry> {
+        self.entries.take()
+    }
+}
 
 /// A shard state machine that reports applied Raft entries to the invariant checker and can inject
 /// a deliberate bug.
@@ -338,8 +353,9 @@ impl StateMachine for InstrumentedStateMachine {
             self.apply_batch(index, batch)
         };
         if let Some(applied) = &self.applied {
-            let (node, shard, hash) = (self.node, self.shard, hash(self.tenants()));
-            applied.borrow_mut().push(AppliedRaftEntry {
+            let hash = index.is_multiple_of(applied.hash_interval).then(|| hash(self.tenants()));
+            let (node, shard) = (self.node, self.shard);
+            applied.entries.borrow_mut().push(AppliedRaftEntry {
                 node,
                 shard,
                 index,

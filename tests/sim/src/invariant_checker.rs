@@ -67,7 +67,7 @@ pub(crate) struct AppliedCommand<'a> {
 
 struct RaftEntryHashes {
     data: u64,
-    hash: u64,
+    hash: Option<u64>,
 }
 
 /// The invariant checker's own replica of one shard. It stores a hash of each Raft entry and of the
@@ -198,7 +198,7 @@ impl InvariantChecker {
         );
         log.last_index = index;
         self.replay_entry(shard, index, &applied.data)?;
-        let hash = self.hash(shard);
+        let hash = applied.hash.map(|_| self.hash(shard));
         if let Some(log) = self.logs.get_mut(&shard) {
             log.entries.insert(index, RaftEntryHashes { data, hash });
         }

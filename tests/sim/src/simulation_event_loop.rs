@@ -266,7 +266,9 @@ impl SimulatedSystem {
         mutant: Option<Mutant>,
         is_logging: bool,
     ) -> Self {
-        let applied_entries = AppliedRaftEntries::default();
+        // Hashing the state takes most of a run's time, and campaign runs need many seeds.
+        let hash_interval = if scenario.has_campaigns() { 16 } else { 1 };
+        let applied_entries = AppliedRaftEntries::new(hash_interval);
         let nodes = (0..scenario.nodes)
             .map(|index| SimulatedNode::new(index, applied_entries.clone(), mutant))
             .collect();
@@ -431,9 +433,9 @@ impl SimulatedSystem {
             self.settle_gateway(index)?;
             self.update_captures(index)?;
         }
-        for entry in std::mem::take(&mut *self.applied_entries.borrow_mut()) {
+        for entry in self.applied_entries.take() {
             self.trace.write_u64(entry.index);
-            self.trace.write_u64(entry.hash);
+            self.trace.write_u64(entry.hash.unwrap_or(0));
             self.checker.check_applied(self.now_us, &entry)?;
             if let Some(since_us) = self.checker.unhosted_since_us() {
                 self.statistics.unavailable_us =

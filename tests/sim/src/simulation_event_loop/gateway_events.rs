@@ -184,7 +184,7 @@ impl SimulatedSystem {
     /// Passes all applied Raft entries to the invariant checker, which must know an entry before it
     /// can verify a response that depends on it.
     pub(super) fn check_applied_entries(&mut self) -> InvariantCheckResult {
-        for entry in std::mem::take(&mut *self.applied_entries.borrow_mut()) {
+        for entry in self.applied_entries.take() {
             self.checker.check_applied(self.now_us, &entry)?;
         }
         Ok(())

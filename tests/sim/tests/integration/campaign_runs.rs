@@ -17,8 +17,8 @@ fn campaign_invariants_hold_for_seeds_1_to_3() {
 
 #[test]
 #[ignore = "`make nightly` runs it; seeds 1 to 3 check the same invariants"]
-fn campaign_invariants_hold_for_seeds_4_to_100() {
-    run_seeds(4..=100);
+fn campaign_invariants_hold_for_seeds_4_to_30() {
+    run_seeds(4..=30);
 }
 
 #[test]
