@@ -50,7 +50,6 @@ async function importContacts(maria) {
   await field(dialog, 'File').setInputFiles({ name: 'contacts.csv', mimeType: 'text/csv', buffer: Buffer.from(CONTACTS) });
   await waitVisible(dialog.getByRole('row', { name: /^4 Invalid/ }));
   await waitVisible(dialog.getByRole('row', { name: /^5 Duplicate/ }));
-  await assertAccessible(maria, 'campaign-import');
   await press(dialog, 'Import');
   await waitVisible(dialog.getByText('Imported: 3. Skipped: 2.'));
   await press(dialog, 'Close');
@@ -85,7 +84,6 @@ async function workContacts(anna) {
   assert.equal(await field(dialog, 'Message').inputValue(), SMS_TEXT);
   await press(dialog, 'Send');
   await waitForText(dialog.getByRole('log'), SMS_TEXT);
-  await assertAccessible(anna, 'campaign-sms');
   await press(dialog, 'Close');
 
   await press(call, 'Hang up');

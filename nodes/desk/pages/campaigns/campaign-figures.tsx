@@ -47,7 +47,7 @@ export function CampaignFigures({ campaign }: { campaign: CampaignInfo }): VNode
         <QueryResult query={report}>
           {(data) => (
             <>
-              <Figures figures={[[t.attempts, formatNumber(data.attempts)], ...mode === 'sms' ? [] : callFigures(data)]} />
+              <Figures figures={[[mode === 'sms' ? t.attempts : t.dialledAttempts, formatNumber(data.attempts)], ...mode === 'sms' ? [] : callFigures(data)]} />
               <div class="campaigns-counts">
                 <Counts title={t.outcome} counts={data.outcomes} label={(outcome) => labelOf(attemptOutcomes, outcome)} />
                 {data.dispositions.length > 0 && <Counts title={common.disposition} counts={data.dispositions} label={String} />}

@@ -49,18 +49,20 @@ export function DoNotCallList(): VNode {
           <Button icon="upload" onClick={() => change(() => showListImportDialog({ title: t.importNumbers, help: t.numberFileHelp, list: DO_NOT_CALL_IMPORT }))}>{t.importNumbers}</Button>
         </div>
       )}
-      <PagedTable<DoNotCallEntry> label={t.doNotCallList} search={`${changeCount} ${number}`} rowKey={(entry) => entry.number}
-        fileName="do-not-call" toSheet={(rows) => doNotCallSheet(rows, session.zone)} actions={can(session, 'Campaigns/RemoveDoNotCall') ? removeButton : undefined}
-        loadPage={(page) => rpc('Campaigns/ListDoNotCall', { number, ...page }).then((list) => [list.entries, list.next_page_token])}
-        columns={[
-          { title: t.number, render: (entry) => entry.number },
-          { title: t.reason, render: (entry) => entry.reason },
-          { title: t.source, render: (entry) => labelOf(doNotCallSources, entry.source) },
-          { title: t.addedBy, render: (entry) => names.agent(entry.added_by) },
-          { title: t.addedAt, render: (entry) => formatDateTime(entry.added_at_ms, session.zone) },
-        ]}>
-        <NumberFilter onSearch={setNumber} />
-      </PagedTable>
+      {session.supervised_teams.length > 0 ? <p class="info-box">{t.entriesHidden}</p> : (
+        <PagedTable<DoNotCallEntry> label={t.doNotCallList} search={`${changeCount} ${number}`} rowKey={(entry) => entry.number}
+          fileName="do-not-call" toSheet={(rows) => doNotCallSheet(rows, session.zone)} actions={can(session, 'Campaigns/RemoveDoNotCall') ? removeButton : undefined}
+          loadPage={(page) => rpc('Campaigns/ListDoNotCall', { number, ...page }).then((list) => [list.entries, list.next_page_token])}
+          columns={[
+            { title: t.number, render: (entry) => entry.number },
+            { title: t.reason, render: (entry) => entry.reason },
+            { title: t.source, render: (entry) => labelOf(doNotCallSources, entry.source) },
+            { title: t.addedBy, render: (entry) => names.agent(entry.added_by) },
+            { title: t.addedAt, render: (entry) => formatDateTime(entry.added_at_ms, session.zone) },
+          ]}>
+          <NumberFilter onSearch={setNumber} />
+        </PagedTable>
+      )}
     </>
   );
 }

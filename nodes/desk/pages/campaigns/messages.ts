@@ -45,11 +45,12 @@ export const t = defineMessages({
   results: ['Results', 'Ergebnisse', 'Результаты'],
   from: ['From', 'Von', 'С'],
   to: ['To', 'Bis', 'По'],
+  dialledAttempts: ['Attempts dialled', 'Gewählte Versuche', 'Попыток с набором'],
   contactRate: ['Contact rate', 'Kontaktquote', 'Доля дозвонов'],
   contactRateDefinition: [
-    'Attempts that connected a person, out of all attempts',
-    'Anteil der Versuche, bei denen eine Person verbunden wurde',
-    'Доля попыток, в которых состоялось соединение с человеком',
+    'Attempts that connected a person, out of those dialled',
+    'Anteil der gewählten Versuche, bei denen eine Person verbunden wurde',
+    'Доля попыток с набором, в которых состоялось соединение с человеком',
   ],
   abandonmentRate: ['Abandonment rate', 'Abbruchquote', 'Доля потерянных'],
   abandonmentRateDefinition: [
@@ -89,6 +90,11 @@ export const t = defineMessages({
     'No campaign calls or texts these numbers. A new entry applies at once, also to running campaigns.',
     'Keine Kampagne ruft diese Nummern an oder sendet ihnen SMS. Ein neuer Eintrag gilt sofort, auch für laufende Kampagnen.',
     'Кампании не звонят и не отправляют SMS на эти номера. Новая запись действует сразу, в том числе для запущенных кампаний.',
+  ],
+  entriesHidden: [
+    'Supervisors of teams can add numbers, but cannot see the list.',
+    'Supervisoren von Teams können Nummern hinzufügen, die Liste aber nicht einsehen.',
+    'Супервизоры команд могут добавлять номера, но не видят список.',
   ],
   addNumber: ['Add number', 'Nummer hinzufügen', 'Добавить номер'],
   add: ['Add', 'Hinzufügen', 'Добавить'],

@@ -155,6 +155,13 @@ export const FIELD_HELP: Record<string, Translations> = {
     'In der Zeitzone des jeweiligen Kontakts. Außerhalb dieser Zeiten wird niemand angerufen und keine SMS gesendet.',
     'В часовом поясе каждого контакта. Вне этих часов кампания не звонит и не отправляет SMS.',
   ],
+  'http-provider-settings.url': [
+    'The URL, the form fields and the request body may contain {to}, {to_digits}, {from}, {text} and {id}. Without fields or a body, the request is a GET.',
+    'URL, Formularfelder und Anfragetext dürfen {to}, {to_digits}, {from}, {text} und {id} enthalten. Ohne Felder und Anfragetext wird GET verwendet.',
+    'URL, поля формы и тело запроса могут содержать {to}, {to_digits}, {from}, {text} и {id}. Без полей и тела отправляется запрос GET.',
+  ],
+  'sms-step.template': ['Its placeholders are filled from the call variables.', 'Die Platzhalter werden mit den Anrufvariablen gefüllt.', 'Поля шаблона заполняются переменными вызова.'],
+  'sms-step.provider': ['If unset, the default provider is used.', 'Ohne Angabe wird der Standardanbieter verwendet.', 'Если пусто, используется провайдер по умолчанию.'],
   hours: ['For a whole day, enter midnight as both the start and the end.', 'Für einen ganzen Tag geben Sie 00:00 bis 00:00 ein.', 'Для целых суток укажите с 00:00 до 00:00.'],
   dates: ['These dates override the weekly hours.', 'Diese Tage haben Vorrang vor den wöchentlichen Zeiten.', 'Эти даты важнее часов по дням недели.'],
   calendars: ['The dates in these calendars apply too.', 'Die Tage dieser Kalender gelten ebenfalls.', 'Даты из этих календарей тоже действуют.'],

@@ -10,7 +10,10 @@ export const OUTBOUND_HELP: Record<string, readonly [de: string, ru: string]> = 
     'Сценарий для принятых звонков. Данные контакта доступны как переменные вызова.',
   ],
   'campaign.caller_id': ['Die Rufnummer, die die Kontakte sehen.', 'Номер, который видят контакты.'],
-  'campaign.zone': ['Gilt für Kontakte ohne eigene Zeitzone. Ohne Angabe gilt die des Centers.', 'Для контактов без собственного часового пояса. Если пусто — пояс центра.'],
+  'campaign.zone': [
+    'Gilt für Kontakte ohne eigene Zeitzone. Ohne Angabe werden sie nur angerufen, wenn die Anrufzeiten in allen Zeitzonen ihres Landes gelten.',
+    'Для контактов без собственного часового пояса. Если пусто, им звонят, только когда часы обзвона действуют во всех поясах их страны.',
+  ],
   'campaign.ring_seconds': ['So lange klingelt es, bevor der Versuch als unbeantwortet gilt.', 'Сколько длится вызов, прежде чем попытка считается неотвеченной.'],
   'campaign.calls_max': [
     'Bleiben Sie unter der Kapazität der Trunks, damit Leitungen für eingehende Anrufe frei bleiben.',
@@ -74,10 +77,6 @@ export const OUTBOUND_HELP: Record<string, readonly [de: string, ru: string]> = 
   'smpp-settings.system_id': ['Der Benutzername des Zugangs.', 'Имя пользователя учётной записи.'],
   'smpp-settings.secret': ['Der Name des Secrets mit dem Passwort des Zugangs.', 'Имя секрета с паролем учётной записи.'],
   'smpp-settings.system_type': ['Nur nötig, wenn der Anbieter einen verlangt.', 'Нужен, только если его требует провайдер.'],
-  'http-provider-settings.url': [
-    'Die URL, die eine Nachricht sendet. Mit Formularfeldern oder Anfragetext wird POST verwendet, sonst GET. Platzhalter: {to}, {to_digits}, {from}, {text}, {id}.',
-    'URL для отправки сообщения. С полями формы или телом запроса используется POST, иначе GET. Подстановки: {to}, {to_digits}, {from}, {text}, {id}.',
-  ],
   'http-provider-settings.headers': ['Jeder Wert ist ein Text oder ein gespeichertes Secret.', 'Каждое значение — текст или сохранённый секрет.'],
   'http-provider-settings.form': ['Die Felder einer URL-codierten Anfrage. Jeder Wert ist ein Text oder ein Secret.', 'Поля запроса в URL-кодировке. Каждое значение — текст или секрет.'],
   'http-provider-settings.body': ['Der Anfragetext als JSON, anstelle der Formularfelder.', 'Тело запроса в формате JSON, вместо полей формы.'],
@@ -102,7 +101,5 @@ export const OUTBOUND_HELP: Record<string, readonly [de: string, ru: string]> = 
   ],
   'actions.do-not-call': ['Setzt die Nummer des Kunden auf die Sperrliste. Der Ablauf geht danach weiter.', 'Добавляет номер клиента в стоп-лист. Затем сценарий продолжается.'],
   'flow-step.sms': ['Sendet eine SMS nach einer Vorlage.', 'Отправляет SMS по шаблону.'],
-  'sms-step.template': ['Die Platzhalter werden mit den Anrufvariablen gefüllt.', 'Поля шаблона заполняются переменными вызова.'],
   'sms-step.to': ['Ohne Angabe geht die Nachricht an den Kunden dieses Anrufs.', 'Если пусто, сообщение получает клиент этого звонка.'],
-  'sms-step.provider': ['Ohne Angabe wird der Standardanbieter verwendet.', 'Если пусто, используется провайдер по умолчанию.'],
 };
