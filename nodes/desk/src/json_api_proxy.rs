@@ -29,6 +29,8 @@ use crate::{
 pub(crate) const PATH_PREFIX: &str = "/api/";
 /// The only method whose JSON body may be large, because imports and bulk edits have many documents.
 const APPLY: &str = "Admin/Apply";
+/// Only `sms_callbacks` may call this method, because it limits the attempts to guess a key.
+const SMS_CALLBACK: &str = "Sms/ReceiveSmsCallback";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
 const PUBLIC_SERVICES: [&str; 14] = [
     "Admin",
@@ -194,6 +196,7 @@ fn find_method(desk: &WebServerState, name: &str) -> Option<MethodDescriptor> {
         .contains(&service)
         .then(|| desk.descriptors.method(service, method))?
         .filter(|method| !method.is_client_streaming() || name == audio_upload::METHOD)
+        .filter(|_| name != SMS_CALLBACK)
 }
 
 /// Returns true if the gRPC method changes state and is therefore unsafe to retry. Read-only

@@ -17,6 +17,7 @@ use tests::{
     condition_polling::wait_for,
     dev_cluster::{DevCluster, DevClusterOptions},
     http_client,
+    mock_crm::MockCrm,
     port_reservation::ReservedPortRange,
     test_caller::TestCaller,
 };
@@ -41,8 +42,14 @@ kind: Flow\nname: zebra-flow\nsteps: [{ recording: start }, { queue: zebra-queue
 kind: Number\nname: '5000'\nroute: { flow: zebra-flow }\n---\n\
 kind: Tenant\nname: acme\n---\nkind: Queue\nname: own\ntenant: acme\n";
 
+/// More documents of the tenant `main`. `PROVIDER` stands for the address of an HTTP server.
+const SMS: &str = "\
+--- { kind: SmsProvider, name: zebra-sms, sender: zebra, http: { url: 'http://PROVIDER/{to}/{text}' } }
+--- { kind: SmsTemplate, name: zebra-text, text: zebra }
+";
+
 /// The gRPC services that the desk web server exposes as an HTTP API. It must refuse all others.
-const SERVICES: [&str; 13] = [
+const SERVICES: [&str; 14] = [
     "Admin",
     "Campaigns",
     "Desk",
@@ -52,6 +59,7 @@ const SERVICES: [&str; 13] = [
     "Messages",
     "Quality",
     "Recordings",
+    "Sms",
     "Sounds",
     "Tokens",
     "Transcripts",
@@ -101,6 +109,11 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Campaigns/AddDoNotCall", json!({ "entries": [{ "number": "+49305551001" }] })),
         ("Campaigns/ListDoNotCall", json!({})),
         ("Campaigns/RemoveDoNotCall", json!({ "number": "+49305551000" })),
+        ("Sms/SendSms", json!({ "to": "+4915112340001", "template": "zebra-text" })),
+        ("Sms/SendSms", json!({ "to": "+4915112340001", "text": "a", "provider": "zebra-sms" })),
+        ("Sms/ListSms", json!({ "number": "+4915112340001" })),
+        ("Sms/ListSmsTemplates", json!({})),
+        ("Sms/ListSmsProviders", json!({})),
         ("Desk/ListRecentCalls", json!({})),
         ("History/SearchContacts", json!({})),
         ("History/SearchContacts", json!({ "queue": "zebra-queue" })),
@@ -279,7 +292,12 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
     let recordings = cluster.query_until(&list_recordings, |all| all[0]["state"] == "ready")?;
     let recording = u64::from_str_radix(recordings[0]["id"].as_str().unwrap_or_default(), 16)?;
     let recording = recording.to_string();
-    let cases = cases(&calls, &recording);
+    let mut cases = cases(&calls, &recording);
+    let provider = MockCrm::start()?;
+    cluster.apply(&SMS.replace("PROVIDER", &provider.address.to_string()))?;
+    let sms = cluster.query(&["sms", "send", "+4915112340001", "--template", "zebra-text"])?;
+    let sms = u64::from_str_radix(sms["id"].as_str().unwrap_or_default(), 16)?;
+    cases.push(("Sms/GetSms", json!({ "id": sms.to_string() })));
     create_token(&cluster, "main", "zebra-token")?;
     let token = create_token(&cluster, "acme", "crm")?;
     let (desk, main_token) = (cluster.desk()?, create_token(&cluster, "main", "zebra-campaigns")?);
@@ -327,6 +345,7 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
                 cases.iter().filter(|(name, _)| *name == method).map(|(_, it)| it).collect();
             if !SERVICES.iter().any(|service| method.starts_with(&format!("{service}/")))
                 || STREAMS.contains(&&*method)
+                || method == "Sms/ReceiveSmsCallback"
             {
                 let (head, _) = http_client::post(desk, &path, &cookie, "{}")?;
                 ensure!(
