@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-use media::{MediaLegId, TappedAudio};
+use media::{MediaLegId, TappedAudio, endpointing::Endpointer};
 use mtls::GrpcChannelPool;
 use proto::v1::{
     RecognitionOutcome, RecognitionResult, RecognizeRequest, RecognizeSpeech, SpeechGrammar,
@@ -41,9 +41,11 @@ use crate::{
 /// Maximum number of packets (5 seconds) that wait for voice activity detection.
 pub(crate) const TAPPED_PACKETS_MAX: usize = 250;
 /// The pause that ends an utterance.
-const END_SILENCE: Duration = Duration::from_millis(700);
+const END_SILENCE_MS: u64 = 700;
+/// The pause that may follow an opening word, such as "um", in the answer to an open question.
+const OPENING_SILENCE_MS: u64 = 1_200;
 /// The pause that ends a string of digits, which callers read out in groups.
-const DIGITS_END_SILENCE: Duration = Duration::from_millis(1_500);
+const DIGITS_END_SILENCE_MS: u64 = 1_500;
 /// Time limit for recognising an utterance, on all nodes together.
 const RECOGNITION_TIMEOUT: Duration = Duration::from_secs(7);
 /// Maximum number of concurrent requests to nodes. Further utterances fail at once.
@@ -114,7 +116,7 @@ impl SpeechRecognizer {
             let message = SipWorkerMessage::SpeechReported { key, number, result };
             self.router.send(self.router.worker_of(key.call), message);
         };
-        let heard = listen(audio, end_silence(&grammar), || report(None)).await;
+        let heard = listen(audio, endpointer(&grammar), || report(None)).await;
         let Some((utterance, speech_ended)) = heard else { return };
         let samples: Vec<u8> = utterance.samples.into_iter().flat_map(i16::to_le_bytes).collect();
         let request = RecognizeRequest { samples: samples.into(), grammar: Some(grammar) };
@@ -168,8 +170,14 @@ impl SpeechRecognizer {
     }
 }
 
-const fn end_silence(grammar: &SpeechGrammar) -> Duration {
-    if grammar.digits_max > 1 { DIGITS_END_SILENCE } else { END_SILENCE }
+fn endpointer(grammar: &SpeechGrammar) -> Endpointer {
+    if grammar.digits_max > 1 {
+        Endpointer::new(DIGITS_END_SILENCE_MS)
+    } else if grammar.intents.iter().any(|intent| !intent.phrases.is_empty()) {
+        Endpointer::new(END_SILENCE_MS).with_opening_silence(OPENING_SILENCE_MS)
+    } else {
+        Endpointer::new(END_SILENCE_MS)
+    }
 }
 
 /// Weakens a match in speech that did not end, such as a radio's, so that it cannot route the call

@@ -23,6 +23,8 @@ const CONSONANT_FRAMES_MAX: usize = 15;
 const ONSET_FRAMES_MAX: usize = 10;
 /// The most audio (1 s) that is kept while nobody speaks.
 const PRE_ROLL_FRAMES_MAX: usize = 50;
+/// Speech of at most this length (400 ms) may be only an opening word, such as "um" or "sorry".
+const OPENING_FRAMES_MAX: usize = 20;
 
 /// The audio of a finished utterance.
 #[derive(Debug, PartialEq, Eq)]
@@ -55,6 +57,9 @@ pub enum EndpointerState {
 pub struct Endpointer {
     classifier: FrameClassifier,
     end_silence_ms: u64,
+    opening_silence_ms: u64,
+    /// The frame at which the speech began.
+    first_frame: usize,
     /// The kept frames, followed by the samples that do not fill a frame yet.
     samples: Vec<i16>,
     /// The number of kept frames.
@@ -75,6 +80,8 @@ impl Endpointer {
         Self {
             classifier: FrameClassifier::default(),
             end_silence_ms,
+            opening_silence_ms: end_silence_ms,
+            first_frame: 0,
             samples: Vec::new(),
             frames: 0,
             sound_frames: 0,
@@ -82,6 +89,18 @@ impl Endpointer {
             since_sound: MARGIN_FRAMES,
             since_voice: None,
         }
+    }
+
+    /// Sets the longer pause that is allowed after an opening word.
+    #[must_use]
+    pub fn with_opening_silence(self, opening_silence_ms: u64) -> Self {
+        Self { opening_silence_ms, ..self }
+    }
+
+    /// Returns the pause that ends the utterance so far.
+    pub fn end_silence_ms(&self) -> u64 {
+        let spoken = self.frames.saturating_sub(self.first_frame.saturating_add(self.since_sound));
+        if spoken <= OPENING_FRAMES_MAX { self.opening_silence_ms } else { self.end_silence_ms }
     }
 
     /// Analyses more audio. `prompt_level` is the mean amplitude of the prompt that may echo in it.
@@ -103,7 +122,7 @@ impl Endpointer {
         let silence_ms = self.since_sound as u64 * FRAME_MS;
         // A sound that has just begun delays the end, because it may turn out to be speech.
         let may_resume = (1..=ONSET_FRAMES_MAX).contains(&self.sound_frames);
-        let is_pause_over = silence_ms >= self.end_silence_ms && !may_resume;
+        let is_pause_over = silence_ms >= self.end_silence_ms() && !may_resume;
         if self.since_voice.is_none() {
             EndpointerState::Waiting
         } else if is_pause_over || self.frames >= UTTERANCE_FRAMES_MAX {
@@ -134,6 +153,9 @@ impl Endpointer {
         };
         let is_voice = self.sound_frames >= SOUND_FRAMES_MIN
             && self.voiced_bits.count_ones() >= VOICED_FRAMES_MIN;
+        if is_voice && self.since_voice.is_none() {
+            self.first_frame = self.frames.saturating_sub(self.sound_frames);
+        }
         self.since_voice = match is_voice {
             true => Some(0),
             false => self.since_voice.map(|frames| frames + 1),

@@ -19,10 +19,9 @@ const PACKET_WAIT_MIN: Duration = Duration::from_millis(100);
 /// first. `on_speech` is called when the utterance begins.
 pub(super) async fn listen(
     mut audio: mpsc::Receiver<TappedAudio>,
-    end_silence: Duration,
+    mut endpointer: Endpointer,
     on_speech: impl FnOnce(),
 ) -> Option<(Utterance, Instant)> {
-    let mut endpointer = Endpointer::new(end_silence.as_millis() as u64);
     while endpointer.state() == EndpointerState::Waiting {
         let piece = audio.recv().await?;
         endpointer.push(&piece.samples, piece.prompt_level);
@@ -37,6 +36,7 @@ pub(super) async fn listen(
         };
         let now = Instant::now();
         let last_sound = now.checked_sub(Duration::from_millis(silence_ms)).unwrap_or(now);
+        let end_silence = Duration::from_millis(endpointer.end_silence_ms());
         let deadline = cut_off.min((last_sound + end_silence).max(now + PACKET_WAIT_MIN));
         if !has_ended && let Ok(piece) = timeout_at(deadline, audio.recv()).await {
             let piece = piece?;
@@ -70,9 +70,22 @@ mod tests {
     async fn utterance_ends_when_no_packets_arrive() {
         let ((_sender, audio), mut has_begun) = (started_word(), false);
         let (utterance, last_sound) =
-            listen(audio, END_SILENCE, || has_begun = true).await.unwrap();
+            listen(audio, Endpointer::new(700), || has_begun = true).await.unwrap();
         assert!(has_begun && !utterance.is_truncated);
         assert_eq!(last_sound.elapsed(), END_SILENCE);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_an_opening_word_gets_the_longer_pause() {
+        let word = builtin_voice::find(Language::ALL[0], "number-9").unwrap();
+        for (words, pause_ms) in [(1, 1_200), (3, 700)] {
+            let (sender, audio) = mpsc::channel(1);
+            let samples = word.samples()[..2_400].repeat(words);
+            sender.try_send(TappedAudio { samples, prompt_level: 0 }).unwrap();
+            let endpointer = Endpointer::new(700).with_opening_silence(1_200);
+            let (_, last_sound) = listen(audio, endpointer, || {}).await.unwrap();
+            assert_eq!(last_sound.elapsed(), Duration::from_millis(pause_ms));
+        }
     }
 
     #[tokio::test(start_paused = true)]
@@ -83,7 +96,7 @@ mod tests {
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }
         });
-        let (utterance, _) = listen(audio, END_SILENCE, || {}).await.unwrap();
+        let (utterance, _) = listen(audio, Endpointer::new(700), || {}).await.unwrap();
         assert!(utterance.is_truncated);
         assert_eq!(started.elapsed().as_secs(), 15);
     }
@@ -91,6 +104,6 @@ mod tests {
     #[tokio::test]
     async fn closed_leg_has_no_utterance() {
         let (_, audio) = started_word();
-        assert_eq!(listen(audio, END_SILENCE, || {}).await, None);
+        assert_eq!(listen(audio, Endpointer::new(700), || {}).await, None);
     }
 }
