@@ -22,11 +22,12 @@ dev: ## Run a local cluster with simulated callers and agents: make dev [DIR=dev
 	tests/cargo.sh build --locked -p dev-features -p cordboard -p cordctl
 ifeq ($(STT),whisper)
 	$(RUN_WHISPER) --prepare
-	$(RUN_WHISPER) & trap "kill $$! 2> /dev/null" EXIT INT TERM; target/debug/cordboard dev --dir $(DIR) --demo --stt-url http://127.0.0.1:$(WHISPER_PORT)
+	$(RUN_WHISPER) & trap "kill $$! 2> /dev/null" EXIT INT TERM; CORDBOARD_STT_EMBEDDINGS_URL=$(WHISPER_URL) target/debug/cordboard dev --dir $(DIR) --demo --stt-url $(WHISPER_URL)
 else
 	target/debug/cordboard dev --dir $(DIR) --demo $(if $(STT),--stt-url '$(STT)')
 endif
 
+WHISPER_URL = http://127.0.0.1:$(WHISPER_PORT)
 RUN_WHISPER = nodes/whisper/run.sh --port $(WHISPER_PORT) $(if $(WHISPER_MODEL),--model '$(WHISPER_MODEL)')
 whisper: ## Install and run a local speech-to-text engine: make whisper [WHISPER_MODEL=openai/whisper-small] [WHISPER_PORT=8178]
 	$(RUN_WHISPER)

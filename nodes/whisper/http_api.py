@@ -1,4 +1,4 @@
-"""The HTTP interface: POST /v1/audio/transcriptions and GET /health."""
+"""The HTTP interface: POST /v1/audio/transcriptions, POST /v1/embeddings and GET /health."""
 
 import json
 import re
@@ -6,6 +6,7 @@ import select
 import socket
 import sys
 import threading
+from collections.abc import Callable
 from email.message import Message
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -19,6 +20,10 @@ CONNECTIONS_MAX = 64
 FORM_FIELDS_MAX = 32
 PROMPT_BYTES_MAX = 4096
 RETRY_AFTER_SECONDS = 5
+EMBEDDING_TEXTS_MAX = 64
+EMBEDDING_BODY_BYTES_MAX = 64 << 10
+
+Embed = Callable[[list[str]], list[list[float]]]
 
 
 def parse_form(headers: Message, body: bytes) -> dict[str, bytes]:
@@ -37,16 +42,30 @@ def parse_form(headers: Message, body: bytes) -> dict[str, bytes]:
     return fields
 
 
+def parse_texts(body: bytes) -> list[str]:
+    """Returns the `input` of a request for embeddings."""
+    try:
+        texts = json.loads(body[:EMBEDDING_BODY_BYTES_MAX])["input"]
+        texts = [texts] if isinstance(texts, str) else texts
+        if isinstance(texts, list) and 0 < len(texts) <= EMBEDDING_TEXTS_MAX:
+            return [text.encode(errors="replace").decode() for text in texts]
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+        pass
+    message = f"expected at most 64 KiB of JSON whose `input` is 1 to {EMBEDDING_TEXTS_MAX} strings"
+    raise RequestError(HTTPStatus.BAD_REQUEST, message)
+
+
 class TranscriptionServer(ThreadingHTTPServer):
     """Serves each connection on a thread of its own."""
 
     request_queue_size = CONNECTIONS_MAX
 
-    def __init__(self, address: tuple[str, int], live: Lane, background: Lane) -> None:
+    def __init__(self, address: tuple[str, int], live: Lane, background: Lane, embed: Embed) -> None:
         """Starts to listen."""
         self.address_family = socket.AF_INET6 if ":" in address[0] else socket.AF_INET
         self.live = live
         self.background = background
+        self.embed = embed
         self._connections = threading.Semaphore(CONNECTIONS_MAX)
         super().__init__(address, Handler)
 
@@ -86,14 +105,19 @@ class Handler(BaseHTTPRequestHandler):
             self._respond(HTTPStatus.NOT_FOUND, {"error": {"message": "use POST /v1/audio/transcriptions"}})
 
     def do_POST(self) -> None:
-        """Answers a transcription request."""
+        """Answers a request for a transcript or for embeddings."""
         try:
-            self._respond(HTTPStatus.OK, self._transcribe())
+            self._respond(HTTPStatus.OK, self._embed() if self.path == "/v1/embeddings" else self._transcribe())
         except RequestError as error:
             self._respond(error.status, {"error": {"message": error.message}})
 
     def log_message(self, format: str, *args: Any) -> None:  # noqa: A002
         """Writes no access log."""
+
+    def _embed(self) -> dict[str, Any]:
+        vectors = self.server.embed(parse_texts(self._read_body()))
+        data = [{"object": "embedding", "index": index, "embedding": it} for index, it in enumerate(vectors)]
+        return {"object": "list", "data": data}
 
     def _transcribe(self) -> dict[str, Any]:
         body = self._read_body()

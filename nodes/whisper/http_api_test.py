@@ -5,6 +5,7 @@ import queue
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from http import HTTPStatus
 from http.client import HTTPConnection
 from typing import Any
 
@@ -22,7 +23,7 @@ class HttpApiTest(unittest.TestCase):
         self.started: queue.Queue[Job] = queue.Queue()
         self.release = threading.Event()
         live, background = (Lane(self._transcribe, 1, 1, TIMEOUT_SECONDS) for _ in range(2))
-        self.server = TranscriptionServer(("127.0.0.1", 0), live, background)
+        self.server = TranscriptionServer(("127.0.0.1", 0), live, background, lambda texts: [[len(it)] for it in texts])
         threading.Thread(target=self.server.serve_forever, args=(0.01,)).start()
         for clean_up in (self.server.server_close, self.server.shutdown, self.release.set):
             self.addCleanup(clean_up)
@@ -51,6 +52,17 @@ class HttpApiTest(unittest.TestCase):
             self.assertEqual(self._post({"file": b""})[0], 200)
             self.release.set()
             self.assertEqual(sorted(request.result()[0] for request in backlog), [200, 200, 429])
+
+    def test_embeddings_need_a_few_strings(self) -> None:
+        """Each text gets a vector, and anything else is refused."""
+        for request, status in [(["a", "bc"], 200), ("bc", 200), ([], 400), ([1], 400), (["a"] * 65, 400), (None, 400)]:
+            connection = HTTPConnection("127.0.0.1", self.server.server_address[1], timeout=TIMEOUT_SECONDS)
+            self.addCleanup(connection.close)
+            connection.request("POST", "/v1/embeddings", json.dumps({"input": request}))
+            response = connection.getresponse()
+            self.assertEqual(response.status, status, request)
+            if response.status == HTTPStatus.OK:
+                self.assertEqual(json.load(response)["data"][-1]["embedding"], [2])
 
     def test_abandoned_job_is_skipped(self) -> None:
         """The engine spends no time on a client that has disconnected."""

@@ -1,4 +1,4 @@
-"""Serves Whisper on the CPU as POST /v1/audio/transcriptions."""
+"""Serves Whisper on the CPU as POST /v1/audio/transcriptions, and sentence embeddings as POST /v1/embeddings."""
 
 import argparse
 import os
@@ -6,6 +6,7 @@ import signal
 import sys
 from pathlib import Path
 
+from embedder import Embedder
 from http_api import TranscriptionServer
 from lanes import Lane
 from model_conversion import ModelError, prepare_model
@@ -29,6 +30,11 @@ def parse_arguments() -> argparse.Namespace:
         "--model",
         default="openai/whisper-base",
         help="Whisper model on the Hugging Face Hub, or a folder with one (default: %(default)s)",
+    )
+    parser.add_argument(
+        "--embeddings-model",
+        default="Xenova/all-MiniLM-L6-v2",
+        help="ONNX Sentence Transformers model on the Hugging Face Hub, or a folder with one (default: %(default)s)",
     )
     parser.add_argument("--host", default="127.0.0.1", help="listen address (default: %(default)s)")
     parser.add_argument("--port", type=int, default=8178, help="listen port; 0 picks one (default: %(default)s)")
@@ -56,6 +62,10 @@ def main() -> None:
         model = prepare_model(args.model, args.cache)
     except ModelError as error:
         sys.exit(f"cannot use the model {args.model}: {error}")
+    try:
+        embedder = Embedder(args.embeddings_model)
+    except ModelError as error:
+        sys.exit(f"cannot use the model {args.embeddings_model}: {error}")
     if args.prepare:
         return
     live = ProcessPool(model, args.processes, args.threads, niceness=0)
@@ -65,6 +75,7 @@ def main() -> None:
             (args.host, args.port),
             live=Lane(live.transcribe, running_max=args.processes, waiting_max=8, wait_seconds=5),
             background=Lane(background.transcribe, running_max=1, waiting_max=4, wait_seconds=60),
+            embed=embedder.embed,
         )
     except (OSError, OverflowError) as error:
         sys.exit(f"cannot listen on {args.host} port {args.port}: {error}")

@@ -32,12 +32,14 @@ pub struct TonePrompt {
 /// gateway has the prompts.
 pub fn start_cluster(
     engine: &SttServer,
+    worker_flags: Vec<String>,
     gateways: u16,
     prompts: &[TonePrompt],
     documents: &str,
 ) -> anyhow::Result<DevCluster> {
     let mut cluster = DevCluster::start(DevClusterOptions {
         gateways,
+        node_flags: worker_flags,
         dev_flags: vec!["--stt-url".to_owned(), engine.url()],
         ..DevClusterOptions::with_config("kind: Queue\nname: unused\n")
     })?;

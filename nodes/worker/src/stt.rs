@@ -7,6 +7,7 @@
 
 mod command_engine;
 mod config;
+mod embeddings;
 mod error;
 mod http_engine;
 mod metrics;
@@ -28,7 +29,7 @@ use tokio::{
 };
 
 pub use self::config::SttConfig;
-use self::{command_engine::CommandEngine, http_engine::HttpEngine};
+use self::{command_engine::CommandEngine, embeddings::IntentEmbeddings, http_engine::HttpEngine};
 pub(crate) use self::{error::SttError, metrics::SttMetrics};
 
 /// Time limit for a live request, including the fallback engine.
@@ -92,6 +93,7 @@ pub(crate) struct SttEngine(Arc<SttEngineInner>);
 struct SttEngineInner {
     primary: Backend,
     fallback: Option<Backend>,
+    embeddings: Option<Arc<IntentEmbeddings>>,
     /// The number of live requests in flight.
     live_requests: watch::Sender<usize>,
     background_permits: Semaphore,
@@ -131,6 +133,7 @@ impl SttEngine {
     fn new(
         primary: Transport,
         fallback: Option<Transport>,
+        embeddings: Option<Arc<IntentEmbeddings>>,
         live_timeout: Duration,
         metrics: SttMetrics,
     ) -> Self {
@@ -142,6 +145,7 @@ impl SttEngine {
         Self(Arc::new(SttEngineInner {
             primary: backend("primary", primary),
             fallback: fallback.map(|transport| backend("fallback", transport)),
+            embeddings,
             live_requests: watch::Sender::new(0),
             background_permits: Semaphore::new(BACKGROUND_REQUESTS_MAX),
             live_timeout,

@@ -57,13 +57,14 @@ const MENU: [(&str, &str); 5] = [
         "sales",
         "sales, buy, purchase, price, cost, quote, discount, offer, upgrade, in stock, \
          place an order, new customer, sell, looking for, available, recommend, deal, \
-         how much is, interested in, like to order, want to order, pre-order, shopping, cheapest",
+         how much is, interested in, pre-order, shopping, cheapest",
     ),
 ];
 const QUESTION: &str = "how-can-we-help";
 /// The queue of the callers who are not understood.
 const OPERATOR: &str = "operator";
-/// The pause that ends an utterance in the gateway.
+/// The pause that ends an utterance in the gateway. The longer pause after a single short word
+/// counts as added delay.
 const ENDPOINTING: Duration = Duration::from_millis(700);
 const PACKET: Duration = Duration::from_millis(20);
 /// The mean amplitude above which a packet is not silent.
@@ -105,7 +106,8 @@ fn varied_utterances_reach_the_right_queue() -> anyhow::Result<()> {
         response.map_or(SttReply::Status(500), SttReply::Json)
     });
     let prompts = prompts();
-    let cluster = start_cluster(&proxy, 1, &prompts, &documents())?;
+    let flags = vec![format!("--stt-embeddings-url=http://{whisper_address}")];
+    let cluster = start_cluster(&proxy, flags, 1, &prompts, &documents())?;
     let caller = TestCaller::open(&cluster.ports)?;
     let mut totals = Totals::default();
     for line in utterances.lines() {

@@ -80,7 +80,7 @@ fn callers_are_routed_by_speech_despite_faults() -> anyhow::Result<()> {
         ("support-music", SUPPORT_HZ, 1_000),
     ];
     let prompts = prompts.map(|(name, hz, ms)| TonePrompt { name: name.to_owned(), hz, ms });
-    let mut cluster = start_cluster(&engine, 2, &prompts, &documents())?;
+    let mut cluster = start_cluster(&engine, Vec::new(), 2, &prompts, &documents())?;
     let (ports, gateway) = (Arc::clone(&cluster.ports), cluster.sip(1));
     let call =
         |index| SpeechCall::start(index, TestCaller::open(&ports)?, gateway, &engine, &released);

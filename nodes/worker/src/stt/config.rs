@@ -1,11 +1,16 @@
 //! The flags that select the speech-to-text (STT) engines.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 
-use super::{CommandEngine, HttpEngine, LIVE_TIMEOUT, SttEngine, SttMetrics, Transport};
+use super::{
+    CommandEngine, HttpEngine, IntentEmbeddings, LIVE_TIMEOUT, SttEngine, SttMetrics, Transport,
+};
 use crate::http_transport::HttpTransport;
 
 /// The flags that select the STT engines.
@@ -44,6 +49,21 @@ pub struct SttConfig {
     /// STT command to use as the second engine, instead of --stt-fallback-url.
     #[arg(long, env = "CORDBOARD_STT_FALLBACK_COMMAND", value_name = "COMMAND")]
     pub stt_fallback_command: Option<String>,
+    /// URL of an OpenAI-compatible embeddings service. If no phrase clearly matches what a caller
+    /// says, the IVR asks the caller to confirm the intent that is closest in meaning.
+    #[arg(long, env = "CORDBOARD_STT_EMBEDDINGS_URL", value_name = "URL", hide_env_values = true)]
+    pub stt_embeddings_url: Option<String>,
+    /// Model name to request from the embeddings service.
+    #[arg(
+        long,
+        env = "CORDBOARD_STT_EMBEDDINGS_MODEL",
+        value_name = "MODEL",
+        default_value = "text-embedding-3-small"
+    )]
+    pub stt_embeddings_model: String,
+    /// File containing the API key for the embeddings service.
+    #[arg(long, env = "CORDBOARD_STT_EMBEDDINGS_KEY_FILE", value_name = "FILE")]
+    pub stt_embeddings_key_file: Option<PathBuf>,
 }
 
 /// The flags of one engine.
@@ -82,7 +102,22 @@ impl SttConfig {
             primary.is_some() || fallback.is_none(),
             "a fallback STT engine needs a primary engine; set --stt-url or --stt-command"
         );
-        Ok(primary.map(|primary| SttEngine::new(primary, fallback, LIVE_TIMEOUT, metrics)))
+        let embeddings = self.embeddings(http)?;
+        ensure!(
+            primary.is_some() || embeddings.is_none(),
+            "--stt-embeddings-url needs an STT engine; set --stt-url or --stt-command"
+        );
+        Ok(primary.map(|it| SttEngine::new(it, fallback, embeddings, LIVE_TIMEOUT, metrics)))
+    }
+
+    fn embeddings(&self, http: &HttpTransport) -> anyhow::Result<Option<Arc<IntentEmbeddings>>> {
+        let url = self.stt_embeddings_url.as_deref().filter(|url| !url.trim().is_empty());
+        let Some(url) = url else { return Ok(None) };
+        let key = self.stt_embeddings_key_file.as_deref().map(read_key).transpose();
+        let key = key.context("invalid --stt-embeddings-key-file")?;
+        let client = http.unrestricted_client()?;
+        let embeddings = IntentEmbeddings::new(client, url, &self.stt_embeddings_model, key);
+        embeddings.map(Some).context("invalid --stt-embeddings-url")
     }
 }
 

@@ -32,7 +32,7 @@ impl HttpEngine {
         model: &str,
         key: Option<String>,
     ) -> anyhow::Result<Self> {
-        let (url, model) = (endpoint(url)?, model.to_owned());
+        let (url, model) = (endpoint(url, "/audio/transcriptions")?, model.to_owned());
         Ok(Self { client, url, model, key, refuses_verbose_json: AtomicBool::new(false) })
     }
 
@@ -84,14 +84,14 @@ impl HttpEngine {
 }
 
 /// Completes a base URL. The error does not quote the URL, because it may contain a password.
-pub(super) fn endpoint(text: &str) -> anyhow::Result<Url> {
+pub(super) fn endpoint(text: &str, resource: &str) -> anyhow::Result<Url> {
     let url = Url::parse(text.trim()).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
     let mut url = url.context("expected a URL such as http://127.0.0.1:8178")?;
     let path = url.path().trim_end_matches('/');
-    let path = if path.ends_with("/audio/transcriptions") {
+    let path = if path.ends_with(resource) {
         path.to_owned()
     } else {
-        format!("{}/v1/audio/transcriptions", path.strip_suffix("/v1").unwrap_or(path))
+        format!("{}/v1{resource}", path.strip_suffix("/v1").unwrap_or(path))
     };
     url.set_path(&path);
     Ok(url)
@@ -113,7 +113,7 @@ fn multipart_form(fields: &[(&str, &str)], wav: &[u8]) -> (String, Vec<u8>) {
     (format!("multipart/form-data; boundary={boundary}"), body)
 }
 
-async fn read_body(mut response: Response) -> Result<Vec<u8>, SttError> {
+pub(super) async fn read_body(mut response: Response) -> Result<Vec<u8>, SttError> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(root_cause)? {
         if body.len() + chunk.len() > RESPONSE_BYTES_MAX {
@@ -125,7 +125,7 @@ async fn read_body(mut response: Response) -> Result<Vec<u8>, SttError> {
 }
 
 /// Reports the innermost error, such as "connection refused".
-fn root_cause(error: reqwest::Error) -> SttError {
+pub(super) fn root_cause(error: reqwest::Error) -> SttError {
     let error = error.without_url();
     let mut cause: &dyn std::error::Error = &error;
     while let Some(inner) = cause.source() {

@@ -12,6 +12,9 @@ impl SttEngine {
         let grammar = request.grammar.unwrap_or_default();
         let pairs = request.samples.as_chunks::<2>().0;
         let samples: Vec<_> = pairs.iter().map(|pair| i16::from_le_bytes(*pair)).collect();
+        if let Some(embeddings) = &self.0.embeddings {
+            embeddings.prefetch(&grammar);
+        }
         let hints = speech_text::hints(&grammar);
         let heard = self.transcribe(SttRequest {
             samples: &samples,
@@ -24,8 +27,13 @@ impl SttEngine {
             detail: error.to_string(),
         })?;
         // Matching a large grammar takes too long for a thread that serves other live tasks.
-        tokio::task::spawn_blocking(move || speech_text::interpret(&grammar, &heard.text))
-            .await
-            .map_err(|_| Reason::Permanent("matching the utterance failed".into()).into())
+        let matching = move || (speech_text::interpret(&grammar, &heard.text), grammar);
+        let matched = tokio::task::spawn_blocking(matching).await;
+        let (mut result, grammar) =
+            matched.map_err(|_| Reason::Permanent("matching the utterance failed".into()))?;
+        if let Some(embeddings) = &self.0.embeddings {
+            embeddings.suggest(&grammar, &mut result).await;
+        }
+        Ok(result)
     }
 }

@@ -58,7 +58,7 @@ impl StandIn {
 
     fn engine(&self, fallback: Option<&Self>, live_timeout: Duration) -> SttEngine {
         let fallback = fallback.map(Self::transport);
-        SttEngine::new(self.transport(), fallback, live_timeout, SttMetrics::default())
+        SttEngine::new(self.transport(), fallback, None, live_timeout, SttMetrics::default())
     }
 
     async fn next(&mut self) -> Received {
@@ -126,12 +126,13 @@ async fn request_is_a_form_with_audio_language_hints_and_key() -> anyhow::Result
 
 #[test]
 fn url_may_be_a_base_or_the_full_path() -> anyhow::Result<()> {
+    let endpoint = |url: &str| http_engine::endpoint(url, "/audio/transcriptions");
     for path in ["", "/", "/v1", "/v1/audio/transcriptions/"] {
-        let url = http_engine::endpoint(&format!("http://127.0.0.1/stt{path}"))?;
+        let url = endpoint(&format!("http://127.0.0.1/stt{path}"))?;
         assert_eq!(url.as_str(), "http://127.0.0.1/stt/v1/audio/transcriptions");
     }
     let full = "https://127.0.0.1/deployments/a/audio/transcriptions?api-version=1";
-    assert_eq!(http_engine::endpoint(full)?.as_str(), full);
+    assert_eq!(endpoint(full)?.as_str(), full);
     Ok(())
 }
 
