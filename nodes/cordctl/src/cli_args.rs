@@ -131,8 +131,9 @@ pub struct ConnectionOptions {
     #[arg(long, global = true, value_name = "FILE", conflicts_with = "dev")]
     pub cluster_key: Option<PathBuf>,
     /// Restrict the command to one tenant. Without --tenant, commands cover all tenants, except
-    /// that `delete`, `contact`, `recording`, `transcript`, `agent activity` and `token create` act
-    /// only on the default tenant, `main`, and `forget` needs the flag if there are several tenants.
+    /// that `delete`, `contact`, `recording`, `transcript`, `campaign`, `do-not-call`, `sms`, `agent
+    /// activity` and `token create` act only on the default tenant, `main`, and `forget` needs the
+    /// flag if there are several tenants.
     #[arg(long, global = true, value_name = "NAME")]
     pub tenant: Option<String>,
     /// Total time in seconds to wait for a response, across all the nodes that cordctl tries. The

@@ -22,7 +22,10 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::{WebServerState, json_api_proxy, live_updates, rest_api, sms_callbacks, tls::ReloadingTlsAcceptor};
+use crate::{
+    WebServerState, json_api_proxy, live_updates, rest_api, sms_callbacks,
+    tls::ReloadingTlsAcceptor,
+};
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum time to wait for a request's headers. An idle HTTP keep-alive connection is also closed

@@ -112,7 +112,9 @@ pub async fn run(mut config: WorkerConfig, stop: impl Future<Output = ()>) -> an
 ///
 /// # Errors
 /// Fails if a flag is invalid.
-pub fn embed(config: &TaskExecutorConfig) -> anyhow::Result<(EmbeddedWorker, Vec<EmbeddedWorkerStream>)> {
+pub fn embed(
+    config: &TaskExecutorConfig,
+) -> anyhow::Result<(EmbeddedWorker, Vec<EmbeddedWorkerStream>)> {
     let database = config.database.as_deref().map(history_tasks::parse_url).transpose()?;
     anyhow::ensure!(
         database.is_none_or(|url| url.sqlite_path().is_none()),

@@ -449,7 +449,13 @@ impl SipUserAgent {
         }
     }
 
-    pub(super) fn reject(&mut self, id: &str, status: u16, end: CallEndReason, extra_headers: &str) {
+    pub(super) fn reject(
+        &mut self,
+        id: &str,
+        status: u16,
+        end: CallEndReason,
+        extra_headers: &str,
+    ) {
         let Some(dialog) = self.calls.get_mut(id) else { return };
         let Some(invite) = dialog.incoming.clone() else { return };
         let Some(message) = ParsedSipMessage::parse(&invite) else { return };

@@ -280,6 +280,8 @@ fn outcome_of_unanswered_call(end: &EndLeg) -> (AttemptOutcome, &'static str) {
     match (end.cause(), end.sip_status) {
         (EndCause::Rejected, _) if end.not_dialled => (AttemptOutcome::CarrierFailure, "gateway"),
         _ if end.not_dialled => (AttemptOutcome::NotDialled, "gateway"),
+        // The person has marked the call as unwanted (RFC 8197), so they are not called again.
+        (_, 607) => (AttemptOutcome::Busy, "unwanted"),
         (_, 404 | 410 | 484 | 604) => (AttemptOutcome::InvalidNumber, ""),
         (EndCause::Busy, _) | (_, 603) => (AttemptOutcome::Busy, ""),
         (EndCause::NoAnswer, 0 | 408 | 487) | (_, 480) => (AttemptOutcome::NoAnswer, ""),

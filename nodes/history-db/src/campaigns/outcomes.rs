@@ -24,6 +24,8 @@ const ISOLATED_FAILURES_MAX: i64 = 3;
 const CARRIER_RETRY_MS: u64 = 5 * MINUTE_MS;
 /// The reasons for which the shard would refuse the same contact again if it were offered at once.
 const LASTING_REFUSALS: [&str; 3] = ["do-not-call", "duplicate-number", "invalid"];
+/// The reasons after which a contact is not tried again, whatever the retry rules say.
+const FINAL_REASONS: [&str; 2] = ["unwanted", "missing-value"];
 
 impl WorkingSet<'_> {
     /// Ends an attempt, or corrects its presumed outcome. Any other ended attempt is unchanged.
@@ -129,6 +131,7 @@ impl WorkingSet<'_> {
             && self.attempts.current.values().filter(matches_rule).count()
                 >= rule.attempts_max as usize;
         let delay_ms = match outcome {
+            _ if FINAL_REASONS.contains(&attempt.reason.as_str()) => None,
             AttemptOutcome::InvalidNumber => Some(0),
             AttemptOutcome::CarrierFailure => Some(CARRIER_RETRY_MS),
             _ if rule.action() == RetryAction::Done || is_rule_used_up => None,

@@ -86,6 +86,10 @@ pub(super) async fn collect_outcomes(
             "sent" | "delivered" | "undelivered" => (AttemptOutcome::Sent, ""),
             "blocked" => (AttemptOutcome::NotDialled, "do-not-call"),
             "failed" if row.time(2) >= row.time(3) => (AttemptOutcome::NotDialled, "expired"),
+            // The contact's data is at fault, which must not pause the campaign.
+            "failed" if row.text(4).starts_with("the placeholder ") => {
+                (AttemptOutcome::Skipped, "missing-value")
+            }
             "failed" => (AttemptOutcome::CarrierFailure, row.text(4)),
             _ => (AttemptOutcome::Unknown, ""),
         };

@@ -8,7 +8,7 @@ use api_types::v1::{
 use super::{
     DAY_MS, Failure,
     campaign_row::{CampaignRow, CampaignState},
-    contact_row::RETRY_PRIORITY,
+    contact_row::{NEW_PRIORITY, RETRY_PRIORITY},
     document_of, finish, listings, sms_attempts, tenant_of,
     working_set::WorkingSet,
 };
@@ -53,19 +53,21 @@ async fn apply(
     Ok(set.save(tx, &task.subscriptions).await?)
 }
 
-/// Makes the contacts that failed before an automatic pause due now, and clears their failures.
+/// Moves the contacts that failed before an automatic pause to the end of the list, and clears their
+/// failures. If their numbers were the cause, they would otherwise pause the campaign again at once.
 async fn retry_carrier_failures(
     tx: &mut Transaction,
     campaign: &CampaignRow,
     now_ms: u64,
 ) -> Result<(), Error> {
-    let sql = "UPDATE stored_campaign_contacts SET due_at = $2, carrier_failures = 0
+    let sql = "UPDATE stored_campaign_contacts SET due_at = $2, carrier_failures = 0, priority = $4
         WHERE campaign_id = $1 AND due_list IS NOT NULL AND callback_at IS NULL
             AND (campaign_contact_id, last_attempt_id) IN (
                 SELECT campaign_contact_id, attempt_id FROM stored_campaign_attempts
                 WHERE campaign_id = $1 AND started_at >= $3 AND outcome = 'carrier-failure')";
     let since = Value::Time(campaign.state_changed_ms.saturating_sub(DAY_MS));
-    tx.execute(sql, &[campaign.id.into(), Value::Time(now_ms), since]).await.map(drop)
+    let params = [campaign.id.into(), Value::Time(now_ms), since, NEW_PRIORITY.into()];
+    tx.execute(sql, &params).await.map(drop)
 }
 
 /// Reopens the contacts whose numbers were reported as invalid just before an automatic pause,

@@ -279,8 +279,15 @@ fn decode_text(data_coding: u8, bytes: &[u8]) -> Vec<u16> {
 
 /// Returns an address in E.164 format if it has one.
 fn normalise((ton, address): (Ton, &str), country: Option<&Country>) -> String {
-    let international = proto::with_plus_sign(address).filter(|_| ton == Ton::International);
-    international.unwrap_or_else(|| proto::sms::normalise_number(address, country))
+    let typed = match (ton, country) {
+        (Ton::International, _) => proto::with_plus_sign(address),
+        // A national number has no trunk prefix (3GPP TS 23.040, section 9.1.2.5).
+        (Ton::National, Some(country)) if !address.starts_with(&country.national) => {
+            country.to_e164(&format!("{}{address}", country.national))
+        }
+        _ => None,
+    };
+    typed.unwrap_or_else(|| proto::sms::normalise_number(address, country))
 }
 
 #[cfg(test)]
@@ -299,6 +306,28 @@ mod tests {
             .build();
         let frame = encode(&Command::new(CommandStatus::EsmeRok, 1, pdu));
         delivery(&decode(frame.as_ref().into())?.pdu?, &SmsProvider::default(), None)
+    }
+
+    #[test]
+    fn sender_is_read_by_its_type_of_number() {
+        let (national, international) = ("0".to_owned(), vec!["00".to_owned()]);
+        let germany = Country {
+            code: 49,
+            national,
+            international,
+            digits_min: 6,
+            digits_max: 13,
+            ..Country::default()
+        };
+        for sender in [
+            (Ton::International, "4915130000131"),
+            (Ton::National, "15130000131"),
+            (Ton::National, "015130000131"),
+            (Ton::Unknown, "015130000131"),
+            (Ton::Unknown, "4915130000131"),
+        ] {
+            assert_eq!(normalise(sender, Some(&germany)), "+4915130000131", "{sender:?}");
+        }
     }
 
     #[test]

@@ -233,7 +233,9 @@ async fn carrier_failures_pause_the_campaign(db: &Database) {
 
     fixture.advance(1_000);
     assert_eq!(fixture.set_state(State::Running).await.pause_reason, "");
-    assert_eq!(fixture.lease(30).await.len(), 29);
+    let untried = fixture.lease(8).await;
+    assert_eq!(contact_ids(&untried), (23..=30).collect::<Vec<_>>(), "refused contacts come last");
+    assert_eq!(fixture.lease(30).await.len(), 21);
 }
 
 /// The phones may have rung, so these contacts are not dialled again.

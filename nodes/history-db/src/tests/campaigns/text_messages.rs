@@ -50,3 +50,23 @@ async fn sms_campaign_queues_each_contact_within_its_limits() {
         assert_eq!(fixture.contacts().await[..2], ["done|1", "done|1"]);
     }
 }
+
+#[tokio::test]
+async fn missing_template_value_skips_the_contact_without_pausing() {
+    let error = api_types::sms::render("{name}", |_| None).expect_err("the value is missing");
+    for test in TestDatabase::both() {
+        let db = test.open();
+        let mut fixture = Fixture::running(&db, "", 12).await;
+        let document = fixture.document();
+        document.set_mode(CampaignMode::Sms);
+        (document.calls_max, document.calls_per_second_max) = (20, 20);
+        fixture.lease(0).await;
+        let mut tx = db.begin().await.expect("a transaction starts");
+        let sql = "UPDATE sms_messages SET state = 'failed', error = $1";
+        assert_eq!(tx.execute(sql, &[error.as_str().into()]).await, Ok(12));
+        tx.commit().await.expect("the transaction commits");
+        fixture.lease(0).await;
+        assert_eq!(fixture.attempts("outcome, reason").await, ["skipped|missing-value"; 12]);
+        assert_eq!(fixture.contacts().await, ["done|1"; 12]);
+    }
+}
