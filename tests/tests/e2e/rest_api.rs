@@ -40,6 +40,8 @@ const CONFIG: &str = "\
 --- { kind: Schedule, name: office, hours: [Mon-Sun 0:00-24:00] }
 --- { kind: Webhook, name: crm, url: 'http://CRM/', secret: crm-signing, events: [call.ended] }
 --- { kind: Campaign, name: renewals, mode: preview, queue: support, caller_id: '+4930555000', hours: [Mon-Sun 0:00-24:00] }
+--- { kind: SmsProvider, name: texts, sender: Acme, http: { url: 'http://CRM/?to={to}&text={text}' } }
+--- { kind: SmsTemplate, name: renewals, text: 'Hello {name}' }
 --- { kind: Tenant, name: acme }
 ";
 /// The number that `TestCaller` calls from.
@@ -115,7 +117,8 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     let recording = play_recording(&centre, &call)?;
     read_transcripts(&centre.api, &call, &recording)?;
     run_campaign(&centre.api)?;
-    read_as_another_tenant(&centre, &call, &recording)?;
+    let sms = send_sms(&centre.api)?;
+    read_as_another_tenant(&centre, &call, &recording, &sms)?;
     delete_recording(&centre.api, &recording)?;
     manage_tokens(&centre)?;
     delete_personal_data(&centre.api, &call)?;
@@ -385,6 +388,19 @@ fn run_campaign(api: &CheckedClient) -> anyhow::Result<()> {
     api.check("GET /do-not-call", "/entries/0/number", "+49305551002").map(drop)
 }
 
+/// Returns the path of the sent message.
+fn send_sms(api: &CheckedClient) -> anyhow::Result<String> {
+    api.check("GET /sms/templates", "/templates/0/placeholders", json!(["name"]))?;
+    api.expect(400, r#"POST /sms/messages {"to": "0151 12340001", "template": "renewals"}"#)?;
+    let variables = json!([{ "name": "name", "value": "Ada" }]);
+    let request = json!({ "to": "0151 12340001", "template": "renewals", "variables": variables });
+    let message = api.check(&format!("POST /sms/messages {request}"), "/text", "Hello Ada")?;
+    let path = format!("/sms/messages/{}", text(&message["id"])?);
+    api.wait(&format!("GET {path}"), "/state", "sent")?;
+    api.check("GET /sms/messages?state=sent", "/messages/0/number", "+4915112340001")?;
+    api.check("GET /sms/providers", "/providers/0/state", "ready").map(|_| path)
+}
+
 fn delete_recording(api: &CheckedClient, id: &str) -> anyhow::Result<()> {
     let path = format!("/recordings/{id}");
     api.check(
@@ -430,7 +446,12 @@ fn evaluate_call(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
 }
 
 /// No operation that reads shows the admin of another tenant anything of the tenant `main`.
-fn read_as_another_tenant(centre: &Centre, call: &str, recording: &str) -> anyhow::Result<()> {
+fn read_as_another_tenant(
+    centre: &Centre,
+    call: &str,
+    recording: &str,
+    sms: &str,
+) -> anyhow::Result<()> {
     let api = &centre.api;
     api.use_token(&create_token(&centre.cluster, "acme")?);
     api.check("GET /queues", "/queues", json!([]))?;
@@ -446,6 +467,7 @@ fn read_as_another_tenant(centre: &Centre, call: &str, recording: &str) -> anyho
             _ => "support",
         };
         let url = path.replace("{name}", name).replace("{kind}", "queues");
+        let url = url.replace("/sms/messages/{id}", sms);
         let url = url.replace("/recordings/{id}", &format!("/recordings/{recording}"));
         let reply =
             api.send(&format!("GET {}", url.replace("{call_id}", call).replace("{id}", "1")))?;

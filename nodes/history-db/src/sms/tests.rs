@@ -205,7 +205,7 @@ async fn agent_sees_only_own_messages_their_replies_and_the_messages_of_own_call
             call: 7,
             caller: BOB.into(),
             agent: "clara".into(),
-            started_ms: NOW - 9_000,
+            offered_ms: NOW - 9_000,
             answered_ms: NOW - 8_000,
             ended_ms: NOW - 1_000,
             ..CallRecord::default()

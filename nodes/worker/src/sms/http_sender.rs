@@ -51,6 +51,8 @@ pub(super) async fn send(
                 | StatusCode::PAYMENT_REQUIRED => (SubmitOutcome::Retry(error), pause),
                 // A proxy can report a failure after the provider has accepted the message.
                 _ if status.is_server_error() => (SubmitOutcome::Unknown(error), pause),
+                // This status usually means that the request has been processed.
+                StatusCode::SEE_OTHER => return SubmitOutcome::Unknown(error),
                 _ => return SubmitOutcome::Failed(error),
             }
         }

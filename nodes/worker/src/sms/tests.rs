@@ -97,6 +97,7 @@ async fn http_request_is_repeated_only_after_a_rate_limit() {
             "Body=busy" if !seen.contains(&body) => StatusCode::TOO_MANY_REQUESTS,
             "Body=bad" => StatusCode::BAD_REQUEST,
             "Body=crash" => StatusCode::BAD_GATEWAY,
+            "Body=moved" => StatusCode::SEE_OTHER,
             _ => StatusCode::CREATED,
         };
         seen.push(body);
@@ -115,14 +116,17 @@ async fn http_request_is_repeated_only_after_a_rate_limit() {
     let database = TestDatabase::sqlite();
     let provider = SmsProvider { http: Some(http), ..SmsProvider::default() };
     let fixture = Fixture::new(&database, provider, Vec::new());
-    for (id, text) in (1..).zip(["a&b=ü", "busy", "bad", "crash"]) {
+    for (id, text) in (1..).zip(["a&b=ü", "busy", "bad", "crash", "moved"]) {
         fixture.send(id, text).await;
     }
-    fixture.poll_until(|_, states| states == ["unknown", "failed", "sent", "sent"]).await;
+    fixture
+        .poll_until(|_, states| states == ["unknown", "unknown", "failed", "sent", "sent"])
+        .await;
     fixture.runner.stop().await;
     let mut bodies = requests.lock().expect("no handler has panicked").clone();
     bodies.sort();
-    assert_eq!(bodies, ["Body=a%26b%3D%C3%BC", "Body=bad", "Body=busy", "Body=busy", "Body=crash"]);
+    let expected = ["a%26b%3D%C3%BC", "bad", "busy", "busy", "crash", "moved"];
+    assert_eq!(bodies, expected.map(|text| format!("Body={text}")));
 }
 
 #[tokio::test]

@@ -27,7 +27,7 @@ steps:
 /// Waits until the contact with this index is previewed, and dials or skips it as `anna`.
 fn decide_preview(fixture: &CampaignFixture, index: usize, skip: bool) -> anyhow::Result<()> {
     let attempt = wait_for("the contact is previewed", || {
-        let attempt = fixture.get("/attempts").ok()?["attempts"][0].take();
+        let attempt = fixture.get("/attempts").ok()?["attempts"][0].clone();
         (attempt["number"] == contact_number(index)).then_some(attempt)
     })?;
     fixture.expect_no_new_call("nobody is dialled during a preview")?;
