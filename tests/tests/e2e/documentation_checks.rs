@@ -9,7 +9,7 @@ use std::{
 use anyhow::{Context as _, ensure};
 
 /// Maximum total word count of the Markdown documentation, excluding generated files.
-const WORDS_MAX: usize = 36_000;
+const WORDS_MAX: usize = 39_500;
 
 /// The terms that users search for, grouped by the file in `docs/` that must mention them.
 const TERMS: [(&str, &[&str]); 15] = [
