@@ -15,7 +15,7 @@ use std::{
 };
 
 use proto::v1::{
-    CampaignLease, CampaignLeaseResult, OfferPermits, RevokePermits, campaign_result::Reply,
+    CampaignLease, CampaignLeaseResult, Hours, OfferPermits, RevokePermits, campaign_result::Reply,
     campaign_task::Operation, command,
 };
 use tokio::{
@@ -73,6 +73,8 @@ struct TenantDialler {
     schedule: LeaseSchedule,
     /// The automatically paused campaigns whose permits have been revoked.
     revoked: BTreeSet<String>,
+    /// Each campaign's calling hours and time zone in the previous round.
+    hours: BTreeMap<String, (Vec<Hours>, String)>,
     gauges: TenantCampaignGauges,
     failing_since: Option<Instant>,
     is_failure_logged: bool,
@@ -103,6 +105,7 @@ impl TenantDialler {
             tenant,
             schedule: LeaseSchedule::default(),
             revoked: BTreeSet::new(),
+            hours: BTreeMap::new(),
             failing_since: None,
             is_failure_logged: false,
         }
@@ -137,6 +140,7 @@ impl TenantDialler {
         };
         let config = queries.read_local_directory(read).await.flatten();
         let config = config.ok_or(RoundError::ConfigurationLags)?;
+        self.revoke_if_hours_changed(&config).await?;
         let mut lease = self.lease(&config, wanted).await?;
         self.schedule.finish(&wanted.demand.campaigns, &lease);
         if !lease.permits.is_empty() || lease.needs_confirmation {
@@ -177,6 +181,23 @@ impl TenantDialler {
             Some(Reply::Refusal(refusal)) => Err(RoundError::Refused(refusal.message)),
             _ => Err(WorkerTaskError::InvalidResult.into()),
         }
+    }
+
+    /// Revokes the permits that were checked against other calling hours, such as an open preview's.
+    async fn revoke_if_hours_changed(
+        &mut self,
+        config: &TenantCampaignConfig,
+    ) -> Result<(), RoundError> {
+        let campaigns = config.campaigns().into_iter();
+        let hours: BTreeMap<_, _> = campaigns.map(|it| (it.name, (it.hours, it.zone))).collect();
+        for (campaign, current) in &hours {
+            if self.hours.get(campaign).is_some_and(|previous| previous != current) {
+                let revoke = RevokePermits { campaign: campaign.clone(), numbers: Vec::new() };
+                self.submit(command::Kind::RevokePermits(revoke)).await?;
+            }
+        }
+        self.hours = hours;
+        Ok(())
     }
 
     /// Revokes the permits of each automatically paused campaign once. Every revocation also

@@ -3,7 +3,7 @@
 use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
 use tests::{
-    campaign_fixture::{CampaignFixture, contact_number},
+    campaign_fixture::{CampaignFixture, always_open_campaign, contact_number},
     condition_polling::{DEFAULT_TIMEOUT, wait_for, wait_with_timeout},
     dev_cluster::{DevCluster, DevClusterOptions},
     sip_test_phone::{CallAnswerPolicy, TestCallState},
@@ -51,6 +51,25 @@ fn preview_campaign_waits_for_the_agent_to_dial_or_skip() -> anyhow::Result<()> 
     let contacts = fixture.get("/contacts")?;
     ensure!(column(&contacts["contacts"], "outcome") == ["skipped", "answered"], "{contacts}");
     Ok(())
+}
+
+#[test]
+#[ignore = "starts a cluster for one mode; `make nightly` runs it"]
+fn changed_calling_hours_withdraw_an_open_preview() -> anyhow::Result<()> {
+    let fields = "mode: preview, queue: support";
+    let fixture = start_with("", fields)?;
+    fixture.import(0..1)?;
+    fixture.start_campaign()?;
+    let attempts = || fixture.get("/attempts").unwrap_or_default()["attempts"].clone();
+    wait_for("the contact is previewed", || {
+        (!column(&attempts(), "number").is_empty()).then_some(())
+    })?;
+    fixture.expect_no_new_call("nobody is dialled during a preview")?;
+    // These hours are too short for any preview.
+    fixture.cluster.apply(&always_open_campaign(fields).replace("0:00-24:00", "3:00-3:05"))?;
+    wait_for("the preview is withdrawn", || {
+        (column(&attempts(), "outcome") == ["not-dialled"]).then_some(())
+    })
 }
 
 #[test]
