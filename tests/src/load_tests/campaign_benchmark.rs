@@ -31,8 +31,8 @@ const RATE_HEADROOM: u32 = 2;
 /// Measures the time from a contact's 200 OK until the first RTP packet with the agent's audio.
 pub(super) fn answer_latency(options: &LoadTestOptions) -> anyhow::Result<Value> {
     Ok(json!({
-        "progressive": measure_latency(options, "progressive")?,
-        "predictive": measure_latency(options, "predictive")?,
+        "progressive": measure_latency(options, "mode: progressive")?,
+        "predictive": measure_latency(options, "mode: predictive, abandon_percent_max: 10")?,
     }))
 }
 
@@ -83,9 +83,8 @@ fn monitored_processes(fixture: &CampaignFixture) -> anyhow::Result<Vec<Monitore
     Ok(rows.iter().filter_map(process).collect())
 }
 
-fn measure_latency(options: &LoadTestOptions, mode: &str) -> anyhow::Result<Value> {
-    let campaign =
-        always_open_campaign(&format!("mode: {mode}, queue: support, abandon_percent_max: 10"));
+fn measure_latency(options: &LoadTestOptions, fields: &str) -> anyhow::Result<Value> {
+    let campaign = always_open_campaign(&format!("{fields}, queue: support"));
     let fixture =
         CampaignFixture::start(cluster_options(options, ""), Carrier::TestPhone, &campaign)?;
     let calls = WARM_UP_CALLS + options.calls as usize / TIMED_CALLS_DIVISOR;
