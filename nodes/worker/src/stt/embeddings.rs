@@ -192,9 +192,10 @@ mod tests {
         let count = Arc::new(AtomicUsize::new(0));
         let counter = Arc::clone(&count);
         let handler = move |body: String| async move {
-            let request: Value = serde_json::from_str(&body).unwrap();
+            let request: Value = serde_json::from_str(&body).expect("the request is JSON");
             let mut data = Vec::new();
-            for text in request["input"].as_array().unwrap().iter().filter_map(Value::as_str) {
+            for text in request["input"].as_array().into_iter().flatten().filter_map(Value::as_str)
+            {
                 counter.fetch_add(1, Ordering::Relaxed);
                 let has = |words: [&str; 2]| f32::from(words.iter().any(|it| text.contains(it)));
                 let vector =
@@ -209,8 +210,9 @@ mod tests {
             json!({ "data": data }).to_string()
         };
         let address = serve(Router::new().route("/v1/embeddings", post(handler))).await;
-        let client = direct_transport().unrestricted_client().unwrap();
-        (IntentEmbeddings::new(client, &format!("http://{address}"), "m", None).unwrap(), count)
+        let client = direct_transport().unrestricted_client().expect("the client is built");
+        let service = IntentEmbeddings::new(client, &format!("http://{address}"), "m", None);
+        (service.expect("the URL is valid"), count)
     }
 
     fn grammar() -> SpeechGrammar {
@@ -231,7 +233,7 @@ mod tests {
     #[tokio::test]
     async fn meaning_leads_only_to_a_confirmation() {
         let (service, count) = service().await;
-        service.load(&grammar()).await.unwrap();
+        service.load(&grammar()).await.expect("the phrases are fetched");
         for (text, expected) in [
             ("you took my money", "Uncertain billing"),
             ("smoke cost me money", "Uncertain billing support"),
