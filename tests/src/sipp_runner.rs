@@ -129,6 +129,8 @@ impl SippScenario {
             ("-l", self.calls.to_string()),
             ("-timeout", format!("{}s", self.timeout_seconds)),
             ("-recv_timeout", (self.timeout_seconds * 1_000).to_string()),
+            // The default socket buffer drops packets in a burst of calls.
+            ("-buff_size", "4194304".to_owned()),
             ("-error_file", "errors".to_owned()),
             ("-message_file", "messages".to_owned()),
         ] {

@@ -125,6 +125,8 @@ fn agentless_campaign_stores_answers_transfers_and_opts_out() -> anyhow::Result<
         carrier.send_tone(&call.id)?;
         carrier.wait_for_music(&[])?;
         carrier.rtp.send_dtmf(key);
+        // All contacts share one RTP sender, so the rest of the digit would reach the next call.
+        wait_for("the digit is sent", || carrier.rtp.is_dtmf_sent().then_some(()))?;
         if key == 0 {
             agents.send_tone(&agents.wait_for_new_call(0)?.id)?;
             carrier.wait_to_hear(&[agents], &[])?;
