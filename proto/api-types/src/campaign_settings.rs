@@ -17,8 +17,8 @@ impl Campaign {
     /// Returns the rule that applies after an attempt, with its defaults filled in. `disposition`
     /// is empty if the agent chose none.
     ///
-    /// Outcomes that no rule can name yield [`RetryAction::Done`]. Whoever stores the attempts
-    /// decides about an invalid number, a carrier failure and an attempt that was not dialled.
+    /// Outcomes that no rule can name return [`RetryAction::Done`]. The history database itself
+    /// handles an invalid number, a carrier failure and an attempt that was not dialled.
     #[must_use]
     pub fn retry_rule(&self, outcome: AttemptOutcome, disposition: &str) -> RetryRule {
         let mut rules = self.retries.iter();
