@@ -129,20 +129,31 @@ impl Search<'_> {
         let mut required = vec![TokenQuery::Any(days.collect())];
         required.extend(self.text_tokens());
         required.extend(self.filter_tokens());
-        let tokens = statement.bind(TokenQuery::All(required).text(self.db.dialect()));
+        let required = TokenQuery::All(required);
         // `OFFSET 0` keeps the other conditions out of this subquery. The planner then has only the
         // full-text index to choose, and checks the sorted candidates until the page is full.
         let candidates = match self.db.dialect() {
             Dialect::Sqlite => format!(
                 "SELECT i.transcript_id, i.started_at FROM transcript_tokens
-                CROSS JOIN transcript_index i WHERE transcript_tokens MATCH {tokens}
+                CROSS JOIN transcript_index i WHERE transcript_tokens MATCH {}
                     AND i.transcript_id = transcript_tokens.rowid
-                ORDER BY 2 DESC, 1 DESC LIMIT -1 OFFSET 0"
+                ORDER BY 2 DESC, 1 DESC LIMIT -1 OFFSET 0",
+                statement.bind(required.text(Dialect::Sqlite))
             ),
-            Dialect::Postgres => format!(
-                "SELECT transcript_id, started_at FROM transcript_index
-                WHERE tokens @@ CAST({tokens} AS tsquery) ORDER BY 2 DESC, 1 DESC OFFSET 0"
-            ),
+            Dialect::Postgres => {
+                // GIN evaluates a whole `tsquery` for every row that has any of its rarest tokens.
+                // It intersects separate conditions several times faster.
+                let condition = |part: &TokenQuery| {
+                    let tokens = statement.bind(part.text(Dialect::Postgres));
+                    format!("tokens @@ CAST({tokens} AS tsquery)")
+                };
+                let conditions: Vec<_> = required.conjuncts().into_iter().map(condition).collect();
+                format!(
+                    "SELECT transcript_id, started_at FROM transcript_index
+                    WHERE {} ORDER BY 2 DESC, 1 DESC OFFSET 0",
+                    conditions.join(" AND ")
+                )
+            }
         };
         let mut bounds = is_in_period(&mut statement, self.task, "c.started_at");
         if let Some(after) = &self.task.after {

@@ -67,6 +67,15 @@ impl<'a> Tokenizer<'a> {
 }
 
 impl TokenQuery {
+    /// Splits the query into as many conditions as possible, all of which must hold.
+    pub(super) fn conjuncts(&self) -> Vec<&Self> {
+        match self {
+            Self::All(operands) => operands.iter().flat_map(Self::conjuncts).collect(),
+            Self::Any(operands) if operands.len() == 1 => operands[0].conjuncts(),
+            Self::Any(_) | Self::Token(_) => vec![self],
+        }
+    }
+
     /// Formats the query for FTS5's `MATCH`, or as a `tsquery`.
     pub(super) fn text(&self, dialect: Dialect) -> String {
         let (operands, operator) = match (self, dialect) {
