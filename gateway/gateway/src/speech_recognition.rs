@@ -15,7 +15,10 @@ use std::{
     time::Duration,
 };
 
-use media::{MediaLegId, TappedAudio, endpointing::Endpointer};
+use media::{
+    MediaLegId, TappedAudio,
+    endpointing::{Endpointer, UTTERANCE_MS_MAX, Utterance},
+};
 use mtls::GrpcChannelPool;
 use proto::v1::{
     RecognitionOutcome, RecognitionResult, RecognizeRequest, RecognizeSpeech, SpeechGrammar,
@@ -24,13 +27,13 @@ use proto::v1::{
 use tokio::{
     runtime::Handle,
     sync::{Semaphore, mpsc},
-    time::timeout,
+    time::{Instant, timeout, timeout_at},
 };
 use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
 pub(crate) use self::machine_detection_session::MachineDetectionSession;
-use self::utterance_listener::listen;
+use self::utterance_listener::{wait_for_end, wait_for_speech};
 use crate::{
     cluster_config::SharedDirectory,
     cluster_config_sync::known_endpoints,
@@ -44,6 +47,11 @@ pub(crate) const TAPPED_PACKETS_MAX: usize = 250;
 const END_SILENCE_MS: u64 = 700;
 /// The pause that may follow an opening word, such as "um", in the answer to an open question.
 const OPENING_SILENCE_MS: u64 = 1_200;
+/// After a pause of up to this length, further speech continues the answer to an open question,
+/// unless the engine has already returned a result.
+const CONTINUATION_PAUSE_MAX: Duration = Duration::from_secs(2);
+/// Each continuation wastes a request to the engine.
+const CONTINUATIONS_MAX: usize = 2;
 /// The pause that ends a string of digits, which callers read out in groups.
 const DIGITS_END_SILENCE_MS: u64 = 1_500;
 /// Time limit for recognising an utterance, on all nodes together.
@@ -105,22 +113,42 @@ impl SpeechRecognizer {
         });
     }
 
+    /// Recognises one answer. Returns `None` if the leg closes first.
     async fn run(
         &self,
         key: MediaLegId,
         order: RecognizeSpeech,
-        audio: mpsc::Receiver<TappedAudio>,
-    ) {
+        mut audio: mpsc::Receiver<TappedAudio>,
+    ) -> Option<()> {
         let (number, grammar) = (order.number, order.grammar.unwrap_or_default());
         let report = |result| {
             let message = SipWorkerMessage::SpeechReported { key, number, result };
             self.router.send(self.router.worker_of(key.call), message);
         };
-        let heard = listen(audio, endpointer(&grammar), || report(None)).await;
-        let Some((utterance, speech_ended)) = heard else { return };
-        let samples: Vec<u8> = utterance.samples.into_iter().flat_map(i16::to_le_bytes).collect();
-        let request = RecognizeRequest { samples: samples.into(), grammar: Some(grammar) };
-        let mut result = self.recognize(&request).await.unwrap_or_else(|why| {
+        let mut speech = wait_for_speech(&mut audio, endpointer(&grammar)).await?;
+        report(None);
+        let cut_off = Instant::now() + Duration::from_millis(UTTERANCE_MS_MAX);
+        let mut continuations = if is_open_question(&grammar) { CONTINUATIONS_MAX } else { 0 };
+        let mut utterance = Utterance { samples: Vec::new(), is_truncated: false };
+        let (result, speech_ended) = loop {
+            let (part, speech_ended) = wait_for_end(&mut audio, speech, cut_off).await?;
+            utterance.append(part);
+            let samples: Vec<u8> =
+                utterance.samples.iter().flat_map(|it| it.to_le_bytes()).collect();
+            let request =
+                RecognizeRequest { samples: samples.into(), grammar: Some(grammar.clone()) };
+            let more_speech = timeout_at(
+                cut_off.min(speech_ended + CONTINUATION_PAUSE_MAX),
+                wait_for_speech(&mut audio, Endpointer::new(END_SILENCE_MS)),
+            );
+            let may_continue = continuations > 0 && !utterance.is_truncated;
+            speech = tokio::select! {
+                result = self.recognize(&request) => break (result, speech_ended),
+                Ok(Some(speech)) = more_speech, if may_continue => speech,
+            };
+            continuations -= 1;
+        };
+        let mut result = result.unwrap_or_else(|why| {
             tracing::warn!(
                 call = format!("{:016x}", key.call),
                 why,
@@ -134,6 +162,7 @@ impl SpeechRecognizer {
         }
         self.metrics.speech.record(result.outcome(), speech_ended.elapsed());
         report(Some(Box::new(result)));
+        Some(())
     }
 
     /// Returns the result for an utterance, or the reason why there is none.
@@ -170,10 +199,15 @@ impl SpeechRecognizer {
     }
 }
 
+/// Returns true if the caller answers in their own words, rather than with digits, yes or no.
+fn is_open_question(grammar: &SpeechGrammar) -> bool {
+    grammar.digits_max <= 1 && grammar.intents.iter().any(|intent| !intent.phrases.is_empty())
+}
+
 fn endpointer(grammar: &SpeechGrammar) -> Endpointer {
     if grammar.digits_max > 1 {
         Endpointer::new(DIGITS_END_SILENCE_MS)
-    } else if grammar.intents.iter().any(|intent| !intent.phrases.is_empty()) {
+    } else if is_open_question(grammar) {
         Endpointer::new(END_SILENCE_MS).with_opening_silence(OPENING_SILENCE_MS)
     } else {
         Endpointer::new(END_SILENCE_MS)

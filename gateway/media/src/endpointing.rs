@@ -35,6 +35,16 @@ pub struct Utterance {
     pub is_truncated: bool,
 }
 
+impl Utterance {
+    /// Adds the speech that followed a pause, up to [`UTTERANCE_MS_MAX`] in total.
+    pub fn append(&mut self, next: Utterance) {
+        let samples_max = UTTERANCE_FRAMES_MAX * FRAME_SAMPLES;
+        self.samples.extend(next.samples);
+        self.is_truncated |= next.is_truncated || self.samples.len() > samples_max;
+        self.samples.truncate(samples_max);
+    }
+}
+
 /// The progress of an [`Endpointer`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EndpointerState {

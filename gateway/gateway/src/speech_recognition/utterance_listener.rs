@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use media::{
     TappedAudio,
-    endpointing::{Endpointer, EndpointerState, UTTERANCE_MS_MAX, Utterance},
+    endpointing::{Endpointer, EndpointerState, Utterance},
 };
 use tokio::{
     sync::mpsc,
@@ -15,19 +15,25 @@ use tokio::{
 /// While packets arrive, the endpointer decides when the utterance ends, not the timer.
 const PACKET_WAIT_MIN: Duration = Duration::from_millis(100);
 
-/// Returns the next utterance and the time of its last sound, or `None` if the audio channel closes
-/// first. `on_speech` is called when the utterance begins.
-pub(super) async fn listen(
-    mut audio: mpsc::Receiver<TappedAudio>,
+/// Consumes audio until an utterance begins. Returns `None` if the audio channel closes first.
+pub(super) async fn wait_for_speech(
+    audio: &mut mpsc::Receiver<TappedAudio>,
     mut endpointer: Endpointer,
-    on_speech: impl FnOnce(),
-) -> Option<(Utterance, Instant)> {
+) -> Option<Endpointer> {
     while endpointer.state() == EndpointerState::Waiting {
         let piece = audio.recv().await?;
         endpointer.push(&piece.samples, piece.prompt_level);
     }
-    on_speech();
-    let cut_off = Instant::now() + Duration::from_millis(UTTERANCE_MS_MAX);
+    Some(endpointer)
+}
+
+/// Returns the utterance that has begun and the time of its last sound, or `None` if the audio
+/// channel closes first. An utterance that lasts until `cut_off` is truncated.
+pub(super) async fn wait_for_end(
+    audio: &mut mpsc::Receiver<TappedAudio>,
+    mut endpointer: Endpointer,
+    cut_off: Instant,
+) -> Option<(Utterance, Instant)> {
     loop {
         let (silence_ms, has_ended) = match endpointer.state() {
             EndpointerState::Waiting => (0, false),
@@ -57,6 +63,14 @@ mod tests {
 
     const END_SILENCE: Duration = Duration::from_millis(700);
 
+    async fn listen(
+        mut audio: mpsc::Receiver<TappedAudio>,
+        endpointer: Endpointer,
+    ) -> Option<(Utterance, Instant)> {
+        let endpointer = wait_for_speech(&mut audio, endpointer).await?;
+        wait_for_end(&mut audio, endpointer, Instant::now() + Duration::from_secs(15)).await
+    }
+
     /// Returns a channel that holds the voiced beginning of a word.
     fn started_word() -> (mpsc::Sender<TappedAudio>, mpsc::Receiver<TappedAudio>) {
         let word = builtin_voice::find(Language::ALL[0], "number-9").unwrap();
@@ -68,10 +82,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn utterance_ends_when_no_packets_arrive() {
-        let ((_sender, audio), mut has_begun) = (started_word(), false);
-        let (utterance, last_sound) =
-            listen(audio, Endpointer::new(700), || has_begun = true).await.unwrap();
-        assert!(has_begun && !utterance.is_truncated);
+        let (_sender, audio) = started_word();
+        let (utterance, last_sound) = listen(audio, Endpointer::new(700)).await.unwrap();
+        assert!(!utterance.is_truncated);
         assert_eq!(last_sound.elapsed(), END_SILENCE);
     }
 
@@ -83,7 +96,7 @@ mod tests {
             let samples = word.samples()[..2_400].repeat(words);
             sender.try_send(TappedAudio { samples, prompt_level: 0 }).unwrap();
             let endpointer = Endpointer::new(700).with_opening_silence(1_200);
-            let (_, last_sound) = listen(audio, endpointer, || {}).await.unwrap();
+            let (_, last_sound) = listen(audio, endpointer).await.unwrap();
             assert_eq!(last_sound.elapsed(), Duration::from_millis(pause_ms));
         }
     }
@@ -96,7 +109,7 @@ mod tests {
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }
         });
-        let (utterance, _) = listen(audio, Endpointer::new(700), || {}).await.unwrap();
+        let (utterance, _) = listen(audio, Endpointer::new(700)).await.unwrap();
         assert!(utterance.is_truncated);
         assert_eq!(started.elapsed().as_secs(), 15);
     }
@@ -104,6 +117,6 @@ mod tests {
     #[tokio::test]
     async fn closed_leg_has_no_utterance() {
         let (_, audio) = started_word();
-        assert_eq!(listen(audio, Endpointer::new(700), || {}).await, None);
+        assert_eq!(listen(audio, Endpointer::new(700)).await, None);
     }
 }

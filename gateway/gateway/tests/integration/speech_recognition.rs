@@ -144,6 +144,27 @@ async fn speech_interrupts_the_prompt_and_reaches_a_node_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn speech_after_a_pause_continues_the_answer_twice_at_most() {
+    let (mut fixture, sentence) = (SpeechFixture::start(1).await, sentence());
+    let with_pause = [sentence.clone(), vec![0xFF; 40 * 160]].concat();
+    let mut requests = Vec::new();
+    for parts in 1..=3 {
+        fixture.say(&with_pause).await;
+        let pending = fixture.cluster.next_recognition().await;
+        assert!(pending.request.samples.len() >= 2 * parts * sentence.len(), "part {parts}");
+        requests.push(pending);
+    }
+    let last = requests.pop().unwrap();
+    let are_cancelled = || requests.iter().all(|it| it.reply.is_closed()).then_some(());
+    wait_until("the earlier requests are cancelled", are_cancelled).await;
+    fixture.say(&with_pause).await;
+    last.reply.send(Ok(billing())).unwrap();
+    let matched = Some(RecognitionOutcome::Match);
+    assert_eq!(fixture.wait_for_reports(2).await, [(1, None), (1, matched)]);
+    fixture.gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_node_is_tried_before_recognition_fails() {
     let mut fixture = SpeechFixture::start(3).await;
     fixture.say(&sentence()).await;
