@@ -30,7 +30,7 @@ const MENU: [(&str, &str); 5] = [
     (
         "billing",
         "billing, bill, invoice, payment, pay, charge, overcharged, fee, receipt, balance, \
-         credit card, direct debit, card, bank, statement, owe, instalment, installment, finance, \
+         credit card, direct debit, bank, statement, owe, instalment, installment, finance, \
          tax, VAT, overdue, transaction, debited, accounts department, subscription, autopay",
     ),
     (

@@ -32,6 +32,8 @@ const WORDS_MIN: usize = 3;
 /// An intent's score is the mean cosine similarity of this many of its closest phrases.
 const CLOSEST_PHRASES: usize = 3;
 const SCORE_MIN: f32 = 0.22;
+/// A phrase's match needs confirmation if another intent's score is higher by this much.
+const DOUBT_MARGIN: f32 = 0.05;
 
 /// An embeddings service, and the embeddings of the phrases that it has returned.
 pub(super) struct IntentEmbeddings {
@@ -70,14 +72,14 @@ impl IntentEmbeddings {
         });
     }
 
-    /// Adds the intents that are closest in meaning to a result that has no certain match.
+    /// Adds the intents that are closest in meaning to a result that has no certain match. Makes a
+    /// match uncertain if the utterance is clearly closer to another intent.
     pub(super) async fn suggest(&self, grammar: &SpeechGrammar, result: &mut RecognitionResult) {
+        let is_match = result.outcome() == RecognitionOutcome::Match;
         let is_open =
             matches!(result.outcome(), RecognitionOutcome::NoMatch | RecognitionOutcome::Uncertain);
-        if !is_open
-            || result.text.split_whitespace().count() < WORDS_MIN
-            || topics(grammar).next().is_none()
-        {
+        let has_topic = topics(grammar).any(|it| is_open || (is_match && it.name == result.intent));
+        if !has_topic || result.text.split_whitespace().count() < WORDS_MIN {
             return;
         }
         let ranked = timeout(SUGGESTION_TIMEOUT, self.rank(grammar, &result.text)).await;
@@ -85,12 +87,17 @@ impl IntentEmbeddings {
             tracing::warn!(%error, "cannot match an utterance by meaning");
             Vec::new()
         });
+        let own_score = ranked.iter().find(|(_, intent)| is_match && *intent == result.intent);
+        let score_min = own_score.map_or(SCORE_MIN, |(own, _)| SCORE_MIN.max(own + DOUBT_MARGIN));
         // The phrases keep the first place, because embeddings ignore negation.
-        let mut others = ranked.into_iter().filter(|intent| *intent != result.intent);
+        let mut others = ranked
+            .into_iter()
+            .filter(|(score, intent)| *score >= score_min && *intent != result.intent)
+            .map(|(_, intent)| intent);
         let (best, second) = (others.next(), others.next());
         let Some(best) = best else { return };
+        result.set_outcome(RecognitionOutcome::Uncertain);
         if result.intent.is_empty() {
-            result.set_outcome(RecognitionOutcome::Uncertain);
             result.intent = best.to_owned();
             result.alternative = second.unwrap_or_default().to_owned();
         } else if result.alternative.is_empty() {
@@ -98,12 +105,12 @@ impl IntentEmbeddings {
         }
     }
 
-    /// Returns the intents that resemble the text, the closest first.
+    /// Returns the score of each intent, the closest first.
     async fn rank<'a>(
         &self,
         grammar: &'a SpeechGrammar,
         text: &str,
-    ) -> anyhow::Result<Vec<&'a str>> {
+    ) -> anyhow::Result<Vec<(f32, &'a str)>> {
         let said = self.embed(&[text]).await?.pop().unwrap_or_default();
         if !self.missing(grammar).is_empty() {
             self.load(grammar).await?;
@@ -117,9 +124,8 @@ impl IntentEmbeddings {
             closest.iter().sum::<f32>() / closest.len().max(1) as f32
         };
         let mut scores: Vec<_> = topics(grammar).map(|it| (score(it), it.name.as_str())).collect();
-        scores.retain(|(score, _)| *score >= SCORE_MIN);
         scores.sort_by(|a, b| b.0.total_cmp(&a.0));
-        Ok(scores.into_iter().map(|(_, name)| name).collect())
+        Ok(scores)
     }
 
     async fn load(&self, grammar: &SpeechGrammar) -> anyhow::Result<()> {
@@ -201,7 +207,7 @@ mod tests {
                 let vector =
                     [2.0 * has(["invoice", "money"]), has(["broken", "smoke"]), 0.1].map(f64::from);
                 match text {
-                    "money that hangs" => std::future::pending().await,
+                    "money that hangs" | "broken money hangs" => std::future::pending().await,
                     "money without data" => {}
                     "money of zeros" => data.push(json!({ "embedding": [0, 0, 0] })),
                     _ => data.push(json!({ "embedding": vector })),
@@ -240,11 +246,13 @@ mod tests {
             ("not the invoice, I see smoke", "Uncertain billing support"),
             ("how is the weather", "NoMatch"),
             ("my invoice is in smoke", "Match billing"),
+            ("the broken promise about money", "Uncertain support billing"),
+            ("it is broken again", "Match support"),
             ("money", "NoMatch"),
         ] {
             assert_eq!(recognise(&service, text).await, expected, "{text}");
         }
-        assert_eq!(count.load(Ordering::Relaxed), 2 + 4, "phrases are fetched once");
+        assert_eq!(count.load(Ordering::Relaxed), 2 + 7, "phrases are fetched once");
     }
 
     #[tokio::test]
@@ -253,5 +261,6 @@ mod tests {
         for text in ["money that hangs", "money without data", "money of zeros"] {
             assert_eq!(recognise(&service, text).await, "NoMatch", "{text}");
         }
+        assert_eq!(recognise(&service, "broken money hangs").await, "Match support");
     }
 }
