@@ -27,7 +27,7 @@ use proto::v1::{
 use tokio::{
     runtime::Handle,
     sync::{Semaphore, mpsc},
-    time::{Instant, timeout, timeout_at},
+    time::{Instant, sleep_until, timeout, timeout_at},
 };
 use tokio_util::sync::CancellationToken;
 use tonic::Code;
@@ -47,11 +47,9 @@ pub(crate) const TAPPED_PACKETS_MAX: usize = 250;
 const END_SILENCE_MS: u64 = 700;
 /// The pause that may follow an opening word, such as "um", in the answer to an open question.
 const OPENING_SILENCE_MS: u64 = 1_200;
-/// After a pause of up to this length, further speech continues the answer to an open question,
-/// unless the engine has already returned a result.
-const CONTINUATION_PAUSE_MAX: Duration = Duration::from_secs(2);
-/// Each continuation wastes a request to the engine.
-const CONTINUATIONS_MAX: usize = 2;
+/// For this long after the pause that ended it, further speech continues an open answer or a string
+/// of digits, unless the first part has already matched. VoiceXML calls this `incompletetimeout`.
+const CONTINUATION_MS: u64 = 1_300;
 /// The pause that ends a string of digits, which callers read out in groups.
 const DIGITS_END_SILENCE_MS: u64 = 1_500;
 /// Time limit for recognising an utterance, on all nodes together.
@@ -128,7 +126,8 @@ impl SpeechRecognizer {
         let mut speech = wait_for_speech(&mut audio, endpointer(&grammar)).await?;
         report(None);
         let cut_off = Instant::now() + Duration::from_millis(UTTERANCE_MS_MAX);
-        let mut continuations = if is_open_question(&grammar) { CONTINUATIONS_MAX } else { 0 };
+        let end_silence_ms = end_silence_ms(&grammar);
+        let pause_max = Duration::from_millis(end_silence_ms + CONTINUATION_MS);
         let mut utterance = Utterance { samples: Vec::new(), is_truncated: false };
         let (result, speech_ended) = loop {
             let (part, speech_ended) = wait_for_end(&mut audio, speech, cut_off).await?;
@@ -137,16 +136,23 @@ impl SpeechRecognizer {
                 utterance.samples.iter().flat_map(|it| it.to_le_bytes()).collect();
             let request =
                 RecognizeRequest { samples: samples.into(), grammar: Some(grammar.clone()) };
-            let more_speech = timeout_at(
-                cut_off.min(speech_ended + CONTINUATION_PAUSE_MAX),
-                wait_for_speech(&mut audio, Endpointer::new(END_SILENCE_MS)),
-            );
-            let may_continue = continuations > 0 && !utterance.is_truncated;
-            speech = tokio::select! {
-                result = self.recognize(&request) => break (result, speech_ended),
-                Ok(Some(speech)) = more_speech, if may_continue => speech,
+            let may_continue =
+                !utterance.is_truncated && (is_open_question(&grammar) || grammar.digits_max > 1);
+            let deadline = cut_off.min(speech_ended + pause_max);
+            let more_speech = wait_for_speech(&mut audio, Endpointer::new(end_silence_ms));
+            let final_result = async {
+                let result = self.recognize(&request).await;
+                // The rest of the sentence must not be matched alone: "I don't want to ... cancel".
+                let outcome = result.as_ref().map(RecognitionResult::outcome);
+                if may_continue && outcome == Ok(RecognitionOutcome::NoMatch) {
+                    sleep_until(deadline).await;
+                }
+                result
             };
-            continuations -= 1;
+            speech = tokio::select! {
+                result = final_result => break (result, speech_ended),
+                Ok(Some(speech)) = timeout_at(deadline, more_speech), if may_continue => speech,
+            };
         };
         let mut result = result.unwrap_or_else(|why| {
             tracing::warn!(
@@ -204,13 +210,15 @@ fn is_open_question(grammar: &SpeechGrammar) -> bool {
     grammar.digits_max <= 1 && grammar.intents.iter().any(|intent| !intent.phrases.is_empty())
 }
 
+const fn end_silence_ms(grammar: &SpeechGrammar) -> u64 {
+    if grammar.digits_max > 1 { DIGITS_END_SILENCE_MS } else { END_SILENCE_MS }
+}
+
 fn endpointer(grammar: &SpeechGrammar) -> Endpointer {
-    if grammar.digits_max > 1 {
-        Endpointer::new(DIGITS_END_SILENCE_MS)
-    } else if is_open_question(grammar) {
-        Endpointer::new(END_SILENCE_MS).with_opening_silence(OPENING_SILENCE_MS)
-    } else {
-        Endpointer::new(END_SILENCE_MS)
+    let endpointer = Endpointer::new(end_silence_ms(grammar));
+    match is_open_question(grammar) {
+        true => endpointer.with_opening_silence(OPENING_SILENCE_MS),
+        false => endpointer,
     }
 }
 

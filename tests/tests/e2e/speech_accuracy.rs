@@ -66,6 +66,8 @@ const OPERATOR: &str = "operator";
 /// The pause that ends an utterance in the gateway. The longer pause after a single short word
 /// counts as added delay.
 const ENDPOINTING: Duration = Duration::from_millis(700);
+/// The pause after which the gateway stops waiting for the rest of an answer that matched nothing.
+const INCOMPLETE_TIMEOUT: Duration = Duration::from_secs(2);
 const PACKET: Duration = Duration::from_millis(20);
 /// The mean amplitude above which a packet is not silent.
 const AUDIBLE_LEVEL: u32 = 50;
@@ -100,9 +102,11 @@ fn varied_utterances_reach_the_right_queue() -> anyhow::Result<()> {
     let (_whisper, whisper_address) = Whisper::start()?;
     let (proxy, (exchanges, exchanged)) = (SttServer::start()?, mpsc::channel());
     proxy.reply_with(move |request| {
+        let (finished, exchange) = mpsc::channel();
+        let _ = exchanges.send(exchange);
         let response = request.forward(whisper_address);
         let text = response.as_ref().map(transcript).unwrap_or_default();
-        let _ = exchanges.send((text, request.received.elapsed()));
+        let _ = finished.send((text, request.received.elapsed()));
         response.map_or(SttReply::Status(500), SttReply::Json)
     });
     let prompts = prompts();
@@ -117,7 +121,8 @@ fn varied_utterances_reach_the_right_queue() -> anyhow::Result<()> {
         let wav = fs::read(file)?;
         let CallResult { destination, confirmations, response_time } =
             call(&caller, cluster.sip(1), &prompts, &parse_wav(&wav)?.1, expected)?;
-        let exchange = exchanged.try_iter().last();
+        // The last request holds the whole answer. A slow engine may still be working on it.
+        let exchange = exchanged.try_iter().last().and_then(|exchange| exchange.recv().ok());
         let in_call = exchange.as_ref().map_or("", |(text, _)| text.as_str());
         // The file goes to the engine with the same language and hints as the calls' audio.
         let template = proxy.find_request(|_| true).context("no call has reached the engine")?;
@@ -134,8 +139,12 @@ fn varied_utterances_reach_the_right_queue() -> anyhow::Result<()> {
         totals.words += words(sentence).len();
         totals.word_errors_in_calls += word_errors(sentence, in_call);
         totals.word_errors_in_files += word_errors(sentence, &in_file);
-        let added = |(_, engine_time)| response_time.saturating_sub(ENDPOINTING + engine_time);
-        totals.added_delays.extend(exchange.map(added));
+        // A call that stopped waiting for the engine has no added delay.
+        let engine_time = exchange.map(|(_, time)| time).filter(|time| *time <= response_time);
+        let is_unmatched = !is_routed && confirmations == 0;
+        let pause_min = if is_unmatched { INCOMPLETE_TIMEOUT } else { Duration::ZERO };
+        let added = |time| response_time.saturating_sub(pause_min.max(ENDPOINTING + time));
+        totals.added_delays.extend(engine_time.map(added));
     }
     totals.check(utterances.lines().count())
 }

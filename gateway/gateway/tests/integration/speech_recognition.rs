@@ -144,23 +144,42 @@ async fn speech_interrupts_the_prompt_and_reaches_a_node_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn speech_after_a_pause_continues_the_answer_twice_at_most() {
+async fn speech_after_a_pause_continues_the_answer() {
     let (mut fixture, sentence) = (SpeechFixture::start(1).await, sentence());
     let with_pause = [sentence.clone(), vec![0xFF; 40 * 160]].concat();
-    let mut requests = Vec::new();
-    for parts in 1..=3 {
+    let mut requests = Vec::<PendingRecognition>::new();
+    for part in 1..=4 {
         fixture.say(&with_pause).await;
         let pending = fixture.cluster.next_recognition().await;
-        assert!(pending.request.samples.len() >= 2 * parts * sentence.len(), "part {parts}");
+        let earlier = requests.last().map_or(&[][..], |it| &it.request.samples);
+        let added = pending.request.samples.strip_prefix(earlier).unwrap().len() / 2;
+        // The prompt is still playing, so the sentence's quiet end counts as its echo.
+        assert!(added > sentence.len() / 2, "part {part} has {added} samples");
         requests.push(pending);
     }
     let last = requests.pop().unwrap();
     let are_cancelled = || requests.iter().all(|it| it.reply.is_closed()).then_some(());
     wait_until("the earlier requests are cancelled", are_cancelled).await;
-    fixture.say(&with_pause).await;
     last.reply.send(Ok(billing())).unwrap();
     let matched = Some(RecognitionOutcome::Match);
     assert_eq!(fixture.wait_for_reports(2).await, [(1, None), (1, matched)]);
+    fixture.gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn answer_that_matches_nothing_can_be_continued() {
+    let mut fixture = SpeechFixture::start(1).await;
+    let outcome = RecognitionOutcome::NoMatch;
+    let mut lengths = Vec::new();
+    for _ in 0..2 {
+        fixture.say(&[sentence(), vec![0xFF; 40 * 160]].concat()).await;
+        let PendingRecognition { request, reply, .. } = fixture.cluster.next_recognition().await;
+        lengths.push(request.samples.len());
+        let result = RecognitionResult { outcome: outcome.into(), ..RecognitionResult::default() };
+        reply.send(Ok(result)).unwrap();
+    }
+    assert!(lengths[1] > lengths[0] * 3 / 2, "{lengths:?}");
+    assert_eq!(fixture.wait_for_reports(2).await, [(1, None), (1, Some(outcome))]);
     fixture.gateway.stop().await;
 }
 
