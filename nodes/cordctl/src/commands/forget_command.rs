@@ -18,10 +18,10 @@ use crate::{
 
 /// Erase the data of the person with a phone number (GDPR right to erasure).
 ///
-/// cordctl deletes the person's voicemails and sticky routing entries. It removes the number in any
-/// spelling, the call variables, DTMF input and notes from the person's calls in the history
-/// database and on every node. The calls remain as anonymous rows, so statistics do not change. If
-/// the cluster has several tenants, select one with --tenant.
+/// cordctl deletes the person's voicemails, recordings, transcripts and sticky routing entries. It
+/// removes the number in any spelling, the call variables, DTMF and spoken input, and notes from the
+/// person's calls in the history database and on every node. The calls remain as anonymous rows, so
+/// statistics do not change. If the cluster has several tenants, select one with --tenant.
 ///
 /// The exit code is 1 if a store was not reached or the person has a call in progress. The command
 /// is safe to repeat.

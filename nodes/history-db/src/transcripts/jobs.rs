@@ -138,17 +138,6 @@ impl Database {
         tx.commit().await
     }
 
-    /// Gives a job up, and marks its transcript as failed.
-    pub async fn fail_transcript(&self, job: &TranscriptJob, error: &str) -> Result<(), Error> {
-        let mut tx = self.begin_for(&job.tenant).await?;
-        if job.remove(&mut tx).await? {
-            let sql = "UPDATE stored_transcripts SET state = 'failed', error = $2
-                WHERE transcript_id = $1";
-            tx.execute(sql, &[job.transcript_id.into(), columns::text(error)]).await?;
-        }
-        tx.commit().await
-    }
-
     /// Deletes a job with its pending transcript, because the audio no longer exists.
     pub async fn discard_transcript(&self, job: &TranscriptJob) -> Result<(), Error> {
         let mut tx = self.begin_for(&job.tenant).await?;

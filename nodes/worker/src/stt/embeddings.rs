@@ -9,14 +9,17 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, anyhow, ensure};
 use proto::v1::{GrammarIntent, RecognitionOutcome, RecognitionResult, SpeechGrammar};
 use reqwest::Client;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 use url::Url;
 
-use super::http_engine::{endpoint, read_body, root_cause};
+use super::{
+    SttError,
+    http_engine::{endpoint, read_body, root_cause},
+};
 
 /// The longest time by which a suggestion delays the caller.
 const SUGGESTION_TIMEOUT: Duration = Duration::from_millis(400);
@@ -112,6 +115,8 @@ impl IntentEmbeddings {
         text: &str,
     ) -> anyhow::Result<Vec<(f32, &'a str)>> {
         let said = self.embed(&[text]).await?.pop().unwrap_or_default();
+        // Vectors of another length come from a model that the service no longer runs.
+        self.cache().retain(|_, vector| vector.len() == said.len());
         if !self.missing(grammar).is_empty() {
             self.load(grammar).await?;
         }
@@ -157,7 +162,10 @@ impl IntentEmbeddings {
         if let Some(key) = &self.key {
             post = post.bearer_auth(key);
         }
-        let response = post.send().await.map_err(root_cause)?;
+        let response = post.send().await.map_err(|error| match root_cause(error) {
+            SttError::Unreachable(cause) => anyhow!("cannot reach the service: {cause}"),
+            other => other.into(),
+        })?;
         ensure!(response.status().is_success(), "the service answered {}", response.status());
         let body: Value = serde_json::from_slice(&read_body(response).await?).unwrap_or_default();
         let items = body["data"].as_array().into_iter().flatten();
@@ -253,6 +261,13 @@ mod tests {
             assert_eq!(recognise(&service, text).await, expected, "{text}");
         }
         assert_eq!(count.load(Ordering::Relaxed), 2 + 7, "phrases are fetched once");
+    }
+
+    #[tokio::test]
+    async fn phrases_are_fetched_again_after_a_change_of_the_model() {
+        let (service, _) = service().await;
+        service.cache().extend(["broken", "invoice"].map(|it| (it.to_owned(), vec![1.0, 0.0])));
+        assert_eq!(recognise(&service, "you took my money").await, "Uncertain billing");
     }
 
     #[tokio::test]

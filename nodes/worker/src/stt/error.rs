@@ -33,25 +33,6 @@ pub(crate) enum SttError {
 }
 
 impl SttError {
-    /// Returns whether the same audio may succeed later. That includes a wrong key or URL, which an
-    /// operator can correct.
-    pub(crate) fn is_temporary(&self) -> bool {
-        match self {
-            Self::AudioTooLong => false,
-            Self::Status(status, _) => !matches!(status.as_u16(), 400 | 413 | 415 | 422),
-            Self::BothFailed(primary, fallback) => {
-                primary.is_temporary() || fallback.is_temporary()
-            }
-            Self::Busy
-            | Self::Timeout(_)
-            | Self::Unreachable(_)
-            | Self::RateLimited(_)
-            | Self::Command(_)
-            | Self::ResponseTooLarge
-            | Self::InvalidResponse => true,
-        }
-    }
-
     pub(super) fn with_fallback(self, fallback: Self) -> Self {
         Self::BothFailed(Box::new(self), Box::new(fallback))
     }

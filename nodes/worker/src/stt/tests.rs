@@ -176,17 +176,16 @@ async fn bad_responses_are_errors() -> anyhow::Result<()> {
     let mut service = StandIn::start().await;
     let engine = service.engine(None, LONG);
     let wrong_key = json!({ "error": { "message": "wrong key" } }).to_string();
-    for (status, body, expected, is_temporary) in [
-        (200, "<html>".to_owned(), "not JSON", true),
-        (200, " ".repeat(RESPONSE_BYTES_MAX + 1), "larger than", true),
-        (401, wrong_key, "401 Unauthorized: wrong key", true),
-        (413, "too long".to_owned(), "too long", false),
+    for (status, body, expected) in [
+        (200, "<html>".to_owned(), "not JSON"),
+        (200, " ".repeat(RESPONSE_BYTES_MAX + 1), "larger than"),
+        (401, wrong_key, "401 Unauthorized: wrong key"),
+        (413, "too long".to_owned(), "too long"),
     ] {
         let result = start(&engine, Live);
         service.next().await.respond((StatusCode::from_u16(status)?, body));
         let error = result.await?.expect_err("the response is bad");
         assert!(error.to_string().contains(expected), "{error}");
-        assert_eq!(error.is_temporary(), is_temporary, "{error}");
     }
     Ok(())
 }
@@ -220,7 +219,7 @@ async fn fallback_is_used_only_when_the_primary_fails() -> anyhow::Result<()> {
     let result = start(&engine, Live);
     primary.next().await.respond(StatusCode::INTERNAL_SERVER_ERROR);
     fallback.next().await.respond(StatusCode::PAYLOAD_TOO_LARGE);
-    assert!(result.await?.is_err_and(|error| error.is_temporary()));
+    assert!(result.await?.is_err_and(|error| matches!(error, SttError::BothFailed(..))));
     Ok(())
 }
 

@@ -25,8 +25,6 @@ pub(super) enum JobError {
     LeaseLost,
     #[error("{0}")]
     Temporary(String),
-    #[error("{0}")]
-    Permanent(String),
     #[error(transparent)]
     Database(#[from] history_db::Error),
 }
@@ -41,10 +39,8 @@ pub(super) struct JobRunner<'a> {
 
 impl From<SttError> for JobError {
     fn from(error: SttError) -> Self {
-        match error.is_temporary() {
-            true => Self::Temporary(error.to_string()),
-            false => Self::Permanent(error.to_string()),
-        }
+        // Even a refusal is retried: an operator can correct a wrong key, model or proxy limit.
+        Self::Temporary(error.to_string())
     }
 }
 
@@ -108,10 +104,6 @@ impl JobRunner<'_> {
             Err(JobError::TimeUp) => {
                 self.database.release_transcript_job(job, self.now_ms()).await?;
                 result.has_more = true;
-            }
-            Err(JobError::Permanent(error)) => {
-                self.database.fail_transcript(job, &error).await?;
-                (result.failed, result.error) = (result.failed + 1, error);
             }
             // The next job would probably fail for the same reason.
             Err(JobError::Temporary(error)) => {

@@ -211,11 +211,12 @@ async fn jobs_expire_fail_or_are_discarded() {
         publish_all(&db).await;
         let discarded = db.discard_pending_transcripts("main", TranscriptSource::Recording).await;
         assert_eq!(discarded, Ok(false));
-        assert_eq!(db.fail_transcript(&claim_voicemail(&db, 1).await, "refused").await, Ok(()));
+        let refused = claim_voicemail(&db, 1).await;
+        assert_eq!(db.retry_transcript_job(&refused, "refused", START_MS).await, Ok(()));
         claim_voicemail(&db, 2).await;
 
         let backlog = async |now_ms| db.due_transcripts(now_ms).await.map(|due| due.backlog);
-        assert_eq!(backlog(START_MS + JOB_LIFETIME_MS).await, Ok(2));
+        assert_eq!(backlog(START_MS + JOB_LIFETIME_MS).await, Ok(3));
         assert_eq!(backlog(START_MS + JOB_LIFETIME_MS + 1).await, Ok(0));
         // No worker has ever tried the third voicemail.
         assert_eq!(select(&db, STATES).await, ["voicemail|1|failed", "voicemail|2|failed"]);

@@ -207,7 +207,7 @@ async fn a_job_continues_across_tasks_and_outages_without_timestamps() {
 }
 
 #[tokio::test]
-async fn refused_audio_fails_and_the_policy_discards_jobs() {
+async fn refused_audio_is_kept_for_a_retry_and_the_policy_discards_jobs() {
     let (database, engine) = (TestDatabase::sqlite(), ToneEngine::start().await);
     let mut tenant = Tenant::new(&database.open(), 1);
     let (worker, transcriber) = (tenant.worker(), engine.transcriber());
@@ -220,11 +220,11 @@ async fn refused_audio_fails_and_the_policy_discards_jobs() {
     engine.state().failure = None;
     tenant.ended_call(2, &[0, 1, 2]).await;
     tenant.wait(&worker, 5 * SECOND_MS).await;
-    assert_eq!(tenant.texts("state", "stored_transcripts").await, ["failed", "pending"]);
+    assert_eq!(tenant.texts("state", "stored_transcripts").await, ["pending", "pending"]);
     let policy = TranscriptionPolicy::Voicemail.into();
     let task = TranscriptionTask { policy, ..tenant.task(Work::TranscribeRecordings(true)) };
     Box::pin(transcriber.run_jobs(&task, &tenant.db, None)).await.expect("the task succeeds");
-    assert_eq!(tenant.texts("state", "stored_transcripts").await, ["failed"]);
+    assert_eq!(tenant.count("stored_transcripts").await, 0);
     assert_eq!((tenant.count("transcript_jobs").await, take_requests(&engine).1), (0, 0));
 }
 
