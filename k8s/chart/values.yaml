@@ -122,6 +122,8 @@ gateways:
     min: 2
     max: 10
     cpuPercent: 60
+    # Also scale by cordboard_gateway_media_load_ratio, which needs a custom metrics adapter. 0 turns this off.
+    mediaLoadPercent: 0
   resources:
     requests: { cpu: 500m, memory: 256Mi }
     limits: { memory: 1Gi }

@@ -67,12 +67,18 @@ def refusal_problems() -> Iterator[str]:
 
 
 def autoscaling_problems() -> Iterator[str]:
-    """Check who decides the number of gateways."""
+    """Check who decides the number of gateways, and by which metrics."""
     five_gateways = deployed({"gateways": {"replicas": 5}})
     if of_kind(render(AUTOSCALING, five_gateways), "StatefulSet")["cordboard-gateway"]["spec"].get("replicas") != 5:
         yield "turning autoscaling on must keep the running gateways"
     if "replicas" in deployed(AUTOSCALING)["gateways"]["spec"]:
         yield "a rendered manifest must leave the number of gateways to the autoscaler"
+    for percent, expected in ((0, []), (55, ["550m"])):
+        objects = render({"gateways": {"autoscaling": {"enabled": True, "mediaLoadPercent": percent}}})
+        metrics = of_kind(objects, "HorizontalPodAutoscaler")["cordboard-gateway"]["spec"]["metrics"]
+        targets = [metric["pods"]["target"]["averageValue"] for metric in metrics if metric["type"] == "Pods"]
+        if targets != expected:
+            yield f"mediaLoadPercent {percent} must give the media load targets {expected}, not {targets}"
 
 
 def storage_problems() -> Iterator[str]:

@@ -2,7 +2,8 @@
 //! process it.
 //!
 //! In-dialog messages and emergency calls always pass. Any other request is refused if its source
-//! or the worker is over its rate limit, or if the worker or the cluster has a backlog.
+//! or the worker is over its rate limit, or if the worker or the cluster has a backlog. A new
+//! call is also refused while the media threads are nearly full.
 //!
 //! Callers pass in the current time, so the module reads no clock.
 
@@ -104,6 +105,8 @@ pub(crate) struct AdmissionStats {
     pub(crate) refused_delay: u64,
     /// Requests refused because too many commands were awaiting a reply from the cluster.
     pub(crate) refused_pending: u64,
+    /// Calls refused because the media threads were nearly full.
+    pub(crate) refused_media: u64,
     /// Retransmissions of a recently refused request.
     pub(crate) refused_retransmitted: u64,
     /// Packets that were not SIP or whose source exceeded its limit of 503 responses.
@@ -113,7 +116,7 @@ pub(crate) struct AdmissionStats {
 impl AdmissionStats {
     /// The metric label for each admission counter, in the order in which `values` returns the
     /// counters.
-    pub(crate) const NAMES: [&str; 10] = [
+    pub(crate) const NAMES: [&str; 11] = [
         "passed_standing",
         "passed_new",
         "passed_again",
@@ -122,6 +125,7 @@ impl AdmissionStats {
         "refused_rate",
         "refused_delay",
         "refused_pending",
+        "refused_media",
         "refused_again",
         "dropped",
     ];
@@ -137,6 +141,7 @@ impl AdmissionStats {
             self.refused_rate,
             self.refused_delay,
             self.refused_pending,
+            self.refused_media,
             self.refused_retransmitted,
             self.dropped,
         ]
@@ -153,6 +158,7 @@ pub(crate) struct AdmissionControl {
     sources: SourceRateLimiter,
     recent: RecentCallIds,
     stats: AdmissionStats,
+    is_media_overloaded: bool,
 }
 
 /// The reason why a new request is refused.
@@ -175,6 +181,7 @@ impl AdmissionControl {
             sources: SourceRateLimiter::new(limits.sources_max),
             recent: RecentCallIds::new(seed, limits.recent_max),
             stats: AdmissionStats::default(),
+            is_media_overloaded: false,
             limits,
         }
     }
@@ -182,6 +189,11 @@ impl AdmissionControl {
     /// Sets the configuration that defines trunk addresses and emergency numbers.
     pub(crate) fn set_view(&mut self, view: &Arc<ClusterConfigView>) {
         self.view = Some(Arc::clone(view));
+    }
+
+    /// Sets whether the media threads are too busy for new calls.
+    pub(crate) const fn set_media_overloaded(&mut self, is_overloaded: bool) {
+        self.is_media_overloaded = is_overloaded;
     }
 
     /// Decides whether to admit a SIP message from `source`. `delay_us` is the time that the
@@ -225,6 +237,11 @@ impl AdmissionControl {
             self.stats.passed_emergency += 1;
             self.recent.admit(now_us, call);
             return AdmissionVerdict::Pass;
+        }
+        if method == b"INVITE" && self.is_media_overloaded {
+            self.stats.refused_media += 1;
+            self.recent.refuse(now_us, call);
+            return self.refuse(now_us, source, call);
         }
         let reason = match self.admit(now_us, source, method, pending, delay_us) {
             Ok(()) => {

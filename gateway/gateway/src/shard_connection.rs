@@ -70,6 +70,9 @@ struct ShardConnectionState {
     leader: ArcSwapOption<Channel>,
 }
 
+/// Tells whether the gateway's media threads are too busy for more calls.
+pub(crate) type OverloadCheck = Arc<dyn Fn() -> bool + Send + Sync>;
+
 /// Settings and shared services of a shard connection.
 pub(crate) struct ShardConnectionConfig {
     pub(crate) tenant: u32,
@@ -83,6 +86,7 @@ pub(crate) struct ShardConnectionConfig {
     pub(crate) sip_trace: Arc<SipTraceBuffer>,
     pub(crate) traces: CallTraceSampler,
     pub(crate) clock: MonotonicClock,
+    pub(crate) is_overloaded: OverloadCheck,
 }
 
 impl ShardConnection {
@@ -207,6 +211,7 @@ mod tests {
             sip_trace: Arc::new(SipTraceBuffer::new(MonotonicClock::start(), 0, None)),
             traces: CallTraceSampler::default(),
             clock: MonotonicClock::start(),
+            is_overloaded: Arc::new(|| false),
         };
         let connection = ShardConnection::start(config, &tokio::runtime::Handle::current())
             .expect("the shard connection starts");

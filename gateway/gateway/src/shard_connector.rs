@@ -12,7 +12,7 @@ use crate::{
     dns::SipHost,
     monotonic_clock::MonotonicClock,
     observability::{call_tracing::CallTraceSampler, metrics::GatewayMetrics},
-    shard_connection::{ShardConnection, ShardConnectionConfig},
+    shard_connection::{OverloadCheck, ShardConnection, ShardConnectionConfig},
     shard_messages::GatewayIdentity,
     sip_trace::SipTraceBuffer,
     trunks::{SharedTrunks, lock_trunks},
@@ -42,6 +42,7 @@ pub(crate) struct ShardConnector {
     pub(crate) sip_trace: Arc<SipTraceBuffer>,
     pub(crate) traces: CallTraceSampler,
     pub(crate) router: SipWorkerRouter,
+    pub(crate) is_overloaded: OverloadCheck,
 }
 
 impl ShardConnector {
@@ -98,6 +99,7 @@ impl ShardConnector {
             sip_trace: Arc::clone(&self.sip_trace),
             traces: self.traces,
             clock: self.clock,
+            is_overloaded: Arc::clone(&self.is_overloaded),
         };
         ShardConnection::start(config, handle)
     }

@@ -10,7 +10,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use media::{MediaBackend, MediaLegId};
+use media::{MediaLegId, MediaPlane};
 use sip::{
     Endpoint, EndpointConfig, LegId, MessageHead, StartLine, Transport, TransportFlow,
     WorkerThreadRoute,
@@ -69,7 +69,7 @@ pub(crate) struct SipWorkerConfig {
     pub(crate) directory: SharedDirectory,
     pub(crate) router: SipWorkerRouter,
     pub(crate) shards: ShardConnections,
-    pub(crate) media: Arc<dyn MediaBackend>,
+    pub(crate) media: MediaPlane,
     /// Fingerprint of the DTLS certificate, or `None` if WebRTC is disabled.
     pub(crate) fingerprint: Option<[u8; 32]>,
     pub(crate) udp: Arc<UdpTransport>,
@@ -356,6 +356,7 @@ impl SipWorker {
         let shards = self.config.shards.load();
         let pending =
             shards.values().filter(|shard| shard.in_sync()).map(ShardConnection::pending).sum();
+        self.admission.set_media_overloaded(self.config.media.is_overloaded());
         let before = self.admission.stats();
         let outcome = self.admission.decide(
             self.config.clock.now_us(),
@@ -494,7 +495,7 @@ impl SipWorkerConfig {
         LegReconciler::new(
             self.reconciler.clone(),
             Endpoint::new(endpoint),
-            Arc::clone(&self.media),
+            Arc::new(self.media.clone()),
             io,
             view,
         )

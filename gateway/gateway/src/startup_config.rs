@@ -162,6 +162,16 @@ pub struct GatewayConfig {
         value_name = "N"
     )]
     pub lanes: usize,
+    /// Number of threads that send and receive RTP, up to 64. 0 starts one for each CPU core that
+    /// the process may use, within its container's CPU limit.
+    #[arg(long, env = "CORDBOARD_MEDIA_THREADS", default_value_t = 0, value_name = "N")]
+    #[arg(value_parser = clap::value_parser!(u8).range(..=64))]
+    pub media_threads: u8,
+    /// Refuse new calls with SIP 503 while a media thread is busy for more than this percentage of
+    /// the time. 100 never refuses.
+    #[arg(long, env = "CORDBOARD_MEDIA_LOAD_MAX", default_value_t = 80, value_name = "PERCENT")]
+    #[arg(value_parser = clap::value_parser!(u8).range(1..=100))]
+    pub media_load_max: u8,
     /// How long a new call waits for the cluster to elect a leader before the gateway rejects the
     /// call with SIP 503, in milliseconds.
     #[arg(long, env = "CORDBOARD_SETUP_WAIT_MS", default_value_t = 5_000, value_name = "MS")]
@@ -180,9 +190,6 @@ pub struct GatewayConfig {
     #[command(flatten)]
     pub trust: ClusterTls,
 
-    /// Number of threads that send and receive RTP media.
-    #[arg(skip = 1_usize)]
-    pub media_threads: usize,
     /// Resource limits and timeouts of the gateway, such as the maximum number of calls and
     /// connections.
     #[arg(skip)]
@@ -209,13 +216,26 @@ impl GatewayConfig {
         Self { id: id.to_owned(), sip, nodes, grpc: SocketAddr::new(sip.ip(), 0), ..config }
     }
 
+    /// Returns the number of media threads to start.
+    pub(crate) fn media_thread_count(&self) -> usize {
+        match self.media_threads {
+            0 => usable_cores().min(media::THREADS_MAX),
+            threads => threads.into(),
+        }
+    }
+
     /// Returns the number of SIP workers to start, which is at least 1.
     pub(crate) fn worker_count(&self) -> usize {
         match self.lanes {
-            0 => std::thread::available_parallelism().map_or(1, |cores| (cores.get() / 2).max(1)),
+            0 => (usable_cores() / 2).max(1),
             lanes => lanes.min(self.limits.workers_max),
         }
     }
+}
+
+/// Returns the number of cores that the CPU affinity and the cgroup's quota allow.
+fn usable_cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// Resource limits and timeouts. Reaching a limit refuses new work but never ends an established

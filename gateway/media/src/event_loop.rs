@@ -8,13 +8,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, TryRecvError};
 use std::time::{Duration, Instant};
 
-use mio::{Events, Interest, Poll, Token};
 use tokio::sync::mpsc::Sender;
 
 use self::ice_dtls::QueuedDtlsDatagram;
 pub(crate) use self::leg_socket::LegSocket;
 use self::leg_socket::{send_report, unprotect_in_place};
 use self::rtp_relay::DecodedAudioCache;
+pub(crate) use self::socket_poller::{PollerWaker, SocketPoller};
 use crate::announcement_playback::AnnouncementPlayback;
 use crate::call_capture::{CaptureOutbox, CaptureTarget, CaptureWriter, LegCapture};
 use crate::leg_table::{LegTable, LegWithSocket, MediaCommandIgnored};
@@ -24,6 +24,7 @@ use crate::media_leg::{ReceivedPacket, SAMPLES_PER_MS};
 use crate::prompt_store::EncodedPrompt;
 use crate::rtp_ports::RtpPortPool;
 use crate::speech_tap::{SpeechTap, TappedAudioSender};
+use crate::thread_load::LoadMeter;
 use crate::voice_bot::BotMediaPort;
 use crate::voicemail_recorder::RecordedAudioSender;
 use crate::webrtc::DtlsIdentity;
@@ -35,20 +36,24 @@ mod leg_socket;
 mod periodic_leg_checks;
 mod repacketization;
 mod rtp_relay;
-
-/// The `mio` token of the waker that signals new commands. Each leg's socket uses the leg's index
-/// in the leg table as its token.
-pub(crate) const WAKER: Token = Token(usize::MAX);
+mod socket_poller;
 
 /// The size of the receive buffer. A 20 ms RTP packet has 172 octets, and an Ethernet frame has
 /// 1,500.
 const DATAGRAM_BYTES_MAX: usize = 2_048;
 /// The maximum number of datagrams read from one socket before other sockets are served.
 const READS_MAX: usize = 16;
+/// A socket that is readable again within this time may hold a burst, so it is read until it is
+/// empty. Any other socket almost always holds one datagram.
+const BURST_INTERVAL_MS: u64 = 5;
+/// A thread with many legs starts at most one iteration in this time, because waking up costs more
+/// than relaying a packet. This is also the delay that it adds.
+const ITERATION_INTERVAL: Duration = Duration::from_millis(2);
+/// With fewer legs, an iteration would rarely collect more than one packet.
+const BATCHING_LEGS_MIN: usize = 20;
 /// The maximum number of gateway commands handled per event loop iteration, so that a burst of
 /// commands cannot delay audio.
 const COMMANDS_MAX: usize = 1_024;
-const EVENTS_MAX: usize = 1_024;
 
 /// A command from `MediaPlane` to a media thread.
 ///
@@ -107,7 +112,8 @@ pub(crate) enum MediaCommand {
 
 /// The resources and settings with which a media thread starts.
 pub(crate) struct MediaThreadContext {
-    pub(crate) poll: Poll,
+    pub(crate) poller: SocketPoller,
+    pub(crate) load: LoadMeter,
     pub(crate) commands: Receiver<MediaCommand>,
     /// True if the media thread has been woken and has not yet read its command queue. Senders skip
     /// the wake-up system call while this is set.
@@ -129,9 +135,8 @@ pub(crate) struct MediaThreadContext {
 pub(crate) struct MediaEventLoop {
     context: MediaThreadContext,
     leg_table: LegTable<LegSocket>,
-    /// The indices of the legs whose sockets must be read again, because the last event loop
-    /// iteration stopped after [`READS_MAX`] datagrams. Each leg appears at most once.
-    unread: VecDeque<u32>,
+    /// True if a socket still had datagrams after [`READS_MAX`] reads in this iteration.
+    datagrams_left: bool,
     /// The legs whose announcement or DTMF has just ended. Each entry holds the leg's index in the
     /// leg table and, if the gateway asked to be notified, the announcement's ID.
     finished_announcements: Vec<(u32, Option<u32>)>,
@@ -151,7 +156,7 @@ impl MediaEventLoop {
             capture: CaptureWriter::new(Arc::clone(&context.captured), context.unix_ms_at_start),
             context,
             leg_table: LegTable::new(),
-            unread: VecDeque::new(),
+            datagrams_left: false,
             finished_announcements: Vec::new(),
             next_housekeeping_ms: 0,
             dtls_queue: VecDeque::new(),
@@ -164,33 +169,43 @@ impl MediaEventLoop {
 
     /// Runs the media thread's event loop until the last `MediaPlane` handle is dropped.
     pub(crate) fn run(mut self) {
-        let mut events = Events::with_capacity(EVENTS_MAX);
+        let (mut readable, mut finished) = (Vec::new(), self.context.start.elapsed());
         while !self.context.stop.load(Ordering::Acquire) {
             let timeout = self.poll_timeout();
-            if let Err(error) = self.context.poll.poll(&mut events, timeout)
-                && error.kind() != std::io::ErrorKind::Interrupted
-            {
+            if timeout.is_none() {
+                self.context.load.reset();
+            }
+            if let Err(error) = self.context.poller.wait(timeout, &mut readable) {
                 tracing::error!(%error, "polling RTP sockets failed");
                 std::thread::sleep(Duration::from_millis(10));
             }
-            let now_ms = self.now_ms();
-            // Commands are handled before sockets are read, so that a command applies to every
-            // packet that arrived after it was sent.
-            self.drain_commands(now_ms);
-            self.play_due(now_ms);
-            self.resume_reads(now_ms);
-            for event in &events {
-                if event.token() != WAKER {
-                    self.read(now_ms, event.token().0 as u32);
-                }
+            let began = self.context.start.elapsed();
+            self.run_iteration(began.as_millis() as u64, &readable);
+            let waited = began.saturating_sub(finished);
+            finished = self.context.start.elapsed();
+            let worked = finished.saturating_sub(began);
+            self.context.load.record(waited, worked);
+            if self.leg_table.len() >= BATCHING_LEGS_MIN && !self.has_work_left() {
+                std::thread::sleep(ITERATION_INTERVAL.saturating_sub(worked));
             }
-            self.process_next_dtls(now_ms);
-            self.run_housekeeping(now_ms);
         }
     }
 
-    fn now_ms(&self) -> u64 {
-        self.context.start.elapsed().as_millis() as u64
+    fn run_iteration(&mut self, now_ms: u64, readable: &[u32]) {
+        // Commands are handled before sockets are read, so that a command applies to every
+        // packet that arrived after it was sent.
+        self.drain_commands(now_ms);
+        self.play_due(now_ms);
+        self.datagrams_left = false;
+        for index in readable {
+            self.read(now_ms, *index);
+        }
+        self.process_next_dtls(now_ms);
+        self.run_housekeeping(now_ms);
+    }
+
+    fn has_work_left(&self) -> bool {
+        self.datagrams_left || !self.dtls_queue.is_empty() || self.commands_left
     }
 
     fn count(&self, count: MediaCounter) {
@@ -199,7 +214,7 @@ impl MediaEventLoop {
 
     /// Returns how long the poll may block. `None` means until the next event.
     fn poll_timeout(&self) -> Option<Duration> {
-        if !self.unread.is_empty() || !self.dtls_queue.is_empty() || self.commands_left {
+        if self.has_work_left() {
             return Some(Duration::ZERO);
         }
         let housekeeping = self.needs_housekeeping().then_some(self.next_housekeeping_ms);
@@ -208,18 +223,11 @@ impl MediaEventLoop {
         Some(Duration::from_millis(next_ms).saturating_sub(self.context.start.elapsed()))
     }
 
-    fn resume_reads(&mut self, now_ms: u64) {
-        for _ in 0..self.unread.len() {
-            let Some(index) = self.unread.pop_front() else { return };
-            if let Some(open_leg) = self.leg_table.get_mut(index) {
-                open_leg.connection.has_unread_data = false;
-                self.read(now_ms, index);
-            }
-        }
-    }
-
     fn read(&mut self, now_ms: u64, index: u32) {
-        for _ in 0..READS_MAX {
+        let Some(open_leg) = self.leg_table.get_mut(index) else { return };
+        let last_read_ms = std::mem::replace(&mut open_leg.connection.last_read_ms, now_ms);
+        let is_burst = now_ms <= last_read_ms + BURST_INTERVAL_MS;
+        for _ in 0..if is_burst { READS_MAX } else { 1 } {
             let Some(open_leg) = self.leg_table.get_mut(index) else { return };
             match open_leg.connection.socket.recv_from(&mut self.incoming) {
                 Ok((length, from)) => self.receive(now_ms, index, length, from),
@@ -230,12 +238,7 @@ impl MediaEventLoop {
                 Err(_) => self.count(MediaCounter::ReceiveErrors),
             }
         }
-        if let Some(open_leg) = self.leg_table.get_mut(index)
-            && !open_leg.connection.has_unread_data
-        {
-            open_leg.connection.has_unread_data = true;
-            self.unread.push_back(index);
-        }
+        self.datagrams_left |= is_burst;
     }
 
     fn receive(&mut self, now_ms: u64, index: u32, length: usize, from: SocketAddr) {
@@ -306,15 +309,9 @@ impl MediaEventLoop {
                 Ok(())
             }
             MediaCommand::RemoveCall { call, legs } => {
-                let mut open_legs = self.leg_table.remove_call(call);
-                for open_leg in &mut open_legs {
-                    if self
-                        .context
-                        .poll
-                        .registry()
-                        .deregister(&mut open_leg.connection.socket)
-                        .is_err()
-                    {
+                let open_legs = self.leg_table.remove_call(call);
+                for open_leg in &open_legs {
+                    if self.context.poller.deregister(&open_leg.connection.socket).is_err() {
                         self.count(MediaCounter::RegisterErrors);
                     }
                 }
@@ -361,21 +358,15 @@ impl MediaEventLoop {
         }
     }
 
-    fn add_legs(&mut self, mut legs: Vec<LegWithSocket<LegSocket>>) {
-        for LegWithSocket { leg, connection } in &mut legs {
+    fn add_legs(&mut self, legs: Vec<LegWithSocket<LegSocket>>) {
+        for LegWithSocket { leg, connection } in &legs {
             let index = self.leg_table.slot_of(leg.key);
-            let token = Token(index as usize);
-            if let Err(error) = self.context.poll.registry().register(
-                &mut connection.socket,
-                token,
-                Interest::READABLE,
-            ) {
+            if let Err(error) = self.context.poller.register(&connection.socket, index) {
                 // The socket could not be registered with the poller, which only happens when the
                 // kernel is out of memory. The leg can still send audio but will receive none.
                 tracing::error!(%error, "cannot poll an RTP socket");
                 self.count(MediaCounter::RegisterErrors);
             }
-            connection.has_unread_data = false;
         }
         self.leg_table.add_legs(legs);
     }

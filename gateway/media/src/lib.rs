@@ -59,6 +59,7 @@ mod rtp_ports;
 mod speech_tap;
 mod srtp;
 mod thread_assignment;
+mod thread_load;
 mod timer_wheel;
 pub mod tone_detection;
 mod transcoding;

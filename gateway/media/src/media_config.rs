@@ -15,6 +15,8 @@ pub struct MediaConfig {
     /// The number of media threads, over which calls are spread. One thread handles a few thousand
     /// legs.
     pub threads: usize,
+    /// A thread that works for more than this percentage of the time is overloaded.
+    pub load_percent_max: u8,
     /// A folder of `NAME.wav` files (8 kHz, mono, 16 bit) that can be played as `NAME`.
     pub prompts: Option<PathBuf>,
     /// The limit on the combined duration, in seconds, of all audio prompts that are added at run
@@ -37,6 +39,7 @@ impl Default for MediaConfig {
             ip: IpAddr::V4(Ipv4Addr::LOCALHOST),
             ports: 16_384..=32_767,
             threads: 1,
+            load_percent_max: 80,
             prompts: None,
             prompts_seconds_max: crate::PROMPTS_SECONDS_MAX,
             rtp_timeout_ms: 0,

@@ -7,12 +7,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-use mio::net::UdpSocket;
-use mio::{Poll, Waker};
-
 use crate::announcement_playback::{AnnouncementPlayback, resolve_parts};
 use crate::call_capture::{CaptureBatch, CaptureOutbox, CaptureTarget};
-use crate::event_loop::{LegSocket, MediaCommand, MediaEventLoop, MediaThreadContext, WAKER};
+use crate::event_loop::{
+    LegSocket, MediaCommand, MediaEventLoop, MediaThreadContext, PollerWaker, SocketPoller,
+};
 use crate::leg_table::LegWithSocket;
 use crate::media_config::MediaConfig;
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
@@ -27,6 +26,7 @@ use crate::prompt_store::PromptStore;
 use crate::rtp_ports::{self, RtpPortAllocation, RtpPortPool};
 use crate::speech_tap::TappedAudioSender;
 use crate::thread_assignment::MediaThreadAssignment;
+use crate::thread_load::{LoadMeter, ThreadLoad};
 use crate::voice_bot::BotMediaPort;
 use crate::voicemail_recorder::RecordedAudioSender;
 use crate::webrtc::DtlsIdentity;
@@ -68,7 +68,8 @@ struct MediaPlaneState {
 /// The command channel, waker, counters and captured audio of one media thread.
 struct MediaThreadHandle {
     commands: SyncSender<MediaCommand>,
-    waker: Waker,
+    waker: PollerWaker,
+    load: Arc<ThreadLoad>,
     wake_pending: Arc<AtomicBool>,
     counters: Arc<MediaThreadCounters>,
     captured: Arc<CaptureOutbox>,
@@ -86,6 +87,7 @@ impl MediaPlane {
             ip,
             ports: range,
             threads,
+            load_percent_max,
             prompts: folder,
             prompts_seconds_max,
             rtp_timeout_ms,
@@ -121,18 +123,19 @@ impl MediaPlane {
         let unix_ms_at_start =
             SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_millis() as u64);
         for number in 0..threads {
-            let poll = Poll::new().map_err(MediaError::Start)?;
-            let waker = Waker::new(poll.registry(), WAKER).map_err(MediaError::Start)?;
+            let poller = SocketPoller::new().map_err(MediaError::Start)?;
             let (commands, command_receiver) = sync_channel(COMMAND_QUEUE_CAPACITY);
             let worker = MediaThreadHandle {
                 commands,
-                waker,
+                waker: poller.waker(),
+                load: Arc::default(),
                 wake_pending: Arc::default(),
                 counters: Arc::default(),
                 captured: Arc::default(),
             };
             let context = MediaThreadContext {
-                poll,
+                poller,
+                load: LoadMeter::new(Arc::clone(&worker.load), load_percent_max),
                 commands: command_receiver,
                 wake_pending: Arc::clone(&worker.wake_pending),
                 stop: Arc::clone(&shared.stop),
@@ -165,6 +168,16 @@ impl MediaPlane {
     /// Returns a counter's total over all threads since startup.
     pub fn count(&self, count: MediaCounter) -> u64 {
         self.shared.workers.iter().map(|worker| worker.counters.get(count)).sum()
+    }
+
+    /// Returns the share of the last second for which the busiest thread was working, from 0 to 1.
+    pub fn load(&self) -> f32 {
+        self.shared.workers.iter().map(|worker| worker.load.ratio()).fold(0.0, f32::max)
+    }
+
+    /// Returns true if any thread is too busy for new calls (see [`MediaConfig::load_percent_max`]).
+    pub fn is_overloaded(&self) -> bool {
+        self.shared.workers.iter().any(|worker| worker.load.is_overloaded())
     }
 
     /// Returns the SHA-256 fingerprint of the DTLS certificate, which is regenerated whenever the
@@ -200,8 +213,7 @@ impl MediaPlane {
         match self.shared.ports.open(key)? {
             RtpPortAllocation::Existing(port) => Ok(port),
             RtpPortAllocation::New(port, socket) => {
-                let connection =
-                    LegSocket { socket: UdpSocket::from_std(socket), port, has_unread_data: false };
+                let connection = LegSocket { socket, port, last_read_ms: 0 };
                 let open_leg = LegWithSocket { leg: MediaLeg::new(key, seed), connection };
                 if self.shared.send(key, MediaCommand::AddLegs { legs: vec![open_leg] }) {
                     return Ok(port);

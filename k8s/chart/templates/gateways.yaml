@@ -214,6 +214,12 @@ spec:
   metrics:
     - type: Resource
       resource: { name: cpu, target: { type: Utilization, averageUtilization: {{ $settings.autoscaling.cpuPercent }} } }
+    {{- with $settings.autoscaling.mediaLoadPercent }}
+    - type: Pods
+      pods:
+        metric: { name: cordboard_gateway_media_load_ratio }
+        target: { type: AverageValue, averageValue: {{ mul . 10 }}m }
+    {{- end }}
   behavior:
     # Remove one gateway at a time, and only after sustained low load, because each must first hand over its calls.
     scaleDown:

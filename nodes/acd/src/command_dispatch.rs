@@ -200,6 +200,7 @@ impl Tenant {
                 self.monitoring.confirm_audit(request.ask);
                 Ok(CommandAccepted)
             }
+            Kind::ReportGatewayOverload(report) => self.report_gateway_overload(&report),
             Kind::DrainGateway(request) => self.drain_gateway(
                 &request.gateway,
                 request.incarnation,

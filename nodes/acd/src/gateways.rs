@@ -73,6 +73,7 @@ impl Tenant {
         gateway.previous_incarnation = std::mem::replace(&mut gateway.incarnation, incarnation);
         gateway.up = true;
         gateway.draining = false;
+        gateway.overloaded = false;
         gateway.since = self.now;
         let previous_sip: Name = std::mem::replace(&mut gateway.sip, sip).into();
         if self.supports_failover() {
@@ -94,6 +95,15 @@ impl Tenant {
             self.adopt_orphaned_calls(key, out);
             self.gateways.mark_draining_calls(&self.calls);
         }
+    }
+
+    pub(crate) fn report_gateway_overload(
+        &mut self,
+        report: &api_types::v1::ReportGatewayOverload,
+    ) -> Result<CommandAccepted, CommandRejection> {
+        let key = self.gateways.gateway_key(&report.gateway, report.incarnation)?;
+        self.gateways[key].overloaded = report.overloaded;
+        Ok(CommandAccepted)
     }
 
     pub(crate) fn lose_gateway(

@@ -372,7 +372,8 @@ impl GatewayMetrics {
                  The verdicts `refused_source` and `refused_rate` count requests rejected with SIP 503 by the \
                  per-source (or per-trunk) rate limit and by the overall rate limit. The verdict `refused_delay` \
                  counts requests rejected with SIP 503 because they waited too long to be processed. The verdict \
-                 `refused_pending` counts requests rejected with SIP 503 because the cluster had a backlog. The \
+                 `refused_pending` counts requests rejected with SIP 503 because the cluster had a backlog, \
+                 and `refused_media` calls rejected because the media threads were nearly full. The \
                  verdict `refused_again` counts retransmitted requests that were rejected with SIP 503. The verdict \
                  `dropped` counts packets that got no response because they were not SIP or came from a source that \
                  was flooding the gateway",
@@ -466,6 +467,7 @@ impl GatewayMetrics {
 
     /// Sets the media plane metrics to their current values.
     pub(crate) fn media(&self, plane: &media::MediaPlane) {
+        self.media.load.set(plane.load().into());
         self.media.set(plane.open_legs(), |counter| plane.count(counter));
     }
 

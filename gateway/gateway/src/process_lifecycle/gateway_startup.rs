@@ -9,6 +9,7 @@ use std::{
 use anyhow::Context as _;
 use media::{MediaConfig, MediaEvent, MediaEventReceiver, MediaPlane};
 use mtls::{AccessRole, GrpcChannelPool};
+use proto::v1::{ReportGatewayOverload, command::Kind};
 use tokio::{
     net::TcpListener,
     runtime::{Builder, Handle, Runtime},
@@ -39,6 +40,7 @@ use crate::{
     reconciler::ReconcilerConfig,
     refused_calls::{RefusedCallLog, report_refused_calls},
     registered_phones::RegisteredPhones,
+    shard_connection::OverloadCheck,
     shard_connector::ShardConnector,
     shard_messages::GatewayIdentity,
     sip_listener_probe::{ListenerProbeSettings, SipListenerProbe},
@@ -284,7 +286,7 @@ impl GatewayStartupContext {
             directory: self.directory(),
             router: self.router.clone(),
             shards: Arc::clone(&status.shards),
-            media: Arc::new(status.media.clone()),
+            media: status.media.clone(),
             fingerprint: (!config.no_srtp).then(|| status.media.fingerprint()),
             udp: Arc::clone(&services.udp),
             tcp: services.tcp.clone(),
@@ -332,6 +334,7 @@ impl GatewayStartupContext {
             sip_trace: Arc::clone(&self.sip_trace),
             traces,
             router: self.router.clone(),
+            is_overloaded: overload_check(self.status.media.clone(), self.directory()),
         }
     }
 
@@ -373,7 +376,7 @@ impl GatewayStartupContext {
     fn spawn_diagnostics(&mut self) {
         self.tasks.spawn(serve_trace_queries(
             self.identity.clone(),
-            self.node_channels(),
+            self.directory_channels.clone(),
             self.config.nodes.clone(),
             Arc::clone(&self.sip_trace),
             self.directory(),
@@ -438,6 +441,16 @@ fn new_status(
         cluster_tls: config.trust.clone(),
         sip_tls: tls.cloned(),
         prompts_loaded: Arc::default(),
+    })
+}
+
+/// Returns a function that tells whether to report an overload to the shards. That requires a
+/// cluster version that knows the command.
+fn overload_check(media: MediaPlane, directory: SharedDirectory) -> OverloadCheck {
+    let version_min = Kind::ReportGatewayOverload(ReportGatewayOverload::default()).since();
+    Arc::new(move || {
+        media.is_overloaded()
+            && directory.load().as_ref().is_some_and(|view| view.cluster_version >= version_min)
     })
 }
 
@@ -524,7 +537,8 @@ fn start_media(
     let (media, events) = MediaPlane::start(MediaConfig {
         ip,
         ports: config.rtp_first..=config.rtp_last,
-        threads: config.media_threads,
+        threads: config.media_thread_count(),
+        load_percent_max: config.media_load_max,
         prompts: config.prompts.clone(),
         rtp_timeout_ms: config.limits.rtp_timeout_ms,
         // Disable the media plane's limit on cached prompt audio, because `PromptLoader` enforces a

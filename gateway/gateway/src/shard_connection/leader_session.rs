@@ -10,8 +10,8 @@ use std::{
 
 use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use proto::v1::{
-    SubmitReply, SubmitRequest, WatchReply, WatchRequest, shard_client::ShardClient,
-    watch_reply::Kind,
+    Command, ReportGatewayOverload, SubmitReply, SubmitRequest, WatchReply, WatchRequest, command,
+    shard_client::ShardClient, watch_reply::Kind,
 };
 use tokio::{
     sync::{mpsc, watch},
@@ -28,7 +28,7 @@ use super::{
 };
 use crate::{
     grpc_channels::MESSAGE_BYTES_MAX,
-    shard_messages::{CommandOutcome, ShardCommand},
+    shard_messages::{CommandOutcome, CommandUrgency, ShardCommand},
     worker_router::{ShardLeaderUpdate, SipWorkerMessage},
 };
 
@@ -84,6 +84,7 @@ pub(super) async fn serve(
         state,
         received,
         draining: false,
+        reported_overload: Some(false),
     };
     loop {
         search.set_endpoints(endpoint_updates.borrow_and_update().clone());
@@ -125,6 +126,8 @@ struct ShardConnectionTask {
     state: Arc<ShardConnectionState>,
     received: Vec<ShardCommand>,
     draining: bool,
+    /// The overload state that the shard has been told, or `None` if it must be told again.
+    reported_overload: Option<bool>,
 }
 
 /// The `Submit` gRPC stream to the current leader, which carries commands and their replies.
@@ -160,6 +163,7 @@ impl ShardConnectionTask {
         // sends keep-alives, even before it has finished registering this gateway.
         let mut silence_deadline = Instant::now() + Duration::from_millis(SILENCE_MS_MAX);
         loop {
+            self.report_overload();
             let wake = self
                 .flush(submit_stream.as_mut())
                 .map_or(silence_deadline, |due| due.min(silence_deadline));
@@ -269,7 +273,26 @@ impl ShardConnectionTask {
         delivered
     }
 
+    /// Tells the shard when the gateway's overload begins or ends. The leader's keep-alives ensure
+    /// that this runs several times a second.
+    fn report_overload(&mut self) {
+        let overloaded = (self.config.is_overloaded)();
+        if self.reported_overload.replace(overloaded) == Some(overloaded) {
+            return;
+        }
+        let (gateway, incarnation) =
+            (self.config.identity.gateway.clone(), self.config.identity.incarnation);
+        let report = ReportGatewayOverload { gateway, incarnation, overloaded };
+        let command = Command { kind: Some(command::Kind::ReportGatewayOverload(report)) };
+        let urgency = CommandUrgency::Urgent;
+        self.state.pending.fetch_add(1, Ordering::Relaxed);
+        let request = ShardCommand { command, urgency, worker: 0, ticket: None };
+        self.pending.submit(self.config.clock.now_ms(), request);
+    }
+
     fn on_sync_completed(&mut self) -> bool {
+        // The shard may have forgotten this gateway while it was disconnected.
+        self.reported_overload.take_if(|overloaded| *overloaded);
         let now_ms = self.config.clock.now_ms();
         tracing::info!(tenant = self.config.tenant, "synchronised with the shard leader");
         self.pending.resend_all(now_ms);

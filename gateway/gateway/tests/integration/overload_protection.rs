@@ -2,12 +2,18 @@
 
 use std::time::{Duration, Instant};
 
-use gateway::Gateway;
+use gateway::{Gateway, GatewayConfig};
 use proto::v1::{self, EndCause, command::Kind};
+use tokio::net::UdpSocket;
 
 use crate::{
-    basic_calls::play_music, config, mock_cluster::MockCluster, monitoring_and_lifecycle::http_get,
-    ready_gateway, test_sip_peer::SipPeer,
+    basic_calls::{play_music, rtp},
+    config,
+    mock_cluster::MockCluster,
+    monitoring_and_lifecycle::http_get,
+    ready_gateway,
+    test_sip_peer::SipPeer,
+    wait_until,
 };
 
 /// Starts a gateway that is rate limited to 40 SIP requests per second, with a burst of 4. The
@@ -62,6 +68,58 @@ async fn overload_refuses_new_calls_but_not_established_or_emergency_calls() {
     ] {
         assert!(text.contains(line), "{line}: {text}");
     }
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn busy_media_thread_refuses_new_calls_and_is_reported_until_it_recovers() {
+    let cluster = MockCluster::start(1).await;
+    cluster.edit_config(|view| {
+        view.rules = 14;
+        view.numbers.push(v1::NumberRoute { number: "112".into(), shard: 1 });
+        view.emergency = vec!["112".into()];
+    });
+    let gateway = ready_gateway(GatewayConfig { media_load_max: 1, ..config(&cluster) }).await;
+    let mut caller = SipPeer::udp(gateway.sip()).await;
+    caller.send(&caller.invite("first", "5000")).await;
+    let call = cluster.wait_for_offer().await.call;
+    cluster.order(call, 1, play_music());
+    let ok = caller.expect("SIP/2.0 200").await;
+    caller.send(&caller.in_dialog("ACK", 1, "first", &ok)).await;
+    let last_report = || {
+        let reports = cluster.find_commands(|kind| match kind {
+            Kind::ReportGatewayOverload(report) => Some(report.overloaded),
+            _ => None,
+        });
+        reports.last().copied()
+    };
+    let is_offered = |number: &'static str| {
+        move |kind: &Kind| matches!(kind, Kind::OfferCall(it) if it.number == number).then_some(())
+    };
+
+    let (socket, port) = (UdpSocket::bind("127.0.0.1:0").await.unwrap(), ok.audio_port());
+    let flood = tokio::spawn(async move {
+        for sequence in (0..=u16::MAX).cycle().take(10_000_000) {
+            let _ = socket.send_to(&rtp(sequence, 0), ("127.0.0.1", port)).await;
+        }
+    });
+    wait_until("the overload is reported", || last_report().filter(|it| *it)).await;
+    caller.send(&caller.invite("second", "5000")).await;
+    assert!(!caller.expect("SIP/2.0 503").await.header("Retry-After").is_empty());
+    caller.send(&caller.invite("help", "112")).await;
+    cluster.wait_for_command("the emergency call", is_offered("112")).await;
+    let text = http_get(gateway.http().unwrap(), "/metrics").await;
+    assert!(text.contains(r#"admission_total{verdict="refused_media"} 1"#), "{text}");
+    let load = text.lines().find_map(|it| it.strip_prefix("cordboard_gateway_media_load_ratio "));
+    assert!(load.unwrap().parse::<f64>().unwrap() > 0.008, "{text}");
+
+    flood.abort();
+    caller.send(&caller.in_dialog("BYE", 2, "first", &ok)).await;
+    assert_eq!(cluster.wait_for_end(call, 1).await.cause(), EndCause::Hangup);
+    wait_until("the recovery is reported", || last_report().filter(|it| !*it)).await;
+    caller.send(&caller.invite("third", "5000")).await;
+    let offers = || cluster.find_commands(is_offered("5000")).len();
+    wait_until("the next call is admitted", || (offers() == 2).then_some(())).await;
     gateway.stop().await;
 }
 

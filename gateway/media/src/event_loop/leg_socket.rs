@@ -1,8 +1,6 @@
 //! A leg's UDP socket, with SRTP encryption and decryption of the packets that pass through it.
 
-use std::net::SocketAddr;
-
-use mio::net::UdpSocket;
+use std::net::{SocketAddr, UdpSocket};
 
 use crate::leg_table::LegWithSocket;
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
@@ -16,9 +14,7 @@ use crate::rtp::HEADER_BYTES;
 pub(crate) struct LegSocket {
     pub(crate) socket: UdpSocket,
     pub(crate) port: u16,
-    /// True if this socket is queued in `MediaEventLoop::unread` to be read again, because it may
-    /// hold more datagrams.
-    pub(crate) has_unread_data: bool,
+    pub(crate) last_read_ms: u64,
 }
 
 /// Decrypts a datagram in place and returns its new length, or `None` if SRTP rejects it.

@@ -2,7 +2,7 @@
 //! converted between A-law and mu-law where needed.
 
 use crate::test_helpers::{
-    DTMF, TestPhone, connect_legs, key, legs, next_event, prompt, start, wait_until,
+    DTMF, TestPhone, connect_legs, key, legs, next_event, prompt, start, start_with, wait_until,
 };
 use media::rtp::RtpHeader;
 use media::{
@@ -320,4 +320,30 @@ fn legs_are_bridged_over_ipv6() {
         b.recv(&mut buffer).is_ok()
     });
     assert_eq!(buffer[12..172], [7; 160]);
+}
+
+/// With this many legs, each thread pauses between iterations and expects one packet per socket.
+#[test]
+fn busy_threads_relay_single_packets_and_bursts_in_order() {
+    let (plane, _events) = start_with(2, 23_000..=23_099);
+    let connect = |call: u64| {
+        let keys = [1, 2].map(|leg| media::MediaLegId { call, leg });
+        let phones = keys.map(|_| TestPhone::new(Codec::Pcmu));
+        let port = phones[0].open(&plane, keys[0]);
+        phones[1].open(&plane, keys[1]);
+        connect_legs(&plane, &keys);
+        (phones, port)
+    };
+    let mut calls: Vec<_> = (0..30).map(connect).collect();
+    for burst in [1, 2, 17, 20, 1] {
+        for ([speaker, _], port) in &mut calls {
+            (0..burst).for_each(|number| speaker.send_audio(*port, &[number; 160]));
+        }
+        for ([_, listener], _) in &calls {
+            // Keep-alives are silent packets.
+            let packets = std::iter::repeat_with(|| listener.receive().payload[0]);
+            let heard: Vec<u8> = packets.filter(|it| *it != 0xFF).take(burst.into()).collect();
+            assert_eq!(heard, Vec::from_iter(0..burst));
+        }
+    }
 }

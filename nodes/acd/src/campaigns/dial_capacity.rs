@@ -50,7 +50,8 @@ impl DialCapacity {
 impl Tenant {
     pub(super) fn dial_capacity(&self, campaign: &CampaignState, now: Timestamp) -> DialCapacity {
         let settings = &campaign.settings;
-        if self.gateways.least_loaded(&self.calls).is_none() || now < campaign.backoff_until {
+        let gateway = self.gateways.least_loaded(&self.calls);
+        if gateway.is_none_or(|key| self.gateways[key].overloaded) || now < campaign.backoff_until {
             return DialCapacity::none("no-gateway");
         }
         let tenant_max = self.limits.calls_max * TENANT_CALLS_PERCENT / 100;

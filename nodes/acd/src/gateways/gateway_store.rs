@@ -122,9 +122,13 @@ impl GatewayStore {
     }
 
     /// Returns the connected, non-draining gateway with the fewest calls. Ties go to the lowest ID.
+    /// An overloaded gateway is chosen only if there is no other.
     pub(crate) fn least_loaded(&self, calls: &CallStore) -> Option<GatewayKey> {
         let connected = self.in_id_order().filter(|(_, gateway)| gateway.up && !gateway.draining);
-        connected.map(|(key, _)| key).min_by_key(|key| calls.calls_on(*key).len())
+        let load = |(key, gateway): &(GatewayKey, &Gateway)| {
+            (gateway.overloaded, calls.calls_on(*key).len())
+        };
+        connected.min_by_key(load).map(|(key, _)| key)
     }
 
     /// Marks all calls on draining gateways as candidates for a move to another gateway once the

@@ -244,6 +244,7 @@ impl TenantView<'_> {
                 legs: calls.iter().map(|call| self.tenant.calls[*call].legs().len() as u32).sum(),
                 calls: calls.len() as u32,
                 draining: gateway.draining,
+                overloaded: gateway.overloaded,
                 since_ms: gateway.since,
             })
             .collect()

@@ -359,6 +359,13 @@ impl GoldenScriptRunner {
                     held: *word == "phone-holds",
                 }));
             }
+            [word @ ("overloaded" | "relieved"), gateway] => {
+                self.send(Kind::ReportGatewayOverload(api_types::v1::ReportGatewayOverload {
+                    gateway: (*gateway).to_owned(),
+                    incarnation: setting("life").parse().unwrap_or(1),
+                    overloaded: *word == "overloaded",
+                }))
+            }
             [word @ ("drain" | "undrain"), gateway] => {
                 self.send(Kind::DrainGateway(DrainGateway {
                     gateway: (*gateway).to_owned(),

@@ -30,6 +30,9 @@ pub(crate) enum GatewayCommand {
     /// - `calls`, `legs`: The number of calls and call legs that the gateway is handling.
     ///
     /// - `draining`: True if the gateway is being drained, and therefore receives no new calls.
+    ///
+    /// - `overloaded`: True if the gateway refuses new calls because its media threads are nearly
+    ///   full.
     List(GatewayFilter),
     /// Drain a SIP gateway: move its calls to other gateways and stop sending new calls to the
     /// drained gateway.
@@ -81,6 +84,7 @@ struct GatewayView {
     since_ms: u64,
     calls: u32,
     draining: bool,
+    overloaded: bool,
 }
 
 pub(super) async fn run(
@@ -186,7 +190,7 @@ impl GatewayView {
 
 impl From<GatewayInfo> for GatewayView {
     fn from(gateway: GatewayInfo) -> Self {
-        let GatewayInfo { id, sip, up, legs, since_ms, calls, draining } = gateway;
-        Self { id, sip, up, legs, since_ms, calls, draining }
+        let GatewayInfo { id, sip, up, legs, since_ms, calls, draining, overloaded } = gateway;
+        Self { id, sip, up, legs, since_ms, calls, draining, overloaded }
     }
 }

@@ -905,6 +905,7 @@ export interface Command {
   revoke_permits?: RevokePermits;
   decide_preview?: DecidePreview;
   report_machine_detection?: ReportMachineDetection;
+  report_gateway_overload?: ReportGatewayOverload;
 }
 
 export interface CommandSettled {
@@ -1774,6 +1775,7 @@ export interface GatewayInfo {
   since_ms: number;
   calls: number;
   draining: boolean;
+  overloaded: boolean;
 }
 
 export interface GatewayList {
@@ -2843,6 +2845,12 @@ export interface Report {
 }
 
 export type ReportEvery = 'REPORT_EVERY_UNSPECIFIED' | 'REPORT_EVERY_DAY' | 'REPORT_EVERY_WEEK';
+
+export interface ReportGatewayOverload {
+  gateway: string;
+  incarnation: number;
+  overloaded: boolean;
+}
 
 export interface ReportList {
   mails: ReportMail[];

@@ -20,9 +20,11 @@ use prometheus_client::{
     metrics::{counter::Counter, family::Family, gauge::Gauge},
     registry::Registry,
 };
-use tokio::time::sleep;
 
-use crate::resource_limits::{self, ResourceLimit};
+use crate::{
+    poll_timer::next_poll,
+    resource_limits::{self, ResourceLimit},
+};
 
 /// How often the transport's counters are copied into the metrics.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -234,7 +236,7 @@ impl TransportCounters {
     pub(crate) async fn run(self, metrics: ClusterMetrics) {
         loop {
             self.copy_into(&metrics);
-            sleep(POLL_INTERVAL).await;
+            next_poll(POLL_INTERVAL).await;
         }
     }
 

@@ -251,6 +251,7 @@ impl ClusterQuerier {
                         known.up |= reported.up;
                         known.calls += reported.calls;
                         known.draining |= reported.draining;
+                        known.overloaded |= reported.overloaded;
                     }
                     None => drop(gateways.insert(reported.id.clone(), reported)),
                 }

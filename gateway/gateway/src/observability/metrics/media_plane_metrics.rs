@@ -1,5 +1,7 @@
 //! Media plane metrics: the open call legs, and counters of RTP packets and other events.
 
+use std::sync::atomic::AtomicU64;
+
 use media::MediaCounter;
 use prometheus_client::{
     metrics::{counter::Counter, family::Family, gauge::Gauge},
@@ -11,6 +13,7 @@ use super::Labels;
 #[derive(Default)]
 pub(super) struct MediaPlaneMetrics {
     legs: Gauge,
+    pub(super) load: Gauge<f64, AtomicU64>,
     events: Family<Labels, Counter>,
     /// The same values in the single gauge of earlier releases.
     deprecated: Family<Labels, Gauge>,
@@ -20,6 +23,9 @@ impl MediaPlaneMetrics {
     pub(super) fn new(registry: &mut Registry) -> Self {
         let metrics = Self::default();
         registry.register("media_legs", "Current call legs with media", metrics.legs.clone());
+        let help = "Share of the last second for which the busiest media thread was working, from 0 to 1. Above \
+                    `--media-load-max`, new calls are refused";
+        registry.register("media_load_ratio", help, metrics.load.clone());
         let help = "RTP packets and other media events, by the `event` label. The event `packets_early` counts RTP \
                     packets for a call leg whose remote address is not known yet, and `packets_unsupported` counts \
                     those of a type that the receiving party does not support";

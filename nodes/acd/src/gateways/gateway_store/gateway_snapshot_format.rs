@@ -12,6 +12,7 @@ stored! {
         up: bool = 6,
         since: uint64 = 7,
         draining: bool = 8,
+        overloaded: bool = 9,
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `SavedTenant::from` replaces with the gateway's table index.

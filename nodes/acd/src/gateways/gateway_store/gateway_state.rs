@@ -13,6 +13,8 @@ pub(crate) struct Gateway {
     pub(crate) up: bool,
     /// True while the gateway is being drained: it hands over its calls and takes over no others.
     pub(crate) draining: bool,
+    /// True while the gateway reports that its media threads are nearly full.
+    pub(crate) overloaded: bool,
     /// The time at which the gateway last connected, disconnected or restarted.
     pub(crate) since: Timestamp,
 }
@@ -27,6 +29,7 @@ impl Gateway {
             sip,
             up: true,
             draining: false,
+            overloaded: false,
             since: now,
         }
     }

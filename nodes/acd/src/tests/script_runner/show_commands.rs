@@ -189,6 +189,7 @@ impl GoldenScriptRunner {
                     .incarnation;
                     let up = match (gateway.up, gateway.draining) {
                         (true, true) => "draining",
+                        (true, false) if gateway.overloaded => "overloaded",
                         (true, false) => "up",
                         (false, _) => "lost",
                     };

@@ -139,6 +139,11 @@ impl GatewayWatchStreams {
         }
     }
 
+    /// Returns true if a disconnected gateway's lease is running.
+    pub(super) fn has_leases(&self) -> bool {
+        !self.lease_expiries.is_empty()
+    }
+
     /// Returns a `LoseGateway` command for each gateway that did not reconnect in time.
     ///
     /// Raft may refuse the proposal. The command is therefore returned again periodically, until
