@@ -42,8 +42,8 @@ pub struct RaftHost<M: StateMachine> {
     may_quiesce: bool,
     liveness: PeerLiveness,
     /// The other nodes that have a replica of any shard on this `RaftHost` and therefore get its
-    /// heartbeats. The set is refreshed periodically.
-    neighbours: BTreeSet<u64>,
+    /// heartbeats, each with the tick of its last one. The list is refreshed periodically.
+    neighbours: BTreeMap<u64, u64>,
     counters: RaftHostCounters,
     logger: slog::Logger,
 }
@@ -61,7 +61,7 @@ impl<M: StateMachine> RaftHost<M> {
             batches: 0,
             snapshot_scheduler: SnapshotScheduler::default(),
             may_quiesce: false,
-            neighbours: BTreeSet::new(),
+            neighbours: BTreeMap::new(),
             counters: RaftHostCounters::default(),
             logger: slog::Logger::root(slog::Discard, slog::o!()),
         }
@@ -114,23 +114,59 @@ impl<M: StateMachine> RaftHost<M> {
         self.counters.wakes_by_silence += wakes as u64;
     }
 
+    /// Returns how many ticks the owner may wait and then run together. It is more than one only
+    /// while all groups are quiesced and no peer is close to its election timeout.
+    pub fn ticks_until_work(&self) -> u64 {
+        let interval = self.heartbeat_interval();
+        let is_idle = self.is_quiesced() && !self.liveness.may_fall_silent_within(interval);
+        if is_idle { interval - self.liveness.now % interval } else { 1 }
+    }
+
+    fn is_quiesced(&self) -> bool {
+        self.groups.values().all(RaftGroup::is_quiesced)
+    }
+
+    fn heartbeat_interval(&self) -> u64 {
+        self.config.heartbeat_ticks.max(1) as u64
+    }
+
     /// Sends one heartbeat per interval to every node that is a member of one of this `RaftHost`'s
     /// groups. Idle groups send no Raft heartbeats of their own, and use these shared heartbeats to
     /// detect node failures.
     fn send_heartbeats(&mut self) {
-        let beat = self.config.heartbeat_ticks.max(1) as u64;
-        if !self.may_quiesce || !self.liveness.now.is_multiple_of(beat) {
+        if !self.may_quiesce {
             return;
         }
-        if (self.liveness.now / beat) % NEIGHBOUR_REFRESH_HEARTBEATS == 1 {
-            self.neighbours = self.groups.values().flat_map(RaftGroup::members).collect();
+        let (now, interval) = (self.liveness.now, self.heartbeat_interval());
+        if now % (interval * NEIGHBOUR_REFRESH_HEARTBEATS) == interval {
+            let members = self.groups.values().flat_map(RaftGroup::members);
+            let last_sent = |node| self.neighbours.get(&node).copied().unwrap_or(0);
+            self.neighbours = members.map(|node| (node, last_sent(node))).collect();
             self.neighbours.remove(&self.config.node);
-            self.liveness.retain_nodes(|node| self.neighbours.contains(&node));
+            self.liveness.retain_nodes(|node| self.neighbours.contains_key(&node));
         }
-        let beat = Beat { host: self.config.host, hosts: self.config.hosts };
-        let message = PeerMessage { beat: Some(beat), ..PeerMessage::default() };
-        self.counters.host_heartbeats += self.neighbours.len() as u64;
-        self.outgoing.extend(self.neighbours.iter().map(|node| (*node, message.clone())));
+        // An idle owner wakes up only at multiples of the interval.
+        let are_all_due = now.is_multiple_of(interval) && self.is_quiesced();
+        let mut outgoing = mem::take(&mut self.outgoing);
+        self.add_heartbeats(&mut outgoing, |_, age, _| are_all_due || age >= interval);
+        self.outgoing = outgoing;
+    }
+
+    /// Adds a heartbeat for each neighbour for which `is_due` holds. It is given the node, the
+    /// ticks since its last heartbeat, and the messages.
+    fn add_heartbeats(
+        &mut self,
+        messages: &mut Vec<(u64, PeerMessage)>,
+        is_due: impl Fn(u64, u64, &[(u64, PeerMessage)]) -> bool,
+    ) {
+        let beat = Some(Beat { host: self.config.host, hosts: self.config.hosts });
+        for (node, last_sent) in &mut self.neighbours {
+            if is_due(*node, self.liveness.now - *last_sent, messages) {
+                *last_sent = self.liveness.now;
+                self.counters.host_heartbeats += 1;
+                messages.push((*node, PeerMessage { beat, ..PeerMessage::default() }));
+            }
+        }
     }
 
     /// Removes a replica, drops its pending work and ignores its later messages. Returns false if
@@ -322,6 +358,12 @@ impl<M: StateMachine> RaftHost<M> {
             }
         }
         self.snapshot_scheduler.drain();
+        if self.may_quiesce {
+            // An early heartbeat that joins other messages saves a packet and a wake-up later.
+            self.add_heartbeats(&mut out.messages, |node, age, messages| {
+                age > 0 && messages.iter().any(|(to, _)| *to == node)
+            });
+        }
         if !groups.is_empty() {
             self.batches += 1;
             self.counters.batches += 1;

@@ -52,6 +52,10 @@ impl<M: StateMachine> RaftGroup<M> {
             counters.proposals_lost += entries.len() as u64;
             return;
         }
+        // A tenant's followers learn of a commit with the next append or heartbeat, which saves
+        // four of the eight messages of an entry. The directory's followers serve reads, so they
+        // are told at once.
+        self.raw.skip_bcast_commit(self.shard != 0);
         let mut message = Message::default();
         message.set_msg_type(MessageType::MsgPropose);
         message.from = self.raw.raft.id;
@@ -93,6 +97,8 @@ impl<M: StateMachine> RaftGroup<M> {
                 .map(|(node, _)| *node)
         });
         if let Some(target) = target.filter(|target| *target != own) {
+            // A commit notification reveals a lost append sooner than the next heartbeat does.
+            self.raw.skip_bcast_commit(false);
             self.raw.transfer_leader(target);
         }
     }

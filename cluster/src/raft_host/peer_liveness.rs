@@ -38,6 +38,11 @@ impl PeerLiveness {
             self.last_heard.values().any(|heard| self.now - heard >= self.election_ticks);
     }
 
+    /// Returns whether a peer reaches the election timeout in this many ticks without a heartbeat.
+    pub(crate) fn may_fall_silent_within(&self, ticks: u64) -> bool {
+        self.last_heard.values().any(|heard| self.now + ticks - heard >= self.election_ticks)
+    }
+
     /// Records a heartbeat from a `RaftHost` on `node`. Returns false if the heartbeat is invalid.
     pub(crate) fn record_heartbeat(&mut self, node: u64, beat: Beat) -> bool {
         if beat.host >= beat.hosts || beat.hosts > HOSTS_MAX {

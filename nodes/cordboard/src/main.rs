@@ -25,6 +25,7 @@ use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use tokio::{runtime::Builder, task::LocalSet};
 
 use crate::cli_args::{CordboardCommand, DevCommand, NodeArgs};
 
@@ -55,7 +56,10 @@ fn main() -> ExitCode {
         CordboardCommand::Node(args) => {
             telemetry::init_log(args.config.log_format);
             raise_open_files_limit();
-            run_async(args.config.threads, || run_node(*args, stop_signal()))
+            match args.config.threads {
+                0 | 1 => run_on(Builder::new_current_thread(), || run_node(*args, stop_signal())),
+                threads => run_async(threads, || run_node(*args, stop_signal())),
+            }
         }
         CordboardCommand::Gateway(config) => {
             telemetry::init_log(config.log_format);
@@ -114,7 +118,8 @@ fn main() -> ExitCode {
 async fn run_node(args: NodeArgs, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
     let embedded = args.embedded_worker.then(|| worker::embed(&args.executor));
     let (worker, streams) = embedded.transpose()?.unzip();
-    let config = node::NodeConfig { voicemail_store: args.executor.voicemail_store, ..args.config };
+    let (voicemail_store, local_actor) = (args.executor.voicemail_store, args.config.threads <= 1);
+    let config = node::NodeConfig { voicemail_store, local_actor, ..args.config };
     let outcome = Box::pin(node::run(config, streams.unwrap_or_default(), stop)).await;
     if let Some(worker) = worker {
         worker.stop().await;
@@ -152,17 +157,24 @@ fn exit_on_panic() {
     }));
 }
 
-/// Creates a Tokio runtime and runs `work` on it. `work` is a closure, so that it can register
-/// signal handlers, which requires a running runtime.
+/// Runs `work` on the main thread, and the tasks that it spawns on `threads` other threads.
 fn run_async<F: Future<Output = anyhow::Result<()>>>(
     threads: usize,
     work: impl FnOnce() -> F,
 ) -> anyhow::Result<()> {
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(threads.max(1))
-        .enable_all()
-        .build()?;
-    let outcome = runtime.block_on(async { work().await });
+    let mut builder = Builder::new_multi_thread();
+    builder.worker_threads(threads.max(1));
+    run_on(builder, work)
+}
+
+/// Creates a Tokio runtime and runs `work` on it. `work` is a closure, so that it can register
+/// signal handlers, which requires a running runtime.
+fn run_on<F: Future<Output = anyhow::Result<()>>>(
+    mut builder: Builder,
+    work: impl FnOnce() -> F,
+) -> anyhow::Result<()> {
+    let runtime = builder.enable_all().build()?;
+    let outcome = LocalSet::new().block_on(&runtime, async { work().await });
     runtime.shutdown_timeout(std::time::Duration::from_millis(500));
     outcome
 }

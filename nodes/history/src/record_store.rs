@@ -11,9 +11,10 @@ use std::{
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicU64, Ordering},
-        mpsc::{Receiver, SyncSender, sync_channel},
+        mpsc::{Receiver, SyncSender, TrySendError, sync_channel},
     },
     thread,
+    time::Duration,
 };
 
 use cluster::{
@@ -51,6 +52,9 @@ pub const TIMESTAMP_SKEW_MS: u64 = 60_000;
 /// Capacity of the writer thread's queue. When it is full, applying entries blocks, which provides
 /// back-pressure.
 const WRITE_QUEUE_MAX: usize = 4_096;
+/// The writer thread rests this long when its queue is empty, unless somebody waits for it. Writing
+/// several entries per wake-up takes much less CPU.
+const WRITER_PAUSE: Duration = Duration::from_millis(50);
 /// Maximum number of ended calls cached in memory for call lists that do not search the disk.
 const ENDED_CALLS_MAX: usize = 10_000;
 /// Maximum number of stored CDRs and events that are scanned at startup to rebuild the cache of
@@ -101,6 +105,8 @@ enum RecordWriterTask {
 #[derive(Clone)]
 pub struct RecordStore {
     tasks: SyncSender<RecordWriterTask>,
+    /// Ends the writer thread's pause.
+    wake_writer: SyncSender<()>,
     outbox: CdrOutbox,
     ended_calls: Arc<Mutex<EndedCallCache>>,
     gaps: RecordGapTracker,
@@ -129,8 +135,10 @@ impl RecordStore {
         on_disk_full: fn(),
     ) -> anyhow::Result<Self> {
         let (work, receiver) = sync_channel(WRITE_QUEUE_MAX);
+        let (wake_writer, woken) = sync_channel(1);
         let records = Self {
             tasks: work,
+            wake_writer,
             tombstones: AppliedTombstones::load(&outbox)?,
             outbox,
             ended_calls: Arc::default(),
@@ -152,7 +160,7 @@ impl RecordStore {
             on_disk_full,
         };
         let thread = thread::Builder::new().name("records".into()).spawn(move || {
-            if let Err(error) = writer.run(&receiver) {
+            if let Err(error) = writer.run(&receiver, &woken) {
                 fatal(&error);
             }
         })?;
@@ -181,9 +189,20 @@ impl RecordStore {
     pub fn put(&self, shard: u32, index: u64, records: Vec<Record>) {
         self.cache_ended_calls(&records);
         self.buffered.fetch_add(records.len() as u64, Ordering::Relaxed);
-        // Sending fails only if the writer thread has ended, which means that the process is
-        // stopping.
-        let _ = self.tasks.send(RecordWriterTask::Put { shard, index, records });
+        if let Err(TrySendError::Full(task)) =
+            self.tasks.try_send(RecordWriterTask::Put { shard, index, records })
+        {
+            let _ = self.wake_writer.try_send(());
+            self.run_now(task);
+        }
+    }
+
+    /// Queues a task and ends the writer thread's pause. Returns false if the thread has ended,
+    /// which means that the process is stopping.
+    fn run_now(&self, task: RecordWriterTask) -> bool {
+        let is_queued = self.tasks.send(task).is_ok();
+        let _ = self.wake_writer.try_send(());
+        is_queued
     }
 
     fn cache_ended_calls(&self, records: &[Record]) {
@@ -229,7 +248,7 @@ impl RecordStore {
     /// Blocks until all earlier CDRs and events are in the database.
     pub fn flush(&self) {
         let (done, flushed) = sync_channel(1);
-        if self.tasks.send(RecordWriterTask::Barrier(done)).is_ok() {
+        if self.run_now(RecordWriterTask::Barrier(done)) {
             let _ = flushed.recv();
         }
     }
@@ -237,7 +256,7 @@ impl RecordStore {
     /// Blocks until all earlier CDRs and events are in the database, and stops the writer thread.
     pub fn stop(self) {
         let thread = self.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
-        let _ = self.tasks.send(RecordWriterTask::Stop);
+        self.run_now(RecordWriterTask::Stop);
         if let Some(thread) = thread {
             let _ = thread.join();
         }
@@ -357,8 +376,16 @@ struct RecordWriter {
 }
 
 impl RecordWriter {
-    fn run(&self, work: &Receiver<RecordWriterTask>) -> Result<(), RaftStoreError> {
-        while let Ok(work) = work.recv() {
+    fn run(
+        &self,
+        tasks: &Receiver<RecordWriterTask>,
+        woken: &Receiver<()>,
+    ) -> Result<(), RaftStoreError> {
+        let after_pause = |_| {
+            let _ = woken.recv_timeout(WRITER_PAUSE);
+            tasks.recv()
+        };
+        while let Ok(work) = tasks.try_recv().or_else(after_pause) {
             match work {
                 RecordWriterTask::Put { shard, index, records } => {
                     self.put(shard, index, &records)?

@@ -2,6 +2,7 @@
 //! sans-IO `ShardCore`, and performs the IO that the core requests.
 
 mod shard_actor_messages;
+mod tick_schedule;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use actix::{Actor, AsyncContext, Context, Handler, SpawnHandle};
+use actix::{Actor, ActorContext as _, AsyncContext, Context, Handler, SpawnHandle};
 use auth::Authenticator;
 use cluster::{LogWriterHandle, RaftHostCounters, peer_transport::PeerClient};
 use cluster_version::Feature;
@@ -18,12 +19,13 @@ use proto::v1::{CommandId, Record, SubmitReply, WatchReply};
 use tokio::sync::{mpsc, oneshot, watch};
 
 pub use shard_actor_messages::{
-    BatchDelayElapsed, ChangeMembers, CloseReplica, CloseSubmitStream, CloseWatchStream,
-    DeliverRaftMessages, DirectoryProposalOutcome, DrainEffects, LinearizableRead,
-    LinearizableReadCallback, LogBatchPersisted, OpenReplica, OpenWatchStream, PeerUnreachable,
-    ProposalReplySender, ProposeDirectory, ProposeTenantPlacement, ReadLocalReplicas, SnapshotDone,
-    SubmitCommands, SubscribeTenantChanges, TransferAllLeaderships, TransferLead,
+    ChangeMembers, CloseReplica, CloseSubmitStream, CloseWatchStream, DeliverRaftMessages,
+    DirectoryProposalOutcome, DrainEffects, LinearizableRead, LinearizableReadCallback,
+    LogBatchPersisted, OpenReplica, OpenWatchStream, PeerUnreachable, ProposalReplySender,
+    ProposeDirectory, ProposeTenantPlacement, ReadLocalReplicas, SnapshotDone, StopActor,
+    SubmitCommands, SubscribeTenantChanges, TimerElapsed, TransferAllLeaderships, TransferLead,
 };
+use tick_schedule::TickSchedule;
 
 use crate::{
     call_traces::CallTraceBuffer,
@@ -43,6 +45,8 @@ pub const MAILBOX_MAX: usize = 16_384;
 /// Maximum number of replies queued for one gRPC stream. A slower stream is closed, and its client
 /// reconnects.
 pub const STREAM_QUEUE_MAX: usize = 1_024;
+/// A timer that is at most this late is not set again.
+const TIMER_TOLERANCE: Duration = Duration::from_micros(500);
 
 /// The handles through which a shard actor performs IO and publishes state.
 pub struct ShardActorResources {
@@ -83,7 +87,7 @@ pub struct ShardActorResources {
     pub tick: Duration,
 }
 
-/// The actor that owns a set of shard replicas. It runs on its own arbiter thread.
+/// The actor that owns a set of shard replicas. Each actor runs on another thread.
 pub struct ShardActor {
     core: ShardCore,
     resources: ShardActorResources,
@@ -99,9 +103,9 @@ pub struct ShardActor {
     change_subscribers: BTreeMap<u32, Vec<mpsc::Sender<()>>>,
     next_token: ReadIndexToken,
     drain_due: bool,
-    wake: Option<(u64, SpawnHandle)>,
-    /// The time of the last Raft tick.
-    last_tick: Instant,
+    /// The timer for the next tick or batch of commands.
+    wake: Option<(Instant, SpawnHandle)>,
+    ticks: TickSchedule,
     /// The values of the Raft counters at the last metrics update. The next update adds only the
     /// difference to the Prometheus counters.
     reported_counters: RaftHostCounters,
@@ -114,6 +118,7 @@ impl ShardActor {
         let reported_counters = RaftHostCounters::default();
         Self {
             core,
+            ticks: TickSchedule::new(resources.tick, Instant::now()),
             resources,
             clients: BTreeMap::new(),
             watchers: BTreeMap::new(),
@@ -124,7 +129,6 @@ impl ShardActor {
             next_token: 0,
             drain_due: false,
             wake: None,
-            last_tick: Instant::now(),
             reported_counters,
         }
     }
@@ -137,18 +141,19 @@ impl ShardActor {
             self.drain_due = true;
             context.notify(DrainEffects {});
         }
-        // Run an overdue Raft tick here, because a continuous stream of messages can starve the
-        // tick timer. Heartbeats would then stop, and another node would become leader.
-        if self.last_tick.elapsed() >= self.resources.tick {
-            self.tick();
-        }
     }
 
-    fn tick(&mut self) {
-        self.last_tick = Instant::now();
+    /// Updates the core's clock, and runs the Raft ticks that are due. Every message does this,
+    /// because a continuous stream of messages can starve the timer. Heartbeats would then stop,
+    /// and another node would become leader.
+    fn advance_time(&mut self) {
         self.core.set_now(now_us());
+        let ticks = self.ticks.take_due(Instant::now());
+        if ticks == 0 {
+            return;
+        }
         self.core.set_may_quiesce(*self.resources.may_quiesce.borrow());
-        self.core.tick();
+        (0..ticks).for_each(|_| self.core.tick());
         let reported_counters = self.core.host().counters();
         self.resources
             .metrics
@@ -333,21 +338,19 @@ impl ShardActor {
         }
     }
 
-    /// Sets a timer so that waiting commands are proposed as soon as their batching delay ends,
-    /// rather than at the next Raft tick.
+    /// Sets the timer for the next tick, or for the end of a batching delay if that is earlier.
     fn schedule_wake(&mut self, context: &mut Context<Self>) {
-        let wanted = self.core.next_wake();
-        match (&self.wake, wanted) {
-            (Some((at, _)), Some(wanted)) if *at <= wanted => {}
-            (_, Some(wanted)) => {
-                if let Some((_, handle)) = self.wake.take() {
-                    context.cancel_future(handle);
-                }
-                let delay = Duration::from_micros(wanted.saturating_sub(now_us()));
-                self.wake = Some((wanted, context.notify_later(BatchDelayElapsed {}, delay)));
-            }
-            (_, None) => {}
+        let (now, tick) = (Instant::now(), self.ticks.plan(self.core.ticks_until_work()));
+        let batch_delay = |at_us: u64| Duration::from_micros(at_us.saturating_sub(now_us()));
+        let wanted = self.core.next_wake().map_or(tick, |at| tick.min(now + batch_delay(at)));
+        if self.wake.is_some_and(|(at, _)| at <= wanted + TIMER_TOLERANCE) {
+            return;
         }
+        if let Some((_, handle)) = self.wake.take() {
+            context.cancel_future(handle);
+        }
+        let timer = context.notify_later(TimerElapsed {}, wanted.duration_since(now));
+        self.wake = Some((wanted, timer));
     }
 }
 
@@ -359,17 +362,7 @@ impl Actor for ShardActor {
         // The cluster directory may have been restored from a snapshot on disk, so publish it
         // without waiting for a log entry.
         self.publish_directory();
-        let tick = self.resources.tick;
-        context.run_interval(tick, move |actor, context| {
-            // After a stall, the timer fires once for every missed tick in quick succession. Skip
-            // those ticks, because Raft would conclude that the leader is silent and start an
-            // election.
-            if actor.last_tick.elapsed() < tick / 2 {
-                return;
-            }
-            actor.tick();
-            actor.schedule_drain(context);
-        });
+        self.schedule_wake(context);
     }
 }
 
@@ -379,7 +372,7 @@ macro_rules! on {
             type Result = ();
             fn handle(&mut self, $taken: $message, context: &mut Self::Context) {
                 let $actor = self;
-                $actor.core.set_now(now_us());
+                $actor.advance_time();
                 $body;
                 $actor.schedule_drain(context);
             }
@@ -439,7 +432,7 @@ on!(CloseReplica, |actor, close| {
     let _ = close.done.send(());
 });
 on!(ProposeTenantPlacement, |actor, propose| actor.propose_placement(propose));
-on!(BatchDelayElapsed, |actor, _wake| actor.wake = None);
+on!(TimerElapsed, |actor, _wake| actor.wake = None);
 
 impl ShardActor {
     fn propose_directory(&mut self, propose: ProposeDirectory) {
@@ -474,7 +467,7 @@ impl Handler<DrainEffects> for ShardActor {
 
     fn handle(&mut self, _: DrainEffects, context: &mut Self::Context) {
         self.drain_due = false;
-        self.core.set_now(now_us());
+        self.advance_time();
         let effects = self.core.drain();
         self.execute_effects(effects, context);
     }
@@ -485,6 +478,14 @@ impl Handler<ReadLocalReplicas> for ShardActor {
 
     fn handle(&mut self, look: ReadLocalReplicas, _: &mut Self::Context) {
         (look.at)(&self.core);
+    }
+}
+
+impl Handler<StopActor> for ShardActor {
+    type Result = ();
+
+    fn handle(&mut self, _: StopActor, context: &mut Self::Context) {
+        context.terminate();
     }
 }
 

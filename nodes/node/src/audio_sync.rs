@@ -6,11 +6,7 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use tokio::{
-    sync::watch,
-    task::spawn_blocking,
-    time::{Instant, timeout},
-};
+use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 
 use crate::{
     audio_store::AudioStore,
@@ -18,6 +14,7 @@ use crate::{
     cluster_members::ClusterMember,
     directory::GatewayConfigRevision,
     metrics::{NodeMetrics, gauge_value},
+    poll_timer::next_poll,
 };
 
 /// How often this node checks whether any of its replicas is waiting for audio files to be copied.
@@ -46,8 +43,10 @@ impl AudioSync {
         let (mut last_cleanup, mut last_scan) = (Instant::now(), Instant::now());
         let mut blocked_since = None;
         loop {
-            let has_changed =
-                matches!(timeout(POLL_INTERVAL, self.directory.changed()).await, Ok(Ok(())));
+            let has_changed = tokio::select! {
+                Ok(()) = self.directory.changed() => true,
+                () = next_poll(POLL_INTERVAL) => false,
+            };
             let queries = self.audio_store.shards.queries();
             // Read the replicas' status before listing the audio files that they need. In the
             // opposite order, a replica could be marked as having all its audio on the basis of an

@@ -28,6 +28,7 @@ use crate::{
     directory::Directory,
     local_queries::TenantDialDemand,
     metrics::campaign_metrics::{CampaignMetrics, TenantCampaignGauges},
+    poll_timer::next_poll,
     shard_router::ShardRouter,
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
@@ -85,7 +86,7 @@ impl CampaignDialler {
         // Dropping the set aborts the tenants' diallers when the node stops.
         let (mut tasks, mut running) = (JoinSet::new(), BTreeMap::<u32, AbortHandle>::new());
         loop {
-            sleep(IDLE_INTERVAL).await;
+            next_poll(IDLE_INTERVAL).await;
             while tasks.try_join_next().is_some() {}
             running.retain(|_, task| !task.is_finished());
             for tenant in self.shards.queries().led_tenants_with_campaigns().await {

@@ -128,6 +128,15 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
         }
     }
 
+    /// Returns how many ticks the owner may wait and then run together.
+    #[must_use]
+    pub fn ticks_until_work(&self) -> u64 {
+        match self.host.ticks_until_work() {
+            2.. if self.leaders.values().any(TenantLeaderState::needs_every_tick) => 1,
+            ticks => ticks,
+        }
+    }
+
     /// Processes Raft messages from the node with the number `from`.
     pub fn step(&mut self, from: u64, messages: Vec<PeerMessage>) {
         for message in messages {

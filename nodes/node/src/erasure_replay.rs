@@ -8,6 +8,7 @@ use tokio::{sync::Mutex, time::sleep};
 
 use crate::{
     directory::Directory,
+    poll_timer::next_poll,
     shard_router::ShardRouter,
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
@@ -35,7 +36,7 @@ impl ErasureReplay {
 
     pub(crate) async fn run(self) {
         loop {
-            sleep(POLL_INTERVAL).await;
+            next_poll(POLL_INTERVAL).await;
             self.catch_up().await;
         }
     }

@@ -29,6 +29,7 @@ use crate::{
     directory::Directory,
     metrics::{campaign_metrics::CampaignMetrics, history_metrics::HistoryMetrics},
     monotonic_clock::now_us,
+    poll_timer::next_poll,
     shard_router::ShardRouter,
     task_dispatcher::{DatabaseAttachment, TaskDispatcher},
 };
@@ -96,7 +97,7 @@ impl HistoryExport {
         }
     }
 
-    /// Waits for at least one batch interval, and then until there may be something to do.
+    /// Waits for the next batch interval, and then until there may be something to do.
     async fn wait_for_work(&self, exporters: &Exporters, written: &watch::Receiver<Option<u64>>) {
         let deadline = Instant::now() + IDLE_INTERVAL;
         let is_attached = matches!(exporters.attachment, DatabaseAttachment::Attached(_));
@@ -106,7 +107,7 @@ impl HistoryExport {
             DatabaseAttachment::NeedsUpgrade | DatabaseAttachment::Attached(_) => false,
         };
         loop {
-            sleep(if is_starting() { STARTUP_INTERVAL } else { BATCH_INTERVAL }).await;
+            next_poll(if is_starting() { STARTUP_INTERVAL } else { BATCH_INTERVAL }).await;
             // An exporter that was running could not take the records that arrived meanwhile.
             let is_busy = !exporters.running.is_empty() || written.has_changed().unwrap_or(false);
             if is_starting() || is_attached && is_busy || Instant::now() >= deadline {

@@ -67,6 +67,7 @@ mod node_lifecycle;
 mod node_startup;
 mod outbound_http_context;
 mod placement_scheduler;
+mod poll_timer;
 mod prompt_synthesis;
 mod quality_documents;
 pub mod rbac;

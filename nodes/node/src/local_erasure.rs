@@ -21,6 +21,7 @@ use crate::{
     directory::{Directory, Tombstones, name_in_records},
     local_queries::LocalReplicaQueries,
     monotonic_clock::now_us,
+    poll_timer::next_poll,
 };
 
 /// How often this node looks for new tombstones.
@@ -72,7 +73,7 @@ impl LocalErasure {
             {
                 tracing::warn!(%error, "cannot erase personal data on this node; retrying");
             }
-            sleep(POLL_INTERVAL).await;
+            next_poll(POLL_INTERVAL).await;
         }
     }
 

@@ -126,7 +126,8 @@ pub struct NodeConfig {
     /// Log format: text or json.
     #[arg(long, env = "CORDBOARD_LOG_FORMAT", default_value = "text")]
     pub log_format: LogFormat,
-    /// Number of threads that serve gRPC requests.
+    /// Number of threads that serve gRPC requests. A single thread also runs the first share of the
+    /// shard replicas, which uses the least CPU per call.
     #[arg(long, env = "CORDBOARD_THREADS", value_name = "COUNT", default_value_t = 1)]
     pub threads: usize,
     /// Number of threads that run this node's shard replicas (Raft replication and call routing).
@@ -136,6 +137,9 @@ pub struct NodeConfig {
     #[command(flatten)]
     pub trust: ClusterTls,
 
+    /// Whether the first shard actor runs on the caller's thread, which must be in a `LocalSet`.
+    #[arg(skip)]
+    pub local_actor: bool,
     /// URL of the object store for voicemail audio, which workers access on the node's behalf.
     #[arg(skip)]
     pub voicemail_store: Option<String>,

@@ -21,7 +21,7 @@ use tokio::{
 };
 
 use crate::{
-    actor::TransferAllLeaderships,
+    actor::{StopActor, TransferAllLeaderships},
     audio_store::AudioStore,
     call_traces::{CallTraceBuffer, CallTraceExporter},
     cluster_members::ClusterMembers,
@@ -112,7 +112,8 @@ pub async fn run(
     let replicas: Vec<u32> = disk.initial.replicas.iter().map(|row| row.shard).collect();
     let stored = disk.initial.stored.clone();
     let (shard_runtime, events) =
-        shard_threads::start(&config, &members, own_node, disk, boot.disk_id, &metrics, &traces)?;
+        shard_threads::start(&config, &members, own_node, disk, boot.disk_id, &metrics, &traces)
+            .await?;
 
     let flush_us = Arc::clone(&boot.flush_us);
     let owners =
@@ -236,12 +237,14 @@ pub async fn run(
     tasks.shutdown().await;
     http.close().await;
     drop(context);
-    let ShardThreads { system, threads, writer, records, .. } = shard_runtime;
-    system.stop();
+    let ShardThreads { actors, threads, writer, records, .. } = shard_runtime;
+    for actor in actors {
+        let _ = timeout(SHUTDOWN_TIMEOUT, actor.send(StopActor {})).await;
+    }
     let ended = tokio::task::spawn_blocking(move || {
         // Stop the shard actors, then the Raft log writer, then the CDR store. Each of them depends
         // on the next.
-        let _ = threads.join();
+        threads.into_iter().for_each(|thread| drop(thread.join()));
         drop(writer);
         records.stop();
     });

@@ -9,6 +9,7 @@ use cluster::{
 };
 use history::RecordStore;
 use prost::Message as _;
+use tokio::task::spawn_blocking;
 
 use crate::{
     cluster_bootstrap::PendingBootstrap,
@@ -54,8 +55,14 @@ pub(crate) async fn prepare_startup(config: &NodeConfig) -> anyhow::Result<NodeS
     let config = &bootstrap_or_join_config(config, own_node)?;
     let members = ClusterMembers::parse(&config.peers)?;
     let identity = NodeIdentity { cluster: config.cluster.clone(), node: own_node };
-    let (mut store, outbox) = open_disk(config, &identity)?;
-    let mut initial = InitialReplicaState::read(&mut store, config, &members)?;
+    let (disk_config, disk_members) = (config.clone(), members.clone());
+    // Reading the disk can take seconds, in which this thread must answer health checks.
+    let opened = spawn_blocking(move || {
+        let (mut store, outbox) = open_disk(&disk_config, &identity)?;
+        let initial = InitialReplicaState::read(&mut store, &disk_config, &disk_members)?;
+        anyhow::Ok((store, outbox, initial))
+    });
+    let (mut store, outbox, mut initial) = opened.await??;
     members.merge_from_replica(&initial.stored.nodes);
     let addresses = resolve_addresses(config, members.get(own_node))?;
     members.set_own(own_node, &addresses.advertise);
@@ -118,15 +125,16 @@ pub(crate) async fn prepare_startup(config: &NodeConfig) -> anyhow::Result<NodeS
         store.put_metadata(REPLICA_LIST_KEY, &initial.stored.encode_to_vec())?;
     }
     let shards: Vec<u32> = initial.replicas.iter().map(|row| row.shard).collect();
-    let records = RecordStore::start(outbox.clone(), &shards, exit_on_disk_failure, || {
-        resource_limits::reached(ResourceLimit::Disk)
-    })?;
+    let store = store.with_outbox(outbox.clone());
+    let on_disk_full = || resource_limits::reached(ResourceLimit::Disk);
+    let records = move || RecordStore::start(outbox, &shards, exit_on_disk_failure, on_disk_full);
+    let records = spawn_blocking(records).await??;
     Ok(NodeStartupState {
         own_node,
         members,
         addresses,
         boot,
-        disk: OpenedDataDirectory { store: store.with_outbox(outbox), records, initial },
+        disk: OpenedDataDirectory { store, records, initial },
         join_client,
         bootstrap,
     })

@@ -19,7 +19,7 @@ use proto::v1::{
 };
 use tokio::{
     sync::{Notify, watch},
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 
 use crate::{
@@ -27,6 +27,7 @@ use crate::{
     grpc_metadata::call_with_timeout,
     membership_view::MembershipView,
     metrics::cluster_metrics::ClusterMetrics,
+    poll_timer::next_poll,
     shard_router::ShardRouter,
 };
 
@@ -153,7 +154,7 @@ impl PlacementScheduler {
                 // This node is not the leader. Count a poll anyway to wake the requests that wait
                 // for one, so that they can retry at the leader.
                 self.observations.polls.send_modify(|polls| *polls += 1);
-                sleep(IDLE_POLL_INTERVAL / 4).await;
+                next_poll(IDLE_POLL_INTERVAL / 4).await;
                 continue;
             };
             let term = self.shards.queries().term_of(0).await;

@@ -13,16 +13,13 @@ mod retention;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use proto::v1::{RecordingProgress, RecordingTask, recording_task::Operation};
-use tokio::{
-    task::JoinSet,
-    time::{Instant, sleep},
-};
+use tokio::{task::JoinSet, time::Instant};
 
 pub(crate) use self::recording_tasks::{KeyChangeError, RecordingTasks, task_for};
 use self::{failure_log::FailureLog, key_maintenance::KeyMaintenance, retention::Retention};
 use crate::{
     directory::Directory, erasure_replay::ErasureReplay,
-    metrics::recording_metrics::RecordingMetrics, monotonic_clock::now_us,
+    metrics::recording_metrics::RecordingMetrics, monotonic_clock::now_us, poll_timer::next_poll,
     task_dispatcher::WorkerTaskError, webhook_delivery::subscriptions,
 };
 
@@ -65,7 +62,7 @@ impl Scheduler {
         // The time since which the oldest recording has waited, as far as this node knows.
         let mut waiting_since_ms = None;
         loop {
-            sleep(POLL_INTERVAL).await;
+            next_poll(POLL_INTERVAL).await;
             while running.try_join_next().is_some() {}
             if !scheduler.is_responsible().await {
                 waiting_since_ms = None;

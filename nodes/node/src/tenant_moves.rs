@@ -39,6 +39,7 @@ use crate::{
     config_distributor,
     directory::GatewayConfigRevision,
     metrics::cluster_metrics::ClusterMetrics,
+    poll_timer::next_poll,
     shard_actor_map::ShardActorMap,
     shard_router::{ShardRouter, ShardUnavailable},
     state_machine::ShardStateMachine,
@@ -93,7 +94,7 @@ impl TenantMover {
             if moving.is_empty() {
                 tokio::select! {
                     changed = self.directory.changed() => if changed.is_err() { return },
-                    () = sleep(POLL_INTERVAL) => {}
+                    () = next_poll(POLL_INTERVAL) => {}
                 }
                 continue;
             }

@@ -26,7 +26,7 @@ pub(crate) use self::{
 };
 use crate::{
     erasure_replay::ErasureReplay, metrics::transcript_metrics::TranscriptMetrics,
-    monotonic_clock::now_us, task_dispatcher::WorkerTaskError,
+    monotonic_clock::now_us, poll_timer::next_poll, task_dispatcher::WorkerTaskError,
 };
 
 /// How often the database is asked for due work.
@@ -77,7 +77,7 @@ impl TranscriptionScheduler {
     pub(crate) async fn run(mut self) {
         let (mut has_seen_engine, mut next_expiry) = (false, Instant::now() + EXPIRY_INTERVAL);
         loop {
-            sleep(POLL_INTERVAL).await;
+            next_poll(POLL_INTERVAL).await;
             while let Some(finished) = self.running.try_join_next() {
                 self.report(finished.unwrap_or(Err(WorkerTaskError::WorkerLost)));
             }

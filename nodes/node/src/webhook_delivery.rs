@@ -15,10 +15,7 @@ use std::{
 };
 
 use proto::v1::{WebhookState, WebhookSubscription, webhook_result::Kind, webhook_task::Operation};
-use tokio::{
-    task::JoinSet,
-    time::{Instant, sleep},
-};
+use tokio::{task::JoinSet, time::Instant};
 
 pub(crate) use self::{
     maintenance::WebhookMaintenance,
@@ -28,11 +25,12 @@ use crate::{
     directory::{ConfiguredWebhook, Directory},
     erasure_replay::ErasureReplay,
     metrics::webhook_metrics::WebhookMetrics,
+    poll_timer::next_poll,
     task_dispatcher::WorkerTaskError,
 };
 
 /// How often the database is asked for webhooks with events to send.
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long one task starts new requests. A changed URL or secret takes effect within this time.
 const SENDING_MS: u32 = 2_000;
 /// Maximum number of running delivery tasks. It is below the dispatcher's budget, which also has to
@@ -71,7 +69,7 @@ impl WebhookScheduler {
         let mut sending_until = BTreeMap::<WebhookKey, Instant>::new();
         let mut running = JoinSet::<Option<(WebhookKey, Instant)>>::new();
         loop {
-            sleep(POLL_INTERVAL).await;
+            next_poll(POLL_INTERVAL).await;
             let due = scheduler.due_webhooks().await.unwrap_or_default();
             while let Some(finished) = running.try_join_next() {
                 if let Ok(Some((key, until))) = finished

@@ -21,6 +21,7 @@ pub(crate) struct SimNode {
     pub(crate) has_lost_its_disk: bool,
     pub(crate) tick_ms: u64,
     tick_phase: u64,
+    ticks_due: u64,
     pub(crate) paused_until: u64,
     /// The time since which this node has acted as leader although another node leads in a later
     /// term.
@@ -44,6 +45,7 @@ impl SimNode {
             has_lost_its_disk: false,
             tick_ms: TICK_MS,
             tick_phase,
+            ticks_due: 0,
             paused_until: 0,
             stale_since: None,
             host: None,
@@ -86,8 +88,12 @@ impl SimNode {
             && (now_ms + self.tick_phase).is_multiple_of(self.tick_ms)
             && let Some(host) = &mut self.host
         {
-            host.tick();
-            self.needs_drain = true;
+            // Like a real node, an idle one sleeps through several ticks.
+            self.ticks_due += 1;
+            if self.ticks_due >= host.ticks_until_work() {
+                (0..std::mem::take(&mut self.ticks_due)).for_each(|_| host.tick());
+                self.needs_drain = true;
+            }
         }
     }
 

@@ -17,7 +17,10 @@ use nix::{
     unistd::Pid,
 };
 use serde::Serialize;
-use tokio::process::{Child as Process, Command};
+use tokio::{
+    process::{Child as Process, Command},
+    signal::unix::{SignalKind, signal},
+};
 
 use super::{
     dev_certificates::DevCertificates, dev_database, dev_recording, port_allocation::DevPorts,
@@ -266,6 +269,7 @@ impl DevProcesses {
 
     /// Waits until any child exits, and returns its ID and exit status.
     pub(crate) async fn next_exit(&mut self) -> (String, ExitStatus) {
+        let mut exits = signal(SignalKind::child()).ok();
         loop {
             for child in &mut self.all {
                 if let Some(process) = &mut child.process
@@ -282,7 +286,10 @@ impl DevProcesses {
                 demo.process = None;
                 return (DEMO_ID.to_owned(), status);
             }
-            tokio::time::sleep(Duration::from_millis(100)).await;
+            match &mut exits {
+                Some(exits) => drop(exits.recv().await),
+                None => tokio::time::sleep(Duration::from_millis(100)).await,
+            }
         }
     }
 

@@ -122,7 +122,7 @@ impl RecordStore {
     pub fn fill(&self, shard: u32, chunk: RecordChunk) {
         chunk.entries.iter().for_each(|(_, records)| self.cache_ended_calls(records));
         let (done, filled) = sync_channel(1);
-        if self.tasks.send(RecordWriterTask::Fill { shard, chunk, done }).is_ok() {
+        if self.run_now(RecordWriterTask::Fill { shard, chunk, done }) {
             let _ = filled.recv();
         }
     }

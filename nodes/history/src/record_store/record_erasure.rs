@@ -189,7 +189,7 @@ impl RecordStore {
 
     fn run_step(&self, step: ErasureStep) -> anyhow::Result<()> {
         let (done, finished) = sync_channel(1);
-        let is_sent = self.tasks.send(RecordWriterTask::Erase { step, done }).is_ok();
+        let is_sent = self.run_now(RecordWriterTask::Erase { step, done });
         anyhow::ensure!(is_sent && finished.recv().is_ok(), "the node is stopping");
         Ok(())
     }

@@ -34,8 +34,8 @@ macro_rules! message {
 
 message! { /// Tells the actor to propose the commands that it has accumulated and to perform the pending IO. The actor sends this message to itself.
 DrainEffects {} }
-message! { /// Signals that the batching delay has ended, so that the waiting commands are proposed.
-BatchDelayElapsed {} }
+message! { /// Signals that a tick is due or a batching delay has ended.
+TimerElapsed {} }
 message! { /// Delivers Raft messages from another node.
 DeliverRaftMessages { /// The number of the sending node.
     from: u64, /// The Raft messages.
@@ -104,6 +104,8 @@ TransferLead { /// The shard number.
 message! { /// Transfers the leadership of all shards that this actor leads.
 TransferAllLeaderships { /// Completes when the actor no longer leads any shard. That may never happen, so the caller must use a timeout.
     done: oneshot::Sender<()> } }
+message! { /// Stops the actor. It performs no further IO.
+StopActor {} }
 
 /// A linearizable read, which only the shard's leader may answer.
 pub struct LinearizableRead {

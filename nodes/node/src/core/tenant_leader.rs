@@ -46,6 +46,9 @@ pub struct TenantLeaderLimits {
     /// because each batch costs about 1 ms across three nodes. A command that arrives after an idle
     /// period is proposed immediately.
     pub batch_window_us: u64,
+    /// The window grows up to this length while commits are slow, which they are when the nodes
+    /// lack CPU or the disks are busy.
+    pub batch_window_us_max: u64,
     /// How long a gateway has to reconnect after its gRPC Watch stream ends, in microseconds. After
     /// that, it is considered failed.
     pub lease_us: u64,
@@ -66,12 +69,16 @@ impl Default for TenantLeaderLimits {
             batch_bytes_max: 1 << 20,
             batches_in_flight_max: 2,
             batch_window_us: 8_000,
+            batch_window_us_max: 20_000,
             lease_us: 700_000,
             find_leader_us: 3_000_000,
             keep_alive_us: 200_000,
         }
     }
 }
+
+/// This exceeds the time for which an idle actor skips ticks.
+const DEADLINE_NEAR_US: u64 = 100_000;
 
 /// The rejection message for a client that submits an internal command.
 pub(crate) const INTERNAL_COMMAND_ERROR: &str =
@@ -173,6 +180,8 @@ pub(super) struct TenantLeaderState {
     digit_vault: acd::SecretDtmfStore,
     /// The number of internal `ResolveDigits` commands that have no outcome yet.
     resolving: usize,
+    /// True if the last tick found a deadline within [`DEADLINE_NEAR_US`].
+    is_deadline_near: bool,
 }
 
 impl TenantLeaderState {
@@ -191,6 +200,7 @@ impl TenantLeaderState {
             watchers: GatewayWatchStreams::new(limits),
             digit_vault: acd::SecretDtmfStore::default(),
             resolving: 0,
+            is_deadline_near: false,
         }
     }
 
@@ -455,9 +465,11 @@ impl TenantLeaderState {
         self.digit_vault.prune(state);
         self.resolve_digits(now_us, state);
         let shard_us = self.time.read(now_us);
-        if state.next_deadline().is_some_and(|at_ms| at_ms.saturating_mul(1_000) <= shard_us) {
+        let deadline_us = state.next_deadline().map_or(u64::MAX, |ms| ms.saturating_mul(1_000));
+        if deadline_us <= shard_us {
             self.batches.request_clock_entry();
         }
+        self.is_deadline_near = deadline_us <= shard_us.saturating_add(DEADLINE_NEAR_US);
         for lose in self.watchers.expired_leases(now_us, state) {
             effects.failed_gateways.push(lose.gateway.clone());
             self.enqueue_internal(
@@ -467,6 +479,11 @@ impl TenantLeaderState {
             );
         }
         self.watchers.keep_alive(now_us, state, effects);
+    }
+
+    /// Returns true if a late tick could delay a timeout of a call or a gateway's failover.
+    pub(super) fn needs_every_tick(&self) -> bool {
+        self.is_leader && (self.is_deadline_near || self.watchers.has_leases())
     }
 
     /// Returns the next encoded log entry, if one is due.
@@ -509,7 +526,7 @@ impl TenantLeaderState {
         refused: Vec<CommandKey>,
         effects: &mut ShardIoEffects,
     ) {
-        self.batches.on_batch_finished();
+        self.batches.on_batch_finished(now_us);
         for id in refused {
             match self.pending.remove(&id).map(|pending| pending.origin) {
                 Some(CommandOrigin::Client(client)) => {
@@ -548,7 +565,7 @@ impl TenantLeaderState {
         state: Option<&acd::Tenant>,
         effects: &mut ShardIoEffects,
     ) {
-        self.batches.on_batch_finished();
+        self.batches.on_batch_finished(now_us);
         effects.changed_tenants.push(self.tenant);
         self.send_external_requests(output.external_requests, effects);
         let speech_errors = output.speech_errors.into_iter();

@@ -465,8 +465,10 @@ fn new_leader_repeats_pending_external_routing_request() {
 fn lagging_replica_restores_an_incrementally_written_snapshot() {
     // Disable batching to get one log entry per command, so that entries are applied while an
     // incremental snapshot is being written.
-    let mut test_cluster =
-        InMemoryCluster::with_snapshots(TenantLeaderLimits { batch_window_us: 0, ..limits() }, 40);
+    let mut test_cluster = InMemoryCluster::with_snapshots(
+        TenantLeaderLimits { batch_window_us: 0, batch_window_us_max: 0, ..limits() },
+        40,
+    );
     test_cluster.elect();
     test_cluster.configure();
     test_cluster.watch(1, GATEWAY, INCARNATION);

@@ -12,7 +12,7 @@ use std::{
 use cluster::LogWriterCounters;
 use history::RecordStore;
 use mtls::GrpcListenerCounters;
-use tokio::{sync::mpsc, task::JoinSet, time::sleep};
+use tokio::{sync::mpsc, task::JoinSet};
 
 use super::{NodeContext, shard_threads::ShardActorEvents};
 use crate::{
@@ -32,6 +32,7 @@ use crate::{
     node_config::NodeConfig,
     outbound_http_context::OutboundHttpContextBuilder,
     placement_scheduler::PlacementScheduler,
+    poll_timer::next_poll,
     prompt_synthesis::PromptSynthesiser,
     readiness_check::JoinTime,
     record_backfill::RecordBackfill,
@@ -238,7 +239,7 @@ async fn sample_flush_latency(counters: Arc<LogWriterCounters>, flush_us: Arc<At
         || (counters.flushes.load(Ordering::Relaxed), counters.flush_us.load(Ordering::Relaxed));
     let mut before = now();
     loop {
-        sleep(Duration::from_secs(2)).await;
+        next_poll(Duration::from_secs(2)).await;
         let after = now();
         // Keep the previous value if there were no flushes.
         if let Some(mean) = (after.1 - before.1).checked_div(after.0 - before.0) {
@@ -260,6 +261,6 @@ async fn export_counters(
         metrics.log_batches.set(value(&counters.batches));
         metrics.records_buffered.set(gauge_value(records.buffered()));
         metrics.connections_refused.set(value(&listener.refused));
-        sleep(Duration::from_secs(1)).await;
+        next_poll(Duration::from_secs(1)).await;
     }
 }

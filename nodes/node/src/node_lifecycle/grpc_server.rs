@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use actix::Addr;
 use cluster::{PeerMessage, peer_transport::PeerService};
-use mtls::AuthorizationLayer;
+use mtls::{AccessRole, AuthorizationLayer, IncomingConnections};
 use proto::v1::{
     admin_server::AdminServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
     campaigns_server::CampaignsServer, cluster_server::ClusterServer,
@@ -20,11 +20,15 @@ use proto::v1::{
 };
 use tokio::{
     net::TcpListener,
-    sync::oneshot,
-    task::{JoinHandle, JoinSet},
-    time::{sleep, timeout},
+    sync::{mpsc, watch},
+    task::JoinSet,
+    time::timeout,
 };
-use tonic::transport::Server;
+use tokio_stream::StreamExt as _;
+use tonic::{
+    service::Routes,
+    transport::{Server, server::Connected as _},
+};
 use tonic_health::{ServingStatus, server::HealthReporter};
 
 use super::NodeContext;
@@ -35,6 +39,7 @@ use crate::{
     metrics::cluster_metrics::TransportCounters,
     node_config::NodeConfig,
     outbound_http_context::OutboundHttpContextBuilder,
+    poll_timer::next_poll,
     rbac,
     recording_archive::RecordingTasks,
     refused_calls::RefusedCallReports,
@@ -76,11 +81,13 @@ use crate::{
     webhook_delivery::WebhookTasks,
 };
 
-/// Idle time after which a connection is sent an HTTP/2 ping.
-const PING_INTERVAL: Duration = Duration::from_millis(250);
-/// Time after which a connection that has not acknowledged an HTTP/2 ping is closed. If the client
-/// is a gateway, its lease then begins to expire (ADR 0040).
-const PING_TIMEOUT: Duration = Duration::from_millis(600);
+/// These pings detect a failed gateway or worker. A gateway's lease begins to expire when its
+/// connection is closed (ADR 0040).
+const CLIENT_PINGS: Pings =
+    Pings { interval: Duration::from_millis(250), timeout: Duration::from_millis(600) };
+/// Raft's heartbeats detect a failed node, so these pings only free its connections.
+const NODE_PINGS: Pings =
+    Pings { interval: Duration::from_secs(2), timeout: Duration::from_secs(2) };
 /// Maximum number of HTTP/2 streams that a client may cancel before the server has accepted them.
 /// Exceeding it closes the connection.
 ///
@@ -92,21 +99,28 @@ const WINDOW_BYTES: u32 = 8 << 20;
 /// Maximum time for open streams to end at shutdown.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The timing of HTTP/2 pings.
+struct Pings {
+    /// The idle time after which a connection is sent a ping.
+    interval: Duration,
+    /// The time after which a connection that has not acknowledged a ping is closed.
+    timeout: Duration,
+}
+
 /// The node's running gRPC server.
 pub(super) struct GrpcServer {
-    server: JoinHandle<Result<(), tonic::transport::Error>>,
-    close: oneshot::Sender<()>,
+    servers: JoinSet<()>,
+    close: watch::Sender<()>,
 }
 
 impl GrpcServer {
     /// Stops accepting connections, and aborts the streams that do not end in time.
     pub(super) async fn close(self) {
-        let Self { mut server, close } = self;
-        let _ = close.send(());
-        if timeout(CLOSE_TIMEOUT, &mut server).await.is_err() {
-            server.abort();
-            let _ = server.await;
-        }
+        let Self { mut servers, close } = self;
+        drop(close);
+        let _ =
+            timeout(CLOSE_TIMEOUT, async { while servers.join_next().await.is_some() {} }).await;
+        servers.shutdown().await;
     }
 }
 
@@ -199,18 +213,7 @@ pub(super) async fn open(
     };
     let campaigns =
         CampaignsService::new(shards.clone(), members.clone(), context.dispatcher.clone());
-    let (close, closed) = oneshot::channel::<()>();
-    let server = Server::builder()
-        .http2_keepalive_interval(Some(PING_INTERVAL))
-        .http2_keepalive_timeout(Some(PING_TIMEOUT))
-        .http2_max_pending_accept_reset_streams(Some(RESET_STREAMS_MAX))
-        .initial_connection_window_size(WINDOW_BYTES)
-        .layer(
-            AuthorizationLayer::new(rbac::allowed_roles)
-                .with_authenticator(Arc::new(SessionAuthLayer(context.authenticator.clone()))),
-        )
-        .layer(AuditLayer::new(shards.clone(), MESSAGE_BYTES_MAX))
-        .add_service(health)
+    let routes = Routes::new(health)
         .add_service(reflection().build_v1()?)
         // Python's client and older versions of grpcurl know only this version.
         .add_service(reflection().build_v1alpha()?)
@@ -295,11 +298,50 @@ pub(super) async fn open(
         .add_service(
             StewardServer::new(placement_service).max_decoding_message_size(MESSAGE_BYTES_MAX),
         )
-        .add_service(ClusterServer::new(cluster).max_encoding_message_size(MESSAGE_BYTES_MAX))
-        .serve_with_incoming_shutdown(config.trust.accept(listener), async {
-            let _ = closed.await;
-        });
-    Ok(GrpcServer { server: tokio::spawn(server), close })
+        .add_service(ClusterServer::new(cluster).max_encoding_message_size(MESSAGE_BYTES_MAX));
+    let close = watch::Sender::new(());
+    let mut servers = JoinSet::new();
+    let (nodes, clients) = separate_nodes(config.trust.accept(listener), &mut servers);
+    for (connections, pings) in [(nodes, NODE_PINGS), (clients, CLIENT_PINGS)] {
+        let mut closed = close.subscribe();
+        let server = Server::builder()
+            .http2_keepalive_interval(Some(pings.interval))
+            .http2_keepalive_timeout(Some(pings.timeout))
+            .http2_max_pending_accept_reset_streams(Some(RESET_STREAMS_MAX))
+            .initial_connection_window_size(WINDOW_BYTES)
+            .layer(
+                AuthorizationLayer::new(rbac::allowed_roles)
+                    .with_authenticator(Arc::new(SessionAuthLayer(context.authenticator.clone()))),
+            )
+            .layer(AuditLayer::new(shards.clone(), MESSAGE_BYTES_MAX))
+            .add_routes(routes.clone())
+            .serve_with_incoming_shutdown(connections, async move {
+                let _ = closed.changed().await;
+            });
+        servers.spawn(async { drop(server.await) });
+    }
+    Ok(GrpcServer { servers, close })
+}
+
+/// Splits the accepted connections into those of nodes and those of all other clients, because
+/// tonic sets the ping interval per server.
+fn separate_nodes(
+    mut accepted: IncomingConnections,
+    tasks: &mut JoinSet<()>,
+) -> (IncomingConnections, IncomingConnections) {
+    let ((to_nodes, nodes), (to_clients, clients)) = (mpsc::channel(1), mpsc::channel(1));
+    tasks.spawn(async move {
+        loop {
+            let connection = tokio::select! {
+                Some(connection) = accepted.next() => connection,
+                () = to_clients.closed() => return,
+            };
+            let role = connection.as_ref().map(|connection| connection.connect_info().role());
+            let server = if matches!(role, Ok(AccessRole::Node)) { &to_nodes } else { &to_clients };
+            let _ = server.send(connection).await;
+        }
+    });
+    (nodes.into(), clients.into())
 }
 
 fn deliver_to(owners: ShardActorMap) -> impl Fn(u64, Vec<PeerMessage>) + Send + Sync + 'static {
@@ -332,6 +374,6 @@ async fn report_health(reporter: HealthReporter, queries: LocalReplicaQueries) {
         let serving = !shards.is_empty() && shards.iter().all(|shard| !shard.leader.is_empty());
         let status = if serving { ServingStatus::Serving } else { ServingStatus::NotServing };
         reporter.set_service_status("", status).await;
-        sleep(Duration::from_millis(500)).await;
+        next_poll(Duration::from_millis(500)).await;
     }
 }

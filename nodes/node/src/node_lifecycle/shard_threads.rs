@@ -2,24 +2,25 @@
 //! each other.
 
 use std::{
-    sync::{Arc, OnceLock, mpsc as blocking},
+    sync::{Arc, OnceLock},
     thread,
     time::Duration,
 };
 
-use actix::{Actor as _, Addr, Arbiter, System};
+use actix::{Actor as _, Addr};
 use anyhow::Context as _;
 use auth::Authenticator;
 use cluster::{
-    LogWriter, LogWriterCounters, PersistedWriteBatch, RaftHost, RaftHostConfig, RaftStore as _,
-    RaftStoreError, RecoveredRaftState,
+    LogWriter, LogWriterCounters, PersistedWriteBatch, RaftDiskStore, RaftHost, RaftHostConfig,
+    RaftStore as _,
     peer_transport::{PeerClient, PeerConfig, PeerTransportEvent},
 };
 use history::{RecordFlushingStore, RecordStore};
 use proto::v1::{Ask, ShardRow};
 use tokio::{
-    runtime::Handle,
+    runtime::{Builder, Handle},
     sync::{mpsc, watch},
+    task::{LocalSet, spawn_blocking},
 };
 
 use crate::{
@@ -44,8 +45,8 @@ use crate::{
 /// The running shard actors and log writer, with the shared state that they publish.
 pub(super) struct ShardThreads {
     pub(super) actors: Vec<Addr<ShardActor>>,
-    pub(super) system: System,
-    pub(super) threads: thread::JoinHandle<()>,
+    /// The threads of the actors that do not share the caller's thread.
+    pub(super) threads: Vec<thread::JoinHandle<()>>,
     pub(super) writer: LogWriter,
     pub(super) records: RecordStore,
     pub(super) directory: watch::Receiver<GatewayConfigRevision>,
@@ -63,7 +64,7 @@ pub(super) struct ShardActorEvents {
 }
 
 /// Starts the shard actors from the replicas on disk.
-pub(super) fn start(
+pub(super) async fn start(
     config: &NodeConfig,
     members: &ClusterMembers,
     own_node: u64,
@@ -73,20 +74,14 @@ pub(super) fn start(
     traces: &CallTraceBuffer,
 ) -> anyhow::Result<(ShardThreads, ShardActorEvents)> {
     let OpenedDataDirectory { mut store, records, initial } = disk;
-    let recover = |row: &ShardRow| {
-        let found = store.recover(row.shard)?;
-        // Bootstrap the Raft group only if its initial voters (`born_with`) are known. Otherwise
-        // the replica learns the members from the group's leader.
-        Ok((
-            row.shard,
-            if row.born_with.is_empty() { found } else { found.or_bootstrap(&row.born_with) },
-        ))
-    };
-    let recovered =
-        initial.replicas.iter().map(recover).collect::<Result<Vec<_>, RaftStoreError>>();
-    let recovered = recovered.context("cannot load the shard replicas from disk")?;
-
-    let cores = config.cores.max(1);
+    let (core_config, core_members) = (config.clone(), members.clone());
+    // Restoring snapshots can take seconds, in which this thread must answer health checks.
+    let loaded = spawn_blocking(move || {
+        let cores =
+            load_cores(&core_config, &core_members, own_node, &mut store, &initial.replicas);
+        cores.map(|cores| (store, cores))
+    });
+    let (store, cores) = loaded.await??;
     // The Raft log writer and the peer transport are started before the actors that they call back,
     // so the actors' addresses are filled in later.
     let addresses: Arc<OnceLock<Vec<Addr<ShardActor>>>> = Arc::default();
@@ -143,17 +138,8 @@ pub(super) fn start(
     let (leadership_gained, gains) = mpsc::unbounded_channel();
     let (may_quiesce, _) = watch::channel(false);
     let (external_requests, request_receiver) = mpsc::channel(QUEUED_REQUESTS_MAX);
-    let mut actors = Vec::new();
-    let mut recovered: Vec<_> = recovered.into_iter().map(Some).collect();
-    for host in 0..cores {
-        let actor_replicas: Vec<(u32, RecoveredRaftState)> = recovered
-            .iter_mut()
-            .filter(|slot| {
-                slot.as_ref().is_some_and(|(shard, _)| ShardActorMap::index(*shard, cores) == host)
-            })
-            .filter_map(Option::take)
-            .collect();
-        let mut core = build_core(config, members, (own_node, host, cores), actor_replicas)?;
+    let (mut actors, mut threads) = (Vec::new(), Vec::new());
+    for (host, mut core) in cores.into_iter().enumerate() {
         core.set_placement(placement.clone());
         let resources = ShardActorResources {
             actor_index: host,
@@ -172,15 +158,20 @@ pub(super) fn start(
             traces: traces.clone(),
             tick: Duration::from_millis(config.tick_ms.max(1)),
         };
-        actors.push((core, resources));
+        let actor = ShardActor::new(core, resources);
+        if host == 0 && config.local_actor {
+            actors.push(actor.start());
+        } else {
+            let (address, thread) = start_on_own_thread(actor)?;
+            actors.push(address);
+            threads.push(thread);
+        }
     }
-    let (system, threads, started) = start_system(actors)?;
-    let _ = addresses.set(started.clone());
+    let _ = addresses.set(actors.clone());
     let counters = writer.counters();
     Ok((
         ShardThreads {
-            actors: started,
-            system,
+            actors,
             threads,
             writer,
             records,
@@ -195,50 +186,52 @@ pub(super) fn start(
     ))
 }
 
-fn build_core(
+/// Loads the replicas from disk, and returns one `ShardCore` for each actor.
+fn load_cores(
     config: &NodeConfig,
     members: &ClusterMembers,
-    (own_node, host, hosts): (u64, usize, usize),
-    recovered: Vec<(u32, RecoveredRaftState)>,
-) -> anyhow::Result<ShardCore> {
-    let mut host = RaftHost::new(RaftHostConfig {
-        host: host as u32,
-        hosts: hosts as u32,
-        snapshot_entries: config.snapshot_entries,
-        snapshot_bytes: usize::try_from(config.snapshot_bytes).unwrap_or(usize::MAX),
-        ..RaftHostConfig::new(own_node)
-    });
-    for (shard, recovered) in recovered {
-        host.add(shard, ShardStateMachine::new(shard), recovered)?;
-    }
-    let mut core = ShardCore::new(host, members.clone(), random_u64()?, config.limits);
-    core.set_now(now_us());
-    Ok(core)
+    own_node: u64,
+    store: &mut RaftDiskStore,
+    replicas: &[ShardRow],
+) -> anyhow::Result<Vec<ShardCore>> {
+    let hosts = config.cores.max(1);
+    let load = |index: usize| {
+        let mut host = RaftHost::new(RaftHostConfig {
+            host: index as u32,
+            hosts: hosts as u32,
+            snapshot_entries: config.snapshot_entries,
+            snapshot_bytes: usize::try_from(config.snapshot_bytes).unwrap_or(usize::MAX),
+            ..RaftHostConfig::new(own_node)
+        });
+        for row in replicas.iter().filter(|row| ShardActorMap::index(row.shard, hosts) == index) {
+            let found =
+                store.recover(row.shard).context("cannot load the shard replicas from disk")?;
+            // Bootstrap the Raft group only if its initial voters (`born_with`) are known.
+            // Otherwise the replica learns the members from the group's leader.
+            let recovered =
+                if row.born_with.is_empty() { found } else { found.or_bootstrap(&row.born_with) };
+            host.add(row.shard, ShardStateMachine::new(row.shard), recovered)?;
+        }
+        let mut core = ShardCore::new(host, members.clone(), random_u64()?, config.limits);
+        core.set_now(now_us());
+        Ok(core)
+    };
+    (0..hosts).map(load).collect()
 }
 
-/// Starts the actix system, with one arbiter thread for each shard actor.
-fn start_system(
-    parts: Vec<(ShardCore, ShardActorResources)>,
-) -> anyhow::Result<(System, thread::JoinHandle<()>, Vec<Addr<ShardActor>>)> {
-    let (started, starting) = blocking::channel();
-    let threads = thread::Builder::new().name("shards".into()).spawn(move || {
-        let system = System::new();
-        let mut actors = Vec::new();
-        for (number, (core, resources)) in parts.into_iter().enumerate() {
-            let arbiter = if number == 0 { Arbiter::current() } else { Arbiter::new().handle() };
-            if number == 0 {
-                actors.push(system.block_on(async { ShardActor::new(core, resources).start() }));
-            } else {
-                actors.push(ShardActor::start_in_arbiter(&arbiter, |_| {
-                    ShardActor::new(core, resources)
-                }));
-            }
-        }
-        let _ = started.send((System::current(), actors));
-        let _ = system.run();
+/// Starts an actor on a new thread, which ends when the actor stops.
+fn start_on_own_thread(
+    actor: ShardActor,
+) -> anyhow::Result<(Addr<ShardActor>, thread::JoinHandle<()>)> {
+    let runtime = Builder::new_current_thread().enable_time().build()?;
+    let (started, starting) = std::sync::mpsc::channel();
+    let thread = thread::Builder::new().name("shards".into()).spawn(move || {
+        let tasks = LocalSet::new();
+        let _ = started.send(tasks.block_on(&runtime, async { actor.start() }));
+        runtime.block_on(tasks);
     })?;
-    let (system, actors) = starting
+    let address = starting
         .recv()
-        .context("the node cannot start: the threads that run its shard replicas did not start")?;
-    Ok((system, threads, actors))
+        .context("the node cannot start: a thread that runs its shard replicas did not start")?;
+    Ok((address, thread))
 }

@@ -18,6 +18,7 @@ use super::{FailureLog, RecordingTasks, task_for};
 use crate::{
     directory::{Directory, RecordingTenant, document_tenant, key_version},
     metrics::{gauge_value, recording_metrics::RecordingMetrics},
+    poll_timer::next_poll,
     task_dispatcher::WorkerTaskError,
 };
 
@@ -61,7 +62,7 @@ impl KeyMaintenance {
         let (mut scanned_version, mut without_key) = (0, BTreeSet::new());
         let (mut next_check, mut without_master_key) = (Instant::now(), 0);
         loop {
-            sleep(POLL_INTERVAL).await;
+            next_poll(POLL_INTERVAL).await;
             let has_worker = self.tasks.dispatcher.recording_workers() > 0;
             if has_worker {
                 let changed = move |directory: &Directory| {

@@ -447,7 +447,9 @@ impl InMemoryCluster {
         self.saved_between_entries
     }
 
-    pub(super) fn assert_replicas_agree(&self) {
+    pub(super) fn assert_replicas_agree(&mut self) {
+        // Followers learn of the last commit with the next heartbeat.
+        self.run_ms(3 * TICK_US / 1_000);
         let hashes: BTreeSet<_> = (0..3).map(|at| self.tenant(at).hash()).collect();
         assert_eq!(hashes.len(), 1);
     }

@@ -190,13 +190,14 @@ async fn hang_up(cluster: &ResizableTestCluster, among: &[usize], call: u64) {
     submit_until_accepted(cluster, among, 100 + call, command::Kind::EndLeg(end)).await;
 }
 
-/// Returns the call IDs of the CDRs that a node streams from `cursor`, and the final cursor.
+/// Waits until a node streams `count` CDRs from `cursor`. Returns their calls and the final cursor.
 async fn streamed_calls(
     cluster: &ResizableTestCluster,
     number: usize,
     cursor: &str,
+    count: usize,
 ) -> (Vec<u64>, String) {
-    wait_until("the record stream is read to its end", async || {
+    wait_until("the record stream has the calls", async || {
         let mut admin =
             AdminClient::connect(format!("http://{}", cluster.endpoint(number))).await.ok()?;
         let request = StreamRecordsRequest {
@@ -214,7 +215,7 @@ async fn streamed_calls(
             }));
             last = batch.cursor;
         }
-        Some((calls, last))
+        (calls.len() >= count).then_some((calls, last))
     })
     .await
 }
@@ -346,15 +347,15 @@ async fn move_to_failed_shard_is_rolled_back_and_retried() {
     hang_up(&cluster, &[1, 4, 5], 2).await;
     let mut cursors = Vec::new();
     for number in [2, 4] {
-        let (mut calls, cursor) = streamed_calls(&cluster, number, "").await;
+        let (mut calls, cursor) = streamed_calls(&cluster, number, "", 2).await;
         calls.sort_unstable();
         assert_eq!(calls, [1, 2], "n{number} streams the records of both shards");
         cursors.push(cursor);
     }
     hang_up(&cluster, &[1, 4, 5], 3).await;
     // A record stream cursor from one node can be used to resume at another node.
-    assert_eq!(streamed_calls(&cluster, 4, &cursors[0]).await.0, [3]);
-    assert_eq!(streamed_calls(&cluster, 2, &cursors[1]).await.0, [3]);
+    assert_eq!(streamed_calls(&cluster, 4, &cursors[0], 1).await.0, [3]);
+    assert_eq!(streamed_calls(&cluster, 2, &cursors[1], 1).await.0, [3]);
     gateway.abort();
     cluster.stop_all().await;
 }
