@@ -82,8 +82,10 @@ nightly: packages build former ## Run the slow tests: long simulations, every in
 	$(CARGO) run --release --locked -p tests --bin faults -- --former target/former/$(PREVIOUS)/target/release/cordboard
 	$(CARGO) run --release --locked -p tests --bin faults -- --minutes $(or $(MINUTES),60) $(if $(SEED),--seed $(SEED))
 
-load: packages build ## Run the benchmarks for docs/performance.md
-	$(CARGO) run --release --locked -p tests --bin load
+load: packages build ## Run the benchmarks for docs/performance.md: make load [LOAD="--only media"]
+	tests/packages.sh rtpengine
+	$(MAKE) former FORMER=$(PREVIOUS)
+	$(CARGO) run --release --locked -p tests --bin load -- --previous target/former/$(PREVIOUS)/target/release/cordboard $(LOAD)
 
 load-cluster: build ## Benchmark replication against etcd: writes per CPU-second, failover, idle shards and node catch-up
 	tests/packages.sh etcd

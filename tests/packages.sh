@@ -7,6 +7,8 @@ wanted=(sipp:sip-tester baresip:baresip-core promtool:prometheus gcc:gcc ip:ipro
     faketime:faketime espeak-ng:espeak-ng chromium:chromium node:nodejs npm:npm turnserver:coturn curl:curl jq:jq sqlite3:sqlite3)
 # The replication benchmark compares Cordboard with etcd.
 [ "${1:-}" = etcd ] && wanted+=(etcd:etcd-server etcdctl:etcd-client)
+# The media benchmark compares Cordboard with rtpengine.
+[ "${1:-}" = rtpengine ] && wanted+=(rtpengine:rtpengine-daemon)
 # Linphone is a second softphone. It is optional because it has many desktop dependencies.
 [ "${1:-}" = linphone ] && wanted+=(linphonec:linphone-cli)
 # FFmpeg checks that other players can decode call recordings.

@@ -22,17 +22,22 @@ Options:
   --recorded N      Connected calls in recording [default: 400]
   --agents N        Agents and DIDs in centre, with one queue per ten agents [default: 99000]
   --step N          Configuration documents per `cordctl apply` in centre [default: 10000]
-  --pairs N         Rounds of each comparison in recording, crowd, steps and legs [default: 5]
+  --pairs N         Rounds of each comparison in previous, media, recording, crowd, steps and legs [default: 5]
   --pages N         Open browser pages in desks [default: 5000]
   --colleagues N    Agents per tenant in desks [default: 50]
   --country CODE    Normalise phone numbers for this country, such as DE
   --cordboard FILE  Binary to measure [default: cordboard in this program's directory]
+  --previous FILE   Binary of an earlier release, which enables the scenario previous
+  --media CASE      Run only this case of media, such as opus:100 (repeatable): g711, srtp, recording or opus, and the legs
+  --gateway-flag F  Extra flag for every gateway (repeatable)
   --help            Print this help
 
 Scenarios:
   direct      Baseline CPU cost of SIPp calling SIPp without Cordboard
   idle        CPU use of a cluster without calls
   setup       Call setup latency and CPU per call, with 500 agents
+  previous    Idle CPU, and CPU and latency per call at 20 and 100 calls a second, compared with --previous
+  media       CPU, loss and delay of connected calls, compared with rtpengine and a minimal relay
   history     Time from the end of a call until its row is in SQLite or PostgreSQL
   dialling    Calls per second and CPU per call of an outbound campaign
   answer      Time from the answer of a campaign's contact until the contact hears the agent
@@ -72,6 +77,9 @@ fn main() -> anyhow::Result<()> {
             "--colleagues" => options.colleagues = value()?.parse()?,
             "--country" => options.country = value()?,
             "--cordboard" => options.cordboard = PathBuf::from(value()?),
+            "--previous" => options.previous = Some(PathBuf::from(value()?)),
+            "--media" => options.media.push(value()?),
+            "--gateway-flag" => options.gateway_flags.push(value()?),
             "--help" => return Ok(writeln!(std::io::stdout(), "{USAGE}")?),
             _ => bail!("unknown argument {argument}\n{USAGE}"),
         }

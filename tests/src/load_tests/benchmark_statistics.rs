@@ -12,6 +12,13 @@ pub(super) fn percentile(values: &[u64], percent: f64) -> f64 {
     values.get(rank.clamp(1, values.len().max(1)) - 1).map_or(0.0, |value| *value as f64)
 }
 
+/// Returns the median, or NaN if there are no values.
+pub(super) fn median(mut values: Vec<f64>) -> f64 {
+    values.sort_by(f64::total_cmp);
+    let at = |index: usize| values.get(index).copied().unwrap_or(f64::NAN);
+    f64::midpoint(at(values.len().saturating_sub(1) / 2), at(values.len() / 2))
+}
+
 /// Rounds to three decimal places.
 pub(super) fn round(value: f64) -> f64 {
     (value * 1_000.0).round() / 1_000.0

@@ -22,8 +22,8 @@ use crate::{http_client, port_reservation::ReservedPortRange};
 
 /// First RTP port. The range lies below the ports of other tests so that thousands of consecutive
 /// ports are free.
-const RTP_FIRST: u16 = 2_200;
-const RTP_COUNT: u16 = 7_600;
+pub(super) const RTP_FIRST: u16 = 2_200;
+pub(super) const RTP_COUNT: u16 = 7_600;
 /// The phone number (DID) that routes calls to the load test's queue.
 pub(super) const QUEUE_DID: &str = "5000";
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -104,6 +104,7 @@ impl LoadTestCluster {
         } else if String::from_utf8_lossy(&help).contains("--no-database") {
             command.arg("--no-database");
         }
+        command.args(options.gateway_flags.iter().map(|flag| format!("--gateway-flag={flag}")));
         // This variable makes `cordboard dev` exit when the load test exits, even after a crash.
         command.env("CORDBOARD_WITH_PARENT", "1");
         for (name, value) in [

@@ -13,10 +13,12 @@ mod ivr_menu_benchmark;
 mod large_config_benchmark;
 mod load_test_cluster;
 mod load_test_phones;
+mod media_benchmark;
 mod minimal_sip_parser;
 mod process_usage;
 mod queue_benchmark;
 mod recording_benchmark;
+mod release_comparison;
 pub mod replication_benchmarks;
 mod simulated_browsers;
 mod sipp_load_generator;
@@ -34,6 +36,12 @@ pub use benchmark_statistics::table;
 pub struct LoadTestOptions {
     /// Path of the `cordboard` binary to measure.
     pub cordboard: PathBuf,
+    /// Path of an earlier release's `cordboard` binary, for the `previous` scenario.
+    pub previous: Option<PathBuf>,
+    /// Extra flags for every gateway.
+    pub gateway_flags: Vec<String>,
+    /// The cases of the `media` scenario, such as `srtp:800`. An empty list selects the usual ones.
+    pub media: Vec<String>,
     /// Names of the scenarios to run. An empty list selects all except `centre`.
     pub only: Vec<String>,
     /// Number of calls in the call setup scenario.
@@ -72,6 +80,9 @@ impl Default for LoadTestOptions {
     fn default() -> Self {
         Self {
             cordboard: PathBuf::new(),
+            previous: None,
+            gateway_flags: Vec::new(),
+            media: Vec::new(),
             only: Vec::new(),
             calls: 6_000,
             rate: 100,
@@ -118,6 +129,10 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
     scenario("direct", &baseline_benchmark::run)?;
     scenario("idle", &call_setup_benchmark::idle)?;
     scenario("setup", &call_setup_benchmark::run)?;
+    if options.previous.is_some() || options.only.iter().any(|only| only == "previous") {
+        scenario("previous", &release_comparison::run)?;
+    }
+    scenario("media", &media_benchmark::run)?;
     scenario("history", &history_lag_benchmark::run)?;
     scenario("dialling", &campaign_benchmark::dial_rate)?;
     scenario("answer", &campaign_benchmark::answer_latency)?;
