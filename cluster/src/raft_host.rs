@@ -268,7 +268,6 @@ impl<M: StateMachine> RaftHost<M> {
     pub fn read(&mut self, shard: u32, token: u64) -> Result<(), ProposeError> {
         let group = self.groups.get_mut(&shard).ok_or(ProposeError::UnknownShard)?;
         group.read(&self.config, token)?;
-        group.mark_active(&self.liveness);
         self.counters.reads += 1;
         self.dirty_shards.insert(shard);
         Ok(())

@@ -178,7 +178,6 @@ impl<M: StateMachine> RaftGroup<M> {
             && self.outstanding.is_empty()
             && self.held_messages.is_empty()
             && self.restoring.is_none()
-            && self.reads.open() == 0
             && !self.is_saving()
             && self.chunk_in_flight.is_none()
             && !self.is_snapshot_due(config)
@@ -229,10 +228,15 @@ impl<M: StateMachine> RaftGroup<M> {
         // node-to-node heartbeat, so that both messages share one network batch.
         let heartbeat_ticks = config.heartbeat_ticks.max(1) as u64;
         let heartbeats_per_ping = (config.quiesced_ping_ticks / heartbeat_ticks).max(1);
-        if !liveness.now.is_multiple_of(heartbeat_ticks)
-            || !(liveness.now / heartbeat_ticks + u64::from(self.shard))
-                .is_multiple_of(heartbeats_per_ping)
-        {
+        if !liveness.now.is_multiple_of(heartbeat_ticks) {
+            return false;
+        }
+        let heartbeats = liveness.now / heartbeat_ticks + u64::from(self.shard);
+        if !heartbeats.is_multiple_of(heartbeats_per_ping) {
+            // A read does not wake the group, so its heartbeat is repeated here in case it was lost.
+            if self.reads.open() > 0 {
+                self.raw.ping();
+            }
             return false;
         }
         if let Some(answered) = &self.quiescence.answered

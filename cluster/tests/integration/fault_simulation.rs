@@ -241,7 +241,7 @@ fn quiesced_simulation(seed: u64, size: usize) -> SimCluster {
 }
 
 #[test]
-fn idle_group_stays_quiesced_until_proposal_or_read() {
+fn idle_group_stays_quiesced_until_a_proposal_and_serves_reads() {
     for seed in 0..6 {
         let size = [1, 3, 5][(seed % 3) as usize];
         let mut sim = quiesced_simulation(seed, size);
@@ -264,6 +264,7 @@ fn idle_group_stays_quiesced_until_proposal_or_read() {
         sim.read(leader);
         sim.run(60);
         assert_eq!(sim.oracle.answered_reads(), before + 1, "seed {seed}");
+        assert!((0..size).all(|at| sim.is_quiesced(at)), "seed {seed}");
         assert_eq!(sim.counts.elections, 1, "seed {seed}");
         sim.heal_and_converge();
     }

@@ -71,8 +71,8 @@ struct GatewayStartupContext {
     refused_calls: Arc<RefusedCallLog>,
     call_recorder: Arc<CallRecorder>,
     resolver: Option<DnsResolver>,
-    /// The gRPC channels to the cluster's nodes that are used both to receive configuration updates
-    /// and to report refused calls.
+    /// The gRPC channels to the nodes for everything but the shards' streams. They are shared,
+    /// because each connection costs keepalive pings.
     directory_channels: GrpcChannelPool,
     tasks: JoinSet<()>,
 }
@@ -177,11 +177,6 @@ impl GatewayStartupContext {
         Arc::clone(&self.status.metrics)
     }
 
-    /// Creates a new channel pool, which has its own connections to the nodes.
-    fn node_channels(&self) -> GrpcChannelPool {
-        grpc_channels::node_channels(self.config.trust.clone())
-    }
-
     fn serve_tcp(&self, listeners: Vec<SipListener>, tls: Option<SipTls>) -> SipTcpSender {
         let config = TcpTransportConfig {
             limits: self.config.limits.clone(),
@@ -202,7 +197,7 @@ impl GatewayStartupContext {
             listeners: [Some(bound.grpc), bound.http].into_iter().flatten().collect(),
             nodes: config.nodes.clone(),
         });
-        let channels = self.node_channels();
+        let channels = self.directory_channels.clone();
         let names = CallerNameTts::new(
             status.media.clone(),
             &config.nodes,
@@ -322,13 +317,14 @@ impl GatewayStartupContext {
         dns_names: watch::Sender<Vec<SipHost>>,
         traces: CallTraceSampler,
     ) -> ShardConnector {
+        let own_channels = || grpc_channels::node_channels(self.config.trust.clone());
         ShardConnector {
             trunks: Arc::clone(&self.status.trunks),
             dns_names,
             pending_max: self.config.limits.commands_pending_max,
             identity: self.identity.clone(),
             clock: self.status.clock,
-            threads: workers.into_iter().map(|handle| (handle, self.node_channels())).collect(),
+            threads: workers.into_iter().map(|handle| (handle, own_channels())).collect(),
             shards: Arc::clone(&self.status.shards),
             metrics: self.metrics(),
             sip_trace: Arc::clone(&self.sip_trace),
@@ -346,7 +342,7 @@ impl GatewayStartupContext {
             prompts,
             directory: self.directory(),
             nodes: self.config.nodes.clone(),
-            channels: self.node_channels(),
+            channels: self.directory_channels.clone(),
             changed: Arc::clone(&changed),
             loaded_once: Arc::clone(&self.status.prompts_loaded),
             metrics: self.metrics(),
