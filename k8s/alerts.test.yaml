@@ -23,6 +23,7 @@ tests:
       - { series: 'cordboard_node_directory_version{instance="a"}', values: '7+0x60' }
       - { series: 'cordboard_gateway_directory_version{instance="g"}', values: '7+0x60' }
       - { series: 'cordboard_gateway_calls_refused_total{instance="g"}', values: '4+0x60' }
+      - { series: 'cordboard_gateway_admission_total{instance="g",verdict="refused_media"}', values: '4+0x60' }
       - { series: 'cordboard_gateway_calls_out_refused_total{instance="g"}', values: '4+0x60' }
       - { series: 'cordboard_gateway_call_setup_seconds_bucket{le="0.1",instance="g"}', values: '0+60x60' }
       - { series: 'cordboard_gateway_call_setup_seconds_bucket{le="2",instance="g"}', values: '0+60x60' }
@@ -56,6 +57,7 @@ tests:
       - { alertname: CordboardWebhookDelayed, eval_time: 45m }
       - { alertname: CordboardGatewayBehind, eval_time: 45m }
       - { alertname: CordboardCallsRefused, eval_time: 45m }
+      - { alertname: CordboardMediaOverloaded, eval_time: 45m }
       - { alertname: CordboardPagesOld, eval_time: 45m }
       - { alertname: CordboardSetupSlow, eval_time: 45m }
       - { alertname: CordboardCarrierDown, eval_time: 45m }
@@ -85,6 +87,7 @@ tests:
       - { series: 'cordboard_node_directory_version{instance="a"}', values: '7+0x60' }
       - { series: 'cordboard_gateway_directory_version{instance="g"}', values: '6+0x60' }
       - { series: 'cordboard_gateway_calls_refused_total{instance="g"}', values: '0+60x120' }
+      - { series: 'cordboard_gateway_admission_total{instance="g",verdict="refused_media"}', values: '0+60x120' }
       - { series: 'cordboard_gateway_calls_out_refused_total{instance="g"}', values: '0+1x120' }
       - { series: 'cordboard_gateway_call_setup_seconds_bucket{le="0.1",instance="g"}', values: '0+30x60' }
       - { series: 'cordboard_gateway_call_setup_seconds_bucket{le="2",instance="g"}', values: '0+60x60' }
@@ -154,6 +157,10 @@ tests:
         eval_time: 55m
         exp_alerts:
           - { exp_labels: { severity: critical }, exp_annotations: { summary: "Gateways are rejecting new calls because they cannot reach a shard leader", runbook_url: "docs/alerts.md#cordboardcallsrefused" } }
+      - alertname: CordboardMediaOverloaded
+        eval_time: 55m
+        exp_alerts:
+          - { exp_labels: { instance: g, verdict: refused_media, severity: warning }, exp_annotations: { summary: "Gateway g is rejecting new calls because its media threads are full", runbook_url: "docs/alerts.md#cordboardmediaoverloaded" } }
       - alertname: CordboardPagesOld
         eval_time: 55m
         exp_alerts:

@@ -63,9 +63,19 @@ impl LoadMeter {
 
     fn publish(&mut self, load: f32, previous: f32) {
         (self.busy, self.elapsed, self.previous) = (Duration::ZERO, Duration::ZERO, previous);
-        let share = if self.published.is_overloaded() { RECOVERY_SHARE } else { 1.0 };
+        let was_overloaded = self.published.is_overloaded();
+        let is_overloaded = load > self.limit * if was_overloaded { RECOVERY_SHARE } else { 1.0 };
         self.published.ratio_bits.store(load.to_bits(), Relaxed);
-        self.published.is_overloaded.store(load > self.limit * share, Relaxed);
+        self.published.is_overloaded.store(is_overloaded, Relaxed);
+        if is_overloaded && !was_overloaded {
+            tracing::warn!(
+                load,
+                limit = self.limit,
+                "a media thread is overloaded, so new calls get 503; add gateways or cores"
+            );
+        } else if was_overloaded && !is_overloaded {
+            tracing::info!(load, "the media thread is no longer overloaded");
+        }
     }
 }
 

@@ -149,6 +149,13 @@ groups:
         annotations:
           summary: "Gateways are rejecting new calls because they cannot reach a shard leader"
           runbook_url: docs/alerts.md#cordboardcallsrefused
+      - alert: CordboardMediaOverloaded
+        expr: rate(cordboard_gateway_admission_total{verdict="refused_media"}[5m]) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Gateway {{ $labels.instance }} is rejecting new calls because its media threads are full"
+          runbook_url: docs/alerts.md#cordboardmediaoverloaded
       - alert: CordboardPagesOld
         expr: rate(cordboard_desk_watches_lost_total[2m]) > 0.1 * avg_over_time(cordboard_desk_pages[2m])
         for: 1m

@@ -163,7 +163,8 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
 
     let GatewayStartupContext { config, bound, identity, status, router, mut tasks, .. } = startup;
     tasks.spawn(dispatch_media_events(media_events, router.clone(), Arc::clone(&status.metrics)));
-    tracing::info!(sip = %bound.sip, grpc = %bound.grpc, "gateway started");
+    let media_threads = config.media_thread_count();
+    tracing::info!(sip = %bound.sip, grpc = %bound.grpc, media_threads, "gateway started");
     let drain_ms = config.drain_ms;
     Ok(Gateway { bound, drain_ms, identity, status, router, workers, recording, tasks })
 }

@@ -63,7 +63,7 @@ pub(crate) struct GatewayFilter {
 }
 
 /// The gateway states that `gateway list --state` accepts.
-const GATEWAY_STATES: [&str; 3] = ["up", "draining", "down"];
+const GATEWAY_STATES: [&str; 4] = ["up", "overloaded", "draining", "down"];
 
 pub(crate) const EXAMPLES: &str = "\
 cordctl gateway list
@@ -183,6 +183,7 @@ impl GatewayView {
         match (self.up, self.draining) {
             (false, _) => "down",
             (true, true) => "draining",
+            (true, false) if self.overloaded => "overloaded",
             (true, false) => "up",
         }
     }
@@ -191,6 +192,22 @@ impl GatewayView {
 impl From<GatewayInfo> for GatewayView {
     fn from(gateway: GatewayInfo) -> Self {
         let GatewayInfo { id, sip, up, legs, since_ms, calls, draining, overloaded } = gateway;
-        Self { id, sip, up, legs, since_ms, calls, draining, overloaded }
+        Self { id, sip, up, legs, since_ms, calls, draining, overloaded: up && overloaded }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_running_gateway_is_overloaded() {
+        for (up, draining, state) in
+            [(true, false, "overloaded"), (true, true, "draining"), (false, false, "down")]
+        {
+            let info = GatewayInfo { up, draining, overloaded: true, ..GatewayInfo::default() };
+            let view = GatewayView::from(info);
+            assert_eq!((view.state(), view.overloaded), (state, up));
+        }
     }
 }
