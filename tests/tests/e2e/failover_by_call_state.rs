@@ -142,6 +142,10 @@ impl GatewayFailoverFixture {
             GatewayFault::Killed => self.cluster.restart("g1")?,
             GatewayFault::Frozen => self.cluster.resume("g1")?,
         }
+        // The status may still count the killed process as up, until its lease expires.
+        wait_with_timeout("the gateway is ready", DEFAULT_TIMEOUT, || {
+            self.cluster.is_ready("g1").ok()?.then_some(())
+        })?;
         for phone in [&self.caller, &self.agent] {
             for call in phone.calls().into_iter().filter(|call| call.state == TestCallState::Up) {
                 phone.hang_up(&call.id);
