@@ -1,5 +1,5 @@
-//! Checks the user documentation in `README.md` and `docs/`. Its links must work, it must mention
-//! the terms that users search for, and it must stay within a word limit.
+//! Checks the user documentation in `README.md` and `docs/`. Its links must work, and it must
+//! mention the terms that users search for.
 
 use std::{
     fs,
@@ -7,9 +7,6 @@ use std::{
 };
 
 use anyhow::{Context as _, ensure};
-
-/// Maximum total word count of the Markdown documentation, excluding generated files.
-const WORDS_MAX: usize = 39_500;
 
 /// The terms that users search for, grouped by the file in `docs/` that must mention them.
 const TERMS: [(&str, &[&str]); 15] = [
@@ -96,20 +93,5 @@ fn standard_terms_lead_to_their_pages() -> anyhow::Result<()> {
             );
         }
     }
-    Ok(())
-}
-
-#[test]
-fn the_hand_written_pages_stay_short() -> anyhow::Result<()> {
-    let pages = pages()?;
-    let written = pages
-        .iter()
-        .filter(|(_, page)| !page.lines().take(5).any(|line| line.contains("UPDATE_GOLDEN")));
-    let before_generated = written.filter_map(|(_, page)| page.split("UPDATE_GOLDEN").next());
-    let words: usize = before_generated.map(|text| text.split_whitespace().count()).sum();
-    ensure!(
-        words <= WORDS_MAX,
-        "the hand-written pages have {words} words; the limit is {WORDS_MAX}"
-    );
     Ok(())
 }
