@@ -7,6 +7,9 @@ SEED ?=
 STT ?=
 WHISPER_PORT ?= 8178
 CARGO ?= cargo
+# The profile of optimised builds. `measure` compiles faster than `release`, and is meant for benchmarks and fault tests.
+PROFILE ?= release
+OPTIMISED = --profile $(PROFILE) --locked
 TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
 IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
@@ -15,8 +18,8 @@ IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-build: ## Build target/release/cordboard and target/release/cordctl
-	$(CARGO) build --release --locked -p cordboard -p cordctl
+build: ## Build target/release/cordboard and cordctl; make build PROFILE=measure is quicker and builds in target/measure
+	$(CARGO) build $(OPTIMISED) -p cordboard -p cordctl
 
 dev: ## Run a local cluster with simulated callers and agents: make dev [DIR=dev] [STT=whisper|URL]
 	tests/cargo.sh build --locked -p dev-features -p cordboard -p cordctl
@@ -51,24 +54,35 @@ sim: ## Run 200 deterministic fault simulations of one minute each; make sim SEE
 	target/debug/sim $(if $(SEED),--seed $(SEED))
 
 sim-long: ## Run fault simulations of ten minutes each: make sim-long SEEDS=5000
-	$(CARGO) run -q --release --locked -p sim -- --long --seeds $(or $(SEEDS),1000)
+	$(CARGO) run -q $(OPTIMISED) -p sim -- --long --seeds $(or $(SEEDS),1000)
 
 faults: packages build ## Inject every fault into a real cluster under load, then ten random faults: make faults [SEED=42] [FAULTS="--only leader-killed"]
-	$(CARGO) run --release --locked -p tests --bin faults -- $(if $(SEED),--seed $(SEED)) $(FAULTS)
+	$(CARGO) run $(OPTIMISED) -p tests --bin faults -- $(if $(SEED),--seed $(SEED)) $(FAULTS)
 
 FORMER ?= ed2f97c
-# The release that the rolling upgrade test starts from.
-PREVIOUS ?= a686b76
+# The releases that the rolling upgrade tests start from: the last one with cluster version 13, and the previous one.
+VERSION_13 ?= a686b76
+PREVIOUS ?= eabc5fd
 former: ## Check out and build an earlier release in target/former: make former [FORMER=COMMIT] [WHAT=image]
 	test -d target/former/$(FORMER) || git worktree add --detach target/former/$(FORMER) $(FORMER)
+ifeq ($(PROFILE),release)
 	env -u CARGO_TARGET_DIR $(MAKE) -C target/former/$(FORMER) $(or $(WHAT),build)
+else
+	# An earlier release may not define the profile, so it gets this one's.
+	sed -n '/^\[profile.$(PROFILE)\]/,/^$$/p' Cargo.toml > target/former/profile.toml
+	cd target/former/$(FORMER) && env -u CARGO_TARGET_DIR $(CARGO) --config ../profile.toml build $(OPTIMISED) -p cordboard -p cordctl
+endif
 
 nightly: packages build former ## Run the slow tests: long simulations, every injected fault, upgrades, Kubernetes and an hour of random faults
 	tests/packages.sh linphone
 	tests/packages.sh ffmpeg
 	tests/packages.sh firefox
+	$(MAKE) former FORMER=$(VERSION_13)
 	$(MAKE) former FORMER=$(PREVIOUS)
-	CORDBOARD_PREVIOUS=$(CURDIR)/target/former/$(PREVIOUS)/target/release/cordboard tests/cargo.sh nextest run --workspace --tests --locked --run-ignored only
+	CORDBOARD_VERSION_13=$(CURDIR)/target/former/$(VERSION_13)/target/release/cordboard \
+		CORDBOARD_PREVIOUS=$(CURDIR)/target/former/$(PREVIOUS)/target/release/cordboard \
+		tests/cargo.sh nextest run --workspace --tests --locked --run-ignored only
+	SEEDS=200 tests/cargo.sh nextest run --workspace --tests --locked nobody_is_contacted_twice_or_against_their_will
 	$(CARGO) nextest run --release --locked -p tests --test e2e leader_stability::
 	tests/cargo.sh test --workspace --doc --locked
 	$(CARGO) nextest run -p media --locked --features media/g729
@@ -79,25 +93,26 @@ nightly: packages build former ## Run the slow tests: long simulations, every in
 	$(CARGO) run -q --release --locked -p sim -- --campaigns --seeds $(or $(SEEDS),1000)
 	$(CARGO) run --release --locked -p tests --bin faults
 	$(CARGO) run --release --locked -p tests --bin faults -- --former target/former/$(FORMER)/target/release/cordboard
+	$(CARGO) run --release --locked -p tests --bin faults -- --former target/former/$(VERSION_13)/target/release/cordboard
 	$(CARGO) run --release --locked -p tests --bin faults -- --former target/former/$(PREVIOUS)/target/release/cordboard
 	$(CARGO) run --release --locked -p tests --bin faults -- --minutes $(or $(MINUTES),60) $(if $(SEED),--seed $(SEED))
 
 load: packages build ## Run the benchmarks for docs/performance.md: make load [LOAD="--only media"]
 	tests/packages.sh rtpengine
 	$(MAKE) former FORMER=$(PREVIOUS)
-	$(CARGO) run --release --locked -p tests --bin load -- --previous target/former/$(PREVIOUS)/target/release/cordboard $(LOAD)
+	$(CARGO) run $(OPTIMISED) -p tests --bin load -- --previous target/former/$(PREVIOUS)/target/$(PROFILE)/cordboard $(LOAD)
 
 load-cluster: build ## Benchmark replication against etcd: writes per CPU-second, failover, idle shards and node catch-up
 	tests/packages.sh etcd
-	$(CARGO) run --release --locked -p tests --bin load-cluster -- $(LOAD)
+	$(CARGO) run $(OPTIMISED) -p tests --bin load-cluster -- $(LOAD)
 
 load-dtmf: ## Benchmark the CPU that in-band DTMF detection adds to a relayed call leg
-	$(CARGO) run -q --release --locked -p media --example talk_cost -- 480 10 InbandDtmf
+	$(CARGO) run -q $(OPTIMISED) -p media --example talk_cost -- 480 10 InbandDtmf
 
 load-acd: ## Benchmark the ACD routing core: throughput, scaling, memory and snapshot cost; the last line is JSON
-	$(CARGO) run -q --release --locked -p acd --example load
+	$(CARGO) run -q $(OPTIMISED) -p acd --example load
 
-LOAD_HISTORY := $(CARGO) run -q --release --locked -p history-db --example load_history --
+LOAD_HISTORY := $(CARGO) run -q $(OPTIMISED) -p history-db --example load_history --
 load-history: packages ## Benchmark searches, reports, ingest and campaigns in the history database: make load-history [LOAD="postgres 1000000"]
 	$(LOAD_HISTORY) $(or $(LOAD),sqlite 1000000)
 	$(if $(LOAD),,$(LOAD_HISTORY) postgres 10000000)
