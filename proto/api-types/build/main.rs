@@ -9,7 +9,7 @@ mod rpc_policy_codegen;
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const FILES: [&str; 22] = [
+const FILES: [&str; 23] = [
     "says",
     "document",
     "shard",
@@ -32,6 +32,7 @@ const FILES: [&str; 22] = [
     "speech",
     "transcripts",
     "campaigns",
+    "journal",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {

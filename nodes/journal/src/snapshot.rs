@@ -1,0 +1,68 @@
+//! Saves the journal in small parts, so that a large one does not block the directory's actor.
+
+use api_types::v1::JournalPart;
+
+use crate::Journal;
+
+/// The parts of a journal as it was when saving began.
+#[derive(Debug, Default)]
+pub struct JournalParts {
+    /// What remains to be saved.
+    rest: Journal,
+    /// The last saved position of the first tenant in `rest`, once its first part has been saved.
+    saved_until: Option<u64>,
+}
+
+impl Journal {
+    /// Begins a snapshot. An empty journal has no parts.
+    #[must_use]
+    pub fn save(&self) -> JournalParts {
+        JournalParts { rest: self.clone(), saved_until: None }
+    }
+
+    /// Restores a journal from all of its parts, in their order.
+    #[must_use]
+    pub fn restore(parts: Vec<JournalPart>) -> Self {
+        let mut journal = Self::default();
+        for JournalPart { tenant, head, totals, entries, rewinds, expired_hour } in parts {
+            if tenant.is_empty() {
+                journal.rewinds = rewinds.into();
+                journal.expired_hour = expired_hour;
+            } else {
+                journal.tenant(&tenant).restore(head, totals, entries);
+            }
+        }
+        journal
+    }
+}
+
+impl Iterator for JournalParts {
+    type Item = JournalPart;
+
+    fn next(&mut self) -> Option<JournalPart> {
+        while let Some((tenant, journal)) = self.rest.tenants.get_min().cloned() {
+            let entries = journal.page_after(self.saved_until.unwrap_or(0));
+            let is_first = self.saved_until.is_none();
+            if !is_first && entries.is_empty() {
+                self.rest.tenants.remove(&tenant);
+                self.saved_until = None;
+                continue;
+            }
+
+            self.saved_until = Some(entries.last().map_or(0, |entry| entry.position));
+            let mut part = JournalPart { tenant, entries, ..JournalPart::default() };
+            if is_first {
+                part.head = Some(journal.head().clone());
+                part.totals = journal.totals().cloned().collect();
+            }
+            return Some(part);
+        }
+
+        let Journal { rewinds, expired_hour, .. } = std::mem::take(&mut self.rest);
+        (!rewinds.is_empty() || expired_hour != 0).then(|| JournalPart {
+            rewinds: rewinds.into_iter().collect(),
+            expired_hour,
+            ..JournalPart::default()
+        })
+    }
+}
