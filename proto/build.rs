@@ -24,6 +24,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "transcripts",
         "sms",
         "campaigns",
+        "database",
     ];
     let files = files.map(|name| format!("cordboard/v1/{name}.proto"));
     tonic_prost_build::configure()

@@ -35,11 +35,13 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("cluster", &["proto", "mtls"]),
     ("auth", &["cluster-version", "config", "proto", "mtls", "api-types"]),
     ("history", &["acd", "api-types", "cluster", "proto"]),
-    ("history-db", &["api-types", "speech-text"]),
+    ("history-db", &["api-types", "cluster-version", "journal", "speech-text"]),
+    ("journal", &["api-types"]),
     (
         "node",
         &[
             "cluster-version",
+            "journal",
             "acd",
             "auth",
             "cluster",
@@ -61,6 +63,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         "worker",
         &[
             "audio",
+            "cluster-version",
             "config",
             "history-db",
             "recording",
@@ -133,7 +136,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ),
     ("image", &[]),
     ("dev-features", &["cordctl", "desk", "gateway", "node", "worker"]),
-    ("sim", &["node", "cluster", "acd", "proto", "sip", "api-types"]),
+    ("sim", &["node", "cluster", "acd", "journal", "proto", "sip", "api-types"]),
     (
         "tests",
         &[

@@ -217,6 +217,8 @@ features! {
     RejectedTransferKeepsSides = 14,
     /// A voicemail stores the language of its call, so that it can be transcribed.
     VoicemailLanguage = 14,
+    /// The directory stores the journal of the history database, whose schema version becomes 2.
+    DatabaseJournal = 15,
 }
 
 impl Feature {

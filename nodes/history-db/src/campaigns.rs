@@ -7,6 +7,8 @@
 //!
 //! - **At most once.** A contact is `in-progress` from the transaction that leases its attempt until
 //!   that attempt has ended. An attempt without records is released only by its shard's watermark.
+//! - **Rewinds.** After the database has lost a lease, nothing is leased until the shard's records
+//!   have restored its attempts. See `replay`.
 //! - **Locking.** Every change holds its tenant's lock, so leasing never overlaps with ingest, with
 //!   an import or with a new do-not-call entry.
 
@@ -22,6 +24,7 @@ mod ingest;
 mod leasing;
 mod listings;
 mod outcomes;
+mod replay;
 mod report;
 mod return_calls;
 mod sms_attempts;
@@ -37,6 +40,7 @@ use api_types::v1::{
 pub(crate) use self::{
     cleanup::{count_contacts, erase_contacts, expire},
     ingest::{store, tenants_affected_by_gap},
+    replay::{erase_contacts_by_hash, erase_mentions, replay_state, replay_submissions},
 };
 use crate::{Database, Error, Transaction, Value};
 
@@ -160,6 +164,6 @@ fn overwrite(key: &str, columns: &[&str]) -> String {
     format!("ON CONFLICT ({key}) DO UPDATE SET {}", assignments.join(", "))
 }
 
-fn parse_attempt_id(text: &str) -> u64 {
+pub(crate) fn parse_attempt_id(text: &str) -> u64 {
     u64::from_str_radix(text, 16).unwrap_or_default()
 }

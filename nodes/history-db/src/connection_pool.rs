@@ -43,7 +43,7 @@ impl ConnectionPool {
         Arc::new(Self { connector, access, timeout, permits, idle: Mutex::default() })
     }
 
-    /// Returns a connection to a database that has the current schema.
+    /// Returns a connection to a database that has a supported schema.
     pub(crate) async fn get(self: &Arc<Self>) -> Result<PooledConnection, Error> {
         let permit = tokio::time::timeout(self.timeout, self.permits.clone().acquire_owned()).await;
         let Ok(Ok(permit)) = permit else {
@@ -62,11 +62,10 @@ impl ConnectionPool {
         let connecting = tokio::spawn(async move {
             let mut connection =
                 Box::pin(pool.connector.connect(pool.access, pool.timeout)).await?;
-            migrations::migrate_to_latest(&mut connection).await?;
+            migrations::create_schema(&mut connection).await?;
             Ok(pool.lend(connection, permit))
         });
-        let stopping = |_| Error::Unavailable("the worker is stopping".into());
-        within(self.timeout, async { connecting.await.map_err(stopping)? }).await
+        within(self.timeout, async { connecting.await.map_err(|_| Error::stopping())? }).await
     }
 
     fn lend(

@@ -1,11 +1,20 @@
 //! The handle through which a worker uses the history database.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{
+    fmt,
+    sync::{
+        Arc,
+        atomic::{AtomicI64, Ordering},
+    },
+    time::Duration,
+};
 
 use crate::{
-    DatabaseUrl, Error, Row, Transaction, Value,
-    connection::{Access, Connector},
+    DatabaseUrl, Error, JournalService, Row, Transaction, Value,
+    connection::{Access, Connector, within},
     connection_pool::{ConnectionPool, PooledConnection},
+    copy::CopyProgress,
+    migrations::{self, BASE_SCHEMA, JOURNAL_SCHEMA, MIGRATIONS},
 };
 
 /// The longest that one statement may run.
@@ -30,10 +39,14 @@ pub struct Database {
     writers: Arc<ConnectionPool>,
     /// A connection of its own keeps slow reports from delaying health checks and cursor reads.
     status_reader: Arc<ConnectionPool>,
+    /// The schema version that the cluster version calls for.
+    schema_wanted: Arc<AtomicI64>,
+    journal: Option<Arc<dyn JournalService>>,
+    pub(crate) copy: CopyProgress,
 }
 
 impl Database {
-    /// Prepares to use a database. Connecting and migrating happen on first use and are retried, so
+    /// Prepares to use a database. Connecting and creating the schema happen on first use and are retried, so
     /// the server need not be up. A SQLite file is created if necessary, and stays locked against
     /// other workers until the last clone is dropped.
     pub fn open(url: &DatabaseUrl) -> Result<Self, Error> {
@@ -50,7 +63,36 @@ impl Database {
             readers: pool(Access::Read, READ_CONNECTIONS),
             writers: pool(Access::Write, write_connections),
             status_reader: pool(Access::Read, 1),
+            schema_wanted: Arc::new(AtomicI64::new(BASE_SCHEMA)),
+            journal: None,
+            copy: CopyProgress::default(),
         })
+    }
+
+    /// Makes transactions check and write the cluster's journal, from schema version 2 on.
+    #[must_use]
+    pub fn with_journal(self, journal: Arc<dyn JournalService>) -> Self {
+        Self { journal: Some(journal), ..self }
+    }
+
+    /// Lets the next transaction migrate the schema to the version of this cluster version. That
+    /// also happens to an older backup when it is restored.
+    pub fn set_cluster_version(&self, cluster_version: u32) {
+        self.schema_wanted.fetch_max(migrations::schema_for(cluster_version), Ordering::Relaxed);
+    }
+
+    /// Returns true if the schema has the tables of cluster version 15. It migrates the schema first
+    /// if the cluster version allows that.
+    pub async fn has_journal_tables(&self) -> Result<bool, Error> {
+        let version = migrations::check_version(&mut *self.status_reader.get().await?).await?;
+        if version >= self.schema_wanted.load(Ordering::Relaxed) {
+            return Ok(version >= JOURNAL_SCHEMA);
+        }
+        Ok(self.migrate().await? >= JOURNAL_SCHEMA)
+    }
+
+    pub(crate) fn journal(&self) -> Option<Arc<dyn JournalService>> {
+        self.journal.clone()
     }
 
     /// Returns the database engine.
@@ -63,7 +105,7 @@ impl Database {
     /// database and checks its schema version, so it also serves as a health check.
     pub async fn id(&self) -> Result<String, Error> {
         let mut connection = self.status_reader.get().await?;
-        crate::migrations::check_version(&mut connection).await?;
+        migrations::check_version(&mut connection).await?;
         let rows = connection.query("SELECT id FROM database_identity", &[]).await?;
         let id = rows.first().map(|row| row.text(0).to_owned());
         id.ok_or_else(|| Error::Misconfigured("its table database_identity is empty".into()))
@@ -86,12 +128,42 @@ impl Database {
     /// Starts a transaction on a write connection. SQLite has only one, so a task must not start a
     /// second transaction before its first has ended.
     pub async fn begin(&self) -> Result<Transaction, Error> {
-        Transaction::begin(self.writers.get().await?).await
+        let tx = Transaction::begin(self.writer().await?).await?;
+        if tx.schema_version() >= self.schema_wanted.load(Ordering::Relaxed) {
+            return Ok(tx);
+        }
+        Box::pin(async {
+            tx.rollback().await?;
+            self.migrate().await?;
+            Transaction::begin(self.writer().await?).await
+        })
+        .await
     }
 
     /// Returns a write connection, for the statements that cannot run in a transaction.
     pub(crate) async fn writer(&self) -> Result<PooledConnection, Error> {
+        self.copy.check_not_running()?;
         self.writers.get().await
+    }
+
+    /// Returns a write connection although a copy is running, for that copy itself.
+    pub(crate) async fn writer_for_copy(&self) -> Result<PooledConnection, Error> {
+        self.writers.get().await
+    }
+
+    /// Migrates to the wanted schema version, and returns it. The migration is a task of its own, so
+    /// that a long one outlasts the caller's deadline.
+    async fn migrate(&self) -> Result<i64, Error> {
+        let wanted = self.schema_wanted.load(Ordering::Relaxed);
+        let mut connection = self.writer().await?;
+        let migrating = tokio::spawn(async move {
+            connection.in_transaction = true;
+            Box::pin(migrations::migrate(&mut connection, MIGRATIONS, wanted)).await?;
+            connection.in_transaction = false;
+            drop(connection);
+            Ok(wanted)
+        });
+        within(STATEMENT_TIMEOUT, async { migrating.await.map_err(|_| Error::stopping())? }).await
     }
 
     /// Returns the stored cursor of a shard, which is empty if it has none.

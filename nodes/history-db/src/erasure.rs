@@ -15,8 +15,8 @@ use std::{borrow::Cow, collections::BTreeSet, path::Path, time::Duration};
 use api_types::{
     erasure::{ErasedCalls, call_of},
     v1::{
-        EraseHistoryTask, ErasedCall, ErasedHistory, StoreHistoryTask, Tombstone,
-        erase_history_task::Step,
+        EraseHistoryTask, ErasedCall, ErasedHistory, JournalErasure, StoreHistoryTask, Tombstone,
+        erase_history_task::Step, journal_change,
     },
 };
 
@@ -47,6 +47,11 @@ impl Database {
                 crate::campaigns::erase_contacts(self, stored_tenant(&search.tenant), search)
                     .await?;
             }
+            Some(Step::CountPendingRecordings(tenant)) => {
+                let pending = self.pending_recording_erasures(stored_tenant(tenant)).await?;
+                let pending_recordings = pending.len() as u64;
+                return Ok(ErasedHistory { pending_recordings, ..ErasedHistory::default() });
+            }
             Some(Step::Vacuum(_)) => self.vacuum().await?,
             None => return Err(Error::InvalidRequest("unknown step; upgrade the worker".into())),
         }
@@ -55,25 +60,15 @@ impl Database {
 
     async fn erase_calls(&self, tombstone: &Tombstone) -> Result<(), Error> {
         let tenant = stored_tenant(&tombstone.tenant);
-        let mut tx = self.begin().await?;
-        tx.lock_tenants(&[tenant]).await?;
-        let rows = tombstone.calls.iter().map(|call| to_row(tenant, call)).collect();
-        let suffix = format!("ON CONFLICT DO NOTHING RETURNING {}", COLUMNS.join(", "));
-        let new = tx.upsert_rows("erased_calls", &COLUMNS, rows, &suffix).await?;
-        let calls: Vec<ErasedCall> = new.iter().filter_map(from_row).collect();
-        if !calls.is_empty() {
-            crate::recordings::erase(&mut tx, tenant, &calls).await?;
-            crate::transcripts::erase_voicemails(&mut tx, tenant, &calls).await?;
-            crate::sms::erase(&mut tx, tenant, &calls).await?;
-            row_redaction::redact(&mut tx, tenant, &calls).await?;
-        }
+        let mut tx = self.begin_for(tenant).await?;
+        Box::pin(erase_calls(&mut tx, tenant, &tombstone.calls)).await?;
         tx.commit().await
     }
 
     /// Rebuilds a SQLite file and empties its write-ahead log, if anything was erased since the last
     /// time. `secure_delete` is not enough, because it misses the copies that rows leave behind when
     /// they move between pages.
-    async fn vacuum(&self) -> Result<(), Error> {
+    pub(crate) async fn vacuum(&self) -> Result<(), Error> {
         if self.dialect() != Dialect::Sqlite {
             return Ok(());
         }
@@ -102,6 +97,31 @@ impl Database {
         }
         writer.script("UPDATE erased_calls SET vacuumed = TRUE WHERE NOT vacuumed").await
     }
+}
+
+/// Erases the calls that have not been erased yet. The transaction must hold the tenant's lock.
+pub(crate) async fn erase_calls(
+    tx: &mut Transaction,
+    tenant: &str,
+    calls: &[ErasedCall],
+) -> Result<(), Error> {
+    let rows = calls.iter().map(|call| to_row(tenant, call)).collect();
+    let suffix = format!("ON CONFLICT DO NOTHING RETURNING {}", COLUMNS.join(", "));
+    let new = tx.upsert_rows("erased_calls", &COLUMNS, rows, &suffix).await?;
+    let calls: Vec<ErasedCall> = new.iter().filter_map(from_row).collect();
+    if calls.is_empty() {
+        return Ok(());
+    }
+
+    crate::recordings::erase(tx, tenant, &calls).await?;
+    crate::transcripts::erase_voicemails(tx, tenant, &calls).await?;
+    crate::sms::erase(tx, tenant, &calls).await?;
+    row_redaction::redact(tx, tenant, &calls).await?;
+    tx.record(
+        tenant,
+        journal_change::Kind::Erasure(JournalErasure { calls, ..Default::default() }),
+    );
+    Ok(())
 }
 
 /// Makes the next vacuum step rebuild a SQLite file, after an erasure that concerns no call. The row
@@ -145,7 +165,7 @@ pub(crate) async fn stored_erasures(
 const MAIN: &str = "main";
 
 /// Converts a tenant's name in records to its name in the database.
-fn stored_tenant(tenant: &str) -> &str {
+pub(crate) fn stored_tenant(tenant: &str) -> &str {
     if tenant.is_empty() { MAIN } else { tenant }
 }
 

@@ -42,12 +42,20 @@ pub enum Error {
     /// The database rejected a statement for any other reason.
     #[error("a statement failed in the history database: {0}")]
     Statement(String),
+    /// The journal in the cluster's directory cannot be read or written.
+    #[error("cannot check the history database against the cluster's journal: {0}")]
+    Journal(String),
     /// The client's request is invalid, for example because of a bad filter.
     #[error("{0}")]
     InvalidRequest(String),
 }
 
 impl Error {
+    /// Returns the error for a background task that was aborted.
+    pub(crate) fn stopping() -> Self {
+        Self::Unavailable("the worker is stopping".into())
+    }
+
     /// Returns true if the request itself is wrong, so that repeating it can never succeed.
     #[must_use]
     pub fn is_permanent(&self) -> bool {

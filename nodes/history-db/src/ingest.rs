@@ -25,7 +25,10 @@ impl Database {
         if task.cursor.is_empty() {
             return self.cursor(&task.cluster, task.shard).await;
         }
-        let mut tx = self.begin().await?;
+        let gap_tenants = crate::campaigns::tenants_affected_by_gap(self, task).await?;
+        let tenants = tenants_of(&task.records, &gap_tenants);
+        let tenants: Vec<&str> = tenants.iter().map(String::as_str).collect();
+        let mut tx = self.begin_for_all(&tenants).await?;
         let stored = lock_cursor(&mut tx, task).await?;
         if stored != task.previous_cursor {
             tx.rollback().await?;
@@ -34,8 +37,6 @@ impl Database {
         let advance = "UPDATE export_cursors SET cursor = $3 WHERE cluster = $1 AND shard = $2";
         let (cluster, shard) = (task.cluster.as_str().into(), i64::from(task.shard).into());
         tx.execute(advance, &[cluster, shard, task.cursor.as_str().into()]).await?;
-        let gap_tenants = crate::campaigns::tenants_affected_by_gap(&mut tx, task).await?;
-        lock_tenants(&mut tx, &task.records, &gap_tenants).await?;
         let task = &*crate::erasure::without_erased_data(&mut tx, task).await?;
 
         agent_states::merge(&mut tx, &task.records).await?;
@@ -65,18 +66,9 @@ async fn lock_cursor(tx: &mut Transaction, task: &StoreHistoryTask) -> Result<St
     Ok(rows.first().map(|row| row.text(0).to_owned()).unwrap_or_default())
 }
 
-/// Locks the batch's tenants. After a tenant has moved, two shards can export its records at once.
-async fn lock_tenants(
-    tx: &mut Transaction,
-    records: &[Record],
-    others: &[String],
-) -> Result<(), Error> {
+/// Returns the tenants to lock. After a tenant has moved, two shards can export its records at once.
+fn tenants_of(records: &[Record], others: &[String]) -> BTreeSet<String> {
     // The audit log belongs to no tenant.
-    let tenants: BTreeSet<String> = records
-        .iter()
-        .filter(|record| !matches!(record.kind, Some(Kind::Audit(_))))
-        .map(columns::tenant)
-        .collect();
-    let tenants: Vec<&str> = tenants.iter().chain(others).map(String::as_str).collect();
-    tx.lock_tenants(&tenants).await
+    let records = records.iter().filter(|record| !matches!(record.kind, Some(Kind::Audit(_))));
+    records.map(columns::tenant).chain(others.iter().cloned()).collect()
 }

@@ -2,9 +2,14 @@
 //!
 //! Scripts are written for PostgreSQL, and a few phrases are translated for SQLite. A released
 //! migration must never change; add another one instead.
+//!
+//! A worker refuses a schema that is newer than its release. A connection therefore creates only
+//! version 1, and each later version waits for its cluster version, that is, for `cordctl upgrade
+//! finish`. Until then, all code must work on the previous schema too.
 
 use std::time::Duration;
 
+use cluster_version::Feature;
 use futures::future::BoxFuture;
 
 use crate::{Dialect, Error, connection::Connection};
@@ -21,30 +26,41 @@ pub(crate) enum Script {
 pub(crate) struct Migration(pub(crate) &'static [Script]);
 
 /// The migrations in order, starting with the one to version 1.
-pub(crate) const MIGRATIONS: &[Migration] = &[Migration(&[
-    Script::Portable(include_str!("../migrations/0001_tables.sql")),
-    Script::Portable(include_str!("../migrations/0001_recordings.sql")),
-    Script::Portable(include_str!("../migrations/0001_transcripts.sql")),
-    Script::Portable(include_str!("../migrations/0001_quality.sql")),
-    Script::Portable(include_str!("../migrations/0001_views.sql")),
-    Script::Portable(include_str!("../migrations/0001_queries.sql")),
-    Script::Portable(include_str!("../migrations/0001_transcript_search.sql")),
-    Script::Postgres(include_str!("../migrations/0001_transcript_search_postgres.sql")),
-    Script::Sqlite(include_str!("../migrations/0001_transcript_search_sqlite.sql")),
-    Script::Portable(include_str!("../migrations/0001_transcript_views.sql")),
-    // Free space lets PostgreSQL update a row of totals without touching the indexes.
-    Script::Postgres("ALTER TABLE contact_totals SET (fillfactor = 80)"),
-    Script::Portable(include_str!("../migrations/0001_webhooks.sql")),
-    Script::Portable(include_str!("../migrations/0001_sms.sql")),
-    Script::Portable(include_str!("../migrations/0001_campaigns.sql")),
-    Script::Portable(include_str!("../migrations/0001_campaign_views.sql")),
-    Script::Portable(include_str!("../migrations/0001_erasure.sql")),
-    Script::Postgres(include_str!("../migrations/0001_reader_access.sql")),
-    Script::Postgres(
-        "INSERT INTO database_identity VALUES (replace(gen_random_uuid()::text, '-', ''))",
-    ),
-    Script::Sqlite("INSERT INTO database_identity VALUES (lower(hex(randomblob(16))))"),
-])];
+pub(crate) const MIGRATIONS: &[Migration] = &[
+    Migration(&[
+        Script::Portable(include_str!("../migrations/0001_tables.sql")),
+        Script::Portable(include_str!("../migrations/0001_recordings.sql")),
+        Script::Portable(include_str!("../migrations/0001_transcripts.sql")),
+        Script::Portable(include_str!("../migrations/0001_quality.sql")),
+        Script::Portable(include_str!("../migrations/0001_views.sql")),
+        Script::Portable(include_str!("../migrations/0001_queries.sql")),
+        Script::Portable(include_str!("../migrations/0001_transcript_search.sql")),
+        Script::Postgres(include_str!("../migrations/0001_transcript_search_postgres.sql")),
+        Script::Sqlite(include_str!("../migrations/0001_transcript_search_sqlite.sql")),
+        Script::Portable(include_str!("../migrations/0001_transcript_views.sql")),
+        // Free space lets PostgreSQL update a row of totals without touching the indexes.
+        Script::Postgres("ALTER TABLE contact_totals SET (fillfactor = 80)"),
+        Script::Portable(include_str!("../migrations/0001_webhooks.sql")),
+        Script::Portable(include_str!("../migrations/0001_sms.sql")),
+        Script::Portable(include_str!("../migrations/0001_campaigns.sql")),
+        Script::Portable(include_str!("../migrations/0001_campaign_views.sql")),
+        Script::Portable(include_str!("../migrations/0001_erasure.sql")),
+        Script::Postgres(include_str!("../migrations/0001_reader_access.sql")),
+        Script::Postgres(
+            "INSERT INTO database_identity VALUES (replace(gen_random_uuid()::text, '-', ''))",
+        ),
+        Script::Sqlite("INSERT INTO database_identity VALUES (lower(hex(randomblob(16))))"),
+    ]),
+    Migration(&[
+        Script::Portable(include_str!("../migrations/0002_journal.sql")),
+        Script::Portable(include_str!("../migrations/0002_recordings.sql")),
+    ]),
+];
+
+/// The schema version that every release supports.
+pub(crate) const BASE_SCHEMA: i64 = 1;
+/// The first schema version that has the tables of the journal.
+pub(crate) const JOURNAL_SCHEMA: i64 = 2;
 
 const SQLITE_TRANSLATIONS: [(&str, &str); 4] = [
     ("BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY", "INTEGER PRIMARY KEY AUTOINCREMENT"),
@@ -58,15 +74,22 @@ const ADVISORY_LOCK: i64 = 0x636f_7264_626f_7264;
 /// A migration may have to index years of history.
 const MIGRATION_TIMEOUT: Duration = Duration::from_secs(6 * 3600);
 
-/// Brings the database to this release's schema version.
-pub(crate) fn migrate_to_latest(connection: &mut Connection) -> BoxFuture<'_, Result<(), Error>> {
-    Box::pin(migrate(connection, MIGRATIONS))
+/// Returns the schema version that belongs to a cluster version.
+pub(crate) const fn schema_for(cluster_version: u32) -> i64 {
+    if Feature::DatabaseJournal.is_enabled(cluster_version) { JOURNAL_SCHEMA } else { BASE_SCHEMA }
 }
 
-/// Applies the missing migrations in one transaction. Several workers may call it at once.
+/// Gives an empty database the first schema, and fails if a later release has migrated it.
+pub(crate) fn create_schema(connection: &mut Connection) -> BoxFuture<'_, Result<(), Error>> {
+    Box::pin(migrate(connection, MIGRATIONS, BASE_SCHEMA))
+}
+
+/// Applies the missing migrations up to the version `wanted` in one transaction. Several workers may
+/// call it at once.
 pub(crate) async fn migrate(
     connection: &mut Connection,
     migrations: &[Migration],
+    wanted: i64,
 ) -> Result<(), Error> {
     let (dialect, latest) = (connection.dialect(), migrations.len() as i64);
     let find_table = match dialect {
@@ -74,7 +97,7 @@ pub(crate) async fn migrate(
         Dialect::Postgres => "SELECT 1 WHERE to_regclass('cordboard_migrations') IS NOT NULL",
     };
     let has_schema = !connection.query(find_table, &[]).await?.is_empty();
-    if has_schema && supported_version(connection, latest).await? == latest {
+    if has_schema && supported_version(connection, latest).await? >= wanted {
         return Ok(());
     }
 
@@ -94,7 +117,7 @@ pub(crate) async fn migrate(
     connection.script(&prepare).await?;
     // Another worker may have migrated the database while this one waited for the lock.
     let found = supported_version(connection, latest).await?;
-    for version in found.max(0) + 1..=latest {
+    for version in found.max(0) + 1..=wanted {
         for script in migrations[version as usize - 1].0 {
             let Some(sql) = script.sql(dialect) else { continue };
             connection.script(&sql).await.map_err(|error| match error {
@@ -108,15 +131,28 @@ pub(crate) async fn migrate(
     }
     connection.script("COMMIT").await?;
     connection.timeout = statement_timeout;
-    if found < latest {
-        tracing::info!(from = found, to = latest, "migrated the schema of the history database");
+    if found < wanted {
+        tracing::info!(from = found, to = wanted, "migrated the schema of the history database");
     }
     Ok(())
 }
 
-/// Fails if a later release has migrated the database.
-pub(crate) async fn check_version(connection: &mut Connection) -> Result<(), Error> {
-    supported_version(connection, MIGRATIONS.len() as i64).await.map(drop)
+/// Returns the schema version. Fails if a later release has migrated the database, or if a copy has
+/// replaced it.
+pub(crate) async fn check_version(connection: &mut Connection) -> Result<i64, Error> {
+    let version = supported_version(connection, MIGRATIONS.len() as i64).await?;
+    // Only a SQLite database can be the source of a copy.
+    if version >= JOURNAL_SCHEMA
+        && connection.dialect() == Dialect::Sqlite
+        && !connection.query("SELECT 1 FROM database_successor", &[]).await?.is_empty()
+    {
+        return Err(Error::Misconfigured(
+            "`cordctl database copy` has moved it to PostgreSQL; restart this worker with the \
+             PostgreSQL URL as --database"
+                .into(),
+        ));
+    }
+    Ok(version)
 }
 
 /// Returns the schema version, or an error if it exceeds `supported`.

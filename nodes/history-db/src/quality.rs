@@ -17,12 +17,12 @@ mod scoring;
 mod search;
 
 use api_types::v1::{
-    QualityRefusal, QualityResult, QualityTask, QualityUser, quality_refusal::Cause,
+    QualityRefusal, QualityResult, QualityTask, QualityUser, journal_total, quality_refusal::Cause,
     quality_result::Reply, quality_task::Operation,
 };
 
 use crate::{Database, Error, Row, Transaction, Value};
-pub(crate) use cleanup::{delete_for_contacts, delete_unused_forms, erase_notes};
+pub(crate) use cleanup::{delete_for_contacts, delete_unused_forms, erase_notes, replay_deletion};
 
 const PENDING: &str = "pending";
 const DRAFT: &str = "draft";
@@ -82,25 +82,19 @@ async fn run(db: &Database, task: &QualityTask) -> Result<QualityResult, Failure
             evaluation_rows::read(&mut Reader::Pool(db), context, *id).await?
         }
         (Some(Operation::Start(start)), Some(context)) => {
-            let mut tx = begin(db, tenant).await?;
+            let mut tx = db.begin_for(tenant).await?;
             let result = creation::start(&mut tx, context, start).await;
+            tx.count(tenant, journal_total::Kind::EvaluationChanges, "", 1);
             finish(tx, result).await?
         }
         (Some(Operation::Change(change)), Some(context)) => {
-            let mut tx = begin(db, tenant).await?;
+            let mut tx = db.begin_for(tenant).await?;
             let result = changes::apply(&mut tx, context, change).await;
             finish(tx, result).await?
         }
         (None, _) | (_, None) => return Err(unsupported()),
     };
     Ok(reply(Reply::Evaluation(evaluation)))
-}
-
-/// Starts a transaction that holds the tenant's lock.
-async fn begin(db: &Database, tenant: &str) -> Result<Transaction, Error> {
-    let mut tx = db.begin().await?;
-    tx.lock_tenants(&[tenant]).await?;
-    Ok(tx)
 }
 
 /// Commits a transaction if its request has succeeded.

@@ -8,34 +8,34 @@
 //! The database and the store cannot change in one transaction. The database therefore changes
 //! first, and the same transaction queues a [`Job`] for whatever must then happen in the store.
 //! Every transaction that changes more than one row holds the tenant's lock.
+//!
+//! From schema version 2, each file has a manifest in the store. A database that has gone back in
+//! time adopts what the manifests say (ADR 0084).
 
+mod adoption;
 mod deletion;
 mod files;
 mod ingest;
 mod jobs;
 mod json_columns;
+mod legal_holds;
+mod manifest_jobs;
 mod retention;
 mod search;
 
-pub(crate) use self::{
-    deletion::{erase, erases_audio, recordings_of_call},
-    ingest::store,
-    json_columns::{parse_names, parse_spans},
-};
 pub use self::{
+    adoption::{IndexEntry, IndexedRecording},
     files::{AssembledFile, AssemblyInput, FileContents, FileKey, StoredFile},
     jobs::{DueJobs, Job, JobKind, JobOutcome, JobState},
+    legal_holds::LegalHold,
 };
-use crate::{Database, Error, Transaction, Value, ingest::columns};
-
-impl Database {
-    /// Starts a transaction that holds a tenant's lock.
-    pub(crate) async fn begin_for(&self, tenant: &str) -> Result<Transaction, Error> {
-        let mut tx = self.begin().await?;
-        tx.lock_tenants(&[tenant]).await?;
-        Ok(tx)
-    }
-}
+pub(crate) use self::{
+    deletion::{erase, erases_audio, recordings_of_call, replay_deletion},
+    ingest::store,
+    json_columns::{parse_names, parse_spans},
+    legal_holds::replay_legal_hold,
+};
+use crate::{Value, ingest::columns};
 
 /// Returns the parameters of the condition `tenant = $1 AND recording_id = $2`, followed by others.
 pub(crate) fn with_key<const N: usize>(

@@ -34,8 +34,11 @@ impl Database {
             if total.rows >= ROWS_PER_TASK {
                 return Ok(true);
             }
-            let mut tx = self.begin().await?;
-            tx.lock_tenants(&[tenant.as_str()]).await?;
+            let mut tx = self.begin_for(tenant).await?;
+            if tx.is_suspended(tenant) {
+                tx.rollback().await?;
+                continue;
+            }
             let progress = expire_tenant(&mut tx, tenant, before_ms).await?;
             tx.commit().await?;
             total.rows += progress.rows;

@@ -10,6 +10,7 @@
 //! - **At most once.** A message is committed as `sending` before it is submitted. It is queued again
 //!   only if the provider certainly did not accept it. If its session is lost, it becomes `unknown`.
 //! - **Opt-outs.** The do-not-call list is checked in the transaction that marks a message `sending`.
+//! - **Rewinds.** That transaction also adds the message to the journal. See `replay`.
 //! - **Locking.** Every transaction holds its tenant's lock.
 
 mod cleanup;
@@ -17,6 +18,7 @@ mod inbound;
 mod maintenance;
 mod outbox;
 mod receipts;
+mod replay;
 mod search;
 mod sessions;
 #[cfg(test)]
@@ -34,6 +36,7 @@ use serde_json::json;
 pub(crate) use self::{
     cleanup::{erase, expire},
     outbox::store_requests,
+    replay::{end_sessions, give_up_attempt, give_up_unsent, replay_submissions},
     search::messages_of_call,
 };
 pub use self::{
@@ -68,6 +71,18 @@ struct SmsTransaction<'a> {
 impl<'a> SmsTransaction<'a> {
     async fn begin(db: &Database, scope: &'a SmsScope, now_ms: u64) -> Result<Self, Error> {
         Ok(Self { tx: db.begin_for(&scope.tenant).await?, scope, now_ms, changed: Vec::new() })
+    }
+
+    /// Starts a transaction that only records outcomes. It does not need the journal, which a
+    /// stopping worker can no longer reach.
+    async fn begin_unchecked(
+        db: &Database,
+        scope: &'a SmsScope,
+        now_ms: u64,
+    ) -> Result<Self, Error> {
+        let mut tx = db.begin().await?;
+        tx.lock_tenants(&[&scope.tenant]).await?;
+        Ok(Self { tx, scope, now_ms, changed: Vec::new() })
     }
 
     fn tenant(&self) -> Value {

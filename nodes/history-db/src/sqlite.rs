@@ -203,7 +203,7 @@ async fn blocking<T: Send + 'static>(
 ) -> Result<T, Error> {
     match tokio::task::spawn_blocking(work).await {
         Ok(result) => result.map_err(|error| to_error(&error)),
-        Err(_) => Err(Error::Unavailable("the worker is stopping".into())),
+        Err(_) => Err(Error::stopping()),
     }
 }
 

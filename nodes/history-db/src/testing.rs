@@ -3,12 +3,15 @@
 //! PostgreSQL is Debian's, which `tests/packages.sh` installs. Each server runs in a temporary
 //! folder, listens on a loopback address, and stops when its [`TestDatabase`] is dropped.
 
+mod memory_journal;
+
 use std::{
     fs::{self, File},
     net::{Ipv4Addr, SocketAddr, TcpListener},
     os::unix::{fs::MetadataExt as _, process::CommandExt as _},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
+    sync::Arc,
     time::{Duration, Instant},
 };
 
@@ -18,6 +21,7 @@ use nix::{
 };
 use tempfile::TempDir;
 
+pub use self::memory_journal::{MemoryJournal, MemoryJournalState};
 use crate::Database;
 
 /// The user and group ID of `nobody`. PostgreSQL refuses to run as root.
@@ -43,6 +47,7 @@ pub struct TestDatabase {
     server: Option<Child>,
     /// Server settings that override [`SERVER_SETTINGS`].
     settings: &'static [&'static str],
+    journal: MemoryJournal,
 }
 
 impl TestDatabase {
@@ -51,7 +56,14 @@ impl TestDatabase {
     pub fn sqlite() -> Self {
         let folder = TempDir::new().expect("a temporary folder can be created");
         let url = folder.path().join("history.db").display().to_string();
-        Self { url, folder, address: None, server: None, settings: &[] }
+        Self {
+            url,
+            folder,
+            address: None,
+            server: None,
+            settings: &[],
+            journal: MemoryJournal::default(),
+        }
     }
 
     /// Starts a PostgreSQL server with a database that the role `cordboard` owns. That role is no
@@ -66,6 +78,22 @@ impl TestDatabase {
     pub fn postgres_with(settings: &'static [&'static str]) -> Self {
         let folder = TempDir::new().expect("a temporary folder can be created");
         run(Command::new("cp").arg("-a").arg(template()).arg(folder.path().join("data")));
+        Self::start_server(folder, settings)
+    }
+
+    /// Starts a PostgreSQL standby that follows this server by asynchronous streaming replication.
+    #[must_use]
+    pub fn start_standby(&self) -> Self {
+        let folder = TempDir::new().expect("a temporary folder can be created");
+        run(Command::new(programs().join("pg_basebackup"))
+            .args(["--write-recovery-conf", "--checkpoint=fast", "--no-sync"])
+            .args(["--dbname", &self.url_for("postgres"), "--pgdata"])
+            .arg(folder.path().join("data")));
+        Self::start_server(folder, self.settings)
+    }
+
+    /// Starts PostgreSQL on `folder/data`.
+    fn start_server(folder: TempDir, settings: &'static [&'static str]) -> Self {
         give_to_server(folder.path());
         // An address of this process's own keeps other tests off the port while the server is down.
         let [_, high, middle, low] = std::process::id().to_be_bytes();
@@ -73,7 +101,14 @@ impl TestDatabase {
             .and_then(|listener| listener.local_addr())
             .expect("a loopback port is free");
         let url = format!("postgres://cordboard@{address}/cordboard?connect_timeout=30");
-        let mut database = Self { url, folder, address: Some(address), server: None, settings };
+        let mut database = Self {
+            url,
+            folder,
+            address: Some(address),
+            server: None,
+            settings,
+            journal: MemoryJournal::default(),
+        };
         database.start();
         database
     }
@@ -99,7 +134,73 @@ impl TestDatabase {
     /// Opens the database as a worker does, so a SQLite file must not be open already.
     #[must_use]
     pub fn open(&self) -> Database {
-        Database::open(&self.url.parse().expect("the URL is valid")).expect("the database opens")
+        let database = self.open_before_upgrade();
+        database.set_cluster_version(cluster_version::LATEST_VERSION);
+        database
+    }
+
+    /// Opens the database as a worker does before `cordctl upgrade finish`, which keeps schema 1.
+    #[must_use]
+    pub fn open_before_upgrade(&self) -> Database {
+        let url = self.url.parse().expect("the URL is valid");
+        Database::open(&url)
+            .expect("the database opens")
+            .with_journal(Arc::new(self.journal.clone()))
+    }
+
+    /// Returns the journal that all handles of [`Self::open`] share. A restore does not change it.
+    #[must_use]
+    pub const fn journal(&self) -> &MemoryJournal {
+        &self.journal
+    }
+
+    /// Writes a backup as the manual says, and returns its file. The database may be in use.
+    #[must_use]
+    pub fn back_up(&self, name: &str) -> PathBuf {
+        let file = self.folder.path().join(name);
+        if self.address.is_some() {
+            run(Command::new(programs().join("pg_dump"))
+                .args(["--format=custom", "--file"])
+                .arg(&file)
+                .arg(&self.url));
+        } else {
+            run(Command::new("sqlite3")
+                .args(["-cmd", ".timeout 30000"])
+                .arg(&self.url)
+                .arg(format!("VACUUM INTO '{}'", file.display())));
+        }
+        file
+    }
+
+    /// Replaces the contents of a database that may be open with those of a backup.
+    pub fn restore_in_use(&self, backup: &Path) {
+        if self.address.is_some() {
+            return self.restore(backup);
+        }
+        run(Command::new("sqlite3")
+            .args(["-cmd", ".timeout 30000"])
+            .arg(&self.url)
+            .arg(format!(".restore '{}'", backup.display())));
+    }
+
+    /// Replaces the database with a backup. A SQLite file must not be open.
+    pub fn restore(&self, backup: &Path) {
+        if self.address.is_none() {
+            for suffix in ["", "-wal", "-shm"] {
+                // The last two files exist only after a crash.
+                let _ = fs::remove_file(format!("{}{suffix}", self.url));
+            }
+            fs::copy(backup, &self.url).expect("the backup can be copied");
+            return;
+        }
+        let server = self.url_for("postgres").replacen("/cordboard?", "/template1?", 1);
+        run(Command::new(programs().join("psql"))
+            .args(["--no-psqlrc", "--set", "ON_ERROR_STOP=1", &server])
+            .args(["--command", "DROP DATABASE cordboard WITH (FORCE)"])
+            .args(["--command", "CREATE DATABASE cordboard OWNER cordboard"]));
+        run(Command::new(programs().join("pg_restore"))
+            .args(["--single-transaction", "--dbname", &self.url])
+            .arg(backup));
     }
 
     /// Runs SQL with `psql` as a PostgreSQL role. Returns the rows with `|` between their columns,

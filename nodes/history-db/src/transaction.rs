@@ -3,36 +3,55 @@
 use std::fmt;
 
 use crate::{
-    Dialect, Error, Row, Value, connection::Request, connection_pool::PooledConnection, migrations,
+    Dialect, Error, Row, Value,
+    connection::Request,
+    connection_pool::PooledConnection,
+    journal::{self, TransactionJournal},
+    migrations,
 };
 
 /// A write transaction. Dropping it rolls it back by closing its connection, which costs more than
 /// [`Self::commit`] or [`Self::rollback`]. After a statement has failed, all others fail too.
-pub struct Transaction(PooledConnection);
+pub struct Transaction {
+    connection: PooledConnection,
+    schema_version: i64,
+    /// Set if the transaction has compared its tenants' positions with the journal.
+    pub(crate) journal: Option<Box<TransactionJournal>>,
+}
 
 impl Transaction {
     pub(crate) async fn begin(mut connection: PooledConnection) -> Result<Self, Error> {
         connection.in_transaction = true;
         connection.begin().await?;
         // A worker of a later release may have migrated the database since we connected.
-        migrations::check_version(&mut connection).await?;
-        Ok(Self(connection))
+        let schema_version = migrations::check_version(&mut connection).await?;
+        Ok(Self { connection, schema_version, journal: None })
+    }
+
+    pub(crate) const fn schema_version(&self) -> i64 {
+        self.schema_version
+    }
+
+    /// Returns true if the schema has the tables of cluster version 15.
+    #[must_use]
+    pub const fn has_journal_tables(&self) -> bool {
+        self.schema_version >= migrations::JOURNAL_SCHEMA
     }
 
     /// Returns the database engine.
     #[must_use]
     pub fn dialect(&self) -> Dialect {
-        self.0.dialect()
+        self.connection.dialect()
     }
 
     /// Runs a statement and returns its rows.
     pub async fn query(&mut self, sql: &str, params: &[Value]) -> Result<Vec<Row>, Error> {
-        self.0.query(sql, params).await
+        self.connection.query(sql, params).await
     }
 
     /// Runs a statement and returns the number of rows that it changed.
     pub async fn execute(&mut self, sql: &str, params: &[Value]) -> Result<u64, Error> {
-        Ok(self.0.run(Request::Execute(sql, params)).await?.changed)
+        Ok(self.connection.run(Request::Execute(sql, params)).await?.changed)
     }
 
     /// Runs a SELECT statement once for each list of parameters, in one round trip, and returns all
@@ -45,7 +64,7 @@ impl Transaction {
         if params.is_empty() {
             return Ok(Vec::new());
         }
-        Ok(self.0.run(Request::QueryEach(sql, params)).await?.rows)
+        Ok(self.connection.run(Request::QueryEach(sql, params)).await?.rows)
     }
 
     /// Inserts any number of rows, in order and in one round trip.
@@ -72,7 +91,23 @@ impl Transaction {
             return Ok(Vec::new());
         }
         let target = format!("{table} ({})", columns.join(", "));
-        Ok(self.0.run(Request::Insert { target: &target, rows, suffix }).await?.rows)
+        Ok(self.connection.run(Request::Insert { target: &target, rows, suffix }).await?.rows)
+    }
+
+    /// Inserts rows into PostgreSQL through the expressions in `outputs`, in which `c1`, `c2` and so
+    /// on stand for a row's values.
+    pub(crate) async fn insert_converted(
+        &mut self,
+        target: &str,
+        outputs: &str,
+        rows: Vec<Vec<Value>>,
+    ) -> Result<(), Error> {
+        debug_assert_eq!(self.dialect(), Dialect::Postgres);
+        let target = format!("{target} SELECT {outputs} FROM (");
+        self.connection
+            .run(Request::Insert { target: &target, rows, suffix: ") batch" })
+            .await
+            .map(drop)
     }
 
     /// Deletes at most `limit` of the rows that match `condition`, and returns their number. The
@@ -108,8 +143,11 @@ impl Transaction {
     }
 
     /// Commits the transaction. After an error, it is unknown whether the transaction committed.
-    pub async fn commit(self) -> Result<(), Error> {
-        self.end("COMMIT").await
+    pub async fn commit(mut self) -> Result<(), Error> {
+        match self.journal.take() {
+            Some(entries) => Box::pin(journal::commit(self, entries)).await,
+            None => self.end("COMMIT").await,
+        }
     }
 
     /// Rolls the transaction back and keeps the connection for reuse.
@@ -117,9 +155,9 @@ impl Transaction {
         self.end("ROLLBACK").await
     }
 
-    async fn end(mut self, sql: &str) -> Result<(), Error> {
-        self.0.script(sql).await?;
-        self.0.in_transaction = false;
+    pub(crate) async fn end(mut self, sql: &str) -> Result<(), Error> {
+        self.connection.script(sql).await?;
+        self.connection.in_transaction = false;
         Ok(())
     }
 }

@@ -18,7 +18,7 @@ mod voicemails;
 pub use self::{backlog::JOB_LIFETIME_MS, jobs::TranscriptJob};
 pub(crate) use self::{
     recordings::{delete_for_recordings, queue_recording, remove_external_parties},
-    voicemails::{erase_voicemails, store_voicemails},
+    voicemails::{erase_voicemails, remove_voicemail, store_voicemails},
 };
 use crate::{Error, Row, Transaction, ingest::columns, transcript_queries::text_index};
 

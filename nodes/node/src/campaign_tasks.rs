@@ -21,6 +21,8 @@ pub(crate) struct TenantCampaignConfig {
     /// The tenant's name, which is empty for `main`.
     pub(crate) name: String,
     pub(crate) cluster: String,
+    /// True while the tenant's campaigns wait for `cordctl database resume`.
+    pub(crate) is_suspended: bool,
     documents: Arc<DocumentStore>,
     subscriptions: Vec<WebhookSubscription>,
     creation_times: Vec<(String, u64)>,
@@ -37,6 +39,7 @@ impl TenantCampaignConfig {
         Some(Self {
             number: row.number,
             cluster: directory.identity()?.cluster.clone(),
+            is_suspended: directory.journal().is_suspended(&row.name),
             documents: Arc::clone(directory.document_store()),
             subscriptions: subscriptions(directory, [name.as_str()]),
             creation_times: directory.campaign_creation_times(&name),
@@ -141,6 +144,7 @@ mod tests {
                 number: 1,
                 name: tenant.to_owned(),
                 cluster: String::new(),
+                is_suspended: false,
                 documents: Arc::clone(&documents),
                 subscriptions: Vec::new(),
                 creation_times: Vec::new(),

@@ -8,6 +8,7 @@ mod backup_status;
 mod campaign_registry;
 mod config_history;
 mod config_version_cache;
+mod database_journal;
 mod directory_snapshot;
 mod directory_state_machine;
 mod gateway_config_view;
@@ -43,8 +44,8 @@ pub(crate) use login_passwords::{OPERATOR_REFUSAL, is_privileged};
 pub use node_registry::{disk_rejection_reason, removed_node_message};
 pub use prompt_audio::{PendingTtsSynthesis, RequiredPromptAudio};
 use proto::v1::{
-    CommandId, ConfigVersion, DirectoryEntry, Document, Found, PutDocuments, Rejection,
-    RejectionCode, TimeSpan, directory_entry,
+    CommandId, ConfigVersion, DatabaseCopy, DirectoryEntry, Document, Found, PutDocuments,
+    Rejection, RejectionCode, TimeSpan, directory_entry,
 };
 pub(crate) use recording_keys::{RecordingTenant, key_version};
 pub(crate) use report_deliveries::{RESEND_NEEDS_UPGRADE, ReportDeliveries};
@@ -94,6 +95,8 @@ pub struct Directory {
     tombstones: Tombstones,
     /// The ID of the history database, or empty if the cluster has none.
     history_database: String,
+    database_copy: Option<DatabaseCopy>,
+    journal: journal::Journal,
     at_ms: u64,
 }
 
@@ -130,6 +133,7 @@ impl Directory {
         self.at_ms = self.at_ms.max(entry.at_ms);
         self.revoked_sessions.expire(self.at_ms);
         self.desk_displays.expire(self.at_ms);
+        self.journal.expire(self.at_ms);
         if let Some(first) = self.proposal_results.get(entry.id.as_ref()) {
             return first;
         }
@@ -197,6 +201,8 @@ impl Directory {
             Some(Kind::ConfirmBackupMs(taken_ms)) => self.confirm_backup(taken_ms),
             Some(Kind::AttachDatabase(id)) => self.attach_database(id),
             Some(Kind::DetachDatabase(id)) => self.detach_database(&id),
+            Some(Kind::WriteJournal(write)) => self.write_journal(write),
+            Some(Kind::ResumeDatabase(tenant)) => self.resume_database(&tenant),
             Some(Kind::ChangeRecordingKeys(change)) => self.change_recording_keys(change),
             Some(Kind::AddTombstone(tombstone)) => self.add_tombstone(tombstone),
             Some(Kind::Audit(audit)) => self.write_audit(audit),

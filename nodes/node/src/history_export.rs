@@ -129,7 +129,13 @@ impl HistoryExport {
             return;
         }
         let read = self.shards.queries().read_local_directory(database_of);
-        let Some((cluster, attachment)) = read.await.flatten() else { return };
+        let Some(DatabaseView { cluster, cluster_version, attachment, rewinds, suspended_tenants }) =
+            read.await.flatten()
+        else {
+            return;
+        };
+        self.dispatcher.set_cluster_version(cluster_version);
+        self.metrics.set_rewinds(rewinds, suspended_tenants);
         if attachment != exporters.attachment {
             self.dispatcher.set_database(attachment.clone());
             *exporters = Exporters { cluster, attachment, ..Exporters::default() };
@@ -222,8 +228,18 @@ impl HistoryExport {
     }
 }
 
-/// Returns the cluster's ID and its database, or `None` before the cluster is bootstrapped.
-fn database_of(directory: &Directory) -> Option<(String, DatabaseAttachment)> {
+/// What the directory says about the history database.
+struct DatabaseView {
+    cluster: String,
+    cluster_version: u32,
+    attachment: DatabaseAttachment,
+    /// The number of recent rewinds that no admin has acknowledged.
+    rewinds: usize,
+    suspended_tenants: usize,
+}
+
+/// Returns `None` before the cluster is bootstrapped.
+fn database_of(directory: &Directory) -> Option<DatabaseView> {
     let attachment = match directory.history_database() {
         Some(id) => DatabaseAttachment::Attached(id.to_owned()),
         None if Feature::HistoryDatabase.is_enabled(directory.cluster_version()) => {
@@ -231,7 +247,13 @@ fn database_of(directory: &Directory) -> Option<(String, DatabaseAttachment)> {
         }
         None => DatabaseAttachment::NeedsUpgrade,
     };
-    Some((directory.identity()?.cluster.clone(), attachment))
+    Some(DatabaseView {
+        cluster: directory.identity()?.cluster.clone(),
+        cluster_version: directory.cluster_version(),
+        attachment,
+        rewinds: directory.journal().rewinds(now_us() / 1_000).count(),
+        suspended_tenants: directory.journal().suspensions().count(),
+    })
 }
 
 /// Logs when the export stops or resumes, instead of logging every failed attempt.

@@ -25,7 +25,7 @@
 //!    [`tenant_moves`], `tenant_audit_tasks`, `local_erasure`, `record_backfill` and `audio_sync`.
 //!    The modules that prepare tasks for workers are also here: [`external_requests`],
 //!    `outbound_http_context`, `ivr_http_lookups`, `sso_client`, `webhook_delivery`, `sms_delivery`,
-//!    `email_delivery`, `history_export`, `erasure_replay`, `recording_archive`,
+//!    `email_delivery`, `history_export`, `database_journal`, `erasure_replay`, `recording_archive`,
 //!    `campaign_tasks`, `campaign_dialler`,
 //!    `transcription`, `evaluation_sampling` and `prompt_synthesis`.
 //! 6. **The gRPC API**: [`services`], and `audio_uploader`, which lists voicemails through it.
@@ -46,6 +46,7 @@ mod cluster_join;
 pub mod cluster_members;
 mod config_distributor;
 pub mod core;
+mod database_journal;
 pub mod directory;
 mod disk_failure;
 mod email_delivery;

@@ -560,6 +560,7 @@ fn query_directory(directory: &Directory, about: &About) -> Answer {
             .collect(),
         About::Rows(_) => Vec::new(),
         About::Audit(params) => return Answer::Audit(directory.audit_list(params)),
+        About::Journal(read) => return Answer::Journal(directory.read_journal(read)),
         _ => return not_found(),
     };
     let identity = directory.identity();
@@ -617,7 +618,8 @@ fn query_tenant(tenant: &acd::Tenant, about: About, now_ms: u64) -> Answer {
         | About::Explain(_)
         | About::Documents(_)
         | About::Rows(_)
-        | About::Audit(_) => not_found(),
+        | About::Audit(_)
+        | About::Journal(_) => not_found(),
     }
 }
 

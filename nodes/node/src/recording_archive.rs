@@ -7,20 +7,24 @@
 
 mod failure_log;
 mod key_maintenance;
+mod manifest_maintenance;
 mod recording_tasks;
 mod retention;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use proto::v1::{RecordingProgress, RecordingTask, recording_task::Operation};
+use proto::v1::{RecordingProgress, recording_task::Operation};
 use tokio::{task::JoinSet, time::Instant};
 
 pub(crate) use self::recording_tasks::{KeyChangeError, RecordingTasks, task_for};
-use self::{failure_log::FailureLog, key_maintenance::KeyMaintenance, retention::Retention};
+use self::{
+    failure_log::FailureLog, key_maintenance::KeyMaintenance,
+    manifest_maintenance::ManifestMaintenance, retention::Retention,
+};
 use crate::{
     directory::Directory, erasure_replay::ErasureReplay,
     metrics::recording_metrics::RecordingMetrics, monotonic_clock::now_us, poll_timer::next_poll,
-    task_dispatcher::WorkerTaskError, webhook_delivery::subscriptions,
+    task_dispatcher::WorkerTaskError,
 };
 
 /// How often the database is asked for tenants with recordings to process.
@@ -36,8 +40,14 @@ pub(crate) async fn run(tasks: RecordingTasks, erasures: ErasureReplay, metrics:
     let failures = FailureLog::new(metrics.clone());
     let keys = KeyMaintenance::new(tasks.clone(), failures.clone(), metrics.clone());
     let retention = Retention { tasks: tasks.clone(), failures: failures.clone() };
+    let manifests = ManifestMaintenance { tasks: tasks.clone(), failures: failures.clone() };
     let scheduler = Scheduler { tasks, erasures, failures, metrics };
-    tokio::join!(Box::pin(scheduler.run()), Box::pin(keys.run()), Box::pin(retention.run()));
+    tokio::join!(
+        Box::pin(scheduler.run()),
+        Box::pin(keys.run()),
+        Box::pin(retention.run()),
+        Box::pin(manifests.run())
+    );
 }
 
 struct Scheduler {
@@ -119,13 +129,7 @@ impl Scheduler {
     async fn process(&self, name: &str) -> Result<RecordingProgress, WorkerTaskError> {
         let name = name.to_owned();
         let prepare = move |directory: &Directory| {
-            let tenant = directory.recording_tenant(&name)?;
-            let owner = if name == config::MAIN_TENANT { "" } else { name.as_str() };
-            let subscriptions = subscriptions(directory, [owner]);
-            Some(RecordingTask {
-                subscriptions,
-                ..task_for(Some(&tenant), Operation::Process(true))
-            })
+            Some(task_for(Some(&directory.recording_tenant(&name)?), Operation::Process(true)))
         };
         // The database can know tenants of an earlier cluster, whose keys this one does not have.
         match self.tasks.shards.queries().read_local_directory(prepare).await.flatten() {

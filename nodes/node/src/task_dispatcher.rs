@@ -15,6 +15,7 @@
 //! the directory own the retries of e-mails.
 
 mod database_workers;
+mod journal_requests;
 mod recording_workers;
 mod transcription_workers;
 
@@ -26,11 +27,13 @@ use std::{
 
 use audio::AudioClip;
 pub(crate) use database_workers::DatabaseAttachment;
+use journal_requests::{JOURNAL_REQUESTS_MAX, ReceivedRequest};
 use prometheus_client::metrics::gauge::Gauge;
 use proto::v1::{
-    Ask, DatabaseStatus, HttpContext, LookupError, NodeMessage, Task, TaskFailure, TaskPriority,
-    WorkerCapability, WorkerHello, WorkerMessage, campaign_task, node_message, task::Kind,
-    task_failure::Reason, task_result::Output, webhook_task::Operation, worker_message,
+    Ask, DatabaseContents, DatabaseStatus, HttpContext, LookupError, NodeMessage, Task,
+    TaskFailure, TaskPriority, WorkerCapability, WorkerHello, WorkerMessage, campaign_task,
+    node_message, task::Kind, task_failure::Reason, task_result::Output, webhook_task::Operation,
+    worker_message,
 };
 use recording_workers::{PLAYBACK_TASKS_MAX, RECORDING_TASKS_MAX};
 use tokio::{
@@ -138,7 +141,7 @@ const fn required_capability(task: &Kind) -> WorkerCapability {
         Kind::Quality(_) | Kind::Campaign(_) => WorkerCapability::Database,
         Kind::EraseHistory(_) | Kind::QueryHistory(_) => WorkerCapability::Database,
         Kind::Webhook(_) => WorkerCapability::Database,
-        Kind::Sms(_) => WorkerCapability::Database,
+        Kind::Sms(_) | Kind::Database(_) => WorkerCapability::Database,
         Kind::Recording(_) => WorkerCapability::Recordings,
         Kind::Recognize(_) => WorkerCapability::Stt,
         Kind::Transcription(task) => transcription_workers::required_capability(task),
@@ -167,7 +170,7 @@ const fn is_repeatable(task: &Kind) -> bool {
         Kind::FinishSso(_) => false,
         // The stored cursor makes a repeated write harmless, and deleting is idempotent.
         Kind::StoreHistory(_) | Kind::ExpireHistory(_) => true,
-        Kind::EraseHistory(_) | Kind::QueryHistory(_) => true,
+        Kind::EraseHistory(_) | Kind::QueryHistory(_) | Kind::Database(_) => true,
         // These tasks are safe to repeat. Even HTTP lookups must be idempotent, because a Raft
         // leader failover also repeats them.
         Kind::HttpLookup(_)
@@ -201,6 +204,7 @@ struct TaskDispatcherInner {
     recording_budget: Semaphore,
     playback_budget: Semaphore,
     transcription_budget: Semaphore,
+    journal_sender: mpsc::Sender<ReceivedRequest>,
 }
 
 #[derive(Default)]
@@ -214,6 +218,12 @@ struct TaskDispatcherState {
     /// its `TaskPriority::Live` stream is counted.
     separate_workers: Gauge,
     database: DatabaseAttachment,
+    /// What the database held at this node's last check.
+    database_contents: DatabaseContents,
+    /// The cluster version, or 0 until this node has caught up with the directory.
+    cluster_version: u32,
+    /// The workers' requests to the journal, until the relay has taken them.
+    journal_requests: Option<mpsc::Receiver<ReceivedRequest>>,
 }
 
 /// One worker's task stream to this node. Dropping it ends the stream and fails its unfinished
@@ -236,9 +246,12 @@ struct WorkerStream {
 impl TaskDispatcher {
     /// Creates a dispatcher that reports the number of separate workers in `separate_workers`.
     pub(crate) fn new(separate_workers: Gauge, voicemail_store: Option<&str>) -> Self {
+        let (journal_sender, journal_requests) = mpsc::channel(JOURNAL_REQUESTS_MAX);
         Self(Arc::new(TaskDispatcherInner {
+            journal_sender,
             state: Mutex::new(TaskDispatcherState {
                 separate_workers,
+                journal_requests: Some(journal_requests),
                 ..TaskDispatcherState::default()
             }),
             store_hash: voicemail_store.map(audio::store_hash),
@@ -480,7 +493,9 @@ impl TaskDispatcher {
             }
             (Kind::Recording(task), _) => self.recording_budget(task),
             (Kind::Transcription(_), _) => &self.0.transcription_budget,
-            (Kind::StoreHistory(_) | Kind::ExpireHistory(_), _) => &self.0.export_budget,
+            (Kind::StoreHistory(_) | Kind::ExpireHistory(_) | Kind::Database(_), _) => {
+                &self.0.export_budget
+            }
             _ if required_capability(task) == WorkerCapability::Database => &self.0.query_budget,
             (_, TaskPriority::Live) => &self.0.live_budget,
             (_, TaskPriority::Background) => &self.0.background_budget,
@@ -503,6 +518,7 @@ impl TaskDispatcher {
         let mut state = self.state();
         state.last_id += 1;
         let id = state.last_id;
+        let cluster_version = state.cluster_version;
         let database_streams = if capability == WorkerCapability::Transcription {
             Some(state.transcription_streams())
         } else {
@@ -531,6 +547,7 @@ impl TaskDispatcher {
             timeout_ms,
             kind: Some(task),
             routing_context,
+            cluster_version,
         }));
         let (sender, output) = oneshot::channel();
         stream.unfinished.insert(id, sender);
@@ -592,6 +609,9 @@ impl WorkerStreamHandle {
     /// Handles a message from the worker. A task result is ignored unless the task is currently
     /// assigned to this stream.
     pub(crate) fn receive(&self, message: WorkerMessage) {
+        if let Some(worker_message::Kind::Journal(request)) = message.kind {
+            return self.receive_journal_request(request);
+        }
         self.dispatcher.update_stream(self.id, |stream| match message.kind {
             Some(worker_message::Kind::Result(result)) => {
                 if let Some(waiting) = stream.unfinished.remove(&result.id) {
@@ -600,7 +620,7 @@ impl WorkerStreamHandle {
             }
             Some(worker_message::Kind::Draining(_)) => stream.is_draining = true,
             Some(worker_message::Kind::DatabaseStatus(status)) => stream.database = Some(status),
-            Some(worker_message::Kind::Hello(_)) | None => {}
+            Some(worker_message::Kind::Hello(_) | worker_message::Kind::Journal(_)) | None => {}
         });
     }
 

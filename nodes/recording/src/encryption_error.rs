@@ -25,13 +25,25 @@ pub enum EncryptionError {
         /// The fingerprint of the missing master key.
         fingerprint: String,
     },
+    /// A manifest or a stored key was encrypted with a master key that is not available.
+    #[error(
+        "the object {name} in the recording store needs the master key with the fingerprint \
+         {fingerprint}, which this worker does not have; add that key with --recording-master-key \
+         FILE, or remove the object if the key is lost"
+    )]
+    ObjectNeedsMasterKey {
+        /// The object's name.
+        name: String,
+        /// The fingerprint of the missing master key.
+        fingerprint: String,
+    },
     /// The tenant has no key at all.
     #[error("the tenant has no recording key yet; check that a worker has --recording-master-key")]
     NoTenantKey,
     /// The directory lacks this version of the tenant's key.
     #[error(
-        "version {0} of the tenant's recording key is missing; restore a backup of the cluster \
-         that contains it"
+        "version {0} of the tenant's recording key is missing; run `cordctl recording reindex`, \
+         or restore a backup of the cluster that contains it"
     )]
     UnknownTenantKey(u32),
     /// This version of the tenant's key is damaged or belongs to another tenant.
@@ -67,6 +79,7 @@ impl EncryptionError {
             Self::InvalidMasterKey
             | Self::NoMasterKey
             | Self::UnknownMasterKey { .. }
+            | Self::ObjectNeedsMasterKey { .. }
             | Self::NoTenantKey
             | Self::UnknownTenantKey(_)
             | Self::DamagedTenantKey(_) => RecordingGapCause::NoKey,

@@ -4,6 +4,8 @@
 //! The operator's [`MasterKey`] encrypts each tenant's private keys ([`TenantKeys`]). A tenant's
 //! public key wraps one data key for each capture ([`ChunkEncryptor`]) and for each finished file
 //! ([`FileEncryptor`]). [`ChunkName`] and [`FileName`] name the objects in the recording store.
+//! The master key also encrypts each file's manifest and the store's copies of the tenants' keys
+//! (ADR 0084).
 //!
 //! [`Assembler`] turns the chunks into a stereo Ogg Opus file and lists its gaps, and [`WavDecoder`]
 //! converts that file to PCM. The module [`conversation`] prepares recordings for transcription.
@@ -18,6 +20,7 @@ mod encryption_tests;
 mod file_encryption;
 mod hpke;
 mod master_key;
+mod object_encryption;
 mod object_names;
 mod ogg;
 mod opus_file;
@@ -32,7 +35,8 @@ pub use chunk_encryption::{CHUNK_BYTES_MAX, CHUNK_MS, ChunkDecryptor, ChunkEncry
 pub use encryption_error::EncryptionError;
 pub use file_encryption::{EncryptedFile, FileDecryptor, FileEncryptor, SEGMENT_BYTES};
 pub use master_key::{MasterKey, MasterKeys};
-pub use object_names::{ChunkName, FileName};
+pub use object_encryption::DecryptedObject;
+pub use object_names::{ChunkName, FileName, KeyName, RecordingFolder};
 pub use opus_file::SAMPLE_RATE_HZ;
 pub use tenant_keys::TenantKeys;
 pub use wav_decoder::{DecodeError, WavDecoder};

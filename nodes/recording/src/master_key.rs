@@ -77,7 +77,7 @@ impl MasterKey {
     }
 
     /// Derives an independent key for one purpose.
-    fn derive(&self, purpose: &[u8]) -> [u8; KEY_BYTES] {
+    pub(crate) fn derive(&self, purpose: &[u8]) -> [u8; KEY_BYTES] {
         let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &self.0), purpose);
         std::array::from_fn(|index| tag.as_ref()[index])
     }
@@ -94,6 +94,12 @@ impl MasterKeys {
     /// Returns the key that encrypts.
     pub fn current(&self) -> &MasterKey {
         &self.current
+    }
+
+    /// Returns the key with this fingerprint.
+    pub fn find(&self, fingerprint: &str) -> Option<&MasterKey> {
+        let mut all = std::iter::once(&self.current).chain(&self.previous);
+        all.find(|master| master.fingerprint() == fingerprint)
     }
 
     /// Generates one version of a tenant's key pair.
@@ -120,10 +126,8 @@ impl MasterKeys {
     /// Decrypts a tenant's private key, which also authenticates the public key and its numbers.
     pub(crate) fn decrypt(&self, key: &RecordingKey) -> Result<StaticSecret, EncryptionError> {
         let public = key.public.as_ref().ok_or(EncryptionError::DamagedTenantKey(0))?;
-        let master = std::iter::once(&self.current)
-            .chain(&self.previous)
-            .find(|master| master.fingerprint() == key.master_key_id)
-            .ok_or_else(|| EncryptionError::UnknownMasterKey {
+        let master =
+            self.find(&key.master_key_id).ok_or_else(|| EncryptionError::UnknownMasterKey {
                 version: public.version,
                 fingerprint: key.master_key_id.clone(),
             })?;

@@ -1,16 +1,17 @@
 //! The names of the objects in the recording store.
 //!
 //! Chunks and finished files have different top-level folders, so that a bucket policy can limit
-//! gateways to writing chunks.
+//! gateways to writing chunks. Everything that must last is under `recordings`.
 
 use std::fmt;
 
+use api_types::v1::RecordingPublicKey;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::Offset;
 
 use crate::EncryptionError;
-use crate::cipher::random_bytes;
+use crate::cipher::{random_bytes, to_hex};
 
 /// The name of a chunk: `chunks/TENANT/RECORDING/FROM_MS-CAPTURE-SEQUENCE`. A recording's chunks
 /// sort by time, both as values and as text.
@@ -39,6 +40,31 @@ pub struct FileName {
     pub recording: u64,
     /// A random number, so that assembling a recording again never overwrites a file in use.
     pub revision: u64,
+}
+
+/// The folder beside a recording's files: `recordings/TENANT/YYYY-MM-DD/RECORDING`. It holds
+/// `REVISION.manifest` for each file, or the marker `deleted`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct RecordingFolder {
+    /// The tenant's number.
+    pub tenant: u32,
+    /// The day on which the recording started, in UTC.
+    pub day: Date,
+    /// The recording's ID.
+    pub recording: u64,
+}
+
+/// The name of one version of a tenant's key: `recordings/keys/NAME/NUMBER-VERSION-KEY`. It starts
+/// with the tenant's name, because a rebuilt cluster may give the tenant another number.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeyName {
+    tenant_name: String,
+    /// The tenant's number.
+    pub tenant: u32,
+    /// The key's version.
+    pub version: u32,
+    /// The start of the public key, so that one key never overwrites another.
+    key: String,
 }
 
 impl ChunkName {
@@ -90,10 +116,18 @@ impl FileName {
         recording: u64,
         started_at_ms: u64,
     ) -> Result<FileName, EncryptionError> {
-        let start =
-            i64::try_from(started_at_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-        let day = Offset::UTC.to_datetime(start.unwrap_or(Timestamp::MAX)).date();
+        let day = RecordingFolder::new(tenant, recording, started_at_ms).day;
         Ok(FileName { tenant, day, recording, revision: u64::from_be_bytes(random_bytes()?) })
+    }
+
+    /// Returns the folder that holds the file's manifest.
+    pub fn folder(&self) -> RecordingFolder {
+        RecordingFolder { tenant: self.tenant, day: self.day, recording: self.recording }
+    }
+
+    /// Returns the name of the file's manifest.
+    pub fn manifest(&self) -> String {
+        format!("{}/{:016x}.manifest", self.folder(), self.revision)
     }
 
     /// Returns the folder that has a subfolder for each day with files of this tenant.
@@ -120,6 +154,81 @@ impl fmt::Display for FileName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let prefix = Self::tenant_prefix(self.tenant);
         write!(f, "{prefix}/{}/{:016x}-{:016x}.ogg.enc", self.day, self.recording, self.revision)
+    }
+}
+
+impl RecordingFolder {
+    /// Returns the folder of the recording that started at this time.
+    pub fn new(tenant: u32, recording: u64, started_at_ms: u64) -> RecordingFolder {
+        let start =
+            i64::try_from(started_at_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+        let day = Offset::UTC.to_datetime(start.unwrap_or(Timestamp::MAX)).date();
+        RecordingFolder { tenant, day, recording }
+    }
+
+    /// Parses a name relative to the root of the store. Returns `None` for any other folder.
+    pub fn parse(text: &str) -> Option<RecordingFolder> {
+        let mut parts = text.strip_prefix("recordings/")?.split('/');
+        let folder = RecordingFolder {
+            tenant: parts.next()?.parse().ok()?,
+            day: parts.next()?.parse().ok()?,
+            recording: parse_id(parts.next()?)?,
+        };
+        (folder.to_string() == text).then_some(folder)
+    }
+
+    /// Returns the name of the empty object which says that the recording has been deleted.
+    pub fn deletion_marker(&self) -> String {
+        format!("{self}/deleted")
+    }
+
+    /// Returns the file that an object describes, if it is a manifest in this folder.
+    pub fn file_of_manifest(&self, object: &str) -> Option<FileName> {
+        let revision = parse_id(object.strip_suffix(".manifest")?.rsplit_once('/')?.1)?;
+        let file =
+            FileName { tenant: self.tenant, day: self.day, recording: self.recording, revision };
+        (file.manifest() == object).then_some(file)
+    }
+}
+
+impl fmt::Display for RecordingFolder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}/{:016x}", FileName::tenant_prefix(self.tenant), self.day, self.recording)
+    }
+}
+
+impl KeyName {
+    /// Returns the name of a key of the tenant with this name.
+    pub fn new(tenant_name: &str, key: &RecordingPublicKey) -> KeyName {
+        KeyName {
+            tenant_name: tenant_name.to_owned(),
+            tenant: key.tenant,
+            version: key.version,
+            key: to_hex(&key.key[..key.key.len().min(8)]),
+        }
+    }
+
+    /// Returns the folder of a tenant's keys.
+    pub fn tenant_prefix(tenant_name: &str) -> String {
+        format!("recordings/keys/{tenant_name}")
+    }
+
+    /// Parses the name of an object in that folder. Returns `None` if it is not a key.
+    pub fn parse(tenant_name: &str, object: &str) -> Option<KeyName> {
+        let mut parts = object.rsplit_once('/')?.1.splitn(3, '-');
+        Some(KeyName {
+            tenant_name: tenant_name.to_owned(),
+            tenant: parts.next()?.parse().ok()?,
+            version: parts.next()?.parse().ok()?,
+            key: parts.next().filter(|key| parse_id(key).is_some())?.to_owned(),
+        })
+    }
+}
+
+impl fmt::Display for KeyName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let prefix = Self::tenant_prefix(&self.tenant_name);
+        write!(f, "{prefix}/{}-{}-{}", self.tenant, self.version, self.key)
     }
 }
 

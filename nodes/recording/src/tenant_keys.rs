@@ -54,7 +54,27 @@ impl TenantKeys {
         recording: u64,
         wrapped: &WrappedDataKey,
     ) -> Result<WrappedDataKey, EncryptionError> {
-        self.unwrap_data_key(recording, wrapped)?.wrap(&self.newest_public_key()?, recording)
+        self.rewrap_data_key_for(self, recording, wrapped)
+    }
+
+    /// Wraps a recording's data key with the newest version of `target`, which may have another
+    /// tenant number.
+    pub fn rewrap_data_key_for(
+        &self,
+        target: &TenantKeys,
+        recording: u64,
+        wrapped: &WrappedDataKey,
+    ) -> Result<WrappedDataKey, EncryptionError> {
+        self.unwrap_data_key(recording, wrapped)?.wrap(&target.newest_public_key()?, recording)
+    }
+
+    /// Checks that these keys can unwrap a recording's data key.
+    pub fn check_data_key(
+        &self,
+        recording: u64,
+        wrapped: &WrappedDataKey,
+    ) -> Result<(), EncryptionError> {
+        self.unwrap_data_key(recording, wrapped).map(drop)
     }
 
     pub(crate) fn unwrap_data_key(

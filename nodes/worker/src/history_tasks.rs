@@ -1,17 +1,23 @@
 //! Holds the worker's history database, and tells the nodes which database it is and whether it is
 //! available. The tasks themselves run in the crate `history-db`.
 
-use std::time::{Duration, SystemTime};
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use anyhow::Context as _;
 use history_db::{Database, DatabaseUrl, Dialect};
 use proto::v1::{
-    DatabaseStatus, TaskFailure, WorkerMessage, task_failure::Reason, worker_message::Kind,
+    DatabaseResult, DatabaseStatus, DatabaseTask, TaskFailure, WorkerMessage,
+    database_task::Operation, task_failure::Reason, worker_message::Kind,
 };
 use tokio::{
     sync::{mpsc, watch},
     time::sleep,
 };
+
+use crate::journal_link::JournalLink;
 
 /// Interval between two health checks of the database.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -32,15 +38,16 @@ pub(crate) struct HistoryDatabase {
 
 impl HistoryDatabase {
     /// Opens the database and starts the health checks. A PostgreSQL server may be down.
-    pub(crate) fn open(url: &str) -> anyhow::Result<Self> {
+    pub(crate) fn open(url: &str, journal: Arc<JournalLink>) -> anyhow::Result<Self> {
         let url = parse_url(url)?;
-        let database = Database::open(&url)?;
+        let database = Database::open(&url)?.with_journal(journal);
         let started = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         let status = DatabaseStatus {
             id: String::new(),
             is_sqlite: database.dialect() == Dialect::Sqlite,
             error: "the worker is still connecting to the history database; try again".to_owned(),
             started_us: u64::try_from(started.as_micros()).unwrap_or(u64::MAX),
+            cluster_version_max: cluster_version::LATEST_VERSION,
         };
         let (sender, health) = watch::channel(DatabaseHealth { status, is_misconfigured: false });
         tokio::spawn(check_health(database.clone(), url, sender));
@@ -80,7 +87,30 @@ impl HistoryDatabase {
     }
 }
 
-/// Connects to a database once, and creates or migrates its schema.
+/// Runs a task that concerns the whole database.
+pub(crate) async fn run_database_task(
+    database: &Database,
+    task: DatabaseTask,
+) -> Result<DatabaseResult, history_db::Error> {
+    let mut result = DatabaseResult::default();
+    match task.operation {
+        Some(Operation::Check(check)) => {
+            database.check(&check).await?;
+            result.contents = Some(database.contents().await?);
+        }
+        Some(Operation::StartCopy(request)) => {
+            result.copy = Some(Box::pin(database.start_copy(&request.url)).await?);
+        }
+        Some(Operation::GetCopy(_)) => result.copy = database.copy_progress(),
+        None => {
+            let reason = "the worker does not support this task; upgrade the worker";
+            return Err(history_db::Error::InvalidRequest(reason.into()));
+        }
+    }
+    Ok(result)
+}
+
+/// Connects to a database once, and creates its schema if it has none.
 ///
 /// # Errors
 /// Fails if a worker could not use the database now.

@@ -13,6 +13,7 @@ mod email;
 mod external_routing;
 mod history_tasks;
 mod http_transport;
+mod journal_link;
 mod metrics;
 mod node_connections;
 mod oidc;

@@ -1,4 +1,4 @@
-//! Runs the tasks that assemble, find, read and delete call recordings (ADR 0076).
+//! Runs the tasks that assemble, find, read and delete call recordings (ADR 0076 and 0084).
 //!
 //! The crate `history-db` holds the index and the queue of jobs, and the crate `recording` knows
 //! the formats. This module moves data between them and the recording store.
@@ -8,15 +8,21 @@ mod deletion_jobs;
 mod file_writer;
 mod job_runner;
 mod key_rotation;
+mod manifest_folders;
+mod manifest_jobs;
+mod manifest_sync;
 mod playback;
 mod recording_config;
 mod recording_error;
 mod recording_metrics;
 mod recording_store;
+mod reindex;
+mod stored_keys;
 mod task_context;
 #[cfg(test)]
 mod tests;
 mod turn_reader;
+mod user_changes;
 
 use std::sync::Arc;
 
@@ -85,6 +91,9 @@ impl RecordingArchive {
             Some(Operation::Process(_)) => {
                 result.progress = Some(self.jobs.process(&context).await?);
             }
+            Some(Operation::CreateKey(version)) if context.has_manifests().await? => {
+                result.key = Some(stored_keys::create(&context, *version).await?);
+            }
             Some(Operation::CreateKey(version)) => {
                 let (number, now_ms) = (task.tenant_number, context.now_ms());
                 result.key = Some(master_keys.create_tenant_key(number, *version, now_ms)?);
@@ -102,15 +111,46 @@ impl RecordingArchive {
             Some(Operation::Get(id)) => {
                 result.page = page_of(database.recording(tenant, visibility, *id).await?);
             }
-            Some(Operation::Read(range)) => result.audio = playback::read(&context, range).await?,
+            Some(Operation::Read(range)) => {
+                result.audio = Box::pin(playback::read(&context, range)).await?
+            }
             Some(Operation::Delete(id)) => {
-                result.page = page_of(database.delete_recording(tenant, visibility, *id).await?);
+                result.page = page_of(Box::pin(user_changes::delete(&context, *id)).await?);
             }
             Some(Operation::SetLegalHold(change)) => {
-                result.page = page_of(database.set_legal_hold(tenant, visibility, change).await?);
+                result.page =
+                    page_of(Box::pin(user_changes::set_legal_hold(&context, change)).await?);
             }
             Some(Operation::Expire(rules)) => {
                 result.progress = Some(expire(&context, rules).await?)
+            }
+            Some(
+                Operation::SyncKeys(_)
+                | Operation::RefreshManifests(_)
+                | Operation::GetStatus(_)
+                | Operation::SyncErasures(_)
+                | Operation::Reindex(_),
+            ) if !context.has_manifests().await? => {
+                let reason = "recordings have no manifests yet; run `cordctl upgrade finish`";
+                return Err(RecordingError::Temporary(reason.to_owned()));
+            }
+            Some(Operation::SyncKeys(_)) => result.keys = stored_keys::sync(&context).await?,
+            Some(Operation::RefreshManifests(_)) => {
+                let keys = manifest_jobs::key_fingerprint(&context);
+                let has_more = database.refresh_manifests(tenant, &keys).await?;
+                result.progress =
+                    Some(RecordingProgress { has_more, ..RecordingProgress::default() });
+            }
+            Some(Operation::GetStatus(_)) => {
+                let keys = manifest_jobs::key_fingerprint(&context);
+                result.status = Some(database.recording_status(tenant, &keys).await?);
+            }
+            Some(Operation::SyncErasures(_)) => {
+                result.progress = Some(manifest_jobs::sync_erasures(&context).await?);
+            }
+            Some(Operation::Reindex(cursor)) => {
+                let (page, next_cursor) = reindex::page(&context, cursor).await?;
+                (result.reindexed, result.next_cursor) = (Some(page), next_cursor);
             }
             None => {
                 let reason = "the worker does not support this recording task; upgrade the worker";

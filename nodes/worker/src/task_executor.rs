@@ -20,8 +20,9 @@ use tokio_stream::{Stream, StreamExt as _};
 use crate::{
     email::Mailer,
     external_routing::ExternalRoutingClient,
-    history_tasks::{HistoryDatabase, database_failure},
+    history_tasks::{HistoryDatabase, database_failure, run_database_task},
     http_transport::HttpTransport,
+    journal_link::JournalLink,
     metrics::TaskMetrics,
     oidc::OidcClient,
     outbound_http::{AccessTokenCache, EgressPolicy, OutboundHttpClient, OutboundRequestContext},
@@ -55,6 +56,7 @@ pub(crate) struct TaskExecutor {
     /// credentials.
     store_hash: String,
     history: Option<HistoryDatabase>,
+    journal: Arc<JournalLink>,
     recordings: Option<RecordingArchive>,
     pub(crate) sms: SmsRunner,
     /// The port of this process's health server, which outbound requests must not reach.
@@ -83,7 +85,9 @@ impl TaskExecutor {
         let open = |url| VoicemailObjectStore::open(url, transport.object_storage_settings());
         let store = config.voicemail_store.as_deref().map(open).transpose();
         let store = store.context("invalid --voicemail-store")?;
-        let history = config.database.as_deref().map(HistoryDatabase::open).transpose()?;
+        let journal = Arc::new(JournalLink::default());
+        let open = |url| HistoryDatabase::open(url, Arc::clone(&journal));
+        let history = config.database.as_deref().map(open).transpose()?;
         let recordings = RecordingArchive::open(
             &config.recording,
             history.as_ref().map(HistoryDatabase::database),
@@ -106,6 +110,7 @@ impl TaskExecutor {
                 .map(audio::store_hash)
                 .unwrap_or_default(),
             history,
+            journal,
             recordings,
             own_port,
             metrics,
@@ -164,6 +169,7 @@ impl TaskExecutor {
         if let Some(history) = &self.history {
             status_reports.spawn(history.report_status(results.clone()));
         }
+        let journal = self.journal.add_stream();
         let mut messages = pin!(messages);
         while let Some(message) = messages.next().await {
             while let Some(finished) = tasks.try_join_next() {
@@ -179,6 +185,13 @@ impl TaskExecutor {
                     let _ = results.try_send(result_message(task.id, Err(overloaded)));
                 }
                 Some(node_message::Kind::Task(task)) => {
+                    // Only a node that knows the journal sends its cluster version.
+                    if let Some(history) =
+                        self.history.as_ref().filter(|_| task.cluster_version != 0)
+                    {
+                        history.database().set_cluster_version(task.cluster_version);
+                        journal.prefer(&results);
+                    }
                     let id = task.id;
                     let run = Arc::clone(&self).run(task, Arc::clone(&clients), results.clone());
                     running.insert(id, tasks.spawn(run));
@@ -188,6 +201,7 @@ impl TaskExecutor {
                         task.abort();
                     }
                 }
+                Some(node_message::Kind::Journal(reply)) => journal.receive(reply),
                 Some(node_message::Kind::Nodes(_) | node_message::Kind::DatabaseRefusal(_))
                 | None => {}
             }
@@ -280,6 +294,10 @@ impl TaskExecutor {
             Kind::StoreHistory(task) => {
                 let cursor = self.database()?.store(&task).await.map_err(database_failure)?;
                 Ok(Output::HistoryCursor(HistoryCursor { cursor }))
+            }
+            Kind::Database(task) => {
+                let result = Box::pin(run_database_task(self.database()?, task)).await;
+                result.map(Output::DatabaseResult).map_err(database_failure)
             }
             Kind::QueryHistory(task) => {
                 let result = Box::pin(self.database()?.answer(&task)).await;

@@ -9,7 +9,7 @@ mod rpc_policy_codegen;
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const FILES: [&str; 23] = [
+const FILES: [&str; 22] = [
     "says",
     "document",
     "shard",
@@ -32,7 +32,6 @@ const FILES: [&str; 23] = [
     "speech",
     "transcripts",
     "campaigns",
-    "journal",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -88,6 +87,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             ".cordboard.v1.HttpContext",
             ".cordboard.v1.HttpLookupTask",
             ".cordboard.v1.SsoTask",
+            ".cordboard.v1.CopyDatabaseRequest",
         ])
         .compile_fds(compiler.file_descriptor_set())?;
     let pool = compiler.descriptor_pool();

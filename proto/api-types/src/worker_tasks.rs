@@ -4,7 +4,8 @@
 use std::fmt;
 
 use crate::v1::{
-    HttpContext, HttpLookupTask, LookupError, MailState, SsoTask, TaskFailure, task, task_failure,
+    CopyDatabaseRequest, HttpContext, HttpLookupTask, LookupError, MailState, SsoTask, TaskFailure,
+    task, task_failure,
 };
 
 impl LookupError {
@@ -54,6 +55,7 @@ impl task::Kind {
             Self::BeginSso(_) | Self::FinishSso(_) => "sso",
             Self::StoreHistory(_) => "history_export",
             Self::ExpireHistory(_) => "history_retention",
+            Self::Database(_) => "history_maintenance",
             Self::QueryHistory(_) => "history_query",
             Self::Quality(_) => "quality",
             Self::Campaign(_) => "campaign",
@@ -90,4 +92,4 @@ macro_rules! debug_without_fields {
     )*};
 }
 
-debug_without_fields!(HttpContext, HttpLookupTask, SsoTask);
+debug_without_fields!(CopyDatabaseRequest, HttpContext, HttpLookupTask, SsoTask);

@@ -105,6 +105,9 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     search_contacts(&cli, &call)?;
     manage_cluster(&cli)?;
     resend_report(&cli, &clock)?;
+    cli.wait("database resume", json!({ "resumed": [] }))?;
+    let postgres = history_db::testing::TestDatabase::postgres();
+    cli.wait(&format!("database copy --to {}", postgres.url()), json!({}))?;
     cli.cluster.kill("w1")?;
     cli.wait("database detach", json!({ "detached": true }))?;
 
@@ -500,6 +503,8 @@ fn manage_recordings(cli: &Cli, call: &str) -> anyhow::Result<()> {
     cli.expect("recording key rotate", json!({ "tenant": "main", "version": 2 }))?;
     cli.wait("recording key list", json!([{ "version": 1, "state": "retired" }]))?;
     cli.expect("recording key reencrypt", json!([{ "version": 2, "state": "active" }]))?;
+    cli.wait("recording status", json!([{ "tenant": "main", "pending_manifests": 0 }]))?;
+    cli.expect("recording reindex", json!({ "added": 0, "removed": 0, "failed": 0 }))?;
     cli.run(&format!("recording get {id} --to call.ogg"))?;
     let ogg = fs::read(cli.cluster.dir().join("call.ogg"))?;
     ensure!(ogg.starts_with(b"OggS") && listed[0]["size_bytes"] == ogg.len());

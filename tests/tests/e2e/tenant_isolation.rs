@@ -165,6 +165,8 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Recordings/ListRecordingKeys", json!({})),
         ("Recordings/RotateRecordingKey", json!({})),
         ("Recordings/ReencryptRecordingKeys", json!({})),
+        ("Recordings/GetRecordingStatus", json!({})),
+        ("Recordings/ReindexRecordings", json!({})),
         ("Transcripts/SearchTranscripts", json!({})),
         ("Transcripts/GetRecordingTranscript", json!({ "id": recording })),
         ("Transcripts/GetVoicemailTranscript", json!({ "id": 1 })),

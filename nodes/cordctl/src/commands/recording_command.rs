@@ -6,6 +6,7 @@ mod export;
 mod export_index;
 pub(crate) mod key_command;
 mod recording_views;
+mod reindex;
 
 use clap::{Args, Subcommand};
 use proto::v1::{
@@ -26,7 +27,7 @@ use recording_views::{RecordingDetailView, RecordingView};
 
 /// Find, download, export and delete call recordings, and manage their keys.
 ///
-/// These commands cover one tenant, which is `main` unless you pass --tenant. To start or pause the
+/// Most commands cover one tenant, which is `main` unless you pass --tenant. To start or pause the
 /// recording of a call in progress, use `cordctl call record`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum RecordingCommand {
@@ -94,6 +95,26 @@ pub(crate) enum RecordingCommand {
     ///
     /// JSON output is an object with the recording's `id` and the field `done`.
     Release(RecordingId),
+    /// Show how many recordings still need their manifest in the recording store.
+    ///
+    /// It covers all tenants, or the one in --tenant. When none is pending, the store and the master
+    /// key are enough to restore every recording. JSON output is an array with one object for each
+    /// tenant, with these fields:
+    ///
+    /// - `tenant`: The tenant's name.
+    ///
+    /// - `pending_manifests`: The recordings whose manifest or deletion marker has yet to be written,
+    ///   or to be encrypted with the current keys.
+    ///
+    /// - `failing_manifests`: Those for which an attempt has failed. The workers' logs say why.
+    Status,
+    /// Rebuild the index of recordings from the recording store.
+    ///
+    /// Run it after the database or the cluster was restored or lost. It covers all tenants, or the
+    /// one in --tenant, and is safe to repeat. It restores keys, recordings and legal holds, and
+    /// removes recordings that had been deleted. Progress goes to stderr. JSON output is an object
+    /// with the numbers of recordings that were `added`, `updated`, `removed`, `unchanged` and `failed`.
+    Reindex,
     #[command(subcommand)]
     Key(key_command::KeyCommand),
 }
@@ -147,6 +168,8 @@ cordctl recording list --with-gaps --from=-1d
 cordctl recording export --to request --caller +493055500 --format wav
 cordctl recording release 5f0c1d2e3a4b6978
 cordctl recording delete 5f0c1d2e3a4b6978
+cordctl recording status
+cordctl recording reindex                               # after restoring the database
 cordctl recording key list
 cordctl recording key rotate
 cordctl recording key reencrypt                         # after giving the workers a new master key
@@ -179,6 +202,8 @@ pub(super) async fn run(
         RecordingCommand::Export(args) => {
             return Box::pin(export::run(*args, cluster, output)).await;
         }
+        RecordingCommand::Status => return reindex::status(cluster, output).await,
+        RecordingCommand::Reindex => return reindex::run(cluster, output).await,
         RecordingCommand::Key(command) => return key_command::run(&command, cluster, output).await,
         RecordingCommand::Delete { recording: RecordingId { id }, yes } => {
             let rpc =

@@ -4,6 +4,7 @@ use clap::Args;
 use proto::v1::{GetStatusRequest, HistoryExportStatus, Status};
 use serde::Serialize;
 
+use super::database_command::rewind_views::{RewindView, SuspensionView};
 use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
@@ -40,7 +41,8 @@ use crate::{
 /// - `history`: Present only if the cluster has a history database. It has the `error` that stops
 ///   the export or `null`, the age of the oldest unwritten record in `lag_ms`, the share of the
 ///   nodes' buffer that is waiting in `buffer_percent`, and the number of `refused_workers`, which
-///   have another database.
+///   have another database. After the database has gone back in time, `rewinds` lists what was
+///   `recovered` and `lost`, and `suspensions` the tenants that wait for `cordctl database resume`.
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
     /// Wait until the cluster can take calls: every shard (Raft group) has a leader and at
@@ -58,10 +60,11 @@ cordctl status --wait --timeout 60                      # wait until the cluster
 const NO_WORKER_WARNING: &str =
     "this node has no worker for HTTP lookups, SSO, TTS and e-mail; run `cordboard worker`";
 
-const REFUSED_WORKER_WARNING: &str =
-    "a worker's --database is not the cluster's history database; see the workers' logs";
+const REFUSED_WORKER_WARNING: &str = "a worker's --database is not the cluster's history database, or its release is too old; see the workers' logs";
 /// The lag below which the history database counts as up to date.
 const CURRENT_LAG_MS: u64 = 2_000;
+/// The most rewinds, and the most suspensions, that the table shows.
+const REWINDS_SHOWN_MAX: usize = 10;
 
 #[derive(Serialize)]
 struct ClusterStatusView {
@@ -94,22 +97,54 @@ struct HistoryView {
     lag_ms: u64,
     buffer_percent: u32,
     refused_workers: u32,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    rewinds: Vec<RewindView>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    suspensions: Vec<SuspensionView>,
 }
 
 impl HistoryView {
     fn new(status: HistoryExportStatus) -> Self {
-        let HistoryExportStatus { error, lag_ms, buffer_percent, refused_workers } = status;
+        let HistoryExportStatus {
+            error,
+            lag_ms,
+            buffer_percent,
+            refused_workers,
+            rewinds,
+            suspensions,
+        } = status;
         let error = Some(error).filter(|error| !error.is_empty());
-        Self { error, lag_ms, buffer_percent, refused_workers }
+        let rewinds = rewinds.into_iter().map(RewindView::from).collect();
+        let suspensions = suspensions.into_iter().map(SuspensionView::from).collect();
+        Self { error, lag_ms, buffer_percent, refused_workers, rewinds, suspensions }
     }
 
     fn summary(&self) -> String {
         let (seconds, percent) = (self.lag_ms / 1_000, self.buffer_percent);
         match &self.error {
             Some(error) => format!("stopped with the buffer {percent}% full: {error}"),
-            None if self.lag_ms < CURRENT_LAG_MS => "up to date".to_owned(),
-            None => format!("{seconds} s behind, with the buffer {percent}% full"),
+            None if self.lag_ms >= CURRENT_LAG_MS => {
+                format!("{seconds} s behind, with the buffer {percent}% full")
+            }
+            None if !self.suspensions.is_empty() => {
+                "went back in time, and needs an admin".to_owned()
+            }
+            None if !self.rewinds.is_empty() => "went back in time, and has caught up".to_owned(),
+            None => "up to date".to_owned(),
         }
+    }
+
+    /// Returns the lines about the suspensions and the latest rewinds.
+    fn rewind_lines(&self) -> Vec<(&'static str, String)> {
+        let suspensions =
+            self.suspensions.iter().take(REWINDS_SHOWN_MAX).flat_map(SuspensionView::lines);
+        let latest = &self.rewinds[self.rewinds.len().saturating_sub(REWINDS_SHOWN_MAX)..];
+        let mut lines: Vec<_> =
+            suspensions.chain(latest.iter().flat_map(RewindView::lines)).collect();
+        if self.rewinds.len().max(self.suspensions.len()) > REWINDS_SHOWN_MAX {
+            lines.push(("more", "select a tenant with --tenant, or use -o json".to_owned()));
+        }
+        lines
     }
 }
 
@@ -174,7 +209,9 @@ pub(super) async fn show(
             ),
             ("reported by", text_cell(&view.answered_by)),
         ];
-        page.pairs(rows.into_iter().chain(history));
+        let rewinds = view.history.iter().flat_map(HistoryView::rewind_lines);
+        let rewinds = rewinds.map(|(label, text)| (label, text_cell(text)));
+        page.pairs(rows.into_iter().chain(history).chain(rewinds));
         if view.history.as_ref().is_some_and(|history| history.refused_workers > 0) {
             page.pairs([("warning", text_cell(REFUSED_WORKER_WARNING))]);
         }

@@ -140,6 +140,11 @@ export const diallingLimits = defineMessages({
     'The campaign has reached its limit of calls per second.', 'Die Kampagne hat ihre Höchstzahl an Anrufen pro Sekunde erreicht.', 'Кампания достигла предела звонков в секунду.',
   ],
   'pacing': ['Enough calls are ringing for the free agents.', 'Für die freien Agenten klingeln bereits genug Anrufe.', 'Для свободных операторов уже набрано достаточно номеров.'],
+  'suspended': [
+    'Campaigns are suspended after a database restore, until an admin resumes them.',
+    'Kampagnen sind nach einer Wiederherstellung der Datenbank ausgesetzt, bis ein Administrator sie fortsetzt.',
+    'Кампании приостановлены после восстановления базы данных, пока администратор их не возобновит.',
+  ],
 });
 
 export const contactStates = defineMessages({

@@ -1,6 +1,8 @@
 //! Scheduled callbacks, which can be reserved for one agent.
 
-use api_types::v1::{CampaignCallback, CampaignContactInfo, CampaignTask, campaign_refusal::Cause};
+use api_types::v1::{
+    CampaignCallback, CampaignContactInfo, CampaignTask, campaign_refusal::Cause, journal_total,
+};
 
 use super::{
     DAY_MS, Failure,
@@ -23,6 +25,8 @@ pub(super) async fn schedule(
 ) -> Result<CampaignContactInfo, Failure> {
     let mut tx = db.begin_for(tenant_of(task)).await?;
     let result = store(&mut tx, task, callback).await;
+    let campaign = callback.request.as_ref().map_or("", |request| &request.name);
+    tx.count(tenant_of(task), journal_total::Kind::Callbacks, campaign, 1);
     let key = finish(tx, result).await?;
     listings::contact(db, key).await?.ok_or_else(not_found)
 }

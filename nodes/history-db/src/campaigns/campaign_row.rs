@@ -4,7 +4,7 @@ use api_types::v1::{Campaign, CampaignTask, Centre};
 use prost::Message;
 
 use super::{MINUTE_MS, optional_time};
-use crate::{Error, Row, Transaction, Value, ingest::columns};
+use crate::{Error, Row, Transaction, Value, ingest::columns, value};
 
 const COLUMNS: &str = "campaign_id, campaign, state, pause_reason, state_changed_at, document,
     centre, confirmed_at, carrier_failures, invalid_numbers, last_contact_id, created_at,
@@ -21,6 +21,12 @@ pub(super) enum CampaignState {
 }
 
 impl CampaignState {
+    /// Parses a state's name. An unknown state does not dial.
+    pub(super) fn parse(name: &str) -> Self {
+        let states = [Self::Running, Self::Paused, Self::Finished];
+        states.into_iter().find(|state| state.name() == name).unwrap_or(Self::Stopped)
+    }
+
     pub(super) const fn name(self) -> &'static str {
         match self {
             Self::Stopped => "stopped",
@@ -116,12 +122,10 @@ impl CampaignRow {
     }
 
     fn from_row(row: &Row) -> Self {
-        let states = [CampaignState::Running, CampaignState::Paused, CampaignState::Finished];
-        let state = states.into_iter().find(|state| state.name() == row.text(2));
         Self {
             id: row.int(0),
             name: row.text(1).to_owned(),
-            state: state.unwrap_or(CampaignState::Stopped),
+            state: CampaignState::parse(row.text(2)),
             pause_reason: row.text(3).to_owned(),
             state_changed_ms: row.time(4),
             document: from_hex(row.text(5)),
@@ -142,11 +146,9 @@ pub(super) fn creation_time(task: &CampaignTask, name: &str) -> u64 {
 }
 
 fn to_hex(message: &impl Message) -> String {
-    message.encode_to_vec().iter().map(|byte| format!("{byte:02x}")).collect()
+    value::to_hex(&message.encode_to_vec())
 }
 
 fn from_hex<M: Message + Default>(hex: &str) -> M {
-    let byte = |at: usize| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok();
-    let bytes: Vec<u8> = (0..hex.len()).step_by(2).filter_map(byte).collect();
-    M::decode(bytes.as_slice()).unwrap_or_default()
+    M::decode(value::from_hex(hex).as_slice()).unwrap_or_default()
 }

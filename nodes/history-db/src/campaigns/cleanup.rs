@@ -1,7 +1,12 @@
 //! Deletes campaign data after the retention period, and erases it for `cordctl forget`. Neither
 //! touches the do-not-call list.
 
-use api_types::{erasure::PersonNumber, v1::NumberSearch};
+use std::collections::BTreeSet;
+
+use api_types::{
+    erasure::PersonNumber,
+    v1::{JournalContact, JournalErasure, NumberSearch, journal_change},
+};
 
 use super::contact_row::{ContactKey, number_key};
 use crate::{Database, Error, Row, Transaction, Value, retention::ROWS_PER_STEP, webhook_outbox};
@@ -13,8 +18,10 @@ const PAGE_CONTACTS: i64 = 20_000;
 #[derive(Default)]
 struct Matches {
     own: Vec<ContactKey>,
-    /// Other people's contacts, whose name or data mentions the number.
-    mentions: Vec<ContactKey>,
+    /// The person's number as their own contacts have it.
+    spellings: BTreeSet<String>,
+    /// Other people's contacts, whose name or data mentions the number, with their campaigns.
+    mentions: Vec<(ContactKey, String)>,
 }
 
 /// Deletes some of the ended attempts and closed contacts from before a time, and returns their
@@ -87,31 +94,60 @@ pub(crate) async fn erase_contacts(
     search: &NumberSearch,
 ) -> Result<(), Error> {
     let found = find(db, tenant, search).await?;
-    if found.own.is_empty() && found.mentions.is_empty() {
-        return Ok(());
-    }
     let mut tx = db.begin_for(tenant).await?;
-    for key in found.own {
-        let sql = "UPDATE stored_campaign_attempts SET number = NULL, answers = NULL
-            WHERE campaign_id = $1 AND campaign_contact_id = $2 RETURNING attempt_id";
-        let rows = tx.query(sql, &[key.0.into(), key.1.into()]).await?;
-        let attempts: Vec<String> = rows.iter().map(|row| row.text(0).to_owned()).collect();
-        webhook_outbox::erase_calls(&mut tx, tenant, &attempts).await?;
-        delete_contacts(&mut tx, &[key]).await?;
+    for key in &found.own {
+        erase_contact(&mut tx, tenant, *key).await?;
     }
-    for (campaign, id) in found.mentions {
-        let sql = "UPDATE stored_campaign_contacts SET name = NULL, data = NULL
-            WHERE campaign_id = $1 AND campaign_contact_id = $2";
-        tx.execute(sql, &[campaign.into(), id.into()]).await?;
+    for (key, _) in &found.mentions {
+        erase_mention(&mut tx, *key).await?;
     }
-    crate::erasure::request_vacuum(&mut tx, tenant).await?;
+    if !found.own.is_empty() || !found.mentions.is_empty() {
+        crate::erasure::request_vacuum(&mut tx, tenant).await?;
+    }
+
+    // A backup can have contacts with the number although the database has none now.
+    if let Some(hasher) = tx.number_hasher(tenant) {
+        let numbers = found.spellings.iter().chain([&search.number]).collect::<BTreeSet<_>>();
+        let mention = |((_, id), campaign): (ContactKey, String)| JournalContact {
+            campaign,
+            contact: id.cast_unsigned(),
+        };
+        let erasure = JournalErasure {
+            calls: Vec::new(),
+            number_hashes: numbers.into_iter().map(|number| hasher.hash(number)).collect(),
+            mentions: found.mentions.into_iter().map(mention).collect(),
+        };
+        tx.record(tenant, journal_change::Kind::Erasure(erasure));
+    }
     tx.commit().await
+}
+
+/// Deletes a contact, and makes its attempts anonymous.
+pub(super) async fn erase_contact(
+    tx: &mut Transaction,
+    tenant: &str,
+    key: ContactKey,
+) -> Result<(), Error> {
+    let sql = "UPDATE stored_campaign_attempts SET number = NULL, answers = NULL
+        WHERE campaign_id = $1 AND campaign_contact_id = $2 RETURNING attempt_id";
+    let rows = tx.query(sql, &[key.0.into(), key.1.into()]).await?;
+    let attempts: Vec<String> = rows.iter().map(|row| row.text(0).to_owned()).collect();
+    webhook_outbox::erase_calls(tx, tenant, &attempts).await?;
+    delete_contacts(tx, &[key]).await
+}
+
+/// Erases the name and the data of another person's contact.
+pub(super) async fn erase_mention(tx: &mut Transaction, key: ContactKey) -> Result<(), Error> {
+    let sql = "UPDATE stored_campaign_contacts SET name = NULL, data = NULL
+        WHERE campaign_id = $1 AND campaign_contact_id = $2";
+    tx.execute(sql, &[key.0.into(), key.1.into()]).await.map(drop)
 }
 
 async fn find(db: &Database, tenant: &str, search: &NumberSearch) -> Result<Matches, Error> {
     let (person, mut found) = (PersonNumber::new(search), Matches::default());
     let pattern: String = person.suffix().chars().flat_map(|digit| ['%', digit]).collect();
-    let sql = "SELECT campaign_id, last_contact_id FROM stored_campaigns WHERE tenant = $1";
+    let sql =
+        "SELECT campaign_id, last_contact_id, campaign FROM stored_campaigns WHERE tenant = $1";
     for campaign in db.query(sql, &[tenant.into()]).await? {
         let sql = "SELECT campaign_id, campaign_contact_id, numbers, name, data
             FROM stored_campaign_contacts
@@ -121,10 +157,11 @@ async fn find(db: &Database, tenant: &str, search: &NumberSearch) -> Result<Matc
             let (id, until) = (campaign.int(0), after + PAGE_CONTACTS);
             let params = [id.into(), after.into(), until.into(), format!("{pattern}%").into()];
             for row in db.query(sql, &params).await? {
-                if row.text(2).split(' ').any(|number| person.is(number)) {
+                if let Some(number) = row.text(2).split(' ').find(|number| person.is(number)) {
+                    found.spellings.insert(number.to_owned());
                     found.own.push(key_of(&row));
                 } else if person.occurs_in(row.text(3)) || person.occurs_in(row.text(4)) {
-                    found.mentions.push(key_of(&row));
+                    found.mentions.push((key_of(&row), campaign.text(2).to_owned()));
                 }
             }
         }

@@ -44,7 +44,7 @@ pub(super) async fn add(
     }
     let (mut numbers, entries): (Vec<String>, Vec<DoNotCallEntry>) = entries.into_iter().unzip();
     let mut tx = db.begin_for(tenant_of(task)).await?;
-    let added = do_not_call::add(&mut tx, tenant_of(task), &entries).await?;
+    let added = do_not_call::add_or_import(&mut tx, tenant_of(task), &entries).await?;
     if request.dry_run {
         tx.rollback().await?;
         numbers.clear();
@@ -72,8 +72,11 @@ pub(super) async fn list(
          WHERE tenant = $1 AND number {comparison} $2 ORDER BY number LIMIT {}",
         size + 1
     );
-    let rows = db.query(&sql, &[tenant_of(task).into(), number.into()]).await?;
-    let entries: Vec<DoNotCallEntry> = rows.iter().take(size).map(entry_from).collect();
+    let rows = db.query(&sql, &[tenant_of(task).into(), number.as_str().into()]).await?;
+    let mut entries: Vec<DoNotCallEntry> = rows.iter().take(size).map(entry_from).collect();
+    if entries.is_empty() && !request.number.is_empty() {
+        entries.extend(hashed_entry(db, tenant_of(task), number).await?);
+    }
     let last = entries.last().filter(|_| rows.len() > size);
     let next_page_token = last.map_or("", |it| it.number.trim_start_matches('+')).to_owned();
     Ok(DoNotCallList { entries, next_page_token })
@@ -86,14 +89,31 @@ pub(super) async fn remove(
 ) -> Result<(), Failure> {
     let number = to_e164(written, task.country.as_ref()).map_err(invalid)?;
     let mut tx = db.begin_for(tenant_of(task)).await?;
-    let sql = "DELETE FROM stored_do_not_call WHERE tenant = $1 AND number = $2";
-    let removed = tx.execute(sql, &[tenant_of(task).into(), number.as_str().into()]).await?;
+    let was_listed = do_not_call::remove(&mut tx, tenant_of(task), &number, task.now_ms).await?;
     tx.commit().await?;
-    if removed == 0 {
+    if !was_listed {
         let message = format!("{number} is not on the do-not-call list");
         return Err(Failure::Refused(Cause::NotFound, message));
     }
     Ok(())
+}
+
+/// Returns an entry for a number that is listed only by its hash.
+async fn hashed_entry(
+    db: &Database,
+    tenant: &str,
+    number: String,
+) -> Result<Option<DoNotCallEntry>, Failure> {
+    let mut tx = db.begin_for(tenant).await?;
+    let is_listed = do_not_call::contains(&mut tx, tenant, &number).await?;
+    tx.rollback().await?;
+    let reason = "the details were erased".to_owned();
+    Ok(is_listed.then(|| DoNotCallEntry {
+        number,
+        source: "user".into(),
+        reason,
+        ..Default::default()
+    }))
 }
 
 fn entry_from(row: &Row) -> DoNotCallEntry {

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use api_types::v1::{
     CampaignTask, ImportCampaignContactsRequest, ListImportResult, campaign_refusal::Cause,
+    journal_total,
 };
 
 use super::{
@@ -53,6 +54,12 @@ async fn store(
     result: &mut ListImportResult,
 ) -> Result<(), Failure> {
     let tenant = tenant_of(task);
+    // New contacts would get the IDs of lost ones, whose records are still to come.
+    if tx.awaited_records(tenant).is_some() {
+        let message = "the campaign attempts that the history database has lost are being restored; \
+            try again in a few seconds";
+        return Err(Failure::Refused(Cause::FailedPrecondition, message.into()));
+    }
     let mut set = WorkingSet::load(tx, tenant).await?;
     let campaign = set.confirm(tx, document_of(task, &request.name)?, task).await?;
     let mut numbers = Vec::new();
@@ -102,6 +109,7 @@ async fn store(
         return Ok(());
     }
     Contact::insert(tx, tenant, &contacts).await?;
+    tx.count(tenant, journal_total::Kind::ImportedContacts, &campaign.name, contacts.len());
     set.campaigns.current.entry(campaign.id).and_modify(|it| it.last_contact_id = last_contact_id);
     // A new list is not dialled until somebody starts the campaign.
     if campaign.state == CampaignState::Finished {

@@ -10,28 +10,26 @@ use api_types::v1::{
 use super::{
     attempt_row::{Attempt, OFFER_WINDOW_MS, RECORDS_LOST, Stage, UNUSED, shard_key},
     contact_row::{ContactKey, ContactState},
-    return_calls,
+    replay, return_calls,
     validation::to_json,
     working_set::WorkingSet,
 };
 use crate::{
-    Error, Transaction, do_not_call,
+    Database, Error, Transaction, do_not_call,
     ingest::{columns, contacts::NewContact},
     value::system_time_ms,
 };
 
-/// Returns the tenants with unfinished attempts whose records may have been lost before this batch.
+/// Returns the tenants whose attempts may have lost records before this batch. A rewind can have
+/// taken the attempts themselves, so that is every tenant with a campaign.
 pub(crate) async fn tenants_affected_by_gap(
-    tx: &mut Transaction,
+    db: &Database,
     task: &StoreHistoryTask,
 ) -> Result<Vec<String>, Error> {
     if !task.follows_gap {
         return Ok(Vec::new());
     }
-    let sql = "SELECT DISTINCT tenant FROM stored_campaign_attempts
-        WHERE tenant IN (SELECT tenant FROM stored_campaigns)
-            AND stage IN ('leased', 'accepted', 'dialled') AND shard = $1";
-    let rows = tx.query(sql, &[shard_key(&task.cluster, task.shard).into()]).await?;
+    let rows = db.query_status("SELECT DISTINCT tenant FROM stored_campaigns", &[]).await?;
     Ok(rows.iter().map(|row| row.text(0).to_owned()).collect())
 }
 
@@ -63,13 +61,52 @@ pub(crate) async fn store(
             let at_ms = records.first().map_or_else(system_time_ms, |record| record.at_ms);
             end_unfinished(tx, &mut set, &shard, at_ms).await?;
         }
+        // After a rewind, one batch can have both an abandoned call and the attempts to return it.
+        let is_restoring = tx.awaited_records(tenant).is_some();
+        if is_restoring {
+            return_calls::apply(tx, &mut set, new_calls).await?;
+            check_awaited_records(tx, &set, records, &shard, task.follows_gap).await?;
+        }
         load_attempts(tx, &mut set, records).await?;
         for record in records {
+            if let Some(Kind::CampaignAttempt(step)) = &record.kind {
+                restore_attempt(&mut set, step, &shard, record.at_ms, is_restoring);
+            }
             apply(&mut set, record, &shard);
         }
-        return_calls::apply(tx, &mut set, new_calls).await?;
+        if !is_restoring {
+            return_calls::apply(tx, &mut set, new_calls).await?;
+        }
         set.apply_do_not_call(tx).await?;
         set.save(tx, &task.subscriptions).await?;
+    }
+    Ok(())
+}
+
+/// Follows the records that restore the attempts which a rewind has lost. It suspends the tenant if
+/// some cannot be restored, and ends the wait at the shard's watermark.
+async fn check_awaited_records(
+    tx: &mut Transaction,
+    set: &WorkingSet<'_>,
+    records: &[&Record],
+    shard: &str,
+    follows_gap: bool,
+) -> Result<(), Error> {
+    let awaited = tx.awaited_records(set.tenant).filter(|awaited| awaited.shard == shard);
+    let Some(until_ms) = awaited.map(|awaited| awaited.until_ms) else { return Ok(()) };
+    if follows_gap {
+        tx.suspend(set.tenant, replay::RECORDS_MISSING.to_owned());
+    }
+    for record in records {
+        match &record.kind {
+            Some(Kind::CampaignAttempt(step)) => {
+                replay::known_contact(tx, set, &step.campaign, step.contact);
+            }
+            Some(Kind::PermitWatermark(watermark)) if watermark.at_ms >= until_ms => {
+                return tx.stop_awaiting_records(set.tenant).await;
+            }
+            _ => {}
+        }
     }
     Ok(())
 }
@@ -146,7 +183,7 @@ async fn load_attempts(
 
 fn apply(set: &mut WorkingSet<'_>, record: &Record, shard: &str) {
     match &record.kind {
-        Some(Kind::CampaignAttempt(step)) => apply_step(set, step, shard, record.at_ms),
+        Some(Kind::CampaignAttempt(step)) => apply_step(set, step, record.at_ms),
         Some(Kind::Result(result)) => {
             set.set_disposition(result.call, &result.result, record.at_ms)
         }
@@ -165,10 +202,7 @@ fn apply(set: &mut WorkingSet<'_>, record: &Record, shard: &str) {
     }
 }
 
-fn apply_step(set: &mut WorkingSet<'_>, step: &CampaignAttemptRecord, shard: &str, at_ms: u64) {
-    if !set.attempts.current.contains_key(&step.attempt) {
-        restore_attempt(set, step, shard, at_ms);
-    }
+fn apply_step(set: &mut WorkingSet<'_>, step: &CampaignAttemptRecord, at_ms: u64) {
     let attempt = set.attempts.current.get_mut(&step.attempt);
     let Some(attempt) = attempt.filter(|it| it.stage != Stage::Ended || it.is_outcome_presumed())
     else {
@@ -208,14 +242,21 @@ fn restore_attempt(
     step: &CampaignAttemptRecord,
     shard: &str,
     at_ms: u64,
+    is_restoring: bool,
 ) {
+    if set.attempts.current.contains_key(&step.attempt) {
+        return;
+    }
     let Some(key) = contact_key(set, step) else { return };
     let Some(contact) = set.contacts.current.get_mut(&key) else { return };
     let started_ms = if step.accepted_ms == 0 { at_ms } else { step.accepted_ms };
-    if contact.state == ContactState::Pending
-        && contact.updated_ms <= started_ms
-        && contact.numbers.contains(&step.number)
-    {
+    // The journal restores later changes first, so the contact may be closed already. Without the
+    // journal, a contact that changed after the attempt may be another one with the same ID.
+    let may_have_attempt = match is_restoring {
+        true => contact.state != ContactState::InProgress,
+        false => contact.state == ContactState::Pending && contact.updated_ms <= started_ms,
+    };
+    if may_have_attempt && contact.numbers.contains(&step.number) {
         contact.state = ContactState::InProgress;
         let (id, shard, number) = (step.attempt, shard.to_owned(), step.number.clone());
         let attempt = Attempt { id, contact: key, shard, started_ms, number, ..Attempt::default() };

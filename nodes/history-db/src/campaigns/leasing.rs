@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use api_types::v1::{
     AttemptOutcome, CampaignLease, CampaignLeaseResult, CampaignMode, CampaignTask, DialPermit,
-    Kept,
+    JournalTotal, Kept, journal_total,
 };
 
 use super::{
@@ -16,7 +16,7 @@ use super::{
     contact_row::{
         CALLBACK_PRIORITY, Contact, ContactKey, ContactState, NEW_PRIORITY, agent_list, zones_list,
     },
-    sms_attempts, tenant_of,
+    replay, sms_attempts, tenant_of,
     working_set::WorkingSet,
 };
 use crate::{Database, Error, Transaction, Value, sms::random_id};
@@ -60,7 +60,15 @@ pub(super) async fn run(
     let mut tx = db.begin_for(tenant).await?;
     let mut set = WorkingSet::load(&mut tx, tenant).await?;
     let ids = confirm_documents(&mut tx, &mut set, task).await?;
-    let needs_confirmation = end_lost_attempts(&mut tx, &mut set, &shard, now_ms).await?;
+    if tx.awaited_records(tenant).is_some_and(|awaited| awaited.shard != shard) {
+        tx.suspend(tenant, replay::OTHER_SHARD.to_owned());
+        tx.stop_awaiting_records(tenant).await?;
+    }
+    // The shard's watermark follows the records of all permits that the database has lost.
+    let awaits_records = tx.awaited_records(tenant).is_some();
+    let needs_confirmation =
+        awaits_records || end_lost_attempts(&mut tx, &mut set, &shard, now_ms).await?;
+    let may_lease = !awaits_records && !tx.is_suspended(tenant);
     sms_attempts::collect_outcomes(&mut tx, &mut set, now_ms).await?;
     set.save_contacts(&mut tx).await?;
 
@@ -71,6 +79,10 @@ pub(super) async fn run(
             result.paused_automatically.push(campaign.name.clone());
         }
         if campaign.state != CampaignState::Running {
+            continue;
+        }
+        if !may_lease {
+            result.running.push(campaign.name);
             continue;
         }
         if is_finished(&mut tx, &campaign).await? {
@@ -96,6 +108,14 @@ pub(super) async fn run(
         }
         result.running.push(campaign.name);
     }
+    let permits = JournalTotal {
+        kind: journal_total::Kind::DialPermits.into(),
+        subject: shard,
+        total: result.permits.len() as u64,
+        valid_until_ms: now_ms + OFFER_WINDOW_MS,
+        ..JournalTotal::default()
+    };
+    tx.add_to_total(tenant, permits);
     set.save(&mut tx, &task.subscriptions).await?;
     tx.commit().await.map(|()| result)
 }

@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use super::{
     MINUTE_MS,
     attempt_row::{Attempt, Stage},
-    campaign_row::CampaignState,
+    campaign_row::{CampaignRow, CampaignState},
     contact_row::{CALLBACK_PRIORITY, Contact, ContactState, RETRY_PRIORITY},
     working_set::WorkingSet,
 };
@@ -151,9 +151,11 @@ impl WorkingSet<'_> {
     fn count_failure(&mut self, attempt: &Attempt) -> bool {
         let id = attempt.contact.0;
         let campaign = self.campaigns.current.get_mut(&id);
-        let Some(campaign) = campaign.filter(|it| it.state == CampaignState::Running) else {
-            return false;
+        // After a rewind, old failures arrive again and must not undo a later start.
+        let is_current = |it: &&mut CampaignRow| {
+            it.state == CampaignState::Running && it.state_changed_ms <= attempt.ended_ms
         };
+        let Some(campaign) = campaign.filter(is_current) else { return false };
         let is_isolated =
             attempt.outcome == AttemptOutcome::CarrierFailure && campaign.carrier_failures == 0;
         match attempt.outcome {

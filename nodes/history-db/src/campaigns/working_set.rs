@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::{
     WebhookEventType,
-    v1::{Campaign, CampaignTask, DoNotCallEntry, WebhookSubscription},
+    v1::{
+        Campaign, CampaignTask, DoNotCallEntry, JournalCampaignState, WebhookSubscription,
+        journal_change,
+    },
 };
 use serde_json::json;
 
@@ -188,6 +191,17 @@ impl<'a> WorkingSet<'a> {
         Attempt::save(tx, self.tenant, &self.attempts.changed()).await?;
         for campaign in self.campaigns.changed() {
             campaign.save(tx).await?;
+            let stored = self.campaigns.stored.get(&campaign.id);
+            if stored.map_or(CampaignState::Stopped, |it| it.state) != campaign.state {
+                let change = JournalCampaignState {
+                    campaign: campaign.name.clone(),
+                    created_ms: campaign.created_ms,
+                    state: campaign.state.name().to_owned(),
+                    pause_reason: campaign.pause_reason.clone(),
+                    at_ms: campaign.state_changed_ms,
+                };
+                tx.record(self.tenant, journal_change::Kind::CampaignState(change));
+            }
         }
         webhook_outbox::enqueue_worker_events(tx, webhooks, self.tenant, self.events).await
     }

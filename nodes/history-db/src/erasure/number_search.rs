@@ -187,6 +187,7 @@ pub(super) async fn find(db: &Database, search: &NumberSearch) -> Result<ErasedH
         found: Some(FoundCalls { calls: merge_calls(calls), truncated }),
         held_recordings: held.into_iter().collect(),
         campaign_contacts: crate::campaigns::count_contacts(db, tenant, search).await?,
+        ..ErasedHistory::default()
     })
 }
 

@@ -37,6 +37,14 @@ pub(super) async fn apply(
     let form = form.unwrap_or_default();
     let answers: Answers = answers.into_iter().map(|it| (it.question, it.answer)).collect();
     match action {
+        Action::Delete(_) => cleanup::record_deletion(tx, context.tenant, current.id, 0).await?,
+        Action::DeleteNote(note) => {
+            cleanup::record_deletion(tx, context.tenant, current.id, *note).await?
+        }
+        _ => tx.count(context.tenant, api_types::v1::journal_total::Kind::EvaluationChanges, "", 1),
+    }
+
+    match action {
         Action::Answer(new) => {
             let answers = with_answers(&form, answers, &new.answers)?;
             save_answers(tx, &current, &form, &answers).await?;

@@ -1,6 +1,8 @@
 //! Deletes evaluations and their notes, for users, retention and erasure. The transaction must hold
 //! the tenant's lock, and each `ids` is SQL for the right of `IN`.
 
+use api_types::v1::{JournalEvaluation, journal_change::Kind};
+
 use crate::{Error, Transaction};
 
 /// Deletes the evaluations of contacts.
@@ -28,6 +30,48 @@ pub(super) async fn delete_evaluations(tx: &mut Transaction, ids: &str) -> Resul
         tx.execute(&format!("DELETE FROM {table} WHERE evaluation_id IN {ids}"), &[]).await?;
     }
     Ok(())
+}
+
+/// Adds the deletion of an evaluation, or of one of its notes, to the journal.
+pub(super) async fn record_deletion(
+    tx: &mut Transaction,
+    tenant: &str,
+    evaluation: u64,
+    note: u64,
+) -> Result<(), Error> {
+    if let Some(created_ms) = creation_time(tx, tenant, evaluation).await? {
+        tx.record(
+            tenant,
+            Kind::EvaluationDeleted(JournalEvaluation { evaluation, created_ms, note }),
+        );
+    }
+    Ok(())
+}
+
+/// Applies a deletion from the journal again.
+pub(crate) async fn replay_deletion(
+    tx: &mut Transaction,
+    tenant: &str,
+    deleted: &JournalEvaluation,
+) -> Result<(), Error> {
+    let id = deleted.evaluation.cast_signed();
+    if creation_time(tx, tenant, deleted.evaluation).await? != Some(deleted.created_ms) {
+        Ok(())
+    } else if deleted.note == 0 {
+        delete_evaluations(tx, &super::id_list([id])).await
+    } else {
+        let sql = "DELETE FROM stored_evaluation_notes WHERE evaluation_id = $1 AND note_id = $2";
+        tx.execute(sql, &[id.into(), deleted.note.cast_signed().into()]).await.map(drop)
+    }
+}
+
+async fn creation_time(tx: &mut Transaction, tenant: &str, id: u64) -> Result<Option<u64>, Error> {
+    let sql = "SELECT created_at FROM stored_evaluations WHERE evaluation_id = $1 AND tenant = $2";
+    Ok(tx
+        .query(sql, &[id.cast_signed().into(), tenant.into()])
+        .await?
+        .first()
+        .map(|row| row.time(0)))
 }
 
 fn evaluations_of(ids: &str) -> String {

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use api_types::v1::{EvaluationForm, QualityUser, SamplingRound, SamplingRule};
 
-use super::{begin, handled_calls};
+use super::handled_calls;
 use crate::{
     Database, Error, Row, Transaction, Value,
     queries::{signed, unsigned},
@@ -72,12 +72,12 @@ pub(super) async fn run(
         let Some(form) = form.filter(|_| !is_idle) else { continue };
         let (evaluators, period_starts_ms) = (&round.evaluators, &scheduled.period_starts_ms);
         let sampler = Sampler { tenant, now_ms, rule, form, evaluators, period_starts_ms };
-        let mut tx = begin(db, tenant).await?;
+        let mut tx = db.begin_for(tenant).await?;
         has_more |= sampler.step(&mut tx).await?;
         tx.commit().await?;
     }
     for deleted in cursors.into_keys() {
-        let mut tx = begin(db, tenant).await?;
+        let mut tx = db.begin_for(tenant).await?;
         for table in ["sampling_cursors", "sampled_calls"] {
             let sql = format!("DELETE FROM {table} WHERE tenant = $1 AND rule = $2");
             tx.execute(&sql, &[tenant.into(), deleted.into()]).await?;

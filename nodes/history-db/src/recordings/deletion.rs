@@ -1,19 +1,20 @@
 //! Deletes recordings on request or for an erasure, unless a legal hold keeps them.
 //!
-//! The transaction deletes the data key, which makes the file unreadable at once, and queues jobs
-//! that delete the objects.
+//! The transaction deletes the rows with the data key, and queues the jobs that write the deletion
+//! marker and delete the objects.
 
 use std::collections::BTreeSet;
 
 use api_types::{
     erasure::is_external_party,
-    v1::{CallRecording, ErasedCall, HistoryVisibility, LegalHoldChange},
+    v1::{CallRecording, ErasedCall, HistoryVisibility, journal_change},
 };
 
 use super::{
     JobKind, files, id_list,
     jobs::RESTART,
     json_columns::{format_names, format_spans, parse_names, parse_spans},
+    manifest_jobs::{self, ERASED_AUDIO, ERASED_PARTIES},
     parse_id, with_key,
 };
 use crate::{
@@ -74,41 +75,38 @@ impl Database {
         let legal_hold = rows.first().map(|row| row.text(0).to_owned());
         if legal_hold.as_deref() == Some("") {
             delete(&mut tx, tenant, &[id]).await?;
+            tx.record(tenant, journal_change::Kind::RecordingDeleted(id));
         }
         tx.commit().await?;
         Ok(legal_hold.map(|legal_hold| CallRecording { legal_hold, ..recording }))
     }
+}
 
-    /// Sets or releases the legal hold of a recording that the user may see, and returns the
-    /// recording. A release carries out the erasures and the refusal of consent that the hold had
-    /// overridden, so the recording may no longer exist.
-    pub async fn set_legal_hold(
-        &self,
-        tenant: &str,
-        visibility: Option<&HistoryVisibility>,
-        change: &LegalHoldChange,
-    ) -> Result<Option<CallRecording>, Error> {
-        let Some(recording) = self.recording(tenant, visibility, change.id).await? else {
-            return Ok(None);
-        };
-        let mut tx = self.begin_for(tenant).await?;
-        let sql = "UPDATE stored_recordings SET legal_hold = $3
-            WHERE tenant = $1 AND recording_id = $2 RETURNING legal_hold, is_discarded";
-        let params = with_key(tenant, change.id, [columns::text(&change.reason)]);
-        let Some(changed) = tx.query(sql, &params).await?.pop() else {
-            return tx.rollback().await.map(|()| None);
-        };
-        if changed.is_null(0) && changed.bool(1) {
-            delete(&mut tx, tenant, &[change.id]).await?;
-        } else if changed.is_null(0) {
-            let erasures = stored_erasures(&mut tx, BTreeSet::from([recording.call_id])).await?;
-            let own = erasures.into_iter().filter(|(owner, _)| owner == tenant);
-            let calls: Vec<ErasedCall> = own.map(|(_, call)| call).collect();
-            erase(&mut tx, tenant, &calls).await?;
-        }
-        tx.commit().await?;
-        Ok(Some(CallRecording { legal_hold: changed.text(0).to_owned(), ..recording }))
+/// Applies a deletion from the journal. If the recording has no row yet, it never gets one.
+pub(crate) async fn replay_deletion(
+    tx: &mut Transaction,
+    tenant: &str,
+    recording: u64,
+) -> Result<(), Error> {
+    delete(tx, tenant, &[recording]).await
+}
+
+/// Carries out a refusal of consent and the stored erasures, unless the recording has a legal hold.
+pub(super) async fn delete_if_unwanted(
+    tx: &mut Transaction,
+    tenant: &str,
+    id: u64,
+) -> Result<(), Error> {
+    let sql = "SELECT call_id, is_discarded FROM stored_recordings
+        WHERE tenant = $1 AND recording_id = $2 AND legal_hold IS NULL";
+    let Some(row) = tx.query(sql, &with_key(tenant, id, [])).await?.pop() else { return Ok(()) };
+    if row.bool(1) {
+        return delete(tx, tenant, &[id]).await;
     }
+    let erasures = stored_erasures(tx, BTreeSet::from([parse_id(row.text(0))])).await?;
+    let own = erasures.into_iter().filter(|(owner, _)| owner == tenant);
+    let calls: Vec<ErasedCall> = own.map(|(_, call)| call).collect();
+    erase(tx, tenant, &calls).await
 }
 
 /// Returns the recordings of all calls with this ID.
@@ -139,9 +137,9 @@ pub(crate) async fn erase(
             deleted.push(recording.id);
         } else if calls.iter().any(|erased| recording.loses_parties(erased)) {
             remove_external_parties(tx, tenant, recording.id).await?;
-            transcripts::remove_external_parties(tx, tenant, recording.id).await?;
         }
     }
+    manifest_jobs::queue_named(tx, tenant, &deleted, ERASED_AUDIO).await?;
     delete(tx, tenant, &deleted).await
 }
 
@@ -155,6 +153,7 @@ pub(super) async fn delete(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> R
     if ids.is_empty() {
         return Ok(());
     }
+    remember_deletion(tx, tenant, ids).await?;
     files::remove(tx, tenant, ids).await?;
     transcripts::delete_for_recordings(tx, tenant, ids).await?;
     let selected = format!("tenant = $1 AND recording_id IN {}", id_list(ids));
@@ -165,18 +164,65 @@ pub(super) async fn delete(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> R
     let sql = format!(
         "UPDATE recording_jobs SET kind = $2, due_ms = 0, {RESTART} WHERE {selected} AND file = ''"
     );
-    tx.execute(&sql, &[tenant.into(), JobKind::DeleteChunks.name().into()]).await?;
+    tx.execute(&sql, &[tenant.into(), JobKind::DeleteChunks.name().into()]).await.map(drop)
+}
+
+/// Records the start of a deleted recording that had no row, and queues its deletion marker.
+pub(super) async fn locate_deleted(
+    tx: &mut Transaction,
+    tenant: &str,
+    id: u64,
+    started_at_ms: u64,
+) -> Result<(), Error> {
+    if !tx.has_journal_tables() {
+        return Ok(());
+    }
+    let sql = "UPDATE deleted_recordings SET started_ms = $3
+        WHERE tenant = $1 AND recording_id = $2 AND started_ms IS NULL";
+    if tx.execute(sql, &with_key(tenant, id, [columns::duration(started_at_ms)])).await? > 0 {
+        manifest_jobs::queue_sync(tx, tenant, &[id]).await?;
+    }
+    Ok(())
+}
+
+/// Keeps late records from bringing the recordings back, and queues their deletion markers.
+async fn remember_deletion(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> Result<(), Error> {
     let now = columns::duration(system_time_ms());
     let rows = ids.iter().map(|id| with_key(tenant, *id, [now.clone()])).collect();
-    let columns = ["tenant", "recording_id", "deleted_ms"];
-    tx.upsert_rows("deleted_recordings", &columns, rows, "ON CONFLICT DO NOTHING").await.map(drop)
+    let names = ["tenant", "recording_id", "deleted_ms"];
+    tx.upsert_rows("deleted_recordings", &names, rows, "ON CONFLICT DO NOTHING").await?;
+    if !tx.has_journal_tables() {
+        return Ok(());
+    }
+
+    let sql = format!(
+        "SELECT r.recording_id, r.started_at, f.name FROM stored_recordings r
+        LEFT JOIN recording_files f ON f.tenant = r.tenant AND f.recording_id = r.recording_id
+        WHERE r.tenant = $1 AND r.recording_id IN {}",
+        id_list(ids)
+    );
+    let location = |row: &Row| {
+        let others = [now.clone(), columns::duration(row.time(1)), columns::text(row.text(2))];
+        with_key(tenant, parse_id(row.text(0)), others)
+    };
+    let rows = tx.query(&sql, &[tenant.into()]).await?.iter().map(location).collect();
+    let names = ["tenant", "recording_id", "deleted_ms", "started_ms", "file"];
+    let update = "ON CONFLICT (tenant, recording_id)
+        DO UPDATE SET started_ms = excluded.started_ms, file = excluded.file";
+    tx.upsert_rows("deleted_recordings", &names, rows, update).await?;
+    manifest_jobs::queue_sync(tx, tenant, ids).await
 }
 
 fn covers(erased: &ErasedCall, call: u64, call_started_ms: u64) -> bool {
     erased.call == call && (erased.from_ms..=erased.until_ms).contains(&call_started_ms)
 }
 
-async fn remove_external_parties(tx: &mut Transaction, tenant: &str, id: u64) -> Result<(), Error> {
+/// Removes the numbers of external parties from a recording, its transcript and its manifest.
+pub(super) async fn remove_external_parties(
+    tx: &mut Transaction,
+    tenant: &str,
+    id: u64,
+) -> Result<(), Error> {
     const KEY: &str = "tenant = $1 AND recording_id = $2";
     let key = with_key(tenant, id, []);
     // An assembly in progress has read the old timeline, so it must start again.
@@ -205,5 +251,6 @@ async fn remove_external_parties(tx: &mut Transaction, tenant: &str, id: u64) ->
             tx.execute(&sql, &with_key(tenant, id, [name.into()])).await?;
         }
     }
-    Ok(())
+    transcripts::remove_external_parties(tx, tenant, id).await?;
+    manifest_jobs::queue_named(tx, tenant, &[id], ERASED_PARTIES).await
 }

@@ -1,7 +1,8 @@
 //! Records which file holds a recording's audio, and the wrapped key that decrypts it.
 //!
 //! A worker queues the deletion of a file before it writes the file. Publishing the file cancels
-//! that job, so a file that was never published is deleted whatever becomes of its writer.
+//! that job, so a file that was never published is deleted whatever becomes of its writer, unless
+//! it has a manifest by which it is adopted.
 
 use api_types::v1::{
     HistoryVisibility, RecordingGap, RecordingRecord, RecordingSpan, RecordingSpanKind,
@@ -13,7 +14,7 @@ use super::{
     Job, JobOutcome,
     jobs::{self, NewJob},
     json_columns::{format_gaps, format_spans, parse_gaps, parse_spans},
-    parse_id,
+    manifest_jobs, parse_id,
     search::key_condition,
     with_key,
 };
@@ -93,8 +94,15 @@ impl FileContents {
     }
 }
 
+impl AssembledFile {
+    /// Returns the periods of speech.
+    pub fn speech(&self) -> impl Iterator<Item = &RecordingSpan> {
+        self.timeline.iter().filter(|span| span.kind() == RecordingSpanKind::Speech)
+    }
+}
+
 impl FileKey {
-    fn from_row(row: &Row) -> Self {
+    pub(super) fn from_row(row: &Row) -> Self {
         let key = WrappedDataKey {
             key_version: u32::try_from(row.int(2)).unwrap_or_default(),
             ephemeral_public_key: from_hex(row.text(3)),
@@ -155,7 +163,8 @@ impl Database {
             return tx.rollback().await.map(|()| false);
         }
         let key = with_key(&job.tenant, job.recording, []);
-        let failing = "tenant = $1 AND recording_id = $2 AND file <> '' AND attempts > 1";
+        let failing =
+            "tenant = $1 AND recording_id = $2 AND kind || '' = 'delete_file' AND attempts > 1";
         let count =
             tx.query(&format!("SELECT 1 FROM recording_jobs WHERE {failing}"), &key).await?;
         if count.len() as u64 >= FAILED_DELETIONS_MAX {
@@ -185,21 +194,21 @@ impl Database {
         let cancel = "DELETE FROM recording_jobs
             WHERE tenant = $1 AND recording_id = $2 AND file = $3 AND lease = 0";
         let announced = with_key(tenant, job.recording, [object.name.as_str().into()]);
-        if !jobs::end(&mut tx, job, outcome, now_ms).await?
-            || tx.execute(cancel, &announced).await? == 0
-        {
+        if !jobs::end(&mut tx, job, outcome, now_ms).await? {
             return tx.rollback().await.map(|()| false);
         }
-        remove(&mut tx, tenant, &[job.recording]).await?;
-        let is_speech = |span: &&RecordingSpan| span.kind() == RecordingSpanKind::Speech;
-        let mut params = object.params(tenant);
-        params.push(format_spans(assembled.timeline.iter().filter(is_speech)).into());
-        let insert = "INSERT INTO recording_files
-            (tenant, recording_id, name, key_version, ephemeral_public_key, wrapped_key, speech)
-            VALUES ($1, $2, $3, $4, $5, $6, $7)";
-        tx.execute(insert, &params).await?;
-        mark_ready(&mut tx, tenant, assembled, webhooks, now_ms).await?;
-        crate::transcripts::queue_recording(&mut tx, tenant, job.recording, now_ms).await?;
+        if tx.execute(cancel, &announced).await? > 0 {
+            set_file(&mut tx, tenant, assembled).await?;
+            announce_ready(&mut tx, tenant, assembled, webhooks, now_ms).await?;
+        } else {
+            // Another task may have adopted the file since its manifest was written.
+            let is_adopted = "SELECT 1 FROM recording_files WHERE tenant = $1 AND recording_id = $2 AND name = $3";
+            if tx.query(is_adopted, &announced).await?.is_empty() {
+                return tx.rollback().await.map(|()| false);
+            }
+        }
+        // The recording may have changed since the manifest was written.
+        manifest_jobs::queue_sync(&mut tx, tenant, &[job.recording]).await?;
         tx.commit().await.map(|()| true)
     }
 
@@ -276,19 +285,37 @@ pub(super) async fn remove(
     jobs::replace(tx, tenant, deletions.collect()).await
 }
 
-async fn mark_ready(
+/// Replaces the data key of a recording's file.
+pub(super) async fn replace_key(
+    tx: &mut Transaction,
+    tenant: &str,
+    file: &FileKey,
+) -> Result<(), Error> {
+    let sql =
+        "UPDATE recording_files SET key_version = $4, ephemeral_public_key = $5, wrapped_key = $6
+        WHERE tenant = $1 AND recording_id = $2 AND name = $3";
+    tx.execute(sql, &file.params(tenant)).await.map(drop)
+}
+
+/// Makes a file the recording's audio, in place of any earlier one.
+pub(super) async fn set_file(
     tx: &mut Transaction,
     tenant: &str,
     assembled: &AssembledFile,
-    webhooks: &[WebhookSubscription],
-    now_ms: u64,
 ) -> Result<(), Error> {
-    let (StoredFile { object, size_bytes, sha256 }, contents) =
-        (&assembled.file, &assembled.contents);
+    let StoredFile { object, size_bytes, sha256 } = &assembled.file;
+    let contents = &assembled.contents;
+    remove(tx, tenant, &[object.recording]).await?;
+    let mut params = object.params(tenant);
+    params.push(format_spans(assembled.speech()).into());
+    let insert = "INSERT INTO recording_files
+        (tenant, recording_id, name, key_version, ephemeral_public_key, wrapped_key, speech)
+        VALUES ($1, $2, $3, $4, $5, $6, $7)";
+    tx.execute(insert, &params).await?;
+
     let sql = "UPDATE stored_recordings SET state = 'ready', ended_at = $3, duration_ms = $4,
             gap_ms = $5, gaps = $6, size_bytes = $7, sha256 = $8, file_error = $9
-        WHERE tenant = $1 AND recording_id = $2
-        RETURNING call_id, direction, queue, agent, started_at";
+        WHERE tenant = $1 AND recording_id = $2";
     let columns = [
         Value::Time(assembled.ended_at_ms),
         columns::duration(contents.duration_ms),
@@ -298,7 +325,22 @@ async fn mark_ready(
         sha256.as_str().into(),
         columns::text(&contents.error),
     ];
-    for row in tx.query(sql, &with_key(tenant, object.recording, columns)).await? {
+    tx.execute(sql, &with_key(tenant, object.recording, columns)).await.map(drop)
+}
+
+/// Queues the webhook event `recording.ready` and the transcript, if the recording exists.
+pub(super) async fn announce_ready(
+    tx: &mut Transaction,
+    tenant: &str,
+    assembled: &AssembledFile,
+    webhooks: &[WebhookSubscription],
+    now_ms: u64,
+) -> Result<(), Error> {
+    let StoredFile { object, size_bytes, sha256 } = &assembled.file;
+    let contents = &assembled.contents;
+    let sql = "SELECT call_id, direction, queue, agent, started_at FROM stored_recordings
+        WHERE tenant = $1 AND recording_id = $2";
+    for row in tx.query(sql, &with_key(tenant, object.recording, [])).await? {
         // The phone numbers are left out, because a legal hold may have kept them from an erasure.
         let data = json!({
             "recording_id": columns::call_id(object.recording),
@@ -316,7 +358,7 @@ async fn mark_ready(
         webhook_outbox::enqueue_worker_event(tx, webhooks, tenant, row.text(0), event, now_ms)
             .await?;
     }
-    Ok(())
+    crate::transcripts::queue_recording(tx, tenant, object.recording, now_ms).await
 }
 
 fn to_hex(bytes: &[u8]) -> String {

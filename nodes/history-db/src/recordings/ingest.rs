@@ -10,11 +10,11 @@ use api_types::{
 
 use super::{
     Job, JobKind,
-    deletion::{delete, erases_audio},
+    deletion::{delete, erases_audio, locate_deleted},
     id_list,
     jobs::{self, NewJob},
     json_columns::{format_names, format_spans},
-    parse_id, with_key,
+    legal_holds, manifest_jobs, parse_id, with_key,
 };
 use crate::{
     Error, Row, Transaction, Value,
@@ -49,7 +49,7 @@ const APPLY_END: &str = "ON CONFLICT (tenant, recording_id) DO UPDATE SET
 #[derive(Clone, Copy)]
 enum Known {
     Deleted,
-    Stored { has_end_record: bool, is_held: bool, has_assembly_job: bool },
+    Stored { has_end_record: bool, is_held: bool, is_ready: bool, has_assembly_job: bool },
 }
 
 /// Stores a batch's recordings. The transaction must hold their tenants' locks.
@@ -81,22 +81,33 @@ async fn store_tenant(
             owner == tenant && erases_audio(erased, record.call, record.call_started_at_ms)
         })
     };
+    // After a rewind, the journal may have restored a hold before the recording's row.
+    let unknown: Vec<u64> =
+        recordings.keys().copied().filter(|id| !known.contains_key(id)).collect();
+    let holds = BTreeMap::from_iter(legal_holds::remembered(tx, tenant, &unknown).await?);
+
     let (mut stored, mut unwanted, mut new_jobs) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut deleted, mut changed) = (Vec::new(), Vec::new());
     for (&id, &record) in recordings {
         let (is_held, may_assemble) = match known.get(&id).copied() {
             // The gateway has been writing chunks since the deletion.
             Some(Known::Deleted) => {
+                deleted.push(record);
                 new_jobs.push(NewJob::for_chunks(id, JobKind::DeleteChunks, 0));
                 continue;
             }
             Some(Known::Stored { has_end_record, .. }) if has_end_record || !is_end(record) => {
                 continue;
             }
-            Some(Known::Stored { is_held, has_assembly_job, .. }) => (is_held, has_assembly_job),
-            None => (false, true),
+            Some(Known::Stored { is_held, is_ready, has_assembly_job, .. }) => {
+                changed.extend(is_ready.then_some(id));
+                (is_held, has_assembly_job)
+            }
+            None => (holds.get(&id).is_some_and(|hold| !hold.reason.is_empty()), true),
         };
         if !is_held && (record.discard || is_erased(record)) {
             unwanted.push(id);
+            deleted.push(record);
             new_jobs.push(NewJob::for_chunks(id, JobKind::DeleteChunks, 0));
             continue;
         }
@@ -110,7 +121,14 @@ async fn store_tenant(
         }
     }
     delete(tx, tenant, &unwanted).await?;
+    for record in deleted {
+        locate_deleted(tx, tenant, record.recording, record.started_at_ms).await?;
+    }
     write_rows(tx, tenant, &stored).await?;
+    for (id, hold) in &holds {
+        legal_holds::store(tx, tenant, *id, hold).await?;
+    }
+    manifest_jobs::queue_sync(tx, tenant, &changed).await?;
     jobs::replace(tx, tenant, new_jobs).await
 }
 
@@ -122,9 +140,10 @@ async fn read_known(
     let sql = "SELECT r.recording_id, FALSE AS is_deleted, r.has_end_record,
             r.legal_hold IS NOT NULL AS is_held,
             (SELECT j.kind FROM recording_jobs j
-                WHERE j.recording_id = $2 AND j.tenant = $1 AND j.file = '') AS job
+                WHERE j.recording_id = $2 AND j.tenant = $1 AND j.file = '') AS job,
+            r.state = 'ready' AS is_ready
         FROM stored_recordings r WHERE r.tenant = $1 AND r.recording_id = $2
-        UNION ALL SELECT recording_id, TRUE, FALSE, FALSE, NULL
+        UNION ALL SELECT recording_id, TRUE, FALSE, FALSE, NULL, FALSE
         FROM deleted_recordings WHERE tenant = $1 AND recording_id = $2";
     let keys = ids.into_iter().map(|id| with_key(tenant, id, [])).collect();
     let known = |row: &Row| match row.bool(1) {
@@ -132,6 +151,7 @@ async fn read_known(
         false => Known::Stored {
             has_end_record: row.bool(2),
             is_held: row.bool(3),
+            is_ready: row.bool(5),
             has_assembly_job: row.text(4) == JobKind::Assemble.name(),
         },
     };
@@ -139,7 +159,8 @@ async fn read_known(
     Ok(rows.iter().map(|row| (parse_id(row.text(0)), known(row))).collect())
 }
 
-async fn write_rows(
+/// Writes the rows of recordings that are new, or whose end has been reported.
+pub(super) async fn write_rows(
     tx: &mut Transaction,
     tenant: &str,
     records: &[&RecordingRecord],

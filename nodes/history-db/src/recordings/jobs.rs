@@ -1,6 +1,7 @@
 //! The queue of work in the recording store, which any number of workers share.
 //!
-//! A recording has at most one job for its chunks, and one for each file that must be deleted.
+//! A recording has at most one job for its chunks, one for each file that must be deleted, and a
+//! few for its manifest.
 //! Claiming a job moves its due time to the end of a lease, so the job of a lost worker simply
 //! becomes due again. Every change raises the job's lease number, and a result that carries an
 //! older number is ignored.
@@ -34,6 +35,11 @@ pub enum JobKind {
     DeleteFile,
     /// Deletes the chunks of an unknown recording after a delay. Its record replaces the job.
     DeleteOrphans,
+    /// Brings a recording's manifest or deletion marker and its rows in line with each other.
+    SyncManifest,
+    /// Does the same for a manifest that is missing or has earlier keys. The job's fingerprint
+    /// identifies the new keys.
+    RefreshManifest,
 }
 
 /// A job that a worker has leased.
@@ -102,8 +108,14 @@ pub(super) struct NewJob {
 
 impl JobKind {
     /// All kinds.
-    pub const ALL: [Self; 4] =
-        [Self::Assemble, Self::DeleteChunks, Self::DeleteFile, Self::DeleteOrphans];
+    pub const ALL: [Self; 6] = [
+        Self::Assemble,
+        Self::DeleteChunks,
+        Self::DeleteFile,
+        Self::DeleteOrphans,
+        Self::SyncManifest,
+        Self::RefreshManifest,
+    ];
 
     /// Returns the kind's name in the database and in metrics.
     #[must_use]
@@ -113,6 +125,8 @@ impl JobKind {
             Self::DeleteChunks => "delete_chunks",
             Self::DeleteFile => "delete_file",
             Self::DeleteOrphans => "delete_orphans",
+            Self::SyncManifest => "sync_manifest",
+            Self::RefreshManifest => "refresh_manifest",
         }
     }
 }
@@ -155,6 +169,11 @@ impl NewJob {
 
     pub(super) fn for_file(recording: u64, file: &str, due_ms: u64) -> Self {
         Self { recording, file: file.to_owned(), kind: JobKind::DeleteFile, due_ms }
+    }
+
+    /// `name` takes the place of a file's name.
+    pub(super) fn for_manifest(recording: u64, name: &str) -> Self {
+        Self { recording, file: name.to_owned(), kind: JobKind::SyncManifest, due_ms: 0 }
     }
 }
 

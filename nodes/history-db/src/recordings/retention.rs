@@ -18,7 +18,7 @@ const DELETED_ID_DAYS: u64 = 90;
 const EXPIRABLE: &str = "tenant = $1 AND legal_hold IS NULL AND ended_at IS NOT NULL";
 
 impl Database {
-    /// Deletes a batch of a tenant's expired recordings.
+    /// Deletes a batch of a tenant's expired recordings, unless its retention is suspended.
     pub async fn expire_recordings(
         &self,
         tenant: &str,
@@ -34,6 +34,9 @@ impl Database {
         let sets = self.query(&oldest_of_each_set, &[tenant.into()]).await?;
 
         let mut tx = self.begin_for(tenant).await?;
+        if tx.is_suspended(tenant) {
+            return tx.rollback().await.map(|()| RecordingProgress::default());
+        }
         let mut expired = Vec::new();
         for set in sets {
             let Some(days) = retention_days(rules, &parse_names(set.text(1))) else { continue };
@@ -50,7 +53,11 @@ impl Database {
             expired.extend(tx.query(&sql, &params).await?.iter().map(|row| parse_id(row.text(0))));
         }
         let before = columns::duration(now_ms.saturating_sub(DELETED_ID_DAYS * DAY_MS));
-        let (old, params) = ("tenant = $1 AND deleted_ms < $2", [tenant.into(), before]);
+        // A job that has yet to write the deletion marker needs the row.
+        let old = "tenant = $1 AND deleted_ms < $2 AND NOT EXISTS (SELECT 1 FROM recording_jobs j
+            WHERE j.recording_id = deleted_recordings.recording_id AND j.tenant = $1
+                AND j.kind || '' = 'sync_manifest')";
+        let params = [tenant.into(), before];
         let forgotten =
             tx.delete_some("deleted_recordings", old, &params, BATCH_ROWS as u64).await?;
         delete(&mut tx, tenant, &expired).await?;

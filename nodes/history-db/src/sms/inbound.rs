@@ -2,7 +2,7 @@
 
 use api_types::{
     sms::{is_opt_out, split},
-    v1::{DoNotCallEntry, SmsInbound, SmsPoll, SmsProvider, SmsReceipt},
+    v1::{DoNotCallEntry, SmsInbound, SmsPoll, SmsProvider, SmsReceipt, journal_total},
 };
 
 use super::{COLUMNS, SmsScope, SmsTransaction, message_from, random_id};
@@ -99,6 +99,7 @@ impl SmsTransaction<'_> {
             columns::name(&user),
         ];
         let rows = self.tx.query(&sql, &params).await?;
+        self.tx.count(&self.scope.tenant, journal_total::Kind::ReceivedSms, "", rows.len());
         if is_opt_out && !rows.is_empty() {
             let entry = DoNotCallEntry {
                 number: message.from.clone(),

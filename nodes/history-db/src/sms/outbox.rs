@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use api_types::{
     sms::recipient_problem,
-    v1::{Record, SmsEnqueue, SmsMessage, record::Kind},
+    v1::{Record, SmsEnqueue, SmsMessage, journal_total, record::Kind},
 };
 
 use super::{COLUMNS, SmsScope, message_from, optional_id, random_id};
@@ -195,5 +195,6 @@ async fn insert(
         Value::Time(now_ms),
         Value::Time(now_ms.saturating_add(LIFETIME_MS)),
     ];
+    tx.count(tenant, journal_total::Kind::QueuedSms, "", 1);
     Ok(Ok(tx.query(&sql, &params).await?.first().map(message_from).unwrap_or_default()))
 }

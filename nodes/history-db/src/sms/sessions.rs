@@ -1,6 +1,6 @@
 //! The transactions of a session, which is the one worker task that may use a provider.
 
-use super::{SmsScope, SmsTransaction, receipts::normalise_id};
+use super::{SmsScope, SmsTransaction, receipts::normalise_id, replay};
 use crate::{Database, Error, Row, Value, do_not_call, ingest::columns};
 
 /// How long a session keeps its provider without renewing its lease.
@@ -92,7 +92,10 @@ impl Database {
         update: SessionUpdate<'_>,
         now_ms: u64,
     ) -> Result<Option<Vec<ClaimedSms>>, Error> {
-        let mut sms = SmsTransaction::begin(self, scope, now_ms).await?;
+        let mut sms = match update.claim_max {
+            0 => SmsTransaction::begin_unchecked(self, scope, now_ms).await?,
+            _ => SmsTransaction::begin(self, scope, now_ms).await?,
+        };
         for (position, outcome) in update.outcomes {
             sms.record_outcome(session, *position, outcome).await?;
         }
@@ -105,7 +108,7 @@ impl Database {
 
     /// Releases a session's lease, so that its successor can start at once.
     pub async fn end_sms_session(&self, scope: &SmsScope, session: &Session) -> Result<(), Error> {
-        let mut tx = self.begin_for(&scope.tenant).await?;
+        let mut tx = SmsTransaction::begin_unchecked(self, scope, 0).await?.tx;
         let sql = "UPDATE sms_sessions SET leased_until = $3 WHERE tenant = $1 AND session_id = $2";
         tx.execute(sql, &[scope.tenant.as_str().into(), session.id.into(), Value::Time(0)]).await?;
         tx.commit().await
@@ -131,7 +134,7 @@ impl SmsTransaction<'_> {
     }
 
     async fn claim(&mut self, session: &Session, count: usize) -> Result<Vec<ClaimedSms>, Error> {
-        if count == 0 {
+        if count == 0 || self.tx.is_suspended(&self.scope.tenant) {
             return Ok(Vec::new());
         }
         // A campaign keeps only a short backlog here, and its messages go last.
@@ -146,9 +149,14 @@ impl SmsTransaction<'_> {
         let rows = self.tx.query(&sql, &params).await?;
         let numbers: Vec<&str> = rows.iter().map(|row| row.text(2)).collect();
         let listed = do_not_call::listed_among(&mut self.tx, &self.scope.tenant, &numbers).await?;
+        let positions: Vec<i64> = rows.iter().map(|row| row.int(0)).collect();
+        let submitted =
+            replay::submitted_among(&mut self.tx, &self.scope.tenant, &positions).await?;
         let mut claimed = Vec::new();
         for row in &rows {
-            if listed.contains(row.text(2)) {
+            if submitted.contains(&row.int(0)) {
+                self.set_state(row.int(0), "unknown", replay::MAY_HAVE_BEEN_SENT).await?;
+            } else if listed.contains(row.text(2)) {
                 let reason = "the recipient is on the do-not-call list";
                 self.set_state(row.int(0), "blocked", reason).await?;
             } else if row.time(5) <= self.now_ms {
@@ -159,10 +167,11 @@ impl SmsTransaction<'_> {
         }
         if !claimed.is_empty() {
             let positions: Vec<String> = claimed.iter().map(|it| it.position.to_string()).collect();
+            let positions = positions.join(", ");
+            replay::record_submissions(&mut self.tx, &self.scope.tenant, &positions).await?;
             let sql = format!(
                 "UPDATE sms_messages SET state = 'sending', session_id = $1, updated_at = $2
-                 WHERE position IN ({})",
-                positions.join(", ")
+                 WHERE position IN ({positions})"
             );
             self.tx.execute(&sql, &[session.id.into(), Value::Time(self.now_ms)]).await?;
         }

@@ -136,13 +136,20 @@ async fn migrations_are_atomic_and_newer_schemas_are_refused() {
         append(&db, "first", vec![cdr("", answered_call(1, START_MS))]).await;
         drop(db);
 
-        let failed =
-            migrate(&mut connect(&test).await, &[MIGRATIONS, &[added, broken]].concat()).await;
+        let failed = migrate(
+            &mut connect(&test).await,
+            &[MIGRATIONS, &[added, broken]].concat(),
+            supported + 2,
+        )
+        .await;
         let error = failed.expect_err("the table exists").to_string();
         assert!(error.contains("already exists") && error.contains("of its own"), "{error}");
         // This would fail if the first attempt had left the table behind.
         let mut connection = connect(&test).await;
-        assert_eq!(migrate(&mut connection, &[MIGRATIONS, &[added]].concat()).await, Ok(()));
+        assert_eq!(
+            migrate(&mut connection, &[MIGRATIONS, &[added]].concat(), supported + 1).await,
+            Ok(())
+        );
         drop(connection);
 
         let newer = Error::NewerSchema { found: supported + 1, supported };

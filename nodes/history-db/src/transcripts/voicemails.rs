@@ -1,7 +1,9 @@
 //! Keeps the transcripts in step with voicemail, whose records may repeat or arrive out of order.
 //! Each function needs the tenant's lock.
 
-use api_types::v1::{ErasedCall, MessageRecord, MessageState, Record, record::Kind};
+use api_types::v1::{
+    ErasedCall, JournalVoicemail, MessageRecord, MessageState, Record, journal_change, record::Kind,
+};
 
 use super::{delete, ids_of, queue_jobs};
 use crate::{
@@ -30,7 +32,11 @@ pub(crate) async fn store_voicemails(
                 queue(tx, &tenant, voicemail).await?;
             }
             MessageState::Deleted => {
-                remove(tx, &tenant, voicemail.message.cast_signed(), voicemail.left_ms).await?;
+                let (id, left_ms) = (voicemail.message, voicemail.left_ms);
+                if remove_voicemail(tx, &tenant, id.cast_signed(), left_ms).await? {
+                    let deleted = JournalVoicemail { voicemail: id, left_ms };
+                    tx.record(&tenant, journal_change::Kind::VoicemailDeleted(deleted));
+                }
             }
             _ => {}
         }
@@ -49,7 +55,7 @@ pub(crate) async fn erase_voicemails(
     for erased in calls.iter().filter(|erased| erased.caller || erased.number) {
         for row in tx.query(sql, &[tenant.into(), columns::call_id(erased.call).into()]).await? {
             if erases_audio(erased, erased.call, row.time(1)) {
-                remove(tx, tenant, row.int(0), row.time(1)).await?;
+                remove_voicemail(tx, tenant, row.int(0), row.time(1)).await?;
             }
         }
     }
@@ -92,12 +98,19 @@ async fn queue(tx: &mut Transaction, tenant: &str, voicemail: &MessageRecord) ->
     queue_jobs(tx, &ids_of(&rows), left_ms).await
 }
 
-async fn remove(tx: &mut Transaction, tenant: &str, id: i64, left_ms: u64) -> Result<(), Error> {
+/// Deletes a voicemail's transcript for good, and returns whether it had one.
+pub(crate) async fn remove_voicemail(
+    tx: &mut Transaction,
+    tenant: &str,
+    id: i64,
+    left_ms: u64,
+) -> Result<bool, Error> {
     let sql = format!("{WITH_ID} AND started_at <= $3");
     let rows = tx.query(&sql, &[tenant.into(), id.into(), Value::Time(left_ms)]).await?;
     delete(tx, &ids_of(&rows)).await?;
     let sql = "INSERT INTO deleted_voicemails (tenant, voicemail_id, left_ms, deleted_ms)
         VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
     let (left, now) = (columns::duration(left_ms), columns::duration(system_time_ms()));
-    tx.execute(sql, &[tenant.into(), id.into(), left, now]).await.map(drop)
+    tx.execute(sql, &[tenant.into(), id.into(), left, now]).await?;
+    Ok(!rows.is_empty())
 }

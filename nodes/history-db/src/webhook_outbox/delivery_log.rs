@@ -3,14 +3,14 @@
 use api_types::v1::{
     ListWebhookDeliveriesRequest, WebhookBatchResult, WebhookDelivery, WebhookDeliveryList,
     WebhookDeliveryState, WebhookList, WebhookReplayBatch, WebhookState, WebhookStatus,
-    WebhookSubscription,
+    WebhookSubscription, journal_total,
 };
 
 use super::{
     BATCH_ROWS, earliest_due, id_list, ids_of, message_id, tenant_name, unblock,
     webhook_row::WebhookRow,
 };
-use crate::{Database, Error, Row, Value};
+use crate::{Database, Error, Row, Value, erasure::stored_tenant};
 
 /// Maximum number of log rows that one batch of a replay examines.
 const REPLAY_SCAN_ROWS: i64 = 100_000;
@@ -109,7 +109,8 @@ impl Database {
         if selected.is_empty() {
             return Ok(result);
         }
-        let mut transaction = self.begin().await?;
+        let tenant = stored_tenant(&webhook.tenant);
+        let mut transaction = self.begin_for(tenant).await?;
         let Some(mut row) = WebhookRow::lock(&mut transaction, webhook).await? else {
             return Ok(WebhookBatchResult::default());
         };
@@ -122,6 +123,7 @@ impl Database {
         let replayed = ids_of(&transaction.query(&sql, &[Value::Time(now_ms)]).await?);
         unblock(&mut transaction, &replayed).await?;
         row.change_backlog(replayed.len(), 0);
+        transaction.count(tenant, journal_total::Kind::WebhookCommands, &webhook.name, 1);
         row.save(&mut transaction).await?;
         transaction.commit().await?;
         Ok(WebhookBatchResult { count: replayed.len() as u64, ..result })

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use api_types::v1::{WebhookList, WebhookSubscription};
+use api_types::v1::{WebhookList, WebhookSubscription, journal_total};
 
 use super::{
     delivery_log::status_of,
@@ -11,7 +11,7 @@ use super::{
     unblock, update,
     webhook_row::WebhookRow,
 };
-use crate::{Database, Error, Transaction, Value};
+use crate::{Database, Error, Transaction, Value, erasure::stored_tenant};
 
 /// The limits within which a worker takes events.
 #[derive(Debug, Clone, Copy)]
@@ -88,7 +88,11 @@ impl Database {
         limits: Option<ClaimLimits>,
         clock: &(dyn Fn() -> u64 + Sync),
     ) -> Result<Vec<ClaimedDelivery>, Error> {
-        let mut transaction = self.begin().await?;
+        // A database that has gone back in time can hold events of people who have been erased.
+        let mut transaction = match limits {
+            Some(_) => self.begin_checked(stored_tenant(&webhook.tenant)).await?,
+            None => self.begin().await?,
+        };
         let Some(mut row) = WebhookRow::lock(&mut transaction, webhook).await? else {
             return Ok(Vec::new());
         };
@@ -117,10 +121,12 @@ impl Database {
         webhook: &WebhookSubscription,
         now_ms: u64,
     ) -> Result<(), Error> {
-        let mut transaction = self.begin().await?;
+        let tenant = stored_tenant(&webhook.tenant);
+        let mut transaction = self.begin_for(tenant).await?;
         let Some(mut row) = WebhookRow::lock(&mut transaction, webhook).await? else {
             return Ok(());
         };
+        transaction.count(tenant, journal_total::Kind::WebhookCommands, &webhook.name, 1);
         let last_success_ms = row.health.last_success_ms;
         row.health = EndpointHealth { last_success_ms, ..EndpointHealth::default() };
         row.save(&mut transaction).await?;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use auth::{ApiTokenStore, LoginPasswords, NoticesAndWallboards, RevokedSessions, SsoBindings};
 use cluster_version::Feature;
 use config::{ConfigKey, DocumentStore, PrunableDocuments};
+use journal::{Journal, JournalParts};
 use prost::Message as _;
 use proto::v1::{BroughtDocument, DirectorySnapshot, Screen, Tombstone};
 
@@ -38,6 +39,7 @@ pub struct DirectorySnapshotWriter {
     versions: ConfigHistory,
     /// The tombstones that have not been written yet, newest first.
     tombstones: Vec<Arc<Tombstone>>,
+    journal: JournalParts,
     /// Where the next batch resumes. The tuple holds:
     ///
     /// - the key of the last configuration document written
@@ -55,6 +57,7 @@ impl DirectorySnapshotWriter {
             .or_else(|| self.next_prune_marks())
             .or_else(|| self.next_history())
             .or_else(|| self.next_tombstones())
+            .or_else(|| self.next_journal_part())
         else {
             return Some(std::mem::take(&mut self.bytes));
         };
@@ -102,6 +105,13 @@ impl DirectorySnapshotWriter {
         (size > 0).then(|| DirectorySnapshot { tombstones, ..DirectorySnapshot::default() })
     }
 
+    fn next_journal_part(&mut self) -> Option<DirectorySnapshot> {
+        Some(DirectorySnapshot {
+            journal: vec![self.journal.next()?],
+            ..DirectorySnapshot::default()
+        })
+    }
+
     /// Writes the rest of the snapshot at once. Call it only on a thread that may block.
     #[must_use]
     pub fn finish(mut self) -> Vec<u8> {
@@ -127,6 +137,7 @@ impl Directory {
             DirectorySnapshot {
                 last_backup_ms: self.last_backup_ms,
                 history_database: self.history_database.clone(),
+                database_copy: self.database_copy.clone(),
                 ..DirectorySnapshot::default()
             },
         ] {
@@ -192,6 +203,7 @@ impl Directory {
             prune_marks: self.prune_marks.clone(),
             versions: self.config_history.clone(),
             tombstones: Vec::new(),
+            journal: self.journal.save(),
             progress: Default::default(),
         }
     }
@@ -263,6 +275,8 @@ impl Directory {
             last_backup_ms: snapshot.last_backup_ms,
             tombstones: Tombstones::restore(snapshot.tombstones),
             history_database: snapshot.history_database,
+            database_copy: snapshot.database_copy,
+            journal: Journal::restore(snapshot.journal),
             at_ms: snapshot.at_ms,
         };
         directory.ensure_main_tenant();

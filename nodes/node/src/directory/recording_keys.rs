@@ -3,6 +3,7 @@
 //!
 //! No version is ever removed, because a gateway's spool or a backup of the database may need it.
 //! A key is bound to its tenant's number, which is permanent and which a restore preserves.
+//! The recording store has a copy of each version, from which a restored cluster adds those it lacks.
 
 use std::collections::BTreeMap;
 

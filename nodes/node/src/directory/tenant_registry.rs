@@ -359,6 +359,7 @@ impl Directory {
             };
             self.tenants.rows.insert(number, row);
         }
+        self.restore_journal(journal::Journal::restore(saved.journal));
         self.changes += 1;
         Ok(())
     }

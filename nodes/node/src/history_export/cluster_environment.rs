@@ -2,8 +2,12 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use cluster_version::Feature;
 use history::ExportCursor;
-use proto::v1::{Record, StoreHistoryTask, task::Kind, task_result::Output};
+use proto::v1::{
+    DatabaseRewind, JournalRecovery, JournalWrite, Record, StoreHistoryTask, directory_entry,
+    journal_write, task::Kind, task_result::Output,
+};
 use tokio::time::timeout;
 
 use super::{
@@ -84,6 +88,28 @@ impl ExportEnvironment for ClusterEnvironment {
         // A second read ensures that the records of the applied entries have reached the store.
         let replicas = queries.replica_statuses().await?;
         replicas.get(&shard).map(|status| status.applied)
+    }
+
+    async fn report_rewind(&self, rewind: DatabaseRewind) {
+        let DatabaseRewind { recovered, lost, .. } = &rewind;
+        tracing::warn!(?recovered, ?lost, "the history database had gone back in time");
+        let shards = &self.export.shards;
+        let database = shards.queries().read_local_directory(|directory| {
+            let has_journal = Feature::DatabaseJournal.is_enabled(directory.cluster_version());
+            directory.history_database().filter(|_| has_journal).map(str::to_owned)
+        });
+        let Some(database) = database.await.flatten() else { return };
+
+        let recovery = JournalRecovery { rewind: Some(rewind), ..JournalRecovery::default() };
+        let write = JournalWrite {
+            database,
+            tenant: String::new(),
+            kind: Some(journal_write::Kind::Recover(recovery)),
+        };
+        // The log has the report if the directory cannot take it.
+        let _ =
+            Box::pin(shards.propose(directory_entry::Kind::WriteJournal(write), CONFIRM_TIMEOUT))
+                .await;
     }
 
     fn count_gap(&self) {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use cluster::RaftStoreError;
 use history::{ExportCursor, RecordChunk, RecordStore};
-use proto::v1::{Record, record::Kind};
+use proto::v1::{DatabaseRewind, Record, record::Kind};
 use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 
 use super::backlog::Backlog;
@@ -50,6 +50,9 @@ pub(super) trait ExportEnvironment {
 
     /// Counts a range of records that will never reach the database.
     fn count_gap(&self);
+
+    /// Reports that the database has lost records that it had stored.
+    async fn report_rewind(&self, rewind: DatabaseRewind);
 }
 
 /// The answer of the other nodes to a request for records.
@@ -91,6 +94,10 @@ pub(super) struct ShardExporter {
     gap: Option<(u64, Instant)>,
     /// True from the loss of records until the database has been told of it.
     follows_gap: bool,
+    /// The cursor that the database had before it went back in time, until the export has passed it.
+    rewound_from: Option<ExportCursor>,
+    /// What has become of the records that the database lost.
+    rewind: DatabaseRewind,
     progress: watch::Sender<ExportProgress>,
 }
 
@@ -106,6 +113,8 @@ impl ShardExporter {
             not_before: Instant::now(),
             gap: None,
             follows_gap: false,
+            rewound_from: None,
+            rewind: DatabaseRewind::default(),
             progress: watch::Sender::default(),
         }
     }
@@ -174,6 +183,9 @@ impl ShardExporter {
                 None => self.locate(environment, previous).await?,
             };
             self.position = Some(after);
+            if self.rewound_from.take_if(|from| after >= from.index.min(applied)).is_some() {
+                self.report_rewind(environment).await;
+            }
             if after >= applied {
                 return Ok(());
             }
@@ -207,7 +219,27 @@ impl ShardExporter {
         Ok(())
     }
 
+    /// Reports a rewind once the export has written again whatever the nodes still had.
+    async fn report_rewind(&mut self, environment: &impl ExportEnvironment) {
+        let mut rewind = std::mem::take(&mut self.rewind);
+        let which = if rewind.lost.is_empty() { "all" } else { "the later" };
+        rewind
+            .recovered
+            .push(format!("{which} records of shard {}; their webhooks may repeat", self.shard));
+        environment.report_rewind(rewind).await;
+    }
+
     fn accept_cursor(&mut self, stored: ExportCursor) {
+        // After a quorum recovery, a cursor can have a lower index, but not an earlier time.
+        let is_rewound =
+            |known: &ExportCursor| stored.index < known.index && stored.at_ms <= known.at_ms;
+        if !self.is_leader {
+            self.rewound_from = None;
+        } else if self.rewound_from.is_none() && self.cursor.as_ref().is_some_and(is_rewound) {
+            self.rewound_from = self.cursor;
+            self.rewind =
+                DatabaseRewind { last_change_ms: stored.at_ms, ..DatabaseRewind::default() };
+        }
         if self.cursor != Some(stored) {
             (self.cursor, self.position) = (Some(stored), None);
         }
@@ -282,6 +314,13 @@ impl ShardExporter {
             self.wait_for_gap(after, is_node_down)?;
             lost_until
         };
+        if self.rewound_from.is_some() && self.rewind.lost.is_empty() {
+            let lost = format!(
+                "the earlier records of shard {}, which the nodes no longer hold",
+                self.shard
+            );
+            self.rewind.lost.push(lost);
+        }
         // The first export starts with the oldest record that the nodes still hold.
         if self.cursor != Some(ExportCursor::default()) {
             let until_ms = self.read(move |it, shard| it.first_time_after(shard, through)).await?;

@@ -16,6 +16,8 @@ pub struct HistoryMetrics {
     lag: Gauge<f64, AtomicU64>,
     buffer: Gauge<f64, AtomicU64>,
     refused_workers: Gauge,
+    recent_rewinds: Gauge,
+    suspended_tenants: Gauge,
     pub(crate) records: Counter,
     pub(crate) gaps: Counter,
     pub(crate) retention_failures: Counter,
@@ -52,6 +54,17 @@ impl HistoryMetrics {
             self.refused_workers.clone(),
         );
         registry.register(
+            "history_recent_rewinds",
+            "Number of reports in the last 24 hours that the history database has gone back in time. \
+             `cordctl status` shows them, and `cordctl database resume` acknowledges them",
+            self.recent_rewinds.clone(),
+        );
+        registry.register(
+            "history_suspended_tenants",
+            "Number of tenants whose campaigns, SMS and retention wait for `cordctl database resume`",
+            self.suspended_tenants.clone(),
+        );
+        registry.register(
             "history_records",
             "Records that this node has written to the history database",
             self.records.clone(),
@@ -67,6 +80,11 @@ impl HistoryMetrics {
             "Failed attempts to delete expired rows from the history database",
             self.retention_failures.clone(),
         );
+    }
+
+    pub(crate) fn set_rewinds(&self, recent_rewinds: usize, suspended_tenants: usize) {
+        self.recent_rewinds.set(super::gauge_value(recent_rewinds as u64));
+        self.suspended_tenants.set(super::gauge_value(suspended_tenants as u64));
     }
 
     /// Sets the gauges. `None` means that the cluster has no history database.

@@ -40,7 +40,7 @@ impl RecordingMetrics {
         registry.register(
             "recording_failures",
             "Failures of the background work on recordings. The `operation` label is `process`, \
-             `expire`, `rewrap` or `create_key`",
+             `expire`, `rewrap`, `create_key` or `manifests`",
             self.failures.clone(),
         );
     }

@@ -21,6 +21,7 @@ use crate::{
     campaign_dialler::CampaignDialler,
     cluster_join::{JoinClient, NodeRejected},
     config_distributor::ConfigDistributor,
+    database_journal,
     email_delivery::{ReportMailer, VoicemailMailer, VoicemailSender},
     erasure_replay::ErasureReplay,
     evaluation_sampling::EvaluationSampler,
@@ -134,6 +135,8 @@ pub(super) fn spawn(
         campaign_metrics: metrics.campaigns.clone(),
     };
     tasks.spawn(export.run());
+    tasks.spawn(database_journal::relay_requests(shards.clone(), context.dispatcher.clone()));
+    tasks.spawn(database_journal::check_regularly(shards.clone(), context.dispatcher.clone()));
     let dialler = CampaignDialler {
         shards: shards.clone(),
         dispatcher: context.dispatcher.clone(),

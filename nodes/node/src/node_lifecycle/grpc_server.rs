@@ -9,7 +9,8 @@ use mtls::{AccessRole, AuthorizationLayer, IncomingConnections};
 use proto::v1::{
     admin_server::AdminServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
     campaigns_server::CampaignsServer, cluster_server::ClusterServer,
-    erasure_server::ErasureServer, flows_server::FlowsServer, history_server::HistoryServer,
+    erasure_server::ErasureServer, flows_server::FlowsServer,
+    history_database_server::HistoryDatabaseServer, history_server::HistoryServer,
     messages_server::MessagesServer, node_erasure_server::NodeErasureServer,
     quality_server::QualityServer, query_server::QueryServer, recordings_server::RecordingsServer,
     secrets_server::SecretsServer, shard_server::ShardServer, sms_server::SmsServer,
@@ -51,6 +52,7 @@ use crate::{
         backup_service::BackupService,
         campaigns_service::CampaignsService,
         cluster_service::ClusterService,
+        database_service::DatabaseService,
         desk_service::DeskService,
         erasure_service::ErasureService,
         flows_service::FlowsService,
@@ -276,6 +278,11 @@ pub(super) async fn open(
             queries: queries.clone(),
             dispatcher: context.dispatcher.clone(),
         }))
+        .add_service(HistoryDatabaseServer::new(DatabaseService::new(
+            shards.clone(),
+            members.clone(),
+            context.dispatcher.clone(),
+        )))
         .add_service(SoundsServer::new(audio_service))
         .add_service(SpeechRecognitionServer::new(SpeechRecognitionService::new(
             context.dispatcher.clone(),

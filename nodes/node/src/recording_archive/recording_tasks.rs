@@ -9,10 +9,11 @@ use proto::v1::{
 };
 
 use crate::{
-    directory::RecordingTenant,
+    directory::{Directory, RecordingTenant, key_version},
     monotonic_clock::now_us,
     shard_router::{ShardRouter, ShardUnavailable},
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
+    webhook_delivery::subscriptions,
 };
 
 /// Timeout for the frequent query for due tenants. No work starts while a stalled worker holds it.
@@ -21,7 +22,7 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(5);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 /// Timeout for a task that starts jobs, which the worker continues in the background.
 const PROCESS_TIMEOUT: Duration = Duration::from_secs(30);
-/// Timeout for one batch of expiry or key rotation.
+/// Timeout for one batch of expiry, key rotation, erasure or reindexing.
 const BATCH_TIMEOUT: Duration = Duration::from_secs(120);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -58,12 +59,37 @@ pub(crate) fn task_for(tenant: Option<&RecordingTenant>, operation: Operation) -
 impl RecordingTasks {
     pub(crate) async fn run(
         &self,
-        task: RecordingTask,
+        mut task: RecordingTask,
     ) -> Result<RecordingResult, WorkerTaskError> {
+        // These operations may publish or adopt a file, which they announce with `recording.ready`.
+        if let Some(
+            Operation::Process(_)
+            | Operation::Read(_)
+            | Operation::Delete(_)
+            | Operation::SetLegalHold(_)
+            | Operation::SyncErasures(_)
+            | Operation::Reindex(_),
+        ) = task.operation
+        {
+            let owner = if task.tenant == config::MAIN_TENANT {
+                String::new()
+            } else {
+                task.tenant.clone()
+            };
+            let read = move |directory: &Directory| subscriptions(directory, [owner.as_str()]);
+            let found = self.shards.queries().read_local_directory(read).await;
+            task.subscriptions = found
+                .ok_or_else(|| WorkerTaskError::Temporary("this node is overloaded".to_owned()))?;
+        }
         let time_limit = match task.operation {
             Some(Operation::ListDue(_)) => POLL_TIMEOUT,
             Some(Operation::Process(_)) => PROCESS_TIMEOUT,
-            Some(Operation::Expire(_) | Operation::RewrapDataKeys(_)) => BATCH_TIMEOUT,
+            Some(
+                Operation::Expire(_)
+                | Operation::RewrapDataKeys(_)
+                | Operation::SyncErasures(_)
+                | Operation::Reindex(_),
+            ) => BATCH_TIMEOUT,
             _ => REQUEST_TIMEOUT,
         };
         let task = task::Kind::Recording(task);
@@ -74,7 +100,7 @@ impl RecordingTasks {
     }
 
     /// Runs a task whose result is `progress`.
-    pub(super) async fn run_batch(
+    pub(crate) async fn run_batch(
         &self,
         task: RecordingTask,
     ) -> Result<RecordingProgress, WorkerTaskError> {
@@ -89,8 +115,52 @@ impl RecordingTasks {
         let operation = Operation::CreateKey(tenant.active_version() + 1);
         let created = self.run(task_for(Some(tenant), operation)).await?;
         let key = created.key.ok_or(WorkerTaskError::InvalidResult)?;
-        self.commit(tenant, Change::Add(key.clone())).await?;
+        self.commit_version(tenant, &key).await?;
         Ok(key)
+    }
+
+    /// Copies the tenant's keys to the recording store, and commits what the store adds to them:
+    /// the versions and the change of master key that a restore of the cluster has lost. It
+    /// requires cluster version 15.
+    pub(crate) async fn sync_keys(
+        &self,
+        tenant: &mut RecordingTenant,
+    ) -> Result<(), KeyChangeError> {
+        let keys = self.run(task_for(Some(tenant), Operation::SyncKeys(true))).await?.keys;
+        let (known, missing) =
+            keys.split_at_checked(tenant.keys.len()).ok_or(WorkerTaskError::InvalidResult)?;
+        if known != tenant.keys {
+            let list =
+                TenantRecordingKeys { keys: known.to_vec(), ..TenantRecordingKeys::default() };
+            self.commit(tenant, Change::Reencrypt(list)).await?;
+        }
+        for key in missing {
+            self.commit_version(tenant, key).await?;
+            let version = key_version(key);
+            tracing::info!(
+                tenant = tenant.name,
+                version,
+                "took a recording key from the recording store"
+            );
+        }
+        tenant.keys = keys;
+        Ok(())
+    }
+
+    /// Adds a version to the directory, unless another task has just taken it from the store.
+    async fn commit_version(
+        &self,
+        tenant: &RecordingTenant,
+        key: &RecordingKey,
+    ) -> Result<(), KeyChangeError> {
+        let result = self.commit(tenant, Change::Add(key.clone())).await;
+        if let Err(KeyChangeError::Rejected(_)) = &result
+            && let Some(current) = self.tenant_as_leader(&tenant.name).await
+            && current.keys.iter().any(|stored| stored.public == key.public)
+        {
+            return Ok(());
+        }
+        result
     }
 
     /// Returns the tenant's keys as a worker encrypts them with its first master key. The error is

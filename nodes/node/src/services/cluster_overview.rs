@@ -81,6 +81,9 @@ impl ClusterQuerier {
             self.query_each(&directory.tenants, About::Totals(TotalsRequest::default())).await?;
         let gateways = self.gateways_of(&directory.tenants).await?;
         let status = &mut overview.status;
+        if let Some(history) = &mut status.history {
+            self.add_rewinds(history, &directory.tenants).await;
+        }
         (status.cluster, status.config_version) = (directory.cluster, directory.version);
         status.gateways_up = count(gateways.iter().filter(|gateway| gateway.up).count());
         status.gateways_total = count(gateways.len());
@@ -95,6 +98,20 @@ impl ClusterQuerier {
         overview.gateways = gateways;
         Ok(())
     }
+
+    /// Adds the rewinds and the suspensions that concern these tenants.
+    async fn add_rewinds(&self, history: &mut HistoryExportStatus, tenants: &[TenantRow]) {
+        let journal = self.shards.queries().read_local_directory(|it| it.journal().clone()).await;
+        let journal = journal.unwrap_or_default();
+        let is_visible = |name: &str| name.is_empty() || tenants.iter().any(|row| row.name == name);
+        history.rewinds = journal
+            .rewinds(now_us() / 1_000)
+            .filter(|it| is_visible(&it.tenant))
+            .cloned()
+            .collect();
+        history.suspensions =
+            journal.suspensions().filter(|it| is_visible(&it.tenant)).cloned().collect();
+    }
 }
 
 /// Returns the worst state of the nodes' exports, or `None` if no node knows a history database.
@@ -106,6 +123,7 @@ fn export_status(nodes: &[(u64, Option<NodeDescription>)]) -> Option<HistoryExpo
             lag_ms: one.lag_ms.max(other.lag_ms),
             buffer_percent: one.buffer_percent.max(other.buffer_percent),
             refused_workers: one.refused_workers.max(other.refused_workers),
+            ..HistoryExportStatus::default()
         })?;
     if status.error.is_empty()
         && let Some((number, _)) = up().find(|(_, status)| status.is_none())

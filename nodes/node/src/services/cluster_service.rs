@@ -405,6 +405,11 @@ impl ClusterService {
                 }
             )));
         }
+        if self.dispatcher.has_database_worker_below(version) {
+            return Err(Status::failed_precondition(format!(
+                "a worker with --database does not support cluster version {version}. Upgrade all workers first"
+            )));
+        }
         let raise = RaiseRules { version, by: params.by };
         self.propose(Kind::RaiseRules(raise))
             .await?

@@ -6,15 +6,18 @@
 
 mod key_management;
 mod playback_audit;
+mod reindex;
 mod search;
 
 use proto::v1::{
     CallRecording, DeleteRecordingRequest, GetRecordingAudioRequest, GetRecordingRequest,
-    HistoryVisibility, LegalHoldChange, ListRecordingKeysRequest, ListRecordingsRequest,
-    ListRecordingsResponse, RecordingAudioBlock, RecordingKeyInfo, RecordingKeyList,
-    RecordingRange, RecordingResult, RecordingState, RecordingTask, ReencryptRecordingKeysRequest,
-    ReleaseLegalHoldRequest, RotateRecordingKeyRequest, SetLegalHoldRequest,
-    recording_task::Operation, recordings_client::RecordingsClient, recordings_server,
+    GetRecordingStatusRequest, HistoryVisibility, LegalHoldChange, ListRecordingKeysRequest,
+    ListRecordingsRequest, ListRecordingsResponse, RecordingAudioBlock, RecordingKeyInfo,
+    RecordingKeyList, RecordingRange, RecordingResult, RecordingState, RecordingStatus,
+    RecordingTask, ReencryptRecordingKeysRequest, ReindexRecordingsRequest,
+    ReindexRecordingsResponse, ReleaseLegalHoldRequest, RotateRecordingKeyRequest,
+    SetLegalHoldRequest, recording_task::Operation, recordings_client::RecordingsClient,
+    recordings_server,
 };
 use tonic::{Request, Response, Status};
 
@@ -166,6 +169,27 @@ impl recordings_server::Recordings for RecordingsService {
             client.max_decoding_message_size(usize::MAX).reencrypt_recording_keys(request).await
         };
         self.at_leader(request, |scope| self.reencrypt_keys(scope), remote).await
+    }
+
+    async fn get_recording_status(
+        &self,
+        request: Request<GetRecordingStatusRequest>,
+    ) -> Result<Response<RecordingStatus>, Status> {
+        let remote = |channel, request| async move {
+            RecordingsClient::new(channel).get_recording_status(request).await
+        };
+        self.at_leader(request, |scope| self.status(scope), remote).await
+    }
+
+    async fn reindex_recordings(
+        &self,
+        request: Request<ReindexRecordingsRequest>,
+    ) -> Result<Response<ReindexRecordingsResponse>, Status> {
+        let remote = |channel, request| async move {
+            RecordingsClient::new(channel).reindex_recordings(request).await
+        };
+        let page_token = request.get_ref().page_token.clone();
+        self.at_leader(request, |scope| self.reindex(scope, page_token), remote).await
     }
 }
 

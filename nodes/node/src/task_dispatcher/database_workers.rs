@@ -7,8 +7,9 @@
 
 use std::time::Duration;
 
+use cluster_version::Feature;
 use proto::v1::{
-    DatabaseRefusal, DatabaseStatus, TaskPriority, WorkerCapability, task::Kind,
+    DatabaseContents, DatabaseRefusal, DatabaseStatus, TaskPriority, WorkerCapability, task::Kind,
     task_result::Output,
 };
 
@@ -18,6 +19,8 @@ use super::{
 
 const OTHER_DATABASE: &str = "the worker's --database is not the database that holds this \
     cluster's history; correct the flag, or run `cordctl database detach` to switch to the new database";
+const OLD_WORKER: &str = "the worker's release is too old for the cluster version, so it may not use the \
+    history database; upgrade the worker";
 const SECOND_SQLITE_WORKER: &str = "another worker already writes this cluster's history, and \
     SQLite allows only one worker; stop one of them, or use PostgreSQL for several workers";
 
@@ -60,7 +63,28 @@ impl TaskDispatcher {
 
     /// Tells the dispatcher which database the directory names.
     pub(crate) fn set_database(&self, attachment: DatabaseAttachment) {
-        self.state().database = attachment;
+        let mut state = self.state();
+        state.database = attachment;
+        state.database_contents = DatabaseContents::default();
+    }
+
+    /// Tells the dispatcher the cluster version, which it passes on with every task.
+    pub(crate) fn set_cluster_version(&self, version: u32) {
+        self.state().cluster_version = version;
+    }
+
+    /// Returns true if a connected worker with a database does not support a cluster version.
+    pub(crate) fn has_database_worker_below(&self, version: u32) -> bool {
+        self.state().database_workers().any(|(_, status)| !supports(status, version))
+    }
+
+    pub(crate) fn set_database_contents(&self, contents: DatabaseContents) {
+        self.state().database_contents = contents;
+    }
+
+    /// Returns what the database held at this node's last check.
+    pub(crate) fn database_contents(&self) -> DatabaseContents {
+        self.state().database_contents.clone()
     }
 
     /// Returns the IDs of the databases that the connected workers have reached, starting with the
@@ -108,6 +132,9 @@ impl TaskDispatcherState {
             (DatabaseAttachment::Attached(_), None, _) => {
                 "the history database is unavailable: no worker with --database is connected; start it"
             }
+            (_, Some(worker), _) if !supports(worker, self.cluster_version) => OLD_WORKER,
+            // A database that its copy has replaced says so itself.
+            (_, Some(worker), _) if !worker.error.is_empty() => &worker.error,
             (DatabaseAttachment::Attached(_), Some(_), _) => OTHER_DATABASE,
         };
         Err(WorkerTaskError::Temporary(why.chars().take(ERROR_CHARS_MAX).collect()))
@@ -132,6 +159,9 @@ impl TaskDispatcherState {
     }
 
     fn refusal(&self, status: &DatabaseStatus) -> Option<DatabaseRefusal> {
+        if !supports(status, self.cluster_version) {
+            return Some(DatabaseRefusal { reason: OLD_WORKER.into(), must_exit: false });
+        }
         if status.id.is_empty() || !matches!(self.database, DatabaseAttachment::Attached(_)) {
             return None;
         }
@@ -143,4 +173,10 @@ impl TaskDispatcherState {
         let other = || DatabaseRefusal { reason: OTHER_DATABASE.into(), must_exit: false };
         (!self.is_attached(status)).then(other)
     }
+}
+
+/// Returns false for a worker that would use the database without the journal of this cluster version.
+const fn supports(worker: &DatabaseStatus, cluster_version: u32) -> bool {
+    !Feature::DatabaseJournal.is_enabled(cluster_version)
+        || worker.cluster_version_max >= cluster_version
 }

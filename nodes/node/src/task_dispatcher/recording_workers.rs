@@ -31,14 +31,18 @@ impl TaskDispatcher {
                 Operation::ListDue(_)
                 | Operation::Process(_)
                 | Operation::RewrapDataKeys(_)
+                | Operation::RefreshManifests(_)
+                | Operation::SyncErasures(_)
+                | Operation::Reindex(_)
                 | Operation::Expire(_),
             ) => &self.0.recording_budget,
-            Some(Operation::CreateKey(_) | Operation::RewrapPrivateKeys(_)) => {
-                &self.0.background_budget
-            }
+            Some(
+                Operation::CreateKey(_) | Operation::RewrapPrivateKeys(_) | Operation::SyncKeys(_),
+            ) => &self.0.background_budget,
             Some(
                 Operation::Search(_)
                 | Operation::Get(_)
+                | Operation::GetStatus(_)
                 | Operation::Delete(_)
                 | Operation::SetLegalHold(_),
             )

@@ -244,7 +244,7 @@ fn database_worker(dispatcher: &TaskDispatcher, status: DatabaseStatus) -> MockW
 }
 
 fn database(id: &str, is_sqlite: bool, started_us: u64) -> DatabaseStatus {
-    DatabaseStatus { id: id.into(), is_sqlite, started_us, error: String::new() }
+    DatabaseStatus { id: id.into(), is_sqlite, started_us, ..DatabaseStatus::default() }
 }
 
 fn store_history() -> Kind {

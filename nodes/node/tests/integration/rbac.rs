@@ -322,7 +322,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 43] = [
     ),
     ("Dial or skip", &["Campaigns/DecideCampaignPreview", "Campaigns/ScheduleCampaignCallback"]),
     ("Remove do-not-call entries", &["Campaigns/RemoveDoNotCall"]),
-    ("List recording keys", &["Recordings/ListRecordingKeys"]),
+    ("List recording keys", &["Recordings/ListRecordingKeys", "Recordings/GetRecordingStatus"]),
     (
         "Delete call recordings",
         &[
@@ -331,6 +331,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 43] = [
             "Recordings/ReleaseLegalHold",
             "Recordings/RotateRecordingKey",
             "Recordings/ReencryptRecordingKeys",
+            "Recordings/ReindexRecordings",
         ],
     ),
     ("Set, list and remove secrets", &["Secrets/Set", "Secrets/List", "Secrets/Remove"]),
@@ -339,7 +340,16 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 43] = [
         &["Tokens/CreateToken", "Tokens/ListTokens", "Tokens/RevokeToken"],
     ),
     ("Back up and restore", &["Backup/Save", "Backup/Confirm", "Backup/Restore"]),
-    ("Detach the history database", &["Cluster/DetachDatabase"]),
+    (
+        "Copy, detach or resume the history database",
+        &[
+            "Cluster/DetachDatabase",
+            "HistoryDatabase/Resume",
+            "HistoryDatabase/StartCopy",
+            "HistoryDatabase/GetCopy",
+            "HistoryDatabase/GetContents",
+        ],
+    ),
     ("Change their own [password]", &["Desk/ChangePassword", "Desk/GetPasswordStatus"]),
     ("Reset a user's password", &["Desk/SetPassword"]),
     ("Reset a user's SSO binding", &["Desk/ResetSso"]),

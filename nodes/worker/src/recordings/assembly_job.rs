@@ -3,13 +3,18 @@
 //!
 //! A recording is published soon after its end, with gaps if chunks are missing. While late chunks
 //! or a restored key could fill a gap, the job keeps the chunks and looks for changes.
+//!
+//! After a rewind of the database, the job may belong to a recording that was finished long ago. It
+//! therefore adopts the file that the store has before it writes one.
 
 use std::fmt::Write as _;
 
 use history_db::recordings::{
     AssembledFile, AssemblyInput, FileContents, Job, JobOutcome, JobState,
 };
-use proto::v1::{RecordingChunk, RecordingGap, RecordingGapCause, RecordingRecord};
+use proto::v1::{
+    RecordingChunk, RecordingGap, RecordingGapCause, RecordingManifest, RecordingRecord,
+};
 use recording::ChunkDecryptor;
 use sha2::{Digest as _, Sha256};
 
@@ -17,6 +22,7 @@ use super::{
     RecordingError, TaskContext,
     file_writer::{self, WrittenFile},
     job_runner::{JobResult, retry_delay_ms},
+    manifest_sync::{self, Synced},
     recording_store::StoredChunk,
 };
 
@@ -42,13 +48,31 @@ pub(super) struct NewFile {
 
 pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, RecordingError> {
     let resources = &context.resources;
-    let Some(input) = resources.database.assembly_input(job).await? else {
-        return Ok(JobOutcome::Done.into());
-    };
     let chunks = resources.store.list_chunks(context.task.tenant_number, job.recording).await?;
     let awaits_key = !job.state.key_error.is_empty();
     if job.state.fingerprint == fingerprint(context, &chunks, awaits_key) {
         return Ok(wait_for_changes(job, job.state.clone()).into());
+    }
+
+    let has_manifests = context.has_manifests().await?;
+    let Synced { manifest, unusable, .. } = match has_manifests {
+        true => manifest_sync::sync(context, job.recording, None).await?,
+        false => Synced::default(),
+    };
+    let Some(input) = resources.database.assembly_input(job).await? else {
+        return Ok(JobOutcome::Done.into());
+    };
+    if chunks.is_empty() {
+        let is_complete = |it: &RecordingManifest| {
+            it.gaps.is_empty() && it.ended_at_ms == input.record.ended_at_ms
+        };
+        if manifest.as_ref().is_some_and(is_complete) {
+            return Ok(JobOutcome::Done.into());
+        }
+        // Silence must not take the place of audio that only lacks its master key or its file.
+        if let Some(error) = unusable {
+            return Err(error);
+        }
     }
 
     let mut record = input.record.clone();
@@ -66,11 +90,15 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
         return Ok(again(UPLOAD_POLL_MS, job.state.clone()).into());
     }
 
-    match file_writer::write(context, job, &record, &chunks).await? {
-        Some(written) => Ok(conclude(context, job, &input, &record, &chunks, written)),
+    let Some(written) = file_writer::write(context, job, &record, &chunks).await? else {
         // The lease is lost, so the outcome will be ignored.
-        None => Ok(again(0, job.state.clone()).into()),
+        return Ok(again(0, job.state.clone()).into());
+    };
+    let result = conclude(context, job, &input, &record, &chunks, written);
+    if has_manifests && let Some(file) = &result.file {
+        manifest_sync::write_first_manifest(context, &file.assembled, manifest.as_ref()).await?;
     }
+    Ok(result)
 }
 
 /// Decides whether to publish a file, and whether the chunks are still needed.
@@ -90,10 +118,11 @@ fn conclude(
     let is_worse = match &input.current {
         None => !key_error.is_empty() && unreadable.count == chunks.len(),
         // Chunks may have vanished, or this worker may lack a key. Only the period that both files
-        // cover is compared.
+        // cover is compared, unless vanished chunks have moved an estimated end.
         Some(current) => {
             let end_ms = start_ms + contents.duration_ms.min(current.duration_ms);
             missing_ms(&contents.gaps, end_ms) > missing_ms(&current.gaps, end_ms)
+                || input.record.ended_at_ms == 0 && contents.duration_ms < current.duration_ms
         }
     };
     // A damaged chunk can be restored from a backup, another build may have the missing codec, and

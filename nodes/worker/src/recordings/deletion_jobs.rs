@@ -3,7 +3,7 @@
 use history_db::recordings::{Job, JobOutcome, JobState};
 use recording::FileName;
 
-use super::{RecordingError, TaskContext, assembly_job::CHUNK_RETENTION_MS};
+use super::{RecordingError, TaskContext, assembly_job::CHUNK_RETENTION_MS, manifest_sync};
 
 /// The time after which a folder of chunks is checked again, in case a gateway is still writing.
 const RECHECK_DELAY_MS: u64 = 60_000;
@@ -30,6 +30,10 @@ pub(super) async fn delete_orphans(
     if job.state.waited_ms < CHUNK_RETENTION_MS {
         return Ok(wait(job, ORPHAN_STEP_MS));
     }
+    // While retention is suspended, the database may lack recordings that a reindex will add.
+    if context.resources.database.is_retention_suspended(&job.tenant).await? {
+        return Ok(wait(job, ORPHAN_STEP_MS));
+    }
     let store = &context.resources.store;
     let chunks = store.delete_chunks(context.task.tenant_number, job.recording).await?;
     if chunks > 0 {
@@ -45,9 +49,24 @@ pub(super) async fn delete_file(
 ) -> Result<JobOutcome, RecordingError> {
     // Any other name cannot have been written by a worker.
     if let Some(name) = FileName::parse(&job.file) {
-        context.resources.store.delete_file(&name).await?;
+        delete_unless_best(context, name).await?;
     }
     Ok(JobOutcome::Done)
+}
+
+/// Deletes a file that the index does not use. If the file has a manifest, the index may have gone
+/// back to a time before it was published, so the manifests decide.
+pub(super) async fn delete_unless_best(
+    context: &TaskContext,
+    file: FileName,
+) -> Result<(), RecordingError> {
+    let store = &context.resources.store;
+    if context.has_manifests().await? && store.has_object(&file.manifest()).await? {
+        return manifest_sync::sync_completely(context, file.recording, Some(file.folder()))
+            .await
+            .map(drop);
+    }
+    store.delete_file(&file).await
 }
 
 fn wait(job: &Job, delay_ms: u64) -> JobOutcome {

@@ -20,16 +20,23 @@ use tokio::{
 use super::{
     RecordingError, TaskContext,
     assembly_job::{self, NewFile},
-    deletion_jobs,
+    deletion_jobs, manifest_jobs,
 };
 
 /// How long a `process` task starts jobs and waits for their results.
 const PROCESS_TIME: Duration = Duration::from_secs(2);
 /// The assemblies that may run beyond the number of threads. They read or write while others compute.
 const EXTRA_ASSEMBLIES: usize = 2;
-/// The most deletions that run at a time.
-const DELETIONS_MAX: usize = 16;
-const DELETIONS: &[JobKind] = &[JobKind::DeleteChunks, JobKind::DeleteFile, JobKind::DeleteOrphans];
+/// The most short jobs that run at a time.
+const SHORT_JOBS_MAX: usize = 16;
+/// The jobs that only wait for the store, most urgent first.
+const SHORT_JOBS: &[JobKind] = &[
+    JobKind::SyncManifest,
+    JobKind::DeleteChunks,
+    JobKind::DeleteFile,
+    JobKind::DeleteOrphans,
+    JobKind::RefreshManifest,
+];
 /// The delay after a job's first failure. It doubles with each further one.
 const RETRY_DELAY_MIN_MS: u64 = 1_000;
 const RETRY_DELAY_MAX_MS: u64 = 5 * 60_000;
@@ -41,7 +48,7 @@ type RunReport = Result<(), String>;
 pub(super) struct JobRunner {
     /// Each group has slots of its own, so that neither kind of backlog holds up the other.
     assemblies: JobGroup,
-    deletions: JobGroup,
+    short_jobs: JobGroup,
     running: Mutex<JoinSet<()>>,
 }
 
@@ -68,7 +75,7 @@ impl JobRunner {
         let group = |kinds, slots| JobGroup { kinds, slots: Arc::new(Semaphore::new(slots)) };
         Self {
             assemblies: group(&[JobKind::Assemble], threads + EXTRA_ASSEMBLIES),
-            deletions: group(DELETIONS, DELETIONS_MAX),
+            short_jobs: group(SHORT_JOBS, SHORT_JOBS_MAX),
             running: Mutex::default(),
         }
     }
@@ -80,11 +87,11 @@ impl JobRunner {
     ) -> Result<RecordingProgress, RecordingError> {
         let deadline = Instant::now() + PROCESS_TIME;
         let (sender, mut reports) = mpsc::unbounded_channel();
-        let (assemblies, deletions) = tokio::join!(
+        let (assemblies, short_jobs) = tokio::join!(
             self.start_jobs(&self.assemblies, context, sender.clone(), deadline),
-            self.start_jobs(&self.deletions, context, sender, deadline),
+            self.start_jobs(&self.short_jobs, context, sender, deadline),
         );
-        let has_more = assemblies? | deletions?;
+        let has_more = assemblies? | short_jobs?;
         let mut progress = RecordingProgress { has_more, ..RecordingProgress::default() };
         while let Ok(Some(report)) = timeout_at(deadline, reports.recv()).await {
             match report {
@@ -163,11 +170,24 @@ async fn run(context: &TaskContext, job: &Job) -> Option<RunReport> {
             JobKind::DeleteOrphans => {
                 deletion_jobs::delete_orphans(context, job).await.map(Into::into)
             }
+            JobKind::SyncManifest | JobKind::RefreshManifest => {
+                manifest_jobs::run(context, job).await.map(Into::into)
+            }
+        }
+    };
+    let lease = async {
+        keep_lease(context, job).await;
+        // A job that may have written an outdated manifest must go on, because it corrects it.
+        if matches!(
+            job.kind,
+            JobKind::SyncManifest | JobKind::RefreshManifest | JobKind::DeleteFile
+        ) {
+            std::future::pending::<()>().await;
         }
     };
     let result = tokio::select! {
-        result = work => result,
-        () = keep_lease(context, job) => return None,
+        result = Box::pin(work) => result,
+        () = lease => return None,
     };
     let result = result.unwrap_or_else(|error| {
         let (state, error) = (job.state.clone(), Some(error.to_string()));
@@ -211,7 +231,7 @@ async fn record(
     if !is_published && let Some(name) = FileName::parse(&assembled.file.object.name) {
         // If this worker was suspended for long, the file's deletion job has already run.
         // Otherwise that job makes up for a failure here.
-        let _ = resources.store.delete_file(&name).await;
+        let _ = Box::pin(deletion_jobs::delete_unless_best(context, name)).await;
     }
     Ok(is_published)
 }

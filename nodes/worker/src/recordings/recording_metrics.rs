@@ -29,8 +29,8 @@ impl RecordingMetrics {
             metrics.jobs_of(kind, true);
             metrics.jobs_of(kind, false);
         }
-        let help =
-            "Runs of the jobs that assemble and delete call recordings. A failed job is retried";
+        let help = "Runs of the jobs that assemble and delete call recordings and write their manifests. A \
+                    failed job is retried";
         worker.register("recording_jobs", help, metrics.jobs.clone());
         let help = "Call recordings that this worker has made playable";
         worker.register("recordings_ready", help, metrics.ready.clone());

@@ -1,5 +1,7 @@
 //! Reads, writes and deletes the objects in the recording store, each request within a time limit.
 
+mod small_objects;
+
 use std::{io::ErrorKind, ops::Range, path::PathBuf, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
@@ -168,9 +170,14 @@ impl RecordingStore {
 
     /// Deletes a file if it exists.
     pub(super) async fn delete_file(&self, name: &FileName) -> Result<(), RecordingError> {
-        self.delete(vec![Path::from(name.to_string())]).await?;
+        self.delete_object(&name.to_string()).await
+    }
+
+    /// Deletes any object if it exists.
+    pub(super) async fn delete_object(&self, name: &str) -> Result<(), RecordingError> {
+        self.delete(vec![Path::from(name)]).await?;
         let Some(folder) = &self.folder else { return Ok(()) };
-        // Each name is written once, so its temporary file has the first number.
+        // The temporary file of an interrupted writer has the first number.
         ignore_missing(tokio::fs::remove_file(folder.join(format!("{name}#1"))).await)
     }
 

@@ -70,6 +70,11 @@ impl TaskContext {
         self.task.now_ms.saturating_add(self.received.elapsed().as_millis() as u64)
     }
 
+    /// Returns true if the store has manifests, which begins with `cordctl upgrade finish`.
+    pub(super) async fn has_manifests(&self) -> Result<bool, RecordingError> {
+        Ok(self.resources.database.has_journal_tables().await?)
+    }
+
     pub(super) fn keys(&self) -> &TenantKeys {
         let RecordingTask { tenant_number, keys, .. } = &self.task;
         self.keys.get_or_init(|| TenantKeys::new(&self.resources.master_keys, *tenant_number, keys))

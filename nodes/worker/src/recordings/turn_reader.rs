@@ -59,7 +59,7 @@ impl TurnReader {
                 let resample = |turn: &Vec<i16>| speech::resample_to_8_khz(turn, SAMPLE_RATE_HZ);
                 return resources.compute(move || turns.iter().map(resample).collect()).await;
             }
-            let ogg = playback::read(&self.context, &self.next_range).await?;
+            let ogg = Box::pin(playback::read(&self.context, &self.next_range)).await?;
             if ogg.is_empty() {
                 return Err(damaged());
             }

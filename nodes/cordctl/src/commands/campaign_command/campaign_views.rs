@@ -101,6 +101,9 @@ impl CampaignView {
             Some("calls-max") => "calls_max is reached",
             Some("calls-per-second") => "calls_per_second_max is reached",
             Some("pacing") => "enough calls are ringing for the free agents",
+            Some("suspended") => {
+                "campaigns are suspended until an admin runs `cordctl database resume`"
+            }
             Some(other) => other,
             None if self.contacts_in_progress == 0 && self.contacts_pending > 0 => {
                 "the pending contacts may be outside their calling hours, or not yet due for a retry"

@@ -41,7 +41,8 @@ pub(crate) enum KeyCommand {
     ///
     /// Run this after you have put a new master key first in every worker's --recording-master-key.
     /// The output is that of `cordctl recording key list`. An earlier version whose master key the
-    /// worker lacks is skipped, and still shows that key's fingerprint.
+    /// worker lacks is skipped, and still shows that key's fingerprint. Manifests follow in the
+    /// background, so keep the earlier master key until `cordctl recording status` shows none pending.
     Reencrypt,
 }
 

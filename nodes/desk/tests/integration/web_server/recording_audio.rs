@@ -4,9 +4,11 @@ use std::sync::{Arc, Mutex};
 
 use proto::v1::{
     CallRecording, DeleteRecordingRequest, GetRecordingAudioRequest, GetRecordingRequest,
-    ListRecordingKeysRequest, ListRecordingsRequest, ListRecordingsResponse, RecordingAudioBlock,
-    RecordingKeyInfo, RecordingKeyList, ReencryptRecordingKeysRequest, ReleaseLegalHoldRequest,
-    RotateRecordingKeyRequest, SetLegalHoldRequest,
+    GetRecordingStatusRequest, ListRecordingKeysRequest, ListRecordingsRequest,
+    ListRecordingsResponse, RecordingAudioBlock, RecordingKeyInfo, RecordingKeyList,
+    RecordingStatus, ReencryptRecordingKeysRequest, ReindexRecordingsRequest,
+    ReindexRecordingsResponse, ReleaseLegalHoldRequest, RotateRecordingKeyRequest,
+    SetLegalHoldRequest,
     recordings_server::{Recordings, RecordingsServer},
 };
 use tokio_stream::wrappers::TcpListenerStream;
@@ -94,6 +96,20 @@ impl Recordings for FakeRecordings {
         &self,
         _: Request<ReencryptRecordingKeysRequest>,
     ) -> Reply<RecordingKeyList> {
+        not_used()
+    }
+
+    async fn get_recording_status(
+        &self,
+        _: Request<GetRecordingStatusRequest>,
+    ) -> Reply<RecordingStatus> {
+        not_used()
+    }
+
+    async fn reindex_recordings(
+        &self,
+        _: Request<ReindexRecordingsRequest>,
+    ) -> Reply<ReindexRecordingsResponse> {
         not_used()
     }
 }

@@ -35,6 +35,7 @@ struct World {
     /// The applied index that a quorum confirms.
     confirmed: Cell<Option<u64>>,
     gaps: Cell<u32>,
+    rewinds: RefCell<Vec<DatabaseRewind>>,
     /// The number of committed batches that reported a gap.
     batches_after_gap: Cell<u32>,
 }
@@ -75,6 +76,10 @@ impl ExportEnvironment for World {
 
     async fn confirmed_applied_index(&self) -> Option<u64> {
         self.confirmed.get()
+    }
+
+    async fn report_rewind(&self, rewind: DatabaseRewind) {
+        self.rewinds.borrow_mut().push(rewind);
     }
 
     fn count_gap(&self) {
@@ -187,6 +192,8 @@ async fn random_faults_and_leader_changes_export_each_record_once() {
     nodes[leader].exporter.expire_cursor();
     nodes[leader].lead(&world, committed).await;
     assert_eq!((world.calls(), world.gaps.get()), (ids(1..=committed), 0));
+    let rewinds = world.rewinds.borrow();
+    assert!(!rewinds.is_empty() && rewinds.iter().all(|it| it.lost.is_empty()), "{rewinds:?}");
 }
 
 #[tokio::test]

@@ -141,6 +141,9 @@ impl<'a> CampaignRequest<'a> {
         for campaign in campaigns {
             let status = live.campaigns.iter().find(|status| status.campaign == campaign.name);
             campaign.activity = status.map(activity);
+            if self.config.is_suspended {
+                "suspended".clone_into(&mut campaign.activity.get_or_insert_default().limited_by);
+            }
         }
     }
 

@@ -3,18 +3,23 @@
 
 use std::{collections::BTreeSet, fmt::Display, sync::Arc, time::Duration};
 
+use cluster_version::Feature;
 use proto::v1::{
     AwaitTombstoneRequest, EraseHistoryTask, ErasedCall, ErasedHistory, ErasureState, ForgetCaller,
     FoundCalls, StoreErasure, Tombstone, command, erase_history_task::Step,
-    node_erasure_client::NodeErasureClient, task, task_result::Output,
+    node_erasure_client::NodeErasureClient, recording_task::Operation, task, task_result::Output,
 };
 use tokio::time::timeout;
 use tonic::{Code, Status, transport::Channel};
 
 use super::{DataSubject, ErasureService};
 use crate::{
-    acd_proto_conversion::id_to_hex, erasure_replay::erase_from_database,
-    grpc_metadata::call_with_timeout, task_dispatcher::WorkerTaskError,
+    acd_proto_conversion::id_to_hex,
+    directory::Directory,
+    erasure_replay::erase_from_database,
+    grpc_metadata::call_with_timeout,
+    recording_archive::{RecordingTasks, task_for},
+    task_dispatcher::WorkerTaskError,
     voicemail_store::ObjectStorePrefix,
 };
 
@@ -275,10 +280,46 @@ impl PersonalDataStore for VoicemailObjects<'_> {
     }
 }
 
-/// The SQL database, including call recordings, the webhook outbox and the delivery log.
+/// The SQL database, including call recordings with their store, the webhook outbox and the delivery log.
 struct HistoryDatabase<'a>(&'a ErasureService);
 
 impl HistoryDatabase<'_> {
+    /// Writes the deletion markers of the erased recordings, and removes external parties from
+    /// manifests. If that fails, the recordings' jobs do it when the store is back.
+    async fn erase_from_recording_store(&self, subject: &DataSubject) -> Result<(), StoreError> {
+        let (shards, dispatcher) = (self.0.querier.shards.clone(), self.0.dispatcher.clone());
+        let name = subject.tenant.name.clone();
+        let read = move |directory: &Directory| {
+            (directory.cluster_version(), directory.recording_tenant(&name))
+        };
+        let local = shards.queries().read_local_directory(read).await;
+        let Some((cluster_version, Some(tenant))) = local else {
+            return Err(unavailable("this node is overloaded"));
+        };
+        if !Feature::DatabaseJournal.is_enabled(cluster_version)
+            || self.run(Step::CountPendingRecordings(tenant.name.clone())).await?.pending_recordings
+                == 0
+        {
+            return Ok(());
+        }
+
+        let tasks = RecordingTasks { shards, dispatcher };
+        let not_reached = |cause: String| {
+            StoreError::Incomplete(format!(
+                "the recording store was not updated ({cause}); repeat the erasure when it is available"
+            ))
+        };
+        loop {
+            let batch =
+                tasks.run_batch(task_for(Some(&tenant), Operation::SyncErasures(true))).await;
+            match batch.map_err(|error| not_reached(error.to_string()))? {
+                progress if progress.failed > 0 => return Err(not_reached(progress.error)),
+                progress if progress.has_more => {}
+                _ => return Ok(()),
+            }
+        }
+    }
+
     async fn run(&self, step: Step) -> Result<ErasedHistory, StoreError> {
         let task = task::Kind::EraseHistory(EraseHistoryTask { step: Some(step) });
         match self.0.dispatcher.run_database_task(task, SCAN_TIMEOUT).await {
@@ -305,7 +346,7 @@ impl PersonalDataStore for HistoryDatabase<'_> {
     }
 
     async fn find(&self, subject: &DataSubject) -> Result<Found, StoreError> {
-        let ErasedHistory { found, held_recordings, campaign_contacts } =
+        let ErasedHistory { found, held_recordings, campaign_contacts, .. } =
             self.run(Step::Find(subject.search.clone())).await?;
         let found = Found::from(found.unwrap_or_default());
         Ok(Found { held_recordings, count: found.count + campaign_contacts as usize, ..found })
@@ -317,6 +358,7 @@ impl PersonalDataStore for HistoryDatabase<'_> {
             .await
             .map_err(database_error)?;
         self.run(Step::EraseCampaignContacts(subject.search.clone())).await?;
-        self.run(Step::Vacuum(true)).await.map(drop)
+        self.run(Step::Vacuum(true)).await?;
+        self.erase_from_recording_store(subject).await
     }
 }

@@ -1,6 +1,7 @@
 //! Lists, rotates and re-encrypts recording keys. These requests run on the leader of shard 0, so
 //! that each one sees the result of the previous one.
 
+use cluster_version::Feature;
 use proto::v1::{RecordingKey, RecordingKeyInfo, RecordingKeyList, RecordingKeyState};
 use tonic::{Request, Response, Status, transport::Channel};
 
@@ -51,6 +52,12 @@ impl RecordingsService {
             directory.recording_tenant(&name).ok_or_else(|| no_such_tenant(&name))
         };
         let mut tenant = self.read_as_leader(read).await?;
+        // After a restore, the next version may be in use already. It must not pass for a new one.
+        let cluster_version =
+            self.read_as_leader(|directory| Ok(directory.cluster_version())).await?;
+        if Feature::DatabaseJournal.is_enabled(cluster_version) {
+            self.tasks.sync_keys(&mut tenant).await.map_err(key_change_status)?;
+        }
         // A worker with the wrong master key would tie all new recordings to that key.
         if let Some(active) = tenant.keys.last().filter(|_| !force) {
             self.tasks.reencrypted_key(&tenant, active).await.map_err(|error| match error {
@@ -80,7 +87,10 @@ impl RecordingsService {
     }
 
     /// Returns the tenants in the scope that have a key, ordered by name.
-    async fn tenants_with_keys(&self, scope: TenantScope) -> Result<Vec<RecordingTenant>, Status> {
+    pub(super) async fn tenants_with_keys(
+        &self,
+        scope: TenantScope,
+    ) -> Result<Vec<RecordingTenant>, Status> {
         let read = move |directory: &Directory| {
             let rows = scope.filter(directory.tenants().cloned().collect())?;
             let tenants = rows.iter().filter_map(|row| directory.recording_tenant(&row.name));
@@ -91,7 +101,7 @@ impl RecordingsService {
         Ok(tenants)
     }
 
-    async fn read_as_leader<T: Send + 'static>(
+    pub(super) async fn read_as_leader<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Directory) -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
@@ -123,7 +133,7 @@ fn key_info(tenant: &RecordingTenant, key: &RecordingKey) -> RecordingKeyInfo {
     }
 }
 
-fn key_change_status(error: KeyChangeError) -> Status {
+pub(super) fn key_change_status(error: KeyChangeError) -> Status {
     match error {
         KeyChangeError::Worker(error) => worker_status(error),
         KeyChangeError::Unavailable(error) => unavailable_status(&error),

@@ -1,0 +1,315 @@
+//! Keeps the database in step with the journal in the cluster's directory (ADR 0083).
+//!
+//! ```text
+//! begin_for: lock the tenant ──> compare positions ──> the caller's statements
+//!                                      │ differ                  │
+//!                                   recovery      commit: append ──> COMMIT ──> confirm
+//! ```
+//!
+//! An entry is appended before its transaction commits, and nothing is acknowledged, dialled or
+//! submitted before the commit. The journal therefore knows everything that the world has seen.
+//! Before schema version 2, and without a [`JournalService`], every function here has no effect.
+
+mod commit;
+mod position_row;
+mod recovery;
+mod report;
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use api_types::v1::{
+    DatabaseCheck, JournalChange, JournalEntry, JournalHead, JournalRead, JournalReply, JournalSms,
+    JournalTotal, JournalWrite, journal_change, journal_request, journal_total, journal_write,
+};
+use futures::future::BoxFuture;
+use ring::hmac;
+
+use self::position_row::PositionRow;
+pub(crate) use self::{commit::commit, position_row::AwaitedRecords};
+use crate::{Database, Error, Transaction};
+
+/// The length of a phone number's keyed hash.
+const HASH_BYTES: usize = 16;
+/// How often a transaction starts again after a recovery. A second one is needed only if the
+/// database keeps changing, for example because workers use two copies of it.
+const RECOVERIES_MAX: usize = 2;
+
+/// A worker's connection to the journal.
+pub trait JournalService: Send + Sync {
+    /// Sends a request to the directory. The error says why it failed. After an error, a write may
+    /// or may not have been made.
+    fn request(
+        &self,
+        request: journal_request::Kind,
+    ) -> BoxFuture<'_, Result<JournalReply, String>>;
+}
+
+/// What a transaction knows about the journal, and what it will append.
+pub(crate) struct TransactionJournal {
+    client: JournalClient,
+    /// The tenants that the transaction has locked.
+    tenants: BTreeMap<String, TenantJournal>,
+}
+
+/// Sends requests on behalf of one database.
+#[derive(Clone)]
+pub(crate) struct JournalClient {
+    pub(crate) service: Arc<dyn JournalService>,
+    pub(crate) database: String,
+}
+
+struct TenantJournal {
+    row: PositionRow,
+    head: JournalHead,
+    /// The entry to append. Until the commit, its totals hold the amounts to add.
+    entry: JournalEntry,
+    /// The reasons for which the commit suspends the tenant.
+    suspension_reasons: Vec<String>,
+    /// True while a recovery applies entries that the journal already has.
+    is_replaying: bool,
+}
+
+impl Database {
+    /// Starts a transaction that holds a tenant's lock. If the database has gone back in time, the
+    /// tenant's rows are repaired first.
+    pub(crate) async fn begin_for(&self, tenant: &str) -> Result<Transaction, Error> {
+        self.begin_for_all(&[tenant]).await
+    }
+
+    /// Starts a transaction like [`Self::begin_for`], for several tenants.
+    pub(crate) fn begin_for_all<'a>(
+        &'a self,
+        tenants: &'a [&'a str],
+    ) -> BoxFuture<'a, Result<Transaction, Error>> {
+        Box::pin(async move {
+            for _ in 0..=RECOVERIES_MAX {
+                let mut tx = self.begin().await?;
+                tx.lock_tenants(tenants).await?;
+                self.read_journal(&mut tx, tenants).await?;
+                let outdated = tx.outdated_tenants();
+                if outdated.is_empty() {
+                    return Ok(tx);
+                }
+
+                tx.rollback().await?;
+                for tenant in outdated {
+                    self.recover(tenant).await?;
+                }
+            }
+            Err(Error::Unavailable(
+                "it keeps going back in time; check that all workers use the same server".into(),
+            ))
+        })
+    }
+
+    /// Starts a transaction that records nothing in the journal, after checking that the tenant's
+    /// rows have every acknowledged change. It usually needs no lock.
+    pub(crate) fn begin_checked<'a>(
+        &'a self,
+        tenant: &'a str,
+    ) -> BoxFuture<'a, Result<Transaction, Error>> {
+        Box::pin(async move {
+            let mut tx = self.begin().await?;
+            self.read_journal(&mut tx, &[tenant]).await?;
+            let is_current = tx.tenant_journal(tenant).is_none_or(|journal| {
+                (journal.head.confirmed..=journal.head.position).contains(&journal.row.position)
+            });
+            if is_current {
+                tx.journal = None;
+                return Ok(tx);
+            }
+            // Without the lock, another transaction may just have committed between the two reads.
+            tx.rollback().await?;
+            self.begin_for(tenant).await
+        })
+    }
+
+    /// Migrates the schema if the cluster version allows it, and repairs the tenants whose rows are
+    /// not at the journal's position. An idle tenant's rewind is noticed only here.
+    pub async fn check(&self, check: &DatabaseCheck) -> Result<(), Error> {
+        if !self.has_journal_tables().await? {
+            return Ok(());
+        }
+        let stored = PositionRow::all_positions(self).await?;
+        for (tenant, position) in &check.positions {
+            if stored.get(tenant) != Some(position) {
+                self.begin_for(tenant).await?.rollback().await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the tenants' positions in the database, and then their heads in the journal.
+    async fn read_journal(&self, tx: &mut Transaction, tenants: &[&str]) -> Result<(), Error> {
+        let Some(service) = self.journal().filter(|_| tx.has_journal_tables()) else {
+            return Ok(());
+        };
+        let Some((database, rows)) = PositionRow::read(tx, tenants).await? else { return Ok(()) };
+        let client = JournalClient { service, database };
+        let names: Vec<String> = rows.keys().cloned().collect();
+        let reply = client.read(names, None).await?;
+
+        let mut journals = BTreeMap::new();
+        for ((tenant, row), head) in rows.into_iter().zip(reply.heads) {
+            let entry = JournalEntry::default();
+            let journal = TenantJournal {
+                row,
+                head,
+                entry,
+                suspension_reasons: Vec::new(),
+                is_replaying: false,
+            };
+            journals.insert(tenant, journal);
+        }
+        tx.journal = Some(Box::new(TransactionJournal { client, tenants: journals }));
+        Ok(())
+    }
+
+    /// Recovers a tenant in a task of its own, so that a long recovery outlasts the caller's deadline.
+    async fn recover(&self, tenant: String) -> Result<(), Error> {
+        let database = self.clone();
+        let recovering =
+            tokio::spawn(Box::pin(async move { recovery::run(&database, &tenant).await }));
+        recovering.await.map_err(|_| Error::stopping())?
+    }
+}
+
+impl Transaction {
+    /// Adds a change to the journal when the transaction commits.
+    pub(crate) fn record(&mut self, tenant: &str, change: journal_change::Kind) {
+        if let Some(entry) = self.entry(tenant) {
+            entry.changes.push(JournalChange { kind: Some(change) });
+        }
+    }
+
+    /// Adds a text message to the journal when the transaction commits.
+    pub(crate) fn record_submission(&mut self, tenant: &str, message: JournalSms) {
+        if let Some(entry) = self.entry(tenant) {
+            entry.messages.push(message);
+        }
+    }
+
+    /// Counts writes that the journal cannot apply again, so that their loss can be reported.
+    pub(crate) fn count(
+        &mut self,
+        tenant: &str,
+        kind: journal_total::Kind,
+        subject: &str,
+        amount: usize,
+    ) {
+        let total = JournalTotal {
+            kind: kind.into(),
+            subject: subject.to_owned(),
+            total: amount as u64,
+            ..JournalTotal::default()
+        };
+        self.add_to_total(tenant, total);
+    }
+
+    /// Counts writes like [`Self::count`]. The amount is in `total`.
+    pub(crate) fn add_to_total(&mut self, tenant: &str, amount: JournalTotal) {
+        let Some(entry) = self.entry(tenant).filter(|_| amount.total > 0) else { return };
+        let is_same =
+            |it: &&mut JournalTotal| it.kind == amount.kind && it.subject == amount.subject;
+        match entry.totals.iter_mut().find(is_same) {
+            Some(total) => total.total += amount.total,
+            None => entry.totals.push(amount),
+        }
+    }
+
+    /// Returns true if the tenant's campaigns, SMS and retention wait for `cordctl database resume`.
+    pub(crate) fn is_suspended(&self, tenant: &str) -> bool {
+        self.tenant_journal(tenant)
+            .is_some_and(|it| it.head.suspension.is_some() || !it.suspension_reasons.is_empty())
+    }
+
+    /// Suspends the tenant before the transaction commits.
+    pub(crate) fn suspend(&mut self, tenant: &str, reason: String) {
+        let Some(journal) = self.tenant_journal_mut(tenant) else { return };
+        let mut known = journal.head.suspension.iter().flat_map(|suspension| &suspension.reasons);
+        if !known.any(|it| *it == reason) && !journal.suspension_reasons.contains(&reason) {
+            journal.suspension_reasons.push(reason);
+        }
+    }
+
+    /// Returns the keyed hash of a phone number in E.164 format, or `None` without a journal.
+    pub(crate) fn number_hasher(&self, tenant: &str) -> Option<NumberHasher> {
+        let key = &self.tenant_journal(tenant)?.row.number_key;
+        Some(NumberHasher(Box::new(hmac::Key::new(hmac::HMAC_SHA256, key))))
+    }
+
+    /// Returns true if the tenant may have rows in `do_not_call_hashes`.
+    pub(crate) fn has_number_hashes(&self, tenant: &str) -> bool {
+        self.tenant_journal(tenant).is_some_and(|it| it.row.has_number_hashes || it.is_replaying)
+    }
+
+    /// Returns the records for which the tenant's campaigns wait after a rewind.
+    pub(crate) fn awaited_records(&self, tenant: &str) -> Option<&AwaitedRecords> {
+        self.tenant_journal(tenant)?.row.awaited.as_ref()
+    }
+
+    /// Lets the tenant's campaigns lease contacts again.
+    pub(crate) async fn stop_awaiting_records(&mut self, tenant: &str) -> Result<(), Error> {
+        let Some(journal) = self.tenant_journal_mut(tenant) else { return Ok(()) };
+        journal.row.awaited = None;
+        journal.row.clone().write(self, tenant).await
+    }
+
+    /// Returns true if the transaction has compared the tenant's position with the journal's.
+    pub(crate) fn has_journal(&self, tenant: &str) -> bool {
+        self.tenant_journal(tenant).is_some()
+    }
+
+    fn outdated_tenants(&self) -> Vec<String> {
+        let tenants = self.journal.iter().flat_map(|journal| &journal.tenants);
+        let outdated =
+            tenants.filter(|(_, it)| it.row.position == 0 || it.row.position != it.head.position);
+        outdated.map(|(tenant, _)| tenant.clone()).collect()
+    }
+
+    fn entry(&mut self, tenant: &str) -> Option<&mut JournalEntry> {
+        let journal = self.journal.as_mut()?.tenants.get_mut(tenant);
+        debug_assert!(journal.is_some(), "the transaction has locked the tenant");
+        journal.filter(|journal| !journal.is_replaying).map(|journal| &mut journal.entry)
+    }
+
+    fn tenant_journal(&self, tenant: &str) -> Option<&TenantJournal> {
+        self.journal.as_ref()?.tenants.get(tenant)
+    }
+
+    fn tenant_journal_mut(&mut self, tenant: &str) -> Option<&mut TenantJournal> {
+        self.journal.as_mut()?.tenants.get_mut(tenant)
+    }
+}
+
+/// Hashes phone numbers with one tenant's key.
+pub(crate) struct NumberHasher(Box<hmac::Key>);
+
+impl NumberHasher {
+    pub(crate) fn hash(&self, number: &str) -> Vec<u8> {
+        hmac::sign(&self.0, number.as_bytes()).as_ref()[..HASH_BYTES].to_vec()
+    }
+}
+
+impl JournalClient {
+    async fn read(&self, tenants: Vec<String>, after: Option<u64>) -> Result<JournalReply, Error> {
+        let count = tenants.len();
+        let read = JournalRead { database: self.database.clone(), tenants, after };
+        let reply = self.service.request(journal_request::Kind::Read(read)).await;
+        let reply = reply.map_err(Error::Journal)?;
+        if reply.heads.len() != count {
+            return Err(Error::Journal("the node returned an invalid reply".into()));
+        }
+        Ok(reply)
+    }
+
+    pub(crate) async fn write(&self, tenant: &str, kind: journal_write::Kind) -> Result<(), Error> {
+        let write = JournalWrite {
+            database: self.database.clone(),
+            tenant: tenant.to_owned(),
+            kind: Some(kind),
+        };
+        let reply = self.service.request(journal_request::Kind::Write(write)).await;
+        reply.map(drop).map_err(Error::Journal)
+    }
+}

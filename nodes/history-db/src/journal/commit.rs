@@ -1,0 +1,92 @@
+//! Commits a transaction together with its journal entries.
+
+use api_types::v1::{
+    DatabaseRewind, JournalEntry, JournalRecovery, JournalTotal, journal_total, journal_write::Kind,
+};
+
+use super::{JournalClient, TenantJournal, TransactionJournal};
+use crate::{Error, Transaction, sms::random_id, value::system_time_ms};
+
+/// Appends the transaction's entries, commits it, and confirms the entries.
+pub(crate) async fn commit(tx: Transaction, journal: Box<TransactionJournal>) -> Result<(), Error> {
+    let has_work = |it: &TenantJournal| {
+        it.entry != JournalEntry::default() || !it.suspension_reasons.is_empty()
+    };
+    if !journal.tenants.values().any(has_work) {
+        return tx.end("COMMIT").await;
+    }
+    // A cancelled task must not stop between the append and the commit.
+    let committing = tokio::spawn(Box::pin(append_and_commit(tx, *journal)));
+    committing.await.map_err(|_| Error::stopping())?
+}
+
+async fn append_and_commit(mut tx: Transaction, journal: TransactionJournal) -> Result<(), Error> {
+    let TransactionJournal { client, tenants } = journal;
+    let mut appended = Vec::new();
+    for (tenant, TenantJournal { mut row, mut entry, suspension_reasons, .. }) in tenants {
+        if !suspension_reasons.is_empty() {
+            let rewind = Some(DatabaseRewind { suspension_reasons, ..DatabaseRewind::default() });
+            let recovery = JournalRecovery { rewind, ..JournalRecovery::default() };
+            client.write(&tenant, Kind::Recover(recovery)).await?;
+        }
+        if entry == JournalEntry::default() {
+            continue;
+        }
+
+        for total in &mut entry.totals {
+            total.total = raise_total(&mut tx, &tenant, total).await?;
+        }
+        row.position += 1;
+        row.written_ms = system_time_ms();
+        row.write(&mut tx, &tenant).await?;
+
+        entry.position = row.position;
+        entry.id = random_id()?;
+        let is_acknowledged = is_acknowledged_to_user(&entry);
+        client.write(&tenant, Kind::Append(entry)).await?;
+        appended.push((tenant, row.position, is_acknowledged));
+    }
+    tx.end("COMMIT").await?;
+
+    for (tenant, position, is_acknowledged) in appended {
+        let confirming = confirm(client.clone(), tenant, position);
+        if is_acknowledged {
+            confirming.await;
+        } else {
+            tokio::spawn(confirming);
+        }
+    }
+    Ok(())
+}
+
+/// Tells the journal that a position has committed, so that losing it is reported as a rewind. If
+/// this fails, the entry is still applied again after a rewind, and the next append confirms it.
+pub(super) async fn confirm(client: JournalClient, tenant: String, position: u64) {
+    if let Err(error) = client.write(&tenant, Kind::Confirm(position)).await {
+        tracing::debug!(tenant, position, %error, "cannot confirm a journal entry");
+    }
+}
+
+/// Returns false for dial permits and submissions, which need not wait for their confirmation.
+fn is_acknowledged_to_user(entry: &JournalEntry) -> bool {
+    let is_users = |total: &JournalTotal| total.kind() != journal_total::Kind::DialPermits;
+    !entry.changes.is_empty() || !entry.number_key.is_empty() || entry.totals.iter().any(is_users)
+}
+
+/// Adds an amount to a stored total, and returns the sum.
+async fn raise_total(
+    tx: &mut Transaction,
+    tenant: &str,
+    amount: &JournalTotal,
+) -> Result<u64, Error> {
+    let sql = "INSERT INTO journal_totals (tenant, kind, subject, total) VALUES ($1, $2, $3, $4)
+        ON CONFLICT (tenant, kind, subject)
+        DO UPDATE SET total = journal_totals.total + excluded.total RETURNING total";
+    let params = [
+        tenant.into(),
+        i64::from(amount.kind).into(),
+        amount.subject.as_str().into(),
+        amount.total.cast_signed().into(),
+    ];
+    Ok(tx.query(sql, &params).await?.first().map_or(0, |row| row.int(0).cast_unsigned()))
+}

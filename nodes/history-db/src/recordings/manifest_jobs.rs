@@ -1,0 +1,170 @@
+//! Queues the jobs that write manifests and deletion markers, and reports how many remain.
+//!
+//! Before schema version 2, the store has no such objects and nothing is queued.
+
+use api_types::v1::TenantRecordingStatus;
+
+use super::{
+    JobKind,
+    jobs::{self, NewJob},
+    parse_id, with_key,
+};
+use crate::{Database, Error, Row, Transaction, Value, ingest::columns};
+
+/// The most jobs that one step of a refresh queues. The next step waits until fewer remain.
+const BATCH_ROWS: usize = if cfg!(test) { 2 } else { 1_000 };
+
+/// The values of the column `file` that tell a recording's manifest jobs apart.
+const SYNC: &str = "sync";
+const REFRESH: &str = "refresh";
+/// An erasure has jobs of its own, so that `cordctl forget` waits for no others.
+pub(super) const ERASED_AUDIO: &str = "erased audio";
+pub(super) const ERASED_PARTIES: &str = "erased parties";
+
+impl Database {
+    /// Queues the next batch of jobs that write every manifest with the keys that `key_fingerprint`
+    /// identifies. Another fingerprint starts again. Returns false if all jobs have been queued.
+    pub async fn refresh_manifests(
+        &self,
+        tenant: &str,
+        key_fingerprint: &str,
+    ) -> Result<bool, Error> {
+        let mut tx = self.begin_for(tenant).await?;
+        let of_kind = [tenant.into(), JobKind::RefreshManifest.name().into()];
+        let progress = tx.query(PROGRESS, &[tenant.into(), key_fingerprint.into()]).await?;
+        if progress.is_empty() {
+            tx.execute("DELETE FROM recording_jobs WHERE tenant = $1 AND kind = $2", &of_kind)
+                .await?;
+        }
+        let Some(after) = position(&progress) else { return tx.rollback().await.map(|()| false) };
+        let sql = "SELECT COUNT(*) FROM recording_jobs WHERE tenant = $1 AND kind = $2";
+        if count(&tx.query(sql, &of_kind).await?, 0) >= BATCH_ROWS as u64 {
+            return tx.rollback().await.map(|()| true);
+        }
+
+        let sql = format!(
+            "SELECT recording_id FROM recording_files WHERE tenant = $1 AND recording_id > $2
+            ORDER BY recording_id LIMIT {BATCH_ROWS}"
+        );
+        let files = tx.query(&sql, &[tenant.into(), after.into()]).await?;
+        let job = |file: &Row| {
+            let kind = JobKind::RefreshManifest.name().into();
+            let others = [REFRESH.into(), kind, columns::duration(0), key_fingerprint.into()];
+            with_key(tenant, parse_id(file.text(0)), others)
+        };
+        let names = ["tenant", "recording_id", "file", "kind", "due_ms", "fingerprint"];
+        tx.insert_rows("recording_jobs", &names, files.iter().map(job).collect()).await?;
+
+        let last = files.get(BATCH_ROWS - 1).map(|file| file.text(0).to_owned());
+        let has_more = last.is_some();
+        let sql = "INSERT INTO recording_manifest_refreshes (tenant, key_fingerprint, after_id)
+            VALUES ($1, $2, $3) ON CONFLICT (tenant)
+            DO UPDATE SET key_fingerprint = excluded.key_fingerprint, after_id = excluded.after_id";
+        tx.execute(sql, &[tenant.into(), key_fingerprint.into(), Value::from(last)]).await?;
+        tx.commit().await.map(|()| has_more)
+    }
+
+    /// Counts the recordings whose manifests are not up to date with the index and these keys.
+    pub async fn recording_status(
+        &self,
+        tenant: &str,
+        key_fingerprint: &str,
+    ) -> Result<TenantRecordingStatus, Error> {
+        // The progress is read first, so that a batch which is queued meanwhile is not missed.
+        let progress = self.query(PROGRESS, &[tenant.into(), key_fingerprint.into()]).await?;
+        let after = position(&progress);
+        let mut pending = "SELECT recording_id, attempts FROM recording_jobs
+            WHERE tenant = $1 AND kind IN ($2, $3)"
+            .to_owned();
+        let kinds = [JobKind::SyncManifest, JobKind::RefreshManifest];
+        let mut params = vec![tenant.into(), kinds[0].name().into(), kinds[1].name().into()];
+        if let Some(after) = after {
+            pending += " UNION ALL SELECT recording_id, 0 FROM recording_files
+                WHERE tenant = $1 AND recording_id > $4";
+            params.push(after.into());
+        }
+        let sql = format!(
+            "SELECT COUNT(DISTINCT recording_id),
+                COUNT(DISTINCT CASE WHEN attempts > 1 THEN recording_id END)
+            FROM ({pending}) pending"
+        );
+        let rows = self.query(&sql, &params).await?;
+        Ok(TenantRecordingStatus {
+            tenant: tenant.to_owned(),
+            pending_manifests: count(&rows, 0),
+            failing_manifests: count(&rows, 1),
+        })
+    }
+
+    /// Returns the erasures that have not reached the recording store. Each is a recording and the
+    /// name of its job.
+    pub async fn pending_recording_erasures(
+        &self,
+        tenant: &str,
+    ) -> Result<Vec<(u64, String)>, Error> {
+        let sql = "SELECT recording_id, file FROM recording_jobs
+            WHERE tenant = $1 AND kind = $2 AND file IN ($3, $4)";
+        let kind = JobKind::SyncManifest.name();
+        let params = [tenant, kind, ERASED_AUDIO, ERASED_PARTIES].map(Value::from);
+        let rows = self.query(sql, &params).await?;
+        Ok(rows.iter().map(|row| (parse_id(row.text(0)), row.text(1).to_owned())).collect())
+    }
+
+    /// Removes the jobs of erasures that have reached the recording store.
+    pub async fn finish_recording_erasures(
+        &self,
+        tenant: &str,
+        erasures: &[(u64, String)],
+    ) -> Result<(), Error> {
+        let sql =
+            "DELETE FROM recording_jobs WHERE tenant = $1 AND recording_id = $2 AND file = $3";
+        let mut tx = self.begin_for(tenant).await?;
+        for (recording, job) in erasures {
+            tx.execute(sql, &with_key(tenant, *recording, [job.as_str().into()])).await?;
+        }
+        tx.commit().await
+    }
+
+    /// Returns true if the tenant's retention must delete nothing until `cordctl database resume`.
+    pub async fn is_retention_suspended(&self, tenant: &str) -> Result<bool, Error> {
+        let tx = self.begin_for(tenant).await?;
+        let is_suspended = tx.is_suspended(tenant);
+        tx.rollback().await.map(|()| is_suspended)
+    }
+}
+
+/// Queues the jobs that carry changes of these recordings to the store.
+pub(super) async fn queue_sync(
+    tx: &mut Transaction,
+    tenant: &str,
+    recordings: &[u64],
+) -> Result<(), Error> {
+    queue_named(tx, tenant, recordings, SYNC).await
+}
+
+/// Queues jobs like [`queue_sync`], under another name.
+pub(super) async fn queue_named(
+    tx: &mut Transaction,
+    tenant: &str,
+    recordings: &[u64],
+    name: &str,
+) -> Result<(), Error> {
+    if !tx.has_journal_tables() {
+        return Ok(());
+    }
+    let new_jobs = recordings.iter().map(|id| NewJob::for_manifest(*id, name)).collect();
+    jobs::replace(tx, tenant, new_jobs).await
+}
+
+/// Selects the progress of a tenant's refresh, if it is for the keys with this fingerprint.
+const PROGRESS: &str =
+    "SELECT after_id FROM recording_manifest_refreshes WHERE tenant = $1 AND key_fingerprint = $2";
+
+/// Returns the ID after which a refresh continues, or `None` if it has queued all of its jobs.
+fn position(progress: &[Row]) -> Option<&str> {
+    progress.first().map_or(Some(""), |row| (!row.is_null(0)).then(|| row.text(0)))
+}
+
+fn count(rows: &[Row], column: usize) -> u64 {
+    rows.first().map_or(0, |row| row.int(column).cast_unsigned())
+}

@@ -1,0 +1,118 @@
+//! Keeps text messages from being sent again after the database has gone back in time.
+//!
+//! The journal has the request key of every message that was handed to a session. A rewind brings
+//! such a message back as unsent, either in the outbox or later in a repeated record of its flow.
+
+use std::collections::HashSet;
+
+use api_types::v1::{JournalContact, JournalSms};
+
+use crate::{Error, Transaction, Value, campaigns::parse_attempt_id, ingest::columns};
+
+/// The error of a message that is not sent, because it may have been sent already.
+pub(super) const MAY_HAVE_BEEN_SENT: &str =
+    "the history database went back in time, and the message may have been sent already";
+/// Makes unsent messages `unknown`. `$1` is the tenant, and `$2` the error.
+const GIVE_UP: &str = "UPDATE sms_messages SET state = 'unknown', error = $2, variables = NULL
+    WHERE tenant = $1 AND state IN ('new', 'queued')";
+/// The key of the row in `submitted_sms` that stands for every message requested until its time.
+const ALL_EARLIER: &str = "";
+
+/// Adds claimed messages to the journal.
+pub(super) async fn record_submissions(
+    tx: &mut Transaction,
+    tenant: &str,
+    positions: &str,
+) -> Result<(), Error> {
+    if !tx.has_journal(tenant) {
+        return Ok(());
+    }
+    let sql = format!(
+        "SELECT m.request_key, m.attempt_id, m.campaign, a.campaign_contact_id FROM sms_messages m
+         LEFT JOIN stored_campaign_attempts a ON a.tenant = m.tenant AND a.attempt_id = m.attempt_id
+         WHERE m.position IN ({positions})"
+    );
+    for row in tx.query(&sql, &[]).await? {
+        let contact = (!row.is_null(3)).then(|| JournalContact {
+            campaign: row.text(2).to_owned(),
+            contact: row.int(3).cast_unsigned(),
+        });
+        let (request_key, attempt) = (row.text(0).to_owned(), parse_attempt_id(row.text(1)));
+        tx.record_submission(tenant, JournalSms { request_key, attempt, contact });
+    }
+    Ok(())
+}
+
+/// Returns those of the messages at these positions that may have been submitted before a rewind.
+pub(super) async fn submitted_among(
+    tx: &mut Transaction,
+    tenant: &str,
+    positions: &[i64],
+) -> Result<HashSet<i64>, Error> {
+    if !tx.has_journal(tenant) {
+        return Ok(HashSet::new());
+    }
+    let sql = format!(
+        "SELECT m.position FROM sms_messages m WHERE m.position = $1 AND EXISTS (
+            SELECT 1 FROM submitted_sms s
+            WHERE s.tenant = m.tenant AND s.request_key IN (m.request_key, '{ALL_EARLIER}')
+                AND (s.request_key = m.request_key OR s.submitted_at >= m.created_at))"
+    );
+    let rows = tx.query_each(&sql, positions.iter().map(|it| vec![(*it).into()]).collect()).await?;
+    Ok(rows.iter().map(|row| row.int(0)).collect())
+}
+
+/// Marks messages from the journal as submitted.
+pub(crate) async fn replay_submissions(
+    tx: &mut Transaction,
+    tenant: &str,
+    messages: &[JournalSms],
+    at_ms: u64,
+) -> Result<(), Error> {
+    let mut rows = Vec::new();
+    for message in messages.iter().filter(|message| message.request_key != ALL_EARLIER) {
+        let key = Value::from(message.request_key.as_str());
+        let params = [tenant.into(), MAY_HAVE_BEEN_SENT.into(), key.clone()];
+        // `|| ''` keeps the planner from preferring the index of states.
+        let sql = GIVE_UP.replace("state IN", "state || '' IN") + " AND request_key = $3";
+        tx.execute(&sql, &params).await?;
+        rows.push(vec![tenant.into(), key, Value::Time(at_ms)]);
+    }
+    let names = ["tenant", "request_key", "submitted_at"];
+    tx.upsert_rows("submitted_sms", &names, rows, "ON CONFLICT DO NOTHING").await.map(drop)
+}
+
+/// Gives up on the unsent message of a campaign attempt.
+pub(crate) async fn give_up_attempt(
+    tx: &mut Transaction,
+    tenant: &str,
+    attempt: u64,
+) -> Result<(), Error> {
+    let params = [tenant.into(), MAY_HAVE_BEEN_SENT.into(), columns::call_id(attempt).into()];
+    tx.execute(&format!("{GIVE_UP} AND attempt_id = $3"), &params).await.map(drop)
+}
+
+/// Gives up on every message that was requested until a time, including those whose records are
+/// still to come. Returns the number of messages that were waiting.
+pub(crate) async fn give_up_unsent(
+    tx: &mut Transaction,
+    tenant: &str,
+    until_ms: u64,
+) -> Result<u64, Error> {
+    let sql = "INSERT INTO submitted_sms (tenant, request_key, submitted_at) VALUES ($1, $2, $3)
+        ON CONFLICT (tenant, request_key) DO UPDATE SET submitted_at = excluded.submitted_at
+        WHERE submitted_sms.submitted_at < excluded.submitted_at";
+    tx.execute(sql, &[tenant.into(), ALL_EARLIER.into(), Value::Time(until_ms)]).await?;
+    let params = [tenant.into(), MAY_HAVE_BEEN_SENT.into(), Value::Time(until_ms)];
+    tx.execute(&format!("{GIVE_UP} AND created_at <= $3"), &params).await
+}
+
+/// Ends the tenant's sessions, whose claims the database may have lost, and forgets the submissions
+/// that earlier recoveries no longer need.
+pub(crate) async fn end_sessions(tx: &mut Transaction, tenant: &str) -> Result<(), Error> {
+    tx.execute("DELETE FROM sms_sessions WHERE tenant = $1", &[tenant.into()]).await?;
+    let before =
+        Value::Time(crate::value::system_time_ms().saturating_sub(::journal::RETENTION_MS));
+    let sql = "DELETE FROM submitted_sms WHERE tenant = $1 AND submitted_at < $2";
+    tx.execute(sql, &[tenant.into(), before]).await.map(drop)
+}

@@ -1,0 +1,108 @@
+//! Lists every table, and what a rewind of the database does to it (ADR 0083).
+//!
+//! A test compares this list with the schema and with the ADR, so a new table needs a class.
+
+use api_types::v1::DatabaseContents;
+
+use self::TableClass::{Rebuilt, Recomputed, WrittenByUsers};
+use crate::{Database, Error};
+
+/// Where a table's rows come from again after a rewind.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TableClass {
+    /// The nodes export their records again.
+    Rebuilt,
+    /// Workers derive the rows from other tables, the recording store or the journal.
+    Recomputed,
+    /// The journal has the changes, or counts them so that their loss is reported.
+    WrittenByUsers,
+}
+
+/// The tables that describe one database rather than its contents. A copy has its own.
+pub(crate) const OWN_TABLES: [&str; 3] =
+    ["cordboard_migrations", "database_identity", "database_successor"];
+
+/// All tables.
+pub(crate) const TABLES: &[(&str, TableClass)] = &[
+    ("contact_participants", Rebuilt),
+    ("contact_totals", Rebuilt),
+    ("export_cursors", Rebuilt),
+    ("last_calls", Rebuilt),
+    ("recording_participants", Rebuilt),
+    ("recording_timelines", Rebuilt),
+    ("stored_agent_states", Rebuilt),
+    ("stored_audit_log", Rebuilt),
+    ("stored_campaign_attempts", Rebuilt),
+    ("stored_contacts", Rebuilt),
+    ("stored_dispositions", Rebuilt),
+    ("stored_segments", Rebuilt),
+    ("stored_surveys", Rebuilt),
+    ("stored_unmatched_utterances", Rebuilt),
+    ("webhook_deliveries", Rebuilt),
+    ("contact_categories", Recomputed),
+    ("cordboard_migrations", Recomputed),
+    ("database_identity", Recomputed),
+    ("database_successor", Recomputed),
+    ("do_not_call_hashes", Recomputed),
+    ("journal_positions", Recomputed),
+    ("journal_totals", Recomputed),
+    ("recording_files", Recomputed),
+    ("recording_jobs", Recomputed),
+    ("recording_manifest_refreshes", Recomputed),
+    ("sampled_calls", Recomputed),
+    ("sampling_cursors", Recomputed),
+    ("sms_counts", Recomputed),
+    ("sms_sessions", Recomputed),
+    ("stored_transcript_categories", Recomputed),
+    ("stored_transcript_segments", Recomputed),
+    ("stored_transcripts", Recomputed),
+    ("submitted_sms", Recomputed),
+    ("tenant_locks", Recomputed),
+    ("transcript_index", Recomputed),
+    ("transcript_jobs", Recomputed),
+    ("campaign_numbers", WrittenByUsers),
+    ("campaign_zones", WrittenByUsers),
+    ("deleted_recordings", WrittenByUsers),
+    ("deleted_voicemails", WrittenByUsers),
+    ("erased_calls", WrittenByUsers),
+    ("evaluation_form_versions", WrittenByUsers),
+    ("recording_holds", WrittenByUsers),
+    ("sms_early_receipts", WrittenByUsers),
+    ("sms_inbound_parts", WrittenByUsers),
+    ("sms_messages", WrittenByUsers),
+    ("sms_segments", WrittenByUsers),
+    ("stored_campaign_contacts", WrittenByUsers),
+    ("stored_campaigns", WrittenByUsers),
+    ("stored_do_not_call", WrittenByUsers),
+    ("stored_evaluation_answers", WrittenByUsers),
+    ("stored_evaluation_notes", WrittenByUsers),
+    ("stored_evaluations", WrittenByUsers),
+    ("stored_recordings", WrittenByUsers),
+    ("webhooks", WrittenByUsers),
+];
+
+/// What detaching the database would leave behind, and the rows that show that it has some.
+const CONTENTS: [(&str, &str); 8] = [
+    ("the do-not-call list", "stored_do_not_call"),
+    ("the index of call recordings", "recording_files"),
+    ("legal holds", "stored_recordings WHERE legal_hold IS NOT NULL"),
+    ("campaign contacts and their attempts", "stored_campaign_contacts"),
+    ("quality evaluations", "stored_evaluations"),
+    ("text messages", "sms_messages"),
+    ("undelivered webhook events", "webhooks WHERE backlog > 0"),
+    ("the contact history", "stored_contacts"),
+];
+
+impl Database {
+    /// Returns the kinds of data that the database holds.
+    pub async fn contents(&self) -> Result<DatabaseContents, Error> {
+        let tests = CONTENTS.map(|(_, rows)| format!("EXISTS (SELECT 1 FROM {rows})"));
+        let rows = self.query_status(&format!("SELECT {}", tests.join(", ")), &[]).await?;
+        let has = |column: usize| rows.first().is_some_and(|row| row.bool(column));
+        let held = CONTENTS.iter().enumerate().filter(|(column, _)| has(*column));
+        Ok(DatabaseContents {
+            kinds: held.map(|(_, (kind, _))| (*kind).to_owned()).collect(),
+            is_known: true,
+        })
+    }
+}

@@ -1,0 +1,117 @@
+//! Connects the history database with its journal in the directory (ADR 0083).
+//!
+//! Every node relays its workers' requests to the directory's leader. That leader also has a worker
+//! compare the database with the journal regularly, which migrates the schema after an upgrade and
+//! notices a rewind while nothing is written.
+
+use std::{collections::HashMap, time::Duration};
+
+use cluster_version::Feature;
+use proto::v1::{
+    AskRequest, DatabaseCheck, DatabaseResult, DatabaseTask, JournalReply, ask_reply, ask_request,
+    database_task::Operation, directory_entry, journal_request::Kind, task, task_result::Output,
+};
+use tokio::task::JoinSet;
+
+use crate::{
+    directory::Directory,
+    poll_timer::next_poll,
+    shard_router::ShardRouter,
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
+};
+
+/// How long a worker's request waits for the directory to have a leader.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
+/// The most requests that are relayed at once. A worker has one for each open transaction.
+const REQUESTS_MAX: usize = 256;
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// The time limit for a task. A migration or a recovery continues after it.
+const TASK_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Answers the workers' requests to the journal until the node stops.
+pub(crate) async fn relay_requests(shards: ShardRouter, dispatcher: TaskDispatcher) {
+    let Some(mut requests) = dispatcher.take_journal_requests() else { return };
+    let mut running = JoinSet::new();
+    while let Some((stream, request)) = requests.recv().await {
+        while running.try_join_next().is_some() {}
+        if running.len() >= REQUESTS_MAX {
+            running.join_next().await;
+        }
+        let (shards, dispatcher) = (shards.clone(), dispatcher.clone());
+        running.spawn(Box::pin(async move {
+            let reply = answer(&shards, request.kind).await;
+            dispatcher.send_journal_reply(stream, JournalReply { id: request.id, ..reply });
+        }));
+    }
+}
+
+async fn answer(shards: &ShardRouter, request: Option<Kind>) -> JournalReply {
+    let failed =
+        |error: String, is_rejected| JournalReply { error, is_rejected, ..JournalReply::default() };
+    let unsupported =
+        || failed("a node does not support this request; upgrade the nodes".into(), true);
+    match request {
+        Some(Kind::Read(read)) => {
+            let query = AskRequest { shard: 0, about: Some(ask_request::About::Journal(read)) };
+            match shards.query(query, LEADER_TIMEOUT).await.map(|reply| reply.about) {
+                Ok(Some(ask_reply::About::Journal(reply))) => reply,
+                Ok(_) => unsupported(),
+                Err(error) => failed(error.to_string(), false),
+            }
+        }
+        Some(Kind::Write(write)) => {
+            // An earlier release stops at a log entry that it does not know.
+            let version = shards.queries().read_local_directory(Directory::cluster_version).await;
+            if !Feature::DatabaseJournal.is_enabled(version.unwrap_or_default()) {
+                return failed("this node is not at cluster version 15 yet".into(), false);
+            }
+            match shards.propose(directory_entry::Kind::WriteJournal(write), LEADER_TIMEOUT).await {
+                Ok(Ok(())) => JournalReply::default(),
+                Ok(Err(rejection)) => failed(rejection.detail, true),
+                Err(error) => failed(error.to_string(), false),
+            }
+        }
+        None => unsupported(),
+    }
+}
+
+/// Has the database checked until the node stops. Only the directory's leader does so.
+pub(crate) async fn check_regularly(shards: ShardRouter, dispatcher: TaskDispatcher) {
+    loop {
+        next_poll(CHECK_INTERVAL).await;
+        if dispatcher.database_streams().is_empty() {
+            continue;
+        }
+        let Ok(Some(positions)) = shards.queries().read_directory_as_leader(positions).await else {
+            continue;
+        };
+        // The export and the worker's log report a database that fails.
+        if let Ok(result) =
+            run_task(&dispatcher, Operation::Check(DatabaseCheck { positions })).await
+        {
+            dispatcher.set_database_contents(result.contents.unwrap_or_default());
+        }
+    }
+}
+
+/// Runs a task that concerns the whole database.
+pub(crate) async fn run_task(
+    dispatcher: &TaskDispatcher,
+    operation: Operation,
+) -> Result<DatabaseResult, WorkerTaskError> {
+    let task = task::Kind::Database(DatabaseTask { operation: Some(operation) });
+    match Box::pin(dispatcher.run_database_task(task, TASK_TIMEOUT)).await? {
+        Output::DatabaseResult(result) => Ok(result),
+        _ => Err(WorkerTaskError::InvalidResult),
+    }
+}
+
+/// Returns each tenant's position in the journal, or `None` if the cluster has no journal yet.
+fn positions(directory: &Directory) -> Option<HashMap<String, u64>> {
+    Feature::DatabaseJournal.is_enabled(directory.cluster_version()).then(|| {
+        directory
+            .tenants()
+            .map(|row| (row.name.clone(), directory.journal().position(&row.name)))
+            .collect()
+    })
+}

@@ -1,0 +1,207 @@
+//! Applies workers' writes to the journal of the history database, and audits its rewinds. The
+//! crate `journal` has the rules (ADR 0083).
+
+use cluster_version::Feature;
+use journal::Journal;
+use proto::v1::{
+    Audit, DatabaseCopy, DatabaseRewind, JournalRead, JournalReply, JournalWrite, Rejection,
+    RejectionCode, journal_write::Kind,
+};
+
+use super::{Directory, reject};
+
+/// The most characters of a rewind's description that the audit log keeps.
+const AUDIT_CHARS_MAX: usize = 900;
+
+impl Directory {
+    pub(crate) const fn journal(&self) -> &Journal {
+        &self.journal
+    }
+
+    /// Returns the copy by which the history database became the cluster's, if there was one.
+    pub(crate) const fn database_copy(&self) -> Option<&DatabaseCopy> {
+        self.database_copy.as_ref()
+    }
+
+    pub(crate) fn read_journal(&self, read: &JournalRead) -> JournalReply {
+        match self.check_journal_access(&read.database) {
+            Ok(()) => self.journal.read(read),
+            Err(rejection) => JournalReply {
+                error: rejection.detail,
+                is_rejected: true,
+                ..JournalReply::default()
+            },
+        }
+    }
+
+    pub(super) fn write_journal(&mut self, write: JournalWrite) -> Result<(), Rejection> {
+        let JournalWrite { database, tenant, kind } = write;
+        if matches!(&kind, Some(Kind::Copied(copy)) if self.database_copy.as_ref() == Some(copy)) {
+            return Ok(());
+        }
+        self.check_journal_access(&database)?;
+        match kind {
+            Some(Kind::Append(entry)) if !tenant.is_empty() => {
+                let conflict =
+                    "another transaction changed the journal at the same time; try again";
+                let appended = self.journal.append(&tenant, entry, self.at_ms);
+                appended.map_err(|_| reject(RejectionCode::Stale, conflict))
+            }
+            Some(Kind::Confirm(position)) => {
+                self.journal.confirm(&tenant, position);
+                Ok(())
+            }
+            Some(Kind::Recover(recovery)) => {
+                let rewind = self.journal.recover(&tenant, recovery, self.at_ms);
+                self.audit_own_action("HistoryDatabase.Rewind", &describe(&rewind))
+            }
+            Some(Kind::Copied(copy)) if !copy.target_id.is_empty() => {
+                let subject = format!("switched to the verified copy of {} rows", copy.rows_copied);
+                self.history_database.clone_from(&copy.target_id);
+                self.database_copy = Some(copy);
+                self.audit_own_action("HistoryDatabase.Switch", &subject)
+            }
+            Some(Kind::Append(_) | Kind::Copied(_)) | None => {
+                Err(reject(RejectionCode::Invalid, "the write to the journal is incomplete"))
+            }
+        }
+    }
+
+    /// Ends the suspension of a tenant, or of all tenants if the name is empty.
+    pub(super) fn resume_database(&mut self, tenant: &str) -> Result<(), Rejection> {
+        self.check_journal_version()?;
+        self.journal.resume(Some(tenant).filter(|tenant| !tenant.is_empty()));
+        Ok(())
+    }
+
+    /// Continues the journal of a backup whose tenants have been restored.
+    pub(super) fn restore_journal(&mut self, mut journal: Journal) {
+        if self.check_journal_version().is_ok() {
+            journal.continue_after_restore(self.tenants().map(|row| row.name.as_str()), self.at_ms);
+            self.journal = journal;
+        }
+    }
+
+    fn check_journal_version(&self) -> Result<(), Rejection> {
+        if Feature::DatabaseJournal.is_enabled(self.cluster_version) {
+            return Ok(());
+        }
+        let why = "the journal needs cluster version 15; run `cordctl upgrade finish`";
+        Err(reject(RejectionCode::WrongState, why))
+    }
+
+    /// Fences a database that has been detached or replaced by its copy.
+    fn check_journal_access(&self, database: &str) -> Result<(), Rejection> {
+        self.check_journal_version()?;
+        if self.history_database() != Some(database) {
+            let why = "the worker's --database is not the cluster's history database";
+            return Err(reject(RejectionCode::WrongState, why));
+        }
+        Ok(())
+    }
+
+    fn audit_own_action(&mut self, method: &str, subject: &str) -> Result<(), Rejection> {
+        self.write_audit(Audit {
+            who: "cordboard".into(),
+            role: "node".into(),
+            method: method.into(),
+            subject: subject.chars().take(AUDIT_CHARS_MAX).collect(),
+            outcome: "done".into(),
+            ..Audit::default()
+        })
+    }
+}
+
+/// Describes a rewind, starting with what matters most.
+fn describe(rewind: &DatabaseRewind) -> String {
+    let mut parts = vec![match rewind.tenant.as_str() {
+        "" => "the history database went back in time".to_owned(),
+        tenant => format!("tenant {tenant}: the history database went back in time"),
+    }];
+    for (label, items) in [
+        ("suspended", &rewind.suspension_reasons),
+        ("lost", &rewind.lost),
+        ("recovered", &rewind.recovered),
+    ] {
+        if !items.is_empty() {
+            parts.push(format!("{label}: {}", items.join(", ")));
+        }
+    }
+    parts.join(". ")
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::v1::{
+        DirectoryEntry, JournalEntry, JournalRecovery, RestoreDirectory, directory_entry,
+    };
+
+    use super::*;
+    use crate::directory::tests::at_cluster_version;
+
+    fn apply(directory: &mut Directory, kind: directory_entry::Kind) -> Result<(), Rejection> {
+        directory.apply(DirectoryEntry { at_ms: 9_000, id: None, kind: Some(kind) })
+    }
+
+    fn write(directory: &mut Directory, database: &str, kind: Kind) -> Result<(), Rejection> {
+        let write =
+            JournalWrite { database: database.into(), tenant: "main".into(), kind: Some(kind) };
+        apply(directory, directory_entry::Kind::WriteJournal(write))
+    }
+
+    fn attached(version: u32) -> Directory {
+        let mut directory = at_cluster_version(version);
+        apply(&mut directory, directory_entry::Kind::AttachDatabase("a".into()))
+            .expect("it is attached");
+        directory
+    }
+
+    fn append(position: u64) -> Kind {
+        Kind::Append(JournalEntry { position, id: position, ..JournalEntry::default() })
+    }
+
+    #[test]
+    fn journal_waits_for_its_cluster_version() {
+        let mut directory = attached(14);
+        let before = directory.save();
+        write(&mut directory, "a", append(1)).expect_err("version 14 has no journal");
+        assert_eq!(directory.save(), before);
+    }
+
+    #[test]
+    fn copy_fences_its_source() {
+        let mut directory = attached(15);
+        write(&mut directory, "a", append(1)).expect("the database is attached");
+        let copy = Kind::Copied(DatabaseCopy { target_id: "b".into(), ..DatabaseCopy::default() });
+        write(&mut directory, "a", copy.clone()).expect("the source is attached");
+        let mut directory = Directory::restore(&directory.save()).expect("the snapshot is valid");
+        write(&mut directory, "a", copy).expect("a repeated switch changes nothing");
+        write(&mut directory, "a", append(2)).expect_err("the source is fenced");
+        write(&mut directory, "b", append(2)).expect("the copy continues the journal");
+    }
+
+    #[test]
+    fn rewind_is_audited_and_a_restore_moves_the_journal_ahead() {
+        let mut directory = attached(15);
+        write(&mut directory, "a", append(1)).expect("the database is attached");
+        let rewind =
+            Some(DatabaseRewind { lost: vec!["2 imported contacts".into()], ..Default::default() });
+        write(&mut directory, "a", Kind::Recover(JournalRecovery { rewind, ..Default::default() }))
+            .expect("the report is accepted");
+        let audited =
+            directory.audit().last().and_then(|record| record.what.clone()).unwrap_or_default();
+        assert_eq!(
+            audited.subject,
+            "tenant main: the history database went back in time. lost: 2 imported contacts"
+        );
+
+        let snapshot = directory.begin_backup(|_| String::new()).finish();
+        let mut restored = at_cluster_version(15);
+        apply(
+            &mut restored,
+            directory_entry::Kind::Restore(RestoreDirectory { snapshot, ..Default::default() }),
+        )
+        .expect("the backup is restored");
+        assert!(restored.journal().position("main") > 1_000_000);
+    }
+}
