@@ -1,6 +1,7 @@
 //! Tests against real databases. Starting PostgreSQL is slow, so each test makes several checks.
 
 mod campaigns;
+mod copy;
 mod failures;
 mod ingest;
 mod manual;

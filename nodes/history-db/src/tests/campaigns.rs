@@ -6,6 +6,7 @@ mod leasing;
 mod listings;
 mod privacy;
 mod retries;
+mod rewinds;
 mod text_messages;
 
 use api_types::v1::{
