@@ -349,6 +349,8 @@ tests:
       - { series: 'cordboard_node_history_database_up{cordboard_cluster="slow",instance="b"}', values: '1+0x70' }
       - { series: 'cordboard_node_history_lag_seconds{cordboard_cluster="slow",instance="b"}', values: '0+0x9 120+0x60' }
       - { series: 'cordboard_node_history_gaps_total{cordboard_cluster="slow",instance="b"}', values: '0+0x2 1+0x67' }
+      - { series: 'cordboard_node_history_recent_rewinds{cordboard_cluster="slow",instance="b"}', values: '0+0x9 2+0x9 0+0x50' }
+      - { series: 'cordboard_node_history_suspended_tenants{cordboard_cluster="slow",instance="b"}', values: '0+0x9 1+0x9 0+0x50' }
       - { series: 'cordboard_node_history_refused_workers{cordboard_cluster="slow",instance="b"}', values: '0+0x9 1+0x60' }
       - { series: 'cordboard_node_history_retention_failures_total{cordboard_cluster="slow",instance="b"}', values: '0+1x70' }
       - { series: 'cordboard_node_history_database_configured{cordboard_cluster="none",instance="c"}', values: '0+0x70' }
@@ -374,6 +376,16 @@ tests:
         exp_alerts:
           - { exp_labels: { severity: warning, cordboard_cluster: down }, exp_annotations: { summary: "The records that wait for the history database fill 60% of the nodes' buffer", runbook_url: "docs/alerts.md#cordboardhistorybufferfilling" } }
           - { exp_labels: { severity: critical, cordboard_cluster: down }, exp_annotations: { summary: "The records that wait for the history database fill 60% of the nodes' buffer", runbook_url: "docs/alerts.md#cordboardhistorybufferfilling" } }
+      - alertname: CordboardDatabaseRewound
+        eval_time: 11m
+        exp_alerts:
+          - { exp_labels: { severity: warning, cordboard_cluster: slow }, exp_annotations: { summary: "The history database has gone back in time: run cordctl status to see what was lost and recovered", runbook_url: "docs/alerts.md#cordboarddatabaserewound" } }
+      - { alertname: CordboardDatabaseRewound, eval_time: 21m }
+      - alertname: CordboardDatabaseSuspended
+        eval_time: 11m
+        exp_alerts:
+          - { exp_labels: { severity: critical, cordboard_cluster: slow }, exp_annotations: { summary: "Campaigns, SMS and retention are suspended until an admin runs cordctl database resume", runbook_url: "docs/alerts.md#cordboarddatabasesuspended" } }
+      - { alertname: CordboardDatabaseSuspended, eval_time: 21m }
       - { alertname: CordboardHistoryRecordsDropped, eval_time: 2m }
       - alertname: CordboardHistoryRecordsDropped
         eval_time: 5m

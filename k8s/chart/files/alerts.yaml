@@ -282,6 +282,18 @@ groups:
         annotations:
           summary: "The records that wait for the history database fill {{ $value | humanizePercentage }} of the nodes' buffer"
           runbook_url: docs/alerts.md#cordboardhistorybufferfilling
+      - alert: CordboardDatabaseRewound
+        expr: max by (cordboard_cluster) (cordboard_node_history_recent_rewinds) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The history database has gone back in time: run cordctl status to see what was lost and recovered"
+          runbook_url: docs/alerts.md#cordboarddatabaserewound
+      - alert: CordboardDatabaseSuspended
+        expr: max by (cordboard_cluster) (cordboard_node_history_suspended_tenants) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Campaigns, SMS and retention are suspended until an admin runs cordctl database resume"
+          runbook_url: docs/alerts.md#cordboarddatabasesuspended
       - alert: CordboardHistoryRecordsDropped
         # A gap is counted only when the export resumes, so a full buffer fires the alert too.
         expr: >-
