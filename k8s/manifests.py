@@ -241,6 +241,20 @@ def worker_problems(chart: helm.Chart) -> Iterator[str]:
         yield "cert-manager must issue the workers' certificate"
 
 
+def zone_problems(chart: helm.Chart) -> Iterator[str]:
+    """Yield the problems in how `nodes.zones` spreads the nodes across availability zones."""
+    for zones, expected in [(None, ("ScheduleAnyway", None)), ("required", ("DoNotSchedule", 3))]:
+        objects = yaml.safe_load_all(rendered(chart, {"nodes": {"zones": zones}}))
+        [nodes] = [
+            obj
+            for obj in objects
+            if obj and obj["metadata"]["name"] == "cordboard-node" and obj["kind"] == "StatefulSet"
+        ]
+        [spread] = nodes["spec"]["template"]["spec"]["topologySpreadConstraints"]
+        if (spread["whenUnsatisfiable"], spread.get("minDomains")) != expected:
+            yield f"nodes.zones={zones} gives the constraint {spread}"
+
+
 def check(chart: helm.Chart, write: bool) -> Iterator[str]:
     """Yield all problems. With `write`, regenerate the files instead of comparing them."""
     for values in [{}, *EXTRA_VALUES]:
@@ -249,6 +263,7 @@ def check(chart: helm.Chart, write: bool) -> Iterator[str]:
     for values in EXTRA_VALUES:
         yield from problems(rendered(chart, values))
     yield from worker_problems(chart)
+    yield from zone_problems(chart)
     yield from upgrades.problems()
     yield from platform_values.problems()
     yield from history_database.problems()

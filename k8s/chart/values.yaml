@@ -44,6 +44,9 @@ nodes:
     limits: { memory: 2Gi }
   # Pod anti-affinity. `required` allows one node per machine; `preferred` also allows tests on a single machine.
   apart: required
+  # Spread across availability zones. `required` leaves a node pending rather than put two of three into one zone;
+  # `preferred` also works in a cluster with fewer than three zones.
+  zones: preferred
   # Labels and annotations of the pods.
   labels: {}
   annotations: {}

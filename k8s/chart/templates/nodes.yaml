@@ -68,7 +68,12 @@ spec:
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
+          {{- if eq (.Values.nodes.zones | default "preferred") "required" }}
+          minDomains: 3
+          whenUnsatisfiable: DoNotSchedule
+          {{- else }}
           whenUnsatisfiable: ScheduleAnyway
+          {{- end }}
           labelSelector:
             matchLabels: {{- include "cordboard.selector" $pod | nindent 14 }}
       containers:

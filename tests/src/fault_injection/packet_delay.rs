@@ -96,6 +96,15 @@ impl PacketDelay {
         Ok(this)
     }
 
+    /// Lets the packets from the machine `id` to the machine `to` bypass any delay.
+    pub fn exempt(cluster: &NamespaceCluster, id: &str, to: &str) -> anyhow::Result<()> {
+        let namespace = cluster.net.namespace(id);
+        let to = cluster.net.address_of(to)?.to_string();
+        run(&[
+            "ip", "-n", &namespace, "rule", "add", "to", &to, "lookup", "main", "priority", "150",
+        ])
+    }
+
     /// Stops the delay and returns the number of delayed packets.
     pub fn stop(mut self) -> anyhow::Result<u64> {
         kill(Pid::from_raw(i32::try_from(self.child.id())?), Signal::SIGTERM)?;

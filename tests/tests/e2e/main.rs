@@ -57,3 +57,4 @@ mod voice_bots;
 mod voicemail;
 mod webhooks;
 mod worker_processes;
+mod zone_failure;
