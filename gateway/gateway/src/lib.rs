@@ -25,7 +25,8 @@
 //!    `observability`, `sip_trace`, `worker_router`.
 //! 5. Components that work for the SIP workers and reply through `worker_router`:
 //!    - SIP transports: `sip_tls`, `tcp_transport`, `sip_listener_probe`, `listening_sockets`.
-//!    - Cluster clients: `shard_connection`, `shard_connector`, `blf`, `refused_calls`.
+//!    - Cluster clients: `shard_connection`, `shard_connector`, `blf`, `refused_calls`,
+//!      `crash_report`.
 //!    - Audio: `caller_name_tts`, `prompt_resolver`, `prompt_loader`, `voicemail`, `voice_bots`,
 //!      `speech_recognition`, `call_recording`.
 //! 6. Call control: `reconciler`, `sip_worker`.
@@ -43,6 +44,7 @@ mod caller_name_tts;
 mod cidr;
 mod cluster_config;
 mod cluster_config_sync;
+mod crash_report;
 mod did_matching;
 mod dns;
 mod egress_policy;

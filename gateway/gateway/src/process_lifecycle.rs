@@ -19,6 +19,7 @@ use tokio::{
 
 use crate::{
     call_recording::RecordingThread,
+    crash_report::CrashReporter,
     listening_sockets::ListeningAddresses,
     readiness::GatewayStatus,
     shard_connection::ShardConnection,
@@ -56,6 +57,13 @@ pub async fn run(config: GatewayConfig, shutdown: impl Future<Output = ()>) -> a
         // Shutdown was requested during startup, so the gateway has no calls to drain yet.
         () = &mut shutdown => return Ok(()),
     };
+    let reporter = CrashReporter {
+        identity: gateway.identity.clone(),
+        directory: Arc::clone(&gateway.status.directory),
+        tls: gateway.status.cluster_tls.clone(),
+        runtime: tokio::runtime::Handle::current(),
+    };
+    reporter.install();
     shutdown.await;
     gateway.stop().await;
     Ok(())

@@ -38,7 +38,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use media::{MediaBackend, MediaEvent, MediaLegId};
+use media::{MediaBackend, MediaEvent, MediaLegId, PacketScope};
 use proto::v1::{self, command::Kind};
 use sip::{
     Endpoint, LegId, MessageHead, PresenceState, TimestampMs, TransportFlow, WorkerThreadRoute,
@@ -280,6 +280,12 @@ impl LegReconciler {
 
     /// Processes one complete SIP message.
     pub(crate) fn receive(&mut self, now_ms: u64, flow: TransportFlow, head: &MessageHead<'_>) {
+        let _scope = match sip::peek(&self.view.keys, head.bytes) {
+            WorkerThreadRoute::Call(call) => {
+                Some(PacketScope::enter(MediaLegId { call, leg: 0 }, head.bytes))
+            }
+            WorkerThreadRoute::Unroutable => None,
+        };
         self.inbound = Some(InboundSipMessage::new(flow, head));
         let known = SipAccessLookup {
             view: Arc::clone(&self.view),

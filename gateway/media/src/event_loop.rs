@@ -21,6 +21,7 @@ use crate::leg_table::{LegTable, LegWithSocket, MediaCommandIgnored};
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
 use crate::media_interface::{EgressFilter, InfoDigit, MediaEvent, MediaLegId, RtpEndpoint};
 use crate::media_leg::{ReceivedPacket, SAMPLES_PER_MS};
+use crate::packet_scope::PacketScope;
 use crate::prompt_store::EncodedPrompt;
 use crate::rtp_ports::RtpPortPool;
 use crate::speech_tap::{SpeechTap, TappedAudioSender};
@@ -230,7 +231,11 @@ impl MediaEventLoop {
         for _ in 0..if is_burst { READS_MAX } else { 1 } {
             let Some(open_leg) = self.leg_table.get_mut(index) else { return };
             match open_leg.connection.socket.recv_from(&mut self.incoming) {
-                Ok((length, from)) => self.receive(now_ms, index, length, from),
+                Ok((length, from)) => {
+                    let packet = self.incoming.get(..length).unwrap_or_default();
+                    let _scope = PacketScope::enter(open_leg.leg.key, packet);
+                    self.receive(now_ms, index, length, from);
+                }
                 Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => return,
                 Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
                 // Count any other read error and keep reading. It is caused by an ICMP error for an

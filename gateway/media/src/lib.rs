@@ -46,6 +46,7 @@ mod media_plane;
 mod mixer;
 pub mod music_on_hold;
 pub mod outgoing_stream;
+mod packet_scope;
 mod packetizer;
 mod prompt_loop;
 pub mod prompt_store;
@@ -81,6 +82,7 @@ pub use media_interface::{
 pub use media_leg::SHORT_LEG_MS;
 pub use media_plane::{MediaPlane, THREADS_MAX};
 pub use mixer::LEGS_MAX;
+pub use packet_scope::PacketScope;
 pub use prompt_store::{BEEP, CONFIRMATION_TONE, ERROR_TONE, MUSIC, PROMPTS_SECONDS_MAX, RINGING};
 pub use speech_tap::{TappedAudio, TappedAudioSender};
 pub use voice_bot::{BotAudioHandle, BotMediaPort, VoiceBotInputFrame, bot_channel};

@@ -201,6 +201,7 @@ impl Tenant {
                 Ok(CommandAccepted)
             }
             Kind::ReportGatewayOverload(report) => self.report_gateway_overload(&report),
+            Kind::ReportGatewayCrash(report) => self.report_gateway_crash(&report, out),
             Kind::DrainGateway(request) => self.drain_gateway(
                 &request.gateway,
                 request.incarnation,

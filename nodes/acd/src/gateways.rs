@@ -106,6 +106,38 @@ impl Tenant {
         Ok(CommandAccepted)
     }
 
+    /// Ends the call whose packet is crashing its gateway. The gateway that takes over then only
+    /// hangs up. If the responses to that crash it too, the call is dropped without any signalling.
+    pub(crate) fn report_gateway_crash(
+        &mut self,
+        report: &api_types::v1::ReportGatewayCrash,
+        out: &mut StateMachineOutput,
+    ) -> Result<CommandAccepted, CommandRejection> {
+        let gateway = self.gateways.gateway_key(&report.gateway, report.incarnation)?;
+
+        // The gateway keeps using a leg's original call ID after a transfer has moved the leg.
+        let key = match self.calls.moved_leg(report.call, report.leg) {
+            Some((key, _)) => key,
+            None => self
+                .calls
+                .call_key(report.call)
+                .or_else(|unknown| self.calls.joined_call(report.call).ok_or(unknown))?,
+        };
+        if self.calls[key].gateway() != gateway {
+            return Err(CommandRejection::new(
+                RejectionCode::Stale,
+                "another gateway has taken over the call",
+            ));
+        }
+
+        if self.calls[key].is_ended() {
+            self.calls.remove(key);
+        } else {
+            self.end_call(key, CallOutcome::Failed, "system", ReleaseReason::Failed, out);
+        }
+        Ok(CommandAccepted)
+    }
+
     pub(crate) fn lose_gateway(
         &mut self,
         id: &str,

@@ -23,6 +23,7 @@ mod erasure;
 mod failover_by_call_state;
 mod faults;
 mod first_call_tutorial;
+mod gateway_crash;
 mod gateway_failover;
 mod grafana_dashboards;
 mod history_export;

@@ -11,6 +11,7 @@ use super::leg_socket::LegSocket;
 use crate::leg_table::LegWithSocket;
 use crate::media_counters::{MediaCounter, MediaThreadCounters};
 use crate::media_interface::{MediaEvent, MediaLegId};
+use crate::packet_scope::PacketScope;
 use crate::webrtc::DtlsHandshakeOutput;
 
 /// The maximum number of DTLS datagrams that wait to be processed. Further ones are dropped, and
@@ -71,6 +72,7 @@ impl MediaEventLoop {
         let Some(QueuedDtlsDatagram { key, from, datagram }) = self.dtls_queue.pop_front() else {
             return;
         };
+        let _scope = PacketScope::enter(key, &datagram);
         let now = self.instant(now_ms);
         let Ok((index, open_leg)) = self.leg_table.find_open_mut(key) else { return };
         let Some(browser) = &mut open_leg.leg.webrtc else { return };
@@ -87,6 +89,8 @@ impl MediaEventLoop {
         let now = self.instant(now_ms);
         let Some(open_leg) = self.leg_table.get_mut(index) else { return };
         let Some(browser) = &mut open_leg.leg.webrtc else { return };
+        // The DTLS library may continue with records that it has buffered.
+        let _scope = PacketScope::enter(open_leg.leg.key, &[]);
         let output = browser.handle_timeout((now_ms, now), &self.context.identity);
         if let Some(address) =
             open_leg.leg.remote_party.as_ref().and_then(|party| party.latch.destination())

@@ -366,6 +366,15 @@ impl GoldenScriptRunner {
                     overloaded: *word == "overloaded",
                 }))
             }
+            ["crashes", gateway, leg] => {
+                let (call, leg) = parse_leg(leg);
+                self.send(Kind::ReportGatewayCrash(api_types::v1::ReportGatewayCrash {
+                    gateway: (*gateway).to_owned(),
+                    incarnation: setting("life").parse().unwrap_or(1),
+                    call,
+                    leg,
+                }))
+            }
             [word @ ("drain" | "undrain"), gateway] => {
                 self.send(Kind::DrainGateway(DrainGateway {
                     gateway: (*gateway).to_owned(),

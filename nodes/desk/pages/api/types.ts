@@ -906,6 +906,7 @@ export interface Command {
   decide_preview?: DecidePreview;
   report_machine_detection?: ReportMachineDetection;
   report_gateway_overload?: ReportGatewayOverload;
+  report_gateway_crash?: ReportGatewayCrash;
 }
 
 export interface CommandSettled {
@@ -2845,6 +2846,13 @@ export interface Report {
 }
 
 export type ReportEvery = 'REPORT_EVERY_UNSPECIFIED' | 'REPORT_EVERY_DAY' | 'REPORT_EVERY_WEEK';
+
+export interface ReportGatewayCrash {
+  gateway: string;
+  incarnation: number;
+  call: number | string;
+  leg: number;
+}
 
 export interface ReportGatewayOverload {
   gateway: string;
