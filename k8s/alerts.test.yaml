@@ -16,6 +16,7 @@ tests:
       - { series: 'cordboard_node_disk_size_bytes{instance="a"}', values: '100+0x60' }
       - { series: 'cordboard_node_disk_free_bytes{instance="a"}', values: '50+0x60' }
       - { series: 'cordboard_node_records_buffered{instance="a"}', values: '0 5000 0+0x60' }
+      - { series: 'cordboard_node_tenant_quarantined{tenant_name="acme",instance="a"}', values: '1+0x10 stale' }
       - { series: 'cordboard_node_record_gaps{instance="a"}', values: '0+0x10 1+0x20 0+0x30' }
       - { series: 'cordboard_node_sounds_missing{instance="a"}', values: '0+0x40 9+0x5 0+0x15' }
       - { series: 'cordboard_node_reports_unsent{instance="a"}', values: '0+0x10 2+0x20 0+0x30' }
@@ -46,6 +47,7 @@ tests:
       - { series: 'cordboard_desk_limit_reached_total{limit="log_ins",instance="d"}', values: '2+0x60' }
     alert_rule_test:
       - { alertname: CordboardShardWithoutLeader, eval_time: 45m }
+      - { alertname: CordboardTenantQuarantined, eval_time: 45m }
       - { alertname: CordboardNodeGone, eval_time: 45m }
       - { alertname: CordboardReplicaBehind, eval_time: 45m }
       - { alertname: CordboardElections, eval_time: 45m }
@@ -80,6 +82,7 @@ tests:
       - { series: 'cordboard_node_disk_size_bytes{instance="a"}', values: '100+0x60' }
       - { series: 'cordboard_node_disk_free_bytes{instance="a"}', values: '10+0x60' }
       - { series: 'cordboard_node_records_buffered{instance="a"}', values: '5000+0x60' }
+      - { series: 'cordboard_node_tenant_quarantined{tenant_name="acme",instance="a"}', values: '1+0x60' }
       - { series: 'cordboard_node_record_gaps{instance="a"}', values: '1+0x240' }
       - { series: 'cordboard_node_sounds_missing{instance="a"}', values: '3+0x60' }
       - { series: 'cordboard_node_reports_unsent{instance="a"}', values: '2+0x120' }
@@ -113,6 +116,10 @@ tests:
         eval_time: 55m
         exp_alerts:
           - { exp_labels: { severity: critical, shard: "1" }, exp_annotations: { summary: "Shard 1 has no Raft leader: tenants on this shard cannot receive new calls", runbook_url: "docs/alerts.md#cordboardshardwithoutleader" } }
+      - alertname: CordboardTenantQuarantined
+        eval_time: 55m
+        exp_alerts:
+          - { exp_labels: { severity: critical, tenant_name: acme }, exp_annotations: { summary: "Tenant acme is quarantined after a panic: run cordctl tenant recover", runbook_url: "docs/alerts.md#cordboardtenantquarantined" } }
       - alertname: CordboardNodeGone
         eval_time: 55m
         exp_alerts:

@@ -46,8 +46,11 @@ impl GatewayStatus {
         };
         let shards = self.shards.load();
         // Every tenant's shard must have a leader. Take the list of tenants from the configuration,
-        // because the gateway may not have connected to a new tenant's shard yet.
-        let has_leader = |tenant: u32| shards.get(&tenant).is_some_and(ShardConnection::in_sync);
+        // because the gateway may not have connected to a new tenant's shard yet. A quarantined tenant
+        // is excused, or load balancers would take every gateway away from the other tenants.
+        let has_leader = |tenant: u32| {
+            shards.get(&tenant).is_some_and(|shard| shard.in_sync() || shard.is_quarantined())
+        };
         let tenants = view.tenants.iter().copied().filter(|tenant| *tenant != DIRECTORY_SHARD);
         let leaderless = tenants
             .filter(|tenant| !has_leader(*tenant))

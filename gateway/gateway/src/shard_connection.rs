@@ -55,6 +55,8 @@ pub(crate) struct ShardConnection {
 struct ShardConnectionState {
     pending: AtomicUsize,
     in_sync: AtomicBool,
+    /// True from the leader's report that the tenant is quarantined until the next resync.
+    quarantined: AtomicBool,
     /// The time of the latest message from the shard leader, in Unix milliseconds. It is updated
     /// only after the leader has sent the state of all call legs, and is 0 until that first
     /// happens.
@@ -165,6 +167,11 @@ impl ShardConnection {
     /// gateway's call legs.
     pub(crate) fn in_sync(&self) -> bool {
         self.state.in_sync.load(Ordering::Relaxed)
+    }
+
+    /// Returns true if the shard has a leader that has quarantined the tenant.
+    pub(crate) fn is_quarantined(&self) -> bool {
+        self.state.quarantined.load(Ordering::Relaxed)
     }
 
     /// Queues a command. Returns false if the hard limit on pending commands is reached.

@@ -65,6 +65,12 @@ groups:
         annotations:
           summary: "Shard {{ $labels.shard }} has no Raft leader: tenants on this shard cannot receive new calls"
           runbook_url: docs/alerts.md#cordboardshardwithoutleader
+      - alert: CordboardTenantQuarantined
+        expr: max by (cordboard_cluster, tenant_name) (cordboard_node_tenant_quarantined) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Tenant {{ $labels.tenant_name }} is quarantined after a panic: run cordctl tenant recover"
+          runbook_url: docs/alerts.md#cordboardtenantquarantined
       - alert: CordboardNodeGone
         # Nodes of earlier releases do not report the number of members.
         expr: >-

@@ -16,6 +16,7 @@ mod snapshot_macros;
 mod index_rebuild;
 mod legacy_json_config;
 mod reply_cache_format;
+mod tenant_reset;
 mod tenant_snapshot_format;
 pub(crate) mod v1_snapshot_upgrade;
 

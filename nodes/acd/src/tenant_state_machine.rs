@@ -237,6 +237,25 @@ impl Tenant {
         self.timers.first().map(|(at, _)| at)
     }
 
+    /// Caches a rejection for a command that panicked, so that its sender's retries are answered
+    /// without executing it. It is meant for a copy of the state that then replaces every replica.
+    pub fn reject_retries_of(&mut self, id: CommandId) {
+        let is_new = id.sender != 0
+            && matches!(
+                self.reply_cache.lookup(id, 0, self.now, &self.limits),
+                ReplyCacheLookup::Execute
+            );
+        if is_new {
+            let rejection = invalid("the command caused an internal error and was not applied");
+            self.cache_reply(id, 0, &rejection);
+        }
+    }
+
+    /// Returns the IDs of all calls and callbacks that have not ended.
+    pub fn live_call_ids(&self) -> Vec<crate::CallId> {
+        self.calls.iter().filter(|(_, call)| !call.is_ended()).map(|(_, call)| call.id()).collect()
+    }
+
     /// Raises the cluster version.
     pub(crate) fn set_cluster_version(
         &mut self,

@@ -140,13 +140,17 @@ fn run_import_parser() -> anyhow::Result<()> {
 }
 
 /// Installs a panic hook that ends the process when any thread panics, so that the cluster fails
-/// over. Without the hook, a debug build would keep running with a dead thread.
+/// over. Without the hook, the process would keep running with a dead thread. The only exception is
+/// a panic in a tenant's state machine, which the node catches in order to quarantine that tenant.
 ///
 /// If a disk failure caused the panic, the process says so and exits with `EXIT_DISK_FAILED`.
 fn exit_on_panic() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         report(panic);
+        if node::is_tenant_panic() {
+            return;
+        }
         if node::is_disk_panic(panic) {
             eprintln!(
                 "cordboard: the disk failed, so this node is stopping; check the disk before you restart the node"

@@ -263,6 +263,15 @@ impl ShardActor {
             tracing::info!(shard, "this node is now the shard leader");
             let _ = self.resources.leadership_gained.send(shard);
         }
+        for (tenant, quarantine) in effects.quarantines {
+            tracing::error!(
+                tenant,
+                command = quarantine.command,
+                index = quarantine.index,
+                "a command panicked, so this node has undone it and quarantined the tenant; run `cordctl tenant \
+                 recover`"
+            );
+        }
         for (tenant, error) in effects.speech_errors {
             tracing::warn!(
                 tenant,

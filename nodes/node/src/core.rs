@@ -332,13 +332,21 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
 
     /// Returns the redirect that tells a tenant's clients which node leads its shard. While the
     /// tenant is moving between shards, the redirect names no leader, so that clients are not sent
-    /// back to this node in a loop.
+    /// back to this node in a loop. The same holds for a tenant that the leader has quarantined.
     #[must_use]
     pub fn leader_of_tenant(&self, tenant: u32) -> NotLeader {
         match self.placement.shard_of(tenant) {
             Some(shard) if !self.leads(shard) => not_leader(&self.host, &self.members, shard),
-            Some(_) | None => NotLeader::default(),
+            Some(shard) => NotLeader {
+                is_quarantined: self.is_quarantined(shard, tenant),
+                ..NotLeader::default()
+            },
+            None => NotLeader::default(),
         }
+    }
+
+    fn is_quarantined(&self, shard: u32, tenant: u32) -> bool {
+        self.tenants(shard).is_some_and(|tenants| tenants.quarantine(tenant).is_some())
     }
 
     /// Returns a leader hint for a shard.
@@ -431,6 +439,9 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
     }
 
     fn start_leading_tenant(&mut self, shard: u32, tenant: u32) {
+        if self.is_quarantined(shard, tenant) {
+            return;
+        }
         let Some(state) = active_tenant(&self.host, shard, tenant) else { return };
         let sender = self.sender ^ u64::from(tenant);
         let leader_state = self
@@ -485,6 +496,8 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
                 if !records.is_empty() {
                     self.effects.records.push((shard, index, records));
                 }
+                let quarantine = output.quarantine.take();
+                self.effects.quarantines.extend(quarantine.map(|it| (output.tenant, it)));
                 match output.placement_change {
                     None => self.on_tenant_output(shard, output),
                     Some(change) => self.on_placement_changed(shard, output.tenant, change),
@@ -526,8 +539,10 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
                 let leads_on_shard = |leader_state: &&mut TenantLeaderState| {
                     leader_state.leads() && leader_state.shard() == shard
                 };
+                let is_quarantined = self.is_quarantined(shard, tenant);
                 if let Some(leader_state) = self.leaders.get_mut(&tenant).filter(leads_on_shard) {
-                    leader_state.step_down(&NotLeader::default(), &mut self.effects);
+                    let next = NotLeader { is_quarantined, ..NotLeader::default() };
+                    leader_state.step_down(&next, &mut self.effects);
                 }
             }
             TenantHostingChange::Unchanged => {}
@@ -550,7 +565,7 @@ fn not_leader<M: ReplicaStateMachine>(
 ) -> NotLeader {
     let leader = host.status(shard).and_then(|status| status.leader);
     leader.and_then(|number| members.get(number)).map_or_else(NotLeader::default, |member| {
-        NotLeader { leader: member.id, endpoint: member.endpoint }
+        NotLeader { leader: member.id, endpoint: member.endpoint, is_quarantined: false }
     })
 }
 

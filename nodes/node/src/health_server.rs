@@ -112,7 +112,15 @@ async fn scrape(node: &MonitoredNode) -> String {
     let (description, tenants) =
         (node.queries.describe().await, node.queries.local_tenants(QUEUES_MAX).await);
     let metrics = &node.metrics;
-    if description.is_some() {
+    if let Some(description) = &description {
+        metrics.tenant_quarantined.clear();
+        for replica in &description.quarantines {
+            let tenant_name = replica.name.clone();
+            let label =
+                TenantInfoLabel { shard: replica.shard, tenant: replica.tenant, tenant_name };
+            metrics.tenant_quarantined.get_or_create_owned(&label).set(1);
+        }
+
         // Clear the per-shard gauges, so that a replica that has left this node is no longer
         // reported.
         [&metrics.leads, &metrics.applied_index, &metrics.term]

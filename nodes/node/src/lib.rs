@@ -101,4 +101,5 @@ pub use disk_failure::{EXIT_DISK_FAILED, is_disk_failure};
 pub use metrics::metrics_sample;
 pub use node_config::{BootstrapQuorum, NodeConfig};
 pub use node_lifecycle::run;
+pub use shard_tenants::is_tenant_panic;
 pub use task_dispatcher::EmbeddedWorkerStream;

@@ -32,8 +32,8 @@ use proto::v1::{
     AgentList, AskReply, AskRequest, CallDetail, CallExplanation, CallList, CallRecord,
     CampaignStatusList, DirectoryDocuments, Document, DocumentKeys, GatewayList,
     GetDocumentsRequest, HistoryExportStatus, MessageList, NodeDescription, NodeInfo, NotLeader,
-    NothingFound, Progress, QueueInfo, QueueList, Record, ReplicaInfo, ScheduleList, ShardInfo,
-    Totals, ask_reply::About as Answer, ask_request::About, record,
+    NothingFound, Progress, QueueInfo, QueueList, Record, ReplicaInfo, ReplicaQuarantine,
+    ScheduleList, ShardInfo, Totals, ask_reply::About as Answer, ask_request::About, record,
 };
 use tokio::sync::{oneshot, watch};
 
@@ -150,7 +150,8 @@ impl LocalReplicaQueries {
         term.await.flatten().unwrap_or_default()
     }
 
-    async fn read_local<T: Send + 'static>(
+    /// Reads the state of the shard's actor on this node, which may be stale.
+    pub(crate) async fn read_local<T: Send + 'static>(
         &self,
         shard: u32,
         read: impl FnOnce(&ShardCore) -> T + Send + 'static,
@@ -386,10 +387,10 @@ impl LocalReplicaQueries {
                 let info = shard_info(&members, shard, &status, core.machine(shard)?);
                 Some((info, replica_info(shard, status)))
             });
-            local.collect::<Vec<_>>()
+            (local.collect::<Vec<_>>(), quarantines(core))
         });
-        let (mut shards, mut replicas): (Vec<_>, Vec<_>) =
-            local.await?.into_iter().flatten().unzip();
+        let (local, quarantines): (Vec<_>, Vec<_>) = local.await?.into_iter().unzip();
+        let (mut shards, mut replicas): (Vec<_>, Vec<_>) = local.into_iter().flatten().unzip();
         replicas.iter_mut().for_each(|replica| {
             replica.audio_pending = self.audio.is_pending(self.own_node, replica)
         });
@@ -417,6 +418,7 @@ impl LocalReplicaQueries {
             process: *process,
             refusals: Vec::new(),
             history: self.history_status.borrow().clone(),
+            quarantines: quarantines.concat(),
         })
     }
 
@@ -491,6 +493,19 @@ pub struct TenantSummary {
     pub totals: Totals,
     /// The tenant's queues.
     pub queues: Vec<QueueInfo>,
+}
+
+/// Returns the tenants that one actor's replicas have quarantined.
+fn quarantines(core: &ShardCore) -> Vec<ReplicaQuarantine> {
+    let shards = core.host().shards().filter_map(|shard| Some((shard, core.tenants(shard)?)));
+    let quarantined = shards.flat_map(|(shard, tenants)| {
+        tenants.active_tenants().filter_map(move |tenant| {
+            let quarantine = Some(tenants.quarantine(tenant)?.clone());
+            let name = tenant_display_name(tenants.name(tenant)).to_owned();
+            Some(ReplicaQuarantine { shard, tenant, name, quarantine })
+        })
+    });
+    quarantined.collect()
 }
 
 fn replica_info(shard: u32, status: cluster::RaftGroupStatus) -> ReplicaInfo {

@@ -239,6 +239,8 @@ pub struct NodeMetrics {
     pub agents_ready: TenantGauges,
     /// The name of each tenant.
     pub tenant_info: Family<TenantInfoLabel, Gauge>,
+    /// The tenants that this node has quarantined.
+    pub tenant_quarantined: Family<TenantInfoLabel, Gauge>,
     /// When the latest backup was taken, in Unix seconds.
     pub last_backup: Gauge,
     /// When the node's certificates expire.
@@ -341,6 +343,12 @@ impl Default for NodeMetrics {
              other metrics",
             tenant_info.clone(),
         );
+        let tenant_quarantined = Family::default();
+        registry.register(
+            "tenant_quarantined",
+            "1 while this node has quarantined the tenant because one of its commands panicked, and otherwise absent",
+            tenant_quarantined.clone(),
+        );
         let queues = QueueMetrics::default();
         queues.register(registry);
         let cluster = ClusterMetrics::default();
@@ -431,6 +439,7 @@ impl Default for NodeMetrics {
             calls_talking,
             agents_ready,
             tenant_info,
+            tenant_quarantined,
             last_backup,
             certificates,
             queues,
@@ -487,6 +496,7 @@ pub fn metrics_sample() -> String {
     }
     let tenant = TenantInfoLabel { shard: 1, tenant: 1, tenant_name: "main".to_owned() };
     metrics.tenant_info.get_or_create_owned(&tenant).set(1);
+    metrics.tenant_quarantined.get_or_create_owned(&tenant).set(1);
     metrics.certificates.set([("cluster", Some(0))]);
     let queue = QueueLabel { shard: 1, tenant: 1, queue: "support".to_owned() };
     // `QueueMetrics::set` omits the service level and the speed of answer for a queue without

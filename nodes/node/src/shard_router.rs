@@ -3,6 +3,7 @@
 
 mod admin_request_routing;
 mod audit_log_routing;
+mod tenant_recovery;
 mod tenant_transfer;
 mod tenant_update_subscription;
 
@@ -49,6 +50,10 @@ const RETRY_PAUSE: Duration = Duration::from_millis(40);
 /// The bit that is set in the client ID when a node itself submits commands to its shard actors. It
 /// prevents collisions with the IDs of gRPC clients.
 const LOCAL_CLIENT_BIT: u64 = 1 << 63;
+
+/// The detail of the error for a tenant that accepts no commands until it is recovered.
+pub(crate) const QUARANTINED: &str = "the tenant is quarantined after an internal error; an admin \
+                                      must run `cordctl tenant recover`";
 
 /// The error when no leader of a shard responded in time. A command may or may not have been
 /// applied.
@@ -230,6 +235,11 @@ impl ShardRouter {
                 timeout_at(deadline.min(Instant::now() + attempt_limit), attempt(remote)).await;
             let detail = match attempted {
                 Ok(Ok(done)) => return Ok(done),
+                // Retrying is useless, because a quarantine lasts until an admin ends it.
+                Ok(Err(LeaderAttemptError::NotLeader(hint))) if hint.is_quarantined => {
+                    let detail = QUARANTINED.to_owned();
+                    return Err(ShardUnavailable { shard, waited_ms: 0, detail });
+                }
                 Ok(Err(LeaderAttemptError::NotLeader(hint)))
                     if !hint.endpoint.is_empty() && hint.endpoint != endpoint =>
                 {

@@ -5,8 +5,15 @@
 //! A move has four steps: freeze the tenant on the source shard, copy its state to the target in
 //! chunks, activate it there with an empty final chunk, and drop it from the source. Each log entry
 //! carries the move's ID and is idempotent.
+//!
+//! `tenant_quarantine` keeps a command that panics from affecting the shard's other tenants.
 
+#[cfg(any(test, debug_assertions))]
+mod injected_panic;
+mod panic_boundary;
+mod rollback_journal;
 mod tenant_command_batches;
+mod tenant_quarantine;
 mod tenant_snapshots;
 #[cfg(test)]
 mod tests;
@@ -14,12 +21,18 @@ mod tests;
 use std::{collections::BTreeMap, sync::Arc};
 
 use cluster::SnapshotRestoreError;
+use prost::Message as _;
 use proto::v1::{
-    Batch, Command, DropTenant, InstallTenant, Record, SealTenant, batch, command, document,
+    Batch, Command, DropTenant, InstallTenant, Quarantine, SealTenant, batch, command, document,
 };
 
+pub(crate) use panic_boundary::catch_tenant_panic;
+pub use panic_boundary::is_tenant_panic;
+use rollback_journal::RollbackJournal;
 pub use tenant_command_batches::TenantBatchOutput;
-use tenant_command_batches::apply_batch;
+use tenant_command_batches::assert_supported_version;
+use tenant_quarantine::RecoveryState;
+pub(crate) use tenant_quarantine::next_recovery;
 use tenant_snapshots::SnapshotInProgress;
 
 /// The number of the default tenant, which starts on the shard with the same number.
@@ -59,6 +72,10 @@ struct HostedTenant {
     /// The ID of the tenant's latest move that this shard knows of.
     move_id: u64,
     state: HostedTenantState,
+    /// Set while this replica applies none of the tenant's commands. The state stays readable.
+    quarantine: Option<Quarantine>,
+    recovery: RecoveryState,
+    journal: RollbackJournal,
 }
 
 #[derive(Debug)]
@@ -117,7 +134,7 @@ impl ShardTenants {
         Self { shard, hosted: BTreeMap::from([(shard, HostedTenant::new_active())]), saving: None }
     }
 
-    /// Returns the state of a tenant that is active on this shard.
+    /// Returns the state of a tenant that is active on this shard, even if it is quarantined.
     #[must_use]
     pub fn active(&self, tenant: u32) -> Option<&acd::Tenant> {
         match &self.hosted.get(&tenant)?.state {
@@ -193,42 +210,55 @@ impl ShardTenants {
             .unwrap_or(0)
     }
 
-    /// Applies one log entry.
-    pub(crate) fn apply(&mut self, mut batch: Batch) -> TenantBatchOutput {
+    /// Applies the log entry with this index.
+    pub(crate) fn apply_entry(&mut self, index: u64, entry: &[u8]) -> TenantBatchOutput {
+        let mut batch =
+            Batch::decode(entry).expect("a committed log entry of a tenant shard can be decoded");
         let tenant = if batch.tenant == 0 { self.shard } else { batch.tenant };
-        if let Some(hosted) = batch.tenancy.take() {
-            let change = match hosted {
-                batch::Tenancy::Install(chunk) => self.install(tenant, chunk),
-                batch::Tenancy::Seal(SealTenant { r#move }) => self.freeze(tenant, r#move),
-                batch::Tenancy::Drop(DropTenant { r#move, undo: false }) => {
-                    self.drop_tenant(tenant, r#move)
-                }
-                batch::Tenancy::Drop(DropTenant { r#move, undo: true }) => {
-                    self.undo_move(tenant, r#move)
-                }
-            };
-            return TenantBatchOutput {
-                tenant,
-                placement_change: Some(change),
-                ..TenantBatchOutput::default()
-            };
+        let placed = TenantBatchOutput::of_placement;
+        let mut output = match batch.tenancy.take() {
+            None => self.apply_commands(tenant, index, batch, entry),
+            Some(batch::Tenancy::Install(chunk)) => placed(self.install(tenant, chunk)),
+            Some(batch::Tenancy::Seal(SealTenant { r#move })) => {
+                placed(self.freeze(tenant, r#move))
+            }
+            Some(batch::Tenancy::Drop(DropTenant { r#move, undo: false })) => {
+                placed(self.drop_tenant(tenant, r#move))
+            }
+            Some(batch::Tenancy::Drop(DropTenant { r#move, undo: true })) => {
+                placed(self.undo_move(tenant, r#move))
+            }
+            Some(batch::Tenancy::Recover(step)) => self.recover(tenant, index, &step),
+        };
+
+        output.tenant = tenant;
+        for record in &mut output.records {
+            self.name(tenant).clone_into(&mut record.tenant);
         }
+        output
+    }
+
+    fn apply_commands(
+        &mut self,
+        tenant: u32,
+        index: u64,
+        batch: Batch,
+        entry: &[u8],
+    ) -> TenantBatchOutput {
         // Discard the commands if the tenant is not active on this shard. This happens when they
         // were proposed just before the tenant was frozen for a move to another shard.
-        let Some(HostedTenant { name, state: HostedTenantState::Active(running), .. }) =
+        let Some(hosted @ HostedTenant { state: HostedTenantState::Active(_), .. }) =
             self.hosted.get_mut(&tenant)
         else {
-            return TenantBatchOutput { tenant, ..TenantBatchOutput::default() };
+            return TenantBatchOutput::default();
         };
+        assert_supported_version(&batch);
         if let Some(given) =
             batch.commands.iter().find_map(|logged| configured_name(logged.command.as_ref()?))
         {
-            given.clone_into(name);
+            given.clone_into(&mut hosted.name);
         }
-        let mut output = apply_batch(running, batch);
-        output.tenant = tenant;
-        output.records.iter_mut().for_each(|record: &mut Record| record.tenant.clone_from(name));
-        output
+        hosted.apply_commands(index, batch, entry)
     }
 
     fn install(&mut self, tenant: u32, chunk: InstallTenant) -> TenantHostingChange {
@@ -250,7 +280,7 @@ impl ShardTenants {
         if starts_install && offset == 0 {
             self.finish_save_of(tenant);
             let state = HostedTenantState::Arriving { total, bytes: Vec::new() };
-            self.hosted.insert(tenant, HostedTenant { name, move_id, state });
+            self.hosted.insert(tenant, HostedTenant::new(name, move_id, state));
         }
         let Some(hosted) = self.hosted.get_mut(&tenant).filter(|hosted| hosted.move_id == move_id)
         else {
@@ -288,14 +318,15 @@ impl ShardTenants {
                 // abandoned move, the shard then ignores it.
                 self.hosted.insert(
                     tenant,
-                    HostedTenant { name: String::new(), move_id, state: HostedTenantState::Gone },
+                    HostedTenant::new(String::new(), move_id, HostedTenantState::Gone),
                 );
             }
             Some(hosted)
                 if hosted.move_id <= move_id
                     && !matches!(hosted.state, HostedTenantState::Active(_)) =>
             {
-                (hosted.state, hosted.move_id) = (HostedTenantState::Gone, move_id);
+                let name = std::mem::take(&mut hosted.name);
+                *hosted = HostedTenant::new(name, move_id, HostedTenantState::Gone);
             }
             None | Some(_) => {}
         }
@@ -329,12 +360,19 @@ impl ShardTenants {
 }
 
 impl HostedTenant {
-    fn new_active() -> Self {
+    fn new(name: String, move_id: u64, state: HostedTenantState) -> Self {
         Self {
-            name: String::new(),
-            move_id: 0,
-            state: HostedTenantState::Active(Box::new(acd::Tenant::new())),
+            name,
+            move_id,
+            state,
+            quarantine: None,
+            recovery: RecoveryState::default(),
+            journal: RollbackJournal::default(),
         }
+    }
+
+    fn new_active() -> Self {
+        Self::new(String::new(), 0, HostedTenantState::Active(Box::new(acd::Tenant::new())))
     }
 
     /// Appends one chunk of a tenant's state that is being moved to this shard. The empty final
@@ -371,8 +409,9 @@ impl HostedTenant {
 
     fn activate(&mut self) -> TenantHostingChange {
         match std::mem::replace(&mut self.state, HostedTenantState::Gone) {
-            HostedTenantState::Arrived { tenant: running, .. } => {
+            HostedTenantState::Arrived { tenant: running, bytes } => {
                 self.state = HostedTenantState::Active(running);
+                self.journal = RollbackJournal::starting_at(bytes);
                 TenantHostingChange::Activated
             }
             other => {

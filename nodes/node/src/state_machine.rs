@@ -1,10 +1,8 @@
 //! The Raft state machines of a node: the cluster directory (configuration and membership) on shard
-//! 0, and tenants on every other shard. This is the only module of the crate that decodes log
-//! entries.
+//! 0, and tenants on every other shard.
 
 use cluster::{SnapshotRestoreError, StateMachine};
-use prost::Message as _;
-use proto::v1::{Ask, Batch, DirectoryEntry, Order, Record, Rejection, record};
+use proto::v1::{Ask, DirectoryEntry, Order, Record, Rejection, record};
 
 use crate::{
     directory::{Directory, DirectoryStateMachine},
@@ -145,11 +143,7 @@ impl StateMachine for ShardStateMachine {
                 });
                 AppliedEntryOutput::Directory { id, result, audit }
             }
-            Self::Tenants(tenants) => {
-                let batch = Batch::decode(data)
-                    .expect("a committed log entry of a tenant shard can be decoded");
-                AppliedEntryOutput::Tenant(tenants.apply(batch))
-            }
+            Self::Tenants(tenants) => AppliedEntryOutput::Tenant(tenants.apply_entry(index, data)),
         }
     }
 
@@ -184,7 +178,10 @@ fn directory_entry(data: &[u8]) -> DirectoryEntry {
 
 #[cfg(test)]
 mod tests {
-    use proto::v1::{Command, CommandId, LogInAgent, Logged, RegisterContact, SetRules, command};
+    use prost::Message as _;
+    use proto::v1::{
+        Batch, Command, CommandId, LogInAgent, Logged, RegisterContact, SetRules, command,
+    };
 
     use super::*;
 

@@ -171,7 +171,10 @@ impl InstrumentedStateMachine {
 
     fn apply_unmodified(&mut self, index: u64, batch: &Batch) -> TenantBatchOutput {
         match self.inner.apply(index, &batch.encode_to_vec()) {
-            AppliedEntryOutput::Tenant(output) => output,
+            AppliedEntryOutput::Tenant(output) => {
+                assert_eq!(output.quarantine, None, "a command panicked");
+                output
+            }
             AppliedEntryOutput::Directory { .. } => TenantBatchOutput::default(),
         }
     }

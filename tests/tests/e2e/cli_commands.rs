@@ -560,6 +560,7 @@ fn manage_cluster(cli: &Cli) -> anyhow::Result<()> {
     cli.wait("shard list", json!([{ "id": 2, "leader": "n1" }]))?;
     cli.run("tenant move acme --to 2 --wait")?;
     cli.expect("tenant list", json!([{ "name": "acme", "shard": 2 }]))?;
+    cli.expect("tenant recover acme", json!({ "tenant": "acme", "source": null }))?;
 
     let saved = cli.run("backup save all.backup")?;
     cli.expect(

@@ -53,6 +53,7 @@ mod speech_accuracy;
 mod speech_recognition;
 mod storage_compatibility;
 mod tenant_isolation;
+mod tenant_quarantine;
 mod transcripts;
 mod voice_bots;
 mod voicemail;

@@ -230,6 +230,7 @@ impl ShardConnectionTask {
                 self.set_draining(update.draining) && self.on_sync_completed()
             }
             Some(Kind::NotLeader(not_leader)) => {
+                self.state.quarantined.fetch_or(not_leader.is_quarantined, Ordering::Relaxed);
                 return Some(LeaderDisconnectReason::NotLeader(not_leader.endpoint));
             }
             Some(Kind::KeepAlive(update)) => {
@@ -298,6 +299,7 @@ impl ShardConnectionTask {
         self.pending.resend_all(now_ms);
         self.pending.reattached(now_ms);
         self.state.in_sync.store(true, Ordering::Relaxed);
+        self.state.quarantined.store(false, Ordering::Relaxed);
         self.state.last_contact_ms.store(now_ms, Ordering::Relaxed);
         self.config.metrics.shard_sessions.inc();
         self.dispatcher.broadcast(|| ShardLeaderUpdate::SyncCompleted)

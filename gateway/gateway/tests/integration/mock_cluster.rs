@@ -450,6 +450,7 @@ impl MockClusterState {
         NotLeader {
             leader: self.leader.map(|leader| format!("n{}", leader + 1)).unwrap_or_default(),
             endpoint,
+            is_quarantined: false,
         }
     }
 

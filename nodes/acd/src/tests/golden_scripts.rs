@@ -69,6 +69,32 @@ fn golden_scripts_match_their_recorded_output() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
+/// Resets the tenant after every line of every script, which covers all kinds of live state.
+#[test]
+fn reset_keeps_only_the_configuration_and_the_voicemails() {
+    let mut voicemails = 0;
+    for path in scripts() {
+        let text = fs::read_to_string(&path).expect("the stored data is readable");
+        let mut script = GoldenScriptRunner::new();
+        for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with([' ', '#'])) {
+            script.run_line(line);
+            let tenant = &script.tenant;
+            if tenant.cluster_version() < 14 {
+                continue;
+            }
+
+            let place = format!("{} after `{line}`", path.display());
+            let reset = crate::Tenant::reset(&tenant.save())
+                .unwrap_or_else(|error| panic!("{place}: {error}"));
+            assert_eq!(reset.documents, tenant.documents, "{place}");
+            assert_eq!(reset.list_voicemails(0), tenant.list_voicemails(0), "{place}");
+            assert!(reset.live_call_ids().is_empty(), "{place}");
+            voicemails += reset.list_voicemails(0).len();
+        }
+    }
+    assert!(voicemails > 0, "no script has left a voicemail");
+}
+
 /// Checks that the golden scripts give the same output whether the configuration is sent as
 /// incremental changes or replaced as a whole.
 #[test]

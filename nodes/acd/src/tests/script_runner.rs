@@ -44,7 +44,7 @@ use cluster_version::Feature;
 use script_syntax::*;
 
 pub(super) struct GoldenScriptRunner {
-    tenant: Tenant,
+    pub(super) tenant: Tenant,
     clock: u64,
     number: u64,
     version: u64,

@@ -1,7 +1,7 @@
 //! Implements `cordctl status`, which summarises the state of the whole cluster.
 
 use clap::Args;
-use proto::v1::{GetStatusRequest, HistoryExportStatus, Status};
+use proto::v1::{GetStatusRequest, HistoryExportStatus, QuarantinedTenant, Status};
 use serde::Serialize;
 
 use super::database_command::rewind_views::{RewindView, SuspensionView};
@@ -43,6 +43,9 @@ use crate::{
 ///   nodes' buffer that is waiting in `buffer_percent`, and the number of `refused_workers`, which
 ///   have another database. After the database has gone back in time, `rewinds` lists what was
 ///   `recovered` and `lost`, and `suspensions` the tenants that wait for `cordctl database resume`.
+///
+/// - `quarantined_tenants`: Present only if a tenant is quarantined. Each entry has the `tenant`,
+///   the `nodes` that have quarantined it and the `command` that panicked.
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
     /// Wait until the cluster can take calls: every shard (Raft group) has a leader and at
@@ -89,6 +92,29 @@ struct ClusterStatusView {
     has_no_worker: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     history: Option<HistoryView>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    quarantined_tenants: Vec<QuarantineView>,
+}
+
+#[derive(Serialize)]
+struct QuarantineView {
+    tenant: String,
+    nodes: Vec<String>,
+    command: String,
+}
+
+impl QuarantineView {
+    fn new(QuarantinedTenant { tenant, nodes, command }: QuarantinedTenant) -> Self {
+        Self { tenant, nodes, command }
+    }
+
+    fn summary(&self) -> String {
+        let Self { tenant, nodes, command } = self;
+        let nodes = nodes.join(", ");
+        format!(
+            "tenant {tenant} on {nodes} after a panic in {command}; run `cordctl tenant recover {tenant}`"
+        )
+    }
 }
 
 #[derive(Serialize)]
@@ -177,6 +203,11 @@ pub(super) async fn show(
         answered_by: status.answered_by,
         has_no_worker: status.has_no_worker,
         history: status.history.map(HistoryView::new),
+        quarantined_tenants: status
+            .quarantined_tenants
+            .into_iter()
+            .map(QuarantineView::new)
+            .collect(),
     };
     output.show(&view, |page| {
         let history =
@@ -211,7 +242,9 @@ pub(super) async fn show(
         ];
         let rewinds = view.history.iter().flat_map(HistoryView::rewind_lines);
         let rewinds = rewinds.map(|(label, text)| (label, text_cell(text)));
-        page.pairs(rows.into_iter().chain(history).chain(rewinds));
+        let quarantines =
+            view.quarantined_tenants.iter().map(|it| ("quarantined", text_cell(it.summary())));
+        page.pairs(rows.into_iter().chain(history).chain(rewinds).chain(quarantines));
         if view.history.as_ref().is_some_and(|history| history.refused_workers > 0) {
             page.pairs([("warning", text_cell(REFUSED_WORKER_WARNING))]);
         }

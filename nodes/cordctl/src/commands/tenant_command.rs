@@ -1,7 +1,9 @@
-//! Implements `cordctl tenant`, which lists tenants and moves them between shards.
+//! Implements `cordctl tenant`, which lists tenants, moves them between shards and recovers them.
 
 use clap::Subcommand;
-use proto::v1::{ClusterView, MoveTenantRequest, TenantRow, cluster_client::ClusterClient};
+use proto::v1::{
+    ClusterView, MoveTenantRequest, RecoverTenantRequest, TenantRow, cluster_client::ClusterClient,
+};
 use serde::Serialize;
 use tonic::transport::Channel;
 
@@ -49,13 +51,41 @@ pub(crate) enum TenantCommand {
         /// Options that make cordctl wait until the tenant has moved.
         wait: WaitOptions,
     },
+    /// Resume a tenant that was quarantined because one of its commands panicked.
+    ///
+    /// The command that panicked is rejected, and every replica continues from the same state. The
+    /// tenant keeps its calls unless you pass --end-calls or --reset. Use those options, in that
+    /// order, only if the tenant panics again.
+    ///
+    /// JSON output is an object with the `tenant`, the node whose state was used as the `source`,
+    /// and the `rejected_command`. Both are `null` if the tenant was not quarantined.
+    Recover {
+        /// Tenant name.
+        name: String,
+        /// Hang up all of the tenant's calls and cancel its callbacks. Their call detail records are
+        /// written, and agents stay logged in.
+        #[arg(long, conflicts_with = "reset")]
+        end_calls: bool,
+        /// Discard the tenant's calls without call detail records, and its agent states, phone
+        /// registrations and live statistics. The configuration and the voicemails are kept.
+        #[arg(long)]
+        reset: bool,
+    },
 }
 
 pub(crate) const EXAMPLES: &str = "\
 cordctl tenant list
 cordctl tenant move acme --to 3 --wait
 cordctl tenant move acme --own
+cordctl tenant recover acme                             # after `cordctl status` shows a quarantine
 ";
+
+#[derive(Serialize)]
+struct RecoveryView {
+    tenant: String,
+    source: Option<String>,
+    rejected_command: Option<String>,
+}
 
 #[derive(Serialize)]
 struct TenantView {
@@ -113,7 +143,37 @@ pub(super) async fn run(
             }
             show(&cluster_view, output)
         }
+        TenantCommand::Recover { name, end_calls, reset } => {
+            let request =
+                RecoverTenantRequest { tenant: name, end_calls, reset, by: current_user() };
+            recover(request, cluster, output).await
+        }
     }
+}
+
+async fn recover(
+    request: RecoverTenantRequest,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let tenant = request.tenant.clone();
+    let rpc = async |channel: &mut Channel, request| {
+        ClusterClient::new(channel.clone()).recover_tenant(request).await
+    };
+    let reply = cluster.send_to_service(&format!("tenant recover {tenant}"), request, rpc).await?;
+
+    let rejected_command = Some(reply.rejected_command).filter(|name| !name.is_empty());
+    let source = Some(reply.source).filter(|node| !node.is_empty());
+    let view = RecoveryView { tenant, source, rejected_command };
+    output.show(&view, |page| {
+        page.line(match &view.source {
+            Some(node) => format!("Tenant {} has resumed from the state of {node}.", view.tenant),
+            None => format!("Tenant {} is not quarantined, so nothing was changed.", view.tenant),
+        });
+        if let Some(command) = &view.rejected_command {
+            page.line(format!("The command {command} that panicked was rejected."));
+        }
+    })
 }
 
 fn find<'a>(cluster_view: &'a ClusterView, name: &str) -> Option<&'a TenantRow> {

@@ -2514,6 +2514,12 @@ export interface PullCall {
   by: string;
 }
 
+export interface QuarantinedTenant {
+  tenant: string;
+  nodes: string[];
+  command: string;
+}
+
 export interface Question {
   prompt?: Speech;
   wait_seconds: number;
@@ -3488,6 +3494,7 @@ export interface Status {
   answered_by: string;
   has_no_worker: boolean;
   history?: HistoryExportStatus;
+  quarantined_tenants: QuarantinedTenant[];
 }
 
 export interface StatusFrame {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use cluster::{PeerMessage, RaftWriteBatch};
-use proto::v1::{Ask, Outcome, Record, Rejection, RejectionCode, WatchReply};
+use proto::v1::{Ask, Outcome, Quarantine, Record, Rejection, RejectionCode, WatchReply};
 
 /// Identifies a client's open gRPC Submit stream, on which it sends commands.
 pub type SubmitStreamKey = u64;
@@ -44,6 +44,8 @@ pub struct ShardIoEffects {
     pub external_requests: Vec<(u32, Ask)>,
     /// IVR steps to log because they could not read a variable aloud, each with its tenant number.
     pub speech_errors: Vec<(u32, acd::SpeechError)>,
+    /// The tenants that were quarantined because a command panicked, so that an error can be logged.
+    pub quarantines: Vec<(u32, Quarantine)>,
     /// The IDs and results of the proposals that were applied to the cluster directory (shard 0).
     pub directory_outcomes: Vec<(u64, Result<(), Rejection>)>,
     /// Whether the replicated cluster directory (shard 0) has changed.

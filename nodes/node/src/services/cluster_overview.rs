@@ -1,9 +1,11 @@
 //! Collects an overview of the cluster: each node's own status, and then each tenant's totals from
 //! its leader.
 
+use std::collections::BTreeMap;
+
 use proto::v1::{
-    GatewayInfo, HistoryExportStatus, NodeDescription, NodeInfo, ShardInfo, Status as Overview,
-    TenantRow, Totals, TotalsRequest, ask_reply, ask_request::About,
+    GatewayInfo, HistoryExportStatus, NodeDescription, NodeInfo, QuarantinedTenant, ShardInfo,
+    Status as Overview, TenantRow, Totals, TotalsRequest, ask_reply, ask_request::About,
 };
 use tonic::Status;
 
@@ -25,6 +27,9 @@ pub(super) struct ClusterOverview {
     /// queried the shard leaders.
     pub(super) gateways: Vec<GatewayInfo>,
     pub(super) tenants: Vec<(TenantRow, Totals)>,
+    /// The quarantined tenants by number. `add_tenant_overview` names those that are in scope, and
+    /// moves them to `status`.
+    quarantined: BTreeMap<u32, QuarantinedTenant>,
 }
 
 impl ClusterOverview {
@@ -53,6 +58,7 @@ impl ClusterQuerier {
         });
         let nodes: Vec<NodeInfo> = nodes.collect();
         let history = export_status(&described);
+        let quarantined = quarantined_tenants(&described);
         let shards =
             merge_shard_info(described.into_iter().filter_map(|(_, description)| description));
         let status = Overview {
@@ -65,7 +71,7 @@ impl ClusterQuerier {
             history,
             ..Overview::default()
         };
-        ClusterOverview { status, nodes, shards, ..ClusterOverview::default() }
+        ClusterOverview { status, nodes, shards, quarantined, ..ClusterOverview::default() }
     }
 
     /// Adds the gateways and the call and agent totals of the tenants in `scope`. Only the tenants'
@@ -88,6 +94,10 @@ impl ClusterQuerier {
         status.gateways_up = count(gateways.iter().filter(|gateway| gateway.up).count());
         status.gateways_total = count(gateways.len());
         for (row, totals) in directory.tenants.into_iter().zip(totals) {
+            if let Some(quarantined) = overview.quarantined.remove(&row.number) {
+                let tenant = row.name.clone();
+                status.quarantined_tenants.push(QuarantinedTenant { tenant, ..quarantined });
+            }
             let ask_reply::About::Totals(totals) = totals else { continue };
             status.calls_waiting += totals.calls_waiting;
             status.calls_talking += totals.calls_talking;
@@ -131,6 +141,24 @@ fn export_status(nodes: &[(u64, Option<NodeDescription>)]) -> Option<HistoryExpo
         status.error = format!("{} does not use the history database yet", node_id(number));
     }
     Some(status)
+}
+
+/// Merges the nodes' quarantines into one row per tenant.
+fn quarantined_tenants(
+    nodes: &[(u64, Option<NodeDescription>)],
+) -> BTreeMap<u32, QuarantinedTenant> {
+    let mut tenants: BTreeMap<u32, QuarantinedTenant> = BTreeMap::new();
+    for (number, node) in nodes {
+        for replica in node.iter().flat_map(|node| &node.quarantines) {
+            let row = tenants.entry(replica.tenant).or_default();
+            row.nodes.push(node_id(*number));
+            if let Some(quarantine) = replica.quarantine.as_ref().filter(|_| row.command.is_empty())
+            {
+                row.command.clone_from(&quarantine.command);
+            }
+        }
+    }
+    tenants
 }
 
 fn count(number: usize) -> u32 {

@@ -4,6 +4,7 @@
 //! on that node carries them out.
 
 mod move_tenant;
+mod recover_tenant;
 
 use std::{sync::Arc, time::Duration};
 
@@ -11,14 +12,17 @@ use cluster::replica_placement::PlacementLimits;
 use proto::v1::{
     AddShardsRequest, ChangeNodeRequest, ClusterView, CreateShard, DetachDatabaseReply,
     DetachDatabaseRequest, GetClusterRequest, MoveLeadRequest, MoveTenantRequest, NodeWish,
-    NotLeader, RaiseRules, RaiseRulesRequest, Rejection, RejectionCode, SetNode, SteerRequest,
-    TransferLead, cluster_client::ClusterClient, cluster_server, directory_entry::Kind,
-    steer_request::What, steward_client::StewardClient,
+    NotLeader, RaiseRules, RaiseRulesRequest, RecoverTenantReply, RecoverTenantRequest, Rejection,
+    RejectionCode, SetNode, SteerRequest, TransferLead, cluster_client::ClusterClient,
+    cluster_server, directory_entry::Kind, steer_request::What, steward_client::StewardClient,
 };
 use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
 
-use super::grpc_errors::{not_found_status, rejection_status, unavailable_status};
+use super::{
+    cluster_querier::ClusterQuerier,
+    grpc_errors::{not_found_status, rejection_status, unavailable_status},
+};
 use crate::{
     cluster_members::{ClusterMembers, node_id, node_number},
     directory::Directory,
@@ -119,6 +123,15 @@ impl cluster_server::Cluster for ClusterService {
         self.shards
             .run_at_directory_leader(request, ELECTION_WAIT, local, there!(move_tenant))
             .await
+    }
+
+    async fn recover_tenant(
+        &self,
+        mut request: Request<RecoverTenantRequest>,
+    ) -> Result<Response<RecoverTenantReply>, Status> {
+        request.get_mut().by = requester_name(&request, &request.get_ref().by);
+        let querier = ClusterQuerier { shards: self.shards.clone(), members: self.members.clone() };
+        Box::pin(recover_tenant::run(&querier, request.into_inner())).await.map(Response::new)
     }
 
     async fn detach_database(

@@ -12,6 +12,9 @@ pub(super) fn not_found_status(what: &str, name: &str, list: &str) -> Status {
 }
 
 pub(super) fn unavailable_status(error: &ShardUnavailable) -> Status {
+    if error.detail == crate::shard_router::QUARANTINED {
+        return Status::failed_precondition(&error.detail);
+    }
     Status::unavailable(format!("{error}; run `cordctl shard list` to check the shard leaders"))
 }
 

@@ -5,8 +5,8 @@ use std::{pin::Pin, sync::Arc, time::Duration};
 
 use futures::{Stream, TryStreamExt as _, stream};
 use proto::v1::{
-    FetchTenantRequest, ListCallsRequest, NotLeader, TenancyReply, TenancyRequest, TenantPiece,
-    tenancy_client::TenancyClient,
+    Batch, FetchTenantRequest, ListCallsRequest, NotLeader, TenancyReply, TenancyRequest,
+    TenantPiece, tenancy_client::TenancyClient,
 };
 use tokio::{sync::oneshot, time::timeout};
 use tonic::Status;
@@ -30,7 +30,7 @@ pub(crate) type TenantChunkStream = Pin<Box<dyn Stream<Item = Result<TenantPiece
 #[derive(Clone)]
 pub struct TenantTransferHandler {
     owners: ShardActorMap,
-    queries: LocalReplicaQueries,
+    pub(super) queries: LocalReplicaQueries,
 }
 
 impl TenantTransferHandler {
@@ -50,15 +50,7 @@ impl TenantTransferHandler {
     pub async fn change(&self, request: TenancyRequest) -> Result<TenancyReply, NotLeader> {
         let TenancyRequest { shard, tenant, change } = request;
         if let Some(change) = change {
-            let batch = tenant_move_protocol::entry(tenant, change);
-            let (done, applied) = oneshot::channel();
-            let owner = self.owners.of(shard).ok_or_else(NotLeader::default)?;
-            owner
-                .try_send(ProposeTenantPlacement { shard, batch, done })
-                .map_err(|_| NotLeader::default())?;
-            if let Ok(Ok(Err(leader))) = timeout(APPLY_TIMEOUT, applied).await {
-                return Err(leader);
-            }
+            self.propose(shard, tenant_move_protocol::entry(tenant, change)).await?;
         }
         let status = self.queries.read_as_leader(shard, move |core| {
             core.tenants(shard).map(|tenants| tenants.status(tenant))
@@ -92,17 +84,36 @@ impl TenantTransferHandler {
             );
             return Ok(Box::pin(stream::iter([Err(status)])));
         };
-        // Return before the state is serialized. For a large tenant that takes longer than the
-        // requester waits for a leader, and each of its retries would start the work again.
-        let saved = tokio::task::spawn_blocking(move || {
-            let calls = state.view_at(0).calls(&ListCallsRequest::default()).len();
-            tenant_move_protocol::chunks(state.save(), calls as u64, offset, CHUNK_BYTES)
-        });
-        let chunks = stream::once(saved)
-            .map_ok(|chunks| stream::iter(chunks.map(Ok::<_, Status>)))
-            .map_err(|_| Status::internal("cannot serialize the tenant; see the node's log"));
-        Ok(Box::pin(chunks.try_flatten()))
+        Ok(stream_state(state, offset))
     }
+
+    /// Proposes a step of a move or recovery, and waits briefly for the shard to apply it.
+    pub(super) async fn propose(&self, shard: u32, batch: Batch) -> Result<(), NotLeader> {
+        let (done, applied) = oneshot::channel();
+        let owner = self.owners.of(shard).ok_or_else(NotLeader::default)?;
+        owner
+            .try_send(ProposeTenantPlacement { shard, batch, done })
+            .map_err(|_| NotLeader::default())?;
+        match timeout(APPLY_TIMEOUT, applied).await {
+            Ok(Ok(Err(leader))) => Err(leader),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Streams a tenant's serialized state from `offset`.
+///
+/// It returns before the state is serialized. For a large tenant that takes longer than the
+/// requester waits for a leader, and each of its retries would start the work again.
+pub(super) fn stream_state(state: Arc<acd::Tenant>, offset: u64) -> TenantChunkStream {
+    let saved = tokio::task::spawn_blocking(move || {
+        let calls = state.view_at(0).calls(&ListCallsRequest::default()).len();
+        tenant_move_protocol::chunks(state.save(), calls as u64, offset, CHUNK_BYTES)
+    });
+    let chunks = stream::once(saved)
+        .map_ok(|chunks| stream::iter(chunks.map(Ok::<_, Status>)))
+        .map_err(|_| Status::internal("cannot serialize the tenant; see the node's log"));
+    Box::pin(chunks.try_flatten())
 }
 
 impl ShardRouter {
@@ -164,7 +175,11 @@ impl ShardRouter {
         self.retry_at_leader(request.shard, wait, ATTEMPT_TIMEOUT, attempt).await
     }
 
-    fn tenancy_client(&self, endpoint: &str) -> TenancyClient<tonic::transport::Channel> {
+    /// Returns a client for the `Tenancy` service of one node.
+    pub(crate) fn tenancy_client(
+        &self,
+        endpoint: &str,
+    ) -> TenancyClient<tonic::transport::Channel> {
         TenancyClient::new(self.channels.channel(endpoint))
     }
 }

@@ -1,8 +1,8 @@
 //! Applies a batch of logged commands to one tenant and collects the results.
 
 use proto::v1::{
-    Accepted, AdvanceClock, Ask, Batch, Logged, Order, Record, Rejection, SetRules, command::Kind,
-    record,
+    Accepted, AdvanceClock, Ask, Batch, CommandId, Logged, Order, Quarantine, Record, Rejection,
+    SetRules, command::Kind, record,
 };
 
 use super::TenantHostingChange;
@@ -13,8 +13,8 @@ use crate::acd_proto_conversion;
 pub struct TenantBatchOutput {
     /// The tenant number.
     pub tenant: u32,
-    /// Set if the entry was a step in creating or moving the tenant, rather than a batch of
-    /// commands.
+    /// Set if the entry was a step in creating, moving or recovering the tenant, or if it
+    /// caused a quarantine.
     pub placement_change: Option<TenantHostingChange>,
     /// The sender, number and outcome of each command, in order.
     pub outcomes: Vec<((u64, u64), Result<Accepted, Rejection>)>,
@@ -28,28 +28,72 @@ pub struct TenantBatchOutput {
     pub external_requests: Vec<Ask>,
     /// The IVR steps that could not read a variable aloud.
     pub speech_errors: Vec<acd::SpeechError>,
+    /// Set if a command of the entry panicked. None of the entry's commands took effect.
+    pub quarantine: Option<Quarantine>,
 }
 
-/// Applies the commands of one entry to a tenant.
-pub(super) fn apply_batch(tenant: &mut acd::Tenant, batch: Batch) -> TenantBatchOutput {
+impl TenantBatchOutput {
+    pub(super) fn of_placement(change: TenantHostingChange) -> Self {
+        Self { placement_change: Some(change), ..Self::default() }
+    }
+}
+
+/// The command that is being applied, which is blamed for a panic.
+#[derive(Debug, Default)]
+pub(super) struct RunningCommand {
+    pub(super) name: &'static str,
+    pub(super) id: Option<CommandId>,
+}
+
+/// Panics if the Raft log requires a newer cluster version than this release supports. Merely
+/// rejecting the command would make this replica diverge from upgraded replicas, which accept it.
+pub(super) fn assert_supported_version(batch: &Batch) {
+    for logged in &batch.commands {
+        let kind = logged.command.as_ref().and_then(|command| command.kind.as_ref());
+        if let Some(&Kind::SetRules(SetRules { version })) = kind {
+            assert!(
+                version <= acd::LATEST_VERSION,
+                "the log requires cluster version {version}, but this release supports only up to {}; upgrade this node",
+                acd::LATEST_VERSION
+            );
+        }
+    }
+}
+
+/// Applies the commands of one entry to a tenant, and keeps `running` up to date.
+pub(super) fn apply_batch(
+    tenant: &mut acd::Tenant,
+    batch: Batch,
+    running: &mut RunningCommand,
+) -> TenantBatchOutput {
     let mut out = acd::StateMachineOutput::default();
     let mut outcomes = Vec::with_capacity(batch.commands.len());
     // An empty batch only advances the clock.
     if batch.commands.is_empty() {
         let (id, command) = (acd::CommandId::default(), Kind::AdvanceClock(AdvanceClock {}));
+        *running = RunningCommand { name: command.field(), id: None };
         let clock =
             acd::CommandEntry { at: batch.at_ms, id, acknowledged_below: 0, trace: None, command };
         tenant.apply(clock, &mut out).expect("the clock may always advance");
+        #[cfg(any(test, debug_assertions))]
+        super::injected_panic::after_command(running.name, tenant);
     }
     for logged in batch.commands {
         let id = logged.id.as_ref().map_or((0, 0), |id| (id.sender, id.number));
-        let import = match logged.command.as_ref().and_then(|command| command.kind.as_ref()) {
+        let kind = logged.command.as_ref().and_then(|command| command.kind.as_ref());
+        *running = RunningCommand { name: kind.map_or("", Kind::field), id: logged.id };
+        let import = match kind {
             Some(Kind::ImportStatistics(import)) => {
                 Some((import.clone(), tenant.imported_statistics()))
             }
             _ => None,
         };
-        outcomes.push((id, apply_one(tenant, batch.at_ms, logged, &mut out)));
+        let outcome = apply_one(tenant, batch.at_ms, logged, &mut out);
+        #[cfg(any(test, debug_assertions))]
+        if outcome.is_ok() {
+            super::injected_panic::after_command(running.name, tenant);
+        }
+        outcomes.push((id, outcome));
         if let Some((import, _)) =
             import.filter(|(_, before)| tenant.imported_statistics() != *before)
         {
@@ -76,6 +120,7 @@ pub(super) fn apply_batch(tenant: &mut acd::Tenant, batch: Batch) -> TenantBatch
         records: out.records,
         external_requests: out.requests,
         speech_errors: out.speech_errors,
+        quarantine: None,
     }
 }
 
@@ -87,16 +132,6 @@ fn apply_one(
 ) -> Result<Accepted, Rejection> {
     let entry =
         acd_proto_conversion::entry(at_ms, logged).map_err(acd_proto_conversion::rejection)?;
-    if let Kind::SetRules(SetRules { version }) = entry.command {
-        // Panic if the Raft log requires a newer cluster version than this release supports. Merely
-        // rejecting the command would make this replica diverge from upgraded replicas, which
-        // accept it.
-        assert!(
-            version <= acd::LATEST_VERSION,
-            "the log requires cluster version {version}, but this release supports only up to {}; upgrade this node",
-            acd::LATEST_VERSION
-        );
-    }
     let registering = match &entry.command {
         Kind::RegisterContact(request) => Some(request.agent.clone()),
         _ => None,

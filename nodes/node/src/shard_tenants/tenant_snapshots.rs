@@ -11,7 +11,10 @@ use cluster::SnapshotRestoreError;
 use prost::Message as _;
 use proto::v1::{TenantState, TenantsSnapshot};
 
-use super::{HostedTenant, HostedTenantState, ShardTenants, decode_arrived, restore_error};
+use super::{
+    HostedTenant, HostedTenantState, RecoveryState, ShardTenants, decode_arrived, restore_error,
+    rollback_journal::{RollbackJournal, SalvagedTenant},
+};
 
 /// The marker at the start of a multi-tenant snapshot.
 const MULTI_TENANT_MARKER: &[u8; 4] = b"CBT1";
@@ -56,23 +59,29 @@ enum SnapshotStateSource {
 impl ShardTenants {
     pub(crate) fn begin_save(&mut self) {
         if self.is_single_tenant()
-            && let Some(own) = self.own_tenant()
+            && let Some((own, journal)) = self.own_tenant()
         {
             own.begin_save();
+            journal.begin_checkpoint();
             self.saving = Some(SnapshotInProgress::SingleTenant);
             return;
         }
         let mut parts = Vec::with_capacity(self.hosted.len());
-        for (&tenant, HostedTenant { name, move_id, state }) in &mut self.hosted {
+        for (&tenant, hosted) in &mut self.hosted {
+            let HostedTenant { name, move_id, state, quarantine, recovery, journal } = hosted;
             let row = TenantState {
                 tenant,
                 r#move: *move_id,
                 name: name.clone(),
+                quarantine: quarantine.clone(),
+                recovery: recovery.number,
+                recovery_state: recovery.received.clone(),
                 ..TenantState::default()
             };
             parts.push(match state {
                 HostedTenantState::Active(running) => {
                     running.begin_save();
+                    journal.begin_checkpoint();
                     TenantSnapshotPart { row, source: SnapshotStateSource::ActiveTenant }
                 }
                 HostedTenantState::Frozen(state) => TenantSnapshotPart {
@@ -104,11 +113,11 @@ impl ShardTenants {
     pub(crate) fn save_slice(&mut self) -> Option<Vec<u8>> {
         match self.saving.as_mut()? {
             SnapshotInProgress::SingleTenant => {
-                let saved = self.own_tenant()?.save_slice(ROWS_PER_SLICE);
-                if saved.is_some() {
-                    self.saving = None;
-                }
-                saved
+                let (own, journal) = self.own_tenant()?;
+                let saved = own.save_slice(ROWS_PER_SLICE)?;
+                journal.finish_checkpoint(&saved);
+                self.saving = None;
+                Some(saved)
             }
             SnapshotInProgress::MultiTenant { parts, done } => {
                 let mut bytes = 0;
@@ -162,9 +171,9 @@ impl ShardTenants {
                 let state = HostedTenantState::Active(Box::new(
                     acd::Tenant::restore(data).map_err(restore_error)?,
                 ));
-                tenants
-                    .hosted
-                    .insert(self.shard, HostedTenant { state, ..HostedTenant::new_active() });
+                let journal = RollbackJournal::starting_at(data.to_vec());
+                let hosted = HostedTenant { journal, ..HostedTenant::new(String::new(), 0, state) };
+                tenants.hosted.insert(self.shard, hosted);
             }
             Some(data) => {
                 let snapshot = TenantsSnapshot::decode(data).map_err(restore_error)?;
@@ -184,14 +193,17 @@ impl ShardTenants {
             tenant == self.shard
                 && hosted_tenant.name.is_empty()
                 && hosted_tenant.move_id == 0
+                && hosted_tenant.quarantine.is_none()
+                && hosted_tenant.recovery.number == 0
                 && matches!(hosted_tenant.state, HostedTenantState::Active(_))
         };
         self.hosted.len() == 1 && self.hosted.iter().all(own)
     }
 
-    fn own_tenant(&mut self) -> Option<&mut acd::Tenant> {
-        match &mut self.hosted.get_mut(&self.shard)?.state {
-            HostedTenantState::Active(running) => Some(running),
+    fn own_tenant(&mut self) -> Option<(&mut acd::Tenant, &mut RollbackJournal)> {
+        let HostedTenant { state, journal, .. } = self.hosted.get_mut(&self.shard)?;
+        match state {
+            HostedTenantState::Active(running) => Some((running, journal)),
             HostedTenantState::Arriving { .. }
             | HostedTenantState::Arrived { .. }
             | HostedTenantState::Frozen(_)
@@ -209,11 +221,14 @@ impl TenantSnapshotPart {
             (SnapshotStateSource::FrozenTenant(state), _) => Some(state.save()),
             (
                 SnapshotStateSource::ActiveTenant,
-                Some(HostedTenant { state: HostedTenantState::Active(running), .. }),
+                Some(HostedTenant { state: HostedTenantState::Active(running), journal, .. }),
             ) => {
                 // Serialize up to two slices of the tenant. Even a small tenant needs two, one for
                 // its agents and one for its calls, and can thus finish in a single call.
-                running.save_slice(ROWS_PER_SLICE).or_else(|| running.save_slice(ROWS_PER_SLICE))
+                running
+                    .save_slice(ROWS_PER_SLICE)
+                    .or_else(|| running.save_slice(ROWS_PER_SLICE))
+                    .inspect(|saved| journal.finish_checkpoint(saved))
             }
             // This arm is unreachable, because `finish_save_of` writes a tenant to the snapshot
             // before the tenant is deactivated.
@@ -233,8 +248,12 @@ fn restore_tenant(row: TenantState) -> Result<HostedTenant, SnapshotRestoreError
         arriving_total: total,
         gone,
         name,
+        mut quarantine,
+        recovery,
+        recovery_state,
         ..
     } = row;
+    let mut journal = RollbackJournal::default();
     let state = if gone {
         HostedTenantState::Gone
     } else if total > 0 && bytes.len() as u64 == total {
@@ -243,12 +262,21 @@ fn restore_tenant(row: TenantState) -> Result<HostedTenant, SnapshotRestoreError
     } else if total > 0 {
         HostedTenantState::Arriving { total, bytes }
     } else {
-        let state = acd::Tenant::restore(&bytes).map_err(restore_error)?;
+        let state = match &mut quarantine {
+            None => acd::Tenant::restore(&bytes).map_err(restore_error)?,
+            Some(quarantine) => {
+                let salvaged = SalvagedTenant::restore(&bytes).map_err(restore_error)?;
+                quarantine.is_damaged |= salvaged.is_damaged;
+                salvaged.tenant
+            }
+        };
+        journal = RollbackJournal::starting_at(bytes);
         if is_frozen {
             HostedTenantState::Frozen(Arc::new(state))
         } else {
             HostedTenantState::Active(Box::new(state))
         }
     };
-    Ok(HostedTenant { name, move_id, state })
+    let recovery = RecoveryState { number: recovery, received: recovery_state };
+    Ok(HostedTenant { name, move_id, state, quarantine, recovery, journal })
 }

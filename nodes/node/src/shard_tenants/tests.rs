@@ -6,9 +6,19 @@ use proto::v1::{
 
 use super::*;
 
+mod quarantine;
+
 const SOURCE_SHARD: u32 = 1;
 const TARGET_SHARD: u32 = 2;
 const TENANT: u32 = FIRST_INSTALLED_TENANT;
+
+impl ShardTenants {
+    /// Applies an entry whose log index does not matter.
+    #[expect(clippy::needless_pass_by_value, reason = "an entry is applied once")]
+    fn apply(&mut self, batch: Batch) -> TenantBatchOutput {
+        self.apply_entry(1, &batch.encode_to_vec())
+    }
+}
 
 fn batch(tenant: u32, at_ms: u64, number: u64, kind: Kind) -> Batch {
     let id = Some(CommandId { sender: 3, number });

@@ -174,7 +174,7 @@ const USER_ROLES: [AccessRole; 6] = [
 
 /// Maps each row of the permission table in docs/security.md to the gRPC methods that it covers. A
 /// row is identified by its first words.
-const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 43] = [
+const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 44] = [
     ("Use their own desk session", &["Desk/GetSession", "Desk/EndSession", "Desk/WatchDesk"]),
     (
         "View cluster status",
@@ -350,6 +350,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 43] = [
             "HistoryDatabase/GetContents",
         ],
     ),
+    ("Recover a quarantined tenant", &["Cluster/RecoverTenant"]),
     ("Change their own [password]", &["Desk/ChangePassword", "Desk/GetPasswordStatus"]),
     ("Reset a user's password", &["Desk/SetPassword"]),
     ("Reset a user's SSO binding", &["Desk/ResetSso"]),

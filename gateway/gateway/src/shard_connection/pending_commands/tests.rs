@@ -87,8 +87,11 @@ fn leader_change_resends_pending_commands_with_the_same_ids() {
     }
     let first = pending.next_batch(100).unwrap();
     assert!(matches!(pending.on_outcome(101, accepted(2)), CommandReplyAction::Final(..)));
-    let not_leader =
-        OutcomeResult::NotLeader(NotLeader { leader: "n2".into(), endpoint: "n2:1".into() });
+    let not_leader = OutcomeResult::NotLeader(NotLeader {
+        leader: "n2".into(),
+        endpoint: "n2:1".into(),
+        is_quarantined: false,
+    });
     assert!(
         matches!(pending.on_outcome(101, outcome(3, not_leader)), CommandReplyAction::NotLeader(n) if n.endpoint == "n2:1")
     );

@@ -127,6 +127,12 @@ impl Cluster for FakeNode {
     async fn move_tenant(&self, _: Request<MoveTenantRequest>) -> RpcResult<ClusterView> {
         Ok(Response::new(self.view().await))
     }
+    async fn recover_tenant(
+        &self,
+        _: Request<RecoverTenantRequest>,
+    ) -> RpcResult<RecoverTenantReply> {
+        Ok(Response::new(RecoverTenantReply::default()))
+    }
     async fn detach_database(
         &self,
         _: Request<proto::v1::DetachDatabaseRequest>,

@@ -124,6 +124,7 @@ impl Admin for FakeNode {
             answered_by: "n1".to_owned(),
             has_no_worker: false,
             history: None,
+            quarantined_tenants: Vec::new(),
         }))
     }
     async fn list_nodes(&self, _: Request<ListNodesRequest>) -> RpcResult<NodeList> {

@@ -1,0 +1,58 @@
+//! Builds a tenant from the parts of a snapshot that must outlive its live state. It is the last
+//! resort for a quarantined tenant, and so accepts a snapshot that violates the invariants.
+
+use prost::Message as _;
+
+use super::tenant_snapshot_format::SavedTenant;
+use super::{Corrupt, TenantRestoreError};
+use crate::calls::CallStore;
+use crate::campaigns::CampaignStore;
+use crate::command_dispatch::{CommandEntry, CommandId, configuration};
+use crate::rng::Rng;
+use crate::slab_table::SlabTable;
+use crate::state_machine_output::StateMachineOutput;
+use crate::tenant_state_machine::Tenant;
+use crate::voicemail::voicemail_snapshot_format::restore_store;
+
+impl Tenant {
+    /// Restores only the configuration, the stored voicemails and the campaign state that prevents
+    /// repeated calls. Calls, registrations, agent states and statistics start afresh.
+    ///
+    /// # Errors
+    /// Fails if the bytes cannot be decoded, or if one of the kept parts is invalid.
+    pub fn reset(bytes: &[u8]) -> Result<Self, TenantRestoreError> {
+        let saved = SavedTenant::decode(bytes)
+            .map_err(|error| TenantRestoreError::Decode(error.to_string()))?;
+
+        // The counters continue, because gateways and workers still know their earlier values.
+        let mut tenant = Tenant::new();
+        tenant.cluster_version = saved.cluster_version;
+        tenant.sequence = saved.sequence;
+        tenant.last_request_id = saved.last_request_id;
+        tenant.rng = Rng(saved.rng);
+        tenant.calls = CallStore::restore(SlabTable::default(), saved.revision);
+        tenant.campaigns =
+            CampaignStore::restore(saved.campaigns.unwrap_or_default(), &tenant.calls)?;
+
+        let documents = saved.documents_proto.into_iter().filter_map(|document| document.kind);
+        let configure = CommandEntry {
+            at: saved.now,
+            id: CommandId::default(),
+            acknowledged_below: 0,
+            trace: None,
+            command: configuration(saved.config_version, documents.collect()),
+        };
+        tenant
+            .apply(configure, &mut StateMachineOutput::default())
+            .map_err(|_| Corrupt("invalid configuration documents"))?;
+
+        // Drafts and playback sessions belong to calls.
+        let mut voicemail = saved.voicemail.unwrap_or_default();
+        voicemail.drafts.clear();
+        voicemail.playbacks.clear();
+        tenant.voicemail = restore_store(voicemail)?;
+
+        // A restore sets the voicemail timer and checks the invariants.
+        Tenant::restore(&tenant.save())
+    }
+}
