@@ -423,6 +423,7 @@ tests:
       - { series: 'cordboard_gateway_recording_spool_limit_bytes{instance="h"}', values: '0+0x80' }
       - { series: 'cordboard_gateway_recordings_without_store_total{instance="h"}', values: '0+0x9 1+1x70' }
       - { series: 'cordboard_worker_recording_damaged_objects_total{instance="w"}', values: '0+0x29 1+0x50' }
+      - { series: 'cordboard_node_recording_spools_abandoned_total{instance="a"}', values: '0+0x9 1+0x70' }
       - { series: 'cordboard_node_recording_delay_seconds{instance="a"}', values: '4+0x9 0+60x70' }
       - { series: 'cordboard_node_transcript_delay_seconds{instance="a"}', values: '4+0x9 0+60x70' }
       - { series: 'cordboard_node_recording_keys_unavailable{instance="a"}', values: '0+0x9 1+0x70' }
@@ -434,6 +435,11 @@ tests:
         eval_time: 15m
         exp_alerts:
           - { exp_labels: { severity: warning, instance: g }, exp_annotations: { summary: "The recording spool of gateway g is 50% full: check the recording store", runbook_url: "docs/alerts.md#cordboardrecordingspoolfilling" } }
+      - { alertname: CordboardRecordingSpoolAbandoned, eval_time: 9m }
+      - alertname: CordboardRecordingSpoolAbandoned
+        eval_time: 11m
+        exp_alerts:
+          - { exp_labels: { severity: critical }, exp_annotations: { summary: "A gateway has stopped with recorded audio that is not in the recording store", runbook_url: "docs/alerts.md#cordboardrecordingspoolabandoned" } }
       - { alertname: CordboardRecordingAudioDropped, eval_time: 20m }
       - alertname: CordboardRecordingAudioDropped
         eval_time: 22m

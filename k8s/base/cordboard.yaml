@@ -467,7 +467,7 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
-      # On SIGTERM a gateway hands its calls to other gateways, so the grace period must be longer than --drain-ms.
+      # On SIGTERM a gateway hands over its calls and uploads its spool, so the grace period must exceed --drain-ms.
       terminationGracePeriodSeconds: 75
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet

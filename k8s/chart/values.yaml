@@ -242,8 +242,16 @@ recording:
   # Each gateway's buffer for encrypted audio during an outage of the store.
   spool:
     sizeMiB: 1024
-    # A volume source, such as { persistentVolumeClaim: { claimName: NAME } }, in which each gateway uses its own folder.
-    # The default is an emptyDir, which survives a restart of the container but not the deletion of the pod.
+    # Gives each gateway its own PersistentVolumeClaim, which is recommended. Without it or `volume`, the spool is an
+    # emptyDir, and a pod that is deleted while the store is down loses its audio. To change these values in an existing
+    # release, see "Call recording spool" in docs/kubernetes.md.
+    persistence:
+      enabled: false
+      # If empty, the size is twice sizeMiB.
+      size: ""
+      # If empty, the default StorageClass is used.
+      class: ""
+    # Another volume source, such as { hostPath: { path: PATH } }, in which each gateway uses its own folder.
     volume: {}
 
 # SMTP server for voicemail and reports by e-mail. A flag in nodes.flags or workers.flags overrides these values.

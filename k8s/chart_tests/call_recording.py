@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from .history_database import POSTGRES, SQLITE, mounted_volume, variables
-from .rendering import Values, arguments, pods, render
+from .rendering import Values, arguments, of_kind, pods, render
 
 STORE = "s3://recordings/cordboard"
 RECORDING: Values = {
@@ -49,9 +49,29 @@ def spool_problems() -> Iterator[str]:
             yield "the gateways need the store's credentials"
 
 
+def persistent_spool(size_mib: int = 2048, **settings: str) -> Values:
+    """Return values that give each gateway a claim for its spool."""
+    spool = {"sizeMiB": size_mib, "persistence": {"enabled": True, **settings}}
+    return SQLITE | {"recording": RECORDING | {"spool": spool}}
+
+
+def spool_claim_problems() -> Iterator[str]:
+    """Check that a persistent spool is on a claim of the gateway's own."""
+    spec = of_kind(render(persistent_spool(2048, **{"class": "fast"})), "StatefulSet")["cordboard-gateway"]["spec"]
+    [claim], pod = spec["volumeClaimTemplates"], spec["template"]["spec"]
+    if (claim["spec"]["storageClassName"], claim["spec"]["resources"]["requests"]["storage"]) != ("fast", "4096Mi"):
+        yield "the spool's claim must have the chosen class, and twice the spool's size"
+    name = claim["metadata"]["name"]
+    if {"name": name, "mountPath": "/recording-spool"} not in pod["containers"][0]["volumeMounts"]:
+        yield "the gateways must mount the spool's claim"
+    if any(volume["name"] == name for volume in pod["volumes"]):
+        yield "a persistent spool must have no other volume"
+
+
 def problems() -> Iterator[str]:
     """Describe each `recording` value that does not have its effect."""
     yield from master_key_problems(WITH_SQLITE, "worker")
     yield from master_key_problems(POSTGRES, "node")
     yield from master_key_problems(POSTGRES | {"workers": {"replicas": 2}}, "worker")
     yield from spool_problems()
+    yield from spool_claim_problems()

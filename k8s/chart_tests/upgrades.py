@@ -5,6 +5,7 @@ from pathlib import Path
 
 import helm_python as helm
 
+from .call_recording import WITH_SQLITE, persistent_spool
 from .rendering import Object, Values, arguments, of_kind, pods, render
 
 PREVIOUS_VALUES = Path(__file__).parent / "previous-values.yaml"
@@ -31,6 +32,11 @@ UPGRADES: list[tuple[Values, Values, str | None]] = [
     ({}, {"cluster": "other"}, "from cordboard to other"),
     ({}, storage(size="20G"), "cannot shrink"),
     ({}, {"nodes": {"storage": {"class": "fast"}}}, "nodes.storage.class"),
+    (WITH_SQLITE, WITH_SQLITE, None),
+    (persistent_spool(size="4Gi"), persistent_spool(), None),
+    (WITH_SQLITE, persistent_spool(), "--cascade=orphan"),
+    (persistent_spool(), WITH_SQLITE, "--cascade=orphan"),
+    (persistent_spool(), persistent_spool(size="8Gi"), "--cascade=orphan"),
     (load_balancer(), load_balancer(), None),
     (load_balancer(), load_balancer(layout="single"), "delete the Service cordboard-sip-udp"),
     (load_balancer(layout="single"), load_balancer(), "delete the Service cordboard-sip "),

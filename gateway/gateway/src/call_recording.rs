@@ -4,15 +4,17 @@
 //! thread in `recording_loop` collects its audio from the media plane. `chunk_builder` cuts the audio
 //! into chunks, `chunk_queue` encrypts them, and `uploader` writes them to the store or, if that
 //! fails, to the `spool` on disk. Neither a SIP worker nor a media thread ever waits for any of this.
+//! `spool_reporter` tells the nodes how much the spool holds.
 
 mod chunk_builder;
 mod chunk_queue;
 mod log_throttle;
 mod recording_loop;
 mod spool;
+mod spool_reporter;
 mod uploader;
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use anyhow::Context as _;
 use media::{MediaPlane, RecordingId};
@@ -20,8 +22,10 @@ use object_storage::{NetworkSettings, open_url_or_folder, process_environment};
 use tokio::{
     runtime::Builder,
     sync::{mpsc, oneshot},
+    time::Instant,
 };
 
+pub(crate) use self::spool_reporter::SpoolReporter;
 use self::{
     log_throttle::LogThrottle,
     recording_loop::{LeaseChange, RecordingLoop},
@@ -33,8 +37,6 @@ use crate::{
     observability::metrics::GatewayMetrics, startup_config::GatewayConfig,
 };
 
-/// The longest time for which a stopping gateway uploads or spools its last chunks.
-const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
 /// The number of threads that write to a store that is a folder.
 const FOLDER_THREADS_MAX: usize = 8;
 const THREAD_NAME: &str = "recording";
@@ -57,8 +59,10 @@ pub(crate) struct RecordingLease {
 
 /// The running recording thread. If this handle is dropped, the thread stops on its own.
 pub(crate) struct RecordingThread {
-    stop: oneshot::Sender<()>,
-    stopped: oneshot::Receiver<()>,
+    /// Takes the deadline for uploading the spool.
+    stop: oneshot::Sender<Instant>,
+    /// Returns the number of recordings with audio that is not in the store.
+    stopped: oneshot::Receiver<usize>,
 }
 
 impl CallRecorder {
@@ -135,18 +139,25 @@ impl RecordingThread {
             .max_blocking_threads(FOLDER_THREADS_MAX)
             .build()?;
         std::thread::Builder::new().name(THREAD_NAME.to_owned()).spawn(move || {
-            runtime.block_on(recording_loop.run(changes, stop_requested, SHUTDOWN_TIMEOUT));
+            let abandoned = runtime.block_on(recording_loop.run(changes, stop_requested));
             runtime.shutdown_background();
-            let _ = finished.send(());
+            let _ = finished.send(abandoned);
         })?;
         Ok(Self { stop, stopped })
     }
 
-    /// Ends all recordings, and waits until their chunks are in the store or in the spool.
-    pub(crate) async fn stop(self) {
-        drop(self.stop);
-        if self.stopped.await.is_err() {
-            tracing::error!("the recording thread did not shut down cleanly");
+    /// Ends all recordings, and waits until their chunks and the spool are in the store, or until
+    /// `deadline`. The nodes are told what is left.
+    pub(crate) async fn stop(self, deadline: Instant, reporter: &SpoolReporter) {
+        // Sending fails only if the thread has panicked, which is logged below.
+        let _ = self.stop.send(deadline);
+        let stopped = tokio::select! {
+            stopped = self.stopped => stopped,
+            never = reporter.run() => match never {},
+        };
+        match stopped {
+            Ok(abandoned) => reporter.report_stop(abandoned).await,
+            Err(_) => tracing::error!("the recording thread did not shut down cleanly"),
         }
     }
 }

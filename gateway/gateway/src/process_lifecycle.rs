@@ -18,7 +18,7 @@ use tokio::{
 };
 
 use crate::{
-    call_recording::RecordingThread,
+    call_recording::{RecordingThread, SpoolReporter},
     crash_report::CrashReporter,
     listening_sockets::ListeningAddresses,
     readiness::GatewayStatus,
@@ -46,6 +46,7 @@ pub struct Gateway {
     router: SipWorkerRouter,
     workers: Vec<JoinHandle<()>>,
     recording: Option<RecordingThread>,
+    spool_reporter: SpoolReporter,
     tasks: JoinSet<()>,
 }
 
@@ -109,9 +110,11 @@ impl Gateway {
 
     /// Shuts the gateway down gracefully. It refuses new calls and waits, up to the drain timeout,
     /// for existing calls to end or move to other gateways. It then hangs up the remaining calls
-    /// and tells the cluster that they have ended. Finally, it stores the last recorded audio.
+    /// and tells the cluster that they have ended. Finally, it uses the rest of the drain timeout to
+    /// upload the last recorded audio and the spool.
     pub async fn stop(mut self) {
         tracing::info!("gateway is shutting down");
+        let deadline = Instant::now() + Duration::from_millis(self.drain_ms);
         self.router.broadcast(|| SipWorkerMessage::Drain);
         self.request_drain();
         self.wait_until_drained().await;
@@ -130,7 +133,7 @@ impl Gateway {
             tracing::error!("a SIP worker did not shut down cleanly");
         }
         if let Some(recording) = self.recording {
-            recording.stop().await;
+            recording.stop(deadline, &self.spool_reporter).await;
         }
     }
 

@@ -330,6 +330,12 @@ groups:
         annotations:
           summary: "The recording spool of gateway {{ $labels.instance }} is {{ $value | humanizePercentage }} full: check the recording store"
           runbook_url: docs/alerts.md#cordboardrecordingspoolfilling
+      - alert: CordboardRecordingSpoolAbandoned
+        expr: max by (cordboard_cluster) (increase(cordboard_node_recording_spools_abandoned_total[1h])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A gateway has stopped with recorded audio that is not in the recording store"
+          runbook_url: docs/alerts.md#cordboardrecordingspoolabandoned
       - alert: CordboardRecordingAudioDropped
         expr: increase(cordboard_gateway_recording_dropped_seconds_total[10m]) > 0
         labels: { severity: critical }

@@ -44,3 +44,25 @@
 {{- $source := (.Values.recording.spool).volume | default (dict "emptyDir" (dict "sizeLimit" $limit)) }}
 {{- toJson (merge (dict "name" "recording-spool") $source) }}
 {{- end }}
+
+{{/* The spec of the claim for a gateway's spool, as JSON. It is empty unless the spool is persistent. */}}
+{{- define "cordboard.recording.spoolClaim" -}}
+{{- $spec := dict }}
+{{- $persistence := ((.Values.recording).spool).persistence | default dict }}
+{{- if and (.Values.recording).store $persistence.enabled }}
+{{- if .Values.recording.spool.volume }}
+{{- fail "recording.spool.persistence cannot be combined with recording.spool.volume; remove one of them." }}
+{{- end }}
+{{- $size := $persistence.size | default (printf "%dMi" (mul 2 (include "cordboard.recording.spoolMiB" .))) }}
+{{- $spec = dict "accessModes" (list "ReadWriteOnce") "resources" (dict "requests" (dict "storage" $size)) }}
+{{- with $persistence.class }}
+{{- $_ := set $spec "storageClassName" . }}
+{{- end }}
+{{- end }}
+{{- toJson $spec }}
+{{- end }}
+
+{{/* The class and the size in bytes of a claim's spec, by which two claims are compared. */}}
+{{- define "cordboard.recording.claimIdentity" -}}
+{{- if . }}{{ .storageClassName | default "" }}/{{ include "cordboard.bytes" .resources.requests.storage }}{{ end }}
+{{- end }}

@@ -2,6 +2,7 @@
 {{- $namespace := include "cordboard.gateways.namespace" . }}
 {{- $settings := .Values.gateways }}
 {{- $recording := .Values.recording | default dict }}
+{{- $spoolClaim := include "cordboard.recording.spoolClaim" . | fromJson }}
 {{- $pod := dict "root" . "part" "gateway" "settings" $settings "metricsPort" 7061 "namespace" $namespace "usesKubernetesApi" $settings.externalAddress }}
 apiVersion: v1
 kind: Service
@@ -42,7 +43,7 @@ spec:
     metadata: {{- include "cordboard.pod.metadata" $pod | nindent 6 }}
     spec:
       {{- include "cordboard.pod.spec" $pod | nindent 6 }}
-      # On SIGTERM a gateway hands its calls to other gateways, so the grace period must be longer than --drain-ms.
+      # On SIGTERM a gateway hands over its calls and uploads its spool, so the grace period must exceed --drain-ms.
       terminationGracePeriodSeconds: {{ add $settings.drainSeconds 15 }}
       {{- if eq $settings.network "host" }}
       hostNetwork: true
@@ -160,12 +161,17 @@ spec:
         - name: sip-certificate
           secret: { secretName: {{ . }}, defaultMode: 0440 }
         {{- end }}
-        {{- if $recording.store }}
+        {{- if and $recording.store (not $spoolClaim) }}
         - {{ include "cordboard.recording.spoolVolume" . }}
         {{- end }}
         {{- with $settings.volumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+  {{- with $spoolClaim }}
+  volumeClaimTemplates:
+    - metadata: { name: recording-spool }
+      spec: {{ toJson . }}
+  {{- end }}
 {{- include "cordboard.serviceAccount" $pod }}
 ---
 apiVersion: policy/v1

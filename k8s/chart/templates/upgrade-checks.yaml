@@ -16,6 +16,13 @@
 {{- fail (printf "nodes.storage.class cannot change from %q: Kubernetes does not allow that for a StatefulSet. To use another class for new volumes, delete the StatefulSet with --cascade=orphan and upgrade again." $class) }}
 {{- end }}
 {{- end }}
+{{- with (include "cordboard.live.gateways" . | fromJson).spec }}
+{{- $now := (first (.volumeClaimTemplates | default (list dict))).spec }}
+{{- $wanted := include "cordboard.recording.spoolClaim" $ | fromJson }}
+{{- if ne (include "cordboard.recording.claimIdentity" $now) (include "cordboard.recording.claimIdentity" $wanted) }}
+{{- fail "the claims of recording.spool.persistence cannot be added, removed or changed: Kubernetes does not allow that for a StatefulSet. Delete the gateways' StatefulSet with --cascade=orphan and upgrade again, as described under \"Call recording spool\" in docs/kubernetes.md." }}
+{{- end }}
+{{- end }}
 {{- if .Values.gateways.loadBalancer.enabled }}
 {{- $layout := .Values.gateways.loadBalancer.layout | default "per-port" }}
 {{- $single := include "cordboard.live.singleService" . | fromJson }}

@@ -469,7 +469,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       nodeSelector:
         cordboard: gateway
-      # On SIGTERM a gateway hands its calls to other gateways, so the grace period must be longer than --drain-ms.
+      # On SIGTERM a gateway hands over its calls and uploads its spool, so the grace period must exceed --drain-ms.
       terminationGracePeriodSeconds: 75
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet

@@ -417,6 +417,7 @@ impl LocalReplicaQueries {
             life: *boot_count,
             process: *process,
             refusals: Vec::new(),
+            spools: Vec::new(),
             history: self.history_status.borrow().clone(),
             quarantines: quarantines.concat(),
         })

@@ -93,8 +93,8 @@ $ printf '%s\n' 'kind: Trunk' 'name: carrier' 'addresses: [192.0.2.0/24]' '---' 
 $ cordctl apply -f centre.yaml
 applied as version 2: 3 created, 0 changed, 0 unchanged
 $ cordctl gateway list
-ID  STATE  CALLS  LEGS  SINCE (UTC)   SIP
-g1  up         0     0  ...           10.0.0.11:5060
+ID  STATE  CALLS  LEGS  SINCE (UTC)   SIP             SPOOL KIB
+g1  up         0     0  ...           10.0.0.11:5060 ...
 $ curl http://10.0.0.1:7001/metrics | grep '^cordboard_node_shard_leads' | sort
 cordboard_node_shard_leads{shard="0"} ...
 cordboard_node_shard_leads{shard="1"} ...

@@ -1,11 +1,12 @@
 //! Compares recordings with what both sides sent, while gateways, workers and the store fail.
 
-use std::{sync::Arc, time::Duration};
+use std::{fs, sync::Arc, time::Duration};
 
 use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
 use tests::{
     call_fixture::CallFixture,
+    cli_runner::combined_output,
     condition_polling::{DEFAULT_TIMEOUT, unix_ms, wait_for, wait_with_timeout},
     dev_cluster::{DevCluster, DevClusterOptions},
     port_reservation::ReservedPortRange,
@@ -115,6 +116,41 @@ fn five_minute_call_can_be_played_within_ten_seconds() -> anyhow::Result<()> {
     let recording = download(&it.cluster, &id, DEFAULT_TIMEOUT, |_| true)?;
     ensure!(recording.gaps.is_empty(), "{}", recording.details);
     sent.iter().try_for_each(|tone| recording.check(tone))
+}
+
+#[test]
+fn operator_sees_the_spool_of_a_draining_and_a_stopped_gateway() -> anyhow::Result<()> {
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let mut it = CallFixture::start_with_gateways(ports, 1, RECORD_ALL)?;
+    // A file in the place of the store's folder makes every upload fail.
+    let store = it.cluster.dir().join("recordings");
+    fs::remove_dir_all(&store)?;
+    fs::write(&store, "")?;
+    let (call, anna_call) = it.connect_to_anna()?;
+    it.hang_up(&call, &it.anna, &anna_call)?;
+    let has_spool = |gateways: &Value| gateways[0]["spool_bytes"].as_u64() > Some(0);
+    it.cluster.query_until(&["gateway", "list"], has_spool)?;
+
+    let drain = it.cluster.cordctl(&["gateway", "drain", "g1", "--deadline", "1s"])?;
+    let output = combined_output(&drain);
+    ensure!(
+        drain.status.code() == Some(1) && output.contains("spooled recordings left"),
+        "{output}"
+    );
+
+    it.cluster.terminate("g1")?;
+    let recordings = it.cluster.query(&["recording", "list"])?;
+    let id = recordings[0]["id"].as_str().context("the recording has no ID")?;
+    let logs = it.cluster.logs();
+    ensure!(logs.lines().any(|it| it.contains("only in the spool") && it.contains(id)), "{logs}");
+    ensure!(it.cluster.metric("n1", "cordboard_node_recording_spools_abandoned_total")? == 1.0);
+    it.cluster.query_until(&["gateway", "list"], |it| it[0]["up"] == false && has_spool(it))?;
+
+    fs::remove_file(&store)?;
+    it.cluster.restart("g1")?;
+    let is_uploaded = |it: &Value| it[0]["up"] == true && it[0]["spool_bytes"] == 0;
+    it.cluster.query_until(&["gateway", "list"], is_uploaded)?;
+    it.cluster.query(&["gateway", "drain", "g1"]).map(drop)
 }
 
 #[test]

@@ -27,6 +27,8 @@ use crate::{
 };
 
 const TICK: Duration = Duration::from_millis(100);
+/// How long a stopping gateway may take to upload or spool its last chunks, even after its deadline.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time after its end at which a chunk is cut, when the media threads have handed over its audio.
 const CUT_DELAY_MS: u64 = 200;
 /// The maximum number of chunks that are being uploaded or spooled. Further chunks wait in their queue.
@@ -91,40 +93,85 @@ impl RecordingLoop {
         }
     }
 
-    /// Runs until `stop` completes, and then for at most `shutdown_timeout` to deliver the last chunks.
+    /// Runs until `stop` gives the deadline for uploading the spool. Returns the number of recordings
+    /// with audio that is not in the store by then.
     pub(super) async fn run(
         mut self,
         mut changes: UnboundedReceiver<LeaseChange>,
-        mut stop: oneshot::Receiver<()>,
-        shutdown_timeout: Duration,
-    ) {
+        mut stop: oneshot::Receiver<Instant>,
+    ) -> usize {
         tokio::spawn(Arc::clone(&self.uploader).upload_spool());
-        loop {
+        let deadline = loop {
             // A busy loop polls the channel, so that SIP workers need no system call to wake it.
             let is_idle = self.is_idle();
             tokio::select! {
                 Some(change) = changes.recv(), if is_idle => self.apply(&change),
                 () = sleep(TICK), if !is_idle => self.tick(&mut changes),
-                _ = &mut stop => break,
+                deadline = &mut stop => break deadline.unwrap_or_else(|_| Instant::now()),
             }
-        }
-        let deadline = Instant::now() + shutdown_timeout;
+        };
+        self.finish(&mut changes, deadline).await;
+        self.log_abandoned_audio()
+    }
+
+    /// Ends all recordings, and uploads their last chunks and the spool.
+    async fn finish(&mut self, changes: &mut UnboundedReceiver<LeaseChange>, deadline: Instant) {
+        let flush_deadline = Instant::now() + FLUSH_TIMEOUT;
         changes.close();
-        self.tick(&mut changes);
+        self.tick(changes);
         for capture in self.captures.values_mut().filter(|capture| capture.leases > 0) {
             capture.builder.set_end(Some(self.clock.now_ms()));
         }
-        // The spool is emptied too if possible, because a container's disk may not outlive it.
-        while (!self.is_idle() || self.uploader.can_upload_spool()) && Instant::now() < deadline {
+        while (!self.is_idle() || self.uploader.can_upload_spool())
+            && Instant::now() < flush_deadline
+        {
             sleep(TICK).await;
-            self.tick(&mut changes);
+            self.tick(changes);
         }
-        if !self.is_idle() || !self.uploader.is_spool_empty() {
+
+        // The gateway waits even for a store that is down, because a container's disk may not
+        // outlive it.
+        if !self.uploader.is_spool_empty() && Instant::now() < deadline {
             tracing::warn!(
-                "stopping with recorded audio that is not in the recording store; start a gateway \
-                 with the same --recording-spool to upload it"
+                spool_bytes = self.uploader.spooled_bytes().values().sum::<u64>(),
+                timeout_ms = deadline.duration_since(Instant::now()).as_millis() as u64,
+                "waiting to upload the recording spool before stopping"
             );
         }
+        while !self.uploader.is_spool_empty() && Instant::now() < deadline {
+            sleep(TICK).await;
+            self.tick(changes);
+        }
+    }
+
+    /// Logs each recording with audio that is not in the store, and returns their number.
+    fn log_abandoned_audio(&self) -> usize {
+        let mut abandoned = self.uploader.spooled_bytes();
+        let in_memory = self.queues.keys().map(|(id, _)| id).chain(self.captures.keys());
+        for id in in_memory {
+            abandoned.entry(*id).or_default();
+        }
+
+        for (id, &spool_bytes) in &abandoned {
+            let (tenant, recording) = (id.tenant, format!("{:016x}", id.recording));
+            if spool_bytes > 0 {
+                tracing::error!(
+                    tenant,
+                    recording,
+                    spool_bytes,
+                    "stopping with recorded audio that is only in the spool; repair the recording \
+                     store, and start a gateway with the same --recording-spool to upload it"
+                );
+            } else {
+                tracing::error!(
+                    tenant,
+                    recording,
+                    "stopping with recorded audio that is neither in the store nor in the spool, so \
+                     the recording will have a gap"
+                );
+            }
+        }
+        abandoned.len()
     }
 
     fn is_idle(&self) -> bool {

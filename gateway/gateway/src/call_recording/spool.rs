@@ -4,13 +4,14 @@
 //! Files are not synced. A chunk that a power failure damages becomes a gap in its recording.
 
 use std::{
-    collections::VecDeque,
+    collections::{HashMap, VecDeque},
     fs, io,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use bytes::Bytes;
+use media::RecordingId;
 use recording::{CHUNK_BYTES_MAX, ChunkName};
 use tokio::{
     runtime::Handle,
@@ -46,6 +47,8 @@ struct SpoolState {
     queue: VecDeque<SpoolEntry>,
     /// The size of all files, including those that are being written or uploaded.
     used_bytes: u64,
+    /// Each recording's share of `used_bytes`.
+    recordings: HashMap<RecordingId, u64>,
 }
 
 /// A chunk in the spool. It must be passed to [`Spool::enqueue`] or [`Spool::remove`].
@@ -53,6 +56,12 @@ struct SpoolState {
 pub(super) struct SpoolEntry {
     pub(super) name: ChunkName,
     disk_bytes: u64,
+}
+
+impl SpoolEntry {
+    fn recording(&self) -> RecordingId {
+        RecordingId { tenant: self.name.tenant, recording: self.name.recording }
+    }
 }
 
 impl Spool {
@@ -71,23 +80,29 @@ impl Spool {
         }
         let mut entries = scan(folder)?;
         entries.sort_unstable_by_key(|entry| entry.name.from_ms);
-        let used_bytes = entries.iter().map(|entry| entry.disk_bytes).sum();
         metrics.recording.spool_limit_bytes.set(limit_bytes.cast_signed());
         let spool = Self {
             folder: folder.to_owned(),
             limit_bytes,
-            state: Mutex::new(SpoolState { queue: entries.into(), used_bytes: 0 }),
+            state: Mutex::default(),
             enqueued: Notify::new(),
             runtime: Handle::current(),
             operations: Semaphore::new(OPERATIONS_MAX),
             metrics,
         };
-        spool.set_used(&mut spool.lock(), used_bytes);
+        for entry in entries {
+            spool.reserve(&mut spool.lock(), &entry);
+            spool.enqueue(entry);
+        }
         Ok(spool)
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.lock().used_bytes == 0
+    }
+
+    pub(super) fn bytes_by_recording(&self) -> HashMap<RecordingId, u64> {
+        self.lock().recordings.clone()
     }
 
     /// Writes a chunk to the disk, but does not queue it for an upload yet.
@@ -142,16 +157,25 @@ impl Spool {
         let disk_bytes = (chunk.object.len() as u64).next_multiple_of(BLOCK_BYTES);
         let reserve = if chunk.is_final_report() { 0 } else { self.limit_bytes / RESERVE_DIVISOR };
         let mut state = self.lock();
-        let used_bytes = state.used_bytes + disk_bytes;
-        if used_bytes + reserve > self.limit_bytes {
+        if state.used_bytes + disk_bytes + reserve > self.limit_bytes {
             return Err(io::Error::new(io::ErrorKind::StorageFull, "the spool is full"));
         }
-        self.set_used(&mut state, used_bytes);
-        Ok(SpoolEntry { name: chunk.name, disk_bytes })
+        let entry = SpoolEntry { name: chunk.name, disk_bytes };
+        self.reserve(&mut state, &entry);
+        Ok(entry)
+    }
+
+    fn reserve(&self, state: &mut SpoolState, entry: &SpoolEntry) {
+        *state.recordings.entry(entry.recording()).or_default() += entry.disk_bytes;
+        self.set_used(state, state.used_bytes + entry.disk_bytes);
     }
 
     fn release(&self, entry: &SpoolEntry) {
         let mut state = self.lock();
+        let recording_bytes = state.recordings.remove(&entry.recording()).unwrap_or_default();
+        if recording_bytes > entry.disk_bytes {
+            state.recordings.insert(entry.recording(), recording_bytes - entry.disk_bytes);
+        }
         let used_bytes = state.used_bytes - entry.disk_bytes;
         self.set_used(&mut state, used_bytes);
     }

@@ -4,6 +4,7 @@
 //! uploads of its own, so that a backlog never delays the calls in progress.
 
 use std::{
+    collections::HashMap,
     pin::pin,
     sync::{
         Arc,
@@ -13,6 +14,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use media::RecordingId;
 use object_store::{ObjectStore, ObjectStoreExt as _, path::Path};
 use recording::ChunkName;
 use tokio::time::{sleep, timeout};
@@ -67,6 +69,11 @@ impl Uploader {
 
     pub(super) fn is_spool_empty(&self) -> bool {
         self.spool.is_empty()
+    }
+
+    /// Returns the disk space that each recording uses in the spool.
+    pub(super) fn spooled_bytes(&self) -> HashMap<RecordingId, u64> {
+        self.spool.bytes_by_recording()
     }
 
     /// Returns true if the spool has chunks and the store is taking them.

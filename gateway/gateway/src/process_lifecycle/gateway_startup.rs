@@ -21,7 +21,7 @@ use super::Gateway;
 use crate::{
     advertised_addresses::AdvertisedAddresses,
     blf::BlfWatcher,
-    call_recording::CallRecorder,
+    call_recording::{CallRecorder, SpoolReporter},
     caller_name_tts::CallerNameTts,
     cluster_config::SharedDirectory,
     cluster_config_sync::sync_directory,
@@ -160,13 +160,24 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
     startup.spawn_certificate_reload(listeners.tls);
     startup.spawn_diagnostics();
     startup.spawn_health_checks(listeners.http, listeners.grpc, &services.bots);
+    let spool_reporter = startup.spawn_spool_reports();
 
     let GatewayStartupContext { config, bound, identity, status, router, mut tasks, .. } = startup;
     tasks.spawn(dispatch_media_events(media_events, router.clone(), Arc::clone(&status.metrics)));
     let media_threads = config.media_thread_count();
     tracing::info!(sip = %bound.sip, grpc = %bound.grpc, media_threads, "gateway started");
     let drain_ms = config.drain_ms;
-    Ok(Gateway { bound, drain_ms, identity, status, router, workers, recording, tasks })
+    Ok(Gateway {
+        bound,
+        drain_ms,
+        identity,
+        status,
+        router,
+        workers,
+        recording,
+        spool_reporter,
+        tasks,
+    })
 }
 
 impl GatewayStartupContext {
@@ -385,6 +396,23 @@ impl GatewayStartupContext {
             self.directory(),
             self.status.clock,
         ));
+    }
+
+    /// Starts reporting the size of the recording spool, if the gateway has one.
+    fn spawn_spool_reports(&mut self) -> SpoolReporter {
+        let reporter = SpoolReporter {
+            gateway: self.config.id.clone(),
+            channels: self.directory_channels.clone(),
+            nodes: self.config.nodes.clone(),
+            directory: self.directory(),
+            clock: self.status.clock,
+            metrics: self.metrics(),
+        };
+        if self.config.recording_store.is_some() {
+            let reporter = reporter.clone();
+            self.tasks.spawn(async move { match reporter.run().await {} });
+        }
+        reporter
     }
 
     /// Starts the task that checks whether the SIP listeners respond, and the HTTP and gRPC health

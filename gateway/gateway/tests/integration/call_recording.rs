@@ -248,6 +248,8 @@ async fn spool_survives_a_restart_during_an_outage() {
     wait_for_spooled_chunk(&gateway).await;
     call.speak(PCMU, 2).await;
     gateway.stop().await;
+    let report = setup.cluster.spool().unwrap();
+    assert!(report.bytes > 0 && report.abandoned_recordings == 1, "{report:?}");
 
     let gateway = ready_gateway(setup.config("g1")).await;
     let http = gateway.http().unwrap();
@@ -258,6 +260,37 @@ async fn spool_survives_a_restart_during_an_outage() {
     wait_for_metric(http, "cordboard_gateway_recording_spool_bytes", |bytes| bytes == 0).await;
     assert_eq!(fs::read_dir(setup.folder.path().join("g1")).unwrap().count(), 0);
     gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stopping_gateway_waits_for_the_store_and_uploads_its_spool() {
+    let setup = RecordingCluster::start().await;
+    setup.break_store();
+    let gateway = ready_gateway(GatewayConfig { drain_ms: 60_000, ..setup.config("g1") }).await;
+    let mut call = TestCall::connect(&setup.cluster, &gateway).await;
+    let began_ms = call.record(Some(RECORDING), false).await;
+    call.speak(PCMU, 1).await;
+    let spooled = || setup.cluster.spool().filter(|report| report.bytes > 0);
+    wait_until("a report of spooled audio", spooled).await;
+    call.speak(PCMU, 2).await;
+
+    // The store is repaired only when the gateway has closed its ports and has nothing else to do.
+    let http = gateway.http().unwrap();
+    let stopping = tokio::spawn(gateway.stop());
+    wait_until("closed ports", || std::net::TcpStream::connect(http).err()).await;
+    let closed_ms = unix_ms();
+    wait_until("a report from the stopping gateway", || {
+        spooled().filter(|it| it.at_ms > closed_ms + 500)
+    })
+    .await;
+    assert!(!stopping.is_finished());
+    setup.repair_store();
+    stopping.await.unwrap();
+
+    let report = setup.cluster.spool().unwrap();
+    assert_eq!((report.bytes, report.abandoned_recordings), (0, 0));
+    assert_eq!(fs::read_dir(setup.folder.path().join("g1")).unwrap().count(), 0);
+    assert_eq!(audio(&setup.capture("g1", RECORDING, began_ms).await), [("PCMU", 1), ("PCMU", 2)]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

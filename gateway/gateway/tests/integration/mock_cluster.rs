@@ -71,6 +71,7 @@ struct MockClusterState {
     outcomes: HashMap<(u64, u64), OutcomeResult>,
     submissions: Vec<(usize, Submission)>,
     refused: Vec<v1::RefusedCall>,
+    spool: Option<v1::SpoolReport>,
     watchers: Vec<MockWatchSubscriber>,
     watches: Vec<(usize, WatchRequest)>,
     recognitions: Vec<PendingRecognition>,
@@ -283,6 +284,11 @@ impl MockCluster {
         order.ways = vec![route];
         let order = order.clone();
         inner.send_orders(&[order]);
+    }
+
+    /// Returns the latest report of a gateway's recording spool.
+    pub fn spool(&self) -> Option<v1::SpoolReport> {
+        self.lock().spool.clone()
     }
 
     /// Returns the latest list of refused calls that a gateway reported.
@@ -630,6 +636,14 @@ impl Shard for MockShardService {
     ) -> Result<Response<v1::RefusalsNoted>, Status> {
         self.cluster.lock().refused = request.into_inner().refused;
         Ok(Response::new(v1::RefusalsNoted {}))
+    }
+
+    async fn report_spool(
+        &self,
+        request: Request<v1::SpoolReport>,
+    ) -> Result<Response<v1::ReportSpoolReply>, Status> {
+        self.cluster.lock().spool = Some(request.into_inner());
+        Ok(Response::new(v1::ReportSpoolReply {}))
     }
 
     async fn watch_lamps(

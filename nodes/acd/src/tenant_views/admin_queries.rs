@@ -246,6 +246,7 @@ impl TenantView<'_> {
                 draining: gateway.draining,
                 overloaded: gateway.overloaded,
                 since_ms: gateway.since,
+                spool_bytes: None,
             })
             .collect()
     }

@@ -33,19 +33,23 @@ pub(crate) enum GatewayCommand {
     ///
     /// - `overloaded`: True if the gateway refuses new calls because its media threads are nearly
     ///   full.
+    ///
+    /// - `spool_bytes`: The recorded audio that waits in the gateway's spool for the recording
+    ///   store, or null if the gateway has reported no spool. For a gateway that is down, this is
+    ///   the last size that it reported.
     List(GatewayFilter),
     /// Drain a SIP gateway: move its calls to other gateways and stop sending new calls to the
     /// drained gateway.
     ///
-    /// The gateway stays drained until it restarts or you run this command with `--undo`. While the
-    /// gateway drains, cordctl prints the number of calls left on the gateway to stderr. If the
-    /// gateway still has calls when --deadline expires, cordctl exits with code 1. JSON output is
-    /// one object with the fields of `cordctl gateway list`.
+    /// The gateway stays drained until it restarts or you run this command with `--undo`. cordctl
+    /// waits until the gateway has no calls and has uploaded its recording spool, and prints what
+    /// is left to stderr. If anything is left when --deadline expires, cordctl exits with code 1.
+    /// JSON output is one object with the fields of `cordctl gateway list`.
     Drain {
         /// Gateway ID, such as g1.
         id: String,
-        /// How long to wait for the gateway's calls to move. The gateway continues to drain after
-        /// --deadline has passed.
+        /// How long to wait for the gateway's calls to move and for its spool to be uploaded. The
+        /// gateway continues to drain after --deadline has passed.
         #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = parse_seconds)]
         deadline: u32,
         /// Stop draining, so that the gateway accepts calls again.
@@ -85,6 +89,7 @@ struct GatewayView {
     calls: u32,
     draining: bool,
     overloaded: bool,
+    spool_bytes: Option<u64>,
 }
 
 pub(super) async fn run(
@@ -125,6 +130,7 @@ impl TableRow for GatewayView {
         TableColumn::count("LEGS", |it| Some(it.legs.into())),
         TableColumn::timestamp("SINCE", |it| Some(it.since_ms)),
         TableColumn::text("SIP", |it| it.sip.clone()),
+        TableColumn::count("SPOOL KIB", |it| it.spool_bytes.map(kibibytes)),
     ];
 
     fn name(&self) -> String {
@@ -132,8 +138,8 @@ impl TableRow for GatewayView {
     }
 }
 
-/// Starts a drain and waits until the gateway has no calls or the deadline passes. Prints progress
-/// on stderr.
+/// Starts a drain and waits until the gateway has no calls and an empty spool, or the deadline
+/// passes. Prints progress on stderr.
 async fn drain(
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
@@ -146,13 +152,13 @@ async fn drain(
     let rpc = async |admin: &mut AdminGrpcClient, request| admin.drain_gateway(request).await;
     let request = DrainGatewayRequest { id: id.to_owned(), undo, by: current_user() };
     let mut gateway = cluster.send(&what, request, rpc).await?;
-    let mut reported_calls = None;
-    while !undo && gateway.up && gateway.calls > 0 {
-        if reported_calls.replace(gateway.calls) != Some(gateway.calls) {
-            eprintln!("cordctl: {what}: {} left", pluralize(gateway.calls as usize, "call"));
+    let mut reported = String::new();
+    while !undo && let Some(left) = left_to_drain(&gateway) {
+        if left != reported {
+            eprintln!("cordctl: {what}: {left} left");
+            reported.clone_from(&left);
         }
         if Instant::now() >= until {
-            let left = pluralize(gateway.calls as usize, "call");
             let left = format!(
                 "{left} left after {deadline} s; the gateway is still draining (use --undo to cancel)"
             );
@@ -178,6 +184,20 @@ async fn drain(
     })
 }
 
+/// Describes what a drain still waits for, or returns `None` if the drain is complete.
+fn left_to_drain(gateway: &GatewayInfo) -> Option<String> {
+    // Other gateways take over the calls of a gateway that is down, but not its spool.
+    let has_calls = gateway.up && gateway.calls > 0;
+    let calls = has_calls.then(|| pluralize(gateway.calls as usize, "call"));
+    let spool_bytes = gateway.spool_bytes.filter(|bytes| *bytes > 0);
+    let spool = spool_bytes.map(|bytes| format!("{} KiB of spooled recordings", kibibytes(bytes)));
+    calls.into_iter().chain(spool).reduce(|calls, spool| format!("{calls} and {spool}"))
+}
+
+fn kibibytes(bytes: u64) -> u64 {
+    bytes.div_ceil(1_024)
+}
+
 impl GatewayView {
     fn state(&self) -> &'static str {
         match (self.up, self.draining) {
@@ -191,8 +211,19 @@ impl GatewayView {
 
 impl From<GatewayInfo> for GatewayView {
     fn from(gateway: GatewayInfo) -> Self {
-        let GatewayInfo { id, sip, up, legs, since_ms, calls, draining, overloaded } = gateway;
-        Self { id, sip, up, legs, since_ms, calls, draining, overloaded: up && overloaded }
+        let GatewayInfo { id, sip, up, legs, since_ms, calls, draining, overloaded, spool_bytes } =
+            gateway;
+        Self {
+            id,
+            sip,
+            up,
+            legs,
+            since_ms,
+            calls,
+            draining,
+            overloaded: up && overloaded,
+            spool_bytes,
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use super::{FakeNode, start_cluster, start_cluster_with, stderr, stdout};
 const STABLE_JSON_FIELDS: [(&str, &str); 9] = [
     ("node list", "id grpc up leads replicas version uptime_ms place zone slow"),
     ("shard list", "id role leader replicas term committed applied config_version"),
-    ("gateway list", "id sip up legs since_ms calls draining overloaded"),
+    ("gateway list", "id sip up legs since_ms calls draining overloaded spool_bytes"),
     (
         "queue list",
         "tenant name title strategy calls_waiting calls_ringing calls_reserved calls_in_line calls_talking agents_ready \

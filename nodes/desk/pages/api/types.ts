@@ -1777,6 +1777,7 @@ export interface GatewayInfo {
   calls: number;
   draining: boolean;
   overloaded: boolean;
+  spool_bytes?: number;
 }
 
 export interface GatewayList {

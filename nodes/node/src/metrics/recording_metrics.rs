@@ -14,6 +14,8 @@ pub struct RecordingMetrics {
     delay: Gauge,
     /// The number of tenants that cannot use their recording key.
     pub(crate) keys_unavailable: Gauge,
+    /// The number of times that a gateway has stopped before all recorded audio was in the store.
+    pub(crate) spools_abandoned: Counter,
     failures: Family<[(&'static str, &'static str); 1], Counter>,
 }
 
@@ -42,6 +44,12 @@ impl RecordingMetrics {
             "Failures of the background work on recordings. The `operation` label is `process`, \
              `expire`, `rewrap`, `create_key` or `manifests`",
             self.failures.clone(),
+        );
+        registry.register(
+            "recording_spools_abandoned",
+            "Times that a gateway stopped with recorded audio that was not in the recording store. \
+             Every node counts each of them",
+            self.spools_abandoned.clone(),
         );
     }
 

@@ -35,6 +35,7 @@ use tonic_health::{ServingStatus, server::HealthReporter};
 use super::NodeContext;
 use crate::{
     actor::{DeliverRaftMessages, ShardActor},
+    gateway_spools::SpoolReports,
     grpc_metadata::MESSAGE_BYTES_MAX,
     local_queries::LocalReplicaQueries,
     metrics::cluster_metrics::TransportCounters,
@@ -168,8 +169,15 @@ pub(super) async fn open(
     };
     tasks.spawn(transport_counters.run(context.metrics.cluster.clone()));
     let (refused, trace_relay) = (RefusedCallReports::default(), SipTraceRelay::default());
+    let spools = SpoolReports::new(context.metrics.recordings.clone());
     let followers = GatewayConfigStreams::new(owners.clone(), members.clone(), directory.clone());
-    let shard = ShardService::new(owners.clone(), followers, refused.clone(), trace_relay.clone());
+    let shard = ShardService::new(
+        owners.clone(),
+        followers,
+        refused.clone(),
+        spools.clone(),
+        trace_relay.clone(),
+    );
     let admin = AdminService::new(
         context.audio_store.clone(),
         records.clone(),
@@ -229,6 +237,7 @@ pub(super) async fn open(
             QueryServer::new(InternalQueryService::new(
                 queries.clone(),
                 refused,
+                spools,
                 trace_relay,
                 context.traces.clone(),
             ))

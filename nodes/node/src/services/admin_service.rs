@@ -112,7 +112,7 @@ impl admin_server::Admin for AdminService {
         &self,
         _: Request<ListGatewaysRequest>,
     ) -> Result<Response<GatewayList>, Status> {
-        Ok(Response::new(GatewayList { gateways: self.querier.gateways().await? }))
+        Ok(Response::new(GatewayList { gateways: self.querier.gateways_with_spools().await? }))
     }
 
     async fn drain_gateway(

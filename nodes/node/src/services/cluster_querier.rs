@@ -18,8 +18,8 @@ use super::{
 };
 use crate::{
     acd_proto_conversion, cluster_members::ClusterMembers, config_distributor,
-    directory::Directory, grpc_metadata::call_with_timeout, refused_calls::merge_reports,
-    shard_router::ShardRouter, sip_trace_relay::query_all_nodes,
+    directory::Directory, gateway_spools::set_spool_sizes, grpc_metadata::call_with_timeout,
+    refused_calls::merge_reports, shard_router::ShardRouter, sip_trace_relay::query_all_nodes,
 };
 
 /// Timeout for reaching a shard's leader.
@@ -156,7 +156,8 @@ impl ClusterQuerier {
 
     /// Returns the calls that the SIP gateways rejected without consulting a shard, newest first.
     pub(super) async fn refused_calls(&self) -> Vec<RefusedCall> {
-        let descriptions = self.describe_each(DescribeRequest { refusals: true }).await;
+        let descriptions =
+            self.describe_each(DescribeRequest { refusals: true, spools: false }).await;
         merge_reports(
             descriptions.into_iter().filter_map(|(_, node)| node).flat_map(|node| node.refusals),
         )
@@ -233,6 +234,18 @@ impl ClusterQuerier {
     /// Returns the gateways of all tenants.
     pub(super) async fn gateways(&self) -> Result<Vec<GatewayInfo>, Status> {
         self.gateways_of(&self.directory_rows().await?.tenants).await
+    }
+
+    /// Returns the gateways of all tenants, with the size of their recording spools.
+    pub(super) async fn gateways_with_spools(&self) -> Result<Vec<GatewayInfo>, Status> {
+        let request = DescribeRequest { refusals: false, spools: true };
+        let (gateways, descriptions) = tokio::join!(self.gateways(), self.describe_each(request));
+        let nodes = descriptions.into_iter().filter_map(|(_, node)| node);
+        let reports: Vec<_> = nodes.flat_map(|node| node.spools).collect();
+
+        let mut gateways = gateways?;
+        set_spool_sizes(&mut gateways, &reports);
+        Ok(gateways)
     }
 
     /// Returns the gateways of these tenants, with each gateway's legs and calls summed across

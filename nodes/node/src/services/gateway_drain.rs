@@ -18,7 +18,7 @@ impl AdminService {
         if id.is_empty() {
             return Err(Status::invalid_argument("id is missing: specify the gateway to drain"));
         }
-        let gateway = self.gateway(&id).await?;
+        let gateway = find_gateway(self.querier.gateways().await?, &id)?;
         if !gateway.up {
             return Err(Status::failed_precondition(format!(
                 "gateway {id:?} is down; other gateways take over its calls"
@@ -41,11 +41,11 @@ impl AdminService {
                 answer => answer.map_err(|rejection| rejection_status(&rejection))?,
             }
         }
-        self.gateway(&id).await
+        find_gateway(self.querier.gateways_with_spools().await?, &id)
     }
+}
 
-    async fn gateway(&self, id: &str) -> Result<GatewayInfo, Status> {
-        let found = self.querier.gateways().await?.into_iter().find(|gateway| gateway.id == id);
-        found.ok_or_else(|| not_found_status("gateway", id, "gateway list"))
-    }
+fn find_gateway(gateways: Vec<GatewayInfo>, id: &str) -> Result<GatewayInfo, Status> {
+    let found = gateways.into_iter().find(|gateway| gateway.id == id);
+    found.ok_or_else(|| not_found_status("gateway", id, "gateway list"))
 }

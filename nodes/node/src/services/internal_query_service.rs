@@ -9,6 +9,7 @@ use tonic::{Request, Response, Status};
 
 use crate::{
     call_traces::CallTraceBuffer,
+    gateway_spools::SpoolReports,
     grpc_metadata::not_leader_status,
     local_queries::{DeskUpdateStream, LocalReplicaQueries},
     refused_calls::RefusedCallReports,
@@ -20,6 +21,7 @@ use crate::{
 pub struct InternalQueryService {
     queries: LocalReplicaQueries,
     refused_calls: RefusedCallReports,
+    spools: SpoolReports,
     trace_relay: SipTraceRelay,
     traces: CallTraceBuffer,
 }
@@ -30,10 +32,11 @@ impl InternalQueryService {
     pub const fn new(
         queries: LocalReplicaQueries,
         refused_calls: RefusedCallReports,
+        spools: SpoolReports,
         trace_relay: SipTraceRelay,
         traces: CallTraceBuffer,
     ) -> Self {
-        Self { queries, refused_calls, trace_relay, traces }
+        Self { queries, refused_calls, spools, trace_relay, traces }
     }
 }
 
@@ -57,6 +60,9 @@ impl query_server::Query for InternalQueryService {
         })?;
         if request.get_ref().refusals {
             description.refusals = self.refused_calls.all();
+        }
+        if request.get_ref().spools {
+            description.spools = self.spools.all();
         }
         Ok(Response::new(description))
     }

@@ -16,8 +16,8 @@ use mtls::{AccessRole, GrpcCaller};
 use proto::v1::{
     Command, DirectoryView, FollowRequest, GatewayRefusals, Lamps, LocateReply, LocateRequest,
     NotLeader, Outcome, RecallRequest, Recollection, RefusalsNoted, Rejection, RejectionCode,
-    Submission, SubmitReply, SubmitRequest, WatchLampsRequest, WatchReply, WatchRequest, command,
-    outcome, shard_server, watch_reply,
+    ReportSpoolReply, SpoolReport, Submission, SubmitReply, SubmitRequest, WatchLampsRequest,
+    WatchReply, WatchRequest, command, outcome, shard_server, watch_reply,
 };
 use tokio::{
     sync::{mpsc, oneshot},
@@ -32,6 +32,7 @@ use crate::{
         ShardActor, SubmitCommands,
     },
     core::INTERNAL_COMMAND_ERROR,
+    gateway_spools::SpoolReports,
     grpc_metadata::FROM_NODE_HEADER,
     rbac::{is_from_node, require_caller_name, require_own_name},
     refused_calls::RefusedCallReports,
@@ -63,6 +64,7 @@ pub struct ShardService {
     owners: ShardActorMap,
     directory_streams: GatewayConfigStreams,
     refused: RefusedCallReports,
+    spools: SpoolReports,
     trace_relay: SipTraceRelay,
     keys: Arc<AtomicU64>,
 }
@@ -74,12 +76,14 @@ impl ShardService {
         owners: ShardActorMap,
         directory_streams: GatewayConfigStreams,
         refused_calls: RefusedCallReports,
+        spools: SpoolReports,
         trace_relay: SipTraceRelay,
     ) -> Self {
         Self {
             owners,
             directory_streams,
             refused: refused_calls,
+            spools,
             trace_relay,
             keys: Arc::default(),
         }
@@ -235,6 +239,15 @@ impl shard_server::Shard for ShardService {
         require_own_name(&request, AccessRole::Gateway, &request.get_ref().gateway)?;
         self.refused.store(request.into_inner());
         Ok(Response::new(RefusalsNoted {}))
+    }
+
+    async fn report_spool(
+        &self,
+        request: Request<SpoolReport>,
+    ) -> Result<Response<ReportSpoolReply>, Status> {
+        require_own_name(&request, AccessRole::Gateway, &request.get_ref().gateway)?;
+        self.spools.store(request.into_inner());
+        Ok(Response::new(ReportSpoolReply {}))
     }
 
     async fn recall(
