@@ -1,7 +1,7 @@
 //! The interface between the gateway and its media plane: call leg IDs, RTP endpoints, events and
 //! the [`MediaBackend`] trait.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use crate::call_capture::CaptureTarget;
@@ -179,6 +179,9 @@ pub struct RtpEndpoint {
     pub rtcp: Option<SocketAddr>,
     /// Whether the remote party supports comfort noise (RFC 3389, payload type 13).
     pub comfort_noise: bool,
+    /// The address from which the remote party's SIP messages arrive. It shows whether the party is
+    /// behind NAT, and where its RTP then comes from.
+    pub signalling_ip: Option<IpAddr>,
 }
 
 impl RtpEndpoint {
@@ -198,6 +201,7 @@ impl RtpEndpoint {
             webrtc: None,
             rtcp: None,
             comfort_noise: false,
+            signalling_ip: None,
         }
     }
 }

@@ -76,7 +76,7 @@ impl RemoteParty {
     pub(crate) fn new(now_ms: u64, remote: RtpEndpoint) -> RemoteParty {
         RemoteParty {
             remote,
-            latch: RtpLatch::new(remote.address),
+            latch: RtpLatch::new(now_ms, &remote),
             last_packet_ms: now_ms,
             rtcp_source: None,
             last_timestamps: None,
@@ -120,7 +120,7 @@ impl RemoteParty {
         if !self.remote.direction.remote_sends() {
             self.last_packet_ms = now_ms;
         }
-        self.latch.reconnect(remote.address);
+        self.latch.reconnect(now_ms, &remote);
         if remote.rtcp != self.remote.rtcp {
             self.rtcp_source = None;
         }
@@ -208,8 +208,15 @@ impl RemoteParty {
     }
 
     /// Returns whether RTCP from `from` can be the remote party's: the IP address must match its
-    /// RTP source or its SDP.
+    /// RTP source or its SDP. Once the address and port in the SDP have sent RTCP, other ports of that
+    /// host are stray sources.
     pub(crate) fn is_rtcp_source(&self, from: SocketAddr) -> bool {
+        if self.rtcp_source.is_some() && self.rtcp_source == self.remote.rtcp {
+            let has_moved = self.latch.destination().is_some_and(|to| to != self.remote.address);
+            if !has_moved {
+                return self.rtcp_source == Some(from);
+            }
+        }
         let is_declared = self.remote.rtcp.is_some_and(|declared| declared.ip() == from.ip());
         is_declared
             || self.latch.destination().is_some_and(|rtp_address| rtp_address.ip() == from.ip())
@@ -246,6 +253,7 @@ impl RemoteParty {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rtp_latching::SDP_ONLY_MS;
 
     fn at(address: &str) -> SocketAddr {
         address.parse().expect("the address is valid")
@@ -289,6 +297,16 @@ mod tests {
         assert_eq!(party.rtcp_destination(), Some(at("203.0.113.9:7")));
     }
 
+    #[test]
+    fn rtcp_address_in_the_sdp_wins_over_a_stray_port() {
+        let (declared, stray) = (at("192.168.1.5:4001"), at("192.168.1.5:5001"));
+        let mut party = latched_party(Some("192.168.1.5:4001"), "192.168.1.5:4000");
+        party.set_rtcp_source(stray);
+        assert!(party.is_rtcp_source(declared));
+        party.set_rtcp_source(declared);
+        assert!(party.is_rtcp_source(declared) && !party.is_rtcp_source(stray));
+    }
+
     /// Blocks 10.0.0.0/8.
     #[derive(Debug)]
     struct DenyTen;
@@ -317,7 +335,7 @@ mod tests {
             for (sequence, from) in (0..5).zip(source.iter().cycle()) {
                 let header =
                     RtpHeader { marker: false, payload_type: 8, sequence, timestamp: 0, ssrc: 1 };
-                party.latch.check_source(0, at(from), header, false);
+                party.latch.check_source(SDP_ONLY_MS, at(from), header, false);
                 party.check_destination();
             }
             assert_eq!(

@@ -1,23 +1,31 @@
 //! Implements RTP latching (symmetric RTP): a call leg learns the address from which its remote
 //! party sends, and sends its own RTP there. This module performs no I/O.
 //!
-//! The SDP only says where a party receives (RFC 3264 5.1). Carriers may send from other hosts, and
-//! phones may be behind NAT. Packets from the SDP address are accepted immediately. While that
-//! address is silent, another address is accepted after it has sent several packets in sequence. A
-//! latched stream may also move to a new address.
+//! The address and port in the SDP always win. The SDP only says where a party receives (RFC 3264
+//! 5.1), however: carriers may send from other ports or hosts, and phones may be behind NAT. Such a
+//! source looks like a stray stream, which a carrier still sends to the port of an ended call.
+//! Latching onto a stray stream would put one customer into another's call, so another source is
+//! accepted only after the SDP's address has had time to send, unless NAT explains it.
 //!
 //! An attacker who cannot see the stream cannot hijack it. Use SRTP against attackers who can.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
+use crate::media_interface::RtpEndpoint;
 use crate::rtp::RtpHeader;
 
-/// How long a leg's current RTP source must be silent before the leg may switch back to the address
-/// in the SDP. The new stream may have a different SSRC.
-pub const RELATCH_AFTER_MS: u64 = 2_000;
+/// How long after an SDP negotiation only the address in the SDP, or its NAT, may start a stream.
+/// Audio from other sources is dropped meanwhile, so this must not be much longer than a party needs
+/// to start sending.
+pub const SDP_ONLY_MS: u64 = 1_000;
+/// How long after an SDP negotiation a more likely source may replace the latched one. A stream
+/// that starts later is a stray one.
+const LEARNING_MS: u64 = 5_000;
 /// The number of consecutive in-order RTP packets that an address other than the one in the SDP
 /// must send before the leg latches onto it.
 pub const STEADY_PACKETS: u8 = 5;
+/// A candidate that has been silent for this long no longer keeps less likely sources out.
+const CANDIDATE_TIMEOUT_MS: u64 = 200;
 /// After this long without RTP from the remote party's known address, the leg also tries to decrypt
 /// SRTP packets from other addresses. This lets it follow a party whose address has changed.
 const QUIET_MS: u64 = 60;
@@ -36,23 +44,29 @@ pub enum RtpLatchVerdict {
     UnknownSource,
 }
 
-/// The source address, SSRC and sequence number of a stream's latest packet.
+/// How well a source matches the signalling, from the least to the most likely source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum SourceRank {
+    OtherHost,
+    SignallingHost,
+    SdpHost,
+    SdpAddress,
+}
+
+/// The source address, SSRC, sequence number and arrival time of a stream's latest packet.
 #[derive(Clone, Copy, Debug)]
 struct RtpStreamPosition {
     source: SocketAddr,
     ssrc: u32,
     sequence: u16,
+    arrival_ms: u64,
 }
 
 impl RtpStreamPosition {
-    fn of(source: SocketAddr, header: RtpHeader) -> Self {
-        Self { source, ssrc: header.ssrc, sequence: header.sequence }
-    }
-
     /// Returns whether a packet continues this stream.
-    fn is_continued_by(&self, header: RtpHeader) -> bool {
-        (1..=GAP_MAX).contains(&header.sequence.wrapping_sub(self.sequence))
-            && header.ssrc == self.ssrc
+    fn is_continued_by(&self, packet: &RtpStreamPosition) -> bool {
+        (1..=GAP_MAX).contains(&packet.sequence.wrapping_sub(self.sequence))
+            && packet.ssrc == self.ssrc
     }
 }
 
@@ -60,6 +74,11 @@ impl RtpStreamPosition {
 #[derive(Clone, Copy, Debug)]
 pub struct RtpLatch {
     sdp_address: SocketAddr,
+    signalling_ip: Option<IpAddr>,
+    /// False if the SDP says `recvonly` or `inactive`.
+    is_sending: bool,
+    /// The time of the latest SDP negotiation.
+    negotiated_ms: u64,
     state: RtpLatchState,
     /// An RTP source that may replace the latched one, and the number of consecutive in-order
     /// packets that it has sent.
@@ -68,43 +87,45 @@ pub struct RtpLatch {
 
 #[derive(Clone, Copy, Debug)]
 enum RtpLatchState {
-    /// No packet has been accepted yet.
+    /// No packet has been accepted yet, so RTP is sent to the address in the SDP.
     Unlatched,
-    /// The SDP was renegotiated, and no packet has been accepted since. Until one is, RTP is still
-    /// sent to this address, from which the remote party was sending before.
-    Previous(SocketAddr),
-    /// The remote party's source address is known. `last` holds that address and the position of
-    /// its latest RTP packet. Packets from other addresses are rejected unless they qualify for
-    /// relatching.
-    Locked { last: RtpStreamPosition, last_packet_ms: u64 },
+    /// The remote party's source address is known. This is its latest packet.
+    Latched(RtpStreamPosition),
+    /// The SDP was renegotiated with the same address, and no packet has been accepted since this
+    /// one. The party may resume from another port of its NAT.
+    Renegotiated(RtpStreamPosition),
     /// ICE selected this address, so RTP is always sent to it. Packets that pass SRTP
     /// authentication are accepted from any address.
     IceSelected(SocketAddr),
 }
 
 impl RtpLatch {
-    /// Creates a latch for the address in the remote party's SDP.
-    pub fn new(sdp_address: SocketAddr) -> RtpLatch {
-        RtpLatch { sdp_address, state: RtpLatchState::Unlatched, candidate: None }
+    /// Creates a latch for the remote party's SDP.
+    pub fn new(now_ms: u64, remote: &RtpEndpoint) -> RtpLatch {
+        RtpLatch {
+            sdp_address: remote.address,
+            signalling_ip: remote.signalling_ip,
+            is_sending: remote.direction.remote_sends(),
+            negotiated_ms: now_ms,
+            state: RtpLatchState::Unlatched,
+            candidate: None,
+        }
     }
 
-    /// Forgets the remote party's source address after an SDP renegotiation, so that it is learned
-    /// again. If the SDP address is unchanged, RTP keeps going to the old source address in the
-    /// meantime.
-    pub fn reconnect(&mut self, sdp_address: SocketAddr) {
-        self.state = match self.state {
-            RtpLatchState::Locked { last: RtpStreamPosition { source, .. }, .. }
-            | RtpLatchState::Previous(source)
-                if sdp_address == self.sdp_address =>
+    /// Applies a renegotiated SDP. If its address is unchanged, RTP keeps going to the known source.
+    pub fn reconnect(&mut self, now_ms: u64, remote: &RtpEndpoint) {
+        let state = match self.state {
+            RtpLatchState::Latched(last) | RtpLatchState::Renegotiated(last)
+                if remote.address == self.sdp_address =>
             {
-                RtpLatchState::Previous(source)
+                RtpLatchState::Renegotiated(last)
             }
             RtpLatchState::IceSelected(address) => RtpLatchState::IceSelected(address),
-            RtpLatchState::Locked { .. }
-            | RtpLatchState::Previous(_)
+            RtpLatchState::Latched(_)
+            | RtpLatchState::Renegotiated(_)
             | RtpLatchState::Unlatched => RtpLatchState::Unlatched,
         };
-        (self.sdp_address, self.candidate) = (sdp_address, None);
+        *self = RtpLatch { state, ..RtpLatch::new(now_ms, remote) };
     }
 
     /// Fixes the destination to the address that ICE selected, regardless of the SDP.
@@ -121,89 +142,52 @@ impl RtpLatch {
         header: RtpHeader,
         authenticated: bool,
     ) -> RtpLatchVerdict {
-        if matches!(self.state, RtpLatchState::IceSelected(_)) {
-            return if authenticated {
-                RtpLatchVerdict::Accept
-            } else {
-                RtpLatchVerdict::UnknownSource
-            };
-        }
-        let known = matches!(self.state, RtpLatchState::Locked { last, .. } if last.source == from);
-        if !known
-            && !authenticated
-            && !self.matches_sdp_address(now_ms, from)
-            && !self.is_steady(from, header)
-        {
-            return RtpLatchVerdict::UnknownSource;
-        }
-        let verdict = if known { RtpLatchVerdict::Accept } else { RtpLatchVerdict::NewlyLatched };
-        self.state = RtpLatchState::Locked {
-            last: RtpStreamPosition::of(from, header),
-            last_packet_ms: now_ms,
+        let is_known = match self.state {
+            RtpLatchState::IceSelected(_) if authenticated => return RtpLatchVerdict::Accept,
+            RtpLatchState::IceSelected(_) => return RtpLatchVerdict::UnknownSource,
+            RtpLatchState::Latched(last) | RtpLatchState::Renegotiated(last) => last.source == from,
+            RtpLatchState::Unlatched => false,
         };
-        self.candidate = None;
-        verdict
+        let RtpHeader { ssrc, sequence, .. } = header;
+        let packet = RtpStreamPosition { source: from, ssrc, sequence, arrival_ms: now_ms };
+
+        if is_known {
+            // A stream that is still arriving here has not moved, so only a more likely source
+            // remains a candidate.
+            self.candidate =
+                self.candidate.filter(|(other, _)| self.rank(other.source) > self.rank(from));
+            self.state = RtpLatchState::Latched(packet);
+            return RtpLatchVerdict::Accept;
+        }
+        if authenticated || from == self.sdp_address || self.is_steady(packet) {
+            self.candidate = None;
+            self.state = RtpLatchState::Latched(packet);
+            return RtpLatchVerdict::NewlyLatched;
+        }
+        RtpLatchVerdict::UnknownSource
     }
 
     /// Returns whether a packet from this address could be the remote party's. This cheap check
     /// precedes decryption.
     pub fn could_be_remote(&self, now_ms: u64, from: SocketAddr) -> bool {
         match self.state {
-            RtpLatchState::Locked { last, last_packet_ms } => {
-                last.source == from || now_ms.saturating_sub(last_packet_ms) >= QUIET_MS
+            RtpLatchState::Latched(last) => {
+                from == last.source
+                    || from == self.sdp_address
+                    || now_ms.saturating_sub(last.arrival_ms) >= QUIET_MS
             }
             RtpLatchState::Unlatched
-            | RtpLatchState::Previous(_)
+            | RtpLatchState::Renegotiated(_)
             | RtpLatchState::IceSelected(_) => true,
         }
-    }
-
-    /// Returns true if RTP from `from` should be accepted because it matches the address in the
-    /// remote party's SDP.
-    ///
-    /// Normally a matching IP address is enough. If the leg already receives RTP from that IP
-    /// address, switching requires the exact port and [`RELATCH_AFTER_MS`] of silence from the
-    /// current source.
-    fn matches_sdp_address(&self, now_ms: u64, from: SocketAddr) -> bool {
-        match self.state {
-            RtpLatchState::Locked { last, last_packet_ms } => {
-                let elsewhere = last.source.ip() != self.sdp_address.ip();
-                let silent = now_ms.saturating_sub(last_packet_ms) >= RELATCH_AFTER_MS;
-                (elsewhere && from.ip() == self.sdp_address.ip())
-                    || (silent && from == self.sdp_address)
-            }
-            RtpLatchState::Unlatched
-            | RtpLatchState::Previous(_)
-            | RtpLatchState::IceSelected(_) => from.ip() == self.sdp_address.ip(),
-        }
-    }
-
-    /// Returns true once a new source address has sent [`STEADY_PACKETS`] RTP packets in sequence,
-    /// which qualifies it as the remote party. If the leg already has a source, the packets must
-    /// continue that source's SSRC and sequence numbers.
-    fn is_steady(&mut self, from: SocketAddr, header: RtpHeader) -> bool {
-        let count = match (self.candidate, self.state) {
-            (Some((position, count)), _)
-                if position.source == from && position.is_continued_by(header) =>
-            {
-                count + 1
-            }
-            (_, RtpLatchState::Locked { last, .. }) if !last.is_continued_by(header) => {
-                return false;
-            }
-            _ => 1,
-        };
-        self.candidate = Some((RtpStreamPosition::of(from, header), count));
-        count >= STEADY_PACKETS
     }
 
     /// Returns the address to send to, or `None` for 0.0.0.0 (hold, RFC 3264) and port 0 (no
     /// stream).
     pub fn destination(&self) -> Option<SocketAddr> {
         match self.state {
-            RtpLatchState::Locked { last: RtpStreamPosition { source, .. }, .. }
-            | RtpLatchState::Previous(source)
-            | RtpLatchState::IceSelected(source) => Some(source),
+            RtpLatchState::Latched(last) | RtpLatchState::Renegotiated(last) => Some(last.source),
+            RtpLatchState::IceSelected(address) => Some(address),
             RtpLatchState::Unlatched
                 if self.sdp_address.ip().is_unspecified() || self.sdp_address.port() == 0 =>
             {
@@ -212,188 +196,84 @@ impl RtpLatch {
             RtpLatchState::Unlatched => Some(self.sdp_address),
         }
     }
+
+    /// Returns true once a new source that may latch has sent [`STEADY_PACKETS`] RTP packets in
+    /// sequence. Two equally likely sources keep each other out, because either could be a stray.
+    fn is_steady(&mut self, packet: RtpStreamPosition) -> bool {
+        let count = match self.candidate {
+            Some((last, count))
+                if last.source == packet.source && last.is_continued_by(&packet) =>
+            {
+                count + 1
+            }
+            Some((last, _))
+                if self.rank(last.source) > self.rank(packet.source)
+                    && packet.arrival_ms < last.arrival_ms + CANDIDATE_TIMEOUT_MS =>
+            {
+                return false;
+            }
+            _ if self.may_latch(&packet) => 1,
+            _ => return false,
+        };
+        self.candidate = Some((packet, count));
+        count >= STEADY_PACKETS
+    }
+
+    /// Returns whether a source other than the SDP's address may become the remote party's.
+    fn may_latch(&self, packet: &RtpStreamPosition) -> bool {
+        let elapsed_ms = packet.arrival_ms.saturating_sub(self.negotiated_ms);
+        // The silence of a party that is not meant to send says nothing about its address.
+        let is_sdp_address_silent = self.is_sending && elapsed_ms >= SDP_ONLY_MS;
+        let may_start = is_sdp_address_silent || self.is_nat_address(packet.source.ip());
+        let rank = self.rank(packet.source);
+
+        match self.state {
+            RtpLatchState::Unlatched => may_start,
+            // A NAT has created a new binding for the same stream.
+            RtpLatchState::Latched(last) | RtpLatchState::Renegotiated(last)
+                if last.is_continued_by(packet) =>
+            {
+                true
+            }
+            RtpLatchState::Latched(last) => {
+                may_start && elapsed_ms < LEARNING_MS && rank > self.rank(last.source)
+            }
+            RtpLatchState::Renegotiated(last) => may_start && rank >= self.rank(last.source),
+            RtpLatchState::IceSelected(_) => false,
+        }
+    }
+
+    /// Returns whether `ip` can be the outside address of a NAT in front of the remote party.
+    fn is_nat_address(&self, ip: IpAddr) -> bool {
+        let sdp_ip = self.sdp_address.ip();
+        let is_reachable = !is_private(sdp_ip) || self.signalling_ip == Some(sdp_ip);
+        // Behind a SIP proxy, the signalling does not show the NAT, so any public address can be it.
+        !is_reachable && (self.signalling_ip == Some(ip) || !is_private(ip))
+    }
+
+    fn rank(&self, source: SocketAddr) -> SourceRank {
+        if source == self.sdp_address {
+            SourceRank::SdpAddress
+        } else if source.ip() == self.sdp_address.ip() {
+            SourceRank::SdpHost
+        } else if Some(source.ip()) == self.signalling_ip {
+            SourceRank::SignallingHost
+        } else {
+            SourceRank::OtherHost
+        }
+    }
+}
+
+/// Returns whether an address is of the kind that hosts behind a NAT have (RFC 1918, 4193, 6598 and
+/// 7335).
+fn is_private(ip: IpAddr) -> bool {
+    match ip {
+        IpAddr::V4(ip) => {
+            ip.is_private() || matches!(ip.octets(), [100, 64..128, ..] | [192, 0, 0, 0..8])
+        }
+        IpAddr::V6(ip) => ip.is_unique_local(),
+    }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const SSRC: u32 = 7;
-
-    fn at(address: &str) -> SocketAddr {
-        address.parse().expect("the address is valid")
-    }
-
-    fn packet(ssrc: u32, sequence: u16) -> RtpHeader {
-        RtpHeader {
-            marker: false,
-            payload_type: 0,
-            sequence,
-            timestamp: u32::from(sequence) * 160,
-            ssrc,
-        }
-    }
-
-    /// Passes `count` consecutive RTP packets to the latch at 20 ms intervals, and returns its
-    /// decision to accept or reject each one.
-    fn stream(
-        latch: &mut RtpLatch,
-        now_ms: u64,
-        from: &str,
-        ssrc: u32,
-        first: u16,
-        count: u16,
-    ) -> Vec<RtpLatchVerdict> {
-        let check = |offset: u16| {
-            let now_ms = now_ms + u64::from(offset) * 20;
-            latch.check_source(now_ms, at(from), packet(ssrc, first.wrapping_add(offset)), false)
-        };
-        (0..count).map(check).collect()
-    }
-
-    #[test]
-    fn sdp_host_is_accepted_at_once_from_any_port() {
-        let mut latch = RtpLatch::new(at("198.51.100.7:4000"));
-        assert_eq!(latch.destination(), Some(at("198.51.100.7:4000")));
-        assert_eq!(
-            stream(&mut latch, 0, "198.51.100.7:4002", SSRC, 65_535, 2),
-            [RtpLatchVerdict::NewlyLatched, RtpLatchVerdict::Accept]
-        );
-        assert_eq!(latch.destination(), Some(at("198.51.100.7:4002")));
-    }
-
-    #[test]
-    fn steady_stream_is_accepted_while_sdp_address_is_silent() {
-        for (sdp_address, from) in [
-            ("203.0.113.10:30000", "203.0.113.44:30000"),
-            ("10.0.0.5:4000", "10.9.0.1:4000"),
-            ("192.168.1.5:4000", "203.0.113.9:61000"),
-        ] {
-            let mut latch = RtpLatch::new(at(sdp_address));
-            let verdicts = stream(&mut latch, 0, from, SSRC, 100, 6);
-            let rejected = usize::from(STEADY_PACKETS) - 1;
-            assert!(
-                verdicts[..rejected]
-                    .iter()
-                    .all(|verdict| *verdict == RtpLatchVerdict::UnknownSource),
-                "{verdicts:?}"
-            );
-            assert_eq!(
-                verdicts[rejected..],
-                [RtpLatchVerdict::NewlyLatched, RtpLatchVerdict::Accept]
-            );
-            assert_eq!(latch.destination(), Some(at(from)));
-            // As soon as RTP arrives from the address in the SDP, the latch switches to that
-            // address.
-            assert_eq!(
-                stream(&mut latch, 200, sdp_address, 9, 1, 2),
-                [RtpLatchVerdict::NewlyLatched, RtpLatchVerdict::Accept]
-            );
-        }
-    }
-
-    #[test]
-    fn interleaved_sources_are_both_rejected() {
-        let mut latch = RtpLatch::new(at("203.0.113.10:30000"));
-        for sequence in 1..50 {
-            for (from, ssrc) in [("203.0.113.44:30000", 1), ("203.0.113.45:30000", 2)] {
-                assert_eq!(
-                    latch.check_source(0, at(from), packet(ssrc, sequence), false),
-                    RtpLatchVerdict::UnknownSource
-                );
-            }
-        }
-    }
-
-    #[test]
-    fn latch_follows_a_moved_stream_and_rejects_others() {
-        let mut latch = RtpLatch::new(at("192.168.1.5:4000"));
-        stream(&mut latch, 0, "198.51.100.9:40000", SSRC, 1, 10);
-        // Try to hijack the stream from another address. The packets must be rejected, because the
-        // attacker has not guessed both the SSRC and the sequence number.
-        for ssrc in [SSRC, 8] {
-            let verdicts = stream(&mut latch, 200, "203.0.113.66:4000", ssrc, 30_000, 50);
-            assert!(
-                verdicts.iter().all(|verdict| *verdict == RtpLatchVerdict::UnknownSource),
-                "{verdicts:?}"
-            );
-        }
-        // The phone's NAT has created a new binding, so the same RTP stream continues from another
-        // port.
-        let verdicts = stream(&mut latch, 1_300, "198.51.100.9:40100", SSRC, 12, 6);
-        assert_eq!(verdicts[4..], [RtpLatchVerdict::NewlyLatched, RtpLatchVerdict::Accept]);
-        assert_eq!(latch.destination(), Some(at("198.51.100.9:40100")));
-    }
-
-    #[test]
-    fn echoed_packets_are_rejected_while_the_source_sends() {
-        let mut latch = RtpLatch::new(at("198.51.100.7:4000"));
-        for sequence in 1..100 {
-            latch.check_source(0, at("198.51.100.7:4000"), packet(SSRC, sequence), false);
-            let echo =
-                latch.check_source(0, at("203.0.113.66:4000"), packet(SSRC, sequence), false);
-            assert_eq!(echo, RtpLatchVerdict::UnknownSource);
-        }
-    }
-
-    #[test]
-    fn sdp_address_replaces_a_silent_source() {
-        let mut latch = RtpLatch::new(at("198.51.100.7:4000"));
-        let mut check =
-            |now_ms, from, ssrc| latch.check_source(now_ms, at(from), packet(ssrc, 1), false);
-        assert_eq!(check(0, "198.51.100.7:4002", 1), RtpLatchVerdict::NewlyLatched);
-        assert_eq!(check(1_999, "198.51.100.7:4000", 2), RtpLatchVerdict::UnknownSource);
-        assert_eq!(check(2_000, "198.51.100.7:4006", 2), RtpLatchVerdict::UnknownSource);
-        assert_eq!(check(2_000, "198.51.100.7:4000", 2), RtpLatchVerdict::NewlyLatched);
-        assert_eq!(check(2_020, "198.51.100.7:4002", 1), RtpLatchVerdict::UnknownSource);
-    }
-
-    #[test]
-    fn authenticated_packet_is_accepted_from_any_address() {
-        let mut latch = RtpLatch::new(at("198.51.100.7:4000"));
-        assert_eq!(
-            latch.check_source(0, at("203.0.113.9:1"), packet(SSRC, 1), true),
-            RtpLatchVerdict::NewlyLatched
-        );
-        assert!(
-            !latch.could_be_remote(20, at("203.0.113.9:2"))
-                && latch.could_be_remote(100, at("203.0.113.9:2"))
-        );
-    }
-
-    #[test]
-    fn ice_fixes_the_destination_and_requires_authentication() {
-        let mut latch = RtpLatch::new(at("192.168.1.5:4000"));
-        latch.select_by_ice(at("203.0.113.9:61000"));
-        assert_eq!(
-            latch.check_source(0, at("203.0.113.9:61000"), packet(SSRC, 1), false),
-            RtpLatchVerdict::UnknownSource
-        );
-        assert_eq!(
-            latch.check_source(0, at("198.51.100.7:9"), packet(SSRC, 2), true),
-            RtpLatchVerdict::Accept
-        );
-        latch.reconnect(at("10.0.0.5:9"));
-        assert_eq!(latch.destination(), Some(at("203.0.113.9:61000")));
-    }
-
-    #[test]
-    fn reconnect_unlatches_but_keeps_the_destination() {
-        let mut latch = RtpLatch::new(at("192.168.1.5:4000"));
-        stream(&mut latch, 0, "203.0.113.9:61000", SSRC, 1, 5);
-        latch.reconnect(at("192.168.1.5:4000"));
-        assert_eq!(latch.destination(), Some(at("203.0.113.9:61000")));
-        assert_eq!(
-            stream(&mut latch, 200, "203.0.113.9:62000", 8, 1, 5)[4],
-            RtpLatchVerdict::NewlyLatched
-        );
-        latch.reconnect(at("198.51.100.7:4000"));
-        assert_eq!(latch.destination(), Some(at("198.51.100.7:4000")));
-    }
-
-    #[test]
-    fn unspecified_address_has_no_destination() {
-        assert_eq!(RtpLatch::new(at("0.0.0.0:4000")).destination(), None);
-        assert_eq!(RtpLatch::new(at("198.51.100.7:0")).destination(), None);
-    }
-}
+mod tests;

@@ -50,7 +50,12 @@ impl RtpPortPool {
         range: RangeInclusive<u16>,
         receive_buffer_bytes: usize,
     ) -> RtpPortPool {
-        let (even, odd) = range.filter(|port| *port != 0).partition(|port| port.is_multiple_of(2));
+        let (mut even, odd): (VecDeque<u16>, _) =
+            range.filter(|port| *port != 0).partition(|port| port.is_multiple_of(2));
+        // Carriers may still be sending to the ports of the previous process, so a restarted gateway
+        // must not begin with the same ports.
+        let random = getrandom::u32().unwrap_or_default() as usize;
+        even.rotate_left(random.checked_rem(even.len()).unwrap_or_default());
         RtpPortPool {
             ip,
             receive_buffer_bytes,

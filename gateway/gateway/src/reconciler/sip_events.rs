@@ -396,7 +396,7 @@ impl LegReconciler {
     }
 
     /// Builds the media plane's description of a leg's remote party, including its WebRTC
-    /// parameters and its DTMF mode.
+    /// parameters, its DTMF mode and the source of its SIP messages.
     fn remote_with_webrtc(&self, id: LegId, media: &RemoteMedia) -> RtpEndpoint {
         let webrtc =
             media.webrtc.zip(self.endpoint.ice(id)).map(|(theirs, ours)| WebrtcParameters {
@@ -406,7 +406,13 @@ impl LegReconciler {
                 is_dtls_client: theirs.is_passive,
             });
         let dtmf_mode = self.legs.get(&key(id)).map(|leg| leg.dtmf_mode).unwrap_or_default();
-        RtpEndpoint { webrtc, dtmf_mode, ..remote(media, self.endpoint.local_media(id)) }
+        let signalling_ip = self.endpoint.flow(id).map(|flow| flow.remote.ip());
+        RtpEndpoint {
+            webrtc,
+            dtmf_mode,
+            signalling_ip,
+            ..remote(media, self.endpoint.local_media(id))
+        }
     }
 
     /// Handles the answer of an outbound leg.

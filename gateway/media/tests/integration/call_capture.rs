@@ -1,8 +1,8 @@
 //! Tests which audio is captured for call recordings.
 
 use media::{
-    CaptureBatch, CaptureSource, CaptureTarget, CapturedPacket, Codec, MediaPlane, RecordingId,
-    bot_channel, g711,
+    CaptureBatch, CaptureSource, CaptureTarget, CapturedPacket, Codec, MediaCounter, MediaPlane,
+    RecordingId, bot_channel, g711,
 };
 
 use crate::test_helpers::{TestPhone, connect_legs, key, next_event, prompt, start, wait_until};
@@ -53,6 +53,31 @@ fn received_audio_is_captured_without_dtmf_and_paused_audio() {
     ];
     assert_eq!(found.collect::<Vec<_>>(), expected);
     assert_eq!((packets[2].0.header, packets[2].0.recording), (header, RECORDING));
+}
+
+#[test]
+fn stray_stream_from_the_customers_host_is_not_heard_recorded_or_answered() {
+    let (plane, _events) = start(22_390..=22_399);
+    let [mut customer, mut agent, mut stray] = [Codec::Pcmu; 3].map(TestPhone::new);
+    let ports = (customer.open(&plane, key(1)), agent.open(&plane, key(2)));
+    connect_legs(&plane, &[key(1), key(2)]);
+    plane.capture(key(1), Some(CUSTOMER));
+
+    // The stray stream arrives both before the customer's audio and during it.
+    for round in 1..=2 {
+        (0..10).for_each(|_| stray.send_audio(ports.0, &[9; 160]));
+        wait_until("the stray packets are rejected", || {
+            plane.count(MediaCounter::UnknownSources) == round * 10
+        });
+        agent.send_audio(ports.1, &[2; 160]);
+        assert_eq!(customer.receive().payload, [2; 160]);
+        customer.send_audio(ports.0, &[1; 160]);
+        assert_eq!(agent.receive().payload, [1; 160]);
+    }
+
+    assert_eq!(stray.poll_packet(), None);
+    let recorded = close_and_collect(&plane, &[1, 2]);
+    assert_eq!(recorded.iter().map(|(_, payload)| payload[0]).collect::<Vec<_>>(), [1, 1]);
 }
 
 #[test]
