@@ -88,7 +88,7 @@ async function changePasswordDuringCall(password) {
   assert.deepEqual([await canLogIn('nora', password), await canLogIn('nora', 'correct horse')], [false, true]);
   await requestStep('the call is still up');
 
-  // A reset logs the open page out.
+  // A reset ends the open page's session.
   await (await apiLogIn('otto', 'a-secret')).call('Desk/SetPassword', { name: 'nora', password: 'battery horse' });
   await waitVisible(page.getByText('Your session has expired.'));
   await page.context().close();

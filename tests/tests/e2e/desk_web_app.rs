@@ -9,6 +9,7 @@ mod ivr;
 mod monitoring;
 mod passwords;
 mod reports;
+mod session_end;
 mod shell;
 
 use std::{

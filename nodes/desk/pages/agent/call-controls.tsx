@@ -45,7 +45,7 @@ export function CallControls({ call, agent, isDialling, onHandover }: CallContro
             {isHeld ? t.resume : t.hold}
           </Button>
         )}
-        {browserPhone && <Button icon="mute" shortcut="m" aria-pressed={isMuted} onClick={() => browserPhone.mute(!browserPhone.call?.muted)}>{t.mute}</Button>}
+        {browserPhone && <Button icon="mute" shortcut="m" aria-pressed={isMuted} onClick={() => browserPhone.mute(!browserPhone.call?.muted)}>{phoneTexts.mute}</Button>}
         {browserPhone && <Button icon="keypad" shortcut="d" aria-expanded={isKeypadOpen} onClick={() => setKeypadOpen(!isKeypadOpen)}>{phoneTexts.keypad}</Button>}
         {isTwoParty && <Button icon="forward" shortcut="t" onClick={() => onHandover('transfer')}>{t.transfer}</Button>}
         {isTwoParty && <Button icon="people" shortcut="c" onClick={() => onHandover('consult')}>{t.consult}</Button>}

@@ -26,7 +26,6 @@ export const t = defineMessages({
   ringing: ['Ringing', 'Klingelt', 'Вызов'],
   hold: ['Hold', 'Halten', 'Удержать'],
   resume: ['Resume', 'Fortsetzen', 'Продолжить'],
-  mute: ['Mute', 'Stumm', 'Выкл. микрофон'],
   transfer: ['Transfer', 'Weiterleiten', 'Перевести'],
   consult: ['Consult', 'Rückfrage', 'Консультация'],
   completeTransfer: ['Complete transfer', 'Übergeben', 'Завершить перевод'],

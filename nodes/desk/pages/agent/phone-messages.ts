@@ -7,6 +7,7 @@ export const phoneTexts = defineMessages({
   answer: ['Answer', 'Annehmen', 'Ответить'],
   decline: ['Decline', 'Ablehnen', 'Отклонить'],
   hangUp: ['Hang up', 'Auflegen', 'Завершить'],
+  mute: ['Mute', 'Stumm', 'Выкл. микрофон'],
   keypad: ['Keypad', 'Tastenfeld', 'Клавиатура'],
   number: ['Number', 'Nummer', 'Номер'],
   useBrowserPhone: ['Use browser phone', 'Browser-Telefon verwenden', 'Использовать веб-телефон'],

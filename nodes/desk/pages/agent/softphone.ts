@@ -37,10 +37,15 @@ export function startSoftphone(session: Session): Phone | undefined {
     const { number, status } = (event as CustomEvent<{ number: string, status: number }>).detail;
     showError(`${number}: ${FAILURE_REASONS[status] ?? t.callFailed}`);
   });
-  if (!localStorage.getItem(externalPhoneKey(session.name))) phone.start();
+  startUnlessExternal(phone);
   // Stop the phone in the agent's other tabs too, because one of them would otherwise take it over.
   addEventListener('storage', ({ key, newValue }) => key === externalPhoneKey(session.name) && newValue && phone.stop());
   return phone;
+}
+
+/** Starts the browser phone, unless the agent has chosen an external phone in this browser. */
+export function startUnlessExternal(phone: Phone): void {
+  if (!localStorage.getItem(externalPhoneKey(phone.agent))) phone.start();
 }
 
 /** Turns off the browser phone in this browser. Calls ring on the phone that registered last, so an agent with an external phone needs this. */

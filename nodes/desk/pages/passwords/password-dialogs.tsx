@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import { ApiError, rpc } from '../api/client.ts';
 import type { PasswordStatus, Session } from '../api/types.ts';
 import { locale } from '../i18n.ts';
+import { loginName } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { confirmAction, Dialog, showDialog } from '../ui/dialog.tsx';
 import { errorMessage, showToast } from '../ui/errors.tsx';
@@ -46,7 +47,7 @@ function ChangePasswordDialog({ session, onClose }: { session: Session, onClose:
     <Dialog title={t.changePassword} onClose={onClose}>
       <form class="stack" onSubmit={submit}>
         {/* Password managers read this field to find the entry that they should update. */}
-        <input hidden readOnly autocomplete="username" value={session.tenant ? `${session.name}@${session.tenant}` : session.name} />
+        <input hidden readOnly autocomplete="username" value={loginName(session)} />
         <PasswordField label={t.currentPassword} autocomplete="current-password" value={current} onChange={setCurrent} error={errors.current} isVisible={isVisible} />
         <PasswordField label={t.newPassword} help={t.lengthHelp(PASSWORD_LENGTH_MIN)} value={password} onChange={setPassword} error={errors.password} isVisible={isVisible} />
         <PasswordField label={t.repeatPassword} value={repeated} onChange={setRepeated} error={errors.repeated} isVisible={isVisible} />

@@ -67,6 +67,11 @@ export class Phone extends EventTarget {
       : null;
   }
 
+  /** Whether stopping the phone would hang up on someone. A call that only rings would be offered to another agent. */
+  get isInCall() {
+    return this.#call !== null && this.#call.state !== 'ringing';
+  }
+
   /** Whether the ringtone is blocked until the user interacts with the page. */
   get autoplayBlocked() {
     return this.#tones.context.state !== 'running';

@@ -20,6 +20,11 @@ export const WALLBOARD_ROLE = 'screen';
 
 export const AppContext = createContext<App | undefined>(undefined);
 
+/** Returns the name with which a session's user logs in. It is unique across tenants. */
+export function loginName({ name, tenant }: Session): string {
+  return tenant ? `${name}@${tenant}` : name;
+}
+
 export function useApp(): App {
   const app = useContext(AppContext);
   if (!app) throw new Error('useApp was called outside the application shell');

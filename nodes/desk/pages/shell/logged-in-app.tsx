@@ -5,12 +5,9 @@ import { startSoftphone } from '../agent/softphone.ts';
 import { ApiError, rpc } from '../api/client.ts';
 import { LiveState } from '../api/live-state.ts';
 import type { Session } from '../api/types.ts';
-import { Dialog } from '../ui/dialog.tsx';
-import { common } from '../ui/messages.ts';
-import { AppContext } from './app-context.ts';
-import { LoginForm } from './login-form.tsx';
-import { t } from './messages.ts';
+import { AppContext, loginName } from './app-context.ts';
 import { canMonitor } from './sections.ts';
+import { SessionEndedDialog } from './session-ended-dialog.tsx';
 import { startRenewal } from './session-renewal.ts';
 import { Shell } from './shell.tsx';
 import { hasUnsavedChanges } from './unsaved-changes.ts';
@@ -25,22 +22,26 @@ interface LoggedInAppProps {
 export function LoggedInApp({ session, onSession, onEnded }: LoggedInAppProps): VNode {
   const [live] = useState(() => new LiveState(canMonitor(session)));
   const [phone] = useState(() => startSoftphone(session));
-  // If the session expires while there is unsaved work, the page stays, and the user logs in again on top of it.
+  // If the session ends during a call or while there is unsaved work, the page stays, and the user logs in again on top of it.
   const [isLocked, setLocked] = useState(false);
+  const user = loginName(session);
   // GetSession renews a session once half of its lifetime has passed, and always returns new TURN credentials.
   const refreshSession = useCallback(async () => {
     try {
-      onSession(await rpc('Desk/GetSession'));
+      const next = await rpc('Desk/GetSession');
+      // Another user may have logged in on another tab. Switching to that session would end the call.
+      if (phone?.isInCall && loginName(next) !== user) live.end();
+      else onSession(next);
     } catch (error) {
       if (error instanceof ApiError && error.code === 'Unauthenticated') live.end();
       throw error;
     }
-  }, [live, onSession]);
+  }, [live, onSession, phone, user]);
   const app = useMemo(() => ({ session, live, phone, refreshSession }), [session, live, phone, refreshSession]);
 
   useLayoutEffect(() => {
     if (isLocked) return undefined;
-    const onExpired = (): void => hasUnsavedChanges() ? setLocked(true) : onEnded(true);
+    const onExpired = (): void => phone?.isInCall || hasUnsavedChanges() ? setLocked(true) : onEnded(true);
     live.addEventListener('ended', onExpired);
     live.open();
     const stopRenewal = startRenewal(refreshSession);
@@ -49,7 +50,7 @@ export function LoggedInApp({ session, onSession, onEnded }: LoggedInAppProps): 
       live.close();
       live.removeEventListener('ended', onExpired);
     };
-  }, [live, isLocked, onEnded, refreshSession]);
+  }, [live, isLocked, onEnded, phone, refreshSession]);
   useEffect(() => {
     if (session.phone) phone?.setCredentials(session.phone);
   }, [phone, session.phone]);
@@ -58,11 +59,7 @@ export function LoggedInApp({ session, onSession, onEnded }: LoggedInAppProps): 
   return (
     <AppContext.Provider value={app}>
       <div hidden={isLocked}><Shell onLoggedOut={() => onEnded(false)} /></div>
-      {isLocked && (
-        <Dialog title={t.logIn} onClose={() => undefined}>
-          <LoginForm message={common.sessionExpired} onLogin={(next) => { onSession(next); setLocked(false); }} />
-        </Dialog>
-      )}
+      {isLocked && <SessionEndedDialog onLogin={(next) => { onSession(next); setLocked(false); }} onNothingToKeep={() => onEnded(true)} />}
     </AppContext.Provider>
   );
 }

@@ -14,8 +14,15 @@ import { ssoErrorMessage, ssoProviders, startSsoLogin } from './sso.ts';
 const PROVIDERS_RETRY_MS = 5000;
 const LOGIN_ERRORS: Record<string, string> = { Unauthenticated: t.wrongPassword, ResourceExhausted: t.tooManyLogins };
 
-/** `message` appears above the form, for example to say that the session has expired. */
-export function LoginForm({ message, onLogin }: { message: string, onLogin: (session: Session) => void }): VNode {
+interface LoginFormProps {
+  /** It appears above the form, for example to say that the session has expired. */
+  message: string;
+  /** The only username that the form accepts, if it is set. */
+  fixedName?: string | undefined;
+  onLogin: (session: Session) => void;
+}
+
+export function LoginForm({ message, fixedName, onLogin }: LoginFormProps): VNode {
   const [error, setError] = useState(message);
   const [isBusy, setBusy] = useState(false);
   const [name, password] = [useRef<HTMLInputElement>(null), useRef<HTMLInputElement>(null)];
@@ -24,7 +31,7 @@ export function LoginForm({ message, onLogin }: { message: string, onLogin: (ses
     const timer = providersError && setTimeout(reloadProviders, PROVIDERS_RETRY_MS);
     return () => clearTimeout(timer);
   }, [providersError, reloadProviders]);
-  useLayoutEffect(() => name.current?.focus(), [name]);
+  useLayoutEffect(() => (fixedName ? password : name).current?.focus(), [fixedName, name, password]);
 
   async function logIn(event: Event): Promise<void> {
     event.preventDefault();
@@ -43,7 +50,7 @@ export function LoginForm({ message, onLogin }: { message: string, onLogin: (ses
     <form class="stack" onSubmit={logIn}>
       {error && <p class="error-box" role="alert">{error}</p>}
       <Field label={t.username}>
-        {(attributes) => <input {...attributes} ref={name} name="name" autocomplete="username" autocapitalize="none" spellcheck={false} required />}
+        {(attributes) => <input {...attributes} ref={name} name="name" defaultValue={fixedName} readOnly={Boolean(fixedName)} autocomplete="username" autocapitalize="none" spellcheck={false} required />}
       </Field>
       <Field label={t.password}>
         {(attributes) => <input {...attributes} ref={password} name="password" type="password" autocomplete="current-password" required />}

@@ -28,6 +28,7 @@ export const t = defineMessages({
   enabled: ['Enabled', 'Aktiviert', 'Включены'],
   disabled: ['Disabled', 'Deaktiviert', 'Выключены'],
   logOutInCall: ['You are on a call. Logging out will end the call.', 'Sie sind im Gespräch. Wenn Sie sich abmelden, wird das Gespräch beendet.', 'Идёт разговор. Если вы выйдете, звонок завершится.'],
+  callContinues: ['Your call is still connected. Log in again to hold or transfer it.', 'Ihr Gespräch ist weiterhin verbunden. Melden Sie sich erneut an, um es zu halten oder weiterzuleiten.', 'Разговор продолжается. Чтобы удержать или перевести звонок, войдите снова.'],
   broadcasts: ['Broadcasts', 'Mitteilungen', 'Объявления'],
   dismiss: ['Dismiss', 'Ausblenden', 'Скрыть'],
   withdraw: ['Withdraw', 'Zurückziehen', 'Отозвать'],

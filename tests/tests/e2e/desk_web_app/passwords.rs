@@ -67,7 +67,7 @@ fn passwords_are_changed_reset_and_never_revealed() -> anyhow::Result<()> {
     assert_no_response_has_a_digest(&mut cluster, "recovered password")
 }
 
-fn set_password_with_cordctl(
+pub(super) fn set_password_with_cordctl(
     cluster: &DevCluster,
     name: &str,
     password: &str,

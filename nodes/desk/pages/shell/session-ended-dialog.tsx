@@ -1,0 +1,59 @@
+// Covers the page when the session ends during a call or with unsaved work, so that the user can log in again and lose neither.
+import type { VNode } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import { phoneStateLabels, phoneTexts } from '../agent/phone-messages.ts';
+import { startUnlessExternal } from '../agent/softphone.ts';
+import type { Session } from '../api/types.ts';
+import { Button } from '../ui/button.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { common } from '../ui/messages.ts';
+import { loginName, useApp, usePhone } from './app-context.ts';
+import { LoginForm } from './login-form.tsx';
+import { t } from './messages.ts';
+import { hasUnsavedChanges } from './unsaved-changes.ts';
+
+interface SessionEndedDialogProps {
+  onLogin: (session: Session) => void;
+  /** Called when the call has ended and there is no unsaved work. */
+  onNothingToKeep: () => void;
+}
+
+export function SessionEndedDialog({ onLogin, onNothingToKeep }: SessionEndedDialogProps): VNode {
+  const [{ session }, phone] = [useApp(), usePhone()];
+  const isInCall = Boolean(phone?.isInCall);
+  const phoneStopped = useRef<Promise<void> | undefined>(undefined);
+
+  // A user without a session may finish the current call, but must not be offered another one.
+  useLayoutEffect(() => {
+    if (isInCall) return;
+    if (hasUnsavedChanges()) phoneStopped.current ??= phone?.stop();
+    else onNothingToKeep();
+  }, [isInCall, onNothingToKeep, phone]);
+
+  function logIn(next: Session): void {
+    if (phone && next.phone && loginName(next) === loginName(session)) {
+      phone.setCredentials(next.phone);
+      void phoneStopped.current?.then(() => startUnlessExternal(phone));
+    }
+    onLogin(next);
+  }
+
+  return (
+    <Dialog title={t.logIn} onClose={() => undefined}>
+      <div class="stack">
+        {phone && isInCall && (
+          <section class="stack" aria-label={phoneStateLabels.talking}>
+            <p><strong>{phoneStateLabels.talking}: {phone.call?.caller}</strong></p>
+            <p>{t.callContinues}</p>
+            <div class="buttons">
+              <Button icon="mute" aria-pressed={Boolean(phone.call?.muted)} onClick={() => phone.mute(!phone.call?.muted)}>{phoneTexts.mute}</Button>
+              <Button icon="hangUp" variant="danger" onClick={() => phone.hangUp()}>{phoneTexts.hangUp}</Button>
+            </div>
+          </section>
+        )}
+        {/* Another user's login would replace the phone, and so end the call. */}
+        <LoginForm message={common.sessionExpired} fixedName={isInCall ? loginName(session) : undefined} onLogin={logIn} />
+      </div>
+    </Dialog>
+  );
+}
