@@ -13,7 +13,7 @@ OPTIMISED = --profile $(PROFILE) --locked
 TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
 IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
-.PHONY: help build dev whisper test quick check fix sim sim-long faults former nightly load load-dtmf load-acd load-history load-cluster advisories k8s manifests bundle image package release packages
+.PHONY: help build dev whisper test quick check fix sim sim-long fuzz faults former nightly load load-dtmf load-acd load-history load-cluster advisories k8s manifests bundle image package release packages
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -56,6 +56,10 @@ sim: ## Run 200 deterministic fault simulations of one minute each; make sim SEE
 sim-long: ## Run fault simulations of ten minutes each: make sim-long SEEDS=5000
 	$(CARGO) run -q $(OPTIMISED) -p sim -- --long --seeds $(or $(SEEDS),1000)
 
+fuzz: ## Fuzz the parsers of SIP, SDP, RTP, SRTP, DTLS, Opus and SMPP with libFuzzer: make fuzz [FUZZ_SECONDS=60] [TARGETS="sip opus"]
+	tests/packages.sh fuzz
+	tests/fuzz/run.sh $(or $(FUZZ_SECONDS),60) $(TARGETS)
+
 faults: packages build ## Inject every fault into a real cluster under load, then ten random faults: make faults [SEED=42] [FAULTS="--only leader-killed"]
 	$(CARGO) run $(OPTIMISED) -p tests --bin faults -- $(if $(SEED),--seed $(SEED)) $(FAULTS)
 
@@ -73,7 +77,7 @@ else
 	cd target/former/$(FORMER) && env -u CARGO_TARGET_DIR $(CARGO) --config ../profile.toml build $(OPTIMISED) -p cordboard -p cordctl
 endif
 
-nightly: packages build former ## Run the slow tests: long simulations, every injected fault, upgrades, Kubernetes and an hour of random faults
+nightly: packages build former ## Run the slow tests: long simulations, fuzzing, every injected fault, upgrades, Kubernetes and an hour of random faults
 	tests/packages.sh linphone
 	tests/packages.sh ffmpeg
 	tests/packages.sh firefox
@@ -86,6 +90,7 @@ nightly: packages build former ## Run the slow tests: long simulations, every in
 	$(CARGO) nextest run --release --locked -p tests --test e2e leader_stability::
 	tests/cargo.sh test --workspace --doc --locked
 	$(CARGO) nextest run -p media --locked --features media/g729
+	$(MAKE) fuzz FUZZ_SECONDS=$(or $(FUZZ_SECONDS),300)
 	$(MAKE) k8s
 	target/kubernetes/bin/buf lint proto
 	k8s/python.sh k8s/release_test.py $(TARGET_DIR)/release

@@ -15,6 +15,8 @@ wanted=(sipp:sip-tester baresip:baresip-core promtool:prometheus gcc:gcc ip:ipro
 [ "${1:-}" = ffmpeg ] && wanted+=(ffmpeg:ffmpeg)
 # Firefox is the second browser in which an agent logs in and takes a call. Its Web Audio needs a sound server.
 [ "${1:-}" = firefox ] && wanted+=(firefox-esr:firefox-esr pulseaudio:pulseaudio)
+# libFuzzer is written in C++.
+[ "${1:-}" = fuzz ] && wanted+=(g++:g++)
 # The Kubernetes test needs a container runtime, an image registry and related tools.
 [ "${1:-}" = kubernetes ] && wanted+=(containerd:containerd docker-registry:docker-registry iptables:iptables
     openssl:openssl skopeo:skopeo)

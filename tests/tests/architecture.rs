@@ -22,6 +22,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("test-loopback", &[]),
     ("acd", &["cluster-version", "api-types", "spoken-values"]),
     ("config", &["cluster-version", "acd", "proto", "api-types"]),
+    ("smpp", &["api-types"]),
     ("speech-text", &["api-types"]),
     ("simulator", &["acd", "api-types", "speech-text"]),
     ("sip", &["cluster-version"]),
@@ -67,6 +68,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "config",
             "history-db",
             "recording",
+            "smpp",
             "speech",
             "speech-text",
             "telemetry",
@@ -135,7 +137,8 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         ],
     ),
     ("image", &[]),
-    ("dev-features", &["cordctl", "desk", "gateway", "node", "worker"]),
+    ("dev-features", &["cordctl", "desk", "gateway", "media", "node", "worker"]),
+    ("fuzz", &["api-types", "cluster-version", "media", "sip", "smpp"]),
     ("sim", &["node", "cluster", "acd", "journal", "proto", "sip", "api-types"]),
     (
         "tests",
@@ -170,7 +173,7 @@ const ENCAPSULATED_CRATES: [(&str, &str); 16] = [
     ("lettre", "worker"),
     ("jsonwebtoken", "worker"),
     ("rusqlite", "history-db"),
-    ("rusmpp", "worker"),
+    ("rusmpp", "smpp"),
     ("tokio-postgres", "history-db"),
 ];
 

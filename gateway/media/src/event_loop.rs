@@ -32,6 +32,8 @@ use crate::webrtc::DtlsIdentity;
 
 mod audio_playback;
 mod dtmf_relay;
+#[cfg(feature = "fuzzing")]
+pub(crate) mod fuzzing;
 mod ice_dtls;
 mod leg_socket;
 mod periodic_leg_checks;

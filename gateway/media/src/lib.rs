@@ -33,6 +33,8 @@ pub mod decoding;
 mod dtmf;
 pub mod endpointing;
 mod event_loop;
+#[cfg(feature = "fuzzing")]
+pub mod fuzzing;
 pub mod g711;
 pub mod jitter_buffer;
 mod leg_table;

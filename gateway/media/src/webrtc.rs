@@ -7,6 +7,8 @@
 //! cheap to reject.
 
 mod dtls;
+#[cfg(feature = "fuzzing")]
+pub(crate) mod fuzzing;
 mod stun;
 
 use std::net::SocketAddr;
@@ -292,7 +294,7 @@ mod tests {
     /// Returns a session that has passed an ICE check from `from`.
     fn verified_session(negotiated: WebrtcParameters, from: SocketAddr) -> WebrtcSession {
         let mut browser = WebrtcSession::new(negotiated);
-        let check = stun::tests::request(&negotiated.user, &negotiated.password, true);
+        let check = stun::binding_request(&negotiated.user, &negotiated.password, true);
         assert!(
             browser
                 .handle_ice_check(0, from, &check)
@@ -337,13 +339,13 @@ mod tests {
         let identity = DtlsIdentity::new().expect("the DTLS identity is created");
         let mut browser = WebrtcSession::new(negotiated_parameters(&identity, false));
         let (first_address, second_address) = (at("192.0.2.7:4000"), at("198.51.100.9:5000"));
-        let check = |nominates| stun::tests::request(b"ouruser1", &[b'p'; 32], nominates);
+        let check = |nominates| stun::binding_request(b"ouruser1", &[b'p'; 32], nominates);
         assert!(!browser.has_consent() && !browser.is_verified_address(first_address));
         assert_eq!(
             browser.handle_ice_check(
                 0,
                 first_address,
-                &stun::tests::request(b"ouruser1", b"guessed", true)
+                &stun::binding_request(b"ouruser1", b"guessed", true)
             ),
             None
         );
@@ -351,7 +353,7 @@ mod tests {
             browser.handle_ice_check(
                 0,
                 first_address,
-                &stun::tests::request(b"another1", &[b'p'; 32], true)
+                &stun::binding_request(b"another1", &[b'p'; 32], true)
             ),
             None
         );
@@ -389,7 +391,7 @@ mod tests {
     fn ice_checks_and_addresses_are_limited() {
         let identity = DtlsIdentity::new().expect("the DTLS identity is created");
         let mut browser = WebrtcSession::new(negotiated_parameters(&identity, false));
-        let check = stun::tests::request(b"ouruser1", &[b'p'; 32], false);
+        let check = stun::binding_request(b"ouruser1", &[b'p'; 32], false);
         let accepted = (0..1_000u16).filter(|port| {
             let from = SocketAddr::from(([192, 0, 2, 7], 1_000 + port));
             browser.handle_ice_check(5_000, from, &check).is_some()

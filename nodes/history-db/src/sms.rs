@@ -26,6 +26,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+pub use api_types::sms::{Delivery, InboundPart};
 use api_types::{
     WebhookEventType,
     v1::{SmsMessage, WebhookSubscription},
@@ -40,7 +41,6 @@ pub(crate) use self::{
     search::messages_of_call,
 };
 pub use self::{
-    inbound::{Delivery, InboundPart},
     outbox::{NewSms, enqueue, unsent_count},
     sessions::{ClaimedSms, Session, SessionState, SessionUpdate, SubmitOutcome},
 };

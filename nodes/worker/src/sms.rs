@@ -7,7 +7,6 @@ mod http_sender;
 mod pacer;
 mod session;
 mod smpp_link;
-mod smpp_pdus;
 mod smpp_sender;
 #[cfg(test)]
 mod tests;

@@ -1,8 +1,10 @@
 //! The rules for the text of an SMS, which the configuration, nodes and workers share.
 
+mod delivery;
 mod encoding;
 mod templates;
 
+pub use delivery::{Delivery, InboundPart};
 pub use encoding::{Alphabet, SEGMENTS_MAX, count_segments, decode_gsm, split};
 pub use templates::{placeholders, render};
 

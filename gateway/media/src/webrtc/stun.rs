@@ -147,8 +147,30 @@ fn fingerprint(message: &[u8]) -> [u8; 4] {
     (crc32fast::hash(message) ^ FINGERPRINT_MASK).to_be_bytes()
 }
 
+/// Builds the binding request that a browser sends for this ufrag and password.
+#[cfg(any(test, feature = "fuzzing"))]
+pub(super) fn binding_request(name: &[u8], password: &[u8], nominates: bool) -> Vec<u8> {
+    let mut out = [&BINDING_REQUEST.to_be_bytes()[..], &[0, 0], &COOKIE, &[7; 12]].concat();
+    let mut user = [name, b":them"].concat();
+    let length = user.len();
+    user.resize(length.next_multiple_of(4), 0);
+    append(&mut out, USERNAME, &user);
+    // Correct the USERNAME attribute's length field, which must not include the padding.
+    let at = HEADER_BYTES + 2;
+    out[at..at + 2].copy_from_slice(&(length as u16).to_be_bytes());
+    if nominates {
+        append(&mut out, USE_CANDIDATE, &[]);
+    }
+    let integrity_value = integrity(password, &out).finalize().into_bytes();
+    append(&mut out, MESSAGE_INTEGRITY, &integrity_value);
+    set_length(&mut out, 8);
+    let fingerprint = fingerprint(&out);
+    append(&mut out, FINGERPRINT, &fingerprint);
+    out
+}
+
 #[cfg(test)]
-pub(super) mod tests {
+mod tests {
     use super::*;
 
     /// The sample request from RFC 5769 2.1, which is signed with `PASSWORD`.
@@ -158,27 +180,6 @@ pub(super) mod tests {
         \x00\x08\x00\x14\x9a\xea\xa7\x0c\xbf\xd8\xcb\x56\x78\x1e\xf2\xb5\xb2\xd3\xf2\x49\xc1\xb5\x71\xa2\
         \x80\x28\x00\x04\xe5\x7a\x3b\xcf";
     const PASSWORD: &[u8] = b"VOkJxbRl1RmTxUk/WvJxBt";
-
-    /// Builds the binding request that a browser sends for this ufrag and password.
-    pub(in crate::webrtc) fn request(name: &[u8], password: &[u8], nominates: bool) -> Vec<u8> {
-        let mut out = [&BINDING_REQUEST.to_be_bytes()[..], &[0, 0], &COOKIE, &[7; 12]].concat();
-        let mut user = [name, b":them"].concat();
-        let length = user.len();
-        user.resize(length.next_multiple_of(4), 0);
-        append(&mut out, USERNAME, &user);
-        // Correct the USERNAME attribute's length field, which must not include the padding.
-        let at = HEADER_BYTES + 2;
-        out[at..at + 2].copy_from_slice(&(length as u16).to_be_bytes());
-        if nominates {
-            append(&mut out, USE_CANDIDATE, &[]);
-        }
-        let integrity_value = integrity(password, &out).finalize().into_bytes();
-        append(&mut out, MESSAGE_INTEGRITY, &integrity_value);
-        set_length(&mut out, 8);
-        let fingerprint = fingerprint(&out);
-        append(&mut out, FINGERPRINT, &fingerprint);
-        out
-    }
 
     #[test]
     fn rfc_5769_sample_request_is_parsed() {
@@ -190,7 +191,7 @@ pub(super) mod tests {
 
     #[test]
     fn response_has_mapped_address_and_valid_integrity() {
-        let binding = request(b"ours", b"secret", true);
+        let binding = binding_request(b"ours", b"secret", true);
         let binding = StunBindingRequest::parse(&binding).expect("the binding request is valid");
         assert!(
             binding.nominates && binding.is_for(b"ours") && binding.is_authenticated_by(b"secret")
@@ -226,7 +227,7 @@ pub(super) mod tests {
 
     #[test]
     fn malformed_requests_are_rejected_without_panic() {
-        let good = request(b"ours", b"secret", true);
+        let good = binding_request(b"ours", b"secret", true);
         for length in 0..good.len() {
             assert!(
                 StunBindingRequest::parse(&good[..length]).is_none(),

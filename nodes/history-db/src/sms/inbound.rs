@@ -1,8 +1,8 @@
 //! Stores what providers deliver: replies, the parts of long replies, opt-outs and receipts.
 
 use api_types::{
-    sms::{is_opt_out, split},
-    v1::{DoNotCallEntry, SmsInbound, SmsPoll, SmsProvider, SmsReceipt, journal_total},
+    sms::{Delivery, InboundPart, is_opt_out, split},
+    v1::{DoNotCallEntry, SmsInbound, SmsPoll, SmsProvider, journal_total},
 };
 
 use super::{COLUMNS, SmsScope, SmsTransaction, message_from, random_id};
@@ -14,30 +14,6 @@ const REASSEMBLY_MS: u64 = 10 * 60_000;
 const CONVERSATION_MS: u64 = 7 * 24 * 3_600_000;
 /// Selects the parts of one message.
 const SAME_MESSAGE: &str = "tenant = $1 AND provider = $2 AND number = $3 AND reference = $4";
-
-/// Something that a provider delivered.
-#[derive(Debug, Clone, PartialEq)]
-pub enum Delivery {
-    /// A complete message.
-    Message(SmsInbound),
-    /// A part of a concatenated message. The message's `text` is not used.
-    Part(SmsInbound, InboundPart),
-    /// A final delivery receipt.
-    Receipt(SmsReceipt),
-}
-
-/// A part of a concatenated message (3GPP TS 23.040, section 9.2.3.24.1).
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct InboundPart {
-    /// The number that all parts of the message share.
-    pub reference: u16,
-    /// The number of parts.
-    pub total: u8,
-    /// The part's number, from 1.
-    pub number: u8,
-    /// The text in UTF-16, because a surrogate pair can span two parts.
-    pub units: Vec<u16>,
-}
 
 /// What a reply belongs to. Each field may be empty.
 struct Conversation {

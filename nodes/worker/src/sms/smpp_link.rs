@@ -7,8 +7,8 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::{SinkExt as _, StreamExt as _};
 use history_db::sms::{Delivery, SessionState};
-use rusmpp::{
-    Command, CommandId, CommandStatus, Pdu,
+use smpp::{
+    Command, CommandId, CommandStatus, Incoming, Pdu, describe_status,
     pdus::{DataSmResp, DeliverSmResp, SubmitSm},
 };
 use tokio::{
@@ -18,11 +18,7 @@ use tokio::{
 };
 use tokio_util::codec::{Framed, LengthDelimitedCodec};
 
-use super::{
-    now_ms,
-    session::SessionConfig,
-    smpp_pdus::{self, Incoming, describe_status},
-};
+use super::{now_ms, session::SessionConfig};
 use crate::outbound_http::{EgressStream, connect_raw};
 
 /// How long a closing link may take to acknowledge deliveries and to unbind.
@@ -113,12 +109,12 @@ pub(super) async fn run(
 impl Link {
     async fn bind(config: &Arc<SessionConfig>) -> Result<Self, String> {
         let smpp = config.provider.smpp.clone().unwrap_or_default();
-        let request = smpp_pdus::bind_pdu(&smpp, config.secret(&smpp.secret))?;
+        let request = smpp::bind_pdu(&smpp, config.secret(&smpp.secret))?;
         let address = (smpp.host.as_str(), smpp.port);
         let stream = connect_raw(&config.transport, &config.context, address, smpp.tls).await;
         let mut link = Self {
             config: Arc::clone(config),
-            frames: Framed::new(stream.map_err(|error| error.detail)?, smpp_pdus::framing()),
+            frames: Framed::new(stream.map_err(|error| error.detail)?, smpp::framing()),
             last_sequence: 0,
             pending: BTreeMap::new(),
             keepalive_at: Instant::now() + ENQUIRE_LINK_INTERVAL,
@@ -189,7 +185,7 @@ impl Link {
                     return self.write(CommandStatus::EsmeRxPAppn, sequence, response).await;
                 };
                 let SessionConfig { provider, country, .. } = &*self.config;
-                match smpp_pdus::delivery(&pdu, provider, country.as_ref()) {
+                match smpp::delivery(&pdu, provider, country.as_ref()) {
                     None => self.write(ok, sequence, response).await,
                     Some(_) if self.received.len() >= DELIVERIES_MAX => {
                         self.write(CommandStatus::EsmeRxTAppn, sequence, response).await
@@ -211,7 +207,7 @@ impl Link {
                 Err("the SMSC ended the session".to_owned())
             }
             CommandId::AlertNotification => Ok(()),
-            _ if smpp_pdus::is_response(id) => Ok(()),
+            _ if smpp::is_response(id) => Ok(()),
             _ => self.write(CommandStatus::EsmeRinvcmdid, sequence, Pdu::GenericNack).await,
         }
     }
@@ -258,7 +254,7 @@ impl Link {
     async fn response_to(&mut self, sequence: u32) -> Result<CommandStatus, String> {
         loop {
             let incoming = read(&mut self.frames).await?;
-            if smpp_pdus::is_response(incoming.id) && incoming.sequence == sequence {
+            if smpp::is_response(incoming.id) && incoming.sequence == sequence {
                 return Ok(incoming.status);
             }
         }
@@ -277,7 +273,7 @@ impl Link {
         sequence: u32,
         pdu: Pdu,
     ) -> Result<(), String> {
-        let frame = smpp_pdus::encode(&Command::new(status, sequence, pdu));
+        let frame = smpp::encode(&Command::new(status, sequence, pdu));
         match timeout(self.config.timeout(), self.frames.send(frame)).await {
             Ok(result) => result.map_err(|error| format!("the connection failed: {error}")),
             Err(_) => Err("the SMSC stopped reading".to_owned()),
@@ -288,7 +284,7 @@ impl Link {
 async fn read(frames: &mut Framed<EgressStream, LengthDelimitedCodec>) -> Result<Incoming, String> {
     match frames.next().await {
         Some(Ok(frame)) => {
-            smpp_pdus::decode(frame).ok_or_else(|| "the SMSC sent an invalid PDU".to_owned())
+            smpp::decode(frame).ok_or_else(|| "the SMSC sent an invalid PDU".to_owned())
         }
         Some(Err(error)) => Err(format!("the connection failed: {error}; check `port` and `tls`")),
         None => Err("the SMSC closed the connection".to_owned()),

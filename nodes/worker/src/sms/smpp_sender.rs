@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use history_db::sms::{ClaimedSms, SubmitOutcome};
-use rusmpp::{CommandStatus, pdus::SubmitSm};
+use smpp::{CommandStatus, describe_status, pdus::SubmitSm, submit_pdus};
 use tokio::sync::{mpsc, oneshot};
 
 use super::{
     pacer::Pacer,
     session::SessionConfig,
     smpp_link::{Submission, SubmitReply},
-    smpp_pdus::{describe_status, submit_pdus},
 };
 
 /// How long submissions pause after the SMSC has asked for it.
@@ -25,7 +24,9 @@ pub(super) async fn send(
     pacer: &Pacer,
     message: &ClaimedSms,
 ) -> SubmitOutcome {
-    let pdus = match submit_pdus(&config.provider.sender, message) {
+    let reference = message.position as u8;
+    let pdus = match submit_pdus(&config.provider.sender, &message.number, &message.text, reference)
+    {
         Ok(pdus) => pdus,
         Err(error) => return SubmitOutcome::Failed(error),
     };

@@ -1,12 +1,11 @@
 //! Converts between messages and SMPP 3.4 PDUs, without I/O. Section numbers refer to that standard.
 
-use history_db::sms::{ClaimedSms, Delivery, InboundPart};
-use proto::{
-    sms::{Alphabet, decode_gsm, split},
+use api_types::{
+    sms::{Alphabet, Delivery, InboundPart, decode_gsm, split},
     v1::{Country, SmppSettings, SmsInbound, SmsProvider, SmsReceipt},
 };
+pub use rusmpp::{Command, CommandId, CommandStatus, Pdu, pdus};
 use rusmpp::{
-    Command, CommandId, CommandStatus, Pdu,
     decode::DecodeWithLength as _,
     encode::owned::Encode as _,
     pdus::{BindTransceiver, SubmitSm},
@@ -31,12 +30,15 @@ const STATES: [&str; 8] =
     ["ENROUTE", "DELIVRD", "EXPIRED", "DELETED", "UNDELIV", "ACCEPTD", "UNKNOWN", "REJECTD"];
 
 /// A received PDU.
-pub(super) struct Incoming {
-    pub(super) id: CommandId,
-    pub(super) status: CommandStatus,
-    pub(super) sequence: u32,
+pub struct Incoming {
+    /// The `command_id`.
+    pub id: CommandId,
+    /// The `command_status`.
+    pub status: CommandStatus,
+    /// The `sequence_number`.
+    pub sequence: u32,
     /// `None` if the body is missing or malformed, which does not end the connection.
-    pub(super) pdu: Option<Pdu>,
+    pub pdu: Option<Pdu>,
 }
 
 /// The fields that `deliver_sm` and `data_sm` share.
@@ -50,21 +52,22 @@ struct Delivered<'a> {
 }
 
 /// Returns the codec that divides a stream at each `command_length`, which counts itself.
-pub(super) fn framing() -> LengthDelimitedCodec {
+pub fn framing() -> LengthDelimitedCodec {
     LengthDelimitedCodec::builder()
         .length_adjustment(-4)
         .max_frame_length(PDU_BYTES_MAX)
         .new_codec()
 }
 
-pub(super) fn encode(command: &Command) -> Bytes {
+/// Encodes a PDU as a frame, without its `command_length`.
+pub fn encode(command: &Command) -> Bytes {
     let mut frame = BytesMut::new();
     command.encode(&mut frame);
     frame.freeze()
 }
 
 /// Decodes a frame, or returns `None` if it is shorter than a header.
-pub(super) fn decode(mut frame: BytesMut) -> Option<Incoming> {
+pub fn decode(mut frame: BytesMut) -> Option<Incoming> {
     let word = |at: usize| Some(u32::from_be_bytes(frame.get(at..at + 4)?.try_into().ok()?));
     let (id, status, sequence, length) = (word(0)?, word(4)?, word(8)?, frame.len());
     let command = Command::decode(&mut frame, length).ok();
@@ -72,12 +75,13 @@ pub(super) fn decode(mut frame: BytesMut) -> Option<Incoming> {
     Some(Incoming { id: id.into(), status: status.into(), sequence, pdu })
 }
 
-pub(super) fn is_response(id: CommandId) -> bool {
+/// Returns true if the command is a response to a request.
+pub fn is_response(id: CommandId) -> bool {
     u32::from(id) & 0x8000_0000 != 0
 }
 
 /// Names a status as carriers' documentation does, such as `ESME_RTHROTTLED (0x58)`.
-pub(super) fn describe_status(status: CommandStatus) -> String {
+pub fn describe_status(status: CommandStatus) -> String {
     let (name, code) = (format!("{status:?}").to_uppercase(), u32::from(status));
     match name.strip_prefix("ESME") {
         Some(name) => format!("ESME_{name} ({code:#04x})"),
@@ -85,7 +89,8 @@ pub(super) fn describe_status(status: CommandStatus) -> String {
     }
 }
 
-pub(super) fn bind_pdu(smpp: &SmppSettings, password: &str) -> Result<Pdu, String> {
+/// Returns the `bind_transceiver` for these settings.
+pub fn bind_pdu(smpp: &SmppSettings, password: &str) -> Result<Pdu, String> {
     let invalid = |what: &str, max: u32| format!("SMPP allows {max} ASCII characters in {what}");
     let bind = BindTransceiver {
         system_id: smpp.system_id.parse().map_err(|_| invalid("system_id", 15))?,
@@ -97,8 +102,13 @@ pub(super) fn bind_pdu(smpp: &SmppSettings, password: &str) -> Result<Pdu, Strin
     Ok(bind.into())
 }
 
-/// Returns a `submit_sm` for each segment of a message.
-pub(super) fn submit_pdus(sender: &str, message: &ClaimedSms) -> Result<Vec<SubmitSm>, String> {
+/// Returns a `submit_sm` for each segment of a message. The segments share `reference`.
+pub fn submit_pdus(
+    sender: &str,
+    recipient: &str,
+    text: &str,
+    reference: u8,
+) -> Result<Vec<SubmitSm>, String> {
     let mut pdu = SubmitSm::default();
     (pdu.source_addr_ton, pdu.source_addr_npi) = if sender.starts_with('+') {
         (Ton::International, Npi::Isdn)
@@ -113,10 +123,10 @@ pub(super) fn submit_pdus(sender: &str, message: &ClaimedSms) -> Result<Vec<Subm
             .parse()
             .map_err(|_| "an address is too long for SMPP".to_owned())
     };
-    (pdu.source_addr, pdu.destination_addr) = (address(sender)?, address(&message.number)?);
+    (pdu.source_addr, pdu.destination_addr) = (address(sender)?, address(recipient)?);
     // This asks for a receipt on success and on failure (section 5.2.17).
     pdu.registered_delivery = 1_u8.into();
-    let (alphabet, segments) = split(&message.text);
+    let (alphabet, segments) = split(text);
     pdu.data_coding = match alphabet {
         Alphabet::Gsm => DataCoding::McSpecific,
         Alphabet::Ucs2 => DataCoding::Ucs2,
@@ -127,7 +137,7 @@ pub(super) fn submit_pdus(sender: &str, message: &ClaimedSms) -> Result<Vec<Subm
     for (number, mut segment) in (1..=total).zip(segments) {
         if total > 1 {
             pdu.esm_class = HAS_HEADER.into();
-            segment.splice(..0, [5, 0x00, 3, message.position as u8, total, number]);
+            segment.splice(..0, [5, 0x00, 3, reference, total, number]);
         }
         let text = OctetString::from_vec(segment).map_err(|_| too_long())?;
         pdus.push(pdu.clone().with_short_message(text));
@@ -136,11 +146,7 @@ pub(super) fn submit_pdus(sender: &str, message: &ClaimedSms) -> Result<Vec<Subm
 }
 
 /// Returns what to store for a `deliver_sm` or `data_sm`. An intermediate receipt has nothing.
-pub(super) fn delivery(
-    pdu: &Pdu,
-    provider: &SmsProvider,
-    country: Option<&Country>,
-) -> Option<Delivery> {
+pub fn delivery(pdu: &Pdu, provider: &SmsProvider, country: Option<&Country>) -> Option<Delivery> {
     let delivered = match pdu {
         Pdu::DeliverSm(it) => Delivered {
             source: (it.source_addr_ton, it.source_addr.as_str()),
@@ -280,14 +286,14 @@ fn decode_text(data_coding: u8, bytes: &[u8]) -> Vec<u16> {
 /// Returns an address in E.164 format if it has one.
 fn normalise((ton, address): (Ton, &str), country: Option<&Country>) -> String {
     let typed = match (ton, country) {
-        (Ton::International, _) => proto::with_plus_sign(address),
+        (Ton::International, _) => api_types::with_plus_sign(address),
         // A national number has no trunk prefix (3GPP TS 23.040, section 9.1.2.5).
         (Ton::National, Some(country)) if !address.starts_with(&country.national) => {
             country.to_e164(&format!("{}{address}", country.national))
         }
         _ => None,
     };
-    typed.unwrap_or_else(|| proto::sms::normalise_number(address, country))
+    typed.unwrap_or_else(|| api_types::sms::normalise_number(address, country))
 }
 
 #[cfg(test)]
