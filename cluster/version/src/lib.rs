@@ -221,6 +221,8 @@ features! {
     DatabaseJournal = 15,
     /// A command that panics quarantines its tenant instead of stopping the node.
     TenantQuarantine = 15,
+    /// Deleting a campaign ends its attempts that have not been dialled yet.
+    CampaignDeletionRevokes = 15,
 }
 
 impl Feature {

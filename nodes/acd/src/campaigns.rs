@@ -36,6 +36,8 @@ pub(crate) use attempt::{CampaignAttempt, DialStage, Dialling, SavedAttempt, Sav
 pub(crate) use campaign_store::{CampaignStore, SavedCampaignStore};
 pub use recent_dial_orders::DIAL_ORDER_VALID_MS_MAX;
 
+use cluster_version::Feature;
+
 use crate::calls::{Call, CallState};
 use crate::slab_table::{CallKey, QueueKey};
 use crate::state_machine_output::StateMachineOutput;
@@ -46,6 +48,10 @@ impl Tenant {
     /// Gives idle agents to the contacts who have answered, and enforces the abandonment cap. It
     /// runs before inbound calls are distributed, because a contact can wait for only 2 seconds.
     pub(crate) fn update_campaigns(&mut self, out: &mut StateMachineOutput) {
+        // A new campaign with the same name must not dial what a deleted one has prepared.
+        if Feature::CampaignDeletionRevokes.is_enabled(self.cluster_version) {
+            self.cancel_undialled(|campaign| campaign.removed, "campaign-removed", out);
+        }
         for id in self.campaigns.waiting_calls() {
             if let Some(key) = self.calls.find(id) {
                 self.find_agent_for_contact(key, out);

@@ -74,8 +74,8 @@ struct TenantDialler {
     schedule: LeaseSchedule,
     /// The automatically paused campaigns whose permits have been revoked.
     revoked: BTreeSet<String>,
-    /// Each campaign's calling hours and time zone in the previous round.
-    hours: BTreeMap<String, (Vec<Hours>, String)>,
+    /// Each campaign's creation time, calling hours and time zone in the previous round.
+    terms: BTreeMap<String, (u64, Vec<Hours>, String)>,
     gauges: TenantCampaignGauges,
     failing_since: Option<Instant>,
     is_failure_logged: bool,
@@ -106,7 +106,7 @@ impl TenantDialler {
             tenant,
             schedule: LeaseSchedule::default(),
             revoked: BTreeSet::new(),
-            hours: BTreeMap::new(),
+            terms: BTreeMap::new(),
             failing_since: None,
             is_failure_logged: false,
         }
@@ -136,12 +136,15 @@ impl TenantDialler {
     async fn run_round(&mut self, wanted: &TenantDialDemand) -> Result<(), RoundError> {
         self.schedule.begin(Instant::now());
         let (queries, tenant) = (self.node.shards.queries(), self.tenant);
+        // An older configuration may show a running campaign that has since been replaced.
+        let version = wanted.config_version;
         let read = move |directory: &Directory| {
-            TenantCampaignConfig::read(directory, |row| row.number == tenant)
+            let config = TenantCampaignConfig::read(directory, |row| row.number == tenant);
+            config.filter(|_| directory.version() >= version)
         };
         let config = queries.read_local_directory(read).await.flatten();
         let config = config.ok_or(RoundError::ConfigurationLags)?;
-        self.revoke_if_hours_changed(&config).await?;
+        self.revoke_if_terms_changed(&config).await?;
         let mut lease = self.lease(&config, wanted).await?;
         self.schedule.finish(&wanted.demand.campaigns, &lease);
         if !lease.permits.is_empty() || lease.needs_confirmation {
@@ -184,20 +187,24 @@ impl TenantDialler {
         }
     }
 
-    /// Revokes the permits that were checked against other calling hours, such as an open preview's.
-    async fn revoke_if_hours_changed(
+    /// Revokes the permits that were checked against other calling hours, such as an open preview's,
+    /// or that belong to a deleted campaign.
+    async fn revoke_if_terms_changed(
         &mut self,
         config: &TenantCampaignConfig,
     ) -> Result<(), RoundError> {
-        let campaigns = config.campaigns().into_iter();
-        let hours: BTreeMap<_, _> = campaigns.map(|it| (it.name, (it.hours, it.zone))).collect();
-        for (campaign, current) in &hours {
-            if self.hours.get(campaign).is_some_and(|previous| previous != current) {
+        let mut terms = BTreeMap::new();
+        for campaign in config.campaigns() {
+            let created_ms = config.creation_time(&campaign.name);
+            terms.insert(campaign.name, (created_ms, campaign.hours, campaign.zone));
+        }
+        for (campaign, previous) in &self.terms {
+            if terms.get(campaign) != Some(previous) {
                 let revoke = RevokePermits { campaign: campaign.clone(), numbers: Vec::new() };
                 self.submit(command::Kind::RevokePermits(revoke)).await?;
             }
         }
-        self.hours = hours;
+        self.terms = terms;
         Ok(())
     }
 

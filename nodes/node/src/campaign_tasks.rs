@@ -57,6 +57,12 @@ impl TenantCampaignConfig {
         campaigns.collect()
     }
 
+    /// Returns when a campaign's document was created.
+    pub(crate) fn creation_time(&self, campaign: &str) -> u64 {
+        let mut times = self.creation_times.iter();
+        times.find(|(name, _)| name == campaign).map_or(0, |(_, created_ms)| *created_ms)
+    }
+
     pub(crate) fn time_zone(&self) -> String {
         let zone = self.documents.zone_of(&self.name);
         if zone.is_empty() { "UTC".to_owned() } else { zone }

@@ -93,14 +93,24 @@ impl Tenant {
             }
         }
         if request.numbers.is_empty() {
-            let held = self.campaigns.iter().filter(|it| is_selected(it)).flat_map(|campaign| {
-                let connecting = campaign.calls_in(AttemptPhase::ConnectingAgent);
-                campaign.calls_in(AttemptPhase::Preview).chain(connecting)
-            });
-            let held: Vec<CallKey> = held.filter_map(|id| self.calls.find(id)).collect();
-            held.into_iter().for_each(|key| self.cancel_attempt(key, "revoked", out));
+            self.cancel_undialled(is_selected, "revoked", out);
         }
         Ok(CommandAccepted)
+    }
+
+    /// Ends the previews of the selected campaigns, and their attempts that wait for an agent's phone.
+    pub(super) fn cancel_undialled(
+        &mut self,
+        is_selected: impl Fn(&CampaignState) -> bool,
+        reason: &'static str,
+        out: &mut StateMachineOutput,
+    ) {
+        let held = self.campaigns.iter().filter(|it| is_selected(it)).flat_map(|campaign| {
+            let connecting = campaign.calls_in(AttemptPhase::ConnectingAgent);
+            campaign.calls_in(AttemptPhase::Preview).chain(connecting)
+        });
+        let held: Vec<CallKey> = held.filter_map(|id| self.calls.find(id)).collect();
+        held.into_iter().for_each(|key| self.cancel_attempt(key, reason, out));
     }
 
     /// Ends the attempt to call a number, unless the call has been answered.

@@ -17,6 +17,8 @@ pub(crate) struct TenantDialDemand {
     /// The node's time, or the tenant's time if that is later.
     pub(crate) now_ms: u64,
     pub(crate) has_campaigns: bool,
+    /// The configuration version that the tenant has.
+    pub(crate) config_version: u64,
     pub(crate) demand: CampaignDemand,
 }
 
@@ -48,6 +50,7 @@ impl LocalReplicaQueries {
             shard,
             now_ms,
             has_campaigns: state.has_campaigns(),
+            config_version: state.config_version(),
             demand: state.shared_campaign_demand(now_ms, &active),
         })
         .await
