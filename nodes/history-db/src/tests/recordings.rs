@@ -204,7 +204,7 @@ async fn only_the_latest_lease_can_publish_and_the_event_is_queued_with_it() {
         assert_eq!(get(&db, 1).await.map(|it| it.gaps), Some(current.contents.gaps));
         assert!(select(&db, "SELECT gaps FROM recordings").await[0].contains("\"not-received\""));
         let jobs = select(&db, "SELECT kind, file FROM recording_jobs ORDER BY kind").await;
-        assert_eq!(jobs, ["delete_chunks|", "delete_file|stale"]);
+        assert_eq!(jobs, ["delete_chunks|", "delete_file|stale", "sync_manifest|sync"]);
 
         let events = select(&db, "SELECT body FROM webhook_deliveries").await;
         let [body] = events.as_slice() else { panic!("expected one event: {events:?}") };
@@ -220,6 +220,39 @@ async fn only_the_latest_lease_can_publish_and_the_event_is_queued_with_it() {
         documented.sort_unstable();
         sent.sort_unstable();
         assert_eq!(sent, documented);
+    }
+}
+
+#[tokio::test]
+async fn manifest_refresh_is_queued_in_batches_and_starts_again_with_new_keys() {
+    for test in TestDatabase::both() {
+        let db = test.open();
+        store(&db, "", (1..=5).map(ended)).await;
+        publish_all(&db).await;
+        let run_jobs = async || {
+            let kinds = [JobKind::SyncManifest, JobKind::RefreshManifest];
+            for job in
+                db.claim_recording_jobs("main", &kinds, 100, LATER_MS).await.expect("it succeeds")
+            {
+                assert_eq!(db.end_recording_job(&job, &JobOutcome::Done, LATER_MS).await, Ok(true));
+            }
+        };
+        let pending = async |keys| {
+            db.recording_status("main", keys).await.expect("it succeeds").pending_manifests
+        };
+        run_jobs().await;
+
+        assert_eq!(db.refresh_manifests("main", "old").await, Ok(true));
+        for (has_more, remaining) in [(true, 3), (true, 1), (false, 0)] {
+            // The second step waits, because the jobs of the first have not run.
+            for _ in 0..2 {
+                assert_eq!(db.refresh_manifests("main", "new").await, Ok(has_more));
+            }
+            assert!(pending("new").await > remaining);
+            run_jobs().await;
+            assert_eq!(pending("new").await, remaining);
+        }
+        assert_eq!(pending("newer").await, 5);
     }
 }
 

@@ -6,6 +6,8 @@ mod deletion;
 mod faulty_store;
 mod interruptions;
 mod keys;
+mod manifests;
+mod rewinds;
 mod tone_engine;
 mod transcription;
 
@@ -17,9 +19,9 @@ use std::{
 
 use history_db::{Database, testing::TestDatabase};
 use proto::v1::{
-    CallRecording, Record, RecordingChannel, RecordingChunk, RecordingGapCause, RecordingKey,
-    RecordingRange, RecordingRecord, RecordingState, RecordingTrack, StoreHistoryTask,
-    WebhookSubscription, record::Kind,
+    CallRecording, LegalHoldChange, Record, RecordingChannel, RecordingChunk, RecordingGapCause,
+    RecordingKey, RecordingRange, RecordingRecord, RecordingState, RecordingTrack,
+    StoreHistoryTask, WebhookSubscription, record::Kind,
 };
 use recording::{ChunkEncryptor, ChunkName, MasterKey, SAMPLE_RATE_HZ, WavDecoder};
 use tempfile::TempDir;
@@ -38,6 +40,7 @@ const CHUNKS: usize = 3;
 /// One tenant with its keys, its store and its clock.
 struct Tenant {
     db: Database,
+    name: String,
     number: u32,
     folder: TempDir,
     master_key: MasterKey,
@@ -58,11 +61,19 @@ impl Tenant {
         let key = master_keys(&[&master_key]).create_tenant_key(number, 1, now_ms);
         let keys = vec![key.expect("the key is created")];
         let folder = TempDir::new().expect("a temporary folder can be created");
-        Self { db: db.clone(), number, folder, master_key, keys, now_ms }
+        Self {
+            db: db.clone(),
+            name: format!("tenant{number}"),
+            number,
+            folder,
+            master_key,
+            keys,
+            now_ms,
+        }
     }
 
     fn name(&self) -> String {
-        format!("tenant{}", self.number)
+        self.name.clone()
     }
 
     /// Starts a worker that opens the folder as it would in production.
@@ -180,8 +191,7 @@ impl Tenant {
     }
 
     async fn get(&self, id: u64) -> CallRecording {
-        let found = self.db.recording(&self.name(), None, id).await.expect("the query succeeds");
-        found.expect("the recording exists")
+        self.find(id).await.expect("the recording exists")
     }
 
     async fn read(&self, worker: &RecordingArchive, id: u64) -> Result<Vec<u8>, RecordingError> {
@@ -208,8 +218,44 @@ impl Tenant {
 
     /// Returns the numbers of chunks and of files in the store.
     fn objects(&self) -> (usize, usize) {
-        let count = |folder| files_in(&self.folder.path().join(folder)).len();
-        (count("chunks"), count("recordings"))
+        (files_in(&self.folder.path().join("chunks")).len(), self.stored(".ogg.enc").len())
+    }
+
+    /// Returns the objects other than chunks whose name contains `part`.
+    fn stored(&self, part: &str) -> Vec<PathBuf> {
+        let mut paths = files_in(&self.folder.path().join("recordings"));
+        paths.retain(|path| path.to_string_lossy().contains(part));
+        paths.sort();
+        paths
+    }
+
+    /// Reindexes all pages, and returns the numbers of added, updated, removed and failed recordings.
+    async fn reindex(&self, worker: &RecordingArchive) -> [u64; 4] {
+        let (mut cursor, mut totals) = (String::new(), [0; 4]);
+        loop {
+            let result = self.run(worker, Operation::Reindex(cursor)).await;
+            let page = result.reindexed.expect("the result has the page");
+            let counts = [page.added, page.updated, page.removed, page.failed];
+            totals = std::array::from_fn(|index| totals[index] + counts[index]);
+            cursor = result.next_cursor;
+            if cursor.is_empty() {
+                return totals;
+            }
+        }
+    }
+
+    async fn set_hold(
+        &self,
+        worker: &RecordingArchive,
+        id: u64,
+        reason: &str,
+    ) -> Option<CallRecording> {
+        let change = Operation::SetLegalHold(LegalHoldChange { id, reason: reason.into() });
+        self.run(worker, change).await.page?.recordings.pop()
+    }
+
+    async fn find(&self, id: u64) -> Option<CallRecording> {
+        self.db.recording(&self.name(), None, id).await.expect("the query succeeds")
     }
 
     async fn count(&self, table: &str) -> i64 {
@@ -228,10 +274,11 @@ impl Tenant {
         assert!(recording.gaps.is_empty() && recording.error.is_empty(), "{recording:?}");
         assert_eq!(self.play(worker, id).await, [true; CHUNKS]);
         assert_eq!((self.objects(), self.next_job_ms().await), ((0, 1), None));
+        assert_eq!(self.stored(".manifest").len(), 1);
     }
 
     async fn assert_empty(&self) {
-        assert_eq!(self.objects(), (0, 0));
+        assert_eq!((self.objects(), self.stored(".manifest").len()), ((0, 0), 0));
         for table in ["recordings", "recording_files", "recording_timelines", "recording_jobs"] {
             assert_eq!(self.count(table).await, 0, "{table}");
         }

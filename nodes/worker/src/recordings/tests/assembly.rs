@@ -95,7 +95,7 @@ async fn refusing_store_is_retried_and_damage_is_reported() {
         tenant.wait(&worker, 2 * HOUR_MS).await;
         tenant.assert_finished(&worker, 1).await;
 
-        let file = files_in(&tenant.folder.path().join("recordings")).remove(0);
+        let file = tenant.stored(".ogg.enc").remove(0);
         let stored = fs::read(&file).expect("the file is readable");
         let changed: Vec<u8> = stored.iter().rev().copied().collect();
         for contents in [&changed[..], &stored[..stored.len() - 1], &[]] {

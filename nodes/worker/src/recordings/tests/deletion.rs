@@ -1,7 +1,5 @@
 //! Deletion, retention, refused consent and chunks that belong to no recording.
 
-use proto::v1::LegalHoldChange;
-
 use super::*;
 
 fn expire(default_days: u32) -> Operation {

@@ -3,7 +3,7 @@
 use super::*;
 
 impl Tenant {
-    async fn rotate_key(&mut self, worker: &RecordingArchive) {
+    pub(super) async fn rotate_key(&mut self, worker: &RecordingArchive) {
         let created = self.run(worker, Operation::CreateKey(self.keys.len() as u32 + 1)).await;
         self.keys.push(created.key.expect("the result has the key"));
     }
@@ -46,8 +46,8 @@ async fn rotation_leaves_the_audio_untouched_and_passes_over_damaged_keys() {
             tenant.ended_call(id, &[0, 1, 2]).await;
         }
         tenant.wait(&worker, HOUR_MS).await;
-        let folder = tenant.folder.path().to_owned();
-        let contents = || files_in(&folder).iter().flat_map(fs::read).collect::<Vec<_>>();
+        let files = tenant.stored(".ogg.enc");
+        let contents = || files.iter().flat_map(fs::read).collect::<Vec<_>>();
         let before = contents();
         let mut tx = tenant.db.begin().await.expect("the transaction starts");
         let damage = "UPDATE recording_files SET wrapped_key = '00' WHERE recording_id < $1";
