@@ -99,12 +99,25 @@ pub enum Mutant {
     PermitOutlivesHours,
     /// The state machine accepts the revocation of dial permits but ignores it.
     PermitsNotRevoked,
+    /// A rewind of the database loses do-not-call entries, as it does in cluster version 14.
+    DoNotCallLostInRewind,
+    /// A rewind of the database restarts a stopped campaign, as it does in cluster version 14.
+    StopLostInRewind,
+    /// After a rewind, the database leases contacts before the records of their earlier calls are
+    /// stored again, as it does in cluster version 14.
+    AttemptsLostInRewind,
 }
 
 impl Mutant {
     /// The deliberate bugs that show only in a scenario with campaigns.
-    pub const CAMPAIGN: [Self; 3] =
-        [Self::UnknownAttemptRetried, Self::PermitOutlivesHours, Self::PermitsNotRevoked];
+    pub const CAMPAIGN: [Self; 6] = [
+        Self::UnknownAttemptRetried,
+        Self::PermitOutlivesHours,
+        Self::PermitsNotRevoked,
+        Self::DoNotCallLostInRewind,
+        Self::StopLostInRewind,
+        Self::AttemptsLostInRewind,
+    ];
 
     /// The deliberate bugs that show only in a scenario that records calls.
     pub const RECORDING: [Self; 3] =
@@ -163,9 +176,12 @@ impl Mutant {
             Self::RecordingEndNotReported => Some(Invariant::RecordingEnds),
             Self::RecordingLostInFailover => Some(Invariant::RecordingCoverage),
             Self::PauseNotOrdered => Some(Invariant::RecordingPause),
-            Self::UnknownAttemptRetried => Some(Invariant::ContactDialledOnce),
+            Self::UnknownAttemptRetried | Self::AttemptsLostInRewind => {
+                Some(Invariant::ContactDialledOnce)
+            }
             Self::PermitOutlivesHours => Some(Invariant::CallingHours),
-            Self::PermitsNotRevoked => Some(Invariant::DoNotCall),
+            Self::PermitsNotRevoked | Self::DoNotCallLostInRewind => Some(Invariant::DoNotCall),
+            Self::StopLostInRewind => Some(Invariant::CampaignStopped),
             _ => None,
         }
     }

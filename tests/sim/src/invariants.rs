@@ -78,6 +78,8 @@ pub enum Invariant {
     CallingHours = 31,
     /// Once a do-not-call entry is acknowledged, no call to the number reaches the carrier.
     DoNotCall = 32,
+    /// Once a campaign is stopped, no further call of it is dialled.
+    CampaignStopped = 33,
 }
 
 impl Invariant {
@@ -140,6 +142,7 @@ impl Invariant {
             Self::ContactDialledOnce => "no contact is dialled twice, and every call is reported",
             Self::CallingHours => "no contact is dialled outside the calling hours",
             Self::DoNotCall => "no number is dialled after its acknowledged do-not-call entry",
+            Self::CampaignStopped => "a stopped campaign dials nobody",
             Self::IvrSteps => {
                 "IVR steps follow from prompts, DTMF digits and timeouts, and a call is in only one flow or queue"
             }

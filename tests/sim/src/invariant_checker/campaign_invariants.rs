@@ -1,5 +1,5 @@
 //! Checks the campaign invariants against the INVITEs that the carrier receives: no contact is
-//! dialled twice, outside the calling hours or against a do-not-call entry.
+//! dialled twice, outside the calling hours, against a do-not-call entry or by a stopped campaign.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,6 +26,10 @@ pub(crate) struct CarrierInvite {
 #[derive(Debug, Default)]
 pub(crate) struct CampaignChecker {
     calling_hours: BTreeMap<String, Range<Micros>>,
+    /// The campaign of each contact's number.
+    campaigns: BTreeMap<String, String>,
+    /// The campaigns whose stop has reached the shard. No run starts them again.
+    stopped: BTreeSet<String>,
     invites: BTreeMap<String, Vec<CarrierInvite>>,
     /// The attempts that the shard has ordered a gateway to dial.
     ordered: BTreeSet<u64>,
@@ -39,7 +43,8 @@ pub(crate) struct CampaignChecker {
 impl CampaignChecker {
     pub(super) fn new(contacts: &[ContactBehaviour]) -> Self {
         let hours = contacts.iter().map(|it| (it.number.clone(), it.calling_hours_us.clone()));
-        Self { calling_hours: hours.collect(), ..Self::default() }
+        let campaigns = contacts.iter().map(|it| (it.number.clone(), it.campaign.clone()));
+        Self { calling_hours: hours.collect(), campaigns: campaigns.collect(), ..Self::default() }
     }
 
     pub(super) fn step(&mut self, step: &AppliedCommand<'_>) -> InvariantCheckResult {
@@ -47,6 +52,9 @@ impl CampaignChecker {
             let wait_us = step.tenant.dial_orders_valid_ms(revoke, unix_ms(step.now_us)) * MILLI;
             for number in &revoke.numbers {
                 self.acknowledged_us.entry(number.clone()).or_insert(step.now_us + wait_us);
+            }
+            if revoke.numbers.is_empty() {
+                self.stopped.insert(revoke.campaign.clone());
             }
         }
         for (_, order) in &step.output.orders {
@@ -64,6 +72,12 @@ impl CampaignChecker {
                     !is_new || !self.acknowledged_us.contains_key(number),
                     DoNotCall,
                     "attempt {attempt:x} was ordered to dial {number} after its do-not-call entry"
+                );
+                let campaign = &self.campaigns[number];
+                ensure_invariant!(
+                    !is_new || !self.stopped.contains(campaign),
+                    CampaignStopped,
+                    "attempt {attempt:x} was ordered to dial {number} after {campaign} was stopped"
                 );
             }
         }
@@ -111,15 +125,17 @@ impl CampaignChecker {
         Ok(())
     }
 
-    /// Checks that the database reports every attempt that reached the carrier.
+    /// Checks that the database reports every attempt that reached the carrier. An attempt may be
+    /// missing only if the database has suspended the campaigns.
     pub(crate) fn check_outcomes(
         &self,
         outcomes: &BTreeMap<u64, AttemptOutcome>,
+        is_suspended: bool,
     ) -> InvariantCheckResult {
         for CarrierInvite { attempt, .. } in self.invites.values().flatten() {
             let outcome = outcomes.get(attempt);
             ensure_invariant!(
-                outcome.is_some_and(|outcome| *outcome != AttemptOutcome::NotDialled),
+                outcome.map_or(is_suspended, |outcome| *outcome != AttemptOutcome::NotDialled),
                 ContactDialledOnce,
                 "attempt {attempt:x} was dialled, but its stored outcome is {outcome:?}"
             );

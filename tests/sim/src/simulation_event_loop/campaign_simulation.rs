@@ -1,5 +1,5 @@
 //! Runs outbound campaigns: the leader's leasing loop, the export of records to the database model,
-//! do-not-call requests, and the contacts' phones.
+//! its rewinds, do-not-call requests, and the contacts' phones.
 
 use fastrand::Rng;
 use proto::v1::{
@@ -33,6 +33,8 @@ pub(super) enum CampaignEvent {
     },
     /// A user adds a number to the do-not-call list.
     AddDoNotCall(String),
+    /// The database fails over to a lagging standby, or is restored from a backup.
+    Rewind,
     Submit(Box<Kind>),
     Contact(SimulatedUserAction),
     Detect(CallLegKey, MachineDetectionResult),
@@ -51,14 +53,20 @@ pub struct CampaignCounts {
     pub not_dialled: u64,
     /// Number of do-not-call entries.
     pub do_not_call: u64,
+    /// Number of campaigns that a user has stopped.
+    pub stops: u64,
+    /// Number of times that the database has gone back in time.
+    pub rewinds: u64,
 }
 
 #[derive(Debug)]
 pub(super) struct SimulatedCampaigns {
     rng: Rng,
     database: CampaignDatabase,
-    /// The committed records that the database has not stored yet.
-    unexported: Vec<record::Kind>,
+    /// The shard's committed campaign records.
+    records: Vec<record::Kind>,
+    /// The nodes no longer hold the records before this index.
+    first_held: usize,
     /// The database cannot be reached before this time.
     down_until_us: Micros,
     /// No records are exported before this time, although permits are leased.
@@ -72,7 +80,8 @@ impl SimulatedCampaigns {
         Self {
             rng: Rng::with_seed(scenario.seed ^ 0x1ea5e),
             database: CampaignDatabase::new(&scenario.contacts, mutant),
-            unexported: Vec::new(),
+            records: Vec::new(),
+            first_held: 0,
             down_until_us: 0,
             export_from_us: 0,
             leasing_until_us: vec![0; scenario.nodes],
@@ -102,15 +111,17 @@ impl SimulatedCampaigns {
         if has_faults && self.one_in(200) {
             self.export_from_us = now_us + self.rng.u64(SECOND..8 * SECOND);
         }
-        if now_us < self.down_until_us.max(self.export_from_us) || self.unexported.is_empty() {
+        if now_us < self.down_until_us.max(self.export_from_us) || self.is_exported() {
             return;
         }
-        let records = std::mem::take(&mut self.unexported);
         if has_faults && self.one_in(150) {
-            self.database.ingest_gap();
-        } else {
-            records.iter().for_each(|record| self.database.ingest(record));
+            self.first_held = self.records.len();
         }
+        self.database.ingest(&self.records, self.first_held);
+    }
+
+    fn is_exported(&self) -> bool {
+        self.database.export_cursor() == self.records.len()
     }
 }
 
@@ -120,6 +131,7 @@ impl SimulatedSystem {
             CampaignEvent::Tick => self.tick_campaigns(),
             CampaignEvent::Lease { now_ms, demand } => self.lease_permits(now_ms, &demand),
             CampaignEvent::AddDoNotCall(number) => self.add_do_not_call(number),
+            CampaignEvent::Rewind => self.rewind_database(),
             CampaignEvent::Submit(kind) => self.submit_admin_command(*kind),
             CampaignEvent::Contact(action) => self.perform_action(action),
             CampaignEvent::Detect(leg, result) => {
@@ -165,7 +177,9 @@ impl SimulatedSystem {
     /// Returns true if no campaign runs any more and every attempt has an outcome.
     pub(super) fn campaigns_are_done(&self) -> bool {
         self.scenario.contacts.is_empty()
-            || !self.campaigns_are_running() && self.campaigns.database.open_attempts().count() == 0
+            || !self.campaigns_are_running()
+                && self.campaigns.is_exported()
+                && self.campaigns.database.open_attempts().count() == 0
     }
 
     pub(super) fn finish_campaigns(&mut self) -> InvariantCheckResult {
@@ -173,7 +187,7 @@ impl SimulatedSystem {
         let count = |outcome| outcomes.values().filter(|it| **it == outcome).count() as u64;
         self.statistics.campaigns.unknown = count(AttemptOutcome::Unknown);
         self.statistics.campaigns.not_dialled = count(AttemptOutcome::NotDialled);
-        self.checker.campaigns.check_outcomes(outcomes)
+        self.checker.campaigns.check_outcomes(outcomes, self.campaigns.database.is_suspended())
     }
 
     pub(super) fn schedule_campaign_event(&mut self, delay_us: Micros, event: CampaignEvent) {
@@ -188,7 +202,10 @@ impl SimulatedSystem {
         self.schedule_campaign_event(TICK_US, CampaignEvent::Tick);
         for record in self.checker.campaigns.take_records() {
             self.observe_record(&record);
-            self.campaigns.unexported.push(record);
+            self.campaigns.records.push(record);
+        }
+        if self.now_us < self.scenario.heal_us {
+            self.plan_rewinds();
         }
         self.campaigns.export_records(self.now_us, self.now_us < self.scenario.heal_us);
         // A deposed leader that has not noticed it yet leases permits too.
@@ -207,6 +224,42 @@ impl SimulatedSystem {
             self.campaigns.leasing_until_us[index] = self.now_us + delay_us.min(2 * SECOND);
             self.schedule_campaign_event(delay_us, CampaignEvent::Lease { now_ms, demand });
         }
+    }
+
+    /// Sometimes backs up the database, stops a campaign or schedules a rewind.
+    fn plan_rewinds(&mut self) {
+        if self.campaigns.one_in(30) {
+            self.campaigns.database.back_up();
+        }
+        let is_late = self.now_us > self.scenario.heal_us / 2;
+        let stops = is_late && self.statistics.campaigns.stops == 0 && self.campaigns.one_in(200);
+        if stops {
+            self.stop_campaign();
+        }
+        // A rewind matters most just after a user's change.
+        if self.campaigns.one_in(if stops { 2 } else { 300 }) {
+            let delay_us = self.campaigns.rng.u64(0..SECOND);
+            self.schedule_campaign_event(delay_us, CampaignEvent::Rewind);
+        }
+    }
+
+    fn rewind_database(&mut self) {
+        self.log(|| "-- the database goes back in time".to_owned());
+        self.statistics.campaigns.rewinds += 1;
+        self.campaigns.database.rewind();
+        // The export may notice that its cursor has gone back only after the next lease.
+        self.campaigns.export_from_us = self.now_us + self.campaigns.rng.u64(0..2 * SECOND);
+    }
+
+    /// Stores the campaign's state and then revokes its permits, in the same order as a node.
+    fn stop_campaign(&mut self) {
+        let Some(contact) = self.campaigns.rng.choice(&self.scenario.contacts) else { return };
+        let campaign = contact.campaign.clone();
+        self.log(|| format!("campaign {campaign} is stopped"));
+        self.statistics.campaigns.stops += 1;
+        self.campaigns.database.stop_campaign(campaign.clone());
+        let revoke = RevokePermits { campaign, numbers: Vec::new() };
+        self.submit_admin_command(Kind::RevokePermits(revoke));
     }
 
     /// Counts the connected attempts, and lets some agents decide about a preview.
@@ -238,7 +291,7 @@ impl SimulatedSystem {
         let database = &mut self.campaigns.database;
         let wanted = demand.campaigns.iter().filter(|_| is_running);
         let permits: Vec<_> = wanted.flat_map(|wanted| database.lease(now_ms, wanted)).collect();
-        let confirm = !database.expired_leases(now_ms).is_empty();
+        let confirm = database.needs_watermark(now_ms);
         if permits.is_empty() && !confirm {
             return;
         }

@@ -35,6 +35,16 @@ fn each_campaign_mutant_is_caught() {
     }
 }
 
+/// The mutant's first failure can also be a call that the database does not report.
+#[test]
+#[ignore = "`make nightly` runs it; another test checks that the mutant is caught"]
+fn rewind_that_loses_attempts_calls_a_contact_twice() {
+    let run = |seed| sim::run(&scenario(seed), Some(Mutant::AttemptsLostInRewind)).err();
+    assert!(
+        (1..=20).filter_map(run).any(|failure| failure.detail.contains("after [CarrierInvite"))
+    );
+}
+
 fn run_seeds(seeds: RangeInclusive<u64>) {
     let run = |seed| match sim::run(&scenario(seed), None) {
         Ok(statistics) => statistics.campaigns,
@@ -47,5 +57,6 @@ fn run_seeds(seeds: RangeInclusive<u64>) {
     // These minimum counts ensure that the scenarios really dial, and that faults affect attempts.
     assert!(mean(|it| it.dialled) >= 30 && mean(|it| it.connected) >= 3, "{counts:?}");
     assert!(mean(|it| it.unknown) >= 1 && mean(|it| it.not_dialled) >= 5, "{counts:?}");
-    assert!(mean(|it| it.do_not_call) >= 5, "{counts:?}");
+    assert!(mean(|it| it.do_not_call) >= 5 && mean(|it| it.rewinds) >= 1, "{counts:?}");
+    assert!(counts.iter().any(|it| it.stops > 0), "{counts:?}");
 }
