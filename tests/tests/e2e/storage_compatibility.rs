@@ -1,10 +1,10 @@
-//! Checks that the current code can fully read data directories and a backup written by Cordboard's
-//! first release. They are stored in `fixtures/first-release/`, together with that release's
-//! `cordctl` output for comparison.
+//! Checks that the current code can fully read what earlier releases have stored. The folders in
+//! `fixtures/` have their data directories and a backup, together with their `cordctl` output for
+//! comparison. `version-14` also has a history database, a call recording and its master key.
 
 use std::{fmt::Write as _, fs, path::PathBuf};
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use serde_json::Value;
 use tests::{
     dev_cluster::{DevCluster, DevClusterOptions},
@@ -12,10 +12,10 @@ use tests::{
 };
 
 fn fixture_path(name: &str) -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("fixtures/first-release").join(name)
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name)
 }
 
-/// Collects the JSON values in the first release's `cordctl` output that are missing or different
+/// Collects the JSON values in an earlier release's `cordctl` output that are missing or different
 /// in the current output. Additional fields are allowed.
 fn collect_differences(old: &Value, new: &Value, path: &str, differences: &mut Vec<String>) {
     match (old, new) {
@@ -52,18 +52,20 @@ fn first_release_data_directories_open_completely() -> anyhow::Result<()> {
     // skill already exists in the archive. All data compared below therefore comes from the
     // archive.
     let cluster = DevCluster::start_with_disks(
-        &fixture_path("disks.tar.gz"),
+        &fixture_path("first-release/disks.tar.gz"),
         DevClusterOptions::with_config("kind: Skill\nname: english\n"),
     )?;
-    compare("documents.json", || cluster.query_until(&["get"], |_| true))?;
-    compare("calls.json", || cluster.query_until(&["call", "list", "--ended"], |_| true))?;
-    compare("audit.json", || cluster.query_until(&["audit"], |_| true))
+    compare("first-release/documents.json", || cluster.query_until(&["get"], |_| true))?;
+    compare("first-release/calls.json", || {
+        cluster.query_until(&["call", "list", "--ended"], |_| true)
+    })?;
+    compare("first-release/audit.json", || cluster.query_until(&["audit"], |_| true))
 }
 
 #[test]
 fn first_release_backup_restores_into_new_cluster() -> anyhow::Result<()> {
     let node = StandaloneNode::start()?;
-    let backup = fixture_path("backup.cordboard");
+    let backup = fixture_path("first-release/backup.cordboard");
     node.restore(&backup)?;
     let again = node.cordctl(&["snapshot", "restore", &backup.display().to_string()])?;
     let again = String::from_utf8_lossy(&again.stderr).into_owned();
@@ -71,10 +73,54 @@ fn first_release_backup_restores_into_new_cluster() -> anyhow::Result<()> {
         again.contains("already been fully restored"),
         "a second restore must report that the backup is already restored: {again}"
     );
-    compare("documents.json", || {
+    compare("first-release/documents.json", || {
         let out = node.cordctl(&["get"])?;
         Ok(serde_json::from_slice(&out.stdout)?)
     })
+}
+
+#[test]
+fn version_14_data_opens_completely_before_and_after_upgrade_finish() -> anyhow::Result<()> {
+    let cluster = DevCluster::start_with_disks(
+        &fixture_path("version-14/disks.tar.gz"),
+        DevClusterOptions::with_config("kind: Queue\nname: support\n"),
+    )?;
+    ensure!(cluster.query(&["upgrade", "status"])?["rules"] == 14);
+    compare_with_version_14(&cluster)?;
+    cluster.query_until(&["upgrade", "finish"], |_| true)?;
+    cluster.query_until(&["recording", "reindex"], |_| true)?;
+    compare_with_version_14(&cluster)
+}
+
+fn compare_with_version_14(cluster: &DevCluster) -> anyhow::Result<()> {
+    for (name, command) in [
+        ("documents", &["get"][..]),
+        ("calls", &["call", "list", "--ended"]),
+        ("audit", &["audit"]),
+        ("contacts", &["contact", "list"]),
+        ("recordings", &["recording", "list"]),
+        ("do-not-call", &["do-not-call", "list"]),
+        ("campaign-contacts", &["campaign", "contacts", "renewals"]),
+    ] {
+        compare(&format!("version-14/{name}.json"), || cluster.query_until(command, |_| true))?;
+    }
+
+    let (recordings, file) =
+        (cluster.query(&["recording", "list"])?, cluster.dir().join("played.ogg"));
+    let id = recordings[0]["id"].as_str().context("the recording has no ID")?;
+    cluster.query(&["recording", "get", id, "--to", &file.to_string_lossy()])?;
+    ensure!(
+        fs::read(file)? == fs::read(fixture_path("version-14/recording.ogg"))?,
+        "the recording has changed"
+    );
+    Ok(())
+}
+
+#[test]
+fn version_14_backup_restores_into_new_cluster() -> anyhow::Result<()> {
+    let node = StandaloneNode::start()?;
+    node.restore(&fixture_path("version-14/backup.cordboard"))?;
+    compare("version-14/documents.json", || node.query_with_retry(&["get"]))
 }
 
 /// Backs up and restores a configuration of 99,000 agents, which is larger than a node's buffer of
