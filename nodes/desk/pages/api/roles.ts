@@ -102,6 +102,8 @@ export const METHOD_ROLES = {
   'Recordings/ListRecordingKeys': 'operator auditor admin',
   'Recordings/RotateRecordingKey': 'admin',
   'Recordings/ReencryptRecordingKeys': 'admin',
+  'Recordings/GetRecordingStatus': 'operator auditor admin',
+  'Recordings/ReindexRecordings': 'admin',
   'Sms/SendSms': 'agent supervisor operator admin',
   'Sms/ListSms': 'agent supervisor operator auditor admin',
   'Sms/GetSms': 'agent supervisor operator auditor admin',

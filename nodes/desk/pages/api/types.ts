@@ -97,6 +97,8 @@ export interface Methods {
   'Recordings/ListRecordingKeys': [ListRecordingKeysRequest, RecordingKeyList];
   'Recordings/RotateRecordingKey': [RotateRecordingKeyRequest, RecordingKeyInfo];
   'Recordings/ReencryptRecordingKeys': [ReencryptRecordingKeysRequest, RecordingKeyList];
+  'Recordings/GetRecordingStatus': [GetRecordingStatusRequest, RecordingStatus];
+  'Recordings/ReindexRecordings': [ReindexRecordingsRequest, ReindexRecordingsResponse];
   'Sms/SendSms': [SendSmsRequest, SmsMessage];
   'Sms/ListSms': [ListSmsRequest, SmsMessageList];
   'Sms/GetSms': [GetSmsRequest, SmsMessage];
@@ -1149,6 +1151,21 @@ export interface CreatedToken {
   info?: TokenInfo;
 }
 
+export interface DatabaseRewind {
+  tenant: string;
+  at_ms: number;
+  last_change_ms: number;
+  recovered: string[];
+  lost: string[];
+  suspension_reasons: string[];
+}
+
+export interface DatabaseSuspension {
+  tenant: string;
+  since_ms: number;
+  reasons: string[];
+}
+
 export interface DateHours {
   year: number;
   month: number;
@@ -1891,6 +1908,8 @@ export interface GetRecordingRequest {
   id: number;
 }
 
+export type GetRecordingStatusRequest = { [key: string]: never };
+
 export interface GetRecordingTranscriptRequest {
   id: number;
 }
@@ -1944,6 +1963,8 @@ export interface HistoryExportStatus {
   lag_ms: number;
   buffer_percent: number;
   refused_workers: number;
+  rewinds: DatabaseRewind[];
+  suspensions: DatabaseSuspension[];
 }
 
 export interface HoldLeg {
@@ -2776,6 +2797,10 @@ export type RecordingSpanKind = 'RECORDING_SPAN_KIND_UNSPECIFIED' | 'RECORDING_S
 
 export type RecordingState = 'RECORDING_STATE_UNSPECIFIED' | 'RECORDING_STATE_RECORDING' | 'RECORDING_STATE_PROCESSING' | 'RECORDING_STATE_READY';
 
+export interface RecordingStatus {
+  tenants: TenantRecordingStatus[];
+}
+
 export type ReencryptRecordingKeysRequest = { [key: string]: never };
 
 export interface ReferLeg {
@@ -2814,6 +2839,26 @@ export interface RegisterContact {
   flow: boolean;
   formerly: string;
   reg_id: number;
+}
+
+export interface ReindexRecordingsRequest {
+  page_token: string;
+}
+
+export interface ReindexRecordingsResponse {
+  page?: ReindexedRecordings;
+  next_page_token: string;
+}
+
+export interface ReindexedRecordings {
+  tenant: string;
+  day: string;
+  added: number;
+  updated: number;
+  removed: number;
+  unchanged: number;
+  failed: number;
+  error: string;
 }
 
 export interface ReleaseLegalHoldRequest {
@@ -3624,6 +3669,12 @@ export interface Team {
 export interface Tenant {
   name: string;
   placement: string;
+}
+
+export interface TenantRecordingStatus {
+  tenant: string;
+  pending_manifests: number;
+  failing_manifests: number;
 }
 
 export interface TestFlowReply {
