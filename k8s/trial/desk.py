@@ -20,6 +20,7 @@ class Workstation:
         # `make k8s` has already built the images of both releases.
         (folder / "Makefile").write_text("image:\n\ttest -f target/image/cordboard.tar\n")
         self.page = ManualPage(ROOT / "docs" / "kubernetes.md", folder)
+        self.disaster_recovery = ManualPage(ROOT / "docs" / "disaster-recovery.md", folder)
 
     def check_out(self, release: Path) -> None:
         """Link a release's files and its built image into the working folder."""

@@ -125,8 +125,9 @@ def mib(text: str) -> int:
 
 def test_restore_and_load_balancer(workstation: Workstation, generator: CallGenerator) -> None:
     """Delete and restore the cluster, then put the gateways behind a load balancer and drain its active machine."""
+    workstation.disaster_recovery.run_section("Back up on Kubernetes")
     workstation.cluster.kubectl("delete", "namespace", NODES, GATEWAYS)
-    workstation.page.run_section("Disaster recovery")
+    workstation.disaster_recovery.run_section("Restore on Kubernetes")
     print("the cluster was deleted and restored from a backup", flush=True)
     values = (
         f"gateways.loadBalancer.enabled=true,gateways.loadBalancer.layout=single,gateways.advertise={balancer.ADDRESS}"
@@ -163,6 +164,13 @@ def test_kustomize_install(workstation: Workstation, generator: CallGenerator) -
     print("the Kustomize installation succeeded", flush=True)
 
 
+def test_quorum_recovery(workstation: Workstation) -> None:
+    """Recover the three nodes from the volume of the first."""
+    workstation.disaster_recovery.run_section("Recover from quorum loss on Kubernetes")
+    workstation.cordctl("get", "queue", "support")
+    print("the cluster was recovered from one node's volume", flush=True)
+
+
 def main() -> None:
     """Start the test environment and run all scenarios."""
     parser = argparse.ArgumentParser(description=__doc__)
@@ -197,6 +205,7 @@ def main() -> None:
         test_platform_values(workstation)
         test_restore_and_load_balancer(workstation, generator)
         test_kustomize_install(workstation, generator)
+        test_quorum_recovery(workstation)
         if workstation.page.remaining_blocks:
             raise RuntimeError(f"these blocks of docs/kubernetes.md were not run:\n{workstation.page.remaining_blocks}")
     except Exception:

@@ -170,7 +170,7 @@ pub fn contact_number(index: usize) -> String {
 }
 
 /// Answers the ringing calls, and ends those that were already connected at the previous poll.
-fn answer_or_hang_up(phone: &SipTestPhone, answered: &mut BTreeSet<String>) {
+pub(crate) fn answer_or_hang_up(phone: &SipTestPhone, answered: &mut BTreeSet<String>) {
     for call in phone.calls() {
         if call.state == TestCallState::Ringing {
             phone.answer(&call.id);

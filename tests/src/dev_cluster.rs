@@ -345,14 +345,20 @@ impl DevCluster {
         self.dir.path()
     }
 
-    /// Sends SIGKILL to a process and waits until it has exited.
-    pub fn kill(&mut self, id: &str) -> anyhow::Result<()> {
+    /// Returns the process ID of any running process in `dev.json`.
+    pub fn pid(&mut self, id: &str) -> anyhow::Result<i32> {
         let row = self.read_dev_json()?.into_iter().find(|row| row["id"] == id);
         let pid = i32::try_from(
             row.and_then(|row| row["pid"].as_i64())
                 .with_context(|| format!("dev.json does not list the process {id}"))?,
         )?;
         ensure!(self.is_ours(pid), "{id} (pid {pid}) is not running");
+        Ok(pid)
+    }
+
+    /// Sends SIGKILL to a process and waits until it has exited.
+    pub fn kill(&mut self, id: &str) -> anyhow::Result<()> {
+        let pid = self.pid(id)?;
         kill(Pid::from_raw(pid), Signal::SIGKILL)?;
         wait_for(&format!("{id} has exited"), || (!self.is_ours(pid)).then_some(()))
     }

@@ -132,7 +132,7 @@ pub struct DocCommandShell {
     input: ChildStdin,
     output: mpsc::Receiver<String>,
     dir: TempDir,
-    _net: TestNetwork,
+    _net: Option<TestNetwork>,
 }
 
 impl DocCommandShell {
@@ -145,9 +145,21 @@ impl DocCommandShell {
         for address in addresses {
             net.add_loopback_address("page", address)?;
         }
+        Self::start(net.command("page", "bash".as_ref()), programs, Some(net))
+    }
+
+    /// Starts a shell without a namespace, for commands that use the test's own loopback servers.
+    pub fn open_on_loopback(programs: &Path) -> anyhow::Result<Self> {
+        Self::start(Command::new("bash"), programs, None)
+    }
+
+    fn start(
+        mut command: Command,
+        programs: &Path,
+        net: Option<TestNetwork>,
+    ) -> anyhow::Result<Self> {
         let dir = tempfile::Builder::new().prefix("cb-page-").tempdir_in("/tmp")?;
         let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
-        let mut command = net.command("page", "bash".as_ref());
         command
             .current_dir(dir.path())
             .env("PATH", path)

@@ -192,14 +192,14 @@ shards:         4 of 4 have a leader
 ";
 
 /// A Markdown file in `docs/`, together with its example commands that the test has not run yet.
-struct DocumentationPage {
+pub(crate) struct DocumentationPage {
     name: &'static str,
-    text: String,
-    pending: Vec<DocumentedCommand>,
+    pub(crate) text: String,
+    pub(crate) pending: Vec<DocumentedCommand>,
 }
 
 impl DocumentationPage {
-    fn read(name: &'static str) -> anyhow::Result<Self> {
+    pub(crate) fn read(name: &'static str) -> anyhow::Result<Self> {
         let text =
             fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(name))?;
         let pending = steps(&text)?;
@@ -207,7 +207,7 @@ impl DocumentationPage {
     }
 
     /// Runs the commands between this heading and the next heading of any level.
-    fn run(&mut self, shell: &mut DocCommandShell, heading: &str) -> anyhow::Result<()> {
+    pub(crate) fn run(&mut self, shell: &mut DocCommandShell, heading: &str) -> anyhow::Result<()> {
         let name = self.name;
         let mut headings =
             self.text.lines().zip(1_usize..).filter(|(line, _)| line.starts_with("##"));

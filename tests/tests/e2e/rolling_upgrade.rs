@@ -1,12 +1,8 @@
-//! Tests a rolling upgrade from the previous release under load.
+//! Tests a rolling upgrade from cluster version 13 under load. That version shares secrets between tenants.
 
 use std::{
-    env,
-    ffi::OsString,
-    fs,
-    os::unix::ffi::OsStringExt as _,
+    env, fs,
     path::PathBuf,
-    process::{Child, Command, Stdio},
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering},
@@ -17,6 +13,7 @@ use std::{
 
 use anyhow::{Context as _, ensure};
 use tests::{
+    cluster_process::ClusterProcess,
     condition_polling::{hold_for, wait_for},
     dev_cluster::{DevCluster, DevClusterOptions, binary},
     mock_crm::MockCrm,
@@ -48,51 +45,19 @@ fn config_yaml(crm: &MockCrm) -> String {
     )
 }
 
-/// A node or gateway that the test has restarted with the current release's binary. It is killed on
-/// drop.
-struct UpgradedProcess(Child);
-
-impl Drop for UpgradedProcess {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-/// Stops a node or gateway with SIGTERM and starts the current release's binary with the same
-/// arguments and environment.
-fn upgrade(cluster: &mut DevCluster, id: &str) -> anyhow::Result<UpgradedProcess> {
-    let pid = cluster.process(id)?.pid;
-    let read = |file: &str| {
-        let bytes = fs::read(format!("/proc/{pid}/{file}"))?;
-        anyhow::Ok(
-            bytes
-                .split(|byte| *byte == 0)
-                .filter(|word| !word.is_empty())
-                .map(<[u8]>::to_vec)
-                .collect::<Vec<_>>(),
-        )
-    };
-    let mut command = Command::new(binary("cordboard")?);
-    command.args(read("cmdline")?.into_iter().skip(1).map(OsString::from_vec));
-    for variable in read("environ")? {
-        if let Some((name, value)) = String::from_utf8_lossy(&variable).split_once('=') {
-            command.env(name, value);
-        }
-    }
-    cluster.terminate(id)?;
-    let log = fs::File::create(cluster.dir().join(format!("{id}-upgraded.log")))?;
-    let upgraded =
-        UpgradedProcess(command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).spawn()?);
-    wait_for(&format!("{id} is ready"), || cluster.is_ready(id).ok().filter(|is_ready| *is_ready))?;
-    Ok(upgraded)
+/// Restarts a node or gateway with the current release's binary.
+fn upgrade(cluster: &mut DevCluster, id: &str) -> anyhow::Result<ClusterProcess> {
+    let mut process = ClusterProcess::take_over(cluster, id)?;
+    process.program = binary("cordboard")?;
+    process.restart()?;
+    Ok(process)
 }
 
 #[test]
-#[ignore = "needs the previous release: `make nightly` builds it and sets CORDBOARD_PREVIOUS"]
+#[ignore = "needs an earlier release: `make nightly` builds it and sets CORDBOARD_VERSION_13"]
 fn upgrade_under_load_preserves_calls_and_shared_secret_lookups() -> anyhow::Result<()> {
     let program = Some(PathBuf::from(
-        env::var_os("CORDBOARD_PREVIOUS").context("CORDBOARD_PREVIOUS is not set")?,
+        env::var_os("CORDBOARD_VERSION_13").context("CORDBOARD_VERSION_13 is not set")?,
     ));
     let (crm, ports) = (MockCrm::start()?, Arc::new(ReservedPortRange::reserve()?));
     let caller = TestCaller::open(&ports)?;

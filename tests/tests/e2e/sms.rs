@@ -1,7 +1,5 @@
 //! Tests SMS with the documents from `docs/sms.md`, against a third-party SMSC and an HTTP provider.
 
-mod carrier;
-
 use std::{fs, net::SocketAddr, path::Path, time::Duration};
 
 use anyhow::{Context as _, ensure};
@@ -11,10 +9,9 @@ use tests::{
     condition_polling::{hold_for, wait_for},
     dev_cluster::{DevCluster, DevClusterOptions},
     http_client,
+    sms_carrier::SmsCarrier,
     test_caller::TestCaller,
 };
-
-use self::carrier::Carrier;
 
 /// `RECEIVER` stands for the address of the webhook receiver.
 const CONFIG: &str = "\
@@ -47,7 +44,7 @@ const REFUSED: &str = "+4915112340005";
 
 struct Centre {
     cluster: DevCluster,
-    carrier: Carrier,
+    carrier: SmsCarrier,
     desk: SocketAddr,
     /// The header that authenticates an admin.
     admin: String,
@@ -55,7 +52,7 @@ struct Centre {
 
 impl Centre {
     fn start(options: DevClusterOptions) -> anyhow::Result<Self> {
-        let (carrier, mut cluster) = (Carrier::start()?, DevCluster::start(options)?);
+        let (carrier, mut cluster) = (SmsCarrier::start()?, DevCluster::start(options)?);
         for (name, value) in SECRETS {
             set_secret(&cluster, name, value)?;
         }

@@ -12,13 +12,15 @@ use crate::{
     fault_injection::fault_runner::{FaultEvidence, FaultTestRun},
 };
 
-/// YAML configuration with fields that only the new release knows. The cluster must reject it until
+/// YAML configuration with fields that need cluster version 14. An older cluster must reject it until
 /// `cordctl upgrade finish` has run.
 const NEW_VERSION_CONFIG: &str = "kind: Caller\nname: paris\nnumbers: \"0033123\"\nlanguage: patience\n---\n\
                    kind: Queue\nname: leaves\ngoing: true\n---\n\
                    kind: Centre\nname: main\noffline_logout_seconds: 600\n";
 /// The cluster version that introduced the command `cordctl agent result`.
 const DISPOSITIONS_VERSION: u64 = 10;
+/// The cluster version that accepts all of `NEW_VERSION_CONFIG`.
+const CONFIG_VERSION: u64 = 14;
 
 /// Upgrades every node except the last, then rolls the first node back and upgrades it again.
 pub fn partial_upgrade_and_rollback(
@@ -95,9 +97,14 @@ pub fn new_features_are_rejected(test_run: &mut FaultTestRun) -> anyhow::Result<
     let known = apply(test_run, "kind: Skill\nname: patience\n")?;
     ensure!(known.status.success(), "{}", String::from_utf8_lossy(&known.stderr));
     let before = test_run.cluster.query_until(&["get"], |_| true)?;
-    let mut requests = vec![("documents", apply(test_run, NEW_VERSION_CONFIG)?)];
     let status = test_run.cluster.query_until(&["upgrade", "status"], |_| true)?;
-    if status["rules"].as_u64().context("no cluster version")? < DISPOSITIONS_VERSION {
+    let version = status["rules"].as_u64().context("no cluster version")?;
+    let mut requests = vec![if version < CONFIG_VERSION {
+        ("documents", apply(test_run, NEW_VERSION_CONFIG)?)
+    } else {
+        ("database resume", test_run.cluster.run(&["database", "resume"])?)
+    }];
+    if version < DISPOSITIONS_VERSION {
         requests.push(("a command", test_run.cluster.run(&["agent", "result", "lina", "sold"])?));
     }
     let mut refused = 0;
@@ -128,6 +135,7 @@ pub fn new_features_are_accepted(test_run: &mut FaultTestRun) -> anyhow::Result<
     let result = test_run.cluster.run(&["agent", "result", "reg1", "sold"])?;
     let stderr = String::from_utf8_lossy(&result.stderr).into_owned();
     ensure!(stderr.contains("no dispositions"), "agent result: {} {stderr}", result.status);
+    test_run.cluster.query_until(&["database", "resume"], |_| true)?;
     let caller = test_run.cluster.query_until(&["get", "caller", "paris"], |_| true)?;
     ensure!(caller.to_string().contains("language"), "{caller}");
     Ok(FaultEvidence("new fields and a new command were recognised".to_owned()))

@@ -9,17 +9,22 @@ use std::{
 
 use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
-use tests::{condition_polling::wait_for, http_client};
+
+use crate::{condition_polling::wait_for, http_client};
 
 /// The carrier's process, which is killed on drop.
-pub(super) struct Carrier {
+#[derive(Debug)]
+pub struct SmsCarrier {
     child: Child,
-    pub(super) smpp_port: u16,
-    pub(super) http: SocketAddr,
+    /// The SMSC's port on 127.0.0.1.
+    pub smpp_port: u16,
+    /// The address of the HTTP provider and the webhook receiver.
+    pub http: SocketAddr,
 }
 
-impl Carrier {
-    pub(super) fn start() -> anyhow::Result<Self> {
+impl SmsCarrier {
+    /// Starts the carrier on free loopback ports.
+    pub fn start() -> anyhow::Result<Self> {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("browser/sms-carrier.mjs");
         let mut command = Command::new("node");
         let mut child = command.arg(script).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
@@ -30,25 +35,26 @@ impl Carrier {
     }
 
     /// Returns the `sessions`, `submits`, `requests` or `webhooks` so far.
-    pub(super) fn log(&self, name: &str) -> anyhow::Result<Vec<Value>> {
+    pub fn log(&self, name: &str) -> anyhow::Result<Vec<Value>> {
         Ok(serde_json::from_value(self.post("/log", &Value::Null)?[name].take())?)
     }
 
     /// Returns the segments that were submitted for a number, including those that were refused.
-    pub(super) fn submits(&self, number: &str) -> anyhow::Result<Vec<Value>> {
+    pub fn submits(&self, number: &str) -> anyhow::Result<Vec<Value>> {
         let mut submits = self.log("submits")?;
         submits.retain(|submit| submit["to"] == number.trim_start_matches('+'));
         Ok(submits)
     }
 
-    pub(super) fn wait_for_submit(&self, number: &str) -> anyhow::Result<Value> {
+    /// Waits until a segment is submitted for a number, and returns it.
+    pub fn wait_for_submit(&self, number: &str) -> anyhow::Result<Value> {
         wait_for(&format!("the SMSC gets a message for {number}"), || {
             self.submits(number).ok()?.pop()
         })
     }
 
     /// Waits for a webhook event whose `data` has this value in a field, and returns the data.
-    pub(super) fn wait_for_event(
+    pub fn wait_for_event(
         &self,
         event_type: &str,
         field: &str,
@@ -62,7 +68,7 @@ impl Carrier {
     }
 
     /// Delivers a reply over SMPP with one segment for each part, and checks that it is acknowledged.
-    pub(super) fn reply(&self, number: &str, parts: &[&str]) -> anyhow::Result<()> {
+    pub fn reply(&self, number: &str, parts: &[&str]) -> anyhow::Result<()> {
         let reply = json!({ "from": number.trim_start_matches('+'), "parts": parts });
         let statuses = self.post("/deliver", &reply)?;
         ensure!(statuses == json!(vec![0; parts.len()]), "the reply was refused: {statuses}");
@@ -70,7 +76,7 @@ impl Carrier {
     }
 
     /// Sends the responses that the SMSC has withheld.
-    pub(super) fn release(&self) -> anyhow::Result<()> {
+    pub fn release(&self) -> anyhow::Result<()> {
         self.post("/release", &Value::Null).map(drop)
     }
 
@@ -79,7 +85,7 @@ impl Carrier {
     }
 }
 
-impl Drop for Carrier {
+impl Drop for SmsCarrier {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
