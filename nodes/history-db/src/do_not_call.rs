@@ -32,13 +32,15 @@ pub async fn add(
     let numbers: Vec<&str> = entries.iter().map(|entry| entry.number.as_str()).collect();
     let hashed = hashed_changes(tx, tenant, &numbers).await?;
     let is_newer = |entry: &&DoNotCallEntry| {
-        hashed.get(&entry.number).is_none_or(|change| change.changed_ms < entry.added_at_ms)
+        !entry.number.is_empty()
+            && hashed.get(&entry.number).is_none_or(|change| change.changed_ms < entry.added_at_ms)
     };
-    let mut added = insert(tx, tenant, entries.iter().filter(is_newer)).await?;
+    let entries: Vec<&DoNotCallEntry> = entries.iter().filter(is_newer).collect();
+    let count = insert(tx, tenant, &entries).await?;
 
-    let count = added.len();
+    // A number that is listed already may come from an import, which a rewind can lose.
     let Some(hasher) = tx.number_hasher(tenant) else { return Ok(count) };
-    for entry in entries.iter().filter(|entry| added.remove(&entry.number)) {
+    for entry in entries {
         let listing = JournalDoNotCall {
             number: entry.number.clone(),
             number_hash: hasher.hash(&entry.number),
@@ -62,7 +64,7 @@ pub(crate) async fn add_or_import(
     if entries.len() <= SINGLE_ENTRIES_MAX {
         return add(tx, tenant, entries).await;
     }
-    let added = insert(tx, tenant, entries.iter()).await?.len();
+    let added = insert(tx, tenant, &Vec::from_iter(entries)).await?;
     tx.count(tenant, journal_total::Kind::ImportedDoNotCall, "", added);
     Ok(added)
 }
@@ -140,32 +142,28 @@ pub(crate) async fn replay(
         added_by: change.added_by.clone(),
         added_at_ms: change.at_ms,
     };
-    insert(tx, tenant, [&entry].into_iter()).await.map(drop)
+    insert(tx, tenant, &[&entry]).await.map(drop)
 }
 
-/// Inserts entries, and returns the numbers that were new.
+/// Inserts entries, and returns how many were new.
 async fn insert(
     tx: &mut Transaction,
     tenant: &str,
-    entries: impl Iterator<Item = &DoNotCallEntry>,
-) -> Result<HashSet<String>, Error> {
-    let mut rows = Vec::new();
-    for entry in entries {
-        if !entry.number.is_empty() {
-            rows.push(vec![
-                tenant.into(),
-                columns::stored_name(&entry.number).into(),
-                columns::stored_name(&entry.source).into(),
-                columns::text(&entry.reason),
-                columns::name(&entry.added_by),
-                Value::Time(entry.added_at_ms),
-            ]);
-        }
-    }
+    entries: &[&DoNotCallEntry],
+) -> Result<usize, Error> {
+    let rows = entries.iter().map(|entry| {
+        vec![
+            tenant.into(),
+            columns::stored_name(&entry.number).into(),
+            columns::stored_name(&entry.source).into(),
+            columns::text(&entry.reason),
+            columns::name(&entry.added_by),
+            Value::Time(entry.added_at_ms),
+        ]
+    });
     let names = ["tenant", "number", "source", "reason", "added_by", "added_at"];
-    let suffix = "ON CONFLICT DO NOTHING RETURNING number";
-    let added = tx.upsert_rows("stored_do_not_call", &names, rows, suffix).await?;
-    Ok(added.iter().map(|row| row.text(0).to_owned()).collect())
+    let suffix = "ON CONFLICT DO NOTHING RETURNING 1";
+    Ok(tx.upsert_rows("stored_do_not_call", &names, rows.collect(), suffix).await?.len())
 }
 
 async fn delete(tx: &mut Transaction, tenant: &str, number: &str) -> Result<(), Error> {

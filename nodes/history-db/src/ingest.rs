@@ -53,6 +53,7 @@ impl Database {
         Box::pin(crate::campaigns::store(&mut tx, task, &gap_tenants, &new_contacts)).await?;
         // This comes last, because deliveries wait for the rows that it locks.
         crate::webhook_outbox::enqueue(&mut tx, task).await?;
+        tenants.iter().for_each(|tenant| tx.record_checkpoint(tenant));
         tx.commit().await?;
         Ok(task.cursor.clone())
     }

@@ -26,10 +26,12 @@ use ring::hmac;
 
 use self::position_row::PositionRow;
 pub(crate) use self::{commit::commit, position_row::AwaitedRecords};
-use crate::{Database, Error, Transaction};
+use crate::{Database, Error, Transaction, value::system_time_ms};
 
 /// The length of a phone number's keyed hash.
 const HASH_BYTES: usize = 16;
+/// The longest that a tenant's records are stored without an entry in the journal.
+const CHECKPOINT_INTERVAL_MS: u64 = 60_000;
 /// How often a transaction starts again after a recovery. A second one is needed only if the
 /// database keeps changing, for example because workers use two copies of it.
 const RECOVERIES_MAX: usize = 2;
@@ -217,6 +219,17 @@ impl Transaction {
         }
     }
 
+    /// Advances the tenant's position if it has not moved for a while. The restore of an older backup
+    /// is then noticed even if it loses only call records, and the nodes have restarted meanwhile.
+    pub(crate) fn record_checkpoint(&mut self, tenant: &str) {
+        if let Some(journal) = self.tenant_journal_mut(tenant)
+            && journal.row.written_ms + CHECKPOINT_INTERVAL_MS < system_time_ms()
+        {
+            // The commit replaces this ID. It only makes the entry differ from an empty one.
+            journal.entry.id = 1;
+        }
+    }
+
     /// Returns true if the tenant's campaigns, SMS and retention wait for `cordctl database resume`.
     pub(crate) fn is_suspended(&self, tenant: &str) -> bool {
         self.tenant_journal(tenant)
@@ -226,8 +239,10 @@ impl Transaction {
     /// Suspends the tenant before the transaction commits.
     pub(crate) fn suspend(&mut self, tenant: &str, reason: String) {
         let Some(journal) = self.tenant_journal_mut(tenant) else { return };
-        let mut known = journal.head.suspension.iter().flat_map(|suspension| &suspension.reasons);
-        if !known.any(|it| *it == reason) && !journal.suspension_reasons.contains(&reason) {
+        let known =
+            journal.head.suspension.as_ref().map_or(&[][..], |suspension| &suspension.reasons);
+        let is_new = !known.contains(&reason) && !journal.suspension_reasons.contains(&reason);
+        if is_new && known.len() + journal.suspension_reasons.len() < ::journal::REASONS_MAX {
             journal.suspension_reasons.push(reason);
         }
     }

@@ -71,6 +71,8 @@ const SQLITE_TRANSLATIONS: [(&str, &str); 4] = [
 
 /// The key of the PostgreSQL advisory lock that a migrating worker holds: "cordbord" in ASCII.
 const ADVISORY_LOCK: i64 = 0x636f_7264_626f_7264;
+/// How long a migration waits for a table. Every other statement waits behind it meanwhile.
+const LOCK_TIMEOUT: &str = "3s";
 /// A migration may have to index years of history.
 const MIGRATION_TIMEOUT: Duration = Duration::from_secs(6 * 3600);
 
@@ -111,10 +113,17 @@ pub(crate) async fn migrate(
         // running and holds back new ones.
         Dialect::Postgres => format!(
             "SET LOCAL statement_timeout = 0; SELECT pg_advisory_xact_lock({ADVISORY_LOCK});
-             {create_table}; LOCK TABLE cordboard_migrations"
+             {create_table}; SET LOCAL lock_timeout = '{LOCK_TIMEOUT}';
+             LOCK TABLE cordboard_migrations"
         ),
     };
-    connection.script(&prepare).await?;
+    connection.script(&prepare).await.map_err(|error| match error {
+        Error::Unavailable(cause) if cause.contains("lock timeout") => Error::Unavailable(
+            "its schema cannot be migrated while pg_dump or another long transaction is running"
+                .into(),
+        ),
+        other => other,
+    })?;
     // Another worker may have migrated the database while this one waited for the lock.
     let found = supported_version(connection, latest).await?;
     for version in found.max(0) + 1..=wanted {

@@ -16,7 +16,7 @@ use api_types::v1::{
     DatabaseRewind, DatabaseSuspension, JournalEntry, JournalRead, JournalRecovery, JournalReply,
 };
 pub use snapshot::JournalParts;
-use tenant_journal::TenantJournal;
+use tenant_journal::{Size, TenantJournal};
 
 const HOUR_MS: u64 = 3_600_000;
 /// How long entries are kept. It covers the restore of a backup that is 35 days old.
@@ -25,6 +25,17 @@ pub const RETENTION_MS: u64 = 36 * 24 * HOUR_MS;
 const REPORT_MS: u64 = 24 * HOUR_MS;
 /// The most reports of rewinds that are kept for one tenant. The audit log has all of them.
 const REPORTS_PER_TENANT_MAX: usize = 5;
+/// The most reports about the call records of shards.
+const SHARD_REPORTS_MAX: usize = 100;
+/// The most reasons that a suspension lists.
+pub const REASONS_MAX: usize = 10;
+
+/// Returns the position at which a journal continues after the cluster has lost entries. It exceeds
+/// every earlier position, because no cluster appends 65,536 entries in a millisecond.
+#[must_use]
+pub const fn position_after_loss(now_ms: u64) -> u64 {
+    now_ms.saturating_mul(1 << 16)
+}
 
 /// Another transaction has changed the tenant's journal since the sender read it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -85,7 +96,13 @@ impl Journal {
         if entry.position != self.position(tenant) + 1 {
             return Err(Conflict);
         }
+        let has_items = !entry.changes.is_empty() || !entry.messages.is_empty();
         self.tenant(tenant).append(JournalEntry { at_ms: now_ms, ..entry });
+        if has_items {
+            let in_cluster =
+                self.tenants.values().map(TenantJournal::size).fold(Size::default(), Size::plus);
+            self.tenant(tenant).trim(in_cluster);
+        }
         Ok(())
     }
 
@@ -96,34 +113,37 @@ impl Journal {
         }
     }
 
-    /// Records a rewind, and suspends the tenant if the report gives a reason. Returns the report as
-    /// it is stored. An empty tenant means that only call records are concerned.
+    /// Records a rewind, and suspends the tenant if the report gives a reason. Returns the completed
+    /// report, if there is one. An empty tenant means that only call records are concerned.
     pub fn recover(
         &mut self,
         tenant: &str,
         recovery: JournalRecovery,
         now_ms: u64,
-    ) -> DatabaseRewind {
+    ) -> Option<DatabaseRewind> {
         let JournalRecovery { position, number_key, rewind } = recovery;
-        let rewind = DatabaseRewind {
-            tenant: tenant.to_owned(),
-            at_ms: now_ms,
-            ..rewind.unwrap_or_default()
-        };
         if !tenant.is_empty() {
-            let journal = self.tenant(tenant);
-            journal.adopt(position, number_key, now_ms);
-            journal.suspend(&rewind);
+            self.tenant(tenant).adopt(position, number_key, now_ms);
+        }
+        let rewind = DatabaseRewind { tenant: tenant.to_owned(), at_ms: now_ms, ..rewind? };
+        if !tenant.is_empty() {
+            self.tenant(tenant).suspend(&rewind);
         }
 
+        // The suspension has its reasons, so they need not push out a report that names losses.
+        if rewind.recovered.is_empty() && rewind.lost.is_empty() {
+            return Some(rewind);
+        }
+        let reports_max =
+            if tenant.is_empty() { SHARD_REPORTS_MAX } else { REPORTS_PER_TENANT_MAX };
         let own = |report: &DatabaseRewind| report.tenant == tenant;
-        if self.rewinds.iter().filter(|report| own(report)).count() >= REPORTS_PER_TENANT_MAX
+        if self.rewinds.iter().filter(|report| own(report)).count() >= reports_max
             && let Some(oldest) = self.rewinds.iter().position(own)
         {
             self.rewinds.remove(oldest);
         }
         self.rewinds.push_back(rewind.clone());
-        rewind
+        Some(rewind)
     }
 
     /// Ends the suspension of one tenant or of all, and drops their reports.

@@ -11,13 +11,20 @@ pub struct JournalParts {
     rest: Journal,
     /// The last saved position of the first tenant in `rest`, once its first part has been saved.
     saved_until: Option<u64>,
+    omits_messages: bool,
 }
 
 impl Journal {
     /// Begins a snapshot. An empty journal has no parts.
     #[must_use]
     pub fn save(&self) -> JournalParts {
-        JournalParts { rest: self.clone(), saved_until: None }
+        JournalParts { rest: self.clone(), ..JournalParts::default() }
+    }
+
+    /// Begins a backup. It omits the text messages, which a restored cluster cannot rely on anyway.
+    #[must_use]
+    pub fn back_up(&self) -> JournalParts {
+        JournalParts { omits_messages: true, ..self.save() }
     }
 
     /// Restores a journal from all of its parts, in their order.
@@ -51,6 +58,9 @@ impl Iterator for JournalParts {
 
             self.saved_until = Some(entries.last().map_or(0, |entry| entry.position));
             let mut part = JournalPart { tenant, entries, ..JournalPart::default() };
+            if self.omits_messages {
+                part.entries.retain(|entry| !entry.changes.is_empty());
+            }
             if is_first {
                 part.head = Some(journal.head().clone());
                 part.totals = journal.totals().cloned().collect();

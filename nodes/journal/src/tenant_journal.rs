@@ -7,6 +7,8 @@ use api_types::v1::{
     journal_change::Kind,
 };
 
+use crate::{REASONS_MAX, position_after_loss};
+
 /// The most changes that are kept. An erasure counts once for each of its calls.
 pub(crate) const CHANGES_MAX: usize = if cfg!(test) { 20 } else { 200_000 };
 /// The most text messages that are kept. They have their own limit, so that a large SMS campaign
@@ -14,11 +16,24 @@ pub(crate) const CHANGES_MAX: usize = if cfg!(test) { 20 } else { 200_000 };
 pub(crate) const MESSAGES_MAX: usize = if cfg!(test) { 10 } else { 100_000 };
 /// A page of entries ends when it has this many items.
 const PAGE_ITEMS: usize = if cfg!(test) { 3 } else { 1_000 };
-/// The most reasons that a suspension lists.
-const REASONS_MAX: usize = 10;
-/// A restore moves the position to its time in milliseconds multiplied by this. No cluster appends
-/// that many entries in a millisecond, so the new position exceeds every earlier one.
-const POSITIONS_PER_MS: u64 = 1 << 16;
+/// All tenants together keep at most this many times a tenant's limit, so that the directory's
+/// snapshots and backups stay small.
+const TENANTS_AT_LIMIT_MAX: usize = 2;
+/// A tenant keeps this part of its limit whatever the others use.
+const GUARANTEED_PART: usize = if cfg!(test) { 5 } else { 100 };
+
+/// The numbers of items that count towards the two limits.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Size {
+    changes: usize,
+    messages: usize,
+}
+
+impl Size {
+    pub(crate) const fn plus(self, other: Self) -> Self {
+        Self { changes: self.changes + other.changes, messages: self.messages + other.messages }
+    }
+}
 
 #[derive(Debug, Default, Clone, PartialEq)]
 pub(crate) struct TenantJournal {
@@ -88,11 +103,25 @@ impl TenantJournal {
             }
         }
         self.insert_entry(entry);
+    }
 
-        while self.changes.items > CHANGES_MAX {
+    pub(crate) const fn size(&self) -> Size {
+        Size { changes: self.changes.items, messages: self.messages.items }
+    }
+
+    /// Drops the oldest entries beyond the limits, given the size of all journals together.
+    pub(crate) fn trim(&mut self, in_cluster: Size) {
+        let limit = |own: usize, all: usize, own_max: usize| {
+            (own_max * TENANTS_AT_LIMIT_MAX)
+                .saturating_sub(all - own)
+                .clamp(own_max / GUARANTEED_PART, own_max)
+        };
+        let changes_max = limit(self.changes.items, in_cluster.changes, CHANGES_MAX);
+        let messages_max = limit(self.messages.items, in_cluster.messages, MESSAGES_MAX);
+        while self.changes.items > changes_max {
             self.drop_oldest(|journal| &mut journal.changes);
         }
-        while self.messages.items > MESSAGES_MAX {
+        while self.messages.items > messages_max {
             self.drop_oldest(|journal| &mut journal.messages);
         }
     }
@@ -113,9 +142,7 @@ impl TenantJournal {
     }
 
     pub(crate) fn continue_after_restore(&mut self, now_ms: u64) {
-        let position = now_ms.saturating_mul(POSITIONS_PER_MS).max(self.head.position + 1);
-        self.jump_to(position, now_ms);
-        self.head.restored_position = position;
+        self.jump_to(position_after_loss(now_ms).max(self.head.position + 1), now_ms);
     }
 
     pub(crate) fn suspend(&mut self, rewind: &DatabaseRewind) {
@@ -173,6 +200,7 @@ impl TenantJournal {
         self.head.position = position;
         self.head.confirmed = position;
         self.head.entry_id = 0;
+        self.head.restored_position = position;
         self.mark_incomplete(now_ms);
     }
 

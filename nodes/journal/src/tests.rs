@@ -44,7 +44,9 @@ fn head(journal: &Journal) -> JournalHead {
 }
 
 fn suspension(reason: &str) -> JournalRecovery {
-    let rewind = DatabaseRewind { suspension_reasons: vec![reason.into()], ..Default::default() };
+    let lost = vec!["200 imported do-not-call entries".into()];
+    let rewind =
+        DatabaseRewind { suspension_reasons: vec![reason.into()], lost, ..Default::default() };
     JournalRecovery { rewind: Some(rewind), ..JournalRecovery::default() }
 }
 
@@ -100,6 +102,18 @@ fn text_messages_do_not_push_out_changes() {
 }
 
 #[test]
+fn tenants_share_a_limit_but_each_keeps_a_part() {
+    let mut journal = Journal::default();
+    for tenant in ["first", "second", "main"] {
+        for _ in 0..MESSAGES_MAX {
+            append(&mut journal, tenant, message(), NOW_MS);
+        }
+    }
+    assert_eq!(read(&journal, 0).entries.len(), 2);
+    assert_eq!(head(&journal).messages_complete_after, MESSAGES_MAX as u64 - 2);
+}
+
+#[test]
 fn entries_and_totals_last_more_than_35_days() {
     let mut journal = Journal::default();
     append(&mut journal, "main", listing("+4930111", 1), NOW_MS);
@@ -144,7 +158,8 @@ fn resuming_one_tenant_leaves_the_others_suspended() {
 fn restored_cluster_is_ahead_of_every_database() {
     let mut original = Journal::default();
     append(&mut original, "main", listing("+4930111", 1), NOW_MS);
-    let backup: Vec<_> = original.save().collect();
+    append(&mut original, "main", message(), NOW_MS);
+    let backup: Vec<_> = original.back_up().collect();
     let restore = |at_ms| {
         let mut journal = Journal::restore(backup.clone());
         journal.continue_after_restore(["main", "acme"].into_iter(), at_ms);

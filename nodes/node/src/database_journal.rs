@@ -82,16 +82,23 @@ pub(crate) async fn check_regularly(shards: ShardRouter, dispatcher: TaskDispatc
         if dispatcher.database_streams().is_empty() {
             continue;
         }
-        let Ok(Some(positions)) = shards.queries().read_directory_as_leader(positions).await else {
-            continue;
-        };
-        // The export and the worker's log report a database that fails.
-        if let Ok(result) =
-            run_task(&dispatcher, Operation::Check(DatabaseCheck { positions })).await
-        {
-            dispatcher.set_database_contents(result.contents.unwrap_or_default());
+        if shards.queries().read_directory_as_leader(|_| ()).await.is_ok() {
+            // The export and the worker's log report a database that fails.
+            let _ = check(&shards, &dispatcher).await;
         }
     }
+}
+
+/// Has a worker repair every tenant whose rows are not at the journal's position.
+pub(crate) async fn check(
+    shards: &ShardRouter,
+    dispatcher: &TaskDispatcher,
+) -> Result<(), WorkerTaskError> {
+    if let Some(positions) = shards.queries().read_local_directory(positions).await.flatten() {
+        let result = run_task(dispatcher, Operation::Check(DatabaseCheck { positions })).await?;
+        dispatcher.set_database_contents(result.contents.unwrap_or_default());
+    }
+    Ok(())
 }
 
 /// Runs a task that concerns the whole database.

@@ -26,7 +26,7 @@
 //!    [`tenant_moves`], `tenant_audit_tasks`, `local_erasure`, `record_backfill` and `audio_sync`.
 //!    The modules that prepare tasks for workers are also here: [`external_requests`],
 //!    `outbound_http_context`, `ivr_http_lookups`, `sso_client`, `webhook_delivery`, `sms_delivery`,
-//!    `email_delivery`, `history_export`, `database_journal`, `erasure_replay`, `recording_archive`,
+//!    `email_delivery`, `history_export`, `database_journal`, `quorum_recovery`, `erasure_replay`, `recording_archive`,
 //!    `campaign_tasks`, `campaign_dialler`,
 //!    `transcription`, `evaluation_sampling` and `prompt_synthesis`.
 //! 6. **The gRPC API**: [`services`], and `audio_uploader`, which lists voicemails through it.
@@ -73,6 +73,7 @@ mod placement_scheduler;
 mod poll_timer;
 mod prompt_synthesis;
 mod quality_documents;
+mod quorum_recovery;
 pub mod rbac;
 mod readiness_check;
 mod record_backfill;
@@ -97,11 +98,12 @@ mod transcription;
 mod voicemail_store;
 mod webhook_delivery;
 
-pub use cluster::{NodeIdentity, QuorumRecoveryReport, is_disk_panic, recover};
+pub use cluster::{NodeIdentity, QuorumRecoveryReport, is_disk_panic};
 pub use cluster_join::{EXIT_REFUSED, NodeRejected, is_refusal};
 pub use disk_failure::{EXIT_DISK_FAILED, is_disk_failure};
 pub use metrics::metrics_sample;
 pub use node_config::{BootstrapQuorum, NodeConfig};
 pub use node_lifecycle::run;
+pub use quorum_recovery::recover;
 pub use shard_tenants::is_tenant_panic;
 pub use task_dispatcher::EmbeddedWorkerStream;

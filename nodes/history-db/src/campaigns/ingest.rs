@@ -63,14 +63,17 @@ pub(crate) async fn store(
         }
         // After a rewind, one batch can have both an abandoned call and the attempts to return it.
         let is_restoring = tx.awaited_records(tenant).is_some();
+        let mut restored_contacts = BTreeMap::new();
         if is_restoring {
             return_calls::apply(tx, &mut set, new_calls).await?;
-            check_awaited_records(tx, &set, records, &shard, task.follows_gap).await?;
+            restored_contacts =
+                replay::follow_records(tx, &mut set, records, &shard, task.follows_gap).await?;
         }
         load_attempts(tx, &mut set, records).await?;
         for record in records {
             if let Some(Kind::CampaignAttempt(step)) = &record.kind {
-                restore_attempt(&mut set, step, &shard, record.at_ms, is_restoring);
+                let restored = restored_contacts.get(&step.attempt).copied();
+                restore_attempt(&mut set, step, &shard, record.at_ms, restored);
             }
             apply(&mut set, record, &shard);
         }
@@ -79,34 +82,6 @@ pub(crate) async fn store(
         }
         set.apply_do_not_call(tx).await?;
         set.save(tx, &task.subscriptions).await?;
-    }
-    Ok(())
-}
-
-/// Follows the records that restore the attempts which a rewind has lost. It suspends the tenant if
-/// some cannot be restored, and ends the wait at the shard's watermark.
-async fn check_awaited_records(
-    tx: &mut Transaction,
-    set: &WorkingSet<'_>,
-    records: &[&Record],
-    shard: &str,
-    follows_gap: bool,
-) -> Result<(), Error> {
-    let awaited = tx.awaited_records(set.tenant).filter(|awaited| awaited.shard == shard);
-    let Some(until_ms) = awaited.map(|awaited| awaited.until_ms) else { return Ok(()) };
-    if follows_gap {
-        tx.suspend(set.tenant, replay::RECORDS_MISSING.to_owned());
-    }
-    for record in records {
-        match &record.kind {
-            Some(Kind::CampaignAttempt(step)) => {
-                replay::known_contact(tx, set, &step.campaign, step.contact);
-            }
-            Some(Kind::PermitWatermark(watermark)) if watermark.at_ms >= until_ms => {
-                return tx.stop_awaiting_records(set.tenant).await;
-            }
-            _ => {}
-        }
     }
     Ok(())
 }
@@ -236,23 +211,24 @@ fn apply_step(set: &mut WorkingSet<'_>, step: &CampaignAttemptRecord, at_ms: u64
 }
 
 /// Recreates an attempt whose lease the database has lost, for example in a restore from a backup,
-/// so that its contact is not dialled again.
+/// so that its contact is not dialled again. `restored` is that contact, if the journal has noticed
+/// the loss.
 fn restore_attempt(
     set: &mut WorkingSet<'_>,
     step: &CampaignAttemptRecord,
     shard: &str,
     at_ms: u64,
-    is_restoring: bool,
+    restored: Option<ContactKey>,
 ) {
     if set.attempts.current.contains_key(&step.attempt) {
         return;
     }
-    let Some(key) = contact_key(set, step) else { return };
+    let Some(key) = restored.or_else(|| contact_key(set, step)) else { return };
     let Some(contact) = set.contacts.current.get_mut(&key) else { return };
     let started_ms = if step.accepted_ms == 0 { at_ms } else { step.accepted_ms };
     // The journal restores later changes first, so the contact may be closed already. Without the
     // journal, a contact that changed after the attempt may be another one with the same ID.
-    let may_have_attempt = match is_restoring {
+    let may_have_attempt = match restored.is_some() {
         true => contact.state != ContactState::InProgress,
         false => contact.state == ContactState::Pending && contact.updated_ms <= started_ms,
     };

@@ -4,21 +4,24 @@
 //! permits, because the shard's records say what became of each. No contact is leased until those
 //! records have been stored again.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::{AttemptOutcome, JournalCampaignState, JournalContact, JournalSms};
+use api_types::v1::{
+    AttemptOutcome, CampaignAttemptRecord, JournalCampaignState, JournalContact, JournalSms,
+    Record, record::Kind,
+};
 
 use super::{
     attempt_row::{Attempt, Stage},
     campaign_row::{CampaignRow, CampaignState},
     cleanup::{erase_contact, erase_mention},
-    contact_row::{ContactKey, ContactState},
-    sms_attempts,
+    contact_row::{Contact, ContactKey, ContactState},
+    return_calls, sms_attempts,
     working_set::WorkingSet,
 };
 use crate::{Error, Transaction, erasure::request_vacuum, sms};
 
-pub(super) const RECORDS_MISSING: &str = "the call records of campaign calls are no longer on the \
+const RECORDS_MISSING: &str = "the call records of campaign calls are no longer on the \
     nodes, so campaigns may call those contacts again";
 pub(super) const OTHER_SHARD: &str = "the tenant's shard changed before the records of its \
     campaign calls were stored again, so campaigns may call those contacts again";
@@ -94,9 +97,66 @@ pub(crate) async fn replay_submissions(
     set.save(tx, &[]).await
 }
 
+/// Follows the records that restore the attempts which a rewind has lost, and returns each attempt's
+/// contact. It suspends the tenant if some cannot be restored, and ends the wait when all have come.
+pub(super) async fn follow_records(
+    tx: &mut Transaction,
+    set: &mut WorkingSet<'_>,
+    records: &[&Record],
+    shard: &str,
+    follows_gap: bool,
+) -> Result<BTreeMap<u64, ContactKey>, Error> {
+    let mut contacts = BTreeMap::new();
+    let awaited = tx.awaited_records(set.tenant).filter(|awaited| awaited.shard == shard);
+    let Some(until_ms) = awaited.map(|awaited| awaited.until_ms) else { return Ok(contacts) };
+    if follows_gap {
+        tx.suspend(set.tenant, RECORDS_MISSING.to_owned());
+    }
+
+    for record in records {
+        // The record of an erased contact has no number.
+        if let Some(Kind::CampaignAttempt(step)) = &record.kind
+            && !step.number.is_empty()
+            && !contacts.contains_key(&step.attempt)
+            && let Some(key) = called_contact(tx, set, step, record.at_ms).await?
+        {
+            contacts.insert(step.attempt, key);
+        }
+    }
+    set.load_contacts(tx, contacts.values().copied().collect()).await?;
+
+    // The shard writes a watermark if it has nothing else to report.
+    if records.iter().any(|record| record.at_ms >= until_ms) {
+        tx.stop_awaiting_records(set.tenant).await?;
+    }
+    Ok(contacts)
+}
+
+/// Returns the contact that an attempt has called. It is found by its number, because the contacts
+/// of return calls can get other IDs when their records are stored again.
+async fn called_contact(
+    tx: &mut Transaction,
+    set: &mut WorkingSet<'_>,
+    step: &CampaignAttemptRecord,
+    at_ms: u64,
+) -> Result<Option<ContactKey>, Error> {
+    if let Some(campaign) = set.campaign_named(&step.campaign).cloned() {
+        let ids = Contact::ids_by_number(tx, campaign.id, &[&step.number]).await?;
+        if let Some(id) = ids.values().next() {
+            return Ok(Some((campaign.id, *id)));
+        }
+        if !campaign.document.return_abandoned.is_empty() {
+            return return_calls::add_called(tx, set, &campaign, &step.number, at_ms).await;
+        }
+    }
+    // A contact that the database has had and deleted is not called again.
+    known_contact(tx, set, &step.campaign, step.contact);
+    Ok(None)
+}
+
 /// Returns the key of a contact that has been called or texted. If the database has lost the
 /// contact's import, importing it again would reach the person twice, so the tenant is suspended.
-pub(super) fn known_contact(
+fn known_contact(
     tx: &mut Transaction,
     set: &WorkingSet<'_>,
     campaign: &str,

@@ -8,7 +8,7 @@ use api_types::{
 use super::{
     DAY_MS,
     campaign_row::{CampaignRow, CampaignState},
-    contact_row::{CALLBACK_PRIORITY, Contact, ContactState, number_key},
+    contact_row::{CALLBACK_PRIORITY, Contact, ContactKey, ContactState, number_key},
     import::CONTACTS_MAX,
     validation::to_contact,
     working_set::WorkingSet,
@@ -42,7 +42,10 @@ pub(super) async fn apply(
             let is_abandoned = is_returnable(campaign, call);
             if is_abandoned && !ids.contains_key(&number) {
                 let id = campaign.last_contact_id + added.len() as i64 + 1;
-                let Some(mut contact) = new_contact(call).filter(|_| id <= CONTACTS_MAX) else {
+                let Some(mut contact) =
+                    new_contact(&call.caller_normal, &call.queue, call.ended_ms)
+                        .filter(|_| id <= CONTACTS_MAX)
+                else {
                     continue;
                 };
                 contact.key = (campaign.id, id);
@@ -79,6 +82,24 @@ pub(super) async fn apply(
     Ok(())
 }
 
+/// Adds a contact that a campaign has called back before a rewind, although the repeated record of
+/// the abandoned call has not added it. The campaign may have been stopped since.
+pub(super) async fn add_called(
+    tx: &mut Transaction,
+    set: &mut WorkingSet<'_>,
+    campaign: &CampaignRow,
+    number: &str,
+    at_ms: u64,
+) -> Result<Option<ContactKey>, Error> {
+    let queue = campaign.document.return_abandoned.first().map_or("", String::as_str);
+    let Some(mut contact) = new_contact(number, queue, at_ms) else { return Ok(None) };
+    let key = (campaign.id, campaign.last_contact_id + 1);
+    contact.key = key;
+    Contact::insert(tx, set.tenant, &[contact]).await?;
+    set.campaigns.current.entry(campaign.id).and_modify(|row| row.last_contact_id += 1);
+    Ok(Some(key))
+}
+
 /// Returns true for a recent inbound call in one of the campaign's queues. A campaign that no node
 /// has confirmed for a week has been deleted.
 fn concerns(campaign: &CampaignRow, call: &CallRecord) -> bool {
@@ -97,12 +118,12 @@ fn is_returnable(campaign: &CampaignRow, call: &CallRecord) -> bool {
         && dial_policy::rejection_reason(&campaign.centre, number, Some(number)).is_none()
 }
 
-fn new_contact(call: &CallRecord) -> Option<Contact> {
+fn new_contact(number: &str, queue: &str, at_ms: u64) -> Option<Contact> {
     let row = ContactImportRow {
-        numbers: vec![call.caller_normal.clone()],
-        data: [(QUEUE_FIELD.to_owned(), call.queue.clone())].into(),
+        numbers: vec![number.to_owned()],
+        data: [(QUEUE_FIELD.to_owned(), queue.to_owned())].into(),
         ..ContactImportRow::default()
     };
-    let contact = to_contact(1, &row, None, call.ended_ms).ok();
+    let contact = to_contact(1, &row, None, at_ms).ok();
     contact.filter(|contact| contact.numbers == row.numbers)
 }

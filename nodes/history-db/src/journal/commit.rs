@@ -4,7 +4,7 @@ use api_types::v1::{
     DatabaseRewind, JournalEntry, JournalRecovery, JournalTotal, journal_total, journal_write::Kind,
 };
 
-use super::{JournalClient, TenantJournal, TransactionJournal};
+use super::{TenantJournal, TransactionJournal};
 use crate::{Error, Transaction, sms::random_id, value::system_time_ms};
 
 /// Appends the transaction's entries, commits it, and confirms the entries.
@@ -49,22 +49,16 @@ async fn append_and_commit(mut tx: Transaction, journal: TransactionJournal) -> 
     tx.end("COMMIT").await?;
 
     for (tenant, position, is_acknowledged) in appended {
-        let confirming = confirm(client.clone(), tenant, position);
+        // Only a confirmed entry counts as lost in a rewind, so a user must hear if this fails.
+        let client = client.clone();
+        let confirming = async move { client.write(&tenant, Kind::Confirm(position)).await };
         if is_acknowledged {
-            confirming.await;
+            confirming.await?;
         } else {
             tokio::spawn(confirming);
         }
     }
     Ok(())
-}
-
-/// Tells the journal that a position has committed, so that losing it is reported as a rewind. If
-/// this fails, the entry is still applied again after a rewind, and the next append confirms it.
-pub(super) async fn confirm(client: JournalClient, tenant: String, position: u64) {
-    if let Err(error) = client.write(&tenant, Kind::Confirm(position)).await {
-        tracing::debug!(tenant, position, %error, "cannot confirm a journal entry");
-    }
 }
 
 /// Returns false for dial permits and submissions, which need not wait for their confirmation.

@@ -13,7 +13,6 @@ use ring::rand::{SecureRandom as _, SystemRandom};
 
 use super::{
     AwaitedRecords, JournalClient, PositionRow,
-    commit::confirm,
     report::{self, Report},
 };
 use crate::{
@@ -193,7 +192,7 @@ impl Recovery<'_> {
         let position = stored.max(self.head.position);
         // A worker that stopped between an append and its commit has acknowledged nothing.
         let is_rewind = !(self.head.confirmed..=self.head.position).contains(&stored);
-        if is_rewind {
+        if is_rewind || self.report.suspends() {
             sms::end_sessions(&mut tx, tenant).await?;
             self.judge_completeness(&mut tx).await?;
             let found =
@@ -217,8 +216,7 @@ impl Recovery<'_> {
         self.row.written_ms = system_time_ms();
         self.row.write(&mut tx, tenant).await?;
         tx.commit().await?;
-        confirm(self.client.clone(), tenant.to_owned(), position).await;
-        Ok(())
+        self.client.write(tenant, Kind::Confirm(position)).await
     }
 
     /// Suspends the tenant unless the journal had everything that the database lacked.

@@ -6,8 +6,8 @@ use api_types::v1::{
     DatabaseRewind, JournalTotal, journal_change::Kind as Change, journal_total::Kind,
 };
 
-pub(super) const CLUSTER_RESTORED: &str = "the cluster was restored, so it cannot tell who was \
-    contacted, or who opted out, after the backups were taken";
+pub(super) const CLUSTER_RESTORED: &str = "the cluster was restored or has lost its quorum, so it \
+    cannot tell who was contacted, or who opted out, just before that";
 pub(super) const OLDER_THAN_JOURNAL: &str = "the database is older than the cluster's journal, so \
     opt-outs, legal holds and erasures may be missing";
 pub(super) const TOO_MANY_MESSAGES: &str = "more text messages were sent than the journal holds, so \
@@ -113,15 +113,24 @@ impl Report {
         }
     }
 
+    pub(super) const fn suspends(&self) -> bool {
+        !self.suspension_reasons.is_empty()
+    }
+
     pub(super) fn to_rewind(&self, last_change_ms: u64) -> DatabaseRewind {
         let mut lost: Vec<String> = self.lost.iter().take(LOSSES_MAX).cloned().collect();
         if self.lost.len() > LOSSES_MAX {
             let more = (self.lost.len() - LOSSES_MAX) as u64;
             lost.push(counted(more, ("other kind of write", "other kinds of writes")));
         }
+        let mut recovered: Vec<String> =
+            self.recovered.iter().map(|(noun, count)| counted(*count, *noun)).collect();
+        if recovered.is_empty() && lost.is_empty() && self.suspension_reasons.is_empty() {
+            recovered.push("the call records that the nodes still hold".to_owned());
+        }
         DatabaseRewind {
             last_change_ms,
-            recovered: self.recovered.iter().map(|(noun, count)| counted(*count, *noun)).collect(),
+            recovered,
             lost,
             suspension_reasons: self.suspension_reasons.clone(),
             ..DatabaseRewind::default()

@@ -10,8 +10,8 @@ use proto::v1::{
 
 use super::{Directory, reject};
 
-/// The most characters of a rewind's description that the audit log keeps.
-const AUDIT_CHARS_MAX: usize = 900;
+/// The most bytes of a rewind's description that the audit log keeps.
+const AUDIT_BYTES_MAX: usize = 4_000;
 
 impl Directory {
     pub(crate) const fn journal(&self) -> &Journal {
@@ -52,8 +52,12 @@ impl Directory {
                 Ok(())
             }
             Some(Kind::Recover(recovery)) => {
-                let rewind = self.journal.recover(&tenant, recovery, self.at_ms);
-                self.audit_own_action("HistoryDatabase.Rewind", &describe(&rewind))
+                match self.journal.recover(&tenant, recovery, self.at_ms) {
+                    Some(rewind) => {
+                        self.audit_own_action("HistoryDatabase.Rewind", &describe(&rewind))
+                    }
+                    None => Ok(()),
+                }
             }
             Some(Kind::Copied(copy)) if !copy.target_id.is_empty() => {
                 let subject = format!("switched to the verified copy of {} rows", copy.rows_copied);
@@ -105,7 +109,11 @@ impl Directory {
             who: "cordboard".into(),
             role: "node".into(),
             method: method.into(),
-            subject: subject.chars().take(AUDIT_CHARS_MAX).collect(),
+            subject: subject
+                .char_indices()
+                .take_while(|(at, _)| *at < AUDIT_BYTES_MAX)
+                .map(|it| it.1)
+                .collect(),
             outcome: "done".into(),
             ..Audit::default()
         })

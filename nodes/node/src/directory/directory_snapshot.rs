@@ -127,7 +127,7 @@ impl Directory {
     /// Begins a snapshot of the current state.
     #[must_use]
     pub fn begin_save(&self) -> DirectorySnapshotWriter {
-        let mut writer = self.begin_common();
+        let mut writer = self.begin_common(self.journal.save());
         writer.tombstones = self.tombstones.list().iter().rev().cloned().collect();
         for section in [
             self.secrets.save(),
@@ -153,7 +153,7 @@ impl Directory {
     /// because a restored cluster has a different signing secret and could not recreate them.
     #[must_use]
     pub fn begin_backup(&self, token: impl Fn(&Screen) -> String) -> DirectorySnapshotWriter {
-        let mut writer = self.begin_common();
+        let mut writer = self.begin_common(self.journal.back_up());
         let screens = self
             .desk_displays
             .save()
@@ -166,7 +166,7 @@ impl Directory {
         writer
     }
 
-    fn begin_common(&self) -> DirectorySnapshotWriter {
+    fn begin_common(&self, journal: JournalParts) -> DirectorySnapshotWriter {
         let mut snapshot = DirectorySnapshot {
             version: self.version,
             at_ms: self.at_ms,
@@ -203,7 +203,7 @@ impl Directory {
             prune_marks: self.prune_marks.clone(),
             versions: self.config_history.clone(),
             tombstones: Vec::new(),
-            journal: self.journal.save(),
+            journal,
             progress: Default::default(),
         }
     }

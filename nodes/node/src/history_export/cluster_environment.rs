@@ -15,8 +15,9 @@ use super::{
     shard_exporter::{ExportEnvironment, PeerRecords},
 };
 use crate::{
-    metrics::campaign_metrics::CampaignMetrics, record_backfill::fetch_next_chunk,
-    task_dispatcher::WorkerTaskError, webhook_delivery::subscriptions,
+    database_journal, metrics::campaign_metrics::CampaignMetrics,
+    record_backfill::fetch_next_chunk, task_dispatcher::WorkerTaskError,
+    webhook_delivery::subscriptions,
 };
 
 /// Timeout for writing one batch, including the wait for other shards' batches.
@@ -55,6 +56,11 @@ impl ExportEnvironment for ClusterEnvironment {
                 subscriptions(directory, tenants.iter().map(String::as_str))
             });
             task.subscriptions = found.await.ok_or("the shard's leader is overloaded")?;
+        }
+        if follows_gap {
+            // The gap suspends the tenants that wait for records, so each must know its rewind.
+            let HistoryExport { shards, dispatcher, .. } = &self.export;
+            database_journal::check(shards, dispatcher).await.map_err(|error| error.to_string())?;
         }
         let count = task.records.len() as u64;
         let outcomes = CampaignMetrics::outcomes(&task.records);

@@ -35,6 +35,7 @@ use crate::{
     placement_scheduler::PlacementScheduler,
     poll_timer::next_poll,
     prompt_synthesis::PromptSynthesiser,
+    quorum_recovery,
     readiness_check::JoinTime,
     record_backfill::RecordBackfill,
     recording_archive::{self, RecordingTasks},
@@ -134,7 +135,12 @@ pub(super) fn spawn(
         metrics: metrics.history.clone(),
         campaign_metrics: metrics.campaigns.clone(),
     };
-    tasks.spawn(export.run());
+    // The export attaches the database, so no task reaches the database before it has started.
+    let folder = config.dir.clone();
+    tasks.spawn(async move {
+        quorum_recovery::move_journal_ahead(&folder, &export.shards).await;
+        Box::pin(export.run()).await;
+    });
     tasks.spawn(database_journal::relay_requests(shards.clone(), context.dispatcher.clone()));
     tasks.spawn(database_journal::check_regularly(shards.clone(), context.dispatcher.clone()));
     let dialler = CampaignDialler {

@@ -38,9 +38,6 @@ impl From<DatabaseSuspension> for SuspensionView {
 impl RewindView {
     /// Returns the labels and the texts of the lines in `cordctl status`.
     pub(in crate::commands) fn lines(&self) -> Vec<(&'static str, String)> {
-        if self.recovered.is_empty() && self.lost.is_empty() {
-            return Vec::new();
-        }
         let subject = self
             .tenant
             .as_ref()

@@ -160,6 +160,82 @@ async fn campaign_waits_for_the_records_of_lost_permits() {
 }
 
 #[tokio::test]
+async fn abandoned_call_is_not_returned_twice() {
+    // The journal's last state decides which abandoned calls add contacts when they are stored again.
+    for last_state in [State::Running, State::Stopped] {
+        let test = TestDatabase::sqlite();
+        let db = test.open();
+        let mut fixture = Fixture::new(&db, TENANT);
+        fixture.document().return_abandoned = vec!["support".into()];
+        fixture.set_state(State::Stopped).await;
+        let backup = test.back_up("backup");
+        let abandoned = |contact: u64| {
+            let mut call = answered_call(contact, START_MS - MINUTE_MS);
+            call.set_outcome(CallOutcome::Abandoned);
+            call.answered_ms = 0;
+            call.caller_normal = number(contact);
+            cdr(TENANT, call)
+        };
+        fixture.store(vec![abandoned(1)]).await;
+        fixture.set_state(State::Running).await;
+        fixture.store(vec![abandoned(2)]).await;
+        let permit = fixture.dial(AttemptOutcome::Answered).await;
+        fixture.set_state(last_state).await;
+        settle().await;
+
+        rewind(&test, &db, &backup).await;
+        fixture
+            .store(vec![
+                abandoned(1),
+                abandoned(2),
+                fixture.ended(&permit, AttemptOutcome::Answered),
+            ])
+            .await;
+        fixture.confirm_permits().await;
+        fixture.set_state(State::Running).await;
+        assert!(fixture.lease(9).await.iter().all(|it| it.number != number(2)));
+        assert!(
+            fixture.attempts("number, outcome").await.contains(&format!("{}|answered", number(2)))
+        );
+        assert_eq!(suspension_reasons(&test), [""; 0]);
+    }
+}
+
+#[tokio::test]
+async fn opt_out_of_an_imported_number_outlasts_the_import() {
+    let test = TestDatabase::sqlite();
+    let db = test.open();
+    let fixture = Fixture::running(&db, TENANT, 1).await;
+    let backup = test.back_up("backup");
+    fixture.add_do_not_call((1..=200).map(number)).await;
+    fixture.store(vec![fixture.opt_out(1)]).await;
+    rewind(&test, &db, &backup).await;
+    check(&test, &db).await;
+    assert_eq!(fixture.do_not_call().await, [format!("{}|ivr", number(1))]);
+}
+
+#[tokio::test]
+async fn loss_of_call_records_alone_is_noticed() {
+    let test = TestDatabase::sqlite();
+    let db = test.open();
+    let fixture = Fixture::new(&db, TENANT);
+    check(&test, &db).await;
+    let mut tx = db.begin().await.expect("a transaction starts");
+    let an_hour_ago = Value::Time(system_time_ms() - HOUR_MS);
+    assert_eq!(
+        tx.execute("UPDATE journal_positions SET written_at = $1", &[an_hour_ago]).await,
+        Ok(1)
+    );
+    tx.commit().await.expect("the transaction commits");
+    let backup = test.back_up("backup");
+    fixture.store(vec![cdr(TENANT, answered_call(1, START_MS))]).await;
+    settle().await;
+    rewind(&test, &db, &backup).await;
+    check(&test, &db).await;
+    assert_eq!(rewinds(&test)[0].recovered, ["the call records that the nodes still hold"]);
+}
+
+#[tokio::test]
 async fn what_cannot_be_proved_suspends_the_tenant() {
     let causes = [
         "no longer on the nodes",
