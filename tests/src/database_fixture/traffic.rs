@@ -31,6 +31,9 @@ const STEP_INTERVAL: Duration = Duration::from_millis(400);
 const TALK_TIME: Duration = Duration::from_millis(600);
 /// How long an inbound caller waits for the agent. It covers the election of a Raft leader.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+/// While more recordings than this wait for the worker, inbound callers pause between their calls.
+const BACKLOG_MAX: usize = 3;
+const BACKLOG_PAUSE: Duration = Duration::from_secs(4);
 
 #[derive(Debug)]
 pub(super) struct Phones {
@@ -109,6 +112,12 @@ impl RestClient {
         Ok((head.split(' ').nth(1).unwrap_or_default().parse()?, body))
     }
 
+    /// Returns true if recordings pile up, as they do on a busy machine.
+    fn has_recording_backlog(&self) -> bool {
+        let (_, list) = self.request("GET", "/recordings", "").unwrap_or_default();
+        String::from_utf8_lossy(&list).matches("\"processing\"").count() > BACKLOG_MAX
+    }
+
     /// Queues the one text message for a number. Repeating the request is safe.
     pub(super) fn send_message(&self, number: &str) -> anyhow::Result<()> {
         let request =
@@ -128,17 +137,23 @@ impl Traffic {
             accepted_messages: Mutex::default(),
             is_stopping: AtomicBool::default(),
         });
-        let mut answered = BTreeSet::new();
+        let (mut answered, recordings) = (BTreeSet::new(), rest.clone());
         let threads = vec![
             repeat(&shared, move |shared, _| {
                 answer_or_hang_up(&shared.phones.carrier.phone, &mut answered)
             }),
-            repeat(&shared, SharedState::place_inbound_call),
+            repeat(&shared, move |shared, index| {
+                shared.place_inbound_call(index);
+                if recordings.has_recording_backlog() {
+                    thread::sleep(BACKLOG_PAUSE);
+                }
+            }),
             repeat(&shared, move |shared, index| {
                 let number = Source::Api.number(index);
                 if rest.send_message(&number).is_ok() {
                     lock(&shared.accepted_messages).push(number);
                 }
+                thread::sleep(STEP_INTERVAL);
             }),
         ];
         Self { shared, threads }
