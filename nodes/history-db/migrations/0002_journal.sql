@@ -5,6 +5,8 @@ CREATE TABLE journal_positions (
     tenant TEXT COLLATE "C" PRIMARY KEY,
     position BIGINT NOT NULL,
     written_at TIMESTAMPTZ NOT NULL,
+    -- The position after the last report of a rewind. An earlier head may lack the suspension that the report caused.
+    reported_position BIGINT NOT NULL,
     -- The key with which phone numbers are hashed, in hexadecimal.
     number_key TEXT NOT NULL,
     -- After a rewind has lost dial permits, no contact is leased until this shard's records have reached this time.

@@ -3,7 +3,7 @@
 use std::{
     fmt,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicI64, Ordering},
     },
     time::Duration,
@@ -42,6 +42,8 @@ pub struct Database {
     /// The schema version that the cluster version calls for.
     schema_wanted: Arc<AtomicI64>,
     journal: Option<Arc<dyn JournalService>>,
+    /// The database's ID, once the journal has accepted it.
+    pub(crate) journaled_id: Arc<OnceLock<String>>,
     pub(crate) copy: CopyProgress,
 }
 
@@ -65,6 +67,7 @@ impl Database {
             status_reader: pool(Access::Read, 1),
             schema_wanted: Arc::new(AtomicI64::new(BASE_SCHEMA)),
             journal: None,
+            journaled_id: Arc::default(),
             copy: CopyProgress::default(),
         })
     }

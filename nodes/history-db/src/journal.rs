@@ -11,6 +11,7 @@
 //! Before schema version 2, and without a [`JournalService`], every function here has no effect.
 
 mod commit;
+mod position_check;
 mod position_row;
 mod recovery;
 mod report;
@@ -18,23 +19,20 @@ mod report;
 use std::{collections::BTreeMap, sync::Arc};
 
 use api_types::v1::{
-    DatabaseCheck, JournalChange, JournalEntry, JournalHead, JournalRead, JournalReply, JournalSms,
-    JournalTotal, JournalWrite, journal_change, journal_request, journal_total, journal_write,
+    JournalChange, JournalEntry, JournalHead, JournalRead, JournalReply, JournalSms, JournalTotal,
+    JournalWrite, journal_change, journal_request, journal_total, journal_write,
 };
 use futures::future::BoxFuture;
 use ring::hmac;
 
 use self::position_row::PositionRow;
 pub(crate) use self::{commit::commit, position_row::AwaitedRecords};
-use crate::{Database, Error, Transaction, value::system_time_ms};
+use crate::{Error, Transaction, value::system_time_ms};
 
 /// The length of a phone number's keyed hash.
 const HASH_BYTES: usize = 16;
 /// The longest that a tenant's records are stored without an entry in the journal.
 const CHECKPOINT_INTERVAL_MS: u64 = 60_000;
-/// How often a transaction starts again after a recovery. A second one is needed only if the
-/// database keeps changing, for example because workers use two copies of it.
-const RECOVERIES_MAX: usize = 2;
 
 /// A worker's connection to the journal.
 pub trait JournalService: Send + Sync {
@@ -69,111 +67,6 @@ struct TenantJournal {
     suspension_reasons: Vec<String>,
     /// True while a recovery applies entries that the journal already has.
     is_replaying: bool,
-}
-
-impl Database {
-    /// Starts a transaction that holds a tenant's lock. If the database has gone back in time, the
-    /// tenant's rows are repaired first.
-    pub(crate) async fn begin_for(&self, tenant: &str) -> Result<Transaction, Error> {
-        self.begin_for_all(&[tenant]).await
-    }
-
-    /// Starts a transaction like [`Self::begin_for`], for several tenants.
-    pub(crate) fn begin_for_all<'a>(
-        &'a self,
-        tenants: &'a [&'a str],
-    ) -> BoxFuture<'a, Result<Transaction, Error>> {
-        Box::pin(async move {
-            for _ in 0..=RECOVERIES_MAX {
-                let mut tx = self.begin().await?;
-                tx.lock_tenants(tenants).await?;
-                self.read_journal(&mut tx, tenants).await?;
-                let outdated = tx.outdated_tenants();
-                if outdated.is_empty() {
-                    return Ok(tx);
-                }
-
-                tx.rollback().await?;
-                for tenant in outdated {
-                    self.recover(tenant).await?;
-                }
-            }
-            Err(Error::Unavailable(
-                "it keeps going back in time; check that all workers use the same server".into(),
-            ))
-        })
-    }
-
-    /// Starts a transaction that records nothing in the journal, after checking that the tenant's
-    /// rows have every acknowledged change. It usually needs no lock.
-    pub(crate) fn begin_checked<'a>(
-        &'a self,
-        tenant: &'a str,
-    ) -> BoxFuture<'a, Result<Transaction, Error>> {
-        Box::pin(async move {
-            let mut tx = self.begin().await?;
-            self.read_journal(&mut tx, &[tenant]).await?;
-            let is_current = tx.tenant_journal(tenant).is_none_or(|journal| {
-                (journal.head.confirmed..=journal.head.position).contains(&journal.row.position)
-            });
-            if is_current {
-                tx.journal = None;
-                return Ok(tx);
-            }
-            // Without the lock, another transaction may just have committed between the two reads.
-            tx.rollback().await?;
-            self.begin_for(tenant).await
-        })
-    }
-
-    /// Migrates the schema if the cluster version allows it, and repairs the tenants whose rows are
-    /// not at the journal's position. An idle tenant's rewind is noticed only here.
-    pub async fn check(&self, check: &DatabaseCheck) -> Result<(), Error> {
-        if !self.has_journal_tables().await? {
-            return Ok(());
-        }
-        let stored = PositionRow::all_positions(self).await?;
-        for (tenant, position) in &check.positions {
-            if stored.get(tenant) != Some(position) {
-                self.begin_for(tenant).await?.rollback().await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Reads the tenants' positions in the database, and then their heads in the journal.
-    async fn read_journal(&self, tx: &mut Transaction, tenants: &[&str]) -> Result<(), Error> {
-        let Some(service) = self.journal().filter(|_| tx.has_journal_tables()) else {
-            return Ok(());
-        };
-        let Some((database, rows)) = PositionRow::read(tx, tenants).await? else { return Ok(()) };
-        let client = JournalClient { service, database };
-        let names: Vec<String> = rows.keys().cloned().collect();
-        let reply = client.read(names, None).await?;
-
-        let mut journals = BTreeMap::new();
-        for ((tenant, row), head) in rows.into_iter().zip(reply.heads) {
-            let entry = JournalEntry::default();
-            let journal = TenantJournal {
-                row,
-                head,
-                entry,
-                suspension_reasons: Vec::new(),
-                is_replaying: false,
-            };
-            journals.insert(tenant, journal);
-        }
-        tx.journal = Some(Box::new(TransactionJournal { client, tenants: journals }));
-        Ok(())
-    }
-
-    /// Recovers a tenant in a task of its own, so that a long recovery outlasts the caller's deadline.
-    async fn recover(&self, tenant: String) -> Result<(), Error> {
-        let database = self.clone();
-        let recovering =
-            tokio::spawn(Box::pin(async move { recovery::run(&database, &tenant).await }));
-        recovering.await.map_err(|_| Error::stopping())?
-    }
 }
 
 impl Transaction {
@@ -225,8 +118,7 @@ impl Transaction {
         if let Some(journal) = self.tenant_journal_mut(tenant)
             && journal.row.written_ms + CHECKPOINT_INTERVAL_MS < system_time_ms()
         {
-            // The commit replaces this ID. It only makes the entry differ from an empty one.
-            journal.entry.id = 1;
+            journal.advance();
         }
     }
 
@@ -244,6 +136,7 @@ impl Transaction {
         let is_new = !known.contains(&reason) && !journal.suspension_reasons.contains(&reason);
         if is_new && known.len() + journal.suspension_reasons.len() < ::journal::REASONS_MAX {
             journal.suspension_reasons.push(reason);
+            journal.advance();
         }
     }
 
@@ -294,6 +187,13 @@ impl Transaction {
 
     fn tenant_journal_mut(&mut self, tenant: &str) -> Option<&mut TenantJournal> {
         self.journal.as_mut()?.tenants.get_mut(tenant)
+    }
+}
+
+impl TenantJournal {
+    /// Makes the commit append an entry even if it is empty. The commit replaces the ID.
+    const fn advance(&mut self) {
+        self.entry.id = 1;
     }
 }
 

@@ -34,7 +34,7 @@ impl Database {
             if total.rows >= ROWS_PER_TASK {
                 return Ok(true);
             }
-            let mut tx = self.begin_for(tenant).await?;
+            let mut tx = self.begin_strictly(&[tenant]).await?;
             if tx.is_suspended(tenant) {
                 tx.rollback().await?;
                 continue;

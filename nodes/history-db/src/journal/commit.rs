@@ -9,10 +9,7 @@ use crate::{Error, Transaction, sms::random_id, value::system_time_ms};
 
 /// Appends the transaction's entries, commits it, and confirms the entries.
 pub(crate) async fn commit(tx: Transaction, journal: Box<TransactionJournal>) -> Result<(), Error> {
-    let has_work = |it: &TenantJournal| {
-        it.entry != JournalEntry::default() || !it.suspension_reasons.is_empty()
-    };
-    if !journal.tenants.values().any(has_work) {
+    if journal.tenants.values().all(|tenant| tenant.entry == JournalEntry::default()) {
         return tx.end("COMMIT").await;
     }
     // A cancelled task must not stop between the append and the commit.
@@ -28,6 +25,7 @@ async fn append_and_commit(mut tx: Transaction, journal: TransactionJournal) -> 
             let rewind = Some(DatabaseRewind { suspension_reasons, ..DatabaseRewind::default() });
             let recovery = JournalRecovery { rewind, ..JournalRecovery::default() };
             client.write(&tenant, Kind::Recover(recovery)).await?;
+            row.reported_position = row.position + 1;
         }
         if entry == JournalEntry::default() {
             continue;

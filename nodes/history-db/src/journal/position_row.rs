@@ -12,6 +12,7 @@ use crate::{
 pub(super) struct PositionRow {
     pub(super) position: u64,
     pub(super) written_ms: u64,
+    pub(super) reported_position: u64,
     pub(super) number_key: Vec<u8>,
     pub(super) awaited: Option<AwaitedRecords>,
     /// True if the tenant has rows in `do_not_call_hashes`. It is not stored.
@@ -34,7 +35,8 @@ impl PositionRow {
         tenants: &[&str],
     ) -> Result<Option<(String, BTreeMap<String, Self>)>, Error> {
         let sql = "SELECT i.id, $1 AS tenant, p.position, p.written_at, p.number_key, p.awaited_shard,
-                p.awaited_ms, EXISTS (SELECT 1 FROM do_not_call_hashes h WHERE h.tenant = $1) AS has_hashes
+                p.awaited_ms, EXISTS (SELECT 1 FROM do_not_call_hashes h WHERE h.tenant = $1) AS has_hashes,
+                p.reported_position
             FROM database_identity i LEFT JOIN journal_positions p ON p.tenant = $1";
         let tenants: BTreeSet<&str> = tenants.iter().copied().collect();
         let rows =
@@ -51,11 +53,12 @@ impl PositionRow {
 
     pub(super) async fn write(&self, tx: &mut Transaction, tenant: &str) -> Result<(), Error> {
         let sql = "INSERT INTO journal_positions
-                (tenant, position, written_at, number_key, awaited_shard, awaited_ms)
-            VALUES ($1, $2, $3, $4, $5, $6)
+                (tenant, position, written_at, number_key, awaited_shard, awaited_ms, reported_position)
+            VALUES ($1, $2, $3, $4, $5, $6, $7)
             ON CONFLICT (tenant) DO UPDATE SET position = excluded.position,
                 written_at = excluded.written_at, number_key = excluded.number_key,
-                awaited_shard = excluded.awaited_shard, awaited_ms = excluded.awaited_ms";
+                awaited_shard = excluded.awaited_shard, awaited_ms = excluded.awaited_ms,
+                reported_position = excluded.reported_position";
         let params = [
             tenant.into(),
             self.position.cast_signed().into(),
@@ -63,6 +66,7 @@ impl PositionRow {
             to_hex(&self.number_key).into(),
             self.awaited.as_ref().map(|it| it.shard.as_str()).into(),
             self.awaited.as_ref().map(|it| it.until_ms.cast_signed()).into(),
+            self.reported_position.cast_signed().into(),
         ];
         tx.execute(sql, &params).await.map(drop)
     }
@@ -76,6 +80,7 @@ impl PositionRow {
             position: row.int(2).cast_unsigned(),
             written_ms: row.time(3),
             number_key: from_hex(row.text(4)),
+            reported_position: row.int(8).cast_unsigned(),
             awaited,
             has_number_hashes: row.bool(7),
         }

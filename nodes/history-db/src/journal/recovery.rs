@@ -212,11 +212,14 @@ impl Recovery<'_> {
             self.client.write(tenant, Kind::Recover(recovery)).await?;
         }
 
-        self.row.position = position;
-        self.row.written_ms = system_time_ms();
-        self.row.write(&mut tx, tenant).await?;
+        // The commit appends an empty entry, which follows the report.
+        if let Some(journal) = tx.tenant_journal_mut(tenant) {
+            journal.row =
+                PositionRow { position, reported_position: position + 1, ..self.row.clone() };
+            journal.advance();
+        }
         tx.commit().await?;
-        self.client.write(tenant, Kind::Confirm(position)).await
+        self.client.write(tenant, Kind::Confirm(position + 1)).await
     }
 
     /// Suspends the tenant unless the journal had everything that the database lacked.

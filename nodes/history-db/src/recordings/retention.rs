@@ -33,7 +33,7 @@ impl Database {
         );
         let sets = self.query(&oldest_of_each_set, &[tenant.into()]).await?;
 
-        let mut tx = self.begin_for(tenant).await?;
+        let mut tx = self.begin_strictly(&[tenant]).await?;
         if tx.is_suspended(tenant) {
             return tx.rollback().await.map(|()| RecordingProgress::default());
         }

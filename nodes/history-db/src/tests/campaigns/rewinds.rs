@@ -311,6 +311,25 @@ async fn one_lost_write_is_noticed_and_later_writes_do_not_mask_it() {
 }
 
 #[tokio::test]
+async fn transaction_that_waited_for_a_recovery_sees_its_suspension() {
+    let test = TestDatabase::sqlite();
+    let db = test.open();
+    let fixture = Fixture::running(&db, TENANT, 9).await;
+    let backup = test.back_up("backup");
+    fixture.add_do_not_call((1..=200).map(number)).await;
+    rewind(&test, &db, &backup).await;
+
+    // Each lease reads the head before the recovery, and gets the lock at another point of it.
+    let blocker = db.begin().await.expect("a transaction starts");
+    let leases = futures::future::join_all((0..8).map(|_| Box::pin(fixture.lease(1))));
+    let recovery = async {
+        blocker.rollback().await.expect("the transaction ends");
+        check(&test, &db).await;
+    };
+    assert_eq!(tokio::join!(recovery, leases).1.concat(), []);
+}
+
+#[tokio::test]
 async fn failed_commit_is_no_rewind_and_nothing_happens_without_the_journal() {
     let test = TestDatabase::sqlite();
     let db = test.open();
