@@ -4,14 +4,22 @@
 use cluster_version::Feature;
 use journal::Journal;
 use proto::v1::{
-    Audit, DatabaseCopy, DatabaseRewind, JournalRead, JournalReply, JournalWrite, Rejection,
-    RejectionCode, journal_write::Kind,
+    Audit, DatabaseCopy, DatabaseRewind, JournalRead, JournalRecovery, JournalReply, JournalWrite,
+    Rejection, RejectionCode, journal_write::Kind,
 };
 
 use super::{Directory, reject};
 
 /// The most bytes of a rewind's description that the audit log keeps.
 const AUDIT_BYTES_MAX: usize = 4_000;
+
+/// This many rewinds of one tenant within the window mean that workers write to two servers.
+const SPLIT_BRAIN_REWINDS: usize = 5;
+const SPLIT_BRAIN_WINDOW_MS: u64 = 20_000;
+/// The least time between two recoveries of a tenant that is suspended for that reason.
+const SPLIT_BRAIN_REFUSAL_MS: u64 = 600_000;
+const SPLIT_BRAIN: &str = "the database went back in time again and again, so workers may be writing to \
+    two primaries (split brain); stop the old one";
 
 impl Directory {
     pub(crate) const fn journal(&self) -> &Journal {
@@ -51,7 +59,8 @@ impl Directory {
                 self.journal.confirm(&tenant, position);
                 Ok(())
             }
-            Some(Kind::Recover(recovery)) => {
+            Some(Kind::Recover(mut recovery)) => {
+                self.check_split_brain(&tenant, &mut recovery)?;
                 match self.journal.recover(&tenant, recovery, self.at_ms) {
                     Some(rewind) => {
                         self.audit_own_action("HistoryDatabase.Rewind", &describe(&rewind))
@@ -84,6 +93,33 @@ impl Directory {
             journal.continue_after_restore(self.tenants().map(|row| row.name.as_str()), self.at_ms);
             self.journal = journal;
         }
+    }
+
+    /// Suspends a tenant whose database keeps going back in time, and then refuses further recoveries
+    /// for a while. With two primaries, each recovery of one would otherwise rewind the other.
+    fn check_split_brain(
+        &self,
+        tenant: &str,
+        recovery: &mut JournalRecovery,
+    ) -> Result<(), Rejection> {
+        let Some(rewind) = recovery.rewind.as_mut().filter(|_| recovery.position != 0) else {
+            return Ok(());
+        };
+        let mut suspensions = self.journal.suspensions();
+        let is_split = suspensions
+            .any(|it| it.tenant == tenant && it.reasons.iter().any(|it| it == SPLIT_BRAIN));
+        let window_ms = if is_split { SPLIT_BRAIN_REFUSAL_MS } else { SPLIT_BRAIN_WINDOW_MS };
+        let is_recent =
+            |it: &&DatabaseRewind| it.tenant == tenant && it.at_ms + window_ms > self.at_ms;
+        let recent = self.journal.rewinds(self.at_ms).filter(is_recent).count();
+
+        if is_split && recent > 0 {
+            return Err(reject(RejectionCode::WrongState, SPLIT_BRAIN));
+        }
+        if recent + 1 >= SPLIT_BRAIN_REWINDS {
+            rewind.suspension_reasons.push(SPLIT_BRAIN.to_owned());
+        }
+        Ok(())
     }
 
     fn check_journal_version(&self) -> Result<(), Rejection> {
@@ -140,9 +176,7 @@ fn describe(rewind: &DatabaseRewind) -> String {
 
 #[cfg(test)]
 mod tests {
-    use proto::v1::{
-        DirectoryEntry, JournalEntry, JournalRecovery, RestoreDirectory, directory_entry,
-    };
+    use proto::v1::{DirectoryEntry, JournalEntry, RestoreDirectory, directory_entry};
 
     use super::*;
     use crate::directory::tests::at_cluster_version;
@@ -186,6 +220,25 @@ mod tests {
         write(&mut directory, "a", copy).expect("a repeated switch changes nothing");
         write(&mut directory, "a", append(2)).expect_err("the source is fenced");
         write(&mut directory, "b", append(2)).expect("the copy continues the journal");
+    }
+
+    #[test]
+    fn repeated_rewinds_suspend_the_tenant_and_fence_the_other_server() {
+        let mut directory = attached(15);
+        write(&mut directory, "a", append(1)).expect("the database is attached");
+        let rewind =
+            Some(DatabaseRewind { recovered: vec!["1 erasure".into()], ..Default::default() });
+        let recover = Kind::Recover(JournalRecovery { position: 1, rewind, ..Default::default() });
+        for _ in 0..SPLIT_BRAIN_REWINDS {
+            assert!(!directory.journal().is_suspended("main"));
+            write(&mut directory, "a", recover.clone()).expect("the recovery is accepted");
+        }
+        assert!(directory.journal().is_suspended("main"));
+        write(&mut directory, "a", recover.clone())
+            .expect_err("the server that is behind stays behind");
+        apply(&mut directory, directory_entry::Kind::ResumeDatabase(String::new()))
+            .expect("it is resumed");
+        write(&mut directory, "a", recover).expect("the remaining server can be recovered");
     }
 
     #[test]
