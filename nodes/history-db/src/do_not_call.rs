@@ -116,6 +116,16 @@ pub async fn listed_among(
     Ok(listed)
 }
 
+/// Returns when a number that is listed only by its hash was added.
+pub(crate) async fn hashed_entry_time(
+    tx: &mut Transaction,
+    tenant: &str,
+    number: &str,
+) -> Result<Option<u64>, Error> {
+    let change = hashed_changes(tx, tenant, &[number]).await?.remove(number);
+    Ok(change.filter(|change| change.is_listed).map(|change| change.changed_ms))
+}
+
 /// Applies a change from the journal again.
 pub(crate) async fn replay(
     tx: &mut Transaction,

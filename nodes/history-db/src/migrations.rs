@@ -131,7 +131,7 @@ pub(crate) async fn migrate(
             let Some(sql) = script.sql(dialect) else { continue };
             connection.script(&sql).await.map_err(|error| match error {
                 Error::Statement(cause) => Error::Misconfigured(format!(
-                    "migrating to schema version {version} failed: {cause}; Cordboard needs a database of its own"
+                    "migrating to schema version {version} failed: {cause}; Cordboard needs a database of its own, either empty or restored completely"
                 )),
                 other => other,
             })?;

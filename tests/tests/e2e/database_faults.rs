@@ -33,7 +33,7 @@ const RECOVERED: [&str; 9] = [
     "1 erasure",
     "1 change of a campaign's state",
     "campaign attempts, from the call records",
-    "text messages marked as submitted",
+    "sent text messages, which are not repeated",
 ];
 
 pub(crate) fn start_fixture(database: &str, nodes: u64) -> anyhow::Result<DatabaseFixture> {

@@ -118,7 +118,7 @@ async fn resume(
             ));
         }
         if view.resumed.is_empty() {
-            page.line("Nothing was suspended.");
+            page.line("Nothing was suspended. A restored database is checked only when a worker has reached it.");
         }
     })
 }
@@ -160,7 +160,7 @@ async fn detach(
     }
     output.show(&view, |page| {
         page.line(match view.detached {
-            true => "Detached the history database. The next --database of a worker replaces it.",
+            true => "Detached the history database. The cluster attaches the next one that a worker connects to.",
             false if dry_run => "Nothing was changed.",
             false => "The cluster has no history database.",
         });

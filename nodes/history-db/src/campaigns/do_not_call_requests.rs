@@ -105,14 +105,14 @@ async fn hashed_entry(
     number: String,
 ) -> Result<Option<DoNotCallEntry>, Failure> {
     let mut tx = db.begin_for(tenant).await?;
-    let is_listed = do_not_call::contains(&mut tx, tenant, &number).await?;
+    let added_ms = do_not_call::hashed_entry_time(&mut tx, tenant, &number).await?;
     tx.rollback().await?;
-    let reason = "the details were erased".to_owned();
-    Ok(is_listed.then(|| DoNotCallEntry {
+    Ok(added_ms.map(|added_at_ms| DoNotCallEntry {
         number,
         source: "user".into(),
-        reason,
-        ..Default::default()
+        reason: "the details were erased".into(),
+        added_by: String::new(),
+        added_at_ms,
     }))
 }
 

@@ -12,8 +12,8 @@ pub(super) const OLDER_THAN_JOURNAL: &str = "the database is older than the clus
     opt-outs, legal holds and erasures may be missing";
 pub(super) const TOO_MANY_MESSAGES: &str = "more text messages were sent than the journal holds, so \
     an SMS campaign may text its contacts again";
-pub(super) const TENANT_MOVED: &str = "the tenant moved to another shard while its campaigns \
-    dialled, so they may call contacts again";
+pub(super) const TENANT_MOVED: &str = "the lost campaign calls were made by more than one shard or \
+    cluster, so campaigns may call those contacts again";
 const IMPORT_LOST: &str = "an import into the do-not-call list was lost; import it again";
 
 /// The most losses that a report names one by one.
@@ -54,7 +54,10 @@ impl Report {
     }
 
     pub(super) fn add_submissions(&mut self, count: usize) {
-        let noun = ("text message marked as submitted", "text messages marked as submitted");
+        let noun = (
+            "sent text message, which is not repeated",
+            "sent text messages, which are not repeated",
+        );
         *self.recovered.entry(noun).or_default() += count as u64;
     }
 
@@ -85,7 +88,7 @@ impl Report {
             }
             Kind::QueuedSms => (
                 ("text message", "text messages"),
-                " from users or the API, sent or not".to_owned(),
+                " that users or API clients had queued".to_owned(),
             ),
             Kind::ReceivedSms => {
                 (("received text message", "received text messages"), String::new())

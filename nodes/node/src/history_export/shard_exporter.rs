@@ -223,9 +223,10 @@ impl ShardExporter {
     async fn report_rewind(&mut self, environment: &impl ExportEnvironment) {
         let mut rewind = std::mem::take(&mut self.rewind);
         let which = if rewind.lost.is_empty() { "all" } else { "the later" };
-        rewind
-            .recovered
-            .push(format!("{which} records of shard {}; their webhooks may repeat", self.shard));
+        rewind.recovered.push(format!(
+            "{which} CDRs and events of shard {}; their webhooks may repeat",
+            self.shard
+        ));
         environment.report_rewind(rewind).await;
     }
 
@@ -316,7 +317,7 @@ impl ShardExporter {
         };
         if self.rewound_from.is_some() && self.rewind.lost.is_empty() {
             let lost = format!(
-                "the earlier records of shard {}, which the nodes no longer hold",
+                "the earlier CDRs and events of shard {}, which the nodes no longer hold",
                 self.shard
             );
             self.rewind.lost.push(lost);

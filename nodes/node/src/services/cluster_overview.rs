@@ -89,6 +89,10 @@ impl ClusterQuerier {
         let status = &mut overview.status;
         if let Some(history) = &mut status.history {
             self.add_rewinds(history, &directory.tenants).await;
+            // In a tenant's view, an empty name would read as `main`.
+            if let Some(name) = scope.record_name().map(config::tenant_name) {
+                history.rewinds.iter_mut().for_each(|rewind| name.clone_into(&mut rewind.tenant));
+            }
         }
         (status.cluster, status.config_version) = (directory.cluster, directory.version);
         status.gateways_up = count(gateways.iter().filter(|gateway| gateway.up).count());

@@ -38,8 +38,8 @@ use personal_data_stores::{Found, StoreError};
 
 /// The copies of personal data that no erasure reaches.
 const REMAINING: [&str; 9] = [
-    "Backups of the cluster and of the database that were made earlier. After restoring one, \
-     repeat the erasure.",
+    "Backups of the cluster and of the database that were made earlier. A restored database is \
+     erased again for 35 days; after restoring the cluster too, repeat the erasure.",
     "Raft logs and snapshots, until they are compacted, and freed disk space on the nodes and the \
      database server, until it is reused.",
     "The audit chain, which cannot be changed. It records this erasure without the number.",

@@ -18,7 +18,8 @@ use super::{
 };
 
 const OTHER_DATABASE: &str = "the worker's --database is not the database that holds this \
-    cluster's history; correct the flag (after `cordctl database copy`, use the PostgreSQL URL), or run \
+    cluster's history; correct the flag (after `cordctl database copy`, use the PostgreSQL URL), stop the \
+    workers and restore a backup if the database was dropped, or run \
     `cordctl database detach` to give up the cluster's database";
 const OLD_WORKER: &str = "the worker's release is too old for the cluster version, so it may not use the \
     history database; upgrade the worker";

@@ -44,7 +44,7 @@ impl RewindView {
             .map_or_else(|| "call records".to_owned(), |it| format!("tenant {it}"));
         let mut heading = format!("{subject}, noticed at {}", format_timestamp(self.at_ms));
         if let Some(ms) = self.last_change_ms {
-            heading += &format!(", with nothing after {}", format_timestamp(ms));
+            heading += &format!(", last surviving change at {}", format_timestamp(ms));
         }
 
         let mut lines = vec![("rewind", heading)];

@@ -117,7 +117,7 @@ async fn messages_of_flows_users_and_campaigns_are_not_repeated() {
         assert_eq!(suspension_reasons(&test), [""; 0]);
         assert_eq!(
             rewinds(&test)[0].lost,
-            ["1 text message from users or the API, sent or not", "1 received text message"]
+            ["1 text message that users or API clients had queued", "1 received text message"]
         );
     }
 }
