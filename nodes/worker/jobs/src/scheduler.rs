@@ -41,6 +41,8 @@ struct KindScheduler<'a> {
     rounds: JoinSet<(Slot, Option<Lease>)>,
     /// The leases of this process that are running or not due yet.
     own: BTreeMap<Slot, Lease>,
+    /// The leases that the queue had when it was last read.
+    shared: BTreeMap<Slot, Lease>,
     /// When each tenant's latest round was started.
     last_start: BTreeMap<String, Instant>,
 }
@@ -59,6 +61,7 @@ impl Scheduler {
             kind,
             rounds: JoinSet::new(),
             own: BTreeMap::new(),
+            shared: BTreeMap::new(),
             last_start: BTreeMap::new(),
         });
         join_all(schedulers.map(KindScheduler::run)).await;
@@ -99,20 +102,21 @@ impl KindScheduler<'_> {
             self.record_end(ended);
         }
 
-        // This process's own leases often show that nothing is due, which saves a query.
+        // The known leases often show that nothing is due, which saves a query. Another worker's
+        // running round may have ended since the queue was read, so only its ended rounds count.
         let now_ms = self.host.now_ms();
         self.own.retain(|_, lease| lease.is_running || lease.due_ms > now_ms);
-        due.retain(|job| self.free_slot(job, schedule, &BTreeMap::new()).is_some());
-        let shared = match self.host.queue().filter(|_| !due.is_empty()) {
-            Some(queue) => queue.leases(self.kind.name, now_ms).await.ok()?.into_iter().collect(),
-            None => BTreeMap::new(),
-        };
+        self.shared.retain(|_, lease| !lease.is_running);
+        due.retain(|job| self.free_slot(job, schedule).is_some());
+        if let Some(queue) = self.host.queue().filter(|_| !due.is_empty()) {
+            self.shared = queue.leases(self.kind.name, now_ms).await.ok()?.into_iter().collect();
+        }
 
         // The tenant that has waited longest comes first.
         due.sort_by_key(|due| self.last_start.get(&due.job.tenant).copied());
         let rounds_max = self.host.rounds_max(self.kind);
         for job in due {
-            let Some(slot) = self.free_slot(&job, schedule, &shared) else { continue };
+            let Some(slot) = self.free_slot(&job, schedule) else { continue };
             while self.rounds.len() >= rounds_max {
                 let ended = timeout_at(next_poll, self.rounds.join_next()).await.ok()??;
                 self.record_end(ended);
@@ -133,12 +137,7 @@ impl KindScheduler<'_> {
     }
 
     /// Returns a slot in which a round of the job may start now.
-    fn free_slot(
-        &self,
-        due: &DueJob,
-        schedule: &JobSchedule,
-        shared: &BTreeMap<Slot, Lease>,
-    ) -> Option<Slot> {
+    fn free_slot(&self, due: &DueJob, schedule: &JobSchedule) -> Option<Slot> {
         let now_ms = self.host.now_ms();
         let revision = revision(&due.job, schedule);
         let ScheduledJob { tenant, name, .. } = due.job.clone();
@@ -149,7 +148,7 @@ impl KindScheduler<'_> {
             slot.index = index;
             // Only the queue has the renewals of a lease, so an own one counts for as long as it runs.
             let own = self.own.get(&slot).filter(|it| it.is_running || it.blocks(revision, now_ms));
-            match own.or(shared.get(&slot).filter(|it| it.blocks(revision, now_ms))) {
+            match own.or(self.shared.get(&slot).filter(|it| it.blocks(revision, now_ms))) {
                 Some(lease) if now_ms.abs_diff(lease.started_ms) < self.kind.stagger_ms => {
                     return None;
                 }

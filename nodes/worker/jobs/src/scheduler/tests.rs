@@ -32,6 +32,8 @@ struct Cluster {
 struct State {
     schedule: JobSchedule,
     leases: BTreeMap<Slot, Lease>,
+    /// How often the workers have read the leases.
+    queue_reads: usize,
     /// How long each tenant's tasks take, in milliseconds. The default is 10.
     task_ms: BTreeMap<&'static str, u64>,
     /// True if the expiry of history always has another batch.
@@ -199,6 +201,7 @@ impl JobQueue for Cluster {
         kind: &'static str,
         _: u64,
     ) -> BoxFuture<'_, Result<Vec<(Slot, Lease)>, String>> {
+        self.state().queue_reads += 1;
         let leases = self.state().leases.clone().into_iter();
         Box::pin(async move { Ok(leases.filter(|(slot, _)| slot.kind == kind).collect()) })
     }
@@ -264,6 +267,24 @@ async fn two_workers_never_hold_one_job() {
     advance(600).await;
     let started = cluster.started(Id::HistoryRetention, "main");
     assert!(matches!(started[..], [Started { has_ended: true, .. }]), "{started:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn idle_worker_does_not_read_the_queue_until_another_workers_job_is_due() {
+    let cluster = Cluster::new(&[(Id::HistoryRetention, "main")]);
+    let first = cluster.start(0, true);
+    advance(5).await;
+    let _second = cluster.start(1, true);
+    advance(5).await;
+    first.process.abort();
+
+    let reads = cluster.state().queue_reads;
+    advance(3_500).await;
+    assert_eq!(cluster.state().queue_reads, reads);
+
+    advance(100).await;
+    let started = cluster.started(Id::HistoryRetention, "main");
+    assert_eq!(started.iter().map(|it| it.worker).collect::<Vec<_>>(), [0, 1]);
 }
 
 #[tokio::test(start_paused = true)]
