@@ -5,7 +5,7 @@ use tokio::task::spawn_blocking;
 
 use crate::{
     audio_transfer::{fetch, store},
-    cluster_members::{ClusterMember, ClusterMembers},
+    cluster_members::ClusterMember,
     shard_router::ShardRouter,
     voicemail_store::{ObjectStorePrefix, VoicemailObjectStore},
 };
@@ -15,8 +15,6 @@ use crate::{
 pub(crate) struct AudioStore {
     pub(crate) local_files: LocalAudioFiles,
     pub(crate) shards: ShardRouter,
-    pub(crate) members: ClusterMembers,
-    pub(crate) own_node: u64,
     /// The object store for voicemails.
     pub(crate) object_store: VoicemailObjectStore,
 }
@@ -103,10 +101,6 @@ impl AudioStore {
     }
 
     pub(crate) fn other_nodes(&self) -> impl Iterator<Item = ClusterMember> {
-        self.members
-            .all()
-            .into_iter()
-            .filter(|(number, _)| *number != self.own_node)
-            .map(|(_, member)| member)
+        self.shards.other_members().into_iter().map(|(_, member)| member)
     }
 }

@@ -76,7 +76,7 @@ impl AudioSync {
             let should_retry = self.copy_missing(wanted, &mut on_disk).await;
             blocked_since = should_retry.then(|| blocked_since.unwrap_or_else(Instant::now));
             if blocked_since.is_none_or(|since| since.elapsed() > UNREACHABLE_WAIT) {
-                queries.audio().set_synced(self.audio_store.own_node, &replicas);
+                queries.audio().set_synced(self.audio_store.shards.own_node(), &replicas);
             }
             last_scan = Instant::now();
         }

@@ -23,7 +23,6 @@ use tokio::{
 };
 
 use crate::{
-    cluster_members::ClusterMembers,
     directory::Directory,
     metrics::{campaign_metrics::CampaignMetrics, history_metrics::HistoryMetrics},
     monotonic_clock::now_us,
@@ -50,8 +49,6 @@ const NEEDS_UPGRADE: &str =
 /// The background task that exports records.
 #[derive(Clone)]
 pub(crate) struct HistoryExport {
-    pub(crate) own_node: u64,
-    pub(crate) members: ClusterMembers,
     pub(crate) shards: ShardRouter,
     pub(crate) records: RecordStore,
     pub(crate) dispatcher: TaskDispatcher,

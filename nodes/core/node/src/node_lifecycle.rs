@@ -138,18 +138,12 @@ async fn run_until_stopped(
     let queries =
         LocalReplicaQueries::new(owners.clone(), records.clone(), members.clone(), own_node, boot);
     let channels = join_client.channels.clone();
-    let shards = ShardRouter::new(
-        owners.clone(),
-        queries,
-        members.clone(),
-        own_node,
-        random_u64()?,
-        channels,
-    );
+    let shards =
+        ShardRouter::new(owners.clone(), queries, members, own_node, random_u64()?, channels);
     let replicas =
         ReplicaManager::new(own_node, writer.handle(), owners.clone(), records.clone(), stored);
-    let local = LocalShards { own_node, members, owners, shards, replicas };
-    let context = NodeContext::new(&config, &shard_runtime, local, metrics, traces)?;
+    let context =
+        NodeContext::new(&config, &shard_runtime, owners, shards, replicas, metrics, traces)?;
 
     // Attach the embedded worker first, because a task fails immediately if the dispatcher has no
     // worker for it.
@@ -188,20 +182,13 @@ async fn run_until_stopped(
     rejection.map_or(Ok(()), |why| Err(why.into()))
 }
 
-/// This node's identity, and its handles to the shards.
-struct LocalShards {
-    own_node: u64,
-    members: ClusterMembers,
-    owners: ShardActorMap,
-    shards: ShardRouter,
-    replicas: ReplicaManager,
-}
-
 impl NodeContext {
     fn new(
         config: &NodeConfig,
         threads: &ShardThreads,
-        LocalShards { own_node, members, owners, shards, replicas }: LocalShards,
+        owners: ShardActorMap,
+        shards: ShardRouter,
+        replicas: ReplicaManager,
         metrics: Arc<NodeMetrics>,
         traces: CallTraceBuffer,
     ) -> anyhow::Result<Self> {
@@ -212,7 +199,8 @@ impl NodeContext {
             .context("cannot create the audio directory in --dir")?;
 
         Ok(Self {
-            own_node,
+            own_node: shards.own_node(),
+            members: shards.members().clone(),
             replicas,
             erasure: LocalErasure::new(
                 queries.clone(),
@@ -222,14 +210,11 @@ impl NodeContext {
             audio_store: AudioStore {
                 local_files: audio_files,
                 shards: shards.clone(),
-                members: members.clone(),
-                own_node,
                 object_store: VoicemailObjectStore(dispatcher.clone()),
             },
             dispatcher,
             shards,
             email_permits: EmailPermits::default(),
-            members,
             owners,
             records: threads.records.clone(),
             queries,
@@ -252,7 +237,7 @@ impl NodeContext {
         MonitoredNode {
             metrics: Arc::clone(&self.metrics),
             queries: self.queries.clone(),
-            readiness: ReadinessCheck::new(self.shards.clone(), self.members.clone(), joined),
+            readiness: ReadinessCheck::new(self.shards.clone(), joined),
             dir: config.dir.clone(),
             tls: config.trust.clone(),
         }

@@ -15,7 +15,6 @@ use proto::v1::{
 };
 
 use crate::{
-    cluster_members::ClusterMembers,
     directory::{Directory, SecretAccess},
     node_config::NodeConfig,
     shard_router::ShardRouter,
@@ -34,7 +33,6 @@ const LOGGED_PROBLEMS_MAX: usize = 1_000;
 /// lookup, an external routing request, an SSO login or a webhook.
 pub(crate) struct OutboundHttpContextBuilder {
     shards: ShardRouter,
-    members: ClusterMembers,
     /// The ports on which this process listens, which outbound HTTP requests must not reach.
     ports: Vec<u32>,
     /// The `--secrets` directory, with one file per secret. Its files take precedence over secrets
@@ -44,11 +42,11 @@ pub(crate) struct OutboundHttpContextBuilder {
 }
 
 impl OutboundHttpContextBuilder {
-    pub(crate) fn new(config: &NodeConfig, shards: ShardRouter, members: ClusterMembers) -> Self {
+    pub(crate) fn new(config: &NodeConfig, shards: ShardRouter) -> Self {
         let port_of = |endpoint: &str| endpoint.rsplit_once(':')?.1.parse().ok();
         let ports = [config.http.map(|http| http.port()), port_of(&config.grpc)];
         let ports = ports.into_iter().flatten().map(u32::from).collect();
-        Self { shards, members, ports, secrets: config.secrets.clone(), logged: Mutex::default() }
+        Self { shards, ports, secrets: config.secrets.clone(), logged: Mutex::default() }
     }
 
     /// Returns the current egress rules and the named secrets for a tenant's request.
@@ -81,7 +79,7 @@ impl OutboundHttpContextBuilder {
         Ok(HttpContext {
             allow: settings.allow,
             deny: settings.deny,
-            nodes: self.members.endpoints(),
+            nodes: self.shards.members().endpoints(),
             gateways: self.gateways_of(tenant).await,
             ports: self.ports.clone(),
             secrets,

@@ -24,12 +24,8 @@ use tokio::{
 };
 
 use crate::{
-    cluster_members::{ClusterMembers, node_id},
-    grpc_metadata::call_with_timeout,
-    membership_view::MembershipView,
-    metrics::cluster_metrics::ClusterMetrics,
-    poll_timer::next_poll,
-    shard_router::ShardRouter,
+    cluster_members::node_id, grpc_metadata::call_with_timeout, membership_view::MembershipView,
+    metrics::cluster_metrics::ClusterMetrics, poll_timer::next_poll, shard_router::ShardRouter,
 };
 
 pub(crate) use cluster_status_view::next_shard;
@@ -121,7 +117,6 @@ impl PlacementObservations {
 /// leader of the cluster directory (shard 0).
 pub(crate) struct PlacementScheduler {
     pub(crate) shards: ShardRouter,
-    pub(crate) members: ClusterMembers,
     pub(crate) limits: PlacementLimits,
     pub(crate) observations: PlacementObservations,
     pub(crate) metrics: ClusterMetrics,
@@ -246,7 +241,8 @@ impl PlacementScheduler {
             }
         };
         let endpoint = self
-            .members
+            .shards
+            .members()
             .get(node)
             .ok_or_else(|| format!("unknown node {}", node_id(node)))?
             .endpoint;

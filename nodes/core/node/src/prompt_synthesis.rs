@@ -104,14 +104,9 @@ impl PromptSynthesiser {
     /// prompt. Rendezvous hashing of `text_hash` gives every node the same order.
     fn rank(&self, text_hash: &str) -> u32 {
         let weight = |node: u64| Sha256::digest(format!("{text_hash}/{node}"));
-        let own = weight(self.audio_store.own_node);
-        let before = self
-            .audio_store
-            .members
-            .numbers()
-            .into_iter()
-            .filter(|node| *node != self.audio_store.own_node && weight(*node) < own)
-            .count();
+        let shards = &self.audio_store.shards;
+        let own = weight(shards.own_node());
+        let before = shards.other_members().iter().filter(|(node, _)| weight(*node) < own).count();
         u32::try_from(before).unwrap_or(u32::MAX)
     }
 

@@ -17,9 +17,7 @@ use cluster::{BOOTSTRAP_INDEX, replica_placement::round_down_to_odd};
 use proto::v1::{NodeDescription, ReplicaInfo};
 
 use crate::{
-    cluster_members::{ClusterMembers, node_number},
-    placement_scheduler::describe_nodes,
-    shard_router::ShardRouter,
+    cluster_members::node_number, placement_scheduler::describe_nodes, shard_router::ShardRouter,
 };
 
 /// How long after a node has registered with the cluster missing shard replicas keep it from being
@@ -32,7 +30,6 @@ pub(crate) type JoinTime = Arc<OnceLock<Instant>>;
 /// The check behind the node's `/ready` endpoint.
 pub(crate) struct ReadinessCheck {
     shards: ShardRouter,
-    members: ClusterMembers,
     joined: JoinTime,
     /// True once the other nodes' status reports show that this node is not missing any shard
     /// replica that it should have.
@@ -40,8 +37,8 @@ pub(crate) struct ReadinessCheck {
 }
 
 impl ReadinessCheck {
-    pub(crate) fn new(shards: ShardRouter, members: ClusterMembers, joined: JoinTime) -> Self {
-        Self { shards, members, joined, has_all_replicas: AtomicBool::new(false) }
+    pub(crate) fn new(shards: ShardRouter, joined: JoinTime) -> Self {
+        Self { shards, joined, has_all_replicas: AtomicBool::new(false) }
     }
 
     /// Returns the reasons why the node is not ready, one per line, or no text if it is ready.
@@ -59,7 +56,7 @@ impl ReadinessCheck {
         }
         // Ask the other nodes which shard replicas this node should have. If it has lost its disk,
         // it cannot know that itself.
-        let peers = describe_nodes(&self.shards, &self.members.all()).await;
+        let peers = describe_nodes(&self.shards, &self.shards.members().all()).await;
         let peers: Vec<_> = peers.into_values().collect();
         let reasons = missing_replicas(&description, &peers);
         self.has_all_replicas.fetch_or(reasons.is_empty(), Ordering::Relaxed);

@@ -29,7 +29,7 @@ use tonic::Code;
 
 use crate::{
     actor::{CloseSubmitStream, SubmitCommands},
-    cluster_members::ClusterMembers,
+    cluster_members::{ClusterMember, ClusterMembers},
     grpc_metadata::{FROM_NODE_HEADER, STATS_SHARD_HEADER, leader_hint, set_flag},
     local_queries::{LocalReplicaQueries, StatsQueryError},
     shard_actor_map::ShardActorMap,
@@ -110,6 +110,17 @@ impl ShardRouter {
 
     pub(crate) const fn members(&self) -> &ClusterMembers {
         &self.members
+    }
+
+    pub(crate) const fn own_node(&self) -> u64 {
+        self.own_node
+    }
+
+    /// Returns the members other than this node, each with its number.
+    pub(crate) fn other_members(&self) -> Vec<(u64, ClusterMember)> {
+        let mut members = self.members.all();
+        members.retain(|(number, _)| *number != self.own_node);
+        members
     }
 
     /// Returns the gRPC channels to other nodes.

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use proto::v1::{WebhookEndpoint, WebhookSubscription};
 
 use crate::{
-    cluster_members::ClusterMembers,
     directory::{ConfiguredWebhook, Directory},
     node_config::NodeConfig,
     outbound_http_context::OutboundHttpContextBuilder,
@@ -24,10 +23,9 @@ impl WebhookTasks {
     pub(crate) fn new(
         config: &NodeConfig,
         shards: &ShardRouter,
-        members: &ClusterMembers,
         dispatcher: &TaskDispatcher,
     ) -> Self {
-        let contexts = OutboundHttpContextBuilder::new(config, shards.clone(), members.clone());
+        let contexts = OutboundHttpContextBuilder::new(config, shards.clone());
         Self { shards: shards.clone(), dispatcher: dispatcher.clone(), contexts }
     }
 

@@ -73,9 +73,8 @@ impl ExportEnvironment for ClusterEnvironment {
     }
 
     async fn fetch(&self, after: u64, until: u64) -> PeerRecords {
-        let HistoryExport { members, own_node, shards, .. } = &self.export;
-        let mut others: Vec<_> =
-            members.all().into_iter().filter(|(number, _)| number != own_node).collect();
+        let shards = &self.export.shards;
+        let mut others = shards.other_members();
         let asked = others.len();
         let chunk =
             fetch_next_chunk(shards.channels(), &mut others, self.shard, after, until).await;

@@ -88,7 +88,6 @@ pub(super) fn spawn(
     };
     let scheduler = PlacementScheduler {
         shards: shards.clone(),
-        members: members.clone(),
         limits: context.limits.clone(),
         observations: context.cluster_state.clone(),
         metrics: metrics.cluster.clone(),
@@ -135,8 +134,6 @@ pub(super) fn spawn(
         tasks.spawn(backfill.run());
     }
     let export = HistoryExport {
-        own_node: *own_node,
-        members: members.clone(),
         shards: shards.clone(),
         records: records.clone(),
         dispatcher: context.dispatcher.clone(),
@@ -186,7 +183,7 @@ pub(super) fn spawn(
     let recordings =
         RecordingTasks { shards: shards.clone(), dispatcher: context.dispatcher.clone() };
     tasks.spawn(KeyMaintenance::new(recordings.clone(), metrics.recordings.clone()).run());
-    let sms = SmsTasks::new(config, shards, members, &context.dispatcher);
+    let sms = SmsTasks::new(config, shards, &context.dispatcher);
     let coordinator = JobCoordinator {
         shards: shards.clone(),
         dispatcher: context.dispatcher.clone(),
@@ -197,7 +194,7 @@ pub(super) fn spawn(
             dispatcher: context.dispatcher.clone(),
             audio_store: context.audio_store.clone(),
         },
-        webhooks: WebhookTasks::new(config, shards, members, &context.dispatcher),
+        webhooks: WebhookTasks::new(config, shards, &context.dispatcher),
         sms: SmsPolls::new(sms, metrics.sms.clone()),
         state: Default::default(),
     };
@@ -207,7 +204,7 @@ pub(super) fn spawn(
     let lookups = HttpLookupRunner::new(
         shards.clone(),
         context.dispatcher.clone(),
-        OutboundHttpContextBuilder::new(config, shards.clone(), members.clone()),
+        OutboundHttpContextBuilder::new(config, shards.clone()),
         metrics.lookups.clone(),
     );
     let mailer = VoicemailMailer::new(VoicemailSender {
@@ -228,7 +225,7 @@ pub(super) fn spawn(
             shards.clone(),
             events.external_requests,
             context.dispatcher.clone(),
-            OutboundHttpContextBuilder::new(config, shards.clone(), members.clone()),
+            OutboundHttpContextBuilder::new(config, shards.clone()),
             lookups,
             mailer,
         )

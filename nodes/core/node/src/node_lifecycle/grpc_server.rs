@@ -153,7 +153,6 @@ fn add_raft_services(
         cluster: config.cluster.clone(),
         shards: context.shards.clone(),
         owners: owners.clone(),
-        members: members.clone(),
         replicas: context.replicas.clone(),
         membership: context.membership.clone(),
         cluster_state: context.cluster_state.clone(),
@@ -202,16 +201,8 @@ fn add_admin_services(
     context: &NodeContext,
     tasks: &mut JoinSet<()>,
 ) {
-    let NodeContext {
-        members,
-        owners,
-        records,
-        shards,
-        authenticator,
-        audio_store,
-        dispatcher,
-        ..
-    } = context;
+    let NodeContext { owners, records, shards, authenticator, audio_store, dispatcher, .. } =
+        context;
 
     let admin =
         AdminService::new(audio_store.clone(), records.clone(), owners.clone(), dispatcher.clone());
@@ -227,7 +218,7 @@ fn add_admin_services(
     };
     routes.add_service(ClusterServer::new(cluster).max_encoding_message_size(MESSAGE_BYTES_MAX));
 
-    let contexts = OutboundHttpContextBuilder::new(config, shards.clone(), members.clone());
+    let contexts = OutboundHttpContextBuilder::new(config, shards.clone());
     let sso = SsoClient::new(dispatcher.clone(), contexts);
     let desk = DeskService::new(authenticator.clone(), shards.clone(), sso, records.stopping());
     routes.add_service(desk);
@@ -288,9 +279,9 @@ fn add_worker_services(routes: &mut RoutesBuilder, config: &NodeConfig, context:
     let campaigns = CampaignsService::new(shards.clone(), dispatcher.clone());
     routes
         .add_service(CampaignsServer::new(campaigns).max_decoding_message_size(MESSAGE_BYTES_MAX));
-    let sms = SmsTasks::new(config, shards, members, dispatcher);
+    let sms = SmsTasks::new(config, shards, dispatcher);
     routes.add_service(SmsServer::new(SmsService { tasks: sms }));
-    let webhooks = WebhookTasks::new(config, shards, members, dispatcher);
+    let webhooks = WebhookTasks::new(config, shards, dispatcher);
     routes.add_service(WebhooksServer::new(WebhooksService { tasks: webhooks }));
 }
 

@@ -46,7 +46,7 @@ pub(crate) async fn describe_nodes(
 
 impl PlacementScheduler {
     pub(super) async fn poll_cluster(&self, membership: &MembershipView) -> ObservedClusterState {
-        let members = self.members.all();
+        let members = self.shards.members().all();
         let descriptions = describe_nodes(&self.shards, &members).await;
         let now = Instant::now();
         self.observations.with(|state| {

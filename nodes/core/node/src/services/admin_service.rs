@@ -64,8 +64,9 @@ impl AdminService {
         owners: ShardActorMap,
         dispatcher: TaskDispatcher,
     ) -> Self {
-        let AudioStore { shards, members, own_node, .. } = audio_store.clone();
-        let remote = RemoteRecordReader::new(shards.channels().clone(), &members, own_node);
+        let shards = audio_store.shards.clone();
+        let remote =
+            RemoteRecordReader::new(shards.channels().clone(), shards.members(), shards.own_node());
         let querier = ClusterQuerier { shards };
         let status_streams = ClusterStatusStreams::new(querier.clone(), records.stopping());
         let streams = CallRecordStreams::new(records, owners, remote);

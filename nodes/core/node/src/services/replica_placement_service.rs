@@ -27,7 +27,7 @@ use tonic::{Request, Response, Status};
 use super::join_identity_guard::JoinIdentityGuard;
 use crate::{
     actor,
-    cluster_members::{ClusterMembers, node_number},
+    cluster_members::node_number,
     directory::disk_rejection_reason,
     grpc_metadata::{
         FORWARDED_HEADER, call_with_timeout, forwarded_not_leader_status, not_leader_status,
@@ -52,7 +52,6 @@ pub(crate) struct ReplicaPlacementService {
     pub(crate) cluster: String,
     pub(crate) shards: ShardRouter,
     pub(crate) owners: ShardActorMap,
-    pub(crate) members: ClusterMembers,
     pub(crate) replicas: ReplicaManager,
     pub(crate) membership: watch::Receiver<Arc<MembershipView>>,
     pub(crate) cluster_state: PlacementObservations,
@@ -187,7 +186,7 @@ impl ReplicaPlacementService {
         if !rows.supports_node_registry() {
             let reason =
                 "nodes cannot join at the current cluster version; run `cordctl upgrade finish`";
-            let early = self.members.get(number).is_some();
+            let early = self.shards.members().get(number).is_some();
             let later = if early { String::new() } else { reason.to_owned() };
             return Ok(JoinReply { early, later, ..reply });
         }
@@ -278,7 +277,7 @@ impl ReplicaPlacementService {
     /// registered yet.
     fn with_unregistered_members(&self, rows: &[NodeRow]) -> Vec<NodeRow> {
         let mut nodes = rows.to_vec();
-        for (number, member) in self.members.all() {
+        for (number, member) in self.shards.members().all() {
             if nodes.iter().all(|row| row.number != number) {
                 nodes.push(NodeRow {
                     number,

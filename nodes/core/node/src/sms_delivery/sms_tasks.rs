@@ -14,7 +14,6 @@ use proto::v1::{
 
 use super::opt_out_buffer::BATCH_REPLIES_MAX;
 use crate::{
-    cluster_members::ClusterMembers,
     directory::Directory,
     node_config::NodeConfig,
     outbound_http_context::OutboundHttpContextBuilder,
@@ -50,10 +49,9 @@ impl SmsTasks {
     pub(crate) fn new(
         config: &NodeConfig,
         shards: &ShardRouter,
-        members: &ClusterMembers,
         dispatcher: &TaskDispatcher,
     ) -> Self {
-        let contexts = OutboundHttpContextBuilder::new(config, shards.clone(), members.clone());
+        let contexts = OutboundHttpContextBuilder::new(config, shards.clone());
         Self { shards: shards.clone(), contexts, dispatcher: dispatcher.clone() }
     }
 

@@ -42,7 +42,7 @@ impl BackupService {
             .collect();
         let (mut parts, mut gaps) = (0, Vec::new());
         for (shard, applied) in self.applied_indexes().await {
-            let mut nodes = self.audio_store.members.all().into_iter().collect();
+            let mut nodes = self.audio_store.shards.members().all().into_iter().collect();
             let (mut after, mut last_ms, mut is_in_gap) = (0, 0_u64, false);
             while after < applied {
                 let chunk = fetch_next_chunk(
@@ -89,7 +89,7 @@ impl BackupService {
     /// Returns the last applied log index of each tenant shard, on the node that is furthest ahead.
     async fn applied_indexes(&self) -> BTreeMap<u32, u64> {
         let descriptions =
-            self.audio_store.members.all().into_iter().map(|(_, member)| async move {
+            self.audio_store.shards.members().all().into_iter().map(|(_, member)| async move {
                 let channel = self.audio_store.shards.channels().channel(&member.endpoint);
                 let mut query =
                     QueryClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
