@@ -13,9 +13,9 @@ use config::{ConfigKey, DocumentStore};
 use futures::future::join_all;
 use proto::v1::{
     BootstrapCluster, ChangeDocuments, CommandId, Configure, DirectoryDocuments, DirectoryEntry,
-    Document, DocumentKey, GetDocumentsRequest, KeysRequest, PeerQueryRequest, RejectionCode,
-    SetClusterVersion, TenancyReply, TenancyRequest, TenantRow, TenantShardStatus, Totals,
-    TotalsRequest, command, directory_entry, document, peer_query_reply, peer_query_request,
+    Document, DocumentKey, GetDocumentsRequest, KeysRequest, RejectionCode, SetClusterVersion,
+    TenancyReply, TenancyRequest, TenantRow, TenantShardStatus, Totals, TotalsRequest, command,
+    directory_entry, document, peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
     tenancy_request::Change,
 };
 use tokio::sync::{mpsc, oneshot, watch};
@@ -367,10 +367,8 @@ async fn update_parts(
         };
         return Ok(tokio::task::spawn_blocking(compare).await.ok());
     }
-    let about = Some(peer_query_request::PeerQuery::Keys(KeysRequest {}));
-    let reply =
-        shards.query(PeerQueryRequest { shard: row.number, about }, REQUEST_TIMEOUT).await?;
-    let Some(peer_query_reply::PeerQueryResult::Keys(tenant_keys)) = reply.about else {
+    let reply = shards.query(row.number, PeerQuery::Keys(KeysRequest {}), REQUEST_TIMEOUT).await?;
+    let Some(PeerQueryResult::Keys(tenant_keys)) = reply else {
         return Ok(None);
     };
     let document_store = Arc::clone(&snapshot.documents);
@@ -468,10 +466,8 @@ pub(crate) async fn fetch_directory(
     filter: GetDocumentsRequest,
     wait: Duration,
 ) -> Result<Option<DirectoryDocuments>, ShardUnavailable> {
-    let about = peer_query_request::PeerQuery::Documents(filter);
-    let reply = shards.query(PeerQueryRequest { shard: 0, about: Some(about) }, wait).await?;
-    Ok(match reply.about {
-        Some(peer_query_reply::PeerQueryResult::Documents(mut documents)) => {
+    Ok(match shards.query(0, PeerQuery::Documents(filter), wait).await? {
+        Some(PeerQueryResult::Documents(mut documents)) => {
             if documents.tenants.is_empty() && !documents.cluster.is_empty() {
                 // The reply has no tenant list, so it comes from an earlier release that supports
                 // only the `main` tenant.
@@ -509,10 +505,9 @@ async fn versions(
     tenant: u32,
     wait: Duration,
 ) -> Result<Totals, ShardUnavailable> {
-    let about = peer_query_request::PeerQuery::Totals(TotalsRequest { versions_only: true });
-    let reply = shards.query(PeerQueryRequest { shard: tenant, about: Some(about) }, wait).await?;
-    Ok(match reply.about {
-        Some(peer_query_reply::PeerQueryResult::Totals(totals)) => totals,
+    let query = PeerQuery::Totals(TotalsRequest { versions_only: true });
+    Ok(match shards.query(tenant, query, wait).await? {
+        Some(PeerQueryResult::Totals(totals)) => totals,
         _ => Totals::default(),
     })
 }

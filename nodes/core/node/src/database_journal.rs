@@ -9,8 +9,8 @@ use std::{collections::HashMap, time::Duration};
 use api_types::worker_tasks::database;
 use cluster_version::Feature;
 use proto::v1::{
-    DatabaseCheck, JournalReply, JournalRequest, PeerQueryRequest, directory_entry,
-    journal_request::Kind, node_message, peer_query_reply, peer_query_request,
+    DatabaseCheck, JournalReply, JournalRequest, directory_entry, journal_request::Kind,
+    node_message, peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 
 use crate::{
@@ -45,12 +45,8 @@ async fn answer(shards: &ShardRouter, request: Option<Kind>) -> JournalReply {
         || failed("a node does not support this request; upgrade the nodes".into(), true);
     match request {
         Some(Kind::Read(read)) => {
-            let query = PeerQueryRequest {
-                shard: 0,
-                about: Some(peer_query_request::PeerQuery::Journal(read)),
-            };
-            match shards.query(query, LEADER_TIMEOUT).await.map(|reply| reply.about) {
-                Ok(Some(peer_query_reply::PeerQueryResult::Journal(reply))) => reply,
+            match shards.query(0, PeerQuery::Journal(read), LEADER_TIMEOUT).await {
+                Ok(Some(PeerQueryResult::Journal(reply))) => reply,
                 Ok(_) => unsupported(),
                 Err(error) => failed(error.to_string(), false),
             }

@@ -10,8 +10,8 @@ use std::{
 
 use api_types::TenantName;
 use proto::v1::{
-    HttpContext, ListGatewaysRequest, LookupError, PeerQueryRequest, document, peer_query_reply,
-    peer_query_request,
+    HttpContext, ListGatewaysRequest, LookupError, document, peer_query_reply::PeerQueryResult,
+    peer_query_request::PeerQuery,
 };
 
 use crate::{
@@ -101,13 +101,9 @@ impl OutboundHttpContextBuilder {
         if let Some(local_gateways) = self.shards.queries().gateways_of(tenant).await {
             return local_gateways;
         }
-        let about = Some(peer_query_request::PeerQuery::Gateways(ListGatewaysRequest {}));
-        let remote_reply = self
-            .shards
-            .query(PeerQueryRequest { shard: tenant, about }, GATEWAY_QUERY_TIMEOUT)
-            .await;
-        match remote_reply.ok().and_then(|reply| reply.about) {
-            Some(peer_query_reply::PeerQueryResult::Gateways(list)) => {
+        let query = PeerQuery::Gateways(ListGatewaysRequest {});
+        match self.shards.query(tenant, query, GATEWAY_QUERY_TIMEOUT).await {
+            Ok(Some(PeerQueryResult::Gateways(list))) => {
                 list.gateways.into_iter().map(|gateway| gateway.sip).collect()
             }
             _ => Vec::new(),

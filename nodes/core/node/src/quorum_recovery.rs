@@ -14,8 +14,8 @@ use std::{
 use cluster::{NodeIdentity, QuorumRecoveryReport, RaftStoreError};
 use cluster_version::Feature;
 use proto::v1::{
-    JournalRecovery, JournalWrite, PeerQueryRequest, RowsRequest, directory_entry, journal_write,
-    peer_query_reply, peer_query_request,
+    JournalRecovery, JournalWrite, RowsRequest, directory_entry, journal_write,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tokio::time::sleep;
 
@@ -61,13 +61,8 @@ pub(crate) async fn move_journal_ahead(folder: &Path, shards: &ShardRouter) {
 }
 
 async fn try_to_move(shards: &ShardRouter) -> Option<()> {
-    let query = PeerQueryRequest {
-        shard: 0,
-        about: Some(peer_query_request::PeerQuery::Rows(RowsRequest {})),
-    };
-    let peer_query_reply::PeerQueryResult::Documents(rows) =
-        shards.query(query, LEADER_TIMEOUT).await.ok()?.about?
-    else {
+    let reply = shards.query(0, PeerQuery::Rows(RowsRequest {}), LEADER_TIMEOUT).await;
+    let Ok(Some(PeerQueryResult::Documents(rows))) = reply else {
         return None;
     };
     if !Feature::DatabaseJournal.is_enabled(rows.rules) {

@@ -16,9 +16,10 @@ use std::{
 use mtls::{ClusterTls, ExpectedServerIdentity, GrpcChannelPool};
 use prost::Message as _;
 use proto::v1::{
-    Command, CommandId, NotLeader, PeerQueryReply, PeerQueryRequest, Rejection, StatsReply,
-    StatsRequest, Submission, SubmitRequest, admin_client::AdminClient, command, outcome,
-    query_client::QueryClient, shard_client::ShardClient,
+    Command, CommandId, NotLeader, PeerQueryRequest, Rejection, StatsReply, StatsRequest,
+    Submission, SubmitRequest, admin_client::AdminClient, command, outcome,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery, query_client::QueryClient,
+    shard_client::ShardClient,
 };
 use tokio::{
     sync::mpsc,
@@ -171,26 +172,27 @@ impl ShardRouter {
         self.retry_at_leader(shard, wait.max(attempt_limit), attempt_limit, attempt).await
     }
 
-    /// Sends a query to a shard's leader.
+    /// Sends a query to a shard's leader. Returns `None` if this release does not know the reply.
     ///
     /// # Errors
     ///
     /// Fails if no leader responds in time.
     pub async fn query(
         &self,
-        request: PeerQueryRequest,
+        shard: u32,
+        query: PeerQuery,
         wait: Duration,
-    ) -> Result<PeerQueryReply, ShardUnavailable> {
-        let request = &request;
+    ) -> Result<Option<PeerQueryResult>, ShardUnavailable> {
+        let request = &PeerQueryRequest { shard, about: Some(query) };
         let attempt = |endpoint: Option<String>| async move {
             let Some(endpoint) = endpoint else {
-                return Ok(self.queries.answer(request.clone()).await?);
+                return Ok(self.queries.answer(request.clone()).await?.about);
             };
             let mut client = QueryClient::new(self.channels.channel(&endpoint))
                 .max_decoding_message_size(usize::MAX);
-            Ok(client.ask(request.clone()).await?.into_inner())
+            Ok(client.ask(request.clone()).await?.into_inner().about)
         };
-        self.retry_at_leader(request.shard, wait, ATTEMPT_TIMEOUT, attempt).await
+        self.retry_at_leader(shard, wait, ATTEMPT_TIMEOUT, attempt).await
     }
 
     /// Requests statistics from a shard's leader. The inner error, such as an invalid or too large

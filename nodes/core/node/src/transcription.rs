@@ -7,8 +7,9 @@ use std::time::Duration;
 use api_types::TenantName;
 use config::DocumentStore;
 use proto::v1::{
-    ListVoicemailsRequest, PeerQueryRequest, TranscriptionPolicy, TranscriptionTask,
-    VoicemailAudio, document, peer_query_reply, peer_query_request, transcription_task::Operation,
+    ListVoicemailsRequest, TranscriptionPolicy, TranscriptionTask, VoicemailAudio, document,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
+    transcription_task::Operation,
 };
 
 pub(crate) use self::voicemail_texts::{VoicemailText, VoicemailTexts};
@@ -52,14 +53,9 @@ impl TranscriptionTasks {
 
     /// Leaves the audio empty if it is unavailable, so that the worker schedules a retry.
     async fn load_audio(&self, tenant: u32, voicemail: &mut VoicemailAudio) {
-        let about = peer_query_request::PeerQuery::Messages(ListVoicemailsRequest {
-            message: voicemail.id,
-        });
-        let request = PeerQueryRequest { shard: tenant, about: Some(about) };
-        let reply = self.audio_store.shards.query(request, QUERY_TIMEOUT).await;
-        let Ok(Some(peer_query_reply::PeerQueryResult::Messages(list))) =
-            reply.map(|reply| reply.about)
-        else {
+        let query = PeerQuery::Messages(ListVoicemailsRequest { message: voicemail.id });
+        let reply = self.audio_store.shards.query(tenant, query, QUERY_TIMEOUT).await;
+        let Ok(Some(PeerQueryResult::Messages(list))) = reply else {
             return;
         };
         let Some(found) = list.messages.iter().find(|message| message.id == voicemail.id) else {

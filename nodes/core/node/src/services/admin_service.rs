@@ -14,7 +14,7 @@ use proto::v1::{
     ScheduleInfo, ScheduleList, ShardList, SipTraceRequest, StatsReply, StatsRequest,
     Status as Overview, StopMonitoringRequest, StreamRecordsRequest, SwitchQueueRequest,
     SwitchScheduleRequest, VersionList, WatchStatusRequest, admin_server, command,
-    peer_query_reply, peer_query_request::PeerQuery,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tonic::{Request, Response, Status, Streaming};
 
@@ -132,7 +132,7 @@ impl admin_server::Admin for AdminService {
         let mut queues = Vec::new();
         for reply in self.querier.query_all(&scope, PeerQuery::Queues(request.into_inner())).await?
         {
-            if let peer_query_reply::PeerQueryResult::Queues(list) = reply {
+            if let PeerQueryResult::Queues(list) = reply {
                 queues.extend(list.queues);
             }
         }
@@ -148,7 +148,7 @@ impl admin_server::Admin for AdminService {
         let request = request.into_inner();
         access.require_queue(&request.name)?;
         match self.querier.find(&scope, PeerQuery::Queue(request.clone())).await? {
-            Some((_, peer_query_reply::PeerQueryResult::Queue(mut queue))) => {
+            Some((_, PeerQueryResult::Queue(mut queue))) => {
                 queue.agents.retain(|agent| access.has_agent(&agent.name));
                 Ok(Response::new(queue))
             }
@@ -164,7 +164,7 @@ impl admin_server::Admin for AdminService {
         let mut agents = Vec::new();
         for reply in self.querier.query_all(&scope, PeerQuery::Agents(request.into_inner())).await?
         {
-            if let peer_query_reply::PeerQueryResult::Agents(list) = reply {
+            if let PeerQueryResult::Agents(list) = reply {
                 agents.extend(list.agents);
             }
         }
@@ -220,7 +220,7 @@ impl admin_server::Admin for AdminService {
         }
         let (mut calls, mut since_ms, mut rest) = (Vec::new(), 0, None);
         for reply in self.querier.query_each(&tenants, PeerQuery::Calls(request)).await? {
-            if let peer_query_reply::PeerQueryResult::Calls(list) = reply {
+            if let PeerQueryResult::Calls(list) = reply {
                 (since_ms, rest) = (list.since_ms.max(since_ms), list.rest);
                 calls.extend(list.calls);
             }
@@ -249,9 +249,7 @@ impl admin_server::Admin for AdminService {
             access.require_call(&self.querier.call(&scope, request.clone()).await?.1)?;
         }
         match self.querier.find(&scope, PeerQuery::Explain(request.clone())).await? {
-            Some((_, peer_query_reply::PeerQueryResult::Explain(explanation))) => {
-                Ok(Response::new(explanation))
-            }
+            Some((_, PeerQueryResult::Explain(explanation))) => Ok(Response::new(explanation)),
             _ => Err(not_found_status("call", &request.call, "call list")),
         }
     }
@@ -269,7 +267,7 @@ impl admin_server::Admin for AdminService {
         let (shard, detail) = self.querier.call(&scope, request.clone()).await?;
         access.require_call(&detail)?;
         let records = match self.querier.query(shard, PeerQuery::Explain(request.clone())).await? {
-            peer_query_reply::PeerQueryResult::Explain(explanation) => explanation.records,
+            PeerQueryResult::Explain(explanation) => explanation.records,
             _ => Vec::new(),
         };
         let call = acd_proto_conversion::id_from_hex(&request.call).unwrap_or_default();

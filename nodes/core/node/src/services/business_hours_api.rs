@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use proto::v1::{
     CloseQueue, CloseSchedule, GetQueueRequest, ListSchedulesRequest, QueueInfo, ScheduleInfo,
     ScheduleList, SwitchQueueRequest, SwitchScheduleRequest, TenantRow, command::Kind,
-    peer_query_reply, peer_query_request::PeerQuery,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tonic::Status;
 
@@ -89,11 +89,7 @@ impl AdminService {
         let SwitchQueueRequest { name, until, until_ms } = request;
         let query = || PeerQuery::Queue(GetQueueRequest { name: name.clone(), limit: 1 });
         let info = |reply| {
-            if let peer_query_reply::PeerQueryResult::Queue(queue) = reply {
-                queue.info
-            } else {
-                None
-            }
+            if let PeerQueryResult::Queue(queue) = reply { queue.info } else { None }
         };
         let row = self
             .owning_tenant(scope, ("queue", &name), query(), |reply| Ok(info(reply).is_some()))
@@ -116,7 +112,7 @@ impl AdminService {
         scope: &TenantScope,
         (kind, name): (&str, &str),
         query: PeerQuery,
-        has: impl Fn(peer_query_reply::PeerQueryResult) -> Result<bool, Status>,
+        has: impl Fn(PeerQueryResult) -> Result<bool, Status>,
     ) -> Result<TenantRow, Status> {
         let all = self.querier.tenants(scope).await?;
         let replies = self.querier.query_each(&all, query).await?;
@@ -158,9 +154,9 @@ impl AdminService {
 
 /// Extracts the schedules from a reply. It fails if the leader runs an earlier release without
 /// schedules.
-fn schedules_in(reply: peer_query_reply::PeerQueryResult) -> Result<Vec<ScheduleInfo>, Status> {
+fn schedules_in(reply: PeerQueryResult) -> Result<Vec<ScheduleInfo>, Status> {
     match reply {
-        peer_query_reply::PeerQueryResult::Schedules(list) => Ok(list.schedules),
+        PeerQueryResult::Schedules(list) => Ok(list.schedules),
         _ => Err(Status::failed_precondition(
             "a node runs an older release that does not support schedules; upgrade every node, then run `cordctl \
              upgrade finish`",

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use proto::v1::{
     GatewayInfo, HistoryExportStatus, NodeDescription, NodeInfo, QuarantinedTenant, ShardInfo,
-    Status as Overview, TenantRow, Totals, TotalsRequest, peer_query_reply,
+    Status as Overview, TenantRow, Totals, TotalsRequest, peer_query_reply::PeerQueryResult,
     peer_query_request::PeerQuery,
 };
 use tonic::Status;
@@ -105,7 +105,7 @@ impl ClusterQuerier {
                 let tenant = row.name.clone();
                 status.quarantined_tenants.push(QuarantinedTenant { tenant, ..quarantined });
             }
-            let peer_query_reply::PeerQueryResult::Totals(totals) = totals else { continue };
+            let PeerQueryResult::Totals(totals) = totals else { continue };
             status.calls_waiting += totals.calls_waiting;
             status.calls_talking += totals.calls_talking;
             status.agents_ready += totals.agents_ready;

@@ -7,8 +7,8 @@ use futures::future::join_all;
 use proto::v1::{
     AgentInfo, CallDetail, DescribeRequest, DirectoryDocuments, GatewayInfo, GatewaySipTrace,
     GetAgentRequest, GetCallRequest, GetDocumentsRequest, ListGatewaysRequest, NodeDescription,
-    PeerQueryRequest, RefusedCall, RowsRequest, ShardInfo, SipTraceRequest, TenantRow, command,
-    peer_query_reply, peer_query_request::PeerQuery, query_client::QueryClient,
+    RefusedCall, RowsRequest, ShardInfo, SipTraceRequest, TenantRow, command,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery, query_client::QueryClient,
 };
 use tonic::Status;
 
@@ -64,7 +64,7 @@ impl ClusterQuerier {
     /// 0, without the configuration documents.
     pub(super) async fn directory_rows(&self) -> Result<DirectoryDocuments, Status> {
         match self.query(0, PeerQuery::Rows(RowsRequest {})).await? {
-            peer_query_reply::PeerQueryResult::Documents(rows) => Ok(rows),
+            PeerQueryResult::Documents(rows) => Ok(rows),
             // The leader runs an older release that cannot return the tenant list on its own, so
             // fetch it together with the configuration documents.
             _ => self.documents(GetDocumentsRequest::default()).await,
@@ -87,7 +87,7 @@ impl ClusterQuerier {
         &self,
         scope: &TenantScope,
         query_kind: PeerQuery,
-    ) -> Result<Vec<peer_query_reply::PeerQueryResult>, Status> {
+    ) -> Result<Vec<PeerQueryResult>, Status> {
         self.query_each(&self.tenants(scope).await?, query_kind).await
     }
 
@@ -96,7 +96,7 @@ impl ClusterQuerier {
         &self,
         tenants: &[TenantRow],
         query_kind: PeerQuery,
-    ) -> Result<Vec<peer_query_reply::PeerQueryResult>, Status> {
+    ) -> Result<Vec<PeerQueryResult>, Status> {
         let mut all = Vec::new();
         for rows in tenants.chunks(CONCURRENT_TENANTS_MAX) {
             let replies =
@@ -115,13 +115,13 @@ impl ClusterQuerier {
         &self,
         scope: &TenantScope,
         query_kind: PeerQuery,
-    ) -> Result<Option<(u32, peer_query_reply::PeerQueryResult)>, Status> {
+    ) -> Result<Option<(u32, PeerQueryResult)>, Status> {
         for rows in self.tenant_ids(scope).await?.chunks(CONCURRENT_TENANTS_MAX) {
             let replies =
                 join_all(rows.iter().map(|row| self.query(row.number, query_kind.clone()))).await;
             for (row, reply) in rows.iter().zip(replies) {
                 match reply? {
-                    peer_query_reply::PeerQueryResult::Nothing(_) => {}
+                    PeerQueryResult::Nothing(_) => {}
                     found => {
                         let mut found = with_tenant_name(row, found);
                         self.add_display_names(std::slice::from_mut(&mut found)).await;
@@ -138,12 +138,9 @@ impl ClusterQuerier {
         &self,
         shard: u32,
         query_kind: PeerQuery,
-    ) -> Result<peer_query_reply::PeerQueryResult, Status> {
-        let reply = self
-            .shards
-            .query(PeerQueryRequest { shard, about: Some(query_kind) }, LEADER_TIMEOUT)
-            .await?;
-        reply.about.ok_or_else(|| Status::internal("the shard leader returned an empty response"))
+    ) -> Result<PeerQueryResult, Status> {
+        let reply = self.shards.query(shard, query_kind, LEADER_TIMEOUT).await?;
+        reply.ok_or_else(|| Status::internal("the shard leader returned an empty response"))
     }
 
     /// Returns the status that each node reports about itself, or `None` for a node that does not
@@ -210,7 +207,7 @@ impl ClusterQuerier {
         name: String,
     ) -> Result<(u32, AgentInfo), Status> {
         match self.find(scope, PeerQuery::Agent(GetAgentRequest { name: name.clone() })).await? {
-            Some((shard, peer_query_reply::PeerQueryResult::Agent(agent))) => Ok((shard, agent)),
+            Some((shard, PeerQueryResult::Agent(agent))) => Ok((shard, agent)),
             _ => Err(not_found_status("agent", &name, "agent list")),
         }
     }
@@ -223,7 +220,7 @@ impl ClusterQuerier {
     ) -> Result<(u32, CallDetail), Status> {
         let request = validate_call_id(request)?;
         match self.find(scope, PeerQuery::Call(request.clone())).await? {
-            Some((shard, peer_query_reply::PeerQueryResult::Call(call))) => Ok((shard, call)),
+            Some((shard, PeerQueryResult::Call(call))) => Ok((shard, call)),
             _ => Err(not_found_status("call", &request.call, "call list")),
         }
     }
@@ -253,7 +250,7 @@ impl ClusterQuerier {
     ) -> Result<Vec<GatewayInfo>, Status> {
         let mut gateways: BTreeMap<String, GatewayInfo> = BTreeMap::new();
         for reply in self.query_each(tenants, PeerQuery::Gateways(ListGatewaysRequest {})).await? {
-            let peer_query_reply::PeerQueryResult::Gateways(list) = reply else { continue };
+            let PeerQueryResult::Gateways(list) = reply else { continue };
             for reported in list.gateways {
                 match gateways.get_mut(&reported.id) {
                     Some(known) => {

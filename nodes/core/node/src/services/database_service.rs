@@ -6,7 +6,7 @@ use proto::v1::{
     CopyDatabaseRequest, DatabaseContents, DatabaseCopy, GetDatabaseContentsRequest,
     GetDatabaseCopyRequest, JournalRead, ResumeDatabaseReply, ResumeDatabaseRequest,
     database_copy::State, directory_entry, history_database_client::HistoryDatabaseClient,
-    history_database_server, peer_query_reply, peer_query_request,
+    history_database_server, peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tonic::{Request, Response, Status};
 
@@ -45,11 +45,10 @@ impl history_database_server::HistoryDatabase for DatabaseService {
             tenants,
             ..JournalRead::default()
         };
-        let heads =
-            match self.querier.query(0, peer_query_request::PeerQuery::Journal(read)).await? {
-                peer_query_reply::PeerQueryResult::Journal(reply) => reply.heads,
-                _ => Vec::new(),
-            };
+        let heads = match self.querier.query(0, PeerQuery::Journal(read)).await? {
+            PeerQueryResult::Journal(reply) => reply.heads,
+            _ => Vec::new(),
+        };
 
         let tenant = scope.tenant().map(|name| name.display_name()).unwrap_or_default().to_owned();
         let outcome = self

@@ -18,8 +18,8 @@ use futures::future::join_all;
 use proto::v1::{
     AwaitTombstoneReply, AwaitTombstoneRequest, CallerData, ErasureReply, ErasureRequest,
     ErasureState, FoundCalls, GetDocumentsRequest, NumberSearch, StoreErasure, TenantRow,
-    Tombstone, directory_entry, erasure_server, node_erasure_server, peer_query_reply,
-    peer_query_request::PeerQuery,
+    Tombstone, directory_entry, erasure_server, node_erasure_server,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tokio::task::spawn_blocking;
 use tonic::{Request, Response, Status};
@@ -84,7 +84,7 @@ impl erasure_server::Erasure for ErasureService {
         let ErasureRequest { number, dry_run } = request.into_inner();
         let (tenant, resolved) = self.resolve(&scope, number).await?;
         let ResolvedNumber { search, documents, warning } = resolved;
-        let peer_query_reply::PeerQueryResult::CallerData(state) =
+        let PeerQueryResult::CallerData(state) =
             self.querier.query(tenant.number, PeerQuery::CallerData(search.clone())).await?
         else {
             return Err(Status::internal("the shard leader returned an unexpected response"));

@@ -7,7 +7,7 @@ use config::ConfigKey;
 use futures::future::join_all;
 use proto::v1::{
     CallInfo, ChangeCall, DocumentError, GetQueueRequest, ListCallsRequest, command,
-    peer_query_reply, peer_query_request::PeerQuery,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -184,7 +184,7 @@ impl AdminService {
     /// agent and would return to the queue if unanswered.
     async fn waiting_calls(&self, tenant: u32, queue: &str) -> Result<Vec<u64>, Status> {
         let wanted = ListCallsRequest { queue: queue.to_owned(), ..ListCallsRequest::default() };
-        let peer_query_reply::PeerQueryResult::Calls(list) =
+        let PeerQueryResult::Calls(list) =
             self.querier.query(tenant, PeerQuery::Calls(wanted)).await?
         else {
             return Ok(Vec::new());

@@ -8,7 +8,7 @@ use proto::v1::{
     ChangeVoicemailRequest, EndRecording, GetVoicemailAudioRequest, ListVoicemailsRequest,
     RecordingEnd, RejectionCode, ResendEmailRequest, ResendMail, StoredAudioFile, TenantRow,
     VoicemailAudioChunk, VoicemailInfo, VoicemailList, VoicemailState, command::Kind,
-    messages_server, peer_query_reply, peer_query_request::PeerQuery,
+    messages_server, peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tokio::time::sleep;
 use tokio_stream::StreamExt as _;
@@ -197,7 +197,7 @@ impl VoicemailService {
         let mut found = Vec::new();
         for (row, reply) in rows.iter().zip(self.querier.query_each(rows, about).await?) {
             // Skip this tenant if its shard leader runs an earlier release without voicemail.
-            let peer_query_reply::PeerQueryResult::Messages(list) = reply else { continue };
+            let PeerQueryResult::Messages(list) = reply else { continue };
             let tenant = row.tenant_name().wire_name().to_owned();
             let named =
                 |message| (row.clone(), VoicemailInfo { tenant: tenant.clone(), ..message });

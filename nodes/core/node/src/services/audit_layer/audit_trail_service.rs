@@ -1,8 +1,8 @@
 //! The `AuditTrail` gRPC service, through which users read the audit log and nodes write to it.
 
 use proto::v1::{
-    AuditList, ListAuditRequest, PeerQueryRequest, WriteAuditReply, WriteAuditRequest,
-    audit_trail_server, peer_query_reply, peer_query_request::PeerQuery,
+    AuditList, ListAuditRequest, WriteAuditReply, WriteAuditRequest, audit_trail_server,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tonic::{Request, Response, Status};
 
@@ -34,10 +34,8 @@ impl audit_trail_server::AuditTrail for AuditTrailService {
         &self,
         request: Request<ListAuditRequest>,
     ) -> Result<Response<AuditList>, Status> {
-        let about = Some(PeerQuery::Audit(request.into_inner()));
-        let result = self.shards.query(PeerQueryRequest { shard: 0, about }, LEADER_TIMEOUT).await;
-        match result?.about {
-            Some(peer_query_reply::PeerQueryResult::Audit(list)) => {
+        match self.shards.query(0, PeerQuery::Audit(request.into_inner()), LEADER_TIMEOUT).await? {
+            Some(PeerQueryResult::Audit(list)) => {
                 Ok(Response::new(AuditList { chain_whole: is_chain_intact(&list.lines), ..list }))
             }
             _ => Err(Status::unimplemented(

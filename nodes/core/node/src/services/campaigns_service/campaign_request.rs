@@ -7,8 +7,8 @@ use api_types::worker_tasks::{TaskRequest, WorkerTask, campaigns::ListCampaigns}
 use auth::AuthenticatedUser;
 use proto::v1::{
     Campaign, CampaignActivity, CampaignInfo, CampaignLiveStatus, CampaignStatusRequest,
-    CampaignTask, PeerQueryRequest, RevokePermits, TrunkCoverage, command, peer_query_reply,
-    peer_query_request,
+    CampaignTask, RevokePermits, TrunkCoverage, command, peer_query_reply::PeerQueryResult,
+    peer_query_request::PeerQuery,
 };
 use tonic::{Request, Status};
 
@@ -147,12 +147,10 @@ impl<'a> CampaignRequest<'a> {
         if campaigns.is_empty() {
             return;
         }
-        let about = Some(peer_query_request::PeerQuery::Campaigns(CampaignStatusRequest {}));
-        let query = PeerQueryRequest { shard: self.config.number, about };
-        let reply = self.service.querier.shards.query(query, STATUS_TIMEOUT).await;
-        let Ok(Some(peer_query_reply::PeerQueryResult::Campaigns(live))) =
-            reply.map(|reply| reply.about)
-        else {
+        let query = PeerQuery::Campaigns(CampaignStatusRequest {});
+        let reply =
+            self.service.querier.shards.query(self.config.number, query, STATUS_TIMEOUT).await;
+        let Ok(Some(PeerQueryResult::Campaigns(live))) = reply else {
             return;
         };
         for campaign in campaigns {
@@ -190,11 +188,10 @@ pub(in crate::services) async fn revoke_permits(
             status.message()
         ))
     })?;
-    let about = Some(peer_query_request::PeerQuery::DialOrders(revocation));
     let reply =
-        querier.shards.query(PeerQueryRequest { shard: tenant, about }, STATUS_TIMEOUT).await;
-    let valid_ms = match reply.map(|reply| reply.about) {
-        Ok(Some(peer_query_reply::PeerQueryResult::DialOrdersValidMs(valid_ms))) => valid_ms,
+        querier.shards.query(tenant, PeerQuery::DialOrders(revocation), STATUS_TIMEOUT).await;
+    let valid_ms = match reply {
+        Ok(Some(PeerQueryResult::DialOrdersValidMs(valid_ms))) => valid_ms,
         _ => acd::DIAL_ORDER_VALID_MS_MAX,
     };
     tokio::time::sleep(Duration::from_millis(valid_ms.min(acd::DIAL_ORDER_VALID_MS_MAX))).await;

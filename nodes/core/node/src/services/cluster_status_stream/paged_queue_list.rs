@@ -11,7 +11,7 @@ use std::{
 
 use proto::v1::{
     ListQueuesRequest, QueueInfo, SomeQueuesRequest, TenantRow, Totals, WatchStatusRequest,
-    peer_query_reply, peer_query_request::PeerQuery,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tokio::sync::OnceCell;
 use tonic::Status;
@@ -117,7 +117,7 @@ async fn fetch_queues(
     query: PeerQuery,
 ) -> Result<Vec<QueueInfo>, Status> {
     match with_tenant_name(row, querier.query(row.number, query).await?) {
-        peer_query_reply::PeerQueryResult::Queues(list) => Ok(list.queues),
+        PeerQueryResult::Queues(list) => Ok(list.queues),
         // Leadership has moved to a node with an older release that cannot list queues in pages.
         // Return no queues for now; the next status poll fetches the full list.
         _ => Ok(Vec::new()),

@@ -6,7 +6,7 @@ use auth::AuthenticatedUser;
 use futures::future::join_all;
 use proto::v1::{
     CallInfo, Contact, GetCallRequest, ListCallsRequest, ListRecentCallsRequest, RecentCallList,
-    Record, peer_query_reply, peer_query_request::PeerQuery, record::Kind,
+    Record, peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery, record::Kind,
 };
 use tonic::{Request, Response, Status};
 
@@ -62,7 +62,7 @@ impl DeskService {
     pub(super) async fn records_of(&self, tenant: u32, call: &str) -> Result<Vec<Record>, Status> {
         let query = PeerQuery::Explain(GetCallRequest { call: call.to_owned() });
         Ok(match self.querier.query(tenant, query).await? {
-            peer_query_reply::PeerQueryResult::Explain(explanation) => explanation.records,
+            PeerQueryResult::Explain(explanation) => explanation.records,
             _ => Vec::new(),
         })
     }
@@ -74,7 +74,7 @@ impl DeskService {
     ) -> Result<Vec<CallInfo>, Status> {
         let request = ListCallsRequest { ended: true, limit: CANDIDATES_MAX, ..filter };
         Ok(match self.querier.query(tenant, PeerQuery::Calls(request)).await? {
-            peer_query_reply::PeerQueryResult::Calls(list) => list.calls,
+            PeerQueryResult::Calls(list) => list.calls,
             _ => Vec::new(),
         })
     }
