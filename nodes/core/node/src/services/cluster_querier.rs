@@ -7,7 +7,7 @@ use futures::future::join_all;
 use proto::v1::{
     AgentInfo, CallDetail, DescribeRequest, DirectoryDocuments, GatewayInfo, GatewaySipTrace,
     GetAgentRequest, GetCallRequest, GetDocumentsRequest, ListGatewaysRequest, NodeDescription,
-    RefusedCall, RowsRequest, ShardInfo, SipTraceRequest, TenantRow, command,
+    RefusedCall, RowsRequest, ShardInfo, SipTraceRequest, TenantRow, command, directory_entry,
     peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery, query_client::QueryClient,
 };
 use tonic::Status;
@@ -198,6 +198,12 @@ impl ClusterQuerier {
             .submit(shard, kind, LEADER_TIMEOUT)
             .await?
             .map_err(|rejection| rejection_status(&rejection))
+    }
+
+    /// Commits an entry to the directory's log.
+    pub(super) async fn commit(&self, entry: directory_entry::Kind) -> Result<(), Status> {
+        let outcome = self.shards.propose(entry, LEADER_TIMEOUT).await?;
+        outcome.map_err(|rejection| rejection_status(&rejection))
     }
 
     /// Returns an agent and the number of its tenant.

@@ -13,9 +13,9 @@ use proto::v1::{
     AddShardsRequest, ChangeNodeRequest, ClusterView, CreateShard, DetachDatabaseReply,
     DetachDatabaseRequest, GetClusterRequest, MoveLeaderRequest, MoveTenantRequest,
     NodeDesiredState, NotLeader, RaiseClusterVersion, RaiseClusterVersionRequest,
-    RecoverTenantReply, RecoverTenantRequest, Rejection, RejectionCode, ReplicaChangeRequest,
-    SetNode, TransferLeadership, cluster_client::ClusterClient, cluster_server,
-    directory_entry::Kind, replica_change_request::ReplicaChange, steward_client::StewardClient,
+    RecoverTenantReply, RecoverTenantRequest, RejectionCode, ReplicaChangeRequest, SetNode,
+    TransferLeadership, cluster_client::ClusterClient, cluster_server, directory_entry::Kind,
+    replica_change_request::ReplicaChange, steward_client::StewardClient,
 };
 use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
@@ -130,8 +130,9 @@ impl cluster_server::Cluster for ClusterService {
         mut request: Request<RecoverTenantRequest>,
     ) -> Result<Response<RecoverTenantReply>, Status> {
         request.get_mut().by = requester_name(&request, &request.get_ref().by);
-        let querier = ClusterQuerier { shards: self.shards.clone() };
-        Box::pin(recover_tenant::run(&querier, request.into_inner())).await.map(Response::new)
+        Box::pin(recover_tenant::run(&self.querier(), request.into_inner()))
+            .await
+            .map(Response::new)
     }
 
     async fn detach_database(
@@ -196,8 +197,8 @@ impl ClusterService {
         }
     }
 
-    async fn propose(&self, kind: Kind) -> Result<Result<(), Rejection>, Status> {
-        self.shards.propose(kind, COMMIT_TIMEOUT).await.map_err(Status::from)
+    fn querier(&self) -> ClusterQuerier {
+        ClusterQuerier { shards: self.shards.clone() }
     }
 
     async fn detach_history_database(&self) -> Result<Response<DetachDatabaseReply>, Status> {
@@ -212,9 +213,7 @@ impl ClusterService {
                  stop that worker or change its --database first",
             ));
         }
-        self.propose(Kind::DetachDatabase(id.clone()))
-            .await?
-            .map_err(|rejection| rejection_status(&rejection))?;
+        self.querier().commit(Kind::DetachDatabase(id.clone())).await?;
         Ok(Response::new(DetachDatabaseReply { id }))
     }
 
@@ -246,9 +245,7 @@ impl ClusterService {
             zone: params.zone,
             by: params.by,
         };
-        self.propose(Kind::SetNode(set))
-            .await?
-            .map_err(|rejection| rejection_status(&rejection))?;
+        self.querier().commit(Kind::SetNode(set)).await?;
         self.current_view().await
     }
 
@@ -331,10 +328,8 @@ impl ClusterService {
                 ));
             }
             let shard = next_shard(&membership);
-            match self
-                .propose(Kind::CreateShard(CreateShard { shard, born_with: initial_voters }))
-                .await?
-            {
+            let entry = Kind::CreateShard(CreateShard { shard, born_with: initial_voters });
+            match self.shards.propose(entry, COMMIT_TIMEOUT).await? {
                 Ok(()) => return Ok(shard),
                 // A concurrent request created a shard with this number first, so retry with the
                 // next number.
@@ -426,9 +421,7 @@ impl ClusterService {
             )));
         }
         let raise = RaiseClusterVersion { version, by: params.by };
-        self.propose(Kind::RaiseRules(raise))
-            .await?
-            .map_err(|rejection| rejection_status(&rejection))?;
+        self.querier().commit(Kind::RaiseRules(raise)).await?;
         tracing::info!(cluster_version = version, "cluster version raised");
         self.current_view().await
     }

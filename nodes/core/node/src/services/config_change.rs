@@ -25,7 +25,6 @@ use super::{
     audit_layer::{AuditOutcome, sanitise},
     cluster_querier::LEADER_TIMEOUT,
     config_edit_permissions::ConfigEditPermissions,
-    grpc_errors::rejection_status,
 };
 use crate::{
     config_distributor,
@@ -253,12 +252,7 @@ impl AdminService {
 
     async fn commit(&self, put: PutDocuments) -> Result<(), Status> {
         let version = put.base_version + 1;
-        let outcome = self
-            .querier
-            .shards
-            .propose(directory_entry::Kind::PutDocuments(put), LEADER_TIMEOUT)
-            .await?;
-        outcome.map_err(|rejection| rejection_status(&rejection))?;
+        self.querier.commit(directory_entry::Kind::PutDocuments(put)).await?;
         self.wait_until_configured(version).await;
         Ok(())
     }

@@ -14,7 +14,7 @@ use super::{
     access_control::TenantAccessLevel,
     cluster_querier::{ClusterQuerier, LEADER_TIMEOUT},
     config_change::{VersionedFeature, require_feature},
-    grpc_errors::{database_status, not_loaded_status, rejection_status},
+    grpc_errors::{database_status, not_loaded_status},
     tenant_scope::TenantScope,
 };
 use crate::{directory::Directory, shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
@@ -51,12 +51,7 @@ impl history_database_server::HistoryDatabase for DatabaseService {
         };
 
         let tenant = scope.tenant().map(|name| name.display_name()).unwrap_or_default().to_owned();
-        let outcome = self
-            .querier
-            .shards
-            .propose(directory_entry::Kind::ResumeDatabase(tenant), LEADER_TIMEOUT)
-            .await?;
-        outcome.map_err(|rejection| rejection_status(&rejection))?;
+        self.querier.commit(directory_entry::Kind::ResumeDatabase(tenant)).await?;
         let resumed = heads.into_iter().filter_map(|head| head.suspension).collect();
         Ok(Response::new(ResumeDatabaseReply { resumed }))
     }

@@ -47,10 +47,8 @@ use tonic_prost::ProstCodec;
 use tower::{Service, service_fn};
 
 use super::{
-    access_control::TenantAccessLevel,
-    api_token_guard::ApiTokenGuard,
-    cluster_querier::ClusterQuerier,
-    grpc_errors::{not_found_status, rejection_status},
+    access_control::TenantAccessLevel, api_token_guard::ApiTokenGuard,
+    cluster_querier::ClusterQuerier, grpc_errors::not_found_status,
 };
 use crate::{
     monotonic_clock::now_us, rbac::requester_name, shard_router::ShardRouter, sso_client::SsoClient,
@@ -155,8 +153,7 @@ impl DeskService {
                 EndSessions { name: name.to_owned(), session: 0, by }
             }
         };
-        let outcome = self.querier.shards.propose(Kind::EndSessions(end), COMMIT_TIMEOUT).await?;
-        outcome.map_err(|rejection| rejection_status(&rejection))?;
+        self.querier.commit(Kind::EndSessions(end)).await?;
         // If users end their own sessions, wait briefly until this node's replica has applied that.
         // Their next request to this node is then rejected.
         if let Ok(user) = logged_in(&request) {

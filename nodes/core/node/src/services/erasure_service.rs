@@ -26,9 +26,8 @@ use tonic::{Request, Response, Status};
 
 use super::{
     access_control::TenantAccessLevel,
-    cluster_querier::{ClusterQuerier, LEADER_TIMEOUT},
+    cluster_querier::ClusterQuerier,
     config_change::{VersionedFeature, require_feature},
-    grpc_errors::rejection_status,
     tenant_scope::TenantScope,
     voicemail_service::VoicemailService,
 };
@@ -245,8 +244,7 @@ impl ErasureService {
     async fn commit(&self, tombstone: Tombstone) -> Result<Vec<Arc<Tombstone>>, Status> {
         let id = tombstone.id;
         let entry = directory_entry::Kind::AddTombstone(tombstone);
-        let outcome = self.querier.shards.propose(entry, LEADER_TIMEOUT).await?;
-        outcome.map_err(|rejection| rejection_status(&rejection))?;
+        self.querier.commit(entry).await?;
         self.local.tombstones_until(id).await.map_err(|error| {
             Status::unavailable(format!("the erasure is incomplete: {error}; repeat it"))
         })

@@ -9,8 +9,8 @@ use tonic::{Request, Status};
 
 use super::{
     access_control::TenantAccessLevel,
-    cluster_querier::{ClusterQuerier, LEADER_TIMEOUT},
-    grpc_errors::{not_found_status, not_loaded_status, rejection_status},
+    cluster_querier::ClusterQuerier,
+    grpc_errors::{not_found_status, not_loaded_status},
     tenant_scope::TenantScope,
 };
 use crate::directory::RESEND_NEEDS_UPGRADE;
@@ -42,8 +42,7 @@ pub(super) async fn resend(
     }
     let entry =
         directory_entry::Kind::ResendReport(ResendReport { tenant, report: report.clone() });
-    let outcome = querier.shards.propose(entry, LEADER_TIMEOUT).await?;
-    outcome.map_err(|rejection| rejection_status(&rejection))?;
+    querier.commit(entry).await?;
     // This node's replica may not have applied the entry yet, so derive the new status here.
     mails.retain(|mail| mail.state().is_failed());
     for mail in &mut mails {

@@ -10,9 +10,7 @@ use tonic::{Response, Status};
 
 use super::{ClusterService, require_node_registry};
 use crate::{
-    directory::Directory,
-    membership_view::MembershipView,
-    services::grpc_errors::{not_found_status, rejection_status},
+    directory::Directory, membership_view::MembershipView, services::grpc_errors::not_found_status,
 };
 
 /// The tenants and the shards that can host them.
@@ -86,9 +84,7 @@ impl ClusterService {
             own: request.own,
             ..MoveTenant::default()
         };
-        self.propose(Kind::MoveTenant(step))
-            .await?
-            .map_err(|rejection| rejection_status(&rejection))?;
+        self.querier().commit(Kind::MoveTenant(step)).await?;
         tracing::info!(tenant = row.name, from = row.shard, to, "tenant move started");
         self.current_view().await
     }

@@ -9,8 +9,8 @@ use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
 
 use super::{
-    super::{access_control::TenantAccessLevel, grpc_errors::rejection_status},
-    COMMIT_TIMEOUT, DeskService, LOCAL_APPLY_TIMEOUT, POLL_INTERVAL, logged_in, now_ms,
+    super::access_control::TenantAccessLevel, DeskService, LOCAL_APPLY_TIMEOUT, POLL_INTERVAL,
+    logged_in, now_ms,
 };
 
 /// Maximum length of a supervisor's notice to agents, in characters.
@@ -41,7 +41,7 @@ impl DeskService {
             at_ms: 0,
             until_ms,
         };
-        self.commit(Kind::SetNotice(notice)).await?;
+        self.querier.commit(Kind::SetNotice(notice)).await?;
         Ok(Response::new(SetNoticeReply {}))
     }
 
@@ -72,7 +72,7 @@ impl DeskService {
         let tenant = user.tenant.wire_name().to_owned();
         let by = user.name.clone();
         let screen = Wallboard { tenant, name: name.clone(), id, by, ..Wallboard::default() };
-        self.commit(Kind::SetScreen(SetWallboard { screen: Some(screen), end })).await?;
+        self.querier.commit(Kind::SetScreen(SetWallboard { screen: Some(screen), end })).await?;
         // The reply lists the wallboard links from this node's replica, so wait briefly until that
         // replica has applied the change.
         let deadline = Instant::now() + LOCAL_APPLY_TIMEOUT;
@@ -84,11 +84,6 @@ impl DeskService {
             }
             sleep(POLL_INTERVAL).await;
         }
-    }
-
-    pub(super) async fn commit(&self, kind: Kind) -> Result<(), Status> {
-        let outcome = self.querier.shards.propose(kind, COMMIT_TIMEOUT).await?;
-        outcome.map_err(|rejection| rejection_status(&rejection))
     }
 }
 

@@ -129,7 +129,9 @@ impl DeskService {
             return Err(Status::failed_precondition(why));
         }
         let tenant = tenant.wire_name().to_owned();
-        self.commit(Kind::BindSso(SsoBinding { tenant, agent, ..SsoBinding::default() })).await?;
+        self.querier
+            .commit(Kind::BindSso(SsoBinding { tenant, agent, ..SsoBinding::default() }))
+            .await?;
         Ok(Response::new(ResetSsoReply {}))
     }
 
