@@ -392,7 +392,7 @@ fn tenant_settings<'a>(
     documents: &'a DocumentStore,
     tenant: TenantName<&str>,
 ) -> Option<&'a Centre> {
-    let mut centres = documents.of_kind(DocumentKind::from_name("Centre")?);
+    let mut centres = documents.of_kind_named("Centre");
     match &centres.find(|document| document.tenant == tenant.wire_name())?.kind {
         Some(document::Kind::Centre(centre)) => Some(centre),
         _ => None,
@@ -432,9 +432,7 @@ impl AuthenticatedUser {
     }
 
     fn colleague(&self, name: &str) -> Option<&Document> {
-        find(&self.documents, name)
-            .map(|document| &**document)
-            .filter(|document| document.tenant == self.tenant.wire_name())
+        self.documents.find("Agent", self.tenant.wire_name(), name)
     }
 
     /// Returns whether an agent is in a team that this user supervises.
@@ -477,12 +475,7 @@ impl AuthenticatedUser {
 
     /// Returns the configuration of a queue in the user's tenant.
     pub fn queue(&self, name: &str) -> Option<&Queue> {
-        let key = ConfigKey::new(
-            DocumentKind::from_name("Queue")?,
-            self.tenant.wire_name(),
-            name.to_owned(),
-        );
-        match &self.documents.get(&key)?.kind {
+        match &self.documents.find("Queue", self.tenant.wire_name(), name)?.kind {
             Some(document::Kind::Queue(queue)) => Some(queue),
             _ => None,
         }
@@ -505,17 +498,12 @@ impl AuthenticatedUser {
 
     /// Returns true if the user's tenant has an `SmsProvider` document.
     pub fn has_sms_provider(&self) -> bool {
-        let kind = DocumentKind::from_name("SmsProvider");
-        let mut providers = kind.into_iter().flat_map(|kind| self.documents.of_kind(kind));
+        let mut providers = self.documents.of_kind_named("SmsProvider");
         providers.any(|document| document.tenant == self.tenant.wire_name())
     }
 
     fn team_named(&self, name: &str) -> Option<&Team> {
-        let document = self.documents.get(&ConfigKey::new(
-            DocumentKind::from_name("Team")?,
-            self.tenant.wire_name(),
-            name.to_owned(),
-        ))?;
+        let document = self.documents.find("Team", self.tenant.wire_name(), name)?;
         if let Some(document::Kind::Team(team)) = &document.kind { Some(team) } else { None }
     }
 

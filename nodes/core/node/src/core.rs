@@ -32,9 +32,7 @@ use crate::{
     cluster_members::ClusterMembers,
     resource_limits::{self, ResourceLimit},
     shard_tenants::{ShardTenants, TenantBatchOutput, TenantHostingChange},
-    state_machine::{
-        AppliedEntryOutput, ReplicaStateMachine, ShardStateMachine, pending_external_requests,
-    },
+    state_machine::{AppliedEntryOutput, ReplicaStateMachine, ShardStateMachine},
     tenant_placement::TenantPlacement,
 };
 
@@ -455,7 +453,8 @@ impl<M: ReplicaStateMachine> ShardCore<M> {
         }
         leader_state.become_leader(self.now_us, shard, state);
         self.busy_tenants.insert(tenant);
-        leader_state.send_external_requests(pending_external_requests(state), &mut self.effects);
+        // The previous leader may not have sent the requests that are still unanswered.
+        leader_state.send_external_requests(state.pending_requests(), &mut self.effects);
     }
 
     fn role_changed(&mut self, role: &RaftRoleChange) {

@@ -43,6 +43,7 @@ pub use gateway_config_view::GatewayConfigRevision;
 use gateway_config_view::{GatewayConfigChangeLog, GatewayConfigPart};
 pub(crate) use login_passwords::{OPERATOR_REFUSAL, is_privileged};
 pub use node_registry::{disk_rejection_reason, removed_node_message};
+pub(crate) use prompt_audio::DEFAULT_LANGUAGE;
 pub use prompt_audio::{PendingTtsSynthesis, RequiredPromptAudio};
 use proto::v1::{
     BootstrapCluster, CommandId, ConfigVersion, DatabaseCopy, DirectoryEntry, Document,

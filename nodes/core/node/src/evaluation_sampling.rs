@@ -9,9 +9,11 @@ use proto::v1::{
     quality_task::Operation,
 };
 
-use crate::quality_documents::{evaluators, form, rules_of};
+use crate::{
+    monotonic_clock::DAY_MS,
+    quality_documents::{evaluators, form, rules_of},
+};
 
-const DAY_MS: u64 = 24 * 3_600_000;
 /// How long after its end a call can still be sampled, for example after an outage.
 const LOOK_BACK_MS: u64 = 35 * DAY_MS;
 /// How far a shard's clock can be ahead of this node's without its calls being ignored.

@@ -2,7 +2,7 @@
 //! 0, and tenants on every other shard.
 
 use cluster::{SnapshotRestoreError, StateMachine};
-use proto::v1::{DirectoryEntry, ExternalServiceRequest, Order, Record, Rejection, record};
+use proto::v1::{DirectoryEntry, Order, Record, Rejection, record};
 
 use crate::{
     directory::{Directory, DirectoryStateMachine},
@@ -101,12 +101,6 @@ pub(crate) fn attached_gateways(tenant: &acd::Tenant) -> Vec<(String, u64)> {
 /// Returns the desired state of every call leg that one gateway process (`incarnation`) handles.
 pub(crate) fn leg_orders(tenant: &acd::Tenant, gateway: &str, incarnation: u64) -> Vec<Order> {
     tenant.leg_orders(gateway, incarnation)
-}
-
-/// Returns the tenant's unanswered requests to outside services, such as HTTP lookups, which a new
-/// leader must send again.
-pub(crate) fn pending_external_requests(tenant: &acd::Tenant) -> Vec<ExternalServiceRequest> {
-    tenant.pending_requests()
 }
 
 impl StateMachine for ShardStateMachine {

@@ -113,15 +113,13 @@ impl TaskDispatcher {
         priority: TaskPriority,
     ) -> Result<(), WorkerTaskError> {
         let state = self.state();
-        if capability == WorkerCapability::Database {
-            return state.check_database();
+        match capability {
+            WorkerCapability::Database => return state.check_database(),
+            WorkerCapability::Recordings => return state.check_recordings(),
+            WorkerCapability::Transcription => return state.check_transcription(),
+            _ => {}
         }
-        if capability == WorkerCapability::Recordings {
-            return state.check_recordings();
-        }
-        if capability == WorkerCapability::Transcription {
-            return state.check_transcription();
-        }
+
         let accepting = || state.streams.values().filter(|stream| stream.accepts(priority));
         if accepting().any(|stream| stream.capabilities.contains(&capability)) {
             Ok(())

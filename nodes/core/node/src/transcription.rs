@@ -14,14 +14,15 @@ use proto::v1::{
 
 pub(crate) use self::voicemail_texts::{VoicemailText, VoicemailTexts};
 use crate::{
-    audio_store::AudioStore, directory::Directory, monotonic_clock::now_us,
-    task_dispatcher::TaskDispatcher, webhook_delivery::subscriptions,
+    audio_store::AudioStore,
+    directory::{DEFAULT_LANGUAGE, Directory},
+    monotonic_clock::now_us,
+    task_dispatcher::TaskDispatcher,
+    webhook_delivery::subscriptions,
 };
 
 /// Timeout for a query to a shard.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
-/// The language of a tenant whose Centre document names none.
-const DEFAULT_LANGUAGE: &str = "en";
 
 /// Prepares transcription tasks for the background jobs and for voicemail e-mails.
 #[derive(Clone)]

@@ -157,11 +157,9 @@ impl Directory {
         let tenants = self.tenant_numbers();
         if !view.names_only {
             self.add_cluster_to_view(&mut view, endpoints);
-            for kind in
-                ["Trunk", "Centre", "Country"].into_iter().filter_map(DocumentKind::from_name)
-            {
+            for kind in ["Trunk", "Centre", "Country"] {
                 self.documents
-                    .of_kind(kind)
+                    .of_kind_named(kind)
                     .for_each(|document| add_to_view(&mut view, document, &tenants));
             }
         }

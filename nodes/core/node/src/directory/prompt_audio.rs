@@ -12,8 +12,8 @@ use sha2::{Digest as _, Sha256};
 
 use super::{Directory, gateway_config_view::GatewayConfigPart};
 
-/// The text-to-speech language of a tenant that configures none.
-pub(super) const DEFAULT_LANGUAGE: &str = "en";
+/// The language of the prompts and transcripts of a tenant that configures none.
+pub(crate) const DEFAULT_LANGUAGE: &str = "en";
 
 /// Identifies a prompt's text in one language, as (tenant, prompt name, language).
 type PromptTextKey = (String, String, String);

@@ -17,8 +17,8 @@ use proto::v1::{
 };
 
 use super::{Directory, document_tenant};
+use crate::monotonic_clock::DAY_MS;
 
-const DAY_MS: u64 = 24 * 3_600_000;
 /// The most changes that are kept apart for one tenant.
 const CHANGES_MAX: usize = 16;
 

@@ -11,11 +11,13 @@ use proto::v1::{
 
 use super::{JobCoordinator, job_list};
 use crate::{
-    directory::Directory, evaluation_sampling, monotonic_clock::now_us,
-    recording_archive::task_for, task_dispatcher::WorkerTaskError, webhook_delivery::subscriptions,
+    directory::Directory,
+    evaluation_sampling,
+    monotonic_clock::{DAY_MS, now_us},
+    recording_archive::task_for,
+    task_dispatcher::WorkerTaskError,
+    webhook_delivery::subscriptions,
 };
-
-const DAY_MS: u64 = 24 * 3_600_000;
 
 impl JobCoordinator {
     /// Returns `None` if this node is not the leader, or if the job no longer exists.

@@ -15,13 +15,12 @@ use super::{
 use crate::{
     grpc_metadata::{STATS_SHARD_HEADER, not_leader_status},
     local_queries::StatsQueryError,
-    monotonic_clock::now_us,
+    monotonic_clock::{DAY_MS, now_us},
 };
 
 /// Additional timeout for a statistics query, per day of the requested period. It is enough to read
 /// one day of a large tenant's statistics.
 const READ_TIME_PER_DAY: Duration = Duration::from_millis(100);
-const DAY_MS: u64 = 24 * 3_600_000;
 
 impl AdminService {
     pub(super) async fn stats(

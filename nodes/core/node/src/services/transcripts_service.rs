@@ -23,11 +23,11 @@ use super::{
     tenant_scope::TenantScope,
     voicemail_service::VoicemailService,
 };
-use crate::{rbac, shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
+use crate::{
+    directory::DEFAULT_LANGUAGE, rbac, shard_router::ShardRouter, task_dispatcher::TaskDispatcher,
+};
 use task_planning::{LIST, TaskPlanner};
 
-/// The language of a tenant that has not set one.
-const DEFAULT_LANGUAGE: &str = "en";
 /// The method whose roles decide whether a search includes voicemail.
 const GET_VOICEMAIL_TRANSCRIPT: &str = "/cordboard.v1.Transcripts/GetVoicemailTranscript";
 
