@@ -40,12 +40,8 @@ pub struct LogWriterCounters {
     pub flushes: AtomicU64,
     /// Batches written.
     pub batches: AtomicU64,
-    /// Bytes of entries and snapshots written.
-    pub bytes: AtomicU64,
     /// Time spent flushing, in microseconds.
     pub flush_us: AtomicU64,
-    /// The longest flush, in microseconds.
-    pub flush_us_max: AtomicU64,
 }
 
 /// The error returned after the log writer thread was stopped, or failed and called its `fatal`
@@ -248,9 +244,7 @@ fn flush<S: RaftStore>(
     let flush_us = began.elapsed().as_micros() as u64;
     counters.flushes.fetch_add(1, Relaxed);
     counters.batches.fetch_add(batches, Relaxed);
-    counters.bytes.fetch_add(bytes as u64, Relaxed);
     counters.flush_us.fetch_add(flush_us, Relaxed);
-    counters.flush_us_max.fetch_max(flush_us, Relaxed);
     while let Some((host, batch)) = last.pop_first() {
         persisted(host, PersistedWriteBatch { batch });
     }

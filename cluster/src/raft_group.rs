@@ -272,7 +272,7 @@ impl<M: StateMachine> RaftGroup<M> {
         out: &mut RaftHostOutput<M::Output>,
         writes: &mut Vec<RaftGroupWrite>,
     ) {
-        self.flush_queued(counters);
+        self.flush_queued();
         self.report_role_change(out);
         self.request_read_index();
         if !self.unapplied.is_empty() {

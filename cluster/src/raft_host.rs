@@ -198,7 +198,6 @@ impl<M: StateMachine> RaftHost<M> {
     /// Processes a message from a node. Invalid messages, including those with a forged sender, are
     /// counted and dropped.
     pub fn step_from(&mut self, node: u64, message: &PeerMessage) {
-        self.counters.messages_in += 1;
         if let Some(beat) = message.beat {
             self.counters.invalid_messages +=
                 u64::from(node == self.config.node || !self.liveness.record_heartbeat(node, beat));
@@ -243,16 +242,10 @@ impl<M: StateMachine> RaftHost<M> {
         if group.failed {
             return Err(ProposeError::NotLeader { hint: None });
         }
-        let accepted = group.propose(&self.config, data);
-        match accepted {
-            Ok(()) => {
-                group.mark_active(&self.liveness);
-                self.counters.proposals += 1;
-                self.dirty_shards.insert(shard);
-            }
-            Err(_) => self.counters.proposals_refused += 1,
-        }
-        accepted
+        group.propose(&self.config, data)?;
+        group.mark_active(&self.liveness);
+        self.dirty_shards.insert(shard);
+        Ok(())
     }
 
     /// Requests a linearizable read, which sees all previously applied proposals. The caller
@@ -264,7 +257,6 @@ impl<M: StateMachine> RaftHost<M> {
     pub fn read(&mut self, shard: u32, token: u64) -> Result<(), ProposeError> {
         let group = self.groups.get_mut(&shard).ok_or(ProposeError::UnknownShard)?;
         group.read(&self.config, token)?;
-        self.counters.reads += 1;
         self.dirty_shards.insert(shard);
         Ok(())
     }
@@ -361,7 +353,6 @@ impl<M: StateMachine> RaftHost<M> {
         }
         if !groups.is_empty() {
             self.batches += 1;
-            self.counters.batches += 1;
             let readies = groups.iter().map(|write| (write.shard, write.ready)).collect();
             self.in_flight.push_back((self.batches, readies));
             out.write = Some(RaftWriteBatch { number: self.batches, groups });

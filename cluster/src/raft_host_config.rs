@@ -86,19 +86,8 @@ impl RaftHostConfig {
 /// The cumulative counters of a `RaftHost`, for metrics.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub struct RaftHostCounters {
-    /// Proposals accepted.
-    pub proposals: u64,
-    /// Proposals rejected, for example because of a limit or a leadership transfer.
-    pub proposals_refused: u64,
-    /// Proposals that were accepted but dropped, because leadership was lost before they reached
-    /// the Raft log.
-    pub proposals_lost: u64,
     /// Entries applied to state machines.
     pub applied: u64,
-    /// Linearizable reads requested.
-    pub reads: u64,
-    /// Messages from peers.
-    pub messages_in: u64,
     /// Messages to peers.
     pub messages_out: u64,
     /// Peer messages that were invalid or addressed to a shard that has no replica on this
@@ -124,8 +113,6 @@ pub struct RaftHostCounters {
     /// The number of node-to-node heartbeats sent, which replace the Raft heartbeats of idle
     /// shards. A heartbeat sent to three nodes counts as three.
     pub host_heartbeats: u64,
-    /// Write batches passed to the Raft log writer thread.
-    pub batches: u64,
 }
 
 /// The reason why a proposal or read was rejected. A rejected request has no effect.

@@ -40,7 +40,7 @@ impl<M: StateMachine> RaftGroup<M> {
 
     /// Passes all proposals queued since the last call to Raft together, so that each follower
     /// receives them in one message.
-    pub(super) fn flush_queued(&mut self, counters: &mut RaftHostCounters) {
+    pub(super) fn flush_queued(&mut self) {
         if self.queued.is_empty() {
             return;
         }
@@ -49,7 +49,6 @@ impl<M: StateMachine> RaftGroup<M> {
         if !self.is_leader() || self.raw.raft.term != self.queued_term {
             // Leadership was lost after these proposals were queued, so they are dropped. Their
             // proposer learns of that from the `RaftRoleChange` output.
-            counters.proposals_lost += entries.len() as u64;
             return;
         }
         // A tenant's followers learn of a commit with the next append or heartbeat, which saves
@@ -60,9 +59,8 @@ impl<M: StateMachine> RaftGroup<M> {
         message.set_msg_type(MessageType::MsgPropose);
         message.from = self.raw.raft.id;
         message.set_entries(entries.into());
-        if self.raw.raft.step(message).is_err() {
-            counters.proposals_lost += 1;
-        }
+        // Raft may drop proposals, which their proposers must expect in any case.
+        let _ = self.raw.raft.step(message);
     }
 
     pub(crate) fn read(&mut self, config: &RaftHostConfig, token: u64) -> Result<(), ProposeError> {
@@ -82,7 +80,7 @@ impl<M: StateMachine> RaftGroup<M> {
         if !self.is_leader() {
             return;
         }
-        self.flush_queued(counters);
+        self.flush_queued();
         let own = self.raw.raft.id;
         let voters = &self.raw.store().conf_state().voters;
         let target = to.filter(|node| voters.contains(node)).or_else(|| {
