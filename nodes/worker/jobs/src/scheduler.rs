@@ -171,6 +171,8 @@ impl KindScheduler<'_> {
         let started_ms = self.host.now_ms();
         let revision = revision(&job, schedule);
         let lease = Lease { revision, is_running: true, started_ms, due_ms: started_ms + LEASE_MS };
+        // The claim replaces the stored lease, which must not block the job if its settings return.
+        self.shared.remove(&slot);
         let previous = self.own.insert(slot.clone(), lease);
         debug_assert!(previous.is_none_or(|it| !it.is_running), "a slot has one round at a time");
         self.last_start.insert(job.tenant.clone(), Instant::now());

@@ -340,6 +340,19 @@ async fn job_runs_again_after_its_interval_new_settings_or_a_new_rewind_check() 
 }
 
 #[tokio::test(start_paused = true)]
+async fn job_runs_again_when_its_earlier_settings_return() {
+    let cluster = Cluster::new(&[(Id::HistoryRetention, "main")]);
+    let _worker = cluster.start(0, true);
+    for revision in [30, 90, 30] {
+        cluster.state().schedule.jobs[0].revision = revision;
+        advance(10).await;
+    }
+
+    let started = cluster.started(Id::HistoryRetention, "main");
+    assert_eq!(started.iter().map(|it| it.job.revision).collect::<Vec<_>>(), [30, 90, 30]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn nothing_runs_without_a_schedule_and_nothing_is_deleted_without_a_leader() {
     let cluster = Cluster::new(&[(Id::HistoryRetention, "main"), (Id::SmsOutbox, "main")]);
     cluster.state().has_endless_history = true;
