@@ -384,4 +384,4 @@ fn reject(code: RejectionCode, detail: &str) -> Rejection {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -123,3 +123,83 @@ pub(super) fn existing_webhooks(directory: &Directory) -> WebhookCleanup {
     let as_of_ms = if directory.document_store().is_empty() { 0 } else { directory.now_ms() };
     WebhookCleanup { existing, as_of_ms }
 }
+
+#[cfg(test)]
+mod tests {
+    use proto::v1::{
+        Centre, ChangeRecordingKeys, DirectoryEntry, Document, RecordingKey, RecordingPublicKey,
+        change_recording_keys::Change, directory_entry, document,
+    };
+
+    use super::*;
+    use crate::directory::tests::{at_cluster_version, put, tenant};
+
+    fn centre(tenant: &str, history_retention_days: u32) -> Document {
+        let centre = Centre { name: "main".into(), history_retention_days, ..Centre::default() };
+        let kind = Some(document::Kind::Centre(centre));
+        Document { kind, tenant: tenant.into(), ..Document::default() }
+    }
+
+    fn add_key(directory: &mut Directory, version: u32) {
+        let key = RecordingKey {
+            public: Some(RecordingPublicKey { tenant: 1, version, key: vec![7; 32] }),
+            encrypted_private_key: vec![7],
+            master_key_id: "master".into(),
+            created_at_ms: 5,
+        };
+        let change = ChangeRecordingKeys { tenant: 1, change: Some(Change::Add(key)) };
+        let kind = Some(directory_entry::Kind::ChangeRecordingKeys(change));
+        directory.apply(DirectoryEntry { at_ms: 9, id: None, kind }).expect("the key is added");
+    }
+
+    fn jobs(directory: &Directory, kind: ScheduledJobKind) -> Vec<ScheduledJob> {
+        let mut jobs = job_list::schedule(directory, Default::default()).jobs;
+        jobs.retain(|job| job.kind() == kind);
+        jobs
+    }
+
+    #[test]
+    fn history_of_a_tenant_without_a_retention_period_never_expires() {
+        let mut directory = at_cluster_version(15);
+        let documents = vec![tenant("acme", ""), centre("", 0), centre("acme", 7)];
+        directory.apply(put(directory.version(), documents)).expect("the change is accepted");
+
+        let listed = jobs(&directory, ScheduledJobKind::HistoryRetention);
+        let [job] = &listed[..] else { panic!("{listed:?}") };
+        let expiry = history_expiry(&directory, job).expect("the tenant has a retention period");
+        assert_eq!(Vec::from_iter(expiry.before_ms_by_tenant.keys()), ["acme"]);
+        let age_ms = now_us() / 1_000 - expiry.before_ms_by_tenant["acme"];
+        assert_eq!(age_ms / DAY_MS, 7);
+
+        let other = ScheduledJob { tenant: "main".into(), ..job.clone() };
+        assert_eq!(history_expiry(&directory, &other), None);
+    }
+
+    #[test]
+    fn key_rotation_is_refused_once_the_keys_have_changed() {
+        let mut directory = at_cluster_version(15);
+        add_key(&mut directory, 1);
+        assert_eq!(jobs(&directory, ScheduledJobKind::RecordingKeyRotation), []);
+
+        add_key(&mut directory, 2);
+        let job = jobs(&directory, ScheduledJobKind::RecordingKeyRotation).remove(0);
+        let operation = Some(recording_task::Operation::RewrapDataKeys(true));
+        let requested = RecordingTask { operation, ..RecordingTask::default() };
+        let task = recording_task(&directory, &job, requested.clone());
+        assert_eq!(task.map(|task| (task.tenant, task.keys.len())), Some(("main".into(), 2)));
+
+        add_key(&mut directory, 3);
+        assert_eq!(recording_task(&directory, &job, requested), None);
+    }
+
+    #[test]
+    fn no_webhook_counts_as_deleted_in_a_cluster_without_configuration() {
+        let mut directory = at_cluster_version(15);
+        add_key(&mut directory, 1);
+        assert_eq!(existing_webhooks(&directory).as_of_ms, 0);
+
+        let entry = put(directory.version(), vec![centre("", 0)]);
+        directory.apply(DirectoryEntry { at_ms: 100, ..entry }).expect("the change is accepted");
+        assert_eq!(existing_webhooks(&directory).as_of_ms, 100);
+    }
+}

@@ -385,3 +385,31 @@ async fn transcription_needs_an_engine_and_the_recording_store_if_there_is_one()
     assert_eq!(without_store.next().await, None);
     assert_eq!(dispatcher.transcription_workers(), 1);
 }
+
+#[test]
+fn embedded_worker_gets_only_the_jobs_that_no_separate_worker_can_run() {
+    use WorkerCapability::{Database, Recordings};
+    use proto::v1::{
+        JobSchedule, ScheduledJob,
+        ScheduledJobKind::{HistoryRetention, RecordingRetention, Transcription},
+    };
+
+    let dispatcher = dispatcher();
+    dispatcher.set_database(DatabaseAttachment::Attached("a".into()));
+    let separate = database_worker(&dispatcher, database("a", false, 1));
+    let database = Some(database("a", false, 2));
+    let hello = WorkerHello { database, ..hello(Background, &[Database, Recordings]) };
+    let (sender, _messages) = mpsc::channel(8);
+    let embedded = dispatcher.insert_stream(&hello, sender, true).expect("the stream is attached");
+
+    let jobs = [HistoryRetention, RecordingRetention, Transcription]
+        .map(|kind| ScheduledJob { kind: kind.into(), ..ScheduledJob::default() });
+    let schedule = JobSchedule { jobs: jobs.into(), ..JobSchedule::default() };
+    let kinds = |stream: Option<u64>| {
+        let jobs = dispatcher.runnable_jobs(&schedule, stream).jobs;
+        jobs.iter().map(ScheduledJob::kind).collect::<Vec<_>>()
+    };
+    assert_eq!(kinds(Some(separate.stream.id)), [HistoryRetention]);
+    assert_eq!(kinds(Some(embedded.id)), [RecordingRetention]);
+    assert_eq!(kinds(None), [HistoryRetention, RecordingRetention]);
+}
