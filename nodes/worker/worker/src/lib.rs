@@ -116,7 +116,8 @@ pub async fn run(mut config: WorkerConfig, stop: impl Future<Output = ()>) -> an
 }
 
 /// Starts a worker on the current Tokio runtime, for a node in the same process. It takes tasks
-/// until the returned streams are dropped, and runs jobs until the worker is. Call [`EmbeddedWorker::stop`] before the process exits.
+/// until the returned streams are dropped, and runs jobs until the worker is dropped. Call
+/// [`EmbeddedWorker::stop`] before the process exits.
 ///
 /// # Errors
 /// Fails if a flag is invalid.

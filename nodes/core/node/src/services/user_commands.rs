@@ -48,8 +48,8 @@ impl AdminService {
         let mut change = agent_command(request, user)?;
         let since = change.since();
         // During a rolling upgrade, the cluster may not support `SetDisposition` yet. Fall back to
-        // the older `SetAgentDisposition` command, which can set the disposition only of the agent's latest
-        // call.
+        // the older `SetAgentDisposition` command, which can set the disposition only of the
+        // agent's latest call.
         if let Kind::SetDisposition(set) = &change
             && self.querier.directory_rows().await?.rules < since
         {
