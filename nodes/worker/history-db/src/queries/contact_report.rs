@@ -2,14 +2,14 @@
 
 use std::{collections::BTreeMap, ops::Range};
 
-use api_types::v1::{
-    ContactReport, ContactReportQuery, ContactReportRow, HistoryPagePosition, HistoryQueryTask,
+use api_types::{
+    call_statistics::INTERVAL_MS,
+    v1::{
+        ContactReport, ContactReportQuery, ContactReportRow, HistoryPagePosition, HistoryQueryTask,
+    },
 };
 
-use super::{
-    cut_page,
-    report_totals::{Counters, INTERVAL_MS},
-};
+use super::{cut_page, report_totals::Counters};
 use crate::{
     Database, Error,
     columns::signed,

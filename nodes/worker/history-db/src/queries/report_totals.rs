@@ -11,6 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::{
+    call_statistics::INTERVAL_MS,
     number_key,
     v1::{CallOutcome, CallRecord},
 };
@@ -24,7 +25,6 @@ use crate::{
     value::DAY_MS,
 };
 
-pub(super) const INTERVAL_MS: u64 = 15 * 60_000;
 /// The longest time between the starts of two consecutive calls of a series.
 const REPEAT_WINDOW_MS: u64 = 7 * DAY_MS;
 
