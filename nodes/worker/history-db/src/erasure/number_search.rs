@@ -13,8 +13,7 @@ use api_types::{
 use serde_json::Value as Json;
 
 use crate::{
-    Database, Error, Value,
-    columns::{self},
+    Database, Error, Value, columns,
     recordings::{preview_erasure, recordings_of_call},
     row::{Decode, ResultSet, Time},
 };

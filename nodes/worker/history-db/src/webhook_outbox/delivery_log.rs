@@ -214,7 +214,7 @@ pub(super) fn status_of(row: StatusRow) -> WebhookStatus {
         _ => (WebhookState::Active, String::new()),
     };
     WebhookStatus {
-        tenant: if tenant == TenantName::new("").display_name() { String::new() } else { tenant },
+        tenant: TenantName::new(&tenant).wire_name().to_owned(),
         name,
         created_ms,
         state: state.into(),
