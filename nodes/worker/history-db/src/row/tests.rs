@@ -100,3 +100,29 @@ async fn columns_are_found_by_name_and_checked() {
         assert_eq!(db.fetch_optional::<i64>("SELECT 1 WHERE FALSE", &[]).await, Ok(None));
     }
 }
+
+#[test]
+fn several_rows_are_an_error_where_one_is_expected() {
+    assert_eq!(only(vec![1]), Ok(1));
+    let error = only(vec![1, 2]).expect_err("there are two rows").to_string();
+    assert!(error.contains("2 rows instead of one"), "{error}");
+}
+
+#[test]
+fn damaged_hexadecimal_or_json_text_is_an_error() {
+    sql_row! {
+        #[derive(Debug, PartialEq)]
+        struct Stored { key: Vec<u8> as Hex, queues: Vec<String> as JsonText }
+    }
+    let read = |key: &str, queues: &str| {
+        let names = vec!["key".to_owned(), "queues".to_owned()];
+        let rows = vec![vec![key.into(), queues.into()]];
+        ResultSet { names, rows, changed: 0 }.decode::<Stored>()
+    };
+
+    let stored = Stored { key: vec![0, 255], queues: vec!["sales".to_owned()] };
+    assert_eq!(read("00ff", r#"["sales"]"#), Ok(vec![stored]));
+    for (key, queues) in [("00zz", "[]"), ("00f", "[]"), ("00ff", r#"["sales""#)] {
+        assert!(read(key, queues).is_err(), "{key} {queues}");
+    }
+}
