@@ -65,11 +65,6 @@ pub(crate) fn parse_id(text: &str) -> u64 {
     u64::from_str_radix(text, 16).unwrap_or_default()
 }
 
-/// Converts a time. 0 is NULL.
-pub(crate) fn optional_time(ms: u64) -> Value {
-    if ms == 0 { Value::Null } else { Value::Time(ms) }
-}
-
 /// Returns an E.164 number as `campaign_numbers` stores it.
 pub(crate) fn number_key(e164: &str) -> i64 {
     e164.parse().unwrap_or_default()

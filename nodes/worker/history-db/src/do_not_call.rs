@@ -443,13 +443,13 @@ async fn store_hash(
     tenant: &str,
     change: &JournalDoNotCall,
 ) -> Result<(), Error> {
-    let sql = "INSERT INTO do_not_call_hashes (tenant, number_hash, is_listed, changed_at)
-        VALUES ($1, $2, $3, $4) ON CONFLICT (tenant, number_hash)
-        DO UPDATE SET is_listed = excluded.is_listed, changed_at = excluded.changed_at";
-    let hash = to_hex(&change.number_hash);
-    let params =
-        [tenant.into(), hash.into(), (!change.is_removed).into(), Value::Time(change.at_ms)];
-    tx.execute(sql, &params).await.map(drop)
+    let row = vec![
+        ("tenant", tenant.into()),
+        ("number_hash", to_hex(&change.number_hash).into()),
+        ("is_listed", (!change.is_removed).into()),
+        ("changed_at", Value::Time(change.at_ms)),
+    ];
+    tx.upsert("do_not_call_hashes", &["tenant", "number_hash"], &[], vec![row]).await
 }
 
 /// Returns the rows of `do_not_call_hashes` that these numbers have, by number.

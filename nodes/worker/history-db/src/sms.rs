@@ -132,11 +132,12 @@ impl<'a> SmsTransaction<'a> {
             *counts.entry(&message.state).or_default() += 1;
         }
         let tenant = self.scope.tenant.as_str();
-        let rows = counts.into_iter().map(|(state, n)| vec![tenant.into(), state.into(), n.into()]);
+        let rows = counts.into_iter().map(|(state, count)| {
+            vec![("tenant", tenant.into()), ("state", state.into()), ("messages", count.into())]
+        });
         let add = "ON CONFLICT (tenant, state)
             DO UPDATE SET messages = sms_counts.messages + excluded.messages";
-        let names = ["tenant", "state", "messages"];
-        self.tx.insert_rows("sms_counts", &names, rows.collect(), add).await?;
+        self.tx.insert("sms_counts", rows.collect(), add).await?;
         for message in &self.changed {
             // The message's ID orders its events, and lets an erasure find them.
             let (webhooks, id) = (&self.scope.webhooks, columns::call_id(message.id));

@@ -3,7 +3,7 @@
 
 use crate::{
     Database, Dialect, Error, Value, columns,
-    row::{self, Decode},
+    row::{self, Decode, NamedValues},
 };
 
 /// The parameters of one SELECT statement.
@@ -76,6 +76,16 @@ pub(crate) fn with_key<const N: usize>(
     others: [Value; N],
 ) -> Vec<Value> {
     [tenant.into(), columns::call_id(recording).into()].into_iter().chain(others).collect()
+}
+
+/// Returns a row to insert, with the columns `tenant` and `recording_id` followed by others.
+pub(crate) fn recording_values<const N: usize>(
+    tenant: &str,
+    recording: u64,
+    others: [(&'static str, Value); N],
+) -> NamedValues {
+    let key = [("tenant", tenant.into()), ("recording_id", columns::call_id(recording).into())];
+    key.into_iter().chain(others).collect()
 }
 
 /// Formats the IDs of recordings for the right side of `IN`.

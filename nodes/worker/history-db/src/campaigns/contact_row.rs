@@ -71,7 +71,7 @@ sql_row! {
     }
 
     /// A row of `campaign_numbers`.
-    pub(super) struct ContactNumber {
+    pub(super) struct ContactNumber: Encode {
         pub(super) number: i64,
         pub(super) campaign_contact_id: i64,
     }
@@ -114,19 +114,22 @@ impl Contact {
         tenant: &str,
         contacts: &[Self],
     ) -> Result<(), Error> {
-        let (mut numbers, mut zones) = (Vec::new(), BTreeSet::new());
+        let mut numbers = Vec::new();
+        let mut zones = BTreeSet::new();
         for Self { key: (campaign, id), numbers: own, zones: own_zones, .. } in contacts {
             numbers.extend(own.iter().map(|number| (*campaign, number_key(number), *id)));
-            zones.insert((*campaign, own_zones.as_str()));
+            zones.insert((*campaign, own_zones.clone()));
         }
+
         // Sorted keys touch each index page only once.
         numbers.sort_unstable();
-        let rows = numbers.into_iter().map(|it| vec![it.0.into(), it.1.into(), it.2.into()]);
-        let names = ["campaign_id", "number", "campaign_contact_id"];
-        tx.insert_rows("campaign_numbers", &names, rows.collect(), "").await?;
-        let rows = zones.into_iter().map(|(id, zones)| vec![id.into(), zones.into()]).collect();
-        let names = ["campaign_id", "zones"];
-        tx.insert_rows("campaign_zones", &names, rows, "ON CONFLICT DO NOTHING").await?;
+        let rows = numbers.into_iter().map(|(campaign, number, campaign_contact_id)| {
+            let row = ContactNumber { number, campaign_contact_id };
+            row::encode(&row, [("campaign_id", campaign.into())])
+        });
+        tx.insert("campaign_numbers", rows.collect(), "").await?;
+        Self::add_zone_lists(tx, zones).await?;
+
         let rows = contacts.iter().map(|contact| contact.to_row(tenant)).collect();
         tx.insert(TABLE, rows, "").await
     }
@@ -151,6 +154,17 @@ impl Contact {
         let sql = "SELECT @columns FROM campaign_numbers WHERE campaign_id = $1 AND number = $2";
         let rows: Vec<ContactNumber> = tx.fetch_each(sql, key_params(keys)).await?;
         Ok(rows.iter().map(|row| (row.number, row.campaign_contact_id)).collect())
+    }
+
+    /// Adds pairs of a campaign's ID and a contact's `zones` to [`Self::zone_lists`].
+    pub(super) async fn add_zone_lists(
+        tx: &mut Transaction,
+        lists: BTreeSet<(i64, String)>,
+    ) -> Result<(), Error> {
+        let rows = lists
+            .into_iter()
+            .map(|(id, zones)| vec![("campaign_id", id.into()), ("zones", zones.into())]);
+        tx.insert("campaign_zones", rows.collect(), "ON CONFLICT DO NOTHING").await
     }
 
     /// Returns the distinct `zones` of a campaign's contacts.

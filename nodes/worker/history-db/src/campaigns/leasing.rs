@@ -217,9 +217,7 @@ async fn resolve_time_zones(
             lists.insert((key.0, contact.zones.clone()));
         }
     }
-    let rows = lists.into_iter().map(|(id, zones)| vec![id.into(), zones.into()]).collect();
-    let names = ["campaign_id", "zones"];
-    tx.insert_rows("campaign_zones", &names, rows, "ON CONFLICT DO NOTHING").await
+    Contact::add_zone_lists(tx, lists).await
 }
 
 /// Returns the contacts whose next numbers may be tried now, each with whether it needs a guaranteed

@@ -164,19 +164,6 @@ impl Transaction {
         self.execute(&sql, &params).await.map(drop)
     }
 
-    /// Inserts narrow rows like [`Self::insert`], with one list of columns for all of them.
-    pub async fn insert_rows(
-        &mut self,
-        table: &str,
-        columns: &[&'static str],
-        rows: Vec<Vec<Value>>,
-        suffix: &str,
-    ) -> Result<(), Error> {
-        debug_assert!(rows.iter().all(|row| row.len() == columns.len()));
-        let named = |row: Vec<Value>| columns.iter().copied().zip(row).collect();
-        self.insert(table, rows.into_iter().map(named).collect(), suffix).await
-    }
-
     /// Inserts rows into PostgreSQL through the expressions in `outputs`, in which `c1`, `c2` and so
     /// on stand for a row's values.
     pub(crate) async fn insert_converted(
@@ -219,10 +206,10 @@ impl Transaction {
         let mut tenants = tenants.to_vec();
         tenants.sort_unstable();
         tenants.dedup();
-        let rows = tenants.into_iter().map(|tenant| vec![tenant.into()]).collect();
+        let rows = tenants.into_iter().map(|tenant| vec![("tenant", tenant.into())]).collect();
         // PostgreSQL locks a conflicting row even if the condition prevents its update.
         let lock = "ON CONFLICT (tenant) DO UPDATE SET tenant = excluded.tenant WHERE false";
-        self.insert_rows("tenant_locks", &["tenant"], rows, lock).await
+        self.insert("tenant_locks", rows, lock).await
     }
 
     /// Commits the transaction. After an error, it is unknown whether the transaction committed.

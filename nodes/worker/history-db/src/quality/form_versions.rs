@@ -21,9 +21,12 @@ pub(super) async fn store(
 ) -> Result<String, Error> {
     let bytes = form.encode_to_vec();
     let version = to_hex(&digest(&SHA256, &bytes).as_ref()[..VERSION_BYTES]);
-    let sql = "INSERT INTO evaluation_form_versions (tenant, form_version, definition)
-        VALUES ($1, $2, $3) ON CONFLICT DO NOTHING";
-    tx.execute(sql, &[tenant.into(), version.as_str().into(), to_hex(&bytes).into()]).await?;
+    let row = vec![
+        ("tenant", tenant.into()),
+        ("form_version", version.as_str().into()),
+        ("definition", to_hex(&bytes).into()),
+    ];
+    tx.insert("evaluation_form_versions", vec![row], "ON CONFLICT DO NOTHING").await?;
     Ok(version)
 }
 

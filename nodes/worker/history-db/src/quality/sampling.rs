@@ -15,8 +15,7 @@ use api_types::v1::{EvaluationForm, QualityUser, SamplingRound, SamplingRule};
 
 use super::handled_calls;
 use crate::{
-    Database, Error, Transaction, Value,
-    columns::signed,
+    Database, Error, Transaction, Value, row,
     transcript_queries::contact_speech::{self, AWAITS_TRANSCRIPT},
 };
 
@@ -53,7 +52,7 @@ struct Sampler<'a> {
 
 sql_row! {
     /// A rule's row in `sampling_cursors`.
-    struct Cursor {
+    struct Cursor: Encode {
         contact_id: i64,
         from_ms: u64,
         turns: Vec<String> as Turns,
@@ -65,7 +64,8 @@ struct Turns;
 
 column_type! {
     Vec<String> as Turns,
-    parse("text", |turns| Some(turns.split(',').map(str::to_owned).collect()))
+    parse("text", |turns| Some(turns.split(',').map(str::to_owned).collect())),
+    encode(|turns| turns.join(",").into())
 }
 
 sql_row! {
@@ -147,12 +147,10 @@ impl Sampler<'_> {
         if !has_more {
             has_more = self.assign_ended_periods(tx, &mut cursor.turns).await?;
         }
-        let sql = "INSERT INTO sampling_cursors (tenant, rule, contact_id, from_ms, turns)
-            VALUES ($1, $2, $3, $4, $5) ON CONFLICT (tenant, rule)
-            DO UPDATE SET contact_id = excluded.contact_id, turns = excluded.turns";
-        let Cursor { contact_id, from_ms, turns } = cursor;
-        let values = [contact_id.into(), signed(from_ms).into(), turns.join(",").into()];
-        tx.execute(sql, &self.key_and(values)).await?;
+
+        let key = [("tenant", self.tenant.into()), ("rule", self.rule.name.as_str().into())];
+        let rows = vec![row::encode(&cursor, key)];
+        tx.upsert("sampling_cursors", &["tenant", "rule"], &["from_ms"], rows).await?;
         Ok(has_more)
     }
 

@@ -6,7 +6,7 @@ use api_types::v1::RecordingProgress;
 use super::{deletion::delete_if_unwanted, manifest_jobs, protection, retention::record_expiry};
 use crate::{
     Database, Error, Transaction, columns,
-    statement::{hex_id_list, with_key},
+    statement::{hex_id_list, recording_values, with_key},
 };
 
 /// The most recordings that one transaction examines.
@@ -72,9 +72,8 @@ impl Database {
 /// Remembers that these recordings wait for their erasure.
 pub(super) async fn add(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> Result<(), Error> {
     debug_assert!(ids.is_empty() || tx.has_journal_tables(), "only schema version 2 defers");
-    let rows = ids.iter().map(|id| with_key(tenant, *id, [])).collect();
-    let names = ["tenant", "recording_id"];
-    tx.insert_rows("deferred_erasures", &names, rows, "ON CONFLICT DO NOTHING").await?;
+    let rows = ids.iter().map(|id| recording_values(tenant, *id, [])).collect();
+    tx.insert("deferred_erasures", rows, "ON CONFLICT DO NOTHING").await?;
     // After a rewind, the store may show that a recording was erased before anything kept it.
     manifest_jobs::queue_sync(tx, tenant, ids).await
 }

@@ -23,7 +23,7 @@ use super::{
 use crate::{
     Database, Error, Transaction, Value, columns,
     erased_calls::{covers, erases_audio, stored_erasures},
-    statement::{hex_id_list, with_key},
+    statement::{hex_id_list, recording_values, with_key},
     transcripts,
     value::{system_time_ms, time_text},
 };
@@ -264,10 +264,9 @@ pub(super) async fn locate_deleted(
 
 /// Keeps late records from bringing the recordings back, and queues their deletion markers.
 async fn remember_deletion(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> Result<(), Error> {
-    let now = columns::duration(system_time_ms());
-    let rows = ids.iter().map(|id| with_key(tenant, *id, [now.clone()])).collect();
-    let names = ["tenant", "recording_id", "deleted_ms"];
-    tx.insert_rows("deleted_recordings", &names, rows, "ON CONFLICT DO NOTHING").await?;
+    let deleted = ("deleted_ms", columns::duration(system_time_ms()));
+    let rows = ids.iter().map(|id| recording_values(tenant, *id, [deleted.clone()])).collect();
+    tx.insert("deleted_recordings", rows, "ON CONFLICT DO NOTHING").await?;
     if !tx.has_journal_tables() {
         return Ok(());
     }
@@ -279,14 +278,12 @@ async fn remember_deletion(tx: &mut Transaction, tenant: &str, ids: &[u64]) -> R
         hex_id_list(ids)
     );
     let location = |row: &Location| {
-        let others = [now.clone(), columns::duration(row.started_ms), columns::text(&row.file)];
-        with_key(tenant, row.id, others)
+        let started = ("started_ms", columns::duration(row.started_ms));
+        let file = ("file", columns::text(&row.file));
+        recording_values(tenant, row.id, [deleted.clone(), started, file])
     };
     let rows = tx.fetch_all(&sql, &[tenant.into()]).await?.iter().map(location).collect();
-    let names = ["tenant", "recording_id", "deleted_ms", "started_ms", "file"];
-    let update = "ON CONFLICT (tenant, recording_id)
-        DO UPDATE SET started_ms = excluded.started_ms, file = excluded.file";
-    tx.insert_rows("deleted_recordings", &names, rows, update).await?;
+    tx.upsert("deleted_recordings", &["tenant", "recording_id"], &["deleted_ms"], rows).await?;
     manifest_jobs::queue_sync(tx, tenant, ids).await
 }
 

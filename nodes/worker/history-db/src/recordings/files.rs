@@ -18,8 +18,8 @@ use super::{
     search::key_condition,
 };
 use crate::{
-    Database, Error, Transaction, Value, columns,
-    statement::{Statement, hex_id_list, with_key},
+    Database, Error, Transaction, Value, columns, row,
+    statement::{Statement, hex_id_list, recording_values, with_key},
     value::{time_text, to_hex},
     webhook_outbox,
 };
@@ -86,7 +86,7 @@ pub struct AssembledFile {
 }
 
 sql_row! {
-    impl WrappedDataKey {
+    impl WrappedDataKey: Encode {
         key_version: u32,
         ephemeral_public_key: Vec<u8> as Hex,
         ciphertext: Vec<u8> as Hex = "wrapped_key",
@@ -316,12 +316,10 @@ pub(super) async fn set_file(
     let StoredFile { object, size_bytes, sha256 } = &assembled.file;
     let contents = &assembled.contents;
     remove(tx, tenant, &[object.recording]).await?;
-    let mut params = object.params(tenant);
-    params.push(format_spans(assembled.speech()).into());
-    let insert = "INSERT INTO recording_files
-        (tenant, recording_id, name, key_version, ephemeral_public_key, wrapped_key, speech)
-        VALUES ($1, $2, $3, $4, $5, $6, $7)";
-    tx.execute(insert, &params).await?;
+    let speech = format_spans(assembled.speech());
+    let mut row = recording_values(tenant, object.recording, [("speech", speech.into())]);
+    row.extend(row::encode(&object.key, [("name", object.name.as_str().into())]));
+    tx.insert("recording_files", vec![row], "").await?;
     durations::store_one_way(tx, tenant, assembled).await?;
 
     let sql = "UPDATE stored_recordings SET state = 'ready', ended_at = $3, duration_ms = $4,

@@ -22,7 +22,7 @@ use crate::{
     columns::{self, name, stored_ms, stored_name},
     erased_calls::{erases_audio, stored_erasures},
     row::NamedValues,
-    statement::{hex_id_list, with_key},
+    statement::{hex_id_list, recording_values, with_key},
     value::system_time_ms,
     webhook_outbox::short_hash,
 };
@@ -215,18 +215,16 @@ pub(super) async fn write_rows(
     for record in records {
         let id = record.recording;
         rows.push(recording_row(tenant, record));
-        timelines.push(with_key(tenant, id, [format_spans(&record.timeline).into()]));
+        let spans = format_spans(&record.timeline);
+        timelines.push(recording_values(tenant, id, [("spans", spans.into())]));
         for (kind, name) in participants_of(record) {
-            let started_at = Value::Time(record.started_at_ms);
-            participants.push(with_key(tenant, id, [started_at, kind.into(), name.into()]));
+            participants.push(participant_row(tenant, id, record.started_at_ms, kind, name));
         }
     }
     tx.insert("stored_recordings", rows, APPLY_END).await?;
     durations::store_pauses(tx, tenant, records).await?;
 
-    let columns = ["tenant", "recording_id", "spans"];
-    let replace = "ON CONFLICT (tenant, recording_id) DO UPDATE SET spans = excluded.spans";
-    tx.insert_rows("recording_timelines", &columns, timelines, replace).await?;
+    tx.upsert("recording_timelines", &["tenant", "recording_id"], &[], timelines).await?;
 
     let ids = hex_id_list(&records.iter().map(|record| record.recording).collect::<Vec<_>>());
     // A callback's number comes from the CDR, so this record cannot replace it.
@@ -235,8 +233,19 @@ pub(super) async fn write_rows(
         WHERE tenant = $1 AND recording_id IN {ids} AND kind <> 'callback'"
     );
     tx.execute(&sql, &[tenant.into()]).await?;
-    let columns = ["tenant", "recording_id", "started_at", "kind", "name"];
-    tx.insert_rows("recording_participants", &columns, participants, "").await
+    tx.insert("recording_participants", participants, "").await
+}
+
+/// Returns a row of `recording_participants`.
+pub(super) fn participant_row(
+    tenant: &str,
+    recording: u64,
+    started_ms: u64,
+    kind: &str,
+    name: String,
+) -> NamedValues {
+    let started_at = ("started_at", Value::Time(started_ms));
+    recording_values(tenant, recording, [started_at, ("kind", kind.into()), ("name", name.into())])
 }
 
 fn recording_row(tenant: &str, record: &RecordingRecord) -> NamedValues {

@@ -19,7 +19,6 @@ const LEASE_FACTOR_MAX: u64 = 60;
 /// The most recordings that one transaction queues jobs for.
 const BATCH_ROWS: usize = 1_000;
 
-const COLUMNS: [&str; 5] = ["tenant", "recording_id", "file", "kind", "due_ms"];
 /// Gives an existing job a fresh start, and revokes its lease.
 pub(super) const RESTART: &str = "lease = recording_jobs.lease + 1, waited_ms = 0, attempts = 0, fingerprint = NULL, key_error = NULL";
 /// Selects a job while its holder has the lease. The parameters are those of [`Job::fence`].
@@ -102,17 +101,20 @@ pub struct DueJobs {
     pub backlog_since_ms: u64,
 }
 
-/// A job to be queued.
-pub(super) struct NewJob {
-    recording: u64,
-    file: String,
-    kind: JobKind,
-    due_ms: u64,
+sql_row! {
+    /// A job to be queued.
+    pub(super) struct NewJob: Encode {
+        recording: u64 as Hex = "recording_id",
+        file: String,
+        kind: JobKind,
+        due_ms: u64 as Millis,
+    }
 }
 
 column_type! {
     JobKind as Plain,
-    parse("a kind of job", |name| JobKind::ALL.into_iter().find(|kind| kind.name() == name))
+    parse("a kind of job", |name| JobKind::ALL.into_iter().find(|kind| kind.name() == name)),
+    encode(|kind| kind.name().into())
 }
 
 sql_row! {
@@ -284,16 +286,12 @@ pub(super) async fn replace(
     tenant: &str,
     jobs: Vec<NewJob>,
 ) -> Result<(), Error> {
-    let row = |job: NewJob| {
-        let others = [job.file.into(), job.kind.name().into(), columns::duration(job.due_ms)];
-        with_key(tenant, job.recording, others)
-    };
     let suffix = format!(
         "ON CONFLICT (recording_id, tenant, file)
         DO UPDATE SET kind = excluded.kind, due_ms = excluded.due_ms, {RESTART}"
     );
-    let rows = jobs.into_iter().map(row).collect();
-    tx.insert_rows("recording_jobs", &COLUMNS, rows, &suffix).await
+    let rows = jobs.into_iter().map(|job| row::encode(&job, [("tenant", tenant.into())])).collect();
+    tx.insert("recording_jobs", rows, &suffix).await
 }
 
 /// Extends a lease, and returns whether the job still has it.

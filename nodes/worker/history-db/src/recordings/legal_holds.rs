@@ -10,7 +10,11 @@ use api_types::v1::{
 };
 
 use super::{deletion::delete_if_unwanted, manifest_jobs, protection};
-use crate::{Database, Error, Transaction, columns, statement::with_key, value::system_time_ms};
+use crate::{
+    Database, Error, Transaction, columns,
+    statement::{recording_values, with_key},
+    value::system_time_ms,
+};
 
 /// The most holds that can be placed on one recording. Their reasons must fit into one column.
 const HOLDS_MAX: usize = 16;
@@ -186,11 +190,9 @@ pub(super) async fn store(
 ) -> Result<(), Error> {
     let reason = columns::text(&hold.reason);
     if tx.has_journal_tables() && *hold != LegalHold::default() {
-        let sql = "INSERT INTO recording_holds (tenant, recording_id, changed_ms, reason)
-            VALUES ($1, $2, $3, $4) ON CONFLICT (tenant, recording_id)
-            DO UPDATE SET changed_ms = excluded.changed_ms, reason = excluded.reason";
-        let others = [columns::duration(hold.changed_at_ms), reason.clone()];
-        tx.execute(sql, &with_key(tenant, recording, others)).await?;
+        let changed = ("changed_ms", columns::duration(hold.changed_at_ms));
+        let row = recording_values(tenant, recording, [changed, ("reason", reason.clone())]);
+        tx.upsert("recording_holds", &["tenant", "recording_id"], &[], vec![row]).await?;
     }
     let sql =
         "UPDATE stored_recordings SET legal_hold = $3 WHERE tenant = $1 AND recording_id = $2";

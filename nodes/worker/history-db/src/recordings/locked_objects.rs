@@ -1,7 +1,7 @@
 //! Keeps track of the objects that should be deleted, but that S3 Object Lock still protects.
 
-use super::{Job, JobKind, JobState, manifest_jobs};
-use crate::{Database, Error, columns, statement::with_key};
+use super::{Job, JobState, jobs::NewJob, manifest_jobs};
+use crate::{Database, Error, row};
 
 /// The fingerprint of a job that waits for the end of a lock.
 const LOCKED: &str = "locked";
@@ -31,12 +31,10 @@ impl Database {
         recording: u64,
         file: &str,
     ) -> Result<(), Error> {
-        let names = ["tenant", "recording_id", "file", "kind", "due_ms", "fingerprint"];
-        let kind = JobKind::DeleteFile.name().into();
-        let row =
-            with_key(tenant, recording, [file.into(), kind, columns::duration(0), LOCKED.into()]);
+        let job = NewJob::for_file(recording, file, 0);
+        let row = row::encode(&job, [("tenant", tenant.into()), ("fingerprint", LOCKED.into())]);
         let mut tx = self.begin_for(tenant).await?;
-        tx.insert_rows("recording_jobs", &names, vec![row], "ON CONFLICT DO NOTHING").await?;
+        tx.insert("recording_jobs", vec![row], "ON CONFLICT DO NOTHING").await?;
         tx.commit().await
     }
 

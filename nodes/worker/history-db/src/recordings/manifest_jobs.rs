@@ -8,11 +8,7 @@ use super::{
     JobKind,
     jobs::{self, JobKey, NewJob},
 };
-use crate::{
-    Database, Error, Transaction, Value,
-    columns::{self, parse_id},
-    statement::with_key,
-};
+use crate::{Database, Error, Transaction, Value, columns, statement::with_key};
 
 /// The most jobs that one step of a refresh queues. The next step waits until fewer remain.
 const BATCH_ROWS: usize = if cfg!(test) { 2 } else { 1_000 };
@@ -60,19 +56,25 @@ impl Database {
         );
         let files: Vec<String> = tx.fetch_all(&sql, &[tenant.into(), after.into()]).await?;
         let job = |id: &String| {
-            let kind = JobKind::RefreshManifest.name().into();
-            let others = [REFRESH.into(), kind, columns::duration(0), key_fingerprint.into()];
-            with_key(tenant, parse_id(id), others)
+            vec![
+                ("tenant", tenant.into()),
+                ("recording_id", id.as_str().into()),
+                ("file", REFRESH.into()),
+                ("kind", JobKind::RefreshManifest.name().into()),
+                ("due_ms", columns::duration(0)),
+                ("fingerprint", key_fingerprint.into()),
+            ]
         };
-        let names = ["tenant", "recording_id", "file", "kind", "due_ms", "fingerprint"];
-        tx.insert_rows("recording_jobs", &names, files.iter().map(job).collect(), "").await?;
+        tx.insert("recording_jobs", files.iter().map(job).collect(), "").await?;
 
         let last = files.get(BATCH_ROWS - 1).cloned();
         let has_more = last.is_some();
-        let sql = "INSERT INTO recording_manifest_refreshes (tenant, key_fingerprint, after_id)
-            VALUES ($1, $2, $3) ON CONFLICT (tenant)
-            DO UPDATE SET key_fingerprint = excluded.key_fingerprint, after_id = excluded.after_id";
-        tx.execute(sql, &[tenant.into(), key_fingerprint.into(), Value::from(last)]).await?;
+        let progress = vec![
+            ("tenant", tenant.into()),
+            ("key_fingerprint", key_fingerprint.into()),
+            ("after_id", last.into()),
+        ];
+        tx.upsert("recording_manifest_refreshes", &["tenant"], &[], vec![progress]).await?;
         tx.commit().await.map(|()| has_more)
     }
 

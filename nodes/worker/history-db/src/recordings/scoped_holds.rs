@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use api_types::v1::{RecordingLegalHold, ScopedLegalHold, journal_change::Kind as Change};
 
 use crate::{
-    Database, Error, Transaction, Value, columns,
+    Database, Error, Transaction, Value, columns, row,
     statement::{hex_id_list, with_key},
     value::{random_id, system_time_ms},
 };
@@ -49,11 +49,11 @@ const ANY_IN_FORCE: &str =
     "SELECT 1 FROM scoped_legal_holds WHERE tenant = $1 AND NOT is_released LIMIT 1";
 
 sql_row! {
-    impl ScopedLegalHold {
+    impl ScopedLegalHold: Encode {
         id: u64 as Hex = "hold_id",
-        reason: String as OrDefault,
-        customer: String as OrDefault,
-        agent: String as OrDefault,
+        reason: String as OrDefault<Text>,
+        customer: String as OrDefault<Name>,
+        agent: String as OrDefault<Name>,
         from_ms: u64 as OrDefault<Time> = "from_at",
         until_ms: u64 as OrDefault<Time> = "until_at",
         created_at_ms: u64 as Time = "created_at",
@@ -223,25 +223,17 @@ pub(crate) async fn insert_scoped_hold(
     tenant: &str,
     hold: &ScopedLegalHold,
 ) -> Result<bool, Error> {
-    let sql = "INSERT INTO scoped_legal_holds
-            (tenant, hold_id, reason, customer, agent, from_at, until_at, created_at, is_released)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, FALSE) ON CONFLICT DO NOTHING";
-    let values = [
-        columns::text(&hold.reason),
-        columns::name(&hold.customer),
-        columns::name(&hold.agent),
-        columns::optional_time(hold.from_ms),
-        columns::optional_time(hold.until_ms),
-        Value::Time(hold.created_at_ms),
-    ];
-    if tx.execute(sql, &with_key(tenant, hold.id, values)).await? == 0 {
+    let key = [("tenant", Value::from(tenant)), ("hold_id", columns::call_id(hold.id).into())];
+    let row = row::encode(hold, [("tenant", tenant.into()), ("is_released", false.into())]);
+    let suffix = "ON CONFLICT DO NOTHING RETURNING 1";
+    if tx.insert_returning::<i64>("scoped_legal_holds", vec![row], suffix).await?.is_empty() {
         return Ok(false);
     }
 
-    let row = |spelling: &String| with_key(tenant, hold.id, [columns::name(spelling)]);
-    let rows = hold.customer_spellings.iter().map(row).collect();
-    let names = ["tenant", "hold_id", "number_key"];
-    tx.insert_rows("scoped_legal_hold_numbers", &names, rows, "").await.map(|()| true)
+    let rows = hold.customer_spellings.iter().map(|spelling| {
+        key.iter().cloned().chain([("number_key", columns::name(spelling))]).collect()
+    });
+    tx.insert("scoped_legal_hold_numbers", rows.collect(), "").await.map(|()| true)
 }
 
 /// Removes everything about a hold except the fact that it has been released.

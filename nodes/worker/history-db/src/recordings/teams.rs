@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::v1::{Record, record::Kind};
 
+use super::ingest::participant_row;
 use crate::{
-    Dialect, Error, Transaction, Value,
+    Dialect, Error, Transaction,
     columns::{self, stored_name},
     contacts::agent_teams::AgentTeams,
     statement::with_key,
@@ -82,10 +83,8 @@ async fn insert(
     let mut rows = Vec::new();
     for RecordingStart { tenant, id, started_ms } in tx.fetch_each(sql, keys).await? {
         for team in by_recording.remove(&(tenant.clone(), id)).unwrap_or_default() {
-            let started_at = Value::Time(started_ms);
-            rows.push(with_key(&tenant, id, [started_at, "team".into(), team.into()]));
+            rows.push(participant_row(&tenant, id, started_ms, "team", team));
         }
     }
-    let names = ["tenant", "recording_id", "started_at", "kind", "name"];
-    tx.insert_rows("recording_participants", &names, rows, "ON CONFLICT DO NOTHING").await
+    tx.insert("recording_participants", rows, "ON CONFLICT DO NOTHING").await
 }

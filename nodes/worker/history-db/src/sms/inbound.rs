@@ -181,13 +181,16 @@ impl SmsTransaction<'_> {
             (i64::from(part.reference) * 256 + i64::from(part.total)).into(),
         ];
         let units: String = part.units.iter().map(|unit| format!("{unit:04x}")).collect();
-        let mut params = key.to_vec();
-        params.extend([i64::from(part.number).into(), columns::name(&message.to), units.into()]);
-        params.push(Value::Time(self.now_ms));
-        let sql = "INSERT INTO sms_inbound_parts
-                (tenant, provider, number, reference, part, local_number, units, received_at)
-            VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT DO NOTHING";
-        self.tx.execute(sql, &params).await?;
+        let mut row: NamedValues =
+            ["tenant", "provider", "number", "reference"].into_iter().zip(key.clone()).collect();
+        row.extend([
+            ("part", i64::from(part.number).into()),
+            ("local_number", columns::name(&message.to)),
+            ("units", units.into()),
+            ("received_at", Value::Time(self.now_ms)),
+        ]);
+        self.tx.insert("sms_inbound_parts", vec![row], "ON CONFLICT DO NOTHING").await?;
+
         let sql = format!("SELECT part FROM sms_inbound_parts WHERE {SAME_MESSAGE}");
         if self.tx.query(&sql, &key).await?.len() >= usize::from(part.total) {
             self.assemble(provider, &key).await?;

@@ -9,7 +9,7 @@ use api_types::{
 
 use super::{SmsScope, message_columns, optional_id};
 use crate::{
-    Database, Error, Transaction, Value, columns, do_not_call, value::random_id,
+    Database, Error, Transaction, Value, columns, do_not_call, row, value::random_id,
     webhook_outbox::short_hash,
 };
 
@@ -157,29 +157,27 @@ async fn insert(
     if tx.fetch_one::<i64>(sql, &[tenant.into()]).await? >= QUEUED_MAX {
         return Ok(Err(format!("{QUEUED_MAX} messages are waiting; see `cordctl sms providers`")));
     }
-    let sql = format!(
-        "INSERT INTO sms_messages (tenant, message_id, direction, state, number, local_number, text,
-            template, provider, segments, sent_by, call_id, request_key, created_at, updated_at,
-            due_at, expires_at)
-         VALUES ($1, $2, 'outbound', 'queued', $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $12, $12,
-            $13)
-         RETURNING {selected}"
-    );
-    let params = [
-        tenant.into(),
-        columns::call_id(message.id).into(),
-        columns::name(&message.number),
-        columns::name(&message.local_number),
-        columns::text(&message.text),
-        columns::name(&message.template),
-        columns::name(&message.provider),
-        i64::from(message.segments).into(),
-        columns::name(&message.sent_by),
-        optional_id(message.call_id),
-        key.into(),
-        Value::Time(now_ms),
-        Value::Time(now_ms.saturating_add(LIFETIME_MS)),
+
+    let values = vec![
+        ("tenant", tenant.into()),
+        ("message_id", columns::call_id(message.id).into()),
+        ("direction", "outbound".into()),
+        ("state", "queued".into()),
+        ("number", columns::name(&message.number)),
+        ("local_number", columns::name(&message.local_number)),
+        ("text", columns::text(&message.text)),
+        ("template", columns::name(&message.template)),
+        ("provider", columns::name(&message.provider)),
+        ("segments", i64::from(message.segments).into()),
+        ("sent_by", columns::name(&message.sent_by)),
+        ("call_id", optional_id(message.call_id)),
+        ("request_key", key.into()),
+        ("created_at", Value::Time(now_ms)),
+        ("updated_at", Value::Time(now_ms)),
+        ("due_at", Value::Time(now_ms)),
+        ("expires_at", Value::Time(now_ms.saturating_add(LIFETIME_MS))),
     ];
     tx.count(tenant, journal_total::Kind::QueuedSms, "", 1);
-    tx.fetch_one(&sql, &params).await.map(Ok)
+    let suffix = format!("RETURNING {selected}");
+    row::only(tx.insert_returning("sms_messages", vec![values], &suffix).await?).map(Ok)
 }

@@ -85,10 +85,13 @@ pub(crate) async fn replay_submissions(
         // `|| ''` keeps the planner from preferring the index of states.
         let sql = GIVE_UP.replace("state IN", "state || '' IN") + " AND request_key = $3";
         tx.execute(&sql, &params).await?;
-        rows.push(vec![tenant.into(), key, Value::Time(at_ms)]);
+        rows.push(vec![
+            ("tenant", tenant.into()),
+            ("request_key", key),
+            ("submitted_at", Value::Time(at_ms)),
+        ]);
     }
-    let names = ["tenant", "request_key", "submitted_at"];
-    tx.insert_rows("submitted_sms", &names, rows, "ON CONFLICT DO NOTHING").await
+    tx.insert("submitted_sms", rows, "ON CONFLICT DO NOTHING").await
 }
 
 /// Gives up on the unsent message of a campaign attempt.

@@ -262,12 +262,16 @@ impl SmsTransaction<'_> {
         position: i64,
         ids: &[String],
     ) -> Result<(), Error> {
-        let row = |(id, segment): (&String, i64)| -> Vec<Value> {
-            let provider = session.provider.as_str().into();
-            vec![position.into(), segment.into(), self.tenant(), provider, normalise_id(id).into()]
+        let row = |(id, segment): (&String, i64)| {
+            vec![
+                ("position", position.into()),
+                ("segment", segment.into()),
+                ("tenant", self.tenant()),
+                ("provider", session.provider.as_str().into()),
+                ("provider_id", normalise_id(id).into()),
+            ]
         };
         let rows = ids.iter().filter(|id| !id.is_empty()).zip(1_i64..).map(row).collect();
-        let names = ["position", "segment", "tenant", "provider", "provider_id"];
-        self.tx.insert_rows("sms_segments", &names, rows, "").await
+        self.tx.insert("sms_segments", rows, "").await
     }
 }

@@ -99,11 +99,15 @@ async fn insert_text(
     tx.insert("stored_transcript_segments", segments.collect(), "").await?;
 
     let category = |name: &String| {
-        vec![id.into(), tenant.into(), Value::Time(started_ms), columns::name(name)]
+        vec![
+            ("transcript_id", id.into()),
+            ("tenant", tenant.into()),
+            ("started_at", Value::Time(started_ms)),
+            ("category", columns::name(name)),
+        ]
     };
-    let names = ["transcript_id", "tenant", "started_at", "category"];
     let categories = transcript.categories.iter().map(category).collect();
-    tx.insert_rows("stored_transcript_categories", &names, categories, "").await
+    tx.insert("stored_transcript_categories", categories, "").await
 }
 
 /// Returns the webhook's payload. It has no text, because receivers have no access rules.

@@ -89,21 +89,21 @@ async fn queue(
     let replaced = tx.fetch_all(WITH_ID, &params[..2]).await?;
     delete(tx, &replaced).await?;
 
-    let sql = "INSERT INTO stored_transcripts (source, state, tenant, voicemail_id, started_at,
-            duration_ms, call_id, language, caller, queue, agent)
-        VALUES ('voicemail', 'pending', $1, $2, $3, $4, $5, $6, $7, $8, $9) RETURNING transcript_id";
-    let values = [
-        tenant.into(),
-        id.into(),
-        Value::Time(left_ms),
-        columns::duration(voicemail.length_ms),
-        columns::call_id(voicemail.call).into(),
-        name(&voicemail.language),
-        name(&voicemail.caller),
-        name(&voicemail.queue),
-        name(&voicemail.agent),
+    let row = vec![
+        ("source", "voicemail".into()),
+        ("state", "pending".into()),
+        ("tenant", tenant.into()),
+        ("voicemail_id", id.into()),
+        ("started_at", Value::Time(left_ms)),
+        ("duration_ms", columns::duration(voicemail.length_ms)),
+        ("call_id", columns::call_id(voicemail.call).into()),
+        ("language", name(&voicemail.language)),
+        ("caller", name(&voicemail.caller)),
+        ("queue", name(&voicemail.queue)),
+        ("agent", name(&voicemail.agent)),
     ];
-    let ids = tx.fetch_all(sql, &values).await?;
+    let ids =
+        tx.insert_returning("stored_transcripts", vec![row], "RETURNING transcript_id").await?;
     queue_jobs(tx, &ids, left_ms).await
 }
 

@@ -14,9 +14,6 @@ use crate::{
     statement::id_list,
 };
 
-const COLUMNS: [&str; 7] =
-    ["tenant", "rule", "period_end_ms", "agent", "contact_id", "random_rank", "is_assigned"];
-
 /// The condition on the rows of one rule, period and agent.
 const OF_AGENT: &str = "tenant = $1 AND rule = $2 AND period_end_ms = $3 AND agent = $4";
 
@@ -73,8 +70,15 @@ impl Sampler<'_> {
             sample.sort_unstable();
             let losers = sample.split_off(sample.len().min(self.rule.calls_per_agent as usize));
             for winner in sample.iter().filter(|winner| winner.is_new) {
-                let values = vec![winner.contact_id.into(), winner.rank.into(), false.into()];
-                rows.push([key(&group), values].concat());
+                rows.push(vec![
+                    ("tenant", self.tenant.into()),
+                    ("rule", self.rule.name.as_str().into()),
+                    ("period_end_ms", group.0.into()),
+                    ("agent", group.1.as_str().into()),
+                    ("contact_id", winner.contact_id.into()),
+                    ("random_rank", winner.rank.into()),
+                    ("is_assigned", false.into()),
+                ]);
             }
             let replaced = losers.iter().filter(|loser| loser.is_waiting && !loser.is_new);
             let replaced: Vec<i64> = replaced.map(|loser| loser.contact_id).collect();
@@ -85,7 +89,7 @@ impl Sampler<'_> {
                 tx.execute(&sql, &key(&group)).await?;
             }
         }
-        tx.insert_rows("sampled_calls", &COLUMNS, rows, "").await
+        tx.insert("sampled_calls", rows, "").await
     }
 
     /// Assigns some of the selected calls whose period has ended. Returns true if more remain.
