@@ -15,6 +15,8 @@ const SEPARATORS_MAX: usize = 100_000;
 const DEPTH_MAX: usize = 8;
 /// Maximum number of characters of a title or a value that a message quotes.
 const QUOTED_CHARS_MAX: usize = 60;
+/// The properties that name an event or a calendar, and whose text the user therefore sees.
+const TITLES: [&str; 3] = ["SUMMARY", "NAME", "X-WR-CALNAME"];
 
 /// A content line, such as `DTSTART;TZID=Europe/Berlin:20261224T120000`.
 pub(super) struct Property<'a> {
@@ -24,6 +26,8 @@ pub(super) struct Property<'a> {
     pub(super) zone: Option<Box<str>>,
     /// The `RANGE` parameter, without quotes.
     pub(super) range: Option<Box<str>>,
+    /// True if the value has the encoding of vCalendar 1.0, which RFC 5545 does not allow.
+    is_quoted_printable: bool,
     pub(super) value: &'a str,
 }
 
@@ -40,7 +44,7 @@ impl<'a> Property<'a> {
         // The crate would drop a final `=` as a soft line break of quoted-printable text.
         let trimmed = text.trim_end_matches('=');
         let (parsed, _) = IcalLine::take(trimmed.as_bytes()).ok()?;
-        let parameter = |name: &str| {
+        let parameter = |name: &str| -> Option<Box<str>> {
             let found = parsed.params.iter().find(|it| it.name.get().eq_ignore_ascii_case(name))?;
             // The crate splits at commas, which some programs leave unquoted in a zone's name.
             let items: Vec<&str> = found.values.iter().map(|item| item.get()).collect();
@@ -48,10 +52,19 @@ impl<'a> Property<'a> {
         };
         let zone = parameter("TZID");
         let range = parameter("RANGE");
+        let is_quoted_printable =
+            parameter("ENCODING").is_some_and(|it| it.eq_ignore_ascii_case("QUOTED-PRINTABLE"));
 
         // The value is the end of the line, so it can be borrowed from the file.
-        let value = text.get(trimmed.len().checked_sub(parsed.raw_value().len())?..)?.trim();
-        Some(Self { line, name: parsed.name.0, zone, range, value })
+        let value_start = trimmed.len().checked_sub(parsed.raw_value().len())?;
+        let (head, value) = text.split_at_checked(value_start)?;
+        // After an unclosed quote, the crate guesses which colon starts the value.
+        if head.matches('"').count() % 2 == 1 {
+            return None;
+        }
+
+        let name = parsed.name.0;
+        Some(Self { line, name, zone, range, is_quoted_printable, value: value.trim() })
     }
 
     fn is_named(&self, name: &str) -> bool {
@@ -133,7 +146,8 @@ pub(super) fn unfold(bytes: &[u8]) -> Vec<u8> {
     unfolded
 }
 
-/// Parses unfolded text. Returns the `VCALENDAR` components and warnings about ignored lines.
+/// Parses unfolded text. Returns the `VCALENDAR` components and warnings about lines that are
+/// ignored or not decoded.
 pub(super) fn parse(text: &str) -> Result<(Vec<Component<'_>>, Vec<String>), String> {
     let lines = || (1..).zip(text.lines()).filter(|(_, text)| !text.is_empty());
     if lines().nth(PROPERTIES_MAX).is_some() {
@@ -144,6 +158,7 @@ pub(super) fn parse(text: &str) -> Result<(Vec<Component<'_>>, Vec<String>), Str
 
     let mut calendars = Vec::new();
     let mut ignored = Vec::new();
+    let mut undecoded = Vec::new();
     let mut open: Vec<Component<'_>> = Vec::new();
     for (line, text) in lines() {
         if text.matches([';', ',']).nth(SEPARATORS_MAX).is_some() {
@@ -170,6 +185,9 @@ pub(super) fn parse(text: &str) -> Result<(Vec<Component<'_>>, Vec<String>), Str
             };
             open.last_mut().map_or(&mut calendars, |parent| &mut parent.children).push(ended);
         } else if let Some(component) = open.last_mut() {
+            if property.is_quoted_printable && TITLES.iter().any(|name| property.is_named(name)) {
+                undecoded.push(line);
+            }
             component.properties.push(property);
         } else {
             ignored.push(line);
@@ -182,10 +200,17 @@ pub(super) fn parse(text: &str) -> Result<(Vec<Component<'_>>, Vec<String>), Str
             shorten(name)
         ));
     }
-    let warning = (!ignored.is_empty()).then(|| {
-        format!("ignored lines that are not valid iCalendar: {}", list_examples(&ignored))
-    });
-    Ok((calendars, warning.into_iter().collect()))
+
+    let mut warnings = Vec::new();
+    for (problem, lines) in [
+        ("ignored lines that are not valid iCalendar", ignored),
+        ("quoted-printable titles are not decoded, and may look wrong; see these lines", undecoded),
+    ] {
+        if !lines.is_empty() {
+            warnings.push(format!("{problem}: {}", list_examples(&lines)));
+        }
+    }
+    Ok((calendars, warnings))
 }
 
 fn shorten(text: &str) -> String {

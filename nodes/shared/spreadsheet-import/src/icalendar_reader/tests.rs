@@ -338,6 +338,27 @@ fn observances_stay_open_and_holidays_are_named() {
 }
 
 #[test]
+fn line_with_an_unclosed_quote_is_ignored_with_a_warning() {
+    check(&[
+        ("DTSTART:20261225|DTEND;X-NOTE=\"open:20261228", "2026-12-25", "not valid iCalendar: 5"),
+        ("DTSTART:20261225|DTEND;X-NOTE=\"a:b\":20261227", "2026-12-25..2026-12-26", ""),
+        ("DTSTART:20261225|SUMMARY:12\" of snow", "2026-12-25", ""),
+    ]);
+}
+
+#[test]
+fn quoted_printable_title_is_reported() {
+    check(&[
+        (
+            "DTSTART:20261225|SUMMARY;ENCODING=quoted-printable:No=C3=ABl",
+            "2026-12-25",
+            "not decoded, and may look wrong; see these lines: 5",
+        ),
+        ("DTSTART:20261225|LOCATION;ENCODING=QUOTED-PRINTABLE:K=C3=B6ln", "2026-12-25", ""),
+    ]);
+}
+
+#[test]
 fn value_that_ends_with_an_equals_sign_is_read_whole() {
     let text = calendar("DTSTART:20261225|SUMMARY;ENCODING=QUOTED-PRINTABLE:Christmas=");
     let summary = import(text.as_bytes()).expect("the calendar is valid").summary;
