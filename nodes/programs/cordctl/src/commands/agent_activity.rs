@@ -97,3 +97,16 @@ impl TableRow for AgentActivity {
 fn break_ms(activity: &AgentActivity) -> Option<u64> {
     (activity.kind == "session").then_some(activity.break_ms)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_login_session_has_break_time() {
+        let activity =
+            |kind: &str| AgentActivity { kind: kind.to_owned(), ..AgentActivity::default() };
+        assert_eq!(break_ms(&activity("session")), Some(0));
+        assert_eq!(break_ms(&activity("break")), None);
+    }
+}
