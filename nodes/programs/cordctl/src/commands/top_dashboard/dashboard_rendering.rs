@@ -12,7 +12,7 @@ use ratatui::{
 use super::{ClusterStatusSnapshot, DashboardState};
 use crate::{
     output_rendering::{StateSeverity, format_duration, format_percent, or_dash},
-    terminal_text::sanitize,
+    terminal_text::{sanitize, sanitize_lines},
 };
 
 const HEADER_LINES: u16 = 3;
@@ -31,7 +31,7 @@ pub(super) fn draw(
     frame.render_widget(Line::styled(keys.unwrap_or_default(), Modifier::DIM), foot);
     let Some(snapshot) = &dashboard.snapshot else {
         let text = dashboard.error.as_deref().unwrap_or("connecting to the cluster ...");
-        frame.render_widget(Paragraph::new(clean_text(text)), area);
+        frame.render_widget(Paragraph::new(sanitize_lines(text)), area);
         return;
     };
     let [nodes, shards, gateways] = fitted_heights(snapshot, area.height).map(Constraint::Length);
@@ -271,10 +271,6 @@ fn style_for(severity: StateSeverity) -> Style {
         StateSeverity::Busy => Style::new().fg(Color::Yellow),
         StateSeverity::Bad => Style::new().fg(Color::Red),
     }
-}
-
-fn clean_text(text: &str) -> String {
-    crate::terminal_text::sanitize_lines(text)
 }
 
 #[cfg(test)]
