@@ -92,6 +92,18 @@ impl CallStore {
         restored
     }
 
+    pub(crate) fn get_mut(&mut self, key: CallKey) -> Option<&mut Call> {
+        self.rows.get_mut(key)
+    }
+
+    pub(crate) fn begin_freeze(&mut self) {
+        self.rows.begin_freeze();
+    }
+
+    pub(crate) fn read_frozen(&mut self, max: usize, write: impl FnMut(u32, &Call)) -> bool {
+        self.rows.read_frozen(max, write)
+    }
+
     pub(crate) fn insert(&mut self, call: Call) -> CallKey {
         debug_assert!(self.find(call.id).is_none(), "call IDs must be unique");
         let key = self.rows.insert(call);

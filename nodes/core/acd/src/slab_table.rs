@@ -21,25 +21,6 @@ impl SlabKey for GatewayKey {
 /// Inserting and removing rows stay private, so that the store can keep its indexes up to date.
 macro_rules! row_access {
     ($owner:ty, $key:ty, $row:ty) => {
-        #[allow(dead_code, reason = "not every table needs every method")]
-        impl $owner {
-            pub(crate) fn get_mut(&mut self, key: $key) -> Option<&mut $row> {
-                self.rows.get_mut(key)
-            }
-
-            pub(crate) fn begin_freeze(&mut self) {
-                self.rows.begin_freeze();
-            }
-
-            pub(crate) fn read_frozen(&mut self, max: usize, f: impl FnMut(u32, &$row)) -> bool {
-                self.rows.read_frozen(max, f)
-            }
-
-            pub(crate) fn abort_freeze(&mut self) {
-                self.rows.abort_freeze();
-            }
-        }
-
         impl std::ops::Deref for $owner {
             type Target = $crate::slab_table::SlabTable<$key, $row>;
 

@@ -51,9 +51,8 @@ impl Tenant {
     }
 
     /// Starts a snapshot of the current state that `save_slice` writes in small batches, so that
-    /// Raft log entries can be applied in between. It aborts any snapshot in progress.
+    /// Raft log entries can be applied in between. It replaces any snapshot in progress.
     pub fn begin_save(&mut self) {
-        self.abort_save();
         self.cx.router.freeze_agents();
         self.cx.calls.begin_freeze();
         let bytes = SavedTenant::from(&*self).encode_to_vec();
@@ -105,14 +104,6 @@ impl Tenant {
             return None;
         }
         self.snapshot_progress.take().map(|progress| progress.bytes)
-    }
-
-    /// Aborts the incremental snapshot, if one is in progress.
-    pub fn abort_save(&mut self) {
-        if self.snapshot_progress.take().is_some() {
-            self.cx.router.unfreeze_agents();
-            self.cx.calls.abort_freeze();
-        }
     }
 
     /// Restores a tenant from a snapshot.

@@ -151,11 +151,6 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
         self.agents.rows.read_frozen(max, write)
     }
 
-    /// Discards that snapshot.
-    pub fn unfreeze_agents(&mut self) {
-        self.agents.rows.abort_freeze();
-    }
-
     /// Restores a router from a snapshot.
     ///
     /// Afterwards, the client calls [`Router::restore_agent_config`] for each agent, enqueues its

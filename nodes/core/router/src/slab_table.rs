@@ -164,12 +164,6 @@ impl<K: SlabKey, T: Clone> SlabTable<K, T> {
         more
     }
 
-    /// Discards the copy-on-write snapshot that [`SlabTable::begin_freeze`] started, if there is
-    /// one.
-    pub fn abort_freeze(&mut self) {
-        self.freeze = None;
-    }
-
     /// Copies a slot's row if a snapshot in progress has not read it yet. It must be called before
     /// the slot is modified.
     #[inline]

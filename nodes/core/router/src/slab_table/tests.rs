@@ -66,7 +66,7 @@ fn batch_respects_its_slot_limit() {
 }
 
 #[test]
-fn freeze_ends_when_read_aborted_or_replaced() {
+fn freeze_ends_when_read_or_replaced() {
     let mut table = table_of(&["a", "b"]);
     assert!(
         !table.read_frozen(9, |_, _| unreachable!("a table that is not frozen yields no rows"))
@@ -74,8 +74,6 @@ fn freeze_ends_when_read_aborted_or_replaced() {
     table.begin_freeze();
     assert_eq!(read_remaining(&mut table).len(), 2);
     assert!(table.freeze.is_none());
-    table.begin_freeze();
-    table.abort_freeze();
     assert_eq!(read_remaining(&mut table), []);
     table.begin_freeze();
     assert!(table.read_frozen(1, |_, _| {}));
@@ -122,15 +120,14 @@ fn freeze_is_consistent_under_random_writes() {
             let expected = current_rows(&table);
             table.begin_freeze();
             let mut frozen = Vec::new();
-            let aborts = rng.u8(..10) == 0;
+            let is_abandoned = rng.u8(..10) == 0;
             loop {
                 for _ in 0..rng.usize(..12) {
                     mutate_both(&mut rng, &mut table, &mut reference);
                 }
                 let more = table
                     .read_frozen(rng.usize(1..8), |slot, row| frozen.push((slot, row.clone())));
-                if aborts {
-                    table.abort_freeze();
+                if is_abandoned {
                     assert!(frozen.iter().eq(&expected[..frozen.len()]), "seed {seed}");
                     break;
                 }
@@ -140,12 +137,12 @@ fn freeze_is_consistent_under_random_writes() {
                     break;
                 }
             }
-            assert!(table.freeze.is_none());
+            assert!(is_abandoned || table.freeze.is_none());
             assert_eq!(current_rows(&table), current_rows(&reference), "seed {seed}");
             let slots = table.rows.len() as u32;
             let restored =
                 TestSlabTable::from_rows(frozen, slots).expect("the slots are in ascending order");
-            assert!(aborts || current_rows(&restored) == expected, "seed {seed}");
+            assert!(is_abandoned || current_rows(&restored) == expected, "seed {seed}");
         }
     }
     assert!(
