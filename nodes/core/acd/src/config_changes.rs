@@ -296,9 +296,8 @@ fn calendars_of<'a>(
     cx: &'a Context,
     schedule: &'a config_document::Schedule,
 ) -> impl Iterator<Item = &'a [config_document::DateHours]> {
-    let documents =
-        schedule.calendars.iter().filter_map(|name| cx.documents.get(&key_of("Calendar", name)?));
-    documents.filter_map(|document| match &**document {
+    let documents = schedule.calendars.iter().filter_map(|name| cx.document("Calendar", name));
+    documents.filter_map(|document| match document {
         Document::Calendar(shared) => Some(shared.dates.as_slice()),
         _ => None,
     })
@@ -311,8 +310,7 @@ fn update_centre(cx: &mut Context<Parts>, change: &ConfigChange) {
     let mut centre = cx.documents_of("Centre").find_map(config_document::centre).cloned();
     let centre = centre.get_or_insert_default();
     core_types::fill_defaults(centre);
-    let zone = key_of("Zone", &centre.zone).and_then(|key| cx.documents.get(&key));
-    let zone = zone.and_then(|document| config_document::zone(document)).cloned();
+    let zone = cx.document("Zone", &centre.zone).and_then(config_document::zone).cloned();
     if zone != cx.zone {
         cx.zone = zone;
         if cx.statistics.interval_ends() > 0 {

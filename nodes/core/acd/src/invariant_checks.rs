@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use router::{ItemState, WorkItem};
 
 use crate::call_store::CallState;
-use crate::config_document::key_of;
 use crate::context::Context;
 use crate::invariants::ensure;
 use crate::parts::Parts;
@@ -44,8 +43,7 @@ fn check_names(cx: &Context<Parts>) -> Result<(), String> {
     cx.gateways.check_indexes()?;
     cx.parts.voicemail.check_indexes(cx.limits.emails_in_flight_max)?;
     for (_, queue) in cx.router.queues().iter() {
-        let key = key_of("Queue", queue.name());
-        let is_configured = key.is_some_and(|key| cx.documents.contains_key(&key));
+        let is_configured = cx.document("Queue", queue.name()).is_some();
         ensure!(
             queue.removed != is_configured,
             "queue {}: its state does not match its configuration document",

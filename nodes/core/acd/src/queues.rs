@@ -21,7 +21,7 @@ pub(crate) use call_offers::{
     ring_failed,
 };
 pub(crate) use call_queueing::{
-    change_call, clear_preferred_agent, enter_queue, new_queue_entry, open_tiers,
+    REDIRECTS_MAX, change_call, clear_preferred_agent, enter_queue, new_queue_entry, open_tiers,
     priority_and_boost, pull_call, rejects_new_call, transfer_to_queue,
 };
 pub(crate) use callbacks::{

@@ -5,7 +5,7 @@ use cluster_version::Feature;
 use router::AssignmentStage;
 
 use super::AgentHooks;
-use crate::commands::{CommandRejection, RejectionCode};
+use crate::commands::{CommandRejection, invalid};
 use crate::context::Context;
 use crate::router_state::{Agent, Queue, RecentCall, VoiceAgent};
 use crate::slab_table::{AgentKey, CallKey};
@@ -93,6 +93,5 @@ pub(crate) fn check_reason(
     if reason.is_empty() || allowed.is_empty() || allowed.iter().any(|allowed| allowed == reason) {
         return Ok(());
     }
-    let detail = format!("there is no such {label} (allowed: {})", allowed.join(", "));
-    Err(CommandRejection::new(RejectionCode::Invalid, detail))
+    invalid(&format!("there is no such {label} (allowed: {})", allowed.join(", ")))
 }

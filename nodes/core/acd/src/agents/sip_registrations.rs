@@ -7,7 +7,7 @@ use router::NextPresence;
 use super::{AgentHooks, set_contacts_timer, stop_taking_calls};
 use crate::Name;
 use crate::call_store::CallLeg;
-use crate::commands::{CommandAccepted, CommandRejection, CommandReply, RejectionCode, invalid};
+use crate::commands::{CommandAccepted, CommandReply, invalid, limit_reached};
 use crate::context::Context;
 use crate::router_state::{SipContact, VOICE};
 use crate::slab_table::AgentKey;
@@ -48,10 +48,9 @@ pub(crate) fn register_contact(
     let known =
         agent.contacts.iter().any(|contact| is_known(&contact.uri) && contact.reg_id == reg_id);
     if expires_seconds > 0 && !known && agent.contacts.len() >= cx.limits.contacts_per_agent_max {
-        return Err(CommandRejection::new(
-            RejectionCode::LimitReached,
+        return limit_reached(
             "the agent has too many registered SIP contacts; unregister a phone first",
-        ));
+        );
     }
 
     // The new contact replaces the same phone's old one, and goes first because it is the newest.

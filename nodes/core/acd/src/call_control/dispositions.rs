@@ -7,8 +7,7 @@ use crate::agents::RECENT_CALLS_MAX;
 use crate::agents::{self, check_reason};
 use crate::call_store::{AgentNote, CallStore};
 use crate::commands::{
-    CommandAccepted, CommandRejection, CommandReply, RejectionCode, invalid, limit_reached,
-    wrong_state,
+    CommandAccepted, CommandRejection, CommandReply, invalid, limit_reached, wrong_state,
 };
 use crate::context::Context;
 use crate::parts::Parts;
@@ -49,7 +48,7 @@ pub(crate) fn set_disposition(cx: &mut Context<Parts>, request: SetDisposition) 
     }
     if !agents::disposition_calls(cx, &cx.router[key]).contains(&call_id) {
         let detail = format!("the call is not one of the agent's last {RECENT_CALLS_MAX} calls");
-        return Err(CommandRejection::new(RejectionCode::WrongState, detail));
+        return wrong_state(&detail);
     }
     write_disposition(cx, key, call_id, disposition, note);
     Ok(CommandAccepted)

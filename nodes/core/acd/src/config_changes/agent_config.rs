@@ -56,10 +56,9 @@ pub(super) fn routing_config(
 }
 
 fn forwarding_rules_of(cx: &Context, agent: &str) -> Vec<ForwardingRule> {
-    let documents_of_agent = cx.agent_directory.forwarding_documents(agent).filter_map(|name| {
-        let document = cx.documents.get(&key_of("Forwarding", name)?)?;
-        config_document::forwarding(document)
-    });
+    let names = cx.agent_directory.forwarding_documents(agent);
+    let documents_of_agent =
+        names.filter_map(|name| config_document::forwarding(cx.document("Forwarding", name)?));
     let rules =
         documents_of_agent.flat_map(|forwarding| &forwarding.rules).map(|rule| ForwardingRule {
             when: rule.when(),

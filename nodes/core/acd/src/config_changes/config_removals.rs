@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use super::ConfigChange;
 use super::live_call_updates::names_of_kind;
 use crate::call_store::{CallState, ReleaseReason};
-use crate::config_document::key_of;
 use crate::context::Context;
 use crate::parts::{self, Parts};
 use crate::slab_table::{AgentKey, QueueKey};
@@ -62,9 +61,7 @@ pub(super) fn remove_queues(cx: &mut Context<Parts>, change: &ConfigChange) {
             .collect(),
     };
     for key in keys {
-        let has_document = key_of("Queue", cx.router[key].name())
-            .is_some_and(|key| cx.documents.contains_key(&key));
-        if !has_document {
+        if cx.document("Queue", cx.router[key].name()).is_none() {
             remove_queue(cx, key);
         }
     }

@@ -10,10 +10,7 @@ use crate::call_store::{
     CallState, CallStore, ConnectedParty, ReleaseReason, RingingLeg, miss_reason,
 };
 use crate::calls::{self, CallHooks};
-use crate::commands::{
-    CommandAccepted, CommandRejection, CommandReply, DiversionInfo, EndCause, RejectionCode,
-    wrong_state,
-};
+use crate::commands::{CommandAccepted, CommandReply, DiversionInfo, EndCause, stale, wrong_state};
 use crate::config_document::Target;
 use crate::context::Context;
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
@@ -234,10 +231,9 @@ pub(crate) fn handle_routing_response(
         return wrong_state("no external routing request is pending for this call");
     };
     if request_id != requested {
-        return Err(CommandRejection::new(
-            RejectionCode::Stale,
+        return stale(
             "the response was ignored because it does not match the request that is pending for this call",
-        ));
+        );
     }
 
     let mut proposed = agents.iter().filter_map(|name| cx.agent_key(name).ok());

@@ -22,7 +22,7 @@ use crate::{CallId, Timestamp, caller_details, statistics, waiting_calls};
 
 /// The maximum number of times that a new call can be redirected from one queue to another on
 /// arrival. The limit prevents routing loops.
-const REDIRECTS_MAX: usize = 8;
+pub(crate) const REDIRECTS_MAX: usize = 8;
 
 /// Sends a call to a queue. The queue's `join` rules run first and may redirect or reject the call.
 pub(crate) fn enter_queue(cx: &mut Context<impl CallHooks>, key: CallKey, queue: QueueKey) {

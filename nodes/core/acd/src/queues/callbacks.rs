@@ -11,9 +11,7 @@ use crate::call_store::{
     SegmentResult,
 };
 use crate::calls::{self, CallHooks};
-use crate::commands::{
-    CommandAccepted, CommandRejection, CommandReply, RejectionCode, invalid, wrong_state,
-};
+use crate::commands::{CommandAccepted, CommandReply, invalid, wrong_state};
 use crate::context::Context;
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
 use crate::state_machine_output::CallOutcome;
@@ -55,7 +53,7 @@ pub(crate) fn begin_callback(
         return wrong_state("callbacks are not enabled for this queue");
     };
     if let Some(refusal) = callback_refusal(cx, key, number) {
-        return Err(CommandRejection::new(RejectionCode::Invalid, refusal));
+        return invalid(refusal);
     }
 
     let expires = cx.now.saturating_add(policy.expiry_ms);

@@ -8,13 +8,11 @@ use super::TenantView;
 use crate::Timestamp;
 use crate::business_hours::{OpeningHours, OpeningHoursSource};
 use crate::config_document::{self, Action, Condition, Number, Target};
+use crate::queues::REDIRECTS_MAX;
 use crate::router_state::Queue;
 
 /// The maximum number of DIDs whose routes are listed for one schedule.
 const ROUTES_MAX: usize = 1_000;
-/// The maximum number of times that the schedule report follows a closed queue's redirect to
-/// another queue.
-const REDIRECTS_MAX: usize = 8;
 
 impl TenantView<'_> {
     /// Returns all schedules in name order or, if `name` is set, that schedule together with its
