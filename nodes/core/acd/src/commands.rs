@@ -1,7 +1,8 @@
 //! Defines the commands of `shard.proto` as log entries, their validation and their replies.
 
+pub(crate) use core_types::v1::DiversionInfo;
 pub use core_types::v1::{
-    CallControl, CommandId, DiversionInfo, EndCause, LegMediaQuality, RejectionCode, RtpStatistics,
+    CallControl, CommandId, EndCause, LegMediaQuality, RejectionCode, RtpStatistics,
     command::Kind as Command,
 };
 

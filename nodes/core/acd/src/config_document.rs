@@ -1,15 +1,17 @@
 //! Re-exports the types of configuration documents (YAML resources such as `Queue` and `Agent`),
 //! and orders and normalises documents before they take effect.
 
-pub(crate) use core_types::v1::MovableHoliday;
+pub(crate) use core_types::v1::{
+    AnswerMode, ClosingPolicy, MovableHoliday, Presentation, ProgressiveMode, RonaPolicy, Srtp,
+    StarCode, StarCodeAction,
+};
 
 pub use core_types::v1::{
-    Agent, AgentStateSet, Announcement, AnnouncementKind, AnswerMode, Callback, Caller, Centre,
-    ClosingPolicy, Condition, DateHours, ExternalRouterSettings, ForwardRule, ForwardTarget,
-    ForwardWhen, Forwarding, HangUp, Hours, IdleSince, JoinRule, KeyAction, Membership, Number,
-    OverflowStep, Presentation, ProgressiveMode, ProgressiveStep, Queue, RequiredSkill, RonaPolicy,
-    Schedule, Season, Skill, SkillLevel, Srtp, StarCode, StarCodeAction, StartState, Sticky,
-    Strategy, Tier, TimedRoute, Trunk, Window, Zone, ZoneChange, action::Kind as Action,
+    Agent, AgentStateSet, Announcement, AnnouncementKind, Callback, Caller, Centre, Condition,
+    DateHours, ExternalRouterSettings, ForwardRule, ForwardTarget, ForwardWhen, Forwarding, HangUp,
+    Hours, IdleSince, JoinRule, KeyAction, Membership, Number, OverflowStep, ProgressiveStep,
+    Queue, RequiredSkill, Schedule, Season, Skill, SkillLevel, StartState, Sticky, Strategy, Tier,
+    TimedRoute, Trunk, Window, Zone, ZoneChange, action::Kind as Action,
     document::Kind as Document, target::Kind as Target,
 };
 

@@ -79,7 +79,6 @@ mod invariants;
 mod ivr;
 mod leg_orders;
 mod legacy_json_config;
-
 mod monitoring;
 mod parts;
 mod phone_numbers;
@@ -104,24 +103,22 @@ pub use business_hours::holidays_around;
 pub use campaigns::DIAL_ORDER_VALID_MS_MAX;
 pub use cluster_version::{BASE_VERSION, LATEST_VERSION};
 pub use commands::{
-    CallControl, Command, CommandAccepted, CommandEntry, CommandId, CommandRejection,
-    DiversionInfo, EndCause, LegMediaQuality, RejectionCode, RtpStatistics, configuration,
+    CallControl, Command, CommandAccepted, CommandEntry, CommandId, CommandRejection, EndCause,
+    LegMediaQuality, RejectionCode, RtpStatistics, configuration,
 };
 pub use config_document::{
-    Action, Agent, AgentStateSet, Announcement, AnnouncementKind, AnswerMode, Callback, Caller,
-    Centre, ClosingPolicy, Condition, DateHours, Document, ExternalRouterSettings, ForwardRule,
-    ForwardTarget, ForwardWhen, Forwarding, HangUp, Hours, IdleSince, JoinRule, KeyAction,
-    Membership, Number, OverflowStep, Presentation, ProgressiveMode, ProgressiveStep, Queue,
-    RequiredSkill, RonaPolicy, Schedule, Season, Skill, SkillLevel, Srtp, StarCode, StarCodeAction,
+    Action, Agent, AgentStateSet, Announcement, AnnouncementKind, Callback, Caller, Centre,
+    Condition, DateHours, Document, ExternalRouterSettings, ForwardRule, ForwardTarget,
+    ForwardWhen, Forwarding, HangUp, Hours, IdleSince, JoinRule, KeyAction, Membership, Number,
+    OverflowStep, ProgressiveStep, Queue, RequiredSkill, Schedule, Season, Skill, SkillLevel,
     StartState, Sticky, Strategy, Target, Tier, TimedRoute, Trunk, Window, Zone, ZoneChange,
     order_of, ranks_individual_agents,
 };
 pub use dtmf_masking::SecretDtmfStore;
 pub use snapshot_encoding::TenantRestoreError;
 pub use state_machine_output::{
-    AgentRecord, CallOutcome, CallPart, CallRecord, Candidate, DecisionRecord, Exclusion,
-    ExternalServiceRequest, IntervalRecord, LegInstruction, MediaQualityRecord, Order, Record,
-    RecordKind, SpeechError, StateMachineOutput, TransferRecord,
+    AgentRecord, CallOutcome, CallRecord, DecisionRecord, ExternalServiceRequest, LegInstruction,
+    MediaQualityRecord, Order, Record, RecordKind, SpeechError, StateMachineOutput,
 };
 pub use tenant_limits::TenantLimits;
 pub use tenant_state_machine::Tenant;

@@ -2,10 +2,10 @@
 //! to external services.
 
 pub use core_types::v1::{
-    AgentRecord, CallPart, CallRecord, Candidate, DecisionRecord, Exclusion,
-    ExternalServiceRequest, IntervalRecord, MediaQualityRecord, Order, Record, TransferRecord,
-    order::LegInstruction, record::Kind as RecordKind,
+    AgentRecord, CallRecord, DecisionRecord, ExternalServiceRequest, MediaQualityRecord, Order,
+    Record, order::LegInstruction, record::Kind as RecordKind,
 };
+pub(crate) use core_types::v1::{CallPart, Candidate, Exclusion, IntervalRecord, TransferRecord};
 
 use crate::{CallId, Name};
 

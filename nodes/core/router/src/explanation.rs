@@ -7,7 +7,7 @@ use crate::{
 };
 
 /// The number of candidates that an [`Explanation`] lists.
-pub const CANDIDATES_MAX: usize = 10;
+const CANDIDATES_MAX: usize = 10;
 
 /// An agent who could have taken an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -111,7 +111,7 @@ pub use config::{
     AgentConfig, LegacyRules, MissedOfferPolicy, OfferMode, OfferStep, QueueConfig, Strategy,
     TIERS, WorkloadWindow,
 };
-pub use explanation::{CANDIDATES_MAX, Candidate, Explanation, TieBreak};
+pub use explanation::{Candidate, Explanation, TieBreak};
 pub use keys::{AgentKey, CHANNELS, Channel, ItemKey, QueueKey};
 pub use matching::{Client, distribute};
 pub use memberships::{AgentChanges, Membership};
@@ -122,7 +122,7 @@ pub use rng::Rng;
 pub use router::{Counters, Router};
 pub use skills::{RequirementsId, SkillLevel, Skills, merge_requirements};
 pub use work_items::{AgentPreference, ItemState, PreferredAgent, QueueSortKey, WorkItem};
-pub use workload::{Load, RECENT_ITEMS_MAX, Workload};
+pub use workload::{Load, Workload};
 
 /// Milliseconds since the Unix epoch.
 pub type Timestamp = u64;

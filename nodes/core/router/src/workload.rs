@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The number of recent items that are kept for each agent, for sliding windows.
-pub const RECENT_ITEMS_MAX: usize = 256;
+const RECENT_ITEMS_MAX: usize = 256;
 
 const MINUTE_MS: u64 = 60_000;
 
