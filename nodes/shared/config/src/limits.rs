@@ -12,6 +12,8 @@ pub const YAML_NODES_MAX: usize = 8_000_000;
 pub const DEPTH_MAX: usize = 32;
 /// Maximum number of validation errors that one `cordctl apply` shows.
 pub const ERRORS_MAX: usize = 1_000;
+/// Maximum number of documents that one error or warning names.
+pub const NAMES_SHOWN_MAX: usize = 10;
 /// Maximum number of validation errors that are collected while parsing, which bounds the memory
 /// that hostile input can consume.
 pub const ERRORS_COLLECTED_MAX: usize = 10_000;

@@ -18,8 +18,6 @@ use crate::model::{
 use crate::yaml::parse_diagnostics::QuotedInput;
 use crate::{limits, values::time_zones};
 
-const NAMES_SHOWN_MAX: usize = 10;
-
 impl PendingConfigChange<'_> {
     /// Reports documents that name an unknown tenant, reuse another tenant's phone number or agent
     /// name, or set cluster-wide settings outside the default tenant, `main`.
@@ -313,14 +311,15 @@ fn has_queue_memberships(kind: DocumentKind) -> bool {
 
 /// Lists the first few names of a tenant's documents of a kind, for an error message.
 pub(crate) fn list_names(store: &DocumentStore, kind: DocumentKind, tenant: &str) -> String {
-    let mut text = store.names(kind, tenant).take(NAMES_SHOWN_MAX).collect::<Vec<_>>().join(", ");
+    let mut text =
+        store.names(kind, tenant).take(limits::NAMES_SHOWN_MAX).collect::<Vec<_>>().join(", ");
     if text.is_empty() {
         return format!(
             "none, because no {} exist yet; create one with `kind: {}`",
             kind.cli_names[1], kind.name
         );
     }
-    let more = store.count(kind, tenant).saturating_sub(NAMES_SHOWN_MAX);
+    let more = store.count(kind, tenant).saturating_sub(limits::NAMES_SHOWN_MAX);
     if more > 0 {
         text.push_str(&format!(" and {more} more"));
     }

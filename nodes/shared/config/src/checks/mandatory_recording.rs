@@ -11,6 +11,7 @@ use api_types::v1::{Document, DocumentError, RecordingAction, document::Kind};
 use cluster_version::Feature;
 
 use super::{pending_change::PendingConfigChange, recording_retention::MINIMUM_FIELD};
+use crate::limits::NAMES_SHOWN_MAX;
 use crate::model::{
     document_kinds::{ConfigKey, DocumentKind},
     parsed_document::{ParsedDocument, field_error},
@@ -19,8 +20,6 @@ use crate::model::{
 const FIELD: &str = "recording";
 /// The kinds that can have a recording policy or a recording action.
 const KINDS: [&str; 5] = ["Centre", "Number", "Queue", "Agent", "Flow"];
-/// The maximum number of overriding documents that one warning names.
-const NAMES_SHOWN_MAX: usize = 10;
 const REFUSE_DELETES: &str =
     "`refuse` deletes the recording so far, despite a minimum retention period";
 

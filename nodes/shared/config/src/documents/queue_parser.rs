@@ -14,7 +14,7 @@ use super::{
 };
 use crate::values::address_syntax::ENDPOINT_ALLOWED;
 use crate::yaml::{
-    parse_diagnostics::{ParseDiagnostics, QuotedInput, path_segment},
+    parse_diagnostics::{ParseDiagnostics, path_segment},
     yaml_field_reader::{YamlFieldReader, reject_ineffective},
     yaml_tree::{YamlNode, YamlValue},
     yaml_value_readers::{read_duration, read_entries, read_items},
@@ -164,11 +164,10 @@ fn parse_window(
             queue.window_minutes = seconds / 60;
         }
         _ => {
-            let message = format_args!("unknown value {}", QuotedInput(&text)).to_string();
-            diagnostics.report(
+            diagnostics.report_unknown_value(
                 line,
                 "window",
-                message,
+                &text,
                 "shift, day, or whole minutes from 1m to 24h",
             );
         }
@@ -219,9 +218,13 @@ fn parse_external_router(
     let given = fields.line_of("endpoint");
     let endpoint = fields.text("endpoint", diagnostics).map(|(endpoint, line)| {
         if !address_syntax::is_endpoint(&endpoint) {
-            let message =
-                format_args!("{} is not a valid gRPC endpoint", QuotedInput(&endpoint)).to_string();
-            diagnostics.report(line, "chooser.endpoint", message, ENDPOINT_ALLOWED);
+            diagnostics.report_input(
+                line,
+                "chooser.endpoint",
+                &endpoint,
+                "is not a valid gRPC endpoint",
+                ENDPOINT_ALLOWED,
+            );
         }
         endpoint
     });
@@ -304,10 +307,10 @@ fn parse_optional_feature(
         YamlValue::Text(word) if word == "true" => Some(None),
         YamlValue::Text(word) if word == "false" => None,
         YamlValue::Text(word) => {
-            diagnostics.report(
+            diagnostics.report_unknown_value(
                 node.line,
                 path,
-                format_args!("unknown value {}", QuotedInput(word)),
+                word,
                 "true, false or a mapping of settings",
             );
             None

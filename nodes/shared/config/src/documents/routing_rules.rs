@@ -200,12 +200,7 @@ fn parse_flag_action(
     }
     let (text, line) = read_text(node, path, diagnostics)?;
     if text != "true" {
-        diagnostics.report(
-            line,
-            path,
-            format_args!("unknown value {}", QuotedInput(&text)),
-            "true, or the action without a value",
-        );
+        diagnostics.report_unknown_value(line, path, &text, "true, or the action without a value");
     }
     Some(true)
 }
@@ -495,12 +490,7 @@ fn parse_agent_states(
             "talking" => &mut staff.talking,
             "unreachable" => &mut staff.unreachable,
             _ => {
-                diagnostics.report(
-                    line,
-                    &path,
-                    format_args!("unknown value {}", QuotedInput(&keyword)),
-                    STATES,
-                );
+                diagnostics.report_unknown_value(line, &path, &keyword, STATES);
                 continue;
             }
         };
@@ -527,11 +517,11 @@ fn parse_ratio_percent(
         .flatten()
         .filter(|percent| *percent > 0);
     if percent.is_none() {
-        let message = format_args!("{} is not a valid ratio", QuotedInput(&text)).to_string();
-        diagnostics.report(
+        diagnostics.report_input(
             line,
             &fields.path_of(field),
-            message,
+            &text,
+            "is not a valid ratio",
             "a number of waiting calls per agent from 0.01 to 9999.99, such as 1.5",
         );
     }
@@ -591,9 +581,13 @@ pub(crate) fn parse_skill_levels(
     let mut levels = Vec::new();
     for (path, entry) in read_entries(node, path, limits::SKILL_LEVELS_MAX, diagnostics) {
         if !limits::is_name(&entry.key) {
-            let message =
-                format_args!("{} is not a valid name", QuotedInput(&entry.key)).to_string();
-            diagnostics.report(entry.line, &path, message, NAME_ALLOWED);
+            diagnostics.report_input(
+                entry.line,
+                &path,
+                &entry.key,
+                "is not a valid name",
+                NAME_ALLOWED,
+            );
         } else if let Some(level) = read_integer(entry.node, &path, range, diagnostics) {
             levels.push((entry.key, level));
         }

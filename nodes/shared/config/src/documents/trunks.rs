@@ -7,7 +7,7 @@ use cluster_version::Feature;
 use super::{phone_number_parser::parse_country, sip_credentials};
 use crate::values::address_syntax::{HOST_ALLOWED, NETWORK_ALLOWED};
 use crate::yaml::{
-    parse_diagnostics::{ParseDiagnostics, QuotedInput},
+    parse_diagnostics::ParseDiagnostics,
     scalar_fields::read_formatted_list,
     yaml_field_reader::{YamlFieldReader, reject_ineffective},
     yaml_tree::{YamlNode, YamlValue},
@@ -249,12 +249,7 @@ fn parse_codecs(
     for (path, item) in read_one_or_more(node, "codecs", CODECS.len(), diagnostics) {
         let Some((codec, line)) = read_text(item, &path, diagnostics) else { continue };
         if !CODECS.contains(&codec.as_str()) {
-            diagnostics.report(
-                line,
-                &path,
-                format_args!("unknown value {}", QuotedInput(&codec)),
-                CODECS.join(", "),
-            );
+            diagnostics.report_unknown_value(line, &path, &codec, CODECS.join(", "));
         } else if codecs.contains(&codec) {
             diagnostics.report(
                 line,

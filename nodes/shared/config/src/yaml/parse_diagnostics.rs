@@ -44,6 +44,17 @@ impl ParseDiagnostics<'_> {
         self.report(line, field, format_args!("{} {problem}", QuotedInput(input)), allowed);
     }
 
+    /// Records that the user's `input` is none of the `allowed` values.
+    pub(crate) fn report_unknown_value(
+        &mut self,
+        line: u32,
+        field: &str,
+        input: &str,
+        allowed: impl Display,
+    ) {
+        self.report(line, field, format_args!("unknown value {}", QuotedInput(input)), allowed);
+    }
+
     /// Records an error at a field.
     pub(crate) fn report(
         &mut self,

@@ -68,8 +68,13 @@ fn parse_intents(
     let (mut intents, mut owners) = (Vec::new(), PhraseOwners::new());
     for (path, entry) in read_entries(node, path, limits::SPEECH_INTENTS_MAX, diagnostics) {
         if !limits::is_name(&entry.key) {
-            let problem = format!("{} is not a valid intent name", QuotedInput(&entry.key));
-            diagnostics.report(entry.line, &path, problem, limits::NAME_ALLOWED);
+            diagnostics.report_input(
+                entry.line,
+                &path,
+                &entry.key,
+                "is not a valid intent name",
+                limits::NAME_ALLOWED,
+            );
         }
         intents.extend(parse_intent(entry.key, entry.node, &path, &mut owners, diagnostics));
     }
