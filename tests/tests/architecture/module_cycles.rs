@@ -1,4 +1,5 @@
-//! Checks that the top-level modules of the large crates have no import cycles.
+//! Checks that the top-level modules of the large crates have no import cycles, and that the
+//! modules inside each layer of `config` have none.
 //!
 //! The check follows the `mod` declarations from `lib.rs` and resolves every path that begins with
 //! `crate::` or `super::`. It ignores comments, literals and `#[cfg(test)]` code.
@@ -33,10 +34,23 @@ fn large_crates_have_no_module_cycles() -> anyhow::Result<()> {
         "nodes/programs/cordctl/src",
     ] {
         let src = super::root().join(folder);
-        let graph = import_graph(&|file| fs::read_to_string(src.join(file)).ok())?;
+        let graph = import_graph(&|file| fs::read_to_string(src.join(file)).ok(), &[])?;
         ensure!(graph.len() > 5, "too few imports were found in {folder}: {graph:?}");
         if let Some(cycle) = shortest_cycle(&graph) {
             bail!("{folder} has an import cycle; move the shared item to a lower module: {cycle}");
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn layers_of_config_have_no_module_cycles() -> anyhow::Result<()> {
+    let src = super::root().join("nodes/shared/config/src");
+    for layer in ["values", "yaml", "model", "documents", "checks", "plans"] {
+        let graph = import_graph(&|file| fs::read_to_string(src.join(file)).ok(), &[layer])?;
+        ensure!(!graph.is_empty(), "no imports were found in {layer}");
+        if let Some(cycle) = shortest_cycle(&graph) {
+            bail!("{layer} has an import cycle; move the shared item to a lower module: {cycle}");
         }
     }
     Ok(())
@@ -90,7 +104,7 @@ fn cycle_with(source: &str) -> anyhow::Result<Option<String>> {
         ("b/inner.rs", source),
         ("c.rs", ""),
     ]);
-    Ok(shortest_cycle(&import_graph(&|file| files.get(file).map(|text| (*text).to_owned()))?))
+    Ok(shortest_cycle(&import_graph(&|file| files.get(file).map(|text| (*text).to_owned()), &[])?))
 }
 
 /// Describes a shortest cycle, naming the file that contains each import.
@@ -115,8 +129,10 @@ fn shortest_cycle(graph: &ImportGraph) -> Option<String> {
     graph.keys().filter_map(cycle_from).min_by_key(Vec::len).map(|steps| steps.join(" -> "))
 }
 
-fn import_graph(read: SourceFileReader<'_>) -> anyhow::Result<ImportGraph> {
-    let text = read("lib.rs").context("cannot read lib.rs")?;
+/// Returns the imports between the submodules of `root`, which is empty for the crate root.
+fn import_graph(read: SourceFileReader<'_>, root: &[&str]) -> anyhow::Result<ImportGraph> {
+    let file = if root.is_empty() { "lib.rs".to_owned() } else { format!("{}.rs", root.join("/")) };
+    let text = read(&file).with_context(|| format!("cannot read {file}"))?;
     let tokens = without_test_code(&tokenize(&text));
     let modules: Vec<&str> =
         tokens.windows(3).filter(|it| it[0] == "mod" && it[2] == ";").map(|it| it[1]).collect();
@@ -129,7 +145,7 @@ fn import_graph(read: SourceFileReader<'_>) -> anyhow::Result<ImportGraph> {
     }
     let mut graph = ImportGraph::new();
     for module in modules {
-        for (name, file) in root_names_used(read, &[module])? {
+        for (name, file) in root_names_used(read, root, &[root, &[module][..]].concat())? {
             if let Some(&imported) = root_names.get(name.as_str()).filter(|it| **it != module) {
                 graph.entry(module.to_owned()).or_default().insert(imported.to_owned(), file);
             }
@@ -138,10 +154,11 @@ fn import_graph(read: SourceFileReader<'_>) -> anyhow::Result<ImportGraph> {
     Ok(graph)
 }
 
-/// Finds the items at the crate root, such as other top-level modules, that `module` and its
+/// Finds the items in `root`, such as its other modules, that `module` and its
 /// submodules refer to. Returns each item's name with the file that refers to it.
 fn root_names_used(
     read: SourceFileReader<'_>,
+    root: &[&str],
     module: &[&str],
 ) -> anyhow::Result<Vec<(String, String)>> {
     let stem = module.join("/");
@@ -160,7 +177,11 @@ fn root_names_used(
         match *rest {
             [] => return Ok(names),
             ["mod", name, ";", ..] => {
-                names.extend(root_names_used(read, &[current_module(), vec![name]].concat())?);
+                names.extend(root_names_used(
+                    read,
+                    root,
+                    &[current_module(), vec![name]].concat(),
+                )?);
             }
             ["mod", name, "{", ..] => {
                 scopes.push(Some(name));
@@ -170,7 +191,11 @@ fn root_names_used(
             ["}", ..] => _ = scopes.pop(),
             ["crate" | "super", "::", ..] => {
                 for (path, _) in parse_paths(&mut rest, Vec::new()) {
-                    let name = resolve(current_module(), &path).first().copied();
+                    let resolved = resolve(current_module(), &path);
+                    let name = resolved
+                        .get(root.len())
+                        .copied()
+                        .filter(|_| resolved[..root.len()] == *root);
                     names.extend(name.map(|name| (name.to_owned(), file.clone())));
                 }
                 continue;

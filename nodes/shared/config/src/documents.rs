@@ -7,6 +7,7 @@ pub(crate) mod campaigns;
 pub(crate) mod categories;
 pub(crate) mod document_parser;
 pub(crate) mod evaluation_forms;
+pub(crate) mod http_requests;
 pub(crate) mod ivr_flow_parser;
 pub(crate) mod oauth_client;
 pub(crate) mod phone_number_parser;

@@ -1,7 +1,7 @@
 //! Parses the YAML documents that define IVR flows, without checking references to other documents.
 
 mod dtmf_input_step;
-pub(crate) mod http_lookup_step;
+mod http_lookup_step;
 mod ivr_flow_printer;
 mod ivr_step_reachability;
 mod speech_intents;

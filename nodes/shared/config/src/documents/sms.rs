@@ -6,7 +6,7 @@ use api_types::v1::{
     SmsTemplate,
 };
 
-use super::ivr_flow_parser::http_lookup_step::{parse_body, parse_headers};
+use super::http_requests::{self, parse_body, parse_headers};
 use crate::limits::{HEADERS_MAX, URL_CHARS_MAX};
 use crate::values::{
     json_templates::expand_json,
@@ -284,9 +284,5 @@ fn print_settings(settings: &dyn Fields) -> YamlOutput {
 }
 
 fn print_field(field: &SmsHttpField) -> (String, YamlOutput) {
-    let value = match field.secret.as_str() {
-        "" => YamlOutput::text(&field.value),
-        secret => YamlMappingBuilder::default().text("secret", secret).build(),
-    };
-    (field.name.clone(), value)
+    http_requests::print_field(&field.name, &field.value, &field.secret)
 }

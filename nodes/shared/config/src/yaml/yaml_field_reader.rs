@@ -1,7 +1,7 @@
 //! Reads the fields of a YAML mapping one by one and collects all errors. This module is
 //! independent of document kinds.
 
-use std::{borrow::Cow, collections::BTreeSet, fmt::Display, ops::RangeInclusive};
+use std::{borrow::Cow, fmt::Display, ops::RangeInclusive};
 
 use api_types::EnumValue;
 
@@ -10,7 +10,7 @@ use super::{
     yaml_key_aliases::{self, ALIASES, former_key},
     yaml_tree::{YamlEntry, YamlNode, YamlValue},
     yaml_value_readers::{
-        BOOLEAN_VALUES, read_duration, read_enum, read_integer, read_name, read_text,
+        BOOLEAN_VALUES, read_duration, read_enum, read_integer, read_mapping, read_name, read_text,
     },
 };
 use crate::limits::TITLE_CHARS_MAX;
@@ -19,8 +19,8 @@ use crate::limits::TITLE_CHARS_MAX;
 pub(crate) struct YamlFieldReader {
     path: String,
     line: u32,
-    pub(crate) remaining: Vec<YamlEntry>,
-    pub(crate) duplicates: Vec<YamlEntry>,
+    remaining: Vec<YamlEntry>,
+    duplicates: Vec<YamlEntry>,
     /// The field names that the parser has looked for in this mapping, each with its line number if
     /// it was found. An "unknown field" error lists these names as the valid ones.
     requested: Vec<(&'static str, Option<u32>)>,
@@ -51,35 +51,15 @@ impl YamlFieldReader {
         example: &str,
         diagnostics: &mut ParseDiagnostics<'_>,
     ) -> Option<Self> {
-        let entries = match node.value {
-            YamlValue::Map(entries) => entries,
-            YamlValue::Invalid => return None,
-            other @ (YamlValue::Null | YamlValue::Text(_) | YamlValue::List(_)) => {
-                diagnostics.report(
-                    node.line,
-                    path,
-                    format_args!("expected a mapping, found {}", other.type_description()),
-                    example,
-                );
-                return None;
-            }
-        };
-        let (mut remaining, mut duplicates) = (Vec::new(), Vec::new());
-        let mut seen = BTreeSet::new();
-        for entry in entries {
-            if seen.insert(entry.key.clone()) {
-                remaining.push(entry);
-            } else {
-                duplicates.push(entry);
-            }
-        }
-        let formerly = ALIASES
-            .into_iter()
-            .filter(|&(standard, former)| seen.contains(former) && !seen.contains(standard));
+        let line = node.line;
+        let (remaining, duplicates) = read_mapping(node, path, example, diagnostics)?;
+        let has = |key: &str| remaining.iter().any(|entry| entry.key == key);
+        let formerly =
+            ALIASES.into_iter().filter(|&(standard, former)| has(former) && !has(standard));
         let written_formerly = formerly.map(|(standard, _)| standard).collect();
         Some(Self {
             path: path.to_owned(),
-            line: node.line,
+            line,
             remaining,
             duplicates,
             requested: Vec::new(),
@@ -316,18 +296,6 @@ pub(crate) fn reject_ineffective(
             format_args!("the field has no effect because {reason}"),
             allowed,
         );
-    }
-}
-
-impl YamlValue {
-    pub(crate) fn type_description(&self) -> &'static str {
-        match self {
-            Self::Null => "no value",
-            Self::Text(_) => "a single value",
-            Self::List(_) => "a list",
-            Self::Map(_) => "a mapping",
-            Self::Invalid => "an unreadable value",
-        }
     }
 }
 

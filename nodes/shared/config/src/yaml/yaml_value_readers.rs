@@ -1,13 +1,12 @@
 //! Converts single YAML nodes to text, numbers, names, lists and mappings. This module is
 //! independent of document kinds.
 
-use std::ops::RangeInclusive;
+use std::{collections::BTreeSet, ops::RangeInclusive};
 
 use api_types::EnumValue;
 
 use super::{
-    parse_diagnostics::{ParseDiagnostics, QuotedInput, path_segment},
-    yaml_field_reader::YamlFieldReader,
+    parse_diagnostics::{ParseDiagnostics, path_segment},
     yaml_tree::{YamlEntry, YamlNode, YamlValue},
 };
 use crate::{
@@ -47,12 +46,7 @@ pub(crate) fn read_enum(
     let known = enum_values.iter().find(|known| known.word == text);
     if known.is_none() {
         let allowed: Vec<_> = enum_values.iter().map(|known| known.word).collect();
-        diagnostics.report(
-            line,
-            path,
-            format_args!("unknown value {}", QuotedInput(&text)),
-            allowed.join(", "),
-        );
+        diagnostics.report_unknown_value(line, path, &text, allowed.join(", "));
     }
     known.map(|known| known.value)
 }
@@ -184,6 +178,28 @@ pub(crate) fn read_one_or_more(
     }
 }
 
+/// Reads a mapping, and returns the first entry of each key and the duplicates. If `node` is not a
+/// mapping, the error shows `example` as the allowed syntax.
+pub(super) fn read_mapping(
+    node: YamlNode,
+    path: &str,
+    example: &str,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> Option<(Vec<YamlEntry>, Vec<YamlEntry>)> {
+    match node.value {
+        YamlValue::Map(entries) => {
+            let mut seen = BTreeSet::new();
+            Some(entries.into_iter().partition(|entry| seen.insert(entry.key.clone())))
+        }
+        YamlValue::Invalid => None,
+        other @ (YamlValue::Null | YamlValue::Text(_) | YamlValue::List(_)) => {
+            let message = format_args!("expected a mapping, found {}", other.type_description());
+            diagnostics.report(node.line, path, message, example);
+            None
+        }
+    }
+}
+
 /// Reads a mapping with arbitrary keys and returns each entry with its path. For a duplicate key,
 /// the first value is used.
 pub(crate) fn read_entries(
@@ -193,25 +209,20 @@ pub(crate) fn read_entries(
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Vec<(String, YamlEntry)> {
     let line = node.line;
-    let Some(fields) = YamlFieldReader::new(node, path, diagnostics) else { return Vec::new() };
-    for entry in &fields.duplicates {
-        diagnostics.report(
-            entry.line,
-            &fields.path_of(&entry.key),
-            "duplicate key",
-            "each key once",
-        );
+    let (entries, duplicates) = read_mapping(node, path, "", diagnostics).unwrap_or_default();
+    let path_of = |entry: &YamlEntry| format!("{path}.{}", path_segment(&entry.key));
+    for entry in &duplicates {
+        diagnostics.report(entry.line, &path_of(entry), "duplicate key", "each key once");
     }
-    if fields.remaining.len() > limit {
-        let message =
-            format!("the list or mapping has too many entries: {}", fields.remaining.len());
+    if entries.len() > limit {
+        let message = format!("the list or mapping has too many entries: {}", entries.len());
         diagnostics.report(line, path, message, format_args!("up to {limit}"));
         return Vec::new();
     }
-    let path_of = |key: &str| format!("{path}.{}", path_segment(key));
-    let entries = fields.remaining.into_iter().map(|entry| (path_of(&entry.key), entry));
+
     let mut result = Vec::new();
-    for (path, mut entry) in entries {
+    for mut entry in entries {
+        let path = path_of(&entry);
         diagnostics.lines.push((path.clone().into(), entry.line));
         if matches!(entry.node.value, YamlValue::Null) {
             diagnostics.report(
@@ -285,6 +296,18 @@ fn read_list(node: YamlNode, path: &str, diagnostics: &mut ParseDiagnostics<'_>)
                 "",
             );
             Vec::new()
+        }
+    }
+}
+
+impl YamlValue {
+    fn type_description(&self) -> &'static str {
+        match self {
+            Self::Null => "no value",
+            Self::Text(_) => "a single value",
+            Self::List(_) => "a list",
+            Self::Map(_) => "a mapping",
+            Self::Invalid => "an unreadable value",
         }
     }
 }

@@ -1,29 +1,23 @@
 //! Parses and prints the HTTP lookup step of an IVR flow.
 
-use api_types::v1::{HttpHeader, HttpLookupStep, HttpMethod, NamedPath};
+use api_types::v1::{HttpLookupStep, HttpMethod, NamedPath};
 
 use super::FLOW_ACTIONS;
+use crate::documents::http_requests::{parse_body, parse_headers, print_field};
 use crate::yaml::{
-    parse_diagnostics::{ParseDiagnostics, QuotedInput},
+    parse_diagnostics::ParseDiagnostics,
     yaml_builder::{YamlMappingBuilder, YamlOutput},
     yaml_field_reader::{YamlFieldReader, reject_ineffective},
-    yaml_tree::{YamlEntry, YamlValue},
     yaml_value_readers::{read_entries, read_text},
 };
 use crate::{
     documents::{oauth_client, routing_rules, routing_yaml},
     limits,
-    values::{json_templates, time_syntax, url_templates},
+    values::{time_syntax, url_templates},
 };
 
 const URL_ALLOWED: &str = "a URL such as https://crm.example.net/callers/{caller}";
-const HEADER_ALLOWED: &str = "printable ASCII text, or { secret: NAME }";
-const BODY_ALLOWED: &str =
-    r#"JSON text with placeholders in its strings, such as '{"filter": {"phone": "{caller}"}}'"#;
 const PATH_ALLOWED: &str = "a dot-separated JSON path, such as orders.0.agent";
-/// The HTTP headers that the HTTP client sets itself, which an IVR lookup step may not override.
-const RESERVED_HEADERS: [&str; 5] =
-    ["host", "content-length", "connection", "transfer-encoding", "upgrade"];
 /// The call variables that every call has. An HTTP lookup may not store response values under these
 /// names.
 const BUILT_IN_VARIABLES: [&str; 2] = ["caller", "number"];
@@ -84,26 +78,6 @@ fn check_url_length(text: &str) -> Result<(), &'static str> {
     if text.len() <= limits::URL_CHARS_MAX { Ok(()) } else { Err("is too long") }
 }
 
-pub(crate) fn parse_body(
-    fields: &mut YamlFieldReader,
-    diagnostics: &mut ParseDiagnostics<'_>,
-) -> String {
-    let Some(node) = fields.take("body", diagnostics) else { return String::new() };
-    let problem = match node.value {
-        YamlValue::Text(body) => match json_templates::check_json_template(&body) {
-            Ok(()) => return body,
-            Err(problem) => problem,
-        },
-        YamlValue::Map(_) | YamlValue::List(_) => {
-            "the body must be JSON text; put it in single quotes, or on the lines below `body: |`"
-                .to_owned()
-        }
-        YamlValue::Null | YamlValue::Invalid => return String::new(),
-    };
-    diagnostics.report(node.line, &fields.path_of("body"), problem, BODY_ALLOWED);
-    String::new()
-}
-
 fn parse_method(
     fields: &mut YamlFieldReader,
     diagnostics: &mut ParseDiagnostics<'_>,
@@ -114,12 +88,7 @@ fn parse_method(
     };
     let known = HttpMethod::ALL.iter().find(|known| known.word().eq_ignore_ascii_case(&text));
     known.copied().unwrap_or_else(|| {
-        diagnostics.report(
-            line,
-            &path,
-            format_args!("unknown value {}", QuotedInput(&text)),
-            "GET, POST, PUT",
-        );
+        diagnostics.report_unknown_value(line, &path, &text, "GET, POST, PUT");
         HttpMethod::Unspecified
     })
 }
@@ -136,61 +105,6 @@ fn parse_timeout_ms(fields: &mut YamlFieldReader, diagnostics: &mut ParseDiagnos
         diagnostics.report_input(line, &path, &text, "is not a valid timeout", "100ms to 10s");
         0
     })
-}
-
-pub(crate) fn parse_headers(
-    fields: &mut YamlFieldReader,
-    diagnostics: &mut ParseDiagnostics<'_>,
-) -> Vec<HttpHeader> {
-    let path = fields.path_of("headers");
-    let Some(node) = fields.take("headers", diagnostics) else { return Vec::new() };
-    let entries = read_entries(node, &path, limits::HEADERS_MAX, diagnostics);
-    let mut headers: Vec<_> = entries
-        .into_iter()
-        .filter_map(|(path, entry)| parse_header(&path, entry, diagnostics))
-        .collect();
-    headers.sort_by(|one, other| one.name.cmp(&other.name));
-    headers
-}
-
-fn parse_header(
-    path: &str,
-    YamlEntry { key, line, node }: YamlEntry,
-    diagnostics: &mut ParseDiagnostics<'_>,
-) -> Option<HttpHeader> {
-    // A header name must be a token (RFC 9110 section 5.6.2).
-    let is_token =
-        key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&byte));
-    if key.is_empty()
-        || !is_token
-        || RESERVED_HEADERS.iter().any(|reserved| key.eq_ignore_ascii_case(reserved))
-    {
-        diagnostics.report_input(
-            line,
-            path,
-            &key,
-            "is not an HTTP header that a lookup can send",
-            "header names such as Authorization, except Host and connection headers",
-        );
-        return None;
-    }
-    if let YamlValue::Map(_) = node.value {
-        let mut fields = YamlFieldReader::new(node, path, diagnostics)?;
-        let secret = fields.required_name("secret", HEADER_ALLOWED, diagnostics);
-        fields.finish(diagnostics);
-        return Some(HttpHeader { name: key, secret, ..HttpHeader::default() });
-    }
-    let (value, line) = read_text(node, path, diagnostics)?;
-    if value.is_empty() || !value.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic()) {
-        diagnostics.report_input(
-            line,
-            path,
-            &value,
-            "is not a valid HTTP header value",
-            HEADER_ALLOWED,
-        );
-    }
-    Some(HttpHeader { name: key, value, ..HttpHeader::default() })
 }
 
 /// Parses the `send` or `keep` field of an IVR HTTP lookup step. Each is a YAML map from names to
@@ -236,10 +150,6 @@ pub(super) fn print_http_lookup(
     mapping: YamlMappingBuilder,
     lookup: &HttpLookupStep,
 ) -> YamlMappingBuilder {
-    let header = |header: &HttpHeader| match header.secret.as_str() {
-        "" => YamlOutput::text(&header.value),
-        secret => YamlMappingBuilder::default().text("secret", secret).build(),
-    };
     let paths = |paths: &[NamedPath]| -> Vec<_> {
         paths.iter().map(|it| (it.name.clone(), YamlOutput::text(&it.path))).collect()
     };
@@ -251,7 +161,10 @@ pub(super) fn print_http_lookup(
     let mapping = mapping
         .text("http-lookup", &lookup.url)
         .text("method", &lookup.method().word().to_uppercase())
-        .map("headers", lookup.headers.iter().map(|it| (it.name.clone(), header(it))));
+        .map(
+            "headers",
+            lookup.headers.iter().map(|it| print_field(&it.name, &it.value, &it.secret)),
+        );
     let mapping = match &lookup.oauth {
         Some(oauth) => mapping.with("oauth", oauth_client::print_oauth(oauth)),
         None => mapping,
