@@ -6,4 +6,5 @@ mod fake_client;
 mod item_order;
 mod offers;
 mod random_operations;
+mod snapshots;
 mod strategies;

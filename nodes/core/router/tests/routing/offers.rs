@@ -104,3 +104,44 @@ fn external_service_has_one_pending_decision_for_each_available_agent() {
     assert_eq!(client.offered_to(first), [ben]);
     assert!(!client.router.is_eligible(third, ben));
 }
+
+#[test]
+fn failed_device_pauses_the_agent_indefinitely() {
+    let (mut client, queue, [anna]) = FakeClient::staffed(offered_as(OfferMode::Single));
+    client.submit(queue);
+
+    client.miss(anna, MissedOfferReason::DeviceFailed);
+    assert_eq!(*client.presence(anna), paused(None));
+}
+
+#[test]
+fn logout_requested_during_an_item_survives_the_end_of_a_pause() {
+    let (mut client, queue, [anna]) = FakeClient::staffed(offered_as(OfferMode::Single));
+    let item = client.submit(queue);
+    client.miss(anna, MissedOfferReason::Rejected);
+    client.abandon(item);
+
+    // The agent starts an outbound item during the pause.
+    client.run(|router, now| {
+        let stage = AssignmentStage::Handling;
+        router.assign(anna, AssignedItem { item, stage, is_outbound: true }, now);
+        router.stop_taking_work(anna, NextPresence::LoggedOut, None, now);
+    });
+    client.advance(5_000);
+    assert_eq!(*client.presence(anna), AgentPresence::Ready);
+
+    client.finish(anna, item, 0);
+    assert_eq!(*client.presence(anna), AgentPresence::LoggedOut);
+}
+
+#[test]
+fn group_offer_can_be_limited_to_the_best_tier() {
+    for (one_tier, offered) in [(true, 2), (false, 3)] {
+        let group = OfferMode::Group { agents_max: 3, one_tier };
+        let (mut client, queue, [anna, ben]) = FakeClient::staffed(offered_as(group));
+        let backup = client.add_member(queue, 2, 1);
+
+        let item = client.submit(queue);
+        assert_eq!(client.offered_to(item), &[anna, ben, backup][..offered]);
+    }
+}

@@ -154,3 +154,45 @@ fn second_tier_opens_when_the_first_has_logged_out() {
     client.run(|router, now| router.stop_taking_work(first, NextPresence::LoggedOut, None, now));
     assert_eq!(client.offered_to(item), [backup]);
 }
+
+#[test]
+fn idle_time_since_the_last_item_survives_a_break() {
+    let config = QueueConfig { idle_since_last_item: true, ..QueueConfig::default() };
+    let (mut client, queue, [anna, ben]) = FakeClient::staffed(config);
+    assert_eq!(serve_all(&mut client, queue, [1_000; 2]), [anna, ben]);
+
+    let lunch = NextPresence::NotReady { reason: "lunch".into() };
+    client.run(|router, now| router.stop_taking_work(anna, lunch, None, now));
+    client.advance(1_000);
+    client.run(|router, now| router.set_ready(anna, now));
+    assert_eq!(client.serve(queue, 1), anna);
+}
+
+#[test]
+fn agent_who_logs_in_starts_with_the_lowest_workload_of_the_queue() {
+    let (mut client, queue, [anna, ben]) = FakeClient::staffed(ranked_by(Strategy::FewestItems));
+    client.run(|router, now| router.stop_taking_work(ben, NextPresence::LoggedOut, None, now));
+    serve_all(&mut client, queue, [1; 5]);
+
+    client.run(|router, now| {
+        router.log_in(ben, "logged-in".into(), now);
+        router.set_ready(ben, now);
+    });
+    assert_eq!(serve_all(&mut client, queue, [1; 4]), [anna, ben, anna, ben]);
+}
+
+#[test]
+fn new_day_resets_the_daily_workload() {
+    let window = WorkloadWindow::Day;
+    let config = QueueConfig { window, ..ranked_by(Strategy::LeastActiveTime) };
+    let (mut client, queue, [anna, ben]) = FakeClient::staffed(config);
+    assert_eq!(serve_all(&mut client, queue, [9_000, 1_000]), [anna, ben]);
+
+    client.run(|router, now| {
+        for agent in [anna, ben] {
+            router[agent].count_time(now);
+            router.begin_day(agent, now);
+        }
+    });
+    assert_eq!(client.serve(queue, 1), anna);
+}
