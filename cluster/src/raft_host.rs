@@ -298,7 +298,7 @@ impl<M: StateMachine> RaftHost<M> {
     /// effect on a follower. The outcome appears in [`RaftHostOutput::roles`].
     pub fn transfer_leadership(&mut self, shard: u32, to: Option<u64>) {
         if let Some(group) = self.groups.get_mut(&shard) {
-            group.transfer_leadership(to, &mut self.counters);
+            group.transfer_leadership(to);
             group.mark_active_if_leader(&self.liveness);
             self.dirty_shards.insert(shard);
         }

@@ -7,7 +7,7 @@ use raft::eraftpb::{Entry, Message, MessageType};
 
 use super::RaftGroup;
 use crate::StateMachine;
-use crate::raft_host_config::{ProposeError, RaftHostConfig, RaftHostCounters};
+use crate::raft_host_config::{ProposeError, RaftHostConfig};
 
 impl<M: StateMachine> RaftGroup<M> {
     pub(crate) fn propose(
@@ -76,7 +76,7 @@ impl<M: StateMachine> RaftGroup<M> {
         if self.is_leader() { Ok(()) } else { Err(ProposeError::NotLeader { hint: self.leader() }) }
     }
 
-    pub(crate) fn transfer_leadership(&mut self, to: Option<u64>, counters: &mut RaftHostCounters) {
+    pub(crate) fn transfer_leadership(&mut self, to: Option<u64>) {
         if !self.is_leader() {
             return;
         }

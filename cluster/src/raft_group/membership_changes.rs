@@ -102,7 +102,7 @@ impl<M: StateMachine> RaftGroup<M> {
             // the previous leader. Step down explicitly, because the raft crate would let it keep
             // leading.
             if is_joint {
-                self.transfer_leadership(None, counters);
+                self.transfer_leadership(None);
             } else {
                 let term = self.raw.raft.term;
                 self.raw.raft.become_follower(term, INVALID_ID);
