@@ -110,7 +110,8 @@ mod tests {
             next_id(&mut old_leader).await;
             link.receive_schedule(JobSchedule::default(), &new);
         };
-        assert_eq!(tokio::join!(ask(), failover).0, None);
+        let asked = tokio::time::timeout(REPLY_TIMEOUT / 2, ask());
+        assert_eq!(tokio::join!(asked, failover).0, Ok(None), "the request does not time out");
 
         let answer = async {
             let id = next_id(&mut new_leader).await;

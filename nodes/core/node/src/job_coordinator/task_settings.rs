@@ -136,7 +136,7 @@ mod tests {
 
     fn centre(tenant: &str, history_retention_days: u32) -> Document {
         let centre = Centre { name: "main".into(), history_retention_days, ..Centre::default() };
-        let kind = Some(document::Kind::Centre(centre));
+        let kind = Some(document::Kind::Centre(centre.into()));
         Document { kind, tenant: tenant.into(), ..Document::default() }
     }
 
