@@ -85,7 +85,7 @@ fn main() -> ExitCode {
         CordboardCommand::Worker(config) => {
             telemetry::init_log(config.log_format);
             raise_open_files_limit();
-            run_async(WORKER_THREADS, || worker::run(*config, stop_signal()))
+            run_async(WORKER_THREADS, || worker::run(*config, Box::pin(stop_signal())))
         }
         CordboardCommand::ParseImport => run_import_parser(),
         CordboardCommand::Recover(args) => quorum_recovery::run(&args),

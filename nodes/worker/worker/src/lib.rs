@@ -35,6 +35,7 @@ mod worker_config;
 use std::{fmt, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
+use futures::future::LocalBoxFuture;
 use proto::v1::{NodeMessage, WorkerHello, WorkerMessage};
 use tokio::{net::TcpListener, sync::mpsc, task::JoinSet, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
@@ -89,7 +90,19 @@ impl fmt::Debug for EmbeddedWorker {
 ///
 /// # Errors
 /// Fails if a flag is invalid, the HTTP address is in use, or this is a second SQLite worker.
-pub async fn run(mut config: WorkerConfig, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
+// An `async fn` would compile every task again in the crate that awaits it.
+#[inline(never)]
+pub fn run(
+    config: WorkerConfig,
+    stop: LocalBoxFuture<'_, ()>,
+) -> LocalBoxFuture<'_, anyhow::Result<()>> {
+    Box::pin(run_until_stopped(config, stop))
+}
+
+async fn run_until_stopped(
+    mut config: WorkerConfig,
+    stop: impl Future<Output = ()>,
+) -> anyhow::Result<()> {
     config.executor.speech.check_command()?;
     let metrics = WorkerMetrics::new(&config.id);
     let own_port = config.http.map(|address| address.port());

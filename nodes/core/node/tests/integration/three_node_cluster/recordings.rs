@@ -65,9 +65,10 @@ impl TestWorker {
         let ended = tokio::task::spawn_blocking(move || {
             // With its own runtime, the worker's tasks end with it and release the database.
             let runtime = tokio::runtime::Runtime::new()?;
-            runtime.block_on(Box::pin(worker::run(config, async {
+            let stop = async {
                 let _ = stopped.await;
-            })))
+            };
+            runtime.block_on(worker::run(config, Box::pin(stop)))
         });
         for index in running() {
             wait_until("the node has the worker", async || {
