@@ -7,7 +7,7 @@ SEED ?=
 STT ?=
 WHISPER_PORT ?= 8178
 CARGO ?= cargo
-# The profile of optimised builds. `measure` compiles faster than `release`, and is meant for benchmarks and fault tests.
+# The profile of optimised builds. `measure` also applies to earlier releases, whose own profile compiles slowly.
 PROFILE ?= release
 OPTIMISED = --profile $(PROFILE) --locked
 TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
@@ -18,7 +18,7 @@ IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-build: ## Build target/release/cordboard and cordctl; make build PROFILE=measure is quicker and builds in target/measure
+build: ## Build target/release/cordboard and target/release/cordctl
 	$(CARGO) build $(OPTIMISED) -p cordboard -p cordctl
 
 dev: ## Run a local cluster with simulated callers and agents: make dev [DIR=dev] [STT=whisper|URL]
