@@ -11,15 +11,22 @@ CARGO ?= cargo
 PROFILE ?= release
 OPTIMISED = --profile $(PROFILE) --locked
 TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
+OPTIMISED_DIR = $(TARGET_DIR)/$(PROFILE)
+# Cargo chooses the features of third-party crates from the selected packages. A test program that is selected without
+# these two would compile almost every crate again.
+BUILD_OPTIMISED = $(CARGO) build $(OPTIMISED) -p cordboard -p cordctl
 IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
-.PHONY: help build dev whisper test quick check fix sim sim-long fuzz faults former nightly nightly-status load load-dtmf load-acd machine-detection load-history load-cluster advisories k8s manifests bundle image package release packages
+.PHONY: help build load-programs dev whisper test quick check fix sim sim-long fuzz faults former nightly nightly-status load load-dtmf load-acd machine-detection load-history load-cluster advisories k8s manifests bundle image package release packages
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
 build: ## Build target/release/cordboard and target/release/cordctl
-	$(CARGO) build $(OPTIMISED) -p cordboard -p cordctl
+	$(BUILD_OPTIMISED)
+
+load-programs: ## Build the same, together with the benchmarks and the fault suite
+	$(BUILD_OPTIMISED) -p load-tests
 
 dev: ## Run a local cluster with simulated callers and agents: make dev [DIR=dev] [STT=whisper|URL]
 	tests/cargo.sh build --locked -p dev-features -p cordboard -p cordctl
@@ -54,14 +61,15 @@ sim: ## Run 200 deterministic fault simulations of one minute each; make sim SEE
 	target/debug/sim $(if $(SEED),--seed $(SEED))
 
 sim-long: ## Run fault simulations of ten minutes each: make sim-long SEEDS=5000
-	$(CARGO) run -q $(OPTIMISED) -p sim -- --long --seeds $(or $(SEEDS),1000)
+	$(BUILD_OPTIMISED) -q -p sim --bin sim
+	$(OPTIMISED_DIR)/sim --long --seeds $(or $(SEEDS),1000)
 
 fuzz: ## Fuzz the parsers of SIP, SDP, RTP, SRTP, DTLS, Opus and SMPP with libFuzzer: make fuzz [FUZZ_SECONDS=60] [TARGETS="sip opus"]
 	tests/packages.sh fuzz
 	tests/fuzz/run.sh $(or $(FUZZ_SECONDS),60) $(TARGETS)
 
-faults: packages build ## Inject every fault into a real cluster under load, then ten random faults: make faults [SEED=42] [FAULTS="--only leader-killed"]
-	$(CARGO) run $(OPTIMISED) -p load-tests --bin faults -- $(if $(SEED),--seed $(SEED)) $(FAULTS)
+faults: packages load-programs ## Inject every fault into a real cluster under load, then ten random faults: make faults [SEED=42] [FAULTS="--only leader-killed"]
+	$(OPTIMISED_DIR)/faults $(if $(SEED),--seed $(SEED)) $(FAULTS)
 
 FORMER ?= ed2f97c
 # The releases that the rolling upgrade tests start from: the last one with cluster version 13, and the previous one.
@@ -88,14 +96,14 @@ nightly: ## Run the slow tests in parts of at most 40 minutes, and record their 
 nightly-status: ## List the parts of make nightly, and show which have passed on this commit
 	@$(NIGHTLY) status
 
-load: packages build ## Run the benchmarks for docs/performance.md: make load [LOAD="--only media"]
+load: packages load-programs ## Run the benchmarks for docs/performance.md: make load [LOAD="--only media"]
 	tests/packages.sh rtpengine
 	$(MAKE) former FORMER=$(PREVIOUS)
-	$(CARGO) run $(OPTIMISED) -p load-tests --bin load -- --previous target/former/$(PREVIOUS)/target/$(PROFILE)/cordboard $(LOAD)
+	$(OPTIMISED_DIR)/load --previous target/former/$(PREVIOUS)/target/$(PROFILE)/cordboard $(LOAD)
 
-load-cluster: build ## Benchmark replication against etcd: writes per CPU-second, failover, idle shards and node catch-up
+load-cluster: load-programs ## Benchmark replication against etcd: writes per CPU-second, failover, idle shards and node catch-up
 	tests/packages.sh etcd
-	$(CARGO) run $(OPTIMISED) -p load-tests --bin load-cluster -- $(LOAD)
+	$(OPTIMISED_DIR)/load-cluster $(LOAD)
 
 load-dtmf: ## Benchmark the CPU that in-band DTMF detection adds to a relayed call leg
 	$(CARGO) run -q $(OPTIMISED) -p media --example talk_cost -- 480 10 InbandDtmf
@@ -119,11 +127,10 @@ advisories: ## Check the dependencies for security advisories, in a download or 
 
 # The oldest release that the Helm chart supports.
 FORMER_K8S ?= 65855ca
-k8s: image ## Test docs/kubernetes.md on a real Kubernetes cluster: install, calls, scaling, upgrade, data loss and restore
+k8s: image load-programs ## Test docs/kubernetes.md on a real Kubernetes cluster: install, calls, scaling, upgrade, data loss and restore
 	tests/packages.sh kubernetes
 	k8s/trial/programs.sh target/kubernetes
 	$(MAKE) former FORMER=$(FORMER_K8S) WHAT=image
-	$(CARGO) build --release --locked -p load-tests --bin crowd
 	k8s/python.sh k8s/trial/main.py --programs target/kubernetes --former target/former/$(FORMER_K8S) --crowd target/release/crowd
 
 manifests: ## Regenerate the manifests in k8s/ from the Helm chart

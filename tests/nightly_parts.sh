@@ -1,16 +1,18 @@
 # Sourced by nightly.sh: the parts of `make nightly`. The function part_NAME is the part NAME.
 #
-# Each part builds what it needs, so it can run alone or on another machine. Later parts reuse those builds, and
-# the first parts are ordered so that none has to build everything.
+# Each part builds what it needs, so it can run alone or on another machine. The two long builds are also parts of their
+# own, so that they do not count against the time limit of the tests that follow them.
 ALL_PARTS=(
-    advisories lints slow-unit-tests rewinds
-    faults upgrade-from-4 upgrade-from-13 upgrade-from-14
+    advisories debug-build lints slow-unit-tests rewinds
+    release-build faults upgrade-from-4 upgrade-from-13 upgrade-from-14
     campaign-tests history-tests recording-tests speech-accuracy other-slow-tests
     fuzz simulation campaign-simulation packaging kubernetes soak-1 soak-2
 )
 
 cargo=${CARGO:-cargo}
 release_folder=${CARGO_TARGET_DIR:-target}/release
+# Like the Makefile's BUILD_OPTIMISED, this selection lets test programs share the crates of the release.
+RELEASE=(--release --locked -p cordboard -p cordctl)
 
 # The nextest filters of the parts that run slow end-to-end tests. The part other-slow-tests runs the rest.
 CAMPAIGN_TESTS='test(/^(campaigns|sms)::/)'
@@ -18,9 +20,9 @@ HISTORY_TESTS='test(/^history::/)'
 RECORDING_TESTS='test(/^recording::/)'
 SPEECH_ACCURACY='test(/^ivr::speech_accuracy::/)'
 
-# earlier_release COMMIT: builds that release, and prints the path of its server binary.
+# earlier_release COMMIT: builds that release without its slow link-time optimisation, and prints the path of its server binary.
 earlier_release() {
-    make former FORMER="$1" >&2 && echo "$PWD/target/former/$1/target/release/cordboard"
+    make former FORMER="$1" PROFILE=measure >&2 && echo "$PWD/target/former/$1/target/measure/cordboard"
 }
 
 # slow_tests FILTER: runs the tests that `make test` ignores.
@@ -31,8 +33,13 @@ slow_tests() {
 }
 
 faults() {
-    make packages build
-    "$cargo" run --release --locked -p load-tests --bin faults -- "$@"
+    make packages load-programs
+    "$release_folder/faults" "$@"
+}
+
+simulate() {
+    "$cargo" build "${RELEASE[@]}" -p sim --bin sim
+    "$release_folder/sim" "$@"
 }
 
 upgrade_from() {
@@ -51,6 +58,9 @@ part_advisories() {
     tests/advisories.sh "${ADVISORY_DB:-}"
 }
 
+part_debug_build() { tests/cargo.sh build --workspace --bins --tests --locked; }
+part_release_build() { "$cargo" build "${RELEASE[@]}" -p load-tests -p sim; }
+
 # `make test` does not compile the benchmarks, the documentation's examples or the G.729 codec.
 part_lints() {
     tests/packages.sh
@@ -68,7 +78,7 @@ part_rewinds() {
 
 part_faults() {
     faults
-    "$cargo" nextest run --release --locked -p tests --test e2e leader_stability::
+    "$cargo" nextest run "${RELEASE[@]}" -p tests --test e2e leader_stability::
 }
 
 part_upgrade_from_4() { upgrade_from "$FORMER"; }
@@ -92,8 +102,8 @@ part_other_slow_tests() {
 }
 
 part_fuzz() { make fuzz FUZZ_SECONDS="${FUZZ_SECONDS:-300}"; }
-part_simulation() { "$cargo" run -q --release --locked -p sim -- --long --seeds "${SEEDS:-150}"; }
-part_campaign_simulation() { "$cargo" run -q --release --locked -p sim -- --campaigns --seeds "${SEEDS:-1000}"; }
+part_simulation() { simulate --long --seeds "${SEEDS:-150}"; }
+part_campaign_simulation() { simulate --campaigns --seeds "${SEEDS:-1000}"; }
 
 part_packaging() {
     tests/packages.sh kubernetes
