@@ -14,6 +14,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "flows",
         "messages",
         "desk",
+        "live",
         "worker",
         "erasure",
         "webhooks",
