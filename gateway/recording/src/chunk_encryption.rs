@@ -48,6 +48,11 @@ impl ChunkEncryptor {
         })
     }
 
+    /// Returns the capture's ID.
+    pub fn capture(&self) -> u64 {
+        self.capture
+    }
+
     /// Encrypts the capture's next chunk, and returns the name and the contents of its object.
     pub fn encrypt(
         &mut self,

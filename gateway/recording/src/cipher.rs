@@ -33,6 +33,21 @@ impl Cipher {
             .expect("messages are far below GCM's limit of 64 GiB");
     }
 
+    /// Appends the ciphertext of `data` and the tag to `output`.
+    pub(crate) fn encrypt_into(
+        &self,
+        nonce: [u8; NONCE_BYTES],
+        aad: &[u8],
+        data: &[u8],
+        output: &mut Vec<u8>,
+    ) {
+        let (nonce, start) = (Nonce::assume_unique_for_key(nonce), output.len());
+        output.extend_from_slice(data);
+        let tag = self.0.seal_in_place_separate_tag(nonce, Aad::from(aad), &mut output[start..]);
+        output
+            .extend_from_slice(tag.expect("messages are far below GCM's limit of 64 GiB").as_ref());
+    }
+
     /// Returns the plaintext, or `None` if authentication fails.
     pub(crate) fn decrypt(
         &self,

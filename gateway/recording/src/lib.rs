@@ -5,7 +5,7 @@
 //! public key wraps one data key for each capture ([`ChunkEncryptor`]) and for each finished file
 //! ([`FileEncryptor`]). [`ChunkName`] and [`FileName`] name the objects in the recording store.
 //! The master key also encrypts each file's manifest and the store's copies of the tenants' keys
-//! (ADR 0084).
+//! (ADR 0084). [`SharedObjectBuilder`] combines the chunks of several calls in one object (ADR 0110).
 //!
 //! [`Assembler`] turns the chunks into a stereo Ogg Opus file and lists its gaps, and [`WavDecoder`]
 //! converts that file to PCM. The module [`conversation`] prepares recordings for transcription.
@@ -24,6 +24,8 @@ mod object_encryption;
 mod object_names;
 mod ogg;
 mod opus_file;
+mod shared_object_names;
+mod shared_objects;
 mod tenant_keys;
 mod wav_decoder;
 
@@ -38,5 +40,10 @@ pub use master_key::{MasterKey, MasterKeys};
 pub use object_encryption::DecryptedObject;
 pub use object_names::{ChunkName, FileName, KeyName, RecordingFolder};
 pub use opus_file::SAMPLE_RATE_HZ;
+pub use shared_object_names::{SharedObjectName, SliceKeyName};
+pub use shared_objects::{
+    SHARED_OBJECT_BYTES_MAX, SLICE_TABLE_BYTES_MAX, SharedObjectBuilder, SliceKey,
+    parse_slice_table,
+};
 pub use tenant_keys::TenantKeys;
 pub use wav_decoder::{DecodeError, WavDecoder};

@@ -232,6 +232,6 @@ impl fmt::Display for KeyName {
     }
 }
 
-fn parse_id(text: &str) -> Option<u64> {
+pub(crate) fn parse_id(text: &str) -> Option<u64> {
     u64::from_str_radix(text, 16).ok()
 }

@@ -242,6 +242,8 @@ features! {
     /// Gateways pause recordings by themselves, and agents hear confirmation tones. A recording can
     /// be mandatory or announced, and ends when the customer is transferred to an external party.
     RecordingSafeguards = 15,
+    /// Gateways combine the chunks of a tenant's recorded calls into shared objects.
+    SharedChunkObjects = 15,
     /// A command that panics quarantines its tenant instead of stopping the node.
     TenantQuarantine = 15,
     /// A campaign reserves a trunk channel before it rings an agent, reads Q.850 causes, counts an
