@@ -4,6 +4,7 @@
 //! the formats. This module moves data between them and the recording store.
 
 mod assembly_job;
+mod chunk_lookup;
 mod deletion_jobs;
 mod file_writer;
 mod job_runner;
@@ -18,6 +19,7 @@ mod recording_metrics;
 mod recording_store;
 mod reindex;
 mod scoped_holds;
+mod shared_object_deletion;
 mod stored_keys;
 mod task_context;
 #[cfg(test)]
@@ -224,7 +226,8 @@ async fn release_legal_hold(
     Ok((page_of(recording), reason.unwrap_or_default()))
 }
 
-/// Deletes a batch of expired recordings. After the last batch, it looks for stray chunks.
+/// Deletes a batch of expired recordings. After the last batch, it looks for stray chunks and
+/// shared objects.
 async fn expire(
     context: &TaskContext,
     rules: &RecordingExpiry,
@@ -232,8 +235,13 @@ async fn expire(
     let (task, Resources { database, store, .. }) = (&context.task, &*context.resources);
     let mut progress = database.expire_recordings(&task.tenant, rules, context.now_ms()).await?;
     if !progress.has_more {
-        match store.recordings_with_chunks(task.tenant_number).await {
-            Ok(recordings) => database.queue_stray_chunks(&task.tenant, &recordings).await?,
+        match store.list_chunk_folders(task.tenant_number).await {
+            Ok(folders) => {
+                database.queue_stray_chunks(&task.tenant, &folders.recordings).await?;
+                if folders.has_shared_objects {
+                    shared_object_deletion::queue(context).await?;
+                }
+            }
             Err(error) => (progress.failed, progress.error) = (1, error.to_string()),
         }
     }

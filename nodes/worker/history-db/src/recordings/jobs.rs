@@ -1,7 +1,7 @@
 //! The queue of work in the recording store, which any number of workers share.
 //!
 //! A recording has at most one job for its chunks, one for each file that must be deleted, and a
-//! few for its manifest.
+//! few for its manifest. A tenant has at most one job for its shared objects.
 //! Claiming a job moves its due time to the end of a lease, so the job of a lost worker simply
 //! becomes due again. Every change raises the job's lease number, and a result that carries an
 //! older number is ignored.
@@ -41,6 +41,8 @@ pub enum JobKind {
     /// Does the same for a manifest that is missing or has earlier keys. The job's fingerprint
     /// identifies the new keys.
     RefreshManifest,
+    /// Deletes the tenant's shared objects whose chunks no recording needs. It belongs to no recording.
+    DeleteSharedObjects,
 }
 
 sql_row! {
@@ -134,13 +136,14 @@ sql_row! {
 
 impl JobKind {
     /// All kinds.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Assemble,
         Self::DeleteChunks,
         Self::DeleteFile,
         Self::DeleteOrphans,
         Self::SyncManifest,
         Self::RefreshManifest,
+        Self::DeleteSharedObjects,
     ];
 
     /// Returns the kind's name in the database and in metrics.
@@ -153,6 +156,7 @@ impl JobKind {
             Self::DeleteOrphans => "delete_orphans",
             Self::SyncManifest => "sync_manifest",
             Self::RefreshManifest => "refresh_manifest",
+            Self::DeleteSharedObjects => "delete_shared_objects",
         }
     }
 }
@@ -253,6 +257,21 @@ impl Database {
         let is_leased = end(&mut tx, job, outcome, now_ms).await?;
         tx.commit().await?;
         Ok(is_leased)
+    }
+
+    /// Queues the job that deletes a tenant's unused shared objects, unless it is queued already.
+    pub async fn queue_shared_object_deletion(
+        &self,
+        tenant: &str,
+        due_ms: u64,
+    ) -> Result<(), Error> {
+        let kind = JobKind::DeleteSharedObjects;
+        let job = NewJob { recording: 0, file: kind.name().to_owned(), kind, due_ms };
+        let row = row::encode(&job, [("tenant", tenant.into())]);
+
+        let mut tx = self.begin().await?;
+        tx.insert("recording_jobs", vec![row], "ON CONFLICT DO NOTHING").await?;
+        tx.commit().await
     }
 
     /// Takes the recordings that have chunks in the store, and queues the deletion of the chunks

@@ -13,14 +13,13 @@ use history_db::recordings::{
     AssembledFile, AssemblyInput, FileContents, Job, JobOutcome, JobState,
 };
 use proto::v1::{
-    RecordingChunk, RecordingGap, RecordingGapCause, RecordingManifest, RecordingRecord,
-    RecordingSpanKind,
+    RecordingGap, RecordingGapCause, RecordingManifest, RecordingRecord, RecordingSpanKind,
 };
-use recording::ChunkDecryptor;
 use sha2::{Digest as _, Sha256};
 
 use super::{
     RecordingError, TaskContext,
+    chunk_lookup::{ChunkListing, read},
     file_writer::{self, WrittenFile},
     job_runner::{JobResult, retry_delay_ms},
     manifest_sync::{self, Synced},
@@ -49,9 +48,9 @@ pub(super) struct NewFile {
 
 pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, RecordingError> {
     let resources = &context.resources;
-    let chunks = resources.store.list_chunks(context.task.tenant_number, job.recording).await?;
+    let listing = ChunkListing::read(context, job.recording).await?;
     let awaits_key = !job.state.key_error.is_empty();
-    if job.state.fingerprint == fingerprint(context, &chunks, awaits_key) {
+    if job.state.fingerprint == fingerprint(context, &listing, awaits_key) {
         return Ok(wait_for_changes(job, job.state.clone()).into());
     }
 
@@ -63,7 +62,7 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
     let Some(input) = resources.database.assembly_input(job).await? else {
         return Ok(JobOutcome::Done.into());
     };
-    if chunks.is_empty() {
+    if listing.is_empty() {
         let is_complete = |it: &RecordingManifest| {
             it.gaps.is_empty() && it.ended_at_ms == input.record.ended_at_ms
         };
@@ -79,15 +78,22 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
     let mut record = input.record.clone();
     if record.ended_at_ms == 0 {
         // Gateways write chunks even during silence and pauses, so a call without new ones is over.
-        let fingerprint = format!("{SEEN}{}", fingerprint(context, &chunks, false));
+        let fingerprint = format!("{SEEN}{}", fingerprint(context, &listing, false));
         if job.state.fingerprint != fingerprint {
             let state = JobState { fingerprint, ..JobState::default() };
             return Ok(again(Job::ACTIVE_CALL_INTERVAL_MS, state).into());
         }
+    }
+    let may_be_uploading =
+        record.ended_at_ms > 0 && context.now_ms() < record.ended_at_ms + UPLOAD_GRACE_MS;
+    if may_be_uploading && listing.lacks_last_chunk() {
+        return Ok(again(UPLOAD_POLL_MS, job.state.clone()).into());
+    }
+
+    let chunks = listing.chunks(context).await?;
+    if record.ended_at_ms == 0 {
         record.ended_at_ms = estimate_end(context, &record, &chunks).await?;
-    } else if context.now_ms() < record.ended_at_ms + UPLOAD_GRACE_MS
-        && !is_upload_complete(context, &chunks).await?
-    {
+    } else if may_be_uploading && !is_upload_complete(context, &chunks).await? {
         return Ok(again(UPLOAD_POLL_MS, job.state.clone()).into());
     }
 
@@ -99,7 +105,7 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
         // The previous release, which may still read the index, does not know these entries.
         written.assembly.timeline.retain(|span| span.kind() != RecordingSpanKind::NoAudio);
     }
-    let result = conclude(context, job, &input, &record, &chunks, written);
+    let result = conclude(context, job, &input, &record, &listing, &chunks, written);
     if has_manifests && let Some(file) = &result.file {
         manifest_sync::write_first_manifest(context, &file.assembled, manifest.as_ref()).await?;
     }
@@ -112,6 +118,7 @@ fn conclude(
     job: &Job,
     input: &AssemblyInput,
     record: &RecordingRecord,
+    listing: &ChunkListing,
     chunks: &[StoredChunk],
     written: WrittenFile,
 ) -> JobResult {
@@ -139,7 +146,7 @@ fn conclude(
         || unreadable.count > 0
         || lacks_codec
         || input.record.ended_at_ms == 0;
-    let fingerprint = fingerprint(context, chunks, !key_error.is_empty());
+    let fingerprint = fingerprint(context, listing, !key_error.is_empty());
     let state = JobState { waited_ms: job.state.waited_ms, fingerprint, key_error };
     let outcome = if keeps_chunks { wait_for_changes(job, state) } else { JobOutcome::Done };
     if is_worse || input.current.as_ref() == Some(&contents) {
@@ -198,11 +205,9 @@ fn missing_ms(gaps: &[RecordingGap], until_ms: u64) -> u64 {
 }
 
 /// Returns a hash that changes with the chunks and the codecs, and `with_keys` also with the keys.
-fn fingerprint(context: &TaskContext, chunks: &[StoredChunk], with_keys: bool) -> String {
+fn fingerprint(context: &TaskContext, listing: &ChunkListing, with_keys: bool) -> String {
     let mut hash = Sha256::new_with_prefix([u8::from(recording::can_decode_g729())]);
-    for StoredChunk { name, size_bytes, modified_ms } in chunks {
-        hash.update(format!("{name} {size_bytes} {modified_ms}\n"));
-    }
+    listing.hash(&mut hash);
     for key in context.task.keys.iter().filter(|_| with_keys) {
         hash.update([u8::from(context.resources.master_keys.rewrap_tenant_key(key).is_ok())]);
     }
@@ -238,13 +243,4 @@ async fn estimate_end(
         }
     }
     Ok(end_ms.min(context.now_ms()).max(record.started_at_ms + 1))
-}
-
-/// Reads a chunk, or returns `None` if it cannot be decrypted.
-async fn read(
-    context: &TaskContext,
-    chunk: &StoredChunk,
-) -> Result<Option<RecordingChunk>, RecordingError> {
-    let object = context.resources.store.read_chunk(chunk.name).await?;
-    Ok(ChunkDecryptor::new(context.keys()).decrypt(&chunk.name, &object).ok())
 }

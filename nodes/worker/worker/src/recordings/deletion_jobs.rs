@@ -4,7 +4,10 @@ use history_db::recordings::{Job, JobKind, JobOutcome, JobState};
 use object_storage::ObjectLock;
 use recording::FileName;
 
-use super::{RecordingError, TaskContext, assembly_job::CHUNK_RETENTION_MS, manifest_sync};
+use super::{
+    RecordingError, TaskContext, assembly_job::CHUNK_RETENTION_MS,
+    manifest_folders::ManifestFolders, manifest_sync, shared_object_deletion,
+};
 
 /// The time after which a folder of chunks is checked again, in case a gateway is still writing.
 const RECHECK_DELAY_MS: u64 = 60_000;
@@ -20,13 +23,53 @@ pub(super) async fn delete_chunks(
     context: &TaskContext,
     job: &Job,
 ) -> Result<JobOutcome, RecordingError> {
-    let store = &context.resources.store;
-    let deletion = store.delete_chunks(context.task.tenant_number, job.recording).await?;
+    let (store, tenant) = (&context.resources.store, context.task.tenant_number);
+    // A slice key that only the second look finds has arrived after the recording was final.
+    let has_slices = job.state.waited_ms == 0
+        && context.has_manifests().await?
+        && !store.list_chunks(tenant, job.recording).await?.slice_keys.is_empty();
+    if has_slices {
+        require_final_in_store(context, job.recording).await?;
+    }
+
+    let deletion = store.delete_chunks(tenant, job.recording).await?;
     if let Some(lock) = deletion.lock {
         return Ok(wait_for_lock(context, job, lock));
     }
+    if has_slices {
+        shared_object_deletion::queue(context).await?;
+    }
+
     let is_done = deletion.count == 0 && job.state.waited_ms > 0;
     Ok(if is_done { JobOutcome::Done } else { wait(job, RECHECK_DELAY_MS) })
+}
+
+/// Fails unless the store has a recording's deletion marker, or its file and manifest. The deletion of
+/// shared objects takes a missing slice key as proof of that.
+async fn require_final_in_store(context: &TaskContext, id: u64) -> Result<(), RecordingError> {
+    let resources = &context.resources;
+    let indexed = resources.database.indexed_recording(&context.task.tenant, id).await?;
+    let Some(stored) = indexed.stored() else {
+        // This writes the marker, unless the deletion has reached the database before the recording's
+        // start, which the marker's name needs. An erasure must not wait for that.
+        return match manifest_sync::sync(context, id, None).await?.change {
+            manifest_sync::IndexChange::Added => Err(RecordingError::Temporary(
+                "the recording store has a legal hold that has undone the deletion".to_owned(),
+            )),
+            _ => Ok(()),
+        };
+    };
+
+    let found = ManifestFolders::read(context, &indexed, None).await?;
+    let has_manifest =
+        FileName::parse(&stored.file).is_some_and(|file| found.manifest_of(file).is_some());
+    if found.has_marker || has_manifest && resources.store.has_object(&stored.file).await? {
+        return Ok(());
+    }
+    Err(RecordingError::Permanent(format!(
+        "the recording store lacks the file or the manifest of recording {id:016x}, so its chunks are \
+         kept; restore them from a backup, or delete the recording"
+    )))
 }
 
 /// Deletes the chunks of a recording that has no row. Its record may still be on its way, so the

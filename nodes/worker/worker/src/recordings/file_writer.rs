@@ -3,7 +3,7 @@
 //! One batch of chunks is read while the previous one is encoded, so memory does not depend on the
 //! length of the call.
 
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::future::try_join_all;
 use history_db::recordings::{FileKey, Job, StoredFile};
 use proto::v1::{RecordingGapCause, RecordingRecord};
 use recording::{
@@ -95,16 +95,15 @@ async fn read_batch(
     store: &RecordingStore,
     remaining: &mut &[StoredChunk],
 ) -> Result<Batch, RecordingError> {
-    let (mut names, mut bytes) = (Vec::new(), 0_u64);
-    while names.len() < BATCH_CHUNKS
+    let (mut reads, mut bytes) = (Vec::new(), 0_u64);
+    while reads.len() < BATCH_CHUNKS
         && bytes < BATCH_BYTES
         && let Some(chunk) = remaining.split_off_first()
     {
-        names.push(chunk.name);
+        reads.push(async move { Ok((chunk.name, store.read_chunk(chunk).await?)) });
         bytes = bytes.saturating_add(chunk.size_bytes);
     }
-    let read = |name| async move { Ok((name, store.read_chunk(name).await?)) };
-    stream::iter(names).map(read).buffered(BATCH_CHUNKS).try_collect().await
+    try_join_all(reads).await
 }
 
 impl Pipeline {

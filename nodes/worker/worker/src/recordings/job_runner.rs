@@ -20,7 +20,7 @@ use tokio::{
 use super::{
     RecordingError, TaskContext,
     assembly_job::{self, NewFile},
-    deletion_jobs, manifest_jobs,
+    deletion_jobs, manifest_jobs, shared_object_deletion,
 };
 
 /// How long a `process` task starts jobs and waits for their results.
@@ -35,6 +35,7 @@ const SHORT_JOBS: &[JobKind] = &[
     JobKind::DeleteChunks,
     JobKind::DeleteFile,
     JobKind::DeleteOrphans,
+    JobKind::DeleteSharedObjects,
     JobKind::RefreshManifest,
 ];
 /// The delay after a job's first failure. It doubles with each further one.
@@ -169,6 +170,9 @@ async fn run(context: &TaskContext, job: &Job) -> Option<RunReport> {
             JobKind::DeleteFile => deletion_jobs::delete_file(context, job).await.map(Into::into),
             JobKind::DeleteOrphans => {
                 deletion_jobs::delete_orphans(context, job).await.map(Into::into)
+            }
+            JobKind::DeleteSharedObjects => {
+                shared_object_deletion::run(context).await.map(Into::into)
             }
             JobKind::SyncManifest | JobKind::RefreshManifest => {
                 manifest_jobs::run(context, job).await.map(Into::into)

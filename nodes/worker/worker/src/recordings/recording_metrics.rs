@@ -19,6 +19,7 @@ pub(crate) struct RecordingMetrics {
     pub(super) gap_seconds: Seconds,
     pub(super) compute_seconds: Seconds,
     pub(super) damaged_objects: Counter,
+    pub(super) objects_written: Counter,
 }
 
 impl RecordingMetrics {
@@ -44,6 +45,9 @@ impl RecordingMetrics {
         let help =
             "Reads of recording chunks and files that were damaged or had been tampered with";
         worker.register("recording_damaged_objects", help, metrics.damaged_objects.clone());
+        let help = "Objects that were written to the recording store: files, manifests, deletion markers, \
+                    keys and legal holds";
+        worker.register("recording_objects_written", help, metrics.objects_written.clone());
         metrics
     }
 

@@ -2,6 +2,7 @@
 
 mod chunks;
 mod location;
+mod shared_objects;
 mod small_objects;
 
 use std::{ops::Range, time::Duration};
@@ -9,11 +10,15 @@ use std::{ops::Range, time::Duration};
 use anyhow::Context as _;
 use object_storage::{Environment, NetworkSettings, ObjectLock};
 use object_store::{Error, MultipartUpload, ObjectStoreExt as _, path::Path};
+use prometheus_client::metrics::counter::Counter;
 use recording::FileName;
 use tokio::{runtime::Handle, time::timeout};
 
-pub(super) use self::chunks::StoredChunk;
 use self::location::Location;
+pub(super) use self::{
+    chunks::{ChunkFolder, StoredChunk},
+    shared_objects::{StoredSharedObject, StoredSlice},
+};
 use super::RecordingError;
 
 /// The time limit for reading a part of a file. It is below the 15 seconds that a node allows for a
@@ -31,6 +36,7 @@ pub(super) struct RecordingStore {
     main: Location,
     /// The separate store for chunks, if there is one.
     chunk_store: Option<Location>,
+    pub(super) objects_written: Counter,
 }
 
 /// A file that is being written. It appears in the store only when it is finished.
@@ -53,7 +59,8 @@ impl RecordingStore {
         let open = |location| Location::open(location, environment.clone(), network);
         let main = open(location).context("invalid --recording-store")?;
         let chunk_store = chunk_location.map(open).transpose();
-        Ok(Self { main, chunk_store: chunk_store.context("invalid --recording-chunk-store")? })
+        let chunk_store = chunk_store.context("invalid --recording-chunk-store")?;
+        Ok(Self { main, chunk_store, objects_written: Counter::default() })
     }
 
     #[cfg(test)]
@@ -61,7 +68,8 @@ impl RecordingStore {
         objects: std::sync::Arc<dyn object_store::ObjectStore>,
         folder: std::path::PathBuf,
     ) -> Self {
-        Self { main: Location::in_folder(objects, folder), chunk_store: None }
+        let main = Location::in_folder(objects, folder);
+        Self { main, chunk_store: None, objects_written: Counter::default() }
     }
 
     /// Starts to write a file.
@@ -77,18 +85,8 @@ impl RecordingStore {
         name: &FileName,
         range: Range<u64>,
     ) -> Result<Option<Vec<u8>>, RecordingError> {
-        let (path, start) = (Path::from(name.to_string()), range.start);
-        let reading = async {
-            match self.main.objects.get_range(&path, range).await {
-                Ok(bytes) => Ok(Some(bytes.into())),
-                Err(Error::NotFound { .. }) => Ok(None),
-                // Stores have no error of their own for a range that starts after the end.
-                Err(error) => match self.main.objects.head(&path).await {
-                    Ok(object) if object.size <= start => Ok(Some(Vec::new())),
-                    _ => Err(error),
-                },
-            }
-        };
+        let path = Path::from(name.to_string());
+        let reading = self.main.read_range(&path, range);
         request("read from", PLAYBACK_TIMEOUT, reading).await
     }
 
@@ -150,6 +148,7 @@ impl FileUpload<'_> {
             }
         };
         self.parts = None;
+        self.store.objects_written.inc();
         Ok(())
     }
 }

@@ -10,7 +10,9 @@ use proto::v1::RecordingTask;
 use recording::{MasterKeys, TenantKeys};
 use tokio::{sync::Semaphore, task::spawn_blocking};
 
-use super::{RecordingError, RecordingMetrics, RecordingStore};
+use super::{
+    RecordingError, RecordingMetrics, RecordingStore, shared_object_deletion::KeptObjects,
+};
 
 /// What all of a worker's recording tasks share.
 pub(super) struct Resources {
@@ -18,6 +20,7 @@ pub(super) struct Resources {
     pub(super) store: RecordingStore,
     pub(super) master_keys: MasterKeys,
     pub(super) metrics: RecordingMetrics,
+    pub(super) kept_objects: KeptObjects,
     /// One permit for each thread that may compute at a time.
     threads: Arc<Semaphore>,
 }
@@ -33,12 +36,21 @@ pub(super) struct TaskContext {
 impl Resources {
     pub(super) fn new(
         database: Database,
-        store: RecordingStore,
+        mut store: RecordingStore,
         master_keys: MasterKeys,
         threads: usize,
         metrics: RecordingMetrics,
     ) -> Self {
-        Self { database, store, master_keys, metrics, threads: Arc::new(Semaphore::new(threads)) }
+        store.objects_written = metrics.objects_written.clone();
+        let threads = Arc::new(Semaphore::new(threads));
+        Self {
+            database,
+            store,
+            master_keys,
+            metrics,
+            kept_objects: KeptObjects::default(),
+            threads,
+        }
     }
 
     /// Runs CPU-bound work on a blocking thread, so that it delays no other task. Callers take

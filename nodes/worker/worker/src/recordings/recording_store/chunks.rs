@@ -5,75 +5,110 @@
 
 use std::time::Duration;
 
-use futures::{StreamExt as _, TryStreamExt as _, future::ready};
+use futures::{StreamExt as _, TryStreamExt as _};
 use object_storage::{Deletion, ObjectLock};
 use object_store::{Error, ObjectMeta, ObjectStoreExt as _, path::Path};
-use recording::{CHUNK_BYTES_MAX, ChunkName};
+use recording::{CHUNK_BYTES_MAX, ChunkName, SharedObjectName, SliceKeyName};
 
-use super::{BULK_TIMEOUT, Location, RecordingError, RecordingStore, request};
+use super::{BULK_TIMEOUT, Location, RecordingError, RecordingStore, StoredSlice, request};
 
 /// The time limit for reading a chunk.
-const READ_TIMEOUT: Duration = Duration::from_secs(25);
+pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(25);
 /// The most chunks of one recording that are listed. A call of 24 hours has 43,200.
 const CHUNKS_MAX: usize = 200_000;
 
-/// A chunk as the store lists it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// A chunk in the store.
+#[derive(Debug, Clone)]
 pub(in crate::recordings) struct StoredChunk {
     pub(in crate::recordings) name: ChunkName,
     pub(in crate::recordings) size_bytes: u64,
     pub(in crate::recordings) modified_ms: i64,
+    /// Where the chunk is, unless it has an object of its own.
+    pub(in crate::recordings) slice: Option<StoredSlice>,
+}
+
+/// What a recording's folder of chunks holds, in the order of the names.
+#[derive(Default)]
+pub(in crate::recordings) struct ChunkFolder {
+    pub(in crate::recordings) chunks: Vec<StoredChunk>,
+    pub(in crate::recordings) slice_keys: Vec<SliceKeyName>,
+}
+
+/// The subfolders of a tenant's folder of chunks.
+#[derive(Default)]
+pub(in crate::recordings) struct TenantFolders {
+    /// The IDs of the recordings that have chunks or slice keys, in order.
+    pub(in crate::recordings) recordings: Vec<u64>,
+    pub(in crate::recordings) has_shared_objects: bool,
 }
 
 impl RecordingStore {
-    /// Returns the IDs of a tenant's recordings that have a folder of chunks.
-    pub(in crate::recordings) async fn recordings_with_chunks(
+    pub(in crate::recordings) async fn list_chunk_folders(
         &self,
         tenant: u32,
-    ) -> Result<Vec<u64>, RecordingError> {
+    ) -> Result<TenantFolders, RecordingError> {
         let prefix = Path::from(ChunkName::tenant_prefix(tenant));
-        let mut recordings = Vec::new();
+        let shared = Path::from(SharedObjectName::tenant_prefix(tenant));
+        let mut found = TenantFolders::default();
         for location in self.chunk_locations() {
             let listing = location.objects.list_with_delimiter(Some(&prefix));
             let folders = request("list", BULK_TIMEOUT, listing).await?.common_prefixes;
             let ids =
                 folders.iter().filter_map(|it| ChunkName::parse_recording_prefix(it.as_ref()));
-            recordings.extend(ids.map(|(_, recording)| recording));
+            found.recordings.extend(ids.map(|(_, recording)| recording));
+            found.has_shared_objects |= folders.contains(&shared);
         }
-        recordings.sort_unstable();
-        recordings.dedup();
-        Ok(recordings)
+
+        found.recordings.sort_unstable();
+        found.recordings.dedup();
+        Ok(found)
     }
 
-    /// Returns a recording's chunks in the order of their names.
+    /// Lists a recording's folder. It does not look into shared objects.
     pub(in crate::recordings) async fn list_chunks(
         &self,
         tenant: u32,
         recording: u64,
-    ) -> Result<Vec<StoredChunk>, RecordingError> {
+    ) -> Result<ChunkFolder, RecordingError> {
         let prefix = Path::from(ChunkName::recording_prefix(tenant, recording));
-        let chunk = |object: ObjectMeta| {
-            let name = ChunkName::parse(object.location.as_ref());
-            let (size_bytes, modified_ms) = (object.size, object.last_modified.timestamp_millis());
-            ready(Ok(name.map(|name| StoredChunk { name, size_bytes, modified_ms })))
-        };
-        let mut chunks: Vec<StoredChunk> = Vec::new();
+        let mut folder = ChunkFolder::default();
         for location in self.chunk_locations() {
-            let listing = location.objects.list(Some(&prefix)).try_filter_map(chunk);
-            let listing = listing.take(CHUNKS_MAX).try_collect::<Vec<_>>();
-            chunks.extend(request("list", BULK_TIMEOUT, listing).await?);
+            let listing = location.objects.list(Some(&prefix)).take(CHUNKS_MAX);
+            let objects: Vec<ObjectMeta> =
+                request("list", BULK_TIMEOUT, listing.try_collect()).await?;
+            for object in objects {
+                let (size_bytes, modified_ms) =
+                    (object.size, object.last_modified.timestamp_millis());
+                let chunk = |name| StoredChunk { name, size_bytes, modified_ms, slice: None };
+                folder.chunks.extend(ChunkName::parse(object.location.as_ref()).map(chunk));
+                folder.slice_keys.extend(SliceKeyName::parse(object.location.as_ref()));
+            }
         }
-        chunks.sort_unstable();
-        chunks.dedup_by_key(|chunk| chunk.name);
-        Ok(chunks)
+
+        folder.chunks.sort_unstable_by_key(|it| (it.name, it.size_bytes, it.modified_ms));
+        folder.chunks.dedup_by_key(|chunk| chunk.name);
+        folder.slice_keys.sort_unstable();
+        folder.slice_keys.dedup();
+        Ok(folder)
     }
 
-    /// Reads a chunk. An object that is too large for a chunk reads as empty, and so as damaged.
+    /// Reads a chunk from its own object or from a shared one.
     pub(in crate::recordings) async fn read_chunk(
         &self,
-        name: ChunkName,
+        chunk: &StoredChunk,
     ) -> Result<Vec<u8>, RecordingError> {
-        let path = Path::from(name.to_string());
+        match &chunk.slice {
+            Some(slice) => self.read_slice(chunk, slice).await,
+            None => self.read_from_chunk_folder(&chunk.name.to_string()).await,
+        }
+    }
+
+    /// Reads a chunk's own object or a slice key. One that is too large reads as empty, and so as damaged.
+    pub(in crate::recordings) async fn read_from_chunk_folder(
+        &self,
+        name: &str,
+    ) -> Result<Vec<u8>, RecordingError> {
+        let path = Path::from(name);
         let reading = async {
             let first = self.chunk_store.as_ref().unwrap_or(&self.main);
             let found = match first.objects.get(&path).await {
@@ -90,7 +125,8 @@ impl RecordingStore {
         request("read from", READ_TIMEOUT, reading).await
     }
 
-    /// Deletes everything in a recording's folder of chunks.
+    /// Deletes everything in a recording's folder of chunks. Without their keys, its slices in shared
+    /// objects can no longer be read.
     pub(in crate::recordings) async fn delete_chunks(
         &self,
         tenant: u32,
@@ -106,7 +142,7 @@ impl RecordingStore {
         Ok(total)
     }
 
-    fn chunk_locations(&self) -> impl Iterator<Item = &Location> {
+    pub(super) fn chunk_locations(&self) -> impl Iterator<Item = &Location> {
         self.chunk_store.iter().chain([&self.main])
     }
 }

@@ -1,11 +1,14 @@
 //! One bucket or folder of the recording store.
 
-use std::{io::ErrorKind, path::PathBuf, sync::Arc};
+use std::{fs, io::ErrorKind, ops::Range, path::PathBuf, sync::Arc, time::SystemTime};
 
 use anyhow::Context as _;
 use object_storage::{Deletion, Environment, NetworkSettings, Store, open_url_or_folder};
-use object_store::{ObjectStore, local::LocalFileSystem, path::Path, prefix::PrefixStore};
-use tokio::time::timeout;
+use object_store::{
+    Error, ObjectStore, ObjectStoreExt as _, local::LocalFileSystem, path::Path,
+    prefix::PrefixStore,
+};
+use tokio::{task::spawn_blocking, time::timeout};
 
 use super::{BULK_TIMEOUT, RecordingError, store_error, timeout_error};
 
@@ -33,7 +36,7 @@ impl Location {
 
         let folder = LocalFileSystem::new().path_to_filesystem(&store.root)?;
         let context = || format!("cannot use the folder {}", folder.display());
-        std::fs::create_dir_all(&folder).with_context(context)?;
+        fs::create_dir_all(&folder).with_context(context)?;
         // A file must survive a power failure before its chunks are deleted.
         let objects = LocalFileSystem::new_with_prefix(&folder).with_context(context)?;
         Ok(Self::in_folder(Arc::new(objects.with_fsync(true)), folder))
@@ -42,6 +45,47 @@ impl Location {
     pub(super) fn in_folder(objects: Arc<dyn ObjectStore>, folder: PathBuf) -> Self {
         let store = Store::unversioned(Arc::clone(&objects), Path::default());
         Self { objects, store, folder: Some(folder) }
+    }
+
+    /// Reads a part of an object, or returns `None` if the object is missing. The part of a truncated
+    /// object is shorter than the range.
+    pub(super) async fn read_range(
+        &self,
+        path: &Path,
+        range: Range<u64>,
+    ) -> Result<Option<Vec<u8>>, Error> {
+        let start = range.start;
+        match self.objects.get_range(path, range).await {
+            Ok(bytes) => Ok(Some(bytes.into())),
+            Err(Error::NotFound { .. }) => Ok(None),
+            // Stores have no error of their own for a range that starts after the end.
+            Err(error) => match self.objects.head(path).await {
+                Ok(object) if object.size <= start => Ok(Some(Vec::new())),
+                _ => Err(error),
+            },
+        }
+    }
+
+    /// If the location is a folder, removes from the subfolders of `name` the temporary files that
+    /// killed writers have left before `before`, and then the subfolders that are empty. Whatever
+    /// fails is tried again by the next call.
+    pub(super) async fn remove_leftovers(&self, name: &str, before: SystemTime) {
+        let Some(parent) = self.folder.as_ref().map(|folder| folder.join(name)) else { return };
+        let entries = |folder: &PathBuf| fs::read_dir(folder).into_iter().flatten().flatten();
+        let is_leftover = move |file: &fs::DirEntry| {
+            file.file_name().to_string_lossy().contains('#')
+                && file.metadata().and_then(|it| it.modified()).is_ok_and(|time| time < before)
+        };
+
+        let removing = spawn_blocking(move || {
+            for folder in entries(&parent).map(|entry| entry.path()) {
+                entries(&folder)
+                    .filter(is_leftover)
+                    .for_each(|it| drop(fs::remove_file(it.path())));
+                drop(fs::remove_dir(folder));
+            }
+        });
+        drop(timeout(BULK_TIMEOUT, removing).await);
     }
 
     pub(super) async fn delete_object(&self, name: &str) -> Result<Deletion, RecordingError> {

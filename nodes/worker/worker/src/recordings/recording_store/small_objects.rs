@@ -78,6 +78,8 @@ impl RecordingStore {
         contents: Vec<u8>,
     ) -> Result<(), RecordingError> {
         let path = Path::from(name);
-        request("write to", TIMEOUT, self.main.objects.put(&path, contents.into())).await.map(drop)
+        request("write to", TIMEOUT, self.main.objects.put(&path, contents.into())).await?;
+        self.objects_written.inc();
+        Ok(())
     }
 }
