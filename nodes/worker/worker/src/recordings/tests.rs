@@ -10,6 +10,7 @@ mod legal_holds;
 mod manifests;
 mod rewinds;
 mod s3_mock;
+mod shared_objects;
 mod tone_engine;
 mod transcription;
 mod versioned_buckets;

@@ -4,7 +4,7 @@ use std::{
     fmt,
     sync::{
         Arc, Mutex,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicU64, AtomicUsize, Ordering},
     },
 };
 
@@ -33,6 +33,7 @@ pub(super) enum Fault {
 pub(super) struct Faults {
     plan: Option<(usize, Fault)>,
     steps: AtomicUsize,
+    bytes_read: AtomicU64,
     /// The kind of request that is refused: `list`, `get`, `put` or `delete`.
     refused: Mutex<Option<&'static str>>,
     /// Notified when a request has stopped.
@@ -53,6 +54,10 @@ impl Faults {
 
     pub(super) fn steps_taken(&self) -> usize {
         self.steps.load(Ordering::SeqCst)
+    }
+
+    pub(super) fn bytes_read(&self) -> u64 {
+        self.bytes_read.load(Ordering::SeqCst)
     }
 
     pub(super) fn refuse(&self, kind: Option<&'static str>) {
@@ -126,7 +131,11 @@ impl ObjectStore for FaultyStore {
     }
 
     async fn get_opts(&self, path: &Path, options: GetOptions) -> Result<GetResult> {
-        self.faults.around("get", self.folder.get_opts(path, options)).await
+        let is_head = options.head;
+        let found = self.faults.around("get", self.folder.get_opts(path, options)).await?;
+        let bytes = if is_head { 0 } else { found.range.end - found.range.start };
+        self.faults.bytes_read.fetch_add(bytes, Ordering::SeqCst);
+        Ok(found)
     }
 
     fn delete_stream(

@@ -8,7 +8,7 @@ use history_db::Dialect;
 use super::{manifests::PERSON, *};
 
 /// Opens a database with schema 2 and without a journal.
-fn open(engine: &TestDatabase) -> Database {
+pub(super) fn open(engine: &TestDatabase) -> Database {
     let db = Database::open(&engine.url().parse().expect("the URL is valid")).expect("it opens");
     db.set_cluster_version(15);
     db
@@ -16,7 +16,7 @@ fn open(engine: &TestDatabase) -> Database {
 
 impl Tenant {
     /// Restores a backup, and returns a worker for the restored database.
-    fn restore(&mut self, engine: &TestDatabase, backup: &Path) -> RecordingArchive {
+    pub(super) fn restore(&mut self, engine: &TestDatabase, backup: &Path) -> RecordingArchive {
         engine.restore_in_use(backup);
         if self.db.dialect() == Dialect::Postgres {
             self.db = open(engine);
