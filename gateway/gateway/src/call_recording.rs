@@ -2,8 +2,9 @@
 //!
 //! A SIP worker holds a [`RecordingLease`] for each recorded leg. While a recording has a lease, the
 //! thread in `recording_loop` collects its audio from the media plane. `chunk_builder` cuts the audio
-//! into chunks, `chunk_queue` encrypts them, and `uploader` writes them to the store or, if that
-//! fails, to the `spool` on disk. Neither a SIP worker nor a media thread ever waits for any of this.
+//! into chunks, `chunk_queue` encrypts them, and `upload_groups` combines those of several calls.
+//! `uploader` writes them to the store or, if that fails, to the `spool` on disk. Neither a SIP worker
+//! nor a media thread ever waits for any of this.
 //! `spool_reporter` tells the nodes how much the spool holds.
 
 mod chunk_builder;
@@ -14,6 +15,7 @@ mod recording_clock;
 mod recording_loop;
 mod spool;
 mod spool_reporter;
+mod upload_groups;
 mod uploader;
 
 use std::sync::Arc;

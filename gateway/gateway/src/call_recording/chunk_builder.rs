@@ -78,6 +78,17 @@ impl ChunkBuilder {
         }
     }
 
+    /// Returns the end of the next chunk, unless the capture ends before.
+    pub(super) fn next_cut_ms(&self) -> u64 {
+        self.cut_ms
+    }
+
+    /// Moves the cuts so that they are whole chunks apart from `cut_ms`. No chunk gets longer than usual.
+    pub(super) fn align_cuts(&mut self, cut_ms: u64) {
+        let latest_ms = self.from_ms + CHUNK_MS;
+        self.cut_ms = latest_ms - (latest_ms - cut_ms % CHUNK_MS) % CHUNK_MS;
+    }
+
     pub(super) fn push_event(&mut self, event: &CapturedEvent) {
         self.events.push(event);
     }
@@ -329,6 +340,18 @@ mod tests {
         assert_eq!((tracks.len(), tracks.last().unwrap().leg), (TRACKS_PER_SOURCE_MAX + 1, 2));
         due_chunks(&mut builder, 12_100);
         assert!(builder.tracks.is_empty());
+    }
+
+    #[test]
+    fn aligned_capture_is_cut_with_its_group_and_no_later_than_before() {
+        for (cut_ms, expected_ms) in [(1_001, 10_001), (10_000, 11_500), (99_000, 10_500)] {
+            let mut builder = builder();
+            builder.align_cuts(cut_ms);
+            let chunks = due_chunks(&mut builder, expected_ms + CHUNK_MS);
+            let expected =
+                [(10_000, expected_ms, false), (expected_ms, expected_ms + CHUNK_MS, false)];
+            assert_eq!(periods(&chunks), expected);
+        }
     }
 
     #[test]

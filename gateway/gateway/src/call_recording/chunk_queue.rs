@@ -4,7 +4,9 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use proto::v1::{RecordingChunk, RecordingGap, RecordingGapCause, RecordingPublicKey};
+use proto::v1::{
+    RecordingChunk, RecordingGap, RecordingGapCause, RecordingPublicKey, RecordingSlice,
+};
 use recording::{ChunkEncryptor, ChunkName, EncryptionError};
 
 /// How long a chunk waits in memory for the tenant's key or for a free upload slot.
@@ -41,6 +43,7 @@ pub(super) struct EncryptedChunk {
     pub(super) name: ChunkName,
     pub(super) object: Bytes,
     pub(super) until_ms: u64,
+    pub(super) is_last: bool,
     /// The gaps that the chunk reports.
     pub(super) dropped: Vec<RecordingGap>,
 }
@@ -60,9 +63,14 @@ impl ChunkQueue {
         self.waiting.push_back((now_ms + WAIT_MS_MAX, chunk));
     }
 
-    /// Returns true if chunks are waiting for [`ChunkQueue::set_key`].
+    /// Returns true until [`ChunkQueue::set_key`] has succeeded.
     pub(super) fn needs_key(&self) -> bool {
-        self.encryptor.is_none() && !self.waiting.is_empty()
+        self.encryptor.is_none()
+    }
+
+    /// Returns the capture's ID in the names of its chunks, once the key is known.
+    pub(super) fn capture(&self) -> Option<u64> {
+        self.encryptor.as_ref().map(ChunkEncryptor::capture)
     }
 
     pub(super) fn set_key(
@@ -87,24 +95,29 @@ impl ChunkQueue {
 
     /// Encrypts the next chunk, if there is one and the key is known. The outcome of its delivery must
     /// be passed to [`ChunkQueue::on_delivered`] or [`ChunkQueue::on_refused`]. Returns a gap if the
-    /// chunk cannot be encrypted because it is too large.
+    /// chunk cannot be encrypted because it is too large. The last chunk lists the capture's `slices`.
     pub(super) fn encrypt_next(
         &mut self,
         gateway: &str,
+        slices: &[RecordingSlice],
     ) -> Option<Result<EncryptedChunk, RecordingGap>> {
         self.encryptor.as_ref()?;
         let mut chunk =
             self.waiting.pop_front().map(|(_, chunk)| chunk).or_else(|| self.final_report())?;
         chunk.gateway = gateway.to_owned();
         chunk.dropped = std::mem::take(&mut self.unreported);
+        if chunk.is_last {
+            chunk.slices = slices.to_vec();
+        }
+
         let encrypted = self.encryptor.as_mut()?.encrypt(&chunk);
-        let RecordingChunk { from_ms, until_ms, dropped, .. } = chunk;
+        let RecordingChunk { from_ms, until_ms, is_last, dropped, .. } = chunk;
         let Ok((name, object)) = encrypted else {
             self.unreported = dropped;
             return Some(Err(self.lose(from_ms, until_ms, RecordingGapCause::NotCaptured)));
         };
         self.pending += 1;
-        Some(Ok(EncryptedChunk { name, object: object.into(), until_ms, dropped }))
+        Some(Ok(EncryptedChunk { name, object: object.into(), until_ms, is_last, dropped }))
     }
 
     /// Notes that a chunk is in the store or in the spool.
@@ -187,7 +200,7 @@ mod tests {
     }
 
     fn next(queue: &mut ChunkQueue) -> Option<EncryptedChunk> {
-        queue.encrypt_next("g1").map(Result::unwrap)
+        queue.encrypt_next("g1", &[]).map(Result::unwrap)
     }
 
     #[test]

@@ -3,6 +3,7 @@
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
+use cluster_version::Feature;
 use media::{CaptureBatch, MediaPlane, RecordingId};
 use proto::v1::RecordingGapCause;
 use tokio::{
@@ -16,6 +17,7 @@ use super::{
     chunk_queue::{ChunkQueue, EncryptedChunk},
     log_throttle::LogThrottle,
     recording_clock::RecordingClock,
+    upload_groups::{CaptureId, SharedObject, UploadGroups},
     uploader::Uploader,
 };
 use crate::{cluster_config::SharedDirectory, observability::metrics::GatewayMetrics};
@@ -26,7 +28,9 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time after its end at which a chunk is cut, when the media threads have handed over its audio.
 const CUT_DELAY_MS: u64 = 200;
 /// The maximum number of chunks that are being uploaded or spooled. Further chunks wait in their queue.
-const DELIVERIES_MAX: usize = 1_024;
+const DELIVERIES_MAX: usize = 4_096;
+/// The maximum number of slice keys that are being uploaded, as after a failover. Further ones wait.
+const KEY_UPLOADS_MAX: usize = 256;
 
 /// A leg has joined or left a recording.
 pub(super) enum LeaseChange {
@@ -34,8 +38,15 @@ pub(super) enum LeaseChange {
     Released { recording: RecordingId, at_ms: u64 },
 }
 
-/// Identifies a capture. A recording that leaves this gateway and returns gets a new number.
-type CaptureId = (RecordingId, u64);
+/// The outcome of an upload task.
+enum Delivery {
+    /// Each chunk's capture, and the chunk itself if neither the store nor the spool took it.
+    Chunks(Vec<(CaptureId, Option<EncryptedChunk>)>),
+    SliceKey {
+        capture: CaptureId,
+        is_stored: bool,
+    },
+}
 
 /// A capture whose last chunk has not been cut yet.
 struct OpenCapture {
@@ -55,8 +66,11 @@ pub(super) struct RecordingLoop {
     captures: HashMap<RecordingId, OpenCapture>,
     captures_started: u64,
     queues: HashMap<CaptureId, ChunkQueue>,
-    /// The deliveries in progress. Each returns its chunk if the chunk was refused.
-    deliveries: JoinSet<(CaptureId, Option<EncryptedChunk>)>,
+    groups: UploadGroups,
+    deliveries: JoinSet<Delivery>,
+    /// The numbers of chunks and of slice keys in `deliveries`.
+    pending_chunks: usize,
+    pending_keys: usize,
     invalid_key_log: LogThrottle,
     expiry_log: LogThrottle,
 }
@@ -81,7 +95,10 @@ impl RecordingLoop {
             captures: HashMap::new(),
             captures_started: 0,
             queues: HashMap::new(),
+            groups: UploadGroups::default(),
             deliveries: JoinSet::new(),
+            pending_chunks: 0,
+            pending_keys: 0,
             invalid_key_log: LogThrottle::default(),
             expiry_log: LogThrottle::default(),
         }
@@ -183,10 +200,13 @@ impl RecordingLoop {
             self.add_audio(now_ms, batch);
         });
         self.buffer = buffer;
+
+        self.join_groups();
         let due_ms = now_ms.saturating_sub(CUT_DELAY_MS);
         self.cut_chunks(now_ms, complete_until_ms.map_or(due_ms, |until_ms| until_ms.min(due_ms)));
-        self.finish_deliveries();
+        self.finish_deliveries(now_ms);
         self.start_deliveries(now_ms);
+        self.upload_slice_keys(now_ms);
         self.metrics.recording.active.set(i64::try_from(self.captures.len()).unwrap_or(i64::MAX));
     }
 
@@ -237,6 +257,23 @@ impl RecordingLoop {
         }
     }
 
+    /// Adds captures to upload groups, once no worker of the previous release is left.
+    fn join_groups(&mut self) {
+        let version = self.directory.load().as_ref().map_or(0, |view| view.cluster_version);
+        if !Feature::SharedChunkObjects.is_enabled(version) {
+            return;
+        }
+
+        for (recording, capture) in &mut self.captures {
+            let id = (*recording, capture.number);
+            if let Some(cut_ms) = self.groups.join(id, capture.builder.next_cut_ms()) {
+                capture.builder.align_cuts(cut_ms);
+                // With a queue, the capture gets its keys before its first chunk is cut.
+                self.queues.entry(id).or_default();
+            }
+        }
+    }
+
     fn cut_chunks(&mut self, now_ms: u64, complete_until_ms: u64) {
         self.captures.retain(|recording, capture| {
             if let Some(offset_ms) = self.clock.shard_offset_ms(recording.tenant) {
@@ -249,16 +286,27 @@ impl RecordingLoop {
         });
     }
 
-    fn finish_deliveries(&mut self) {
+    fn finish_deliveries(&mut self, now_ms: u64) {
         while let Some(joined) = self.deliveries.try_join_next() {
-            let Ok((id, refused)) = joined else { continue };
-            match (self.queues.get_mut(&id), refused) {
-                (Some(queue), None) => queue.on_delivered(),
-                (Some(queue), Some(chunk)) => {
-                    self.metrics.recording.add_dropped(&queue.on_refused(chunk));
+            match joined {
+                Ok(Delivery::Chunks(chunks)) => {
+                    chunks.into_iter().for_each(|(id, refused)| self.finish_chunk(id, refused));
                 }
-                (None, _) => {}
+                Ok(Delivery::SliceKey { capture, is_stored }) => {
+                    self.pending_keys -= 1;
+                    self.groups.on_key_upload(capture, is_stored, now_ms);
+                }
+                Err(_) => {}
             }
+        }
+    }
+
+    fn finish_chunk(&mut self, id: CaptureId, refused: Option<EncryptedChunk>) {
+        self.pending_chunks -= 1;
+        let Some(queue) = self.queues.get_mut(&id) else { return };
+        match refused {
+            None => queue.on_delivered(),
+            Some(chunk) => self.metrics.recording.add_dropped(&queue.on_refused(chunk)),
         }
     }
 
@@ -273,29 +321,74 @@ impl RecordingLoop {
             {
                 tracing::error!(tenant, %error, "cannot encrypt a recording");
             }
-            while self.deliveries.len() < DELIVERIES_MAX
-                && let Some(encrypted) = queue.encrypt_next(&self.gateway)
+
+            while self.pending_chunks < DELIVERIES_MAX
+                && let Some(encrypted) = queue.encrypt_next(&self.gateway, self.groups.slices(id))
             {
                 match encrypted {
                     Ok(chunk) => {
-                        let uploader = Arc::clone(&self.uploader);
-                        self.deliveries.spawn(async move {
-                            let is_delivered = uploader.deliver(&chunk).await;
-                            (id, (!is_delivered).then_some(chunk))
-                        });
+                        self.pending_chunks += 1;
+                        if let Some(chunk) = self.groups.add(id, chunk) {
+                            self.deliveries.spawn(deliver(Arc::clone(&self.uploader), id, chunk));
+                        }
                     }
                     Err(gap) => self.metrics.recording.add_dropped(&gap),
                 }
             }
+
             while let Some(gap) = queue.expire(now_ms) {
                 self.metrics.recording.add_dropped(&gap);
                 if self.expiry_log.allows() {
                     log_expiry(tenant, gap.cause());
                 }
             }
+
+            if queue.is_finished() {
+                self.groups.remove(id);
+            }
             !queue.is_finished()
         });
+
+        for shared in self.groups.take_objects() {
+            self.deliveries.spawn(deliver_shared(Arc::clone(&self.uploader), shared));
+        }
     }
+
+    /// Writes the slice keys of the captures that are about to share objects. A key is never spooled,
+    /// so that a late upload cannot bring back the key of an erased recording.
+    fn upload_slice_keys(&mut self, now_ms: u64) {
+        if self.uploader.is_store_down() {
+            return;
+        }
+
+        for (&id, queue) in &self.queues {
+            if self.pending_keys >= KEY_UPLOADS_MAX {
+                break;
+            }
+            let Some(capture) = queue.capture() else { continue };
+            let Some((name, key)) = self.groups.key_to_upload(id, capture, now_ms) else {
+                continue;
+            };
+
+            self.pending_keys += 1;
+            let uploader = Arc::clone(&self.uploader);
+            self.deliveries.spawn(async move {
+                let is_stored = uploader.upload(&name.to_string(), key, 0).await;
+                Delivery::SliceKey { capture: id, is_stored }
+            });
+        }
+    }
+}
+
+async fn deliver(uploader: Arc<Uploader>, id: CaptureId, chunk: EncryptedChunk) -> Delivery {
+    let is_delivered = uploader.deliver(&chunk).await;
+    Delivery::Chunks(vec![(id, (!is_delivered).then_some(chunk))])
+}
+
+async fn deliver_shared(uploader: Arc<Uploader>, shared: SharedObject) -> Delivery {
+    let delivered = uploader.deliver_shared(&shared).await;
+    let outcome = |((id, chunk), is_delivered): (_, bool)| (id, (!is_delivered).then_some(chunk));
+    Delivery::Chunks(shared.chunks.into_iter().zip(delivered).map(outcome).collect())
 }
 
 fn log_expiry(tenant: u32, cause: RecordingGapCause) {

@@ -231,7 +231,7 @@ pub(super) mod tests {
     pub(in crate::call_recording) fn chunk(from_ms: u64, bytes: usize) -> EncryptedChunk {
         let name = ChunkName { tenant: 1, recording: 2, from_ms, capture: 3, sequence: 4 };
         let object = vec![from_ms as u8; bytes].into();
-        EncryptedChunk { name, object, until_ms: from_ms + 1, dropped: Vec::new() }
+        EncryptedChunk { name, object, until_ms: from_ms + 1, is_last: false, dropped: Vec::new() }
     }
 
     fn open(folder: &Path, limit_bytes: u64) -> Spool {

@@ -1,7 +1,8 @@
 //! Writes encrypted chunks to the recording store, and to the spool when the store fails or is slow.
 //!
 //! New chunks always go straight to a healthy store. The spool is emptied beside them with a few
-//! uploads of its own, so that a backlog never delays the calls in progress.
+//! uploads of its own, so that a backlog never delays the calls in progress. The spool takes the chunks
+//! of a shared object one by one, so late audio arrives in its recording's folder, where workers look.
 
 use std::{
     collections::HashMap,
@@ -14,15 +15,16 @@ use std::{
 };
 
 use bytes::Bytes;
+use futures::future::join_all;
 use media::RecordingId;
 use object_store::{ObjectStore, ObjectStoreExt as _, path::Path};
-use recording::ChunkName;
 use tokio::time::{sleep, timeout};
 
 use super::{
     chunk_queue::EncryptedChunk,
     log_throttle::LogThrottle,
     spool::{Spool, SpoolEntry},
+    upload_groups::SharedObject,
 };
 use crate::observability::metrics::GatewayMetrics;
 
@@ -30,10 +32,12 @@ use crate::observability::metrics::GatewayMetrics;
 const SLOW_UPLOAD: Duration = Duration::from_secs(1);
 /// The maximum number of concurrent uploads of new chunks. Further chunks are spooled.
 const LIVE_UPLOADS_MAX: usize = 256;
+/// The same limit for shared objects.
+const SHARED_UPLOADS_MAX: usize = 12;
 /// The maximum number of concurrent uploads from the spool.
 const SPOOL_UPLOADS_MAX: usize = 8;
-/// The number of consecutive failures after which the store counts as down. It then gets one new and
-/// one spooled chunk at a time, until an upload succeeds.
+/// The number of consecutive failures after which the store counts as down. It then gets one new
+/// chunk, one shared object and one spooled chunk at a time, until an upload succeeds.
 const FAILURES_MAX: usize = 3;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
@@ -42,6 +46,7 @@ pub(super) struct Uploader {
     root: Path,
     spool: Spool,
     live_uploads: AtomicUsize,
+    shared_uploads: AtomicUsize,
     consecutive_failures: AtomicUsize,
     metrics: Arc<GatewayMetrics>,
     store_log: LogThrottle,
@@ -60,6 +65,7 @@ impl Uploader {
             root,
             spool,
             live_uploads: AtomicUsize::new(0),
+            shared_uploads: AtomicUsize::new(0),
             consecutive_failures: AtomicUsize::new(0),
             metrics,
             store_log: LogThrottle::default(),
@@ -83,30 +89,56 @@ impl Uploader {
 
     /// Writes a new chunk to the store or to the spool. Returns false if neither takes it.
     pub(super) async fn deliver(&self, chunk: &EncryptedChunk) -> bool {
-        let mut spooled = None;
-        let uploads_max = if self.is_store_down() { 1 } else { LIVE_UPLOADS_MAX };
-        if self.live_uploads.load(Relaxed) < uploads_max {
-            self.live_uploads.fetch_add(1, Relaxed);
+        let slots = (&self.live_uploads, LIVE_UPLOADS_MAX);
+        self.deliver_object(&chunk.name.to_string(), &chunk.object, &[chunk], slots).await == [true]
+    }
+
+    /// Writes a shared object to the store, or its chunks to the spool. Returns for each chunk whether
+    /// either has taken it.
+    pub(super) async fn deliver_shared(&self, shared: &SharedObject) -> Vec<bool> {
+        let chunks: Vec<_> = shared.chunks.iter().map(|(_, chunk)| chunk).collect();
+        let slots = (&self.shared_uploads, SHARED_UPLOADS_MAX);
+        self.deliver_object(&shared.name.to_string(), &shared.object, &chunks, slots).await
+    }
+
+    /// Delivers the object that holds `chunks`, unless `uploads` of its kind have reached their limit.
+    async fn deliver_object(
+        &self,
+        name: &str,
+        object: &Bytes,
+        chunks: &[&EncryptedChunk],
+        (uploads, uploads_max): (&AtomicUsize, usize),
+    ) -> Vec<bool> {
+        let mut copies: Vec<Option<SpoolEntry>> = chunks.iter().map(|_| None).collect();
+        let uploads_max = if self.is_store_down() { 1 } else { uploads_max };
+        if uploads.load(Relaxed) < uploads_max {
+            uploads.fetch_add(1, Relaxed);
             // A slow upload is not cancelled. That would not stop a write to a folder, and it would
             // waste what a congested network has already carried.
-            let mut upload = pin!(self.upload(&chunk.name, chunk.object.clone()));
+            let mut upload = pin!(self.upload(name, object.clone(), chunks.len()));
             let is_uploaded = match timeout(SLOW_UPLOAD, &mut upload).await {
                 Ok(is_uploaded) => is_uploaded,
                 Err(_) => {
-                    let (is_uploaded, copy) = tokio::join!(upload, self.spool.write(chunk));
-                    spooled = copy.ok();
+                    let copying = join_all(chunks.iter().map(|chunk| self.spool.write(chunk)));
+                    let (is_uploaded, written) = tokio::join!(upload, copying);
+                    copies = written.into_iter().map(Result::ok).collect();
                     is_uploaded
                 }
             };
-            self.live_uploads.fetch_sub(1, Relaxed);
+            uploads.fetch_sub(1, Relaxed);
+
             if is_uploaded {
-                if let Some(entry) = spooled {
-                    self.spool.remove(entry).await;
-                }
-                return true;
+                join_all(copies.into_iter().flatten().map(|entry| self.spool.remove(entry))).await;
+                return vec![true; chunks.len()];
             }
         }
-        let entry = match spooled {
+
+        join_all(chunks.iter().zip(copies).map(|(chunk, copy)| self.spool_chunk(chunk, copy))).await
+    }
+
+    /// Queues a chunk in the spool, which may have a `copy` already. Returns false if it has no room.
+    async fn spool_chunk(&self, chunk: &EncryptedChunk, copy: Option<SpoolEntry>) -> bool {
+        let entry = match copy {
             Some(entry) => Ok(entry),
             None => self.spool.write(chunk).await,
         };
@@ -136,7 +168,7 @@ impl Uploader {
             let count = if is_busy || self.is_store_down() { 1 } else { SPOOL_UPLOADS_MAX };
             let entries = self.spool.take(count).await;
             let uploads = entries.into_iter().map(|entry| self.upload_spooled(entry));
-            if !futures::future::join_all(uploads).await.contains(&true) {
+            if !join_all(uploads).await.contains(&true) {
                 sleep(RETRY_DELAY).await;
             }
         }
@@ -146,7 +178,7 @@ impl Uploader {
     /// to the end of the queue, so that a chunk that the store refuses cannot block the others.
     async fn upload_spooled(&self, entry: SpoolEntry) -> bool {
         let is_done = match self.spool.read(&entry).await {
-            Ok(object) => self.upload(&entry.name, object).await,
+            Ok(object) => self.upload(&entry.name.to_string(), object, 1).await,
             Err(error) => {
                 if self.spool_log.allows() {
                     tracing::error!(
@@ -164,11 +196,13 @@ impl Uploader {
         is_done
     }
 
-    async fn upload(&self, name: &ChunkName, object: Bytes) -> bool {
-        let relative = Path::from(name.to_string());
+    /// Writes an object that holds this many chunks. Returns true if the store has confirmed it.
+    pub(super) async fn upload(&self, name: &str, object: Bytes, chunks: usize) -> bool {
+        let relative = Path::from(name);
         let path: Path = self.root.parts().chain(relative.parts()).collect();
         let Err(error) = self.store.put(&path, object.into()).await else {
-            self.metrics.recording.chunks_uploaded.inc();
+            self.metrics.recording.objects_written.inc();
+            self.metrics.recording.chunks_uploaded.inc_by(chunks as u64);
             if self.consecutive_failures.swap(0, Relaxed) >= FAILURES_MAX {
                 tracing::info!("the recording store is available again");
             }
@@ -186,7 +220,7 @@ impl Uploader {
         false
     }
 
-    fn is_store_down(&self) -> bool {
+    pub(super) fn is_store_down(&self) -> bool {
         self.consecutive_failures.load(Relaxed) >= FAILURES_MAX
     }
 }
@@ -227,6 +261,24 @@ mod tests {
         assert!(tokio::join!(uploader.deliver(&chunk), copied).0);
         assert!(uploader.is_spool_empty());
         assert!(uploader.store.head(&Path::from(format!("root/{}", chunk.name))).await.is_ok());
+    }
+
+    #[tokio::test]
+    async fn refused_shared_object_is_spooled_as_the_chunks_that_fit() {
+        let (store, spool) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let uploader = uploader(LocalFileSystem::new_with_prefix(&store).unwrap(), spool.path());
+        let name = recording::SharedObjectName { tenant: 1, group: 1, number: 0 };
+        // A folder with the object's name makes the store refuse only that object.
+        std::fs::create_dir_all(store.path().join(format!("root/{name}"))).unwrap();
+        let id = (RecordingId { tenant: 1, recording: 2 }, 0);
+        let chunks = vec![(id, chunk(1, 100)), (id, chunk(2, 1 << 20)), (id, chunk(3, 100))];
+
+        let shared = SharedObject { name, object: Bytes::from_static(b"shared"), chunks };
+        assert_eq!(uploader.deliver_shared(&shared).await, [true, false, true]);
+        tokio::spawn(Arc::clone(&uploader).upload_spool());
+        wait_until(|| uploader.is_spool_empty()).await;
+        let path = store.path().join(format!("root/{}", chunk(3, 0).name));
+        assert_eq!(std::fs::read(path).unwrap(), [3; 100]);
     }
 
     #[tokio::test]

@@ -21,6 +21,7 @@ pub(crate) struct RecordingMetrics {
     pub(crate) active: Gauge,
     pub(crate) legs_without_store: Counter,
     pub(crate) chunks_uploaded: Counter,
+    pub(crate) objects_written: Counter,
     pub(crate) chunks_spooled: Counter,
     pub(crate) upload_errors: Counter,
     pub(crate) spool_bytes: Gauge,
@@ -56,6 +57,11 @@ impl RecordingMetrics {
                 "recording_chunks_uploaded",
                 "Chunks of recorded audio that were written to the recording store",
                 &metrics.chunks_uploaded,
+            ),
+            (
+                "recording_objects_written",
+                "Objects that were written to the recording store: shared objects, slice keys and single chunks",
+                &metrics.objects_written,
             ),
             (
                 "recording_chunks_spooled",
