@@ -23,23 +23,23 @@ use crate::{
     wait_until,
 };
 
-const TENANT: u32 = 1;
-const RECORDING: u64 = 77;
-const PCMU: u8 = 0;
+pub const TENANT: u32 = 1;
+pub const RECORDING: u64 = 77;
+pub const PCMU: u8 = 0;
 const PCMA: u8 = 8;
 
 /// A mock cluster with a recording key, and a folder for the store and the spools.
-struct RecordingCluster {
-    cluster: MockCluster,
+pub struct RecordingCluster {
+    pub cluster: MockCluster,
     folder: TempDir,
     key: RecordingKey,
-    keys: TenantKeys,
+    pub keys: TenantKeys,
 }
 
 /// A connected call whose caller sends audio.
-struct TestCall {
+pub struct TestCall {
     cluster: MockCluster,
-    id: u64,
+    pub id: u64,
     caller: SipPeer,
     agent: SipPeer,
     /// The gateway's RTP address for the caller.
@@ -49,7 +49,7 @@ struct TestCall {
 }
 
 impl RecordingCluster {
-    async fn start() -> Self {
+    pub async fn start() -> Self {
         let master = MasterKeys::new([MasterKey::generate().unwrap()]).unwrap();
         let key = master.create_tenant_key(TENANT, 1, 0).unwrap();
         let keys = TenantKeys::new(&master, TENANT, std::slice::from_ref(&key));
@@ -58,11 +58,11 @@ impl RecordingCluster {
         Self { cluster, folder: tempfile::tempdir().unwrap(), key, keys }
     }
 
-    fn store(&self) -> PathBuf {
+    pub fn store(&self) -> PathBuf {
         self.folder.path().join("store")
     }
 
-    fn config(&self, id: &str) -> GatewayConfig {
+    pub fn config(&self, id: &str) -> GatewayConfig {
         GatewayConfig {
             id: id.to_owned(),
             recording_store: Some(self.store().display().to_string()),
@@ -82,7 +82,7 @@ impl RecordingCluster {
     }
 
     /// Decrypts a recording's stored chunks, and returns them in order.
-    fn chunks(&self, recording: u64) -> Vec<RecordingChunk> {
+    pub fn chunks(&self, recording: u64) -> Vec<RecordingChunk> {
         let prefix = ChunkName::recording_prefix(TENANT, recording);
         let files = fs::read_dir(self.store().join(&prefix)).into_iter().flatten().flatten();
         let objects: BTreeMap<ChunkName, PathBuf> = files
@@ -111,7 +111,7 @@ impl RecordingCluster {
 }
 
 impl TestCall {
-    async fn connect(cluster: &MockCluster, gateway: &Gateway) -> Self {
+    pub async fn connect(cluster: &MockCluster, gateway: &Gateway) -> Self {
         let (caller, agent, id) = connect_call(cluster, gateway.sip(), "recorded").await;
         let port = caller.last_ok.as_ref().unwrap().audio_port();
         let (cluster, rtp_address) = (cluster.clone(), SocketAddr::new(gateway.sip().ip(), port));
@@ -129,7 +129,7 @@ impl TestCall {
     }
 
     /// Orders a leg that does not exist. The gateway reports it as lost after all earlier orders.
-    async fn wait_until_orders_apply(&mut self) -> u64 {
+    pub async fn wait_until_orders_apply(&mut self) -> u64 {
         self.barrier_leg += 1;
         self.cluster.order(self.id, self.barrier_leg, LegInstruction::Join(BridgeLeg { leg: 1 }));
         self.cluster.wait_for_end(self.id, self.barrier_leg).await;
@@ -138,7 +138,7 @@ impl TestCall {
     }
 
     /// Sends a packet that is filled with `octet`, and waits until the agent has received it.
-    async fn speak(&mut self, payload_type: u8, octet: u8) {
+    pub async fn speak(&mut self, payload_type: u8, octet: u8) {
         self.sequence += 1;
         let mut packet = rtp(self.sequence, octet);
         packet[1] = payload_type;
@@ -159,7 +159,7 @@ pub fn unix_ms() -> u64 {
 }
 
 /// Returns the codec and the first octet of each packet.
-fn audio(chunks: &[RecordingChunk]) -> Vec<(&str, u8)> {
+pub fn audio(chunks: &[RecordingChunk]) -> Vec<(&str, u8)> {
     let tracks = chunks.iter().flat_map(|chunk| &chunk.tracks);
     let packets = tracks.flat_map(|track| {
         assert_eq!((track.channel(), track.leg), (RecordingChannel::Customer, 1));

@@ -18,6 +18,7 @@ mod mock_cluster;
 mod monitoring_and_lifecycle;
 mod overload_protection;
 mod rfc4475_torture;
+mod shared_chunk_objects;
 mod sip_transports;
 mod speech_recognition;
 mod stray_requests_over_tcp;

@@ -9,7 +9,8 @@ use tests::{
     condition_polling::{
         DEFAULT_TIMEOUT, unix_ms, wait_for, wait_for_command_with_timeout, wait_with_timeout,
     },
-    fixtures::call_fixture::CallFixture,
+    fixtures::call_fixture::{CallFixture, CallParticipant},
+    phones::sip_test_phone::{CallAnswerPolicy, TestCallState},
     port_reservation::ReservedPortRange,
     processes::{
         cli_runner::combined_output,
@@ -95,6 +96,53 @@ fn recording_matches_the_call_through_hold_transfer_and_crashes() -> anyhow::Res
     let [anna, boris] = ["anna", "boris"].map(|name| recording.spans("party", Some(name)));
     let (anna, boris) = anna.last().zip(boris.first()).context("an agent is missing")?;
     ensure!(after_hold < anna.end && anna.end <= boris.start, "{details}");
+    Ok(())
+}
+
+#[test]
+fn calls_that_share_objects_survive_a_crash_and_the_erasure_of_one() -> anyhow::Result<()> {
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let mut it = CallFixture::start_with_gateways(ports, 2, RECORD_ALL)?;
+    let (call, anna_call) = it.connect_to_anna()?;
+    let id = it.call_id()?;
+    let other = CallParticipant::new(&it.ports, 900, CallAnswerPolicy::Answer)?;
+    let other_call = other.phone.call(it.sip(), "5002", "5678");
+    other.phone.wait(&other_call, "the call is answered", |it| it.state == TestCallState::Up)?;
+
+    let chunks = it.cluster.dir().join("recordings/chunks");
+    let folders = || -> Vec<_> {
+        let entries = |folder| fs::read_dir(folder).into_iter().flatten().flatten();
+        let folders = entries(chunks.clone()).flat_map(|tenant| entries(tenant.path()));
+        folders.map(|folder| folder.file_name()).collect()
+    };
+    wait_for("a shared object", || folders().iter().any(|name| name == "shared").then_some(()))?;
+    let parties = [(&mut it.customer, call.as_str()), (&mut it.anna, anna_call.as_str())];
+    let mut sent = exchange_tones(parties, [300, 1_300], LONGER_THAN_A_CHUNK)?.to_vec();
+
+    it.cluster.kill("g1")?;
+    let killed_ms = unix_ms();
+    it.customer.phone.wait_reinvited(1)?;
+    it.anna.phone.wait_reinvited(1)?;
+    it.customer.rtp.clear();
+    it.anna.rtp.clear();
+    it.check_two_way_audio(&call, &it.anna, &anna_call)?;
+    let parties = [(&mut it.customer, call.as_str()), (&mut it.anna, anna_call.as_str())];
+    sent.extend(exchange_tones(parties, [600, 1_600], LONGER_THAN_A_CHUNK)?);
+
+    other.phone.hang_up(&other_call);
+    it.cluster
+        .query_until(&["recording", "list", "--caller", "5678"], |it| it[0]["state"] == "ready")?;
+    it.cluster.query(&["forget", "5678", "--yes"])?;
+    wait_for("only the other call's folder and the shared one are left", || {
+        (folders().len() == 2).then_some(())
+    })?;
+
+    it.hang_up(&call, &it.anna, &anna_call)?;
+    let recording = download(&it.cluster, &id, DEFAULT_TIMEOUT, |_| true)?;
+    sent.iter().try_for_each(|tone| recording.check(tone))?;
+    let is_the_failover =
+        |gap: &std::ops::Range<u64>| gap.start >= killed_ms - 2_000 && gap.end <= killed_ms + 3_000;
+    ensure!(matches!(&recording.gaps[..], [gap] if is_the_failover(gap)), "{}", recording.details);
     Ok(())
 }
 
