@@ -6,6 +6,8 @@ const PROTO_FOLDER = new URL('../../../proto/cordboard/v1/', import.meta.url);
 const PROXY_SOURCE = new URL('../src/json_api_proxy.rs', import.meta.url);
 const HEADER = '// Generated from proto/cordboard/v1 by `make bundle`. Do not edit.\n';
 const USER_ROLES = ['AGENT', 'VIEWER', 'SUPERVISOR', 'OPERATOR', 'AUDITOR', 'ADMIN'];
+/** The messages on the WebSocket for live updates that no public method uses. */
+const SOCKET_MESSAGES = ['ViewList', 'ViewUpdate'];
 
 /** Returns the services that the desk server lets browsers call. */
 function publicServices() {
@@ -81,6 +83,7 @@ export function generateApiTypes() {
       lines.roles.push(`  ${path}: '${USER_ROLES.filter((role) => roles.includes(role)).join(' ').toLowerCase()}',\n`);
     }
   }
+  for (const name of SOCKET_MESSAGES) declare(root.lookupType(`cordboard.v1.${name}`));
   return {
     'types.ts': [
       HEADER,

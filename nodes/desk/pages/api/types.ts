@@ -4044,6 +4044,70 @@ export interface VersionList {
   versions: ConfigVersion[];
 }
 
+export type ViewColumn = 'VIEW_COLUMN_UNSPECIFIED' | 'VIEW_COLUMN_TITLE' | 'VIEW_COLUMN_STATE' | 'VIEW_COLUMN_DURATION' | 'VIEW_COLUMN_TEAM' | 'VIEW_COLUMN_ANSWERED' | 'VIEW_COLUMN_QUEUE' | 'VIEW_COLUMN_AGENT' | 'VIEW_COLUMN_PRIORITY' | 'VIEW_COLUMN_LENGTH';
+
+export interface ViewList {
+  views: ViewQuery[];
+}
+
+export interface ViewOrder {
+  column: ViewColumn;
+  descending: boolean;
+}
+
+export interface ViewQuery {
+  id: string;
+  table: ViewTable;
+  keys: string[];
+  queues: string[];
+  logged_in: boolean;
+  search: ViewSearchTerm[];
+  thresholds?: ViewThresholds;
+  order_by: ViewOrder[];
+  offset: number;
+  limit: number;
+  with_teams: boolean;
+}
+
+export interface ViewSearchTerm {
+  text: string;
+  states: string[];
+}
+
+export interface ViewStateCount {
+  state: string;
+  count: number;
+}
+
+export type ViewTable = 'VIEW_TABLE_UNSPECIFIED' | 'VIEW_TABLE_AGENTS' | 'VIEW_TABLE_CALLS' | 'VIEW_TABLE_QUEUES' | 'VIEW_TABLE_VOICEMAILS';
+
+export interface ViewThresholds {
+  talking_ms?: number;
+  wrap_up_ms?: number;
+  not_ready_ms?: number;
+  waiting_ms?: number;
+}
+
+export interface ViewTitle {
+  name: string;
+  title: string;
+}
+
+export interface ViewUpdate {
+  id: string;
+  query?: ViewQuery;
+  keys: string[];
+  total: number;
+  unfiltered_total: number;
+  state_counts: ViewStateCount[];
+  agents: DeskAgent[];
+  calls: DeskCall[];
+  queues: DeskQueue[];
+  messages: VoicemailInfo[];
+  agent_titles: ViewTitle[];
+  teams: string[];
+}
+
 export interface VoiceBotStep {
   url: string;
   send: CallVariable[];
