@@ -46,6 +46,20 @@ export function useRefresh({ isLoading, reload }: Query<unknown>, intervalMs: nu
   }, [isLoading, reload, intervalMs]);
 }
 
+/** The pause in typing after which a search is sent. */
+const DEBOUNCE_MS = 150;
+
+/** Returns a typed text once the user has paused. An empty text is returned at once. */
+export function useDebounced(text: string): string {
+  const [settled, setSettled] = useState(text);
+  useLayoutEffect(() => {
+    if (!text) return setSettled('');
+    const timer = setTimeout(() => setSettled(text), DEBOUNCE_MS);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return text && settled;
+}
+
 let lastId = 0;
 
 /** Returns an element ID. Preact's `useId` is unique only within one render root, and each dialog has its own. */

@@ -44,7 +44,8 @@ function moveFocus(event: KeyboardEvent & { currentTarget: HTMLElement }): void 
   buttons.at((buttons.findIndex((button) => button === document.activeElement) + step) % buttons.length)?.focus();
 }
 
-function placeBeside(menu: HTMLElement, opener: HTMLElement): void {
+/** Places a pop-up below its opener, or above it if there is no room. */
+export function placeBeside(menu: HTMLElement, opener: HTMLElement): void {
   const [anchor, size] = [opener.getBoundingClientRect(), menu.getBoundingClientRect()];
   const fitsBelow = anchor.bottom + 4 + size.height <= innerHeight;
   menu.style.left = `${Math.max(8, Math.min(anchor.left, innerWidth - size.width - 8))}px`;

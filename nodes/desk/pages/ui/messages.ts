@@ -12,6 +12,13 @@ export const common = defineMessages({
   unavailable: ['Cannot reach the server. Try again.', 'Der Server ist nicht erreichbar. Versuchen Sie es erneut.', 'Сервер недоступен. Повторите попытку.'],
   search: ['Search', 'Suchen', 'Поиск'],
   noMatches: ['No matches.', 'Keine Treffer.', 'Ничего не найдено.'],
+  typeToSearch: ['Type to search', 'Zum Suchen tippen', 'Начните вводить для поиска'],
+  searchResults: ['Search results', 'Suchergebnisse', 'Результаты поиска'],
+  firstMatches: [
+    (shown: string, total: string) => `${shown} of ${total}. Type to narrow the list.`,
+    (shown: string, total: string) => `${shown} von ${total}. Tippen Sie, um die Liste einzugrenzen.`,
+    (shown: string, total: string) => `${shown} из ${total}. Уточните поиск.`,
+  ],
   loading: ['Loading…', 'Wird geladen…', 'Загрузка…'],
   retry: ['Try again', 'Erneut versuchen', 'Повторить'],
   permissionDenied: ['You do not have permission to do this.', 'Dafür fehlt Ihnen die Berechtigung.', 'У вас нет прав на это действие.'],

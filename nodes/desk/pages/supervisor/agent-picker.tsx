@@ -1,0 +1,75 @@
+// Chooses an agent by searching on the server. It receives agents only while its list is open.
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { stateLabel } from '../agent/agent-state.tsx';
+import type { LiveState } from '../api/live-state.ts';
+import { searchTerms, type LiveQuery } from '../api/live-view.ts';
+import { useView } from '../shell/live-views.ts';
+import { Combobox, type ComboboxOption } from '../ui/combobox.tsx';
+import { FormDialog, showDialog } from '../ui/dialog.tsx';
+import { Field, type ControlAttributes } from '../ui/field.tsx';
+import { formatNumber } from '../ui/format.ts';
+import { useChanges, useDebounced } from '../ui/hooks.ts';
+import { common } from '../ui/messages.ts';
+
+const OPTIONS_MAX = 20;
+
+/** Restricts and sorts the agents that can be chosen. By default, all agents are listed by their display names. */
+export type AgentScope = Pick<LiveQuery, 'keys' | 'queues' | 'logged_in' | 'order_by'>;
+
+interface AgentPickerProps extends ControlAttributes {
+  live: LiveState;
+  /** The agent's name, or an empty text. */
+  value: string;
+  onChange: (name: string) => void;
+  scope?: AgentScope;
+  /** The text of the option that chooses nobody. If unset, there is no such option. */
+  emptyLabel?: string;
+  /** Offers the typed text if it matches nobody, because history can name agents who have been deleted. */
+  allowsUnknown?: boolean;
+}
+
+export function AgentPicker({ live, value, onChange, scope, emptyLabel, allowsUnknown, ...attributes }: AgentPickerProps): VNode {
+  const [search, setSearch] = useState<string>();
+  const typed = search?.trim() ?? '';
+  const debounced = useDebounced(typed);
+  const queryFor = (text: string): LiveQuery => ({ table: 'VIEW_TABLE_AGENTS', ...scope, search: searchTerms(text), limit: OPTIONS_MAX });
+  const view = useView(live, 'agent-picker', search === undefined ? undefined : queryFor(debounced));
+  useChanges(live.titles);
+
+  const { agents = [], total = 0 } = view.page ?? {};
+  const isCurrent = view.answers(queryFor(typed));
+  const options: ComboboxOption[] = [
+    ...emptyLabel && !typed ? [{ value: '', label: emptyLabel }] : [],
+    ...agents.map((agent) => ({ value: agent.name, label: agent.title || agent.name, detail: [agent.title && agent.name, agent.team, stateLabel(agent)].filter(Boolean).join(' · ') })),
+    ...allowsUnknown && typed && isCurrent && !total ? [{ value: typed, label: typed }] : [],
+  ];
+  const status = !isCurrent ? common.loading : !total ? common.noMatches : total > agents.length ? common.firstMatches(formatNumber(agents.length), formatNumber(total)) : '';
+
+  return (
+    <Combobox {...attributes} chosenLabel={live.titles.of(value)} placeholder={emptyLabel ?? common.typeToSearch} search={search} onSearch={setSearch}
+      options={options} isCurrent={isCurrent} status={status} onChoose={onChange} />
+  );
+}
+
+interface AgentDialogOptions {
+  live: LiveState;
+  title: string;
+  /** The text of the submit button. */
+  action: string;
+  scope: AgentScope;
+}
+
+/** Asks for an agent in a dialog. Resolves to undefined if the user cancels. */
+export function askForAgent(options: AgentDialogOptions): Promise<string | undefined> {
+  return showDialog<string>((close) => <AgentDialog {...options} onClose={close} />);
+}
+
+function AgentDialog({ live, title, action, scope, onClose }: AgentDialogOptions & { onClose: (agent?: string) => void }): VNode {
+  const [agent, setAgent] = useState('');
+  return (
+    <FormDialog title={title} action={action} disabled={!agent} onClose={() => onClose()} onSubmit={() => onClose(agent)}>
+      <Field label={common.agent}>{(attributes) => <AgentPicker {...attributes} live={live} scope={scope} value={agent} onChange={setAgent} />}</Field>
+    </FormDialog>
+  );
+}
