@@ -1,7 +1,7 @@
 // Tests the thresholds of the supervisor's alerts and of the wallboard.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AlertTracker, NO_ALERTS, findAlerts, hasThresholds } from '../../nodes/desk/pages/supervisor/alerts.ts';
+import { AlertTracker, NO_ALERTS, agentThresholds, callThresholds, findAlerts, hasThresholds } from '../../nodes/desk/pages/supervisor/alerts.ts';
 import { chosenQueues, linkFragment, readSettings } from '../../nodes/desk/pages/wallboard/wallboard-settings.ts';
 
 const NOW_MS = 10_000_000;
@@ -14,8 +14,7 @@ const queue = (fields) => ({
 
 /** Returns each alert as `KEY SEVERITY THRESHOLD`. @param {object} settings @param {{ queues?: any[], agents?: any[], calls?: any[] }} rows */
 function alertsOf(settings, { queues = [], agents = [], calls = [] }) {
-  const index = (/** @type {any[]} */ rows) => new Map(rows.map((row) => [row.name ?? row.call, row]));
-  return findAlerts({ queues: index(queues), agents: index(agents), calls: index(calls) }, { ...NO_ALERTS, ...settings }, NOW_MS)
+  return findAlerts({ queues, agents, calls: new Map(calls.map((call) => [call.call, call])) }, { ...NO_ALERTS, ...settings }, NOW_MS)
     .map(({ key, severity, threshold }) => `${key} ${severity} ${threshold}`);
 }
 
@@ -44,6 +43,13 @@ test('each agent state has its own threshold, and a hold does not restart the ca
   assert.deepEqual(alertsOf({ call: [10, 20], wrapUp: [2, 5], break: [30, 60] }, { agents, calls }), ['wrapUp wrap-up 2 5', 'call held 1 10']);
 });
 
+test('the server is asked for the rows that have reached the lowest level of a severity', () => {
+  const settings = { ...NO_ALERTS, call: [10, 20], wrapUp: [null, 0.5], break: [30, null], longest: [0, 60] };
+  assert.deepEqual(agentThresholds(settings, 1), { talking_ms: 10 * MINUTE_MS, wrap_up_ms: 30_000, not_ready_ms: 30 * MINUTE_MS });
+  assert.deepEqual(agentThresholds(settings, 2), { talking_ms: 20 * MINUTE_MS, wrap_up_ms: 30_000, not_ready_ms: undefined });
+  assert.deepEqual(callThresholds(settings), { talking_ms: 10 * MINUTE_MS, waiting_ms: 0 });
+});
+
 test('a dismissed alert returns when it becomes critical or recurs after a minute', () => {
   const warning = /** @type {const} */ ({ key: 'waiting support', metric: 'waiting', subject: 'Support', severity: 1, threshold: 5 });
   const critical = /** @type {const} */ ({ ...warning, severity: 2 });
@@ -67,8 +73,8 @@ test('wallboard links and stored settings of earlier releases keep working', () 
   assert.equal(linkFragment('tv-abc', settings), link);
   assert.deepEqual(readSettings(link, '{"queues":"other"}'), settings);
   assert.deepEqual(readSettings('#tv=tv-abc', json), settings);
-  const queues = [queue({ name: 'a', title: 'R&D + Sales' }), queue({ name: 'b' }), queue({ name: 'c' })];
-  assert.deepEqual(chosenQueues(queues, settings), queues.slice(0, 2));
+  assert.deepEqual(chosenQueues({ a: 'R&D + Sales', b: '', c: '' }, settings), ['a', 'b']);
+  assert.equal(chosenQueues({ c: '' }, settings).length, 2, 'queues that no longer exist must not select all queues');
 });
 
 test('damaged wallboard settings fall back to the defaults', () => {

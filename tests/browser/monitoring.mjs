@@ -2,7 +2,7 @@
 // agents have SIP phones. Every party sends its own tone, and the Rust test checks what the SIP phones hear.
 import assert from 'node:assert/strict';
 import { assertAccessible } from './accessible.mjs';
-import { launchWithTone, logIn, requestStep, runScenario, visit, waitVisible } from './people.mjs';
+import { launchWithTone, logIn, pickAgent, requestStep, runScenario, visit, waitVisible } from './people.mjs';
 
 const [CUSTOMER_HZ, ANNA_HZ, CLARA_HZ, SAM_HZ] = [500, 700, 1100, 1300];
 const TIMEOUT_MS = 30_000;
@@ -103,7 +103,7 @@ await runScenario(async () => {
   await choose(voicemail, 'Assign to me');
   await waitVisible(voicemail.getByRole('cell', { name: 'sam', exact: true }));
   await choose(voicemail, 'Assign to agent');
-  await sam.getByRole('dialog').getByLabel('Agent').selectOption('anna');
+  await pickAgent(sam.getByRole('dialog'), 'anna');
   await sam.getByRole('dialog').getByRole('button', { name: 'Assign' }).click();
   await waitVisible(voicemail.getByRole('cell', { name: 'anna', exact: true }));
   await choose(voicemail, 'Call back');

@@ -50,6 +50,13 @@ export async function logIn(page, name, password = `${name}-secret`) {
   return page;
 }
 
+/** Chooses an agent in a picker. @param {import('playwright-core').Locator | Page} within @param {string} search */
+export async function pickAgent(within, search) {
+  const picker = within.getByRole('combobox', { name: 'Agent', exact: true });
+  await picker.fill(search);
+  await within.getByRole('listbox').getByRole('option', { name: search }).click();
+}
+
 /** Runs a scenario. On failure, it prints the text of every open page. @param {() => Promise<void>} scenario */
 export async function runScenario(scenario) {
   try {

@@ -13,7 +13,7 @@ import { Toasts } from './ui/errors.tsx';
 import { common } from './ui/messages.ts';
 import { handleShortcut } from './ui/shortcuts.ts';
 
-/** The retry interval while no node responds. Retries are automatic because a caller may be waiting and wallboard displays are unattended. */
+/** The average retry interval while no node responds. Retries are automatic because a caller may be waiting and wallboard displays are unattended. */
 const RETRY_MS = 2000;
 const ICON_URL = new URL('./icon.svg', import.meta.url).href;
 
@@ -55,7 +55,7 @@ async function findSession(onRetry: () => void): Promise<Login> {
       if (error.code === 'Unauthenticated') return '';
     }
     onRetry();
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    await new Promise((resolve) => setTimeout(resolve, RETRY_MS * (0.5 + Math.random())));
   }
 }
 

@@ -1,5 +1,6 @@
 // Displays and changes agent states. Each state has an icon as well as a colour, for colour-blind users.
 import type { VNode } from 'preact';
+import { shownState } from '../api/agent-states.ts';
 import { rpc, type Request } from '../api/client.ts';
 import type { ChangeAgentRequest, DeskAgent } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
@@ -7,29 +8,12 @@ import { Icon, type IconName } from '../ui/icon.tsx';
 import { Timer } from '../ui/timer.tsx';
 import { reasonLabels, stateLabels } from './state-messages.ts';
 
-/** The icon of each state, in the order in which lists show the states. */
 const STATE_ICONS: Record<string, IconName> = {
   ready: 'check', reserved: 'bell', talking: 'talk', held: 'pause', consulting: 'people', 'wrap-up': 'edit', 'not-ready': 'coffee', offline: 'power', 'logged-out': 'power',
 };
-const STATE_ORDER = Object.keys(STATE_ICONS);
 
 /** The states in which an agent may pick up a waiting call manually. */
 export const CAN_PICK_UP = ['ready', 'not-ready', 'wrap-up'];
-
-export function isWithCaller(agent: DeskAgent | undefined): boolean {
-  return ['talking', 'held', 'consulting'].includes(agent?.state ?? '');
-}
-
-/** An agent who is ready but has no phone that can ring is shown as offline. */
-export function shownState(agent: DeskAgent): string {
-  return agent.state === 'ready' && !agent.reachable ? 'offline' : agent.state;
-}
-
-/** Returns an agent's sort rank. Available agents come first. */
-export function stateRank(agent: DeskAgent): number {
-  const rank = STATE_ORDER.indexOf(shownState(agent));
-  return rank < 0 ? STATE_ORDER.length : rank;
-}
 
 /** Returns the label of an agent's state, including the break reason. */
 export function stateLabel(agent: DeskAgent): string {

@@ -1,51 +1,55 @@
-// The live state of the contact centre, maintained from WebSocket updates. It also tracks whether that state is stale.
-import { ApiError, openSocket, rpc } from './client.ts';
-import { freezeServerTime, setServerTime } from './server-clock.ts';
-import type { DeskAgent, DeskCall, DeskNotice, DeskQueue, DeskUpdate, VoicemailInfo } from './types.ts';
+// The live state of one tab: the user's own rows, and the views that the page shows. It also tracks whether that state is stale.
+import { AgentTitles } from './agent-titles.ts';
+import { LiveConnection, type LiveMessage } from './live-connection.ts';
+import { LiveView } from './live-view.ts';
+import { computeView } from './local-views.ts';
+import { freezeServerTime, serverTime, setServerTime } from './server-clock.ts';
+import type { DeskAgent, DeskCall, DeskNotice, DeskQueue, DeskUpdate, ViewList, ViewUpdate, VoicemailInfo } from './types.ts';
 
 /** The state becomes stale after this long without an update. Updates are sent at least every 5 seconds; the rest allows for network delay. */
 const STALE_AFTER_MS = 7000;
-/** A socket that is silent for this long is replaced. No close event arrives after the computer sleeps or changes networks. */
-const SOCKET_TIMEOUT_MS = 12000;
-const RECONNECT_DELAYS_MS = [300, 1000, 2000, 5000];
+/** The interval at which views are computed in the browser, if the desk server does not do it. */
+const LOCAL_VIEWS_MS = 1000;
 
 /**
- * It emits `change` at most once per animation frame, and `ended` when the session ends. The maps change in place, and a row that changes
- * is replaced by a new object.
+ * It emits `change` at most once per animation frame, and `ended` when the session ends. The maps hold the user's own rows: their agent,
+ * calls and queues, and the callbacks and voicemails that they can take. They change in place, and a row that changes is replaced by a
+ * new object. All other rows come from views.
  */
 export class LiveState extends EventTarget {
   readonly agents = new Map<string, DeskAgent>();
   readonly queues = new Map<string, DeskQueue>();
   readonly calls = new Map<string, DeskCall>();
   readonly voicemails = new Map<string, VoicemailInfo>();
+  readonly titles: AgentTitles;
   /** Broadcast messages from supervisors. */
   broadcasts: DeskNotice[] = [];
   /** The server time of the latest update, or 0 before the first one. */
   updatedAtMs = 0;
   isFresh = false;
 
-  #lastUpdateAt = 0;
-  #connectStartedAt = 0;
-  #reconnectAttempts = 0;
+  readonly #connection: LiveConnection;
+  readonly #views = new Map<string, LiveView>();
+  #staleTimer: ReturnType<typeof setTimeout> | undefined;
+  /** It runs only while the desk server is of the previous release. */
+  #localViewsTimer: ReturnType<typeof setInterval> | undefined;
   #changePending = false;
-  #socket: WebSocket | undefined;
-  #watchdog = 0;
+  #viewListPending = false;
 
-  /** `allCalls` includes the calls that no agent is handling. */
-  constructor(private readonly allCalls: boolean) {
+  /** `allCalls` is for users who see the calls that no agent is handling. */
+  constructor(allCalls: boolean) {
     super();
+    this.#connection = new LiveConnection(allCalls, { onMessage: (message) => this.#receive(message), onSessionEnded: () => this.end() });
+    this.titles = new AgentTitles(this.view('titles'));
   }
 
   open(): void {
-    this.#watchdog = window.setInterval(() => this.#checkLiveness(), 1000);
-    this.#connect();
+    this.#connection.open();
   }
 
   close(): void {
-    clearInterval(this.#watchdog);
-    const socket = this.#socket;
-    this.#socket = undefined;
-    socket?.close();
+    this.#connection.close();
+    this.#stopLocalViews();
   }
 
   /** Closes the connection because the session is no longer valid. */
@@ -54,37 +58,40 @@ export class LiveState extends EventTarget {
     this.dispatchEvent(new Event('ended'));
   }
 
-  #connect(): void {
-    const socket = openSocket(this.allCalls ? '/live?calls=true' : '/live');
-    this.#socket = socket;
-    this.#connectStartedAt = performance.now();
-    socket.addEventListener('message', (event) => this.#applyUpdate(JSON.parse(event.data)));
-    socket.addEventListener('close', () => {
-      if (this.#socket !== socket) return;
-      const delayMs = RECONNECT_DELAYS_MS[Math.min(this.#reconnectAttempts, RECONNECT_DELAYS_MS.length - 1)] ?? 0;
-      this.#reconnectAttempts += 1;
-      // Add jitter so that pages do not all reconnect at once after a desk server fails.
-      setTimeout(() => this.#reconnect(socket), delayMs * (0.5 + Math.random()));
-    });
+  /** Skips the wait before reconnecting, because the user needs the data now. */
+  reconnectNow(): void {
+    this.#connection.reconnectNow();
   }
 
-  async #reconnect(closedSocket: WebSocket): Promise<void> {
-    if (this.#socket !== closedSocket) return;
-    try {
-      // Browsers do not report why a WebSocket was refused, so check whether the session is still valid.
-      await rpc('Desk/GetSession');
-    } catch (error) {
-      if (error instanceof ApiError && error.code === 'Unauthenticated') return this.end();
+  /** Returns a view. `id` names its purpose and is the same in every tab, so that the server computes equal views once. */
+  view(id: string): LiveView {
+    const view = this.#views.get(id) ?? new LiveView(id, () => this.#scheduleViewList());
+    this.#views.set(id, view);
+    return view;
+  }
+
+  #receive(message: LiveMessage | DeskUpdate): void {
+    setServerTime(message.at_ms);
+    this.updatedAtMs = message.at_ms;
+    this.isFresh = true;
+    clearTimeout(this.#staleTimer);
+    this.#staleTimer = setTimeout(() => this.#markStale(), STALE_AFTER_MS);
+
+    if ('updates' in message) {
+      this.#stopLocalViews();
+      message.updates.forEach((update) => this.#applyUpdate(update));
+      this.#applyViews(message.views);
+      // A new connection has no views yet.
+      if (message.updates.some((update) => update.whole)) this.#sendViewList();
+    } else {
+      this.#applyUpdate(message);
+      this.#localViewsTimer ??= setInterval(() => this.#sendViewList(), LOCAL_VIEWS_MS);
+      if (message.whole) this.#sendViewList();
     }
-    if (this.#socket === closedSocket) this.#connect();
+    this.#scheduleChange();
   }
 
   #applyUpdate(update: DeskUpdate): void {
-    this.#lastUpdateAt = performance.now();
-    this.#reconnectAttempts = 0;
-    setServerTime(update.at_ms);
-    this.updatedAtMs = update.at_ms;
-    this.isFresh = true;
     if (update.whole) {
       [this.agents, this.queues, this.calls, this.voicemails].forEach((rows) => rows.clear());
       this.broadcasts = [];
@@ -94,20 +101,42 @@ export class LiveState extends EventTarget {
     merge(this.queues, update.queues, (row) => row.name, update.queues_gone);
     merge(this.calls, update.calls, (row) => row.call, update.calls_gone);
     merge(this.voicemails, update.messages, (row) => String(row.id), update.messages_gone);
+    this.titles.update(update.agents);
+  }
+
+  #applyViews(updates: ViewUpdate[]): void {
+    for (const update of updates) this.#views.get(update.id)?.apply(update);
+    this.titles.update(updates.flatMap((update) => [...update.agents, ...update.agent_titles]));
+  }
+
+  /** Sends one list for all the views that a rendering opens and closes. */
+  #scheduleViewList(): void {
+    if (this.#viewListPending) return;
+    this.#viewListPending = true;
+    queueMicrotask(() => {
+      this.#viewListPending = false;
+      this.#sendViewList();
+      this.#scheduleChange();
+    });
+  }
+
+  #sendViewList(): void {
+    const list: ViewList = { views: [...this.#views.values()].flatMap((view) => view.query ?? []) };
+    if (this.#localViewsTimer === undefined) return this.#connection.sendViews(JSON.stringify(list));
+
+    this.#applyViews(list.views.map((query) => computeView(query, this, serverTime())));
     this.#scheduleChange();
   }
 
-  #checkLiveness(): void {
-    if (this.isFresh && performance.now() - this.#lastUpdateAt > STALE_AFTER_MS) {
-      this.isFresh = false;
-      freezeServerTime(this.updatedAtMs);
-      this.#scheduleChange();
-    }
-    if (performance.now() - Math.max(this.#lastUpdateAt, this.#connectStartedAt) > SOCKET_TIMEOUT_MS) {
-      const dead = this.#socket;
-      this.#connect();
-      dead?.close();
-    }
+  #stopLocalViews(): void {
+    clearInterval(this.#localViewsTimer);
+    this.#localViewsTimer = undefined;
+  }
+
+  #markStale(): void {
+    this.isFresh = false;
+    freezeServerTime(this.updatedAtMs);
+    this.#scheduleChange();
   }
 
   #scheduleChange(): void {

@@ -54,6 +54,12 @@ export function LoggedInApp({ session, onSession, onEnded }: LoggedInAppProps): 
   useEffect(() => {
     if (session.phone) phone?.setCredentials(session.phone);
   }, [phone, session.phone]);
+  useLayoutEffect(() => {
+    // An agent whose phone rings needs the call's details before the other tabs of a failed desk server have had their turn.
+    const reconnectIfRinging = (): void => { if (phone?.state === 'ringing') live.reconnectNow(); };
+    phone?.addEventListener('change', reconnectIfRinging);
+    return () => phone?.removeEventListener('change', reconnectIfRinging);
+  }, [live, phone]);
   useLayoutEffect(() => () => void phone?.stop(), [phone]);
 
   return (

@@ -1,7 +1,8 @@
 // The frame around a logged-in user's pages.
 import type { VNode } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import { changeAgent, isWithCaller } from '../agent/agent-state.tsx';
+import { changeAgent } from '../agent/agent-state.tsx';
+import { isWithCaller } from '../api/agent-states.ts';
 import { rpc } from '../api/client.ts';
 import { confirmAction } from '../ui/dialog.tsx';
 import { WALLBOARD_ROLE, useApp, useLiveState } from './app-context.ts';

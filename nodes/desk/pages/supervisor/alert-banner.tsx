@@ -1,17 +1,21 @@
 // Shows the breaches of the user's alert thresholds above every page.
 import type { VNode } from 'preact';
 import { useLayoutEffect, useReducer, useState } from 'preact/hooks';
+import { ALL_QUEUES, type LiveQuery } from '../api/live-view.ts';
 import { useLiveState } from '../shell/app-context.ts';
+import { useOpenView } from '../shell/live-views.ts';
 import { routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { formatNumber } from '../ui/format.ts';
 import { useServerTime } from '../ui/timer.tsx';
 import { useAlertSettings } from './alert-settings.ts';
-import { AlertTracker, findAlerts, hasThresholds, type Alert, type AlertSettings } from './alerts.ts';
+import { AlertTracker, agentThresholds, findAlerts, hasQueueThresholds, hasThresholds, type Alert, type AlertSettings } from './alerts.ts';
 import { alertTexts, t } from './header-messages.ts';
 import { SeverityIcon } from './severity-icon.tsx';
 
 const SHOWN_MAX = 3;
+/** The most agents that are received for each severity, longest first. The others are only counted. */
+const AGENTS_MAX = 50;
 
 export function AlertBanner(): VNode | null {
   const settings = useAlertSettings();
@@ -20,10 +24,10 @@ export function AlertBanner(): VNode | null {
 }
 
 function AlertList({ settings }: { settings: AlertSettings }): VNode {
-  const [live, nowMs] = [useLiveState(), useServerTime()];
+  const nowMs = useServerTime();
+  const { alerts, unlistedCount } = useAlerts(settings, nowMs);
   const [tracker] = useState(() => new AlertTracker());
   const [, rerender] = useReducer((count: number, _action: void) => count + 1, 0);
-  const alerts = findAlerts(live, settings, nowMs);
   useLayoutEffect(() => {
     const fresh = tracker.update(alerts, nowMs);
     if (settings.notify && fresh.length) notify(fresh);
@@ -43,12 +47,30 @@ function AlertList({ settings }: { settings: AlertSettings }): VNode {
       ))}
       {visible.length > 1 && (
         <li aria-live="off">
-          {visible.length > SHOWN_MAX && <a href={routeTo(['supervisor'], { show: 'alerts' })}>{t.more(formatNumber(visible.length - SHOWN_MAX))}</a>}
+          {visible.length > SHOWN_MAX && <a href={routeTo(['supervisor'], { show: 'alerts' })}>{t.more(formatNumber(visible.length - SHOWN_MAX + unlistedCount))}</a>}
           <Button variant="plain" onClick={() => dismiss(visible)}>{t.dismissAll}</Button>
         </li>
       )}
     </ul>
   );
+}
+
+function useAlerts(settings: AlertSettings, nowMs: number): { alerts: Alert[], unlistedCount: number } {
+  const live = useLiveState();
+  const agentQuery = (severity: 1 | 2): LiveQuery | undefined => {
+    const thresholds = agentThresholds(settings, severity);
+    if (Object.values(thresholds).every((ms) => ms === undefined)) return undefined;
+    return { table: 'VIEW_TABLE_AGENTS', thresholds, order_by: [{ column: 'VIEW_COLUMN_DURATION', descending: true }], limit: AGENTS_MAX };
+  };
+  const queues = useOpenView(live, 'queues', hasQueueThresholds(settings) ? ALL_QUEUES : undefined).page?.queues ?? [];
+  const all = useOpenView(live, 'agent-alerts', agentQuery(1)).page;
+  // Many long breaks must not hide a critical wrap-up, which is shorter.
+  const critical = useOpenView(live, 'critical-agent-alerts', all && all.total > AGENTS_MAX ? agentQuery(2) : undefined).page;
+
+  const pages = [all, critical].filter((page) => page !== undefined);
+  const agents = new Map(pages.flatMap((page) => page.agents).map((agent) => [agent.name, agent]));
+  const calls = new Map(pages.flatMap((page) => [...page.callsById]));
+  return { alerts: findAlerts({ queues, agents: agents.values(), calls }, settings, nowMs), unlistedCount: Math.max(0, (all?.total ?? 0) - agents.size) };
 }
 
 function describe({ subject, metric, threshold }: Alert): string {

@@ -1,6 +1,6 @@
 // Finds the queues and agents that breach a user's alert thresholds.
-import type { LiveState } from '../api/live-state.ts';
-import type { DeskAgent, DeskQueue } from '../api/types.ts';
+import { activitySinceMs } from '../api/agent-states.ts';
+import type { DeskAgent, DeskCall, DeskQueue, ViewThresholds } from '../api/types.ts';
 import { NO_LEVELS, queueSeverities, severityAtLeast, type Levels, type QueueThresholds, type Severity } from './thresholds.ts';
 
 /** The longest times that an agent may spend in a call, in wrap-up and on a break, in minutes. */
@@ -28,12 +28,17 @@ export interface Alert {
   threshold: number;
 }
 
-type LiveRows = Pick<LiveState, 'queues' | 'agents' | 'calls'>;
+interface LiveRows {
+  queues: Iterable<DeskQueue>;
+  agents: Iterable<DeskAgent>;
+  calls: ReadonlyMap<string, DeskCall>;
+}
 
 const STATE_METRICS: Record<string, keyof AgentThresholds> = { talking: 'call', held: 'call', consulting: 'call', 'wrap-up': 'wrapUp', 'not-ready': 'break' };
 
 /** An alert is forgotten after it has been clear for this long, so that a value that hovers around its threshold is reported only once. */
 const FORGET_AFTER_MS = 60_000;
+const MINUTE_MS = 60_000;
 
 export function hasThresholds({ notify, ...thresholds }: AlertSettings): boolean {
   return Object.values(thresholds).some((value) => Array.isArray(value) ? value.some((level) => level !== null) : value);
@@ -44,15 +49,30 @@ export function noAgentsSeverity(queue: DeskQueue, settings: AlertSettings): Sev
   return !settings.noAgents || !queue.open || queue.agents_ready ? 0 : queue.waiting ? 2 : 1;
 }
 
-/** Returns when an agent's current activity began. A hold or a consultation changes the agent's state, but does not restart the call. */
-export function activitySinceMs(agent: DeskAgent, calls: LiveRows['calls']): number {
-  const callSinceMs = STATE_METRICS[agent.state] === 'call' && calls.get(agent.calls[0] ?? '')?.talks_since_ms;
-  return callSinceMs || agent.since_ms;
+export function hasQueueThresholds({ waiting, longest, level, noAgents }: AlertSettings): boolean {
+  return noAgents || [...waiting, ...longest, ...level].some((value) => value !== null);
+}
+
+/** Returns the filter with which the server finds the agents whose alerts have at least this severity. */
+export function agentThresholds(settings: AgentThresholds, severity: 1 | 2): ViewThresholds {
+  const lowest = (levels: Levels): number | undefined => lowestMs(levels.slice(severity - 1), MINUTE_MS);
+  return { talking_ms: lowest(settings.call), wrap_up_ms: lowest(settings.wrapUp), not_ready_ms: lowest(settings.break) };
+}
+
+/** Returns the filter with which the server finds the calls that have reached a threshold. */
+export function callThresholds(settings: AlertSettings): ViewThresholds {
+  return { talking_ms: lowestMs(settings.call, MINUTE_MS), waiting_ms: lowestMs(settings.longest, 1000) };
+}
+
+/** The server accepts only whole, unsigned milliseconds. */
+function lowestMs(levels: readonly (number | null)[], unitMs: number): number | undefined {
+  const set = levels.filter((level) => level !== null);
+  return set.length ? Math.min(Math.max(0, Math.ceil(Math.min(...set) * unitMs)), Number.MAX_SAFE_INTEGER) : undefined;
 }
 
 export function agentSeverity(agent: DeskAgent, calls: LiveRows['calls'], thresholds: AgentThresholds, nowMs: number): Severity {
   const metric = STATE_METRICS[agent.state];
-  return metric ? severityAtLeast((nowMs - activitySinceMs(agent, calls)) / 60_000, thresholds[metric]) : 0;
+  return metric ? severityAtLeast((nowMs - activitySinceMs(agent, calls)) / MINUTE_MS, thresholds[metric]) : 0;
 }
 
 /** Returns all current alerts, with the critical ones first. */
@@ -63,12 +83,12 @@ export function findAlerts(live: LiveRows, settings: AlertSettings, nowMs: numbe
     const threshold = metric === 'noAgents' ? 0 : settings[metric][severity - 1] ?? 0;
     alerts.push({ key: `${metric} ${row.name}`, metric, subject: row.title || row.name, severity, threshold });
   };
-  for (const queue of live.queues.values()) {
+  for (const queue of live.queues) {
     const severities = queueSeverities(queue, settings, nowMs);
     for (const metric of ['waiting', 'longest', 'level'] as const) add(queue, metric, severities[metric]);
     add(queue, 'noAgents', noAgentsSeverity(queue, settings));
   }
-  for (const agent of live.agents.values()) add(agent, STATE_METRICS[agent.state], agentSeverity(agent, live.calls, settings, nowMs));
+  for (const agent of live.agents) add(agent, STATE_METRICS[agent.state], agentSeverity(agent, live.calls, settings, nowMs));
   return alerts.sort((left, right) => right.severity - left.severity);
 }
 

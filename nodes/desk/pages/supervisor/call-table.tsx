@@ -1,22 +1,23 @@
 import type { VNode } from 'preact';
-import { stateLabel, stateRank } from '../agent/agent-state.tsx';
 import { placedBy } from '../agent/call-details.ts';
 import { campaignStageLabels } from '../agent/campaign-messages.ts';
 import { decimalCallId, rpc, type Request } from '../api/client.ts';
 import type { LiveState } from '../api/live-state.ts';
+import { searchTerms, type LiveQuery } from '../api/live-view.ts';
 import { serverTime } from '../api/server-clock.ts';
 import type { ActOnCallRequest, DeskCall } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
-import type { Column } from '../ui/data-table.tsx';
 import { confirmAction, showForm } from '../ui/dialog.tsx';
-import { showError, withErrorToast } from '../ui/errors.tsx';
+import { withErrorToast } from '../ui/errors.tsx';
 import { Icon } from '../ui/icon.tsx';
 import type { MenuItem } from '../ui/menu.tsx';
 import { common } from '../ui/messages.ts';
 import { Timer } from '../ui/timer.tsx';
+import { askForAgent, type AgentScope } from './agent-picker.tsx';
 import { useAlertSettings } from './alert-settings.ts';
-import { LiveTable, Measured, RowMenu, titleIn, titleOf, type RowFilter } from './live-table.tsx';
+import { callThresholds } from './alerts.ts';
+import { LiveTable, Measured, RowMenu, queueTitle, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { callStateLabels, t } from './messages.ts';
 import { ListenButton, monitorMenuItems } from './monitor-actions.tsx';
 import { canSupervise } from './permissions.ts';
@@ -32,21 +33,21 @@ const partyOf = (call: DeskCall): string => isDialled(call) ? call.campaign?.nam
 export function CallTable({ filter }: { filter: RowFilter }): VNode {
   const [app, settings] = [useApp(), useAlertSettings()];
   const { session, live } = app;
-  const queueOf = (call: DeskCall): string => titleIn(live.queues, call.queue);
-  const agentOf = (call: DeskCall): string => titleIn(live.agents, placedBy(call) && call.hands.includes(placedBy(call)) ? placedBy(call) : call.agent);
+  const queueOf = (call: DeskCall): string => queueTitle(session, call.queue);
+  const agentOf = (call: DeskCall): string => live.titles.of(placedBy(call) && call.hands.includes(placedBy(call)) ? placedBy(call) : call.agent);
   const stateOf = (call: DeskCall): string => (
     call.campaign && call.campaign.stage !== 'answered' ? labelOf(campaignStageLabels, call.campaign.stage) : labelOf(callStateLabels, call.state));
   function severityOf(call: DeskCall): Severity {
     const seconds = (serverTime() - sinceMs(call)) / 1000;
     return call.talks_since_ms ? severityAtLeast(seconds / 60, settings.call) : call.waits_since_ms && !call.callback ? severityAtLeast(seconds, settings.longest) : 0;
   }
-  const columns: Column<DeskCall>[] = [
-    { title: common.caller, value: partyOf, render: (call) => <>{isDialled(call) && <span role="img" aria-label={t.outbound}><Icon name="outbound" /></span>}{partyOf(call)}</> },
-    { title: common.status, value: stateOf },
-    { title: common.time, value: (call) => -sinceMs(call), render: (call) => <Measured severity={severityOf(call)}><Timer sinceMs={sinceMs(call)} /></Measured>, numeric: true },
-    { title: common.queue, value: queueOf },
-    { title: common.agent, value: agentOf },
-    { title: t.priority, value: (call) => call.priority, render: (call) => call.priority || '', numeric: true },
+  const columns: LiveColumn<DeskCall>[] = [
+    { title: common.caller, order: 'VIEW_COLUMN_TITLE', value: partyOf, render: (call) => <>{isDialled(call) && <span role="img" aria-label={t.outbound}><Icon name="outbound" /></span>}{partyOf(call)}</> },
+    { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateOf },
+    { title: common.time, order: 'VIEW_COLUMN_DURATION', value: sinceMs, render: (call) => <Measured severity={severityOf(call)}><Timer sinceMs={sinceMs(call)} /></Measured>, numeric: true },
+    { title: common.queue, order: 'VIEW_COLUMN_QUEUE', value: queueOf },
+    { title: common.agent, order: 'VIEW_COLUMN_AGENT', value: agentOf },
+    { title: t.priority, order: 'VIEW_COLUMN_PRIORITY', value: (call) => call.priority, render: (call) => call.priority || '', numeric: true },
   ];
   const actions = (call: DeskCall): VNode => (
     <>
@@ -58,9 +59,11 @@ export function CallTable({ filter }: { filter: RowFilter }): VNode {
       ]} />
     </>
   );
+  const query: LiveQuery = {
+    table: 'VIEW_TABLE_CALLS', search: searchTerms(filter.search, callStateLabels, campaignStageLabels), thresholds: filter.onlyAlerts ? callThresholds(settings) : undefined,
+  };
   return (
-    <LiveTable title={t.calls} emptyText={t.noCalls} filter={filter} rows={() => [...live.calls.values()]} rowKey={(call) => call.call}
-      searchText={(call) => `${partyOf(call)} ${call.caller} ${stateOf(call)} ${queueOf(call)} ${agentOf(call)}`} hasAlert={(call) => severityOf(call) > 0}
+    <LiveTable title={t.calls} emptyText={t.noCalls} viewId="calls" query={query} rows={(page) => page.calls} rowKey={(call) => call.call}
       columns={columns} initialSort={{ column: 2, descending: true }} actions={canSupervise(session) ? actions : undefined} />
   );
 }
@@ -69,14 +72,13 @@ function waitingCallItems(live: LiveState, call: DeskCall): MenuItem[] {
   const id = decimalCallId(call.call);
   const act = (request: Request<ActOnCallRequest>): Promise<unknown> => withErrorToast(() => rpc('Admin/ActOnCall', request));
   async function assign(): Promise<void> {
-    const options = [...live.agents.values()].filter((agent) => agent.state !== 'logged-out').sort((left, right) => stateRank(left) - stateRank(right))
-      .map((agent) => [agent.name, `${titleOf(agent)}: ${stateLabel(agent)}`] as const);
-    if (!options.length) return showError(t.nobodyLoggedIn);
-    const values = await showForm({ title: `${t.assignToAgent}: ${partyOf(call)}`, action: t.assign, fields: [{ name: 'agent', label: common.agent, options }] });
-    if (values) await act({ pull: { call: id, agent: values.agent } });
+    const scope: AgentScope = { logged_in: true, order_by: [{ column: 'VIEW_COLUMN_STATE', descending: false }] };
+    const agent = await askForAgent({ live, title: `${t.assignToAgent}: ${partyOf(call)}`, action: t.assign, scope });
+    if (agent) await act({ pull: { call: id, agent } });
   }
   async function move(): Promise<void> {
-    const options = [...live.queues.values()].map((queue) => [queue.name, titleOf(queue)] as const);
+    // The queue table on the same page keeps this view open.
+    const options = (live.view('queues').page?.queues ?? []).map((queue) => [queue.name, titleOf(queue)] as const);
     const field = { name: 'queue', label: common.queue, options, value: call.queue || undefined };
     const values = await showForm({ title: `${t.moveToQueue}: ${partyOf(call)}`, action: t.move, fields: [field] });
     if (values) await act({ change: { call: id, move_to: values.queue } });

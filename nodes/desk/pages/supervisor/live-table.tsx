@@ -1,8 +1,11 @@
-// A card with a table of live rows, and the parts that its cells share.
-import type { ComponentChildren, VNode } from 'preact';
+// Cards with tables of live rows, and the parts that their cells share.
+import type { ComponentChildren, RefObject, VNode } from 'preact';
 import { useLayoutEffect, useReducer, useRef } from 'preact/hooks';
+import { queryKey, type LiveQuery, type ViewPage } from '../api/live-view.ts';
+import type { Session, ViewColumn } from '../api/types.ts';
 import { useApp } from '../shell/app-context.ts';
-import { DataTable, type Column, type SortOrder } from '../ui/data-table.tsx';
+import { useOpenView } from '../shell/live-views.ts';
+import { TablePage, useTablePosition, type Column, type SortOrder } from '../ui/data-table.tsx';
 import { formatNumber } from '../ui/format.ts';
 import { MenuButton, type MenuItem } from '../ui/menu.tsx';
 import { common } from '../ui/messages.ts';
@@ -14,25 +17,51 @@ export interface RowFilter {
   onlyAlerts: boolean;
 }
 
+/** A column that the server sorts. */
+export interface LiveColumn<Row> extends Column<Row> {
+  order: ViewColumn;
+  /** Whether the column ascends when `order` descends, as a time of day does when its age is sorted. */
+  isReversed?: boolean;
+}
+
 interface LiveTableProps<Row> {
   title: string;
   emptyText: string;
-  filter: RowFilter;
-  /** Returns the current rows. */
-  rows: () => Row[];
+  viewId: string;
+  /** The table and its filters. The order and the page are added here. */
+  query: LiveQuery;
+  rows: (page: ViewPage) => Row[];
   rowKey: (row: Row) => string;
-  searchText: (row: Row) => string;
-  hasAlert?: (row: Row) => boolean;
-  columns: Column<Row>[];
+  columns: LiveColumn<Row>[];
   initialSort: SortOrder;
   actions?: (row: Row) => ComponentChildren;
 }
 
-const PAGE_SIZE = 25;
+export const PAGE_SIZE = 25;
 /** Rows cross thresholds without a server update, so the table is also rendered at this interval. */
 const REFRESH_MS = 1000;
 
-export function LiveTable<Row>({ title, emptyText, filter, rows, searchText, hasAlert, ...table }: LiveTableProps<Row>): VNode {
+/** A table that the server searches, sorts and pages. */
+export function LiveTable<Row>({ title, emptyText, viewId, query, rows, initialSort, ...table }: LiveTableProps<Row>): VNode {
+  const { live } = useApp();
+  const card = useLiveCard();
+  const [position, setPosition] = useTablePosition(queryKey(query), initialSort);
+  const sortColumn = position.sort && table.columns[position.sort.column];
+  const order_by = sortColumn ? [{ column: sortColumn.order, descending: Boolean(position.sort?.descending) !== Boolean(sortColumn.isReversed) }] : [];
+  const { page } = useOpenView(live, viewId, { ...query, order_by, offset: position.page * PAGE_SIZE, limit: PAGE_SIZE });
+
+  const total = page?.total ?? 0;
+  return (
+    <section ref={card} class="card" aria-label={title}>
+      <h2>{title}: {formatNumber(total)}</h2>
+      <TablePage {...table} label={title} rows={page ? rows(page) : []} position={position} onMove={setPosition} pageSize={PAGE_SIZE} offset={page?.query.offset ?? 0} total={total}
+        emptyText={!page ? common.loading : page.unfilteredTotal ? common.noMatches : emptyText} />
+    </section>
+  );
+}
+
+/** Renders a table's card again when the live state changes, and returns the reference for the card's element. */
+export function useLiveCard(): RefObject<HTMLElement | null> {
   const { live } = useApp();
   const card = useRef<HTMLElement>(null);
   const [, rerender] = useReducer((count: number, _action: void) => count + 1, 0);
@@ -46,16 +75,7 @@ export function LiveTable<Row>({ title, emptyText, filter, rows, searchText, has
       live.removeEventListener('change', update);
     };
   }, [live, rerender]);
-  const words = filter.search.toLowerCase().split(/\s+/).filter(Boolean);
-  const matches = (text: string): boolean => words.every((word) => text.includes(word));
-  const all = rows();
-  const found = all.filter((row) => (!filter.onlyAlerts || hasAlert?.(row)) && (!words.length || matches(searchText(row).toLowerCase())));
-  return (
-    <section ref={card} class="card" aria-label={title}>
-      <h2>{title}: {formatNumber(found.length)}</h2>
-      <DataTable {...table} label={title} rows={found} pageSize={PAGE_SIZE} emptyText={!live.updatedAtMs ? common.loading : all.length ? common.noMatches : emptyText} />
-    </section>
-  );
+  return card;
 }
 
 /** A cell's value, marked if it breaches a threshold. The style sheet then highlights the whole row. */
@@ -72,7 +92,7 @@ export function titleOf(row: { name: string, title: string }): string {
   return row.title || row.name;
 }
 
-/** Returns the display name of the row with this name. A row that the user cannot see keeps its name. */
-export function titleIn(rows: ReadonlyMap<string, { title: string }>, name: string): string {
-  return rows.get(name)?.title || name;
+/** Returns the display name of a queue. */
+export function queueTitle({ queues }: Session, name: string): string {
+  return (Object.hasOwn(queues, name) && queues[name]) || name;
 }

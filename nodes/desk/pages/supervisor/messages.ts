@@ -32,7 +32,6 @@ export const t = defineMessages({
 
   assign: ['Assign', 'Zuweisen', 'Назначить'],
   assignToAgent: ['Assign to agent', 'Einem Agenten zuweisen', 'Назначить оператору'],
-  nobodyLoggedIn: ['No agent is logged in.', 'Kein Agent ist angemeldet.', 'В системе нет ни одного оператора.'],
   move: ['Move', 'Verschieben', 'Переместить'],
   moveToQueue: ['Move to queue', 'In Warteschlange verschieben', 'Переместить в очередь'],
   changePriority: ['Change priority', 'Priorität ändern', 'Изменить приоритет'],

@@ -5,7 +5,6 @@ import type { App } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import type { MenuItem } from '../ui/menu.tsx';
 import { modeLabels, t } from './header-messages.ts';
-import { titleIn } from './live-table.tsx';
 import { MODES, monitorCall, ownMonitoring, stopMonitoring, takeOver } from './monitoring.ts';
 
 /** Returns whether another agent is talking in the call. */
@@ -18,7 +17,7 @@ export function monitorMenuItems(app: App, call: DeskCall | undefined): MenuItem
   const agent = call.hands.includes(call.agent) ? call.agent : call.hands[0] ?? '';
   return [
     ...MODES.map((mode) => ({ label: modeLabels[mode], onSelect: () => monitorCall(app, call.call, mode) })),
-    { label: t.takeOver, onSelect: () => takeOver(app, call.call, titleIn(app.live.agents, agent)) },
+    { label: t.takeOver, onSelect: () => takeOver(app, call.call, app.live.titles.of(agent)) },
   ];
 }
 

@@ -4,6 +4,7 @@ import { useLayoutEffect } from 'preact/hooks';
 import type { MonitorInfo, MonitorMode } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp, useLiveState, usePhone } from '../shell/app-context.ts';
+import { useOpenView } from '../shell/live-views.ts';
 import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Timer } from '../ui/timer.tsx';
@@ -14,9 +15,10 @@ export function MonitoringBar(): VNode | null {
   const [app, live, phone] = [useApp(), useLiveState(), usePhone()];
   useLayoutEffect(() => answerIfRequested(app));
   const monitoring = ownMonitoring(app);
+  const { page } = useOpenView(live, 'monitored-call', monitoring?.call ? { table: 'VIEW_TABLE_CALLS', keys: [monitoring.call], limit: 1 } : undefined);
   if (!monitoring) return null;
-  const agentTitle = live.agents.get(monitoring.agent)?.title || monitoring.agent;
-  const [call, phoneCall] = [live.calls.get(monitoring.call), phone?.call];
+  const agentTitle = live.titles.of(monitoring.agent);
+  const [call, phoneCall] = [page?.callsById.get(monitoring.call), phone?.call];
   const setMode = (mode: MonitorMode): Promise<boolean> => monitoring.call ? monitorCall(app, monitoring.call, mode) : followAgent(app, monitoring.agent, mode);
   return (
     <section class="supervisor-monitoring" aria-label={t.monitoring}>

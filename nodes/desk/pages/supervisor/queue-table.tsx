@@ -1,11 +1,13 @@
 import type { VNode } from 'preact';
 import { stateLabels } from '../agent/state-messages.ts';
 import { rpc } from '../api/client.ts';
+import { ALL_QUEUES } from '../api/live-view.ts';
 import { serverTime } from '../api/server-clock.ts';
 import type { DeskQueue } from '../api/types.ts';
 import { liveServiceLevel } from '../reports/metrics.ts';
 import { useApp } from '../shell/app-context.ts';
-import type { Column } from '../ui/data-table.tsx';
+import { useOpenView } from '../shell/live-views.ts';
+import { DataTable, searchRows, type Column } from '../ui/data-table.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
 import { formatNumber, formatPercent, formatTimestamp } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
@@ -13,13 +15,16 @@ import { Timer } from '../ui/timer.tsx';
 import { useAlertSettings } from './alert-settings.ts';
 import { noAgentsSeverity } from './alerts.ts';
 import { askClosedUntil } from './business-hours.tsx';
-import { LiveTable, Measured, RowMenu, titleOf, type RowFilter } from './live-table.tsx';
+import { Measured, PAGE_SIZE, RowMenu, titleOf, useLiveCard, type RowFilter } from './live-table.tsx';
 import { t } from './messages.ts';
 import { canSupervise } from './permissions.ts';
 import { queueSeverities } from './thresholds.ts';
 
+/** The totals and the alerts need all queues anyway, so this table is searched and sorted in the browser. */
 export function QueueTable({ filter }: { filter: RowFilter }): VNode {
   const [{ session, live }, settings] = [useApp(), useAlertSettings()];
+  const card = useLiveCard();
+  const { page } = useOpenView(live, 'queues', ALL_QUEUES);
   const severities = (queue: DeskQueue): ReturnType<typeof queueSeverities> => queueSeverities(queue, settings, serverTime());
   const count = (title: string, value: (queue: DeskQueue) => number): Column<DeskQueue> => ({ title, value, render: (queue) => formatNumber(value(queue)), numeric: true });
   const columns: Column<DeskQueue>[] = [
@@ -44,11 +49,16 @@ export function QueueTable({ filter }: { filter: RowFilter }): VNode {
     },
     { title: common.status, value: openLabel },
   ];
+
+  const hasAlert = (queue: DeskQueue): boolean => [...Object.values(severities(queue)), noAgentsSeverity(queue, settings)].some(Boolean);
+  const searched: Column<DeskQueue> = { title: '', value: (queue) => `${queue.name} ${queue.title} ${openLabel(queue)}` };
+  const found = searchRows(page?.queues ?? [], [searched], filter.search).filter((queue) => !filter.onlyAlerts || hasAlert(queue));
   return (
-    <LiveTable title={common.queues} emptyText={t.noQueues} filter={filter} rows={() => [...live.queues.values()]} rowKey={(queue) => queue.name}
-      searchText={(queue) => `${queue.name} ${queue.title} ${openLabel(queue)}`} columns={columns} initialSort={{ column: 1, descending: true }}
-      hasAlert={(queue) => [...Object.values(severities(queue)), noAgentsSeverity(queue, settings)].some(Boolean)}
-      actions={canSupervise(session) ? (queue) => <QueueMenu queue={queue} /> : undefined} />
+    <section ref={card} class="card" aria-label={common.queues}>
+      <h2>{common.queues}: {formatNumber(found.length)}</h2>
+      <DataTable label={common.queues} rows={found} rowKey={(queue) => queue.name} columns={columns} initialSort={{ column: 1, descending: true }} pageSize={PAGE_SIZE}
+        actions={canSupervise(session) ? (queue) => <QueueMenu queue={queue} /> : undefined} emptyText={!page ? common.loading : page.total ? common.noMatches : t.noQueues} />
+    </section>
   );
 }
 

@@ -1,8 +1,10 @@
 // The totals of all queues and agents that the user may see.
 import type { VNode } from 'preact';
 import { stateLabels } from '../agent/state-messages.ts';
+import { ALL_QUEUES } from '../api/live-view.ts';
 import type { DeskQueue } from '../api/types.ts';
 import { useLiveState } from '../shell/app-context.ts';
+import { useOpenView } from '../shell/live-views.ts';
 import { formatDuration, formatNumber } from '../ui/format.ts';
 import { useServerTime } from '../ui/timer.tsx';
 import { countAgentStates } from './agent-counts.ts';
@@ -10,7 +12,9 @@ import { t } from './messages.ts';
 
 export function Summary(): VNode {
   const [live, nowMs] = [useLiveState(), useServerTime()];
-  const queues = [...live.queues.values()];
+  const queuePage = useOpenView(live, 'queues', ALL_QUEUES).page;
+  const agentPage = useOpenView(live, 'agent-counts', { table: 'VIEW_TABLE_AGENTS' }).page;
+  const queues = queuePage?.queues ?? [];
   const total = (count: (queue: DeskQueue) => number): string => formatNumber(queues.reduce((sum, queue) => sum + count(queue), 0));
   const oldestMs = Math.min(...queues.map((queue) => queue.longest_since_ms || Infinity));
   const figures = [
@@ -18,11 +22,11 @@ export function Summary(): VNode {
     [t.longestWait, oldestMs < Infinity ? formatDuration(nowMs - oldestMs) : '–'],
     [t.answered, total((queue) => queue.answered)],
     [t.abandoned, total((queue) => queue.abandoned)],
-    ...countAgentStates(live.agents.values()).map(([state, count]) => [stateLabels[state], formatNumber(count)]),
+    ...countAgentStates(agentPage?.stateCounts).map(([state, count]) => [stateLabels[state], formatNumber(count)]),
   ];
   return (
     <ul class="supervisor-summary" aria-label={t.summary}>
-      {figures.map(([label, value]) => <li key={label}><span class="muted">{label}</span> <b>{live.updatedAtMs ? value : '–'}</b></li>)}
+      {figures.map(([label, value]) => <li key={label}><span class="muted">{label}</span> <b>{queuePage && agentPage ? value : '–'}</b></li>)}
     </ul>
   );
 }

@@ -8,6 +8,7 @@ import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { showDialog, showForm } from '../ui/dialog.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
+import { useDebounced } from '../ui/hooks.ts';
 import { AgentTable } from './agent-table.tsx';
 import { AlertDialog } from './alert-dialog.tsx';
 import { saveAlertSettings, useAlertSettings } from './alert-settings.ts';
@@ -24,7 +25,7 @@ const BROADCAST_LENGTH_MAX = 300;
 export default function SupervisorPage(): VNode {
   const [{ session }, settings, { query }] = [useApp(), useAlertSettings(), useRoute()];
   const [search, setSearch] = useState('');
-  const filter = { search, onlyAlerts: hasThresholds(settings) && query.get('show') === 'alerts' };
+  const filter = { search: useDebounced(search), onlyAlerts: hasThresholds(settings) && query.get('show') === 'alerts' };
   async function editThresholds(): Promise<void> {
     const edited = await showDialog<AlertSettings>((close) => <AlertDialog initial={settings} onClose={close} />);
     if (edited) saveAlertSettings(session, edited);

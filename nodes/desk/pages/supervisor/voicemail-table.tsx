@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { callBack, setVoicemailState } from '../agent/voicemail-actions.ts';
 import { VoicemailPlayer } from '../agent/voicemail-player.tsx';
+import { searchTerms } from '../api/live-view.ts';
 import type { VoicemailInfo } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
 import type { Phone } from '../phone/phone.js';
@@ -9,12 +10,11 @@ import { useApp, usePhone, type App } from '../shell/app-context.ts';
 import { navigate, routeTo } from '../shell/router.ts';
 import { VoicemailTranscript } from '../transcripts/voicemail-transcript.tsx';
 import { Button } from '../ui/button.tsx';
-import type { Column } from '../ui/data-table.tsx';
-import { showForm } from '../ui/dialog.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
 import { formatDuration, formatTimestamp } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
-import { LiveTable, RowMenu, titleIn, titleOf, type RowFilter } from './live-table.tsx';
+import { askForAgent } from './agent-picker.tsx';
+import { LiveTable, RowMenu, queueTitle, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { t, voicemailStateLabels } from './messages.ts';
 import { canSupervise } from './permissions.ts';
 
@@ -23,15 +23,15 @@ const callerOf = (voicemail: VoicemailInfo): string => voicemail.caller || t.unk
 export function VoicemailTable({ filter }: { filter: RowFilter }): VNode {
   const [app, phone] = [useApp(), usePhone()];
   const { session, live } = app;
-  const mailboxOf = (voicemail: VoicemailInfo): string => titleIn(live.queues, voicemail.queue) || titleIn(live.agents, voicemail.agent);
+  const mailboxOf = (voicemail: VoicemailInfo): string => queueTitle(session, voicemail.queue) || live.titles.of(voicemail.agent);
   const stateOf = (voicemail: VoicemailInfo): string => labelOf(voicemailStateLabels, voicemail.state);
-  const columns: Column<VoicemailInfo>[] = [
-    { title: common.caller, value: callerOf, render: (voicemail) => <>{callerOf(voicemail)}<VoicemailTranscript voicemail={voicemail} /></> },
-    { title: common.time, value: (voicemail) => voicemail.left_ms, render: (voicemail) => formatTimestamp(voicemail.left_ms), numeric: true },
-    { title: t.length, value: (voicemail) => voicemail.length_ms, render: (voicemail) => formatDuration(voicemail.length_ms), numeric: true },
-    { title: t.mailbox, value: mailboxOf },
-    { title: common.status, value: stateOf },
-    { title: common.agent, value: (voicemail) => titleIn(live.agents, voicemail.by) },
+  const columns: LiveColumn<VoicemailInfo>[] = [
+    { title: common.caller, order: 'VIEW_COLUMN_TITLE', value: callerOf, render: (voicemail) => <>{callerOf(voicemail)}<VoicemailTranscript voicemail={voicemail} /></> },
+    { title: common.time, order: 'VIEW_COLUMN_DURATION', isReversed: true, value: (voicemail) => voicemail.left_ms, render: (voicemail) => formatTimestamp(voicemail.left_ms), numeric: true },
+    { title: t.length, order: 'VIEW_COLUMN_LENGTH', value: (voicemail) => voicemail.length_ms, render: (voicemail) => formatDuration(voicemail.length_ms), numeric: true },
+    { title: t.mailbox, order: 'VIEW_COLUMN_QUEUE', value: mailboxOf },
+    { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateOf },
+    { title: common.agent, order: 'VIEW_COLUMN_AGENT', value: (voicemail) => live.titles.of(voicemail.by) },
   ];
   const actions = (voicemail: VoicemailInfo): VNode => (
     <div class="supervisor-voicemail-actions">
@@ -46,9 +46,8 @@ export function VoicemailTable({ filter }: { filter: RowFilter }): VNode {
     </div>
   );
   return (
-    <LiveTable title={t.voicemail} emptyText={t.noVoicemail} filter={filter} rowKey={(voicemail) => String(voicemail.id)} columns={columns} initialSort={{ column: 1 }}
-      rows={() => [...live.voicemails.values()].filter((voicemail) => voicemail.state !== 'MESSAGE_STATE_DONE')}
-      searchText={(voicemail) => `${callerOf(voicemail)} ${mailboxOf(voicemail)} ${stateOf(voicemail)} ${titleIn(live.agents, voicemail.by)}`}
+    <LiveTable title={t.voicemail} emptyText={t.noVoicemail} viewId="voicemails" query={{ table: 'VIEW_TABLE_VOICEMAILS', search: searchTerms(filter.search, voicemailStateLabels) }}
+      rows={(page) => page.voicemails} rowKey={(voicemail) => String(voicemail.id)} columns={columns} initialSort={{ column: 1 }}
       actions={canSupervise(session) ? actions : undefined} />
   );
 }
@@ -60,11 +59,10 @@ async function assign(voicemail: VoicemailInfo, agent: string): Promise<void> {
 }
 
 /** Offers the agents who can see the voicemail on their Desk page: those of its queue, or the owner of its mailbox. */
-async function chooseAgent({ live, session }: App, voicemail: VoicemailInfo): Promise<void> {
-  const options = [...live.agents.values()].filter(({ name, queues }) => queues.includes(voicemail.queue) || name === voicemail.agent || name === session.name)
-    .map((agent) => [agent.name, titleOf(agent)] as const).sort(([, left], [, right]) => left.localeCompare(right));
-  const values = await showForm({ title: `${t.assignToAgent}: ${callerOf(voicemail)}`, action: t.assign, fields: [{ name: 'agent', label: common.agent, options }] });
-  if (values) await withErrorToast(() => assign(voicemail, values.agent ?? ''));
+async function chooseAgent({ live }: App, voicemail: VoicemailInfo): Promise<void> {
+  const scope = voicemail.queue ? { queues: [voicemail.queue] } : { keys: [voicemail.agent] };
+  const agent = await askForAgent({ live, title: `${t.assignToAgent}: ${callerOf(voicemail)}`, action: t.assign, scope });
+  if (agent) await withErrorToast(() => assign(voicemail, agent));
 }
 
 /** Dials the caller, and opens the Desk page for its call controls. */

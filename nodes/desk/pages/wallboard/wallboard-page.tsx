@@ -1,9 +1,10 @@
 // The wallboard, which shows queues and agents to a whole room.
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { stateRank } from '../agent/agent-state.tsx';
-import { locale } from '../i18n.ts';
+import type { LiveView } from '../api/live-view.ts';
+import type { ViewOrder } from '../api/types.ts';
 import { useApp, useLiveState } from '../shell/app-context.ts';
+import { useOpenView } from '../shell/live-views.ts';
 import { sectionTitles, t as shell } from '../shell/messages.ts';
 import { canSuperviseTenant } from '../supervisor/permissions.ts';
 import { Button } from '../ui/button.tsx';
@@ -23,7 +24,7 @@ const QUEUES_PER_PAGE = 6;
 const AGENTS_PER_PAGE = 14;
 const PAGE_ROTATION_MS = 15_000;
 
-const collator = new Intl.Collator(locale, { numeric: true });
+const AGENT_ORDER: ViewOrder[] = [{ column: 'VIEW_COLUMN_STATE', descending: false }, { column: 'VIEW_COLUMN_DURATION', descending: true }];
 
 export default function WallboardPage(): VNode {
   const [{ session }, live, nowMs] = [useApp(), useLiveState(), useServerTime()];
@@ -35,18 +36,19 @@ export default function WallboardPage(): VNode {
     return () => clearInterval(timer);
   }, []);
 
-  const allQueues = [...live.queues.values()];
-  const chosen = chosenQueues(allQueues, settings);
-  const chosenNames = chosen && new Set(chosen.map((queue) => queue.name));
-  const queues = (chosen ?? allQueues).sort((left, right) => collator.compare(left.title || left.name, right.title || right.name));
-  const agents = [...live.agents.values()]
-    .filter((agent) => agent.state !== 'logged-out' && (!chosenNames || agent.queues.some((name) => chosenNames.has(name))))
-    .map((agent) => ({ agent, rank: stateRank(agent) }))
-    .sort((left, right) => left.rank - right.rank || left.agent.since_ms - right.agent.since_ms)
-    .map(({ agent }) => agent);
-  const pages = Math.max(pageCount(queues, QUEUES_PER_PAGE), pageCount(agents, AGENTS_PER_PAGE));
+  const queuePages = pageCount(live.view('wallboard-queues'), QUEUES_PER_PAGE);
+  const agentPages = pageCount(live.view('wallboard-agents'), AGENTS_PER_PAGE);
+  const pages = Math.max(queuePages, agentPages);
   const page = rotations % pages;
-  const tiles = pageOf(queues, QUEUES_PER_PAGE, page);
+  // The shorter of the two lists starts again while the longer one continues.
+  const chosen = chosenQueues(session.queues, settings);
+  const queues = useOpenView(live, 'wallboard-queues', {
+    table: 'VIEW_TABLE_QUEUES', keys: chosen, offset: (page % queuePages) * QUEUES_PER_PAGE, limit: QUEUES_PER_PAGE,
+  }).page;
+  const agents = useOpenView(live, 'wallboard-agents', {
+    table: 'VIEW_TABLE_AGENTS', queues: chosen, logged_in: true, order_by: AGENT_ORDER, offset: (page % agentPages) * AGENTS_PER_PAGE, limit: AGENTS_PER_PAGE,
+  }).page;
+  const tiles = queues?.queues ?? [];
 
   async function editThresholds(): Promise<void> {
     const edited = await showDialog<WallboardSettings>((close) => <ThresholdsDialog initial={settings} onClose={close} />);
@@ -73,20 +75,14 @@ export default function WallboardPage(): VNode {
         </header>
         <div class="wallboard-tiles" data-count={tiles.length}>
           {tiles.map((queue) => <QueueTile key={queue.name} queue={queue} thresholds={settings} nowMs={nowMs} />)}
-          {!tiles.length && <p class="muted" role="status">{live.updatedAtMs ? t.noQueues : common.loading}</p>}
+          {!tiles.length && <p class="muted" role="status">{queues ? t.noQueues : common.loading}</p>}
         </div>
-        <AgentPanel agents={agents} page={pageOf(agents, AGENTS_PER_PAGE, page)} />
+        <AgentPanel page={agents} />
       </div>
     </div>
   );
 }
 
-function pageCount(rows: unknown[], pageSize: number): number {
-  return Math.max(1, Math.ceil(rows.length / pageSize));
-}
-
-/** Returns one page of rows. The shorter of the two lists starts again while the longer one continues. */
-function pageOf<Row>(rows: Row[], pageSize: number, page: number): Row[] {
-  const start = (page % pageCount(rows, pageSize)) * pageSize;
-  return rows.slice(start, start + pageSize);
+function pageCount({ page }: LiveView, pageSize: number): number {
+  return Math.max(1, Math.ceil((page?.total ?? 0) / pageSize));
 }

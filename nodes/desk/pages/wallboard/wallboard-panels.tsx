@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { StateBadge, StateTimer } from '../agent/agent-state.tsx';
 import { stateLabels } from '../agent/state-messages.ts';
+import type { ViewPage } from '../api/live-view.ts';
 import type { DeskAgent, DeskQueue } from '../api/types.ts';
 import { liveServiceLevel } from '../reports/metrics.ts';
 import { countAgentStates } from '../supervisor/agent-counts.ts';
@@ -29,17 +30,17 @@ export function QueueTile({ queue, thresholds, nowMs }: { queue: DeskQueue, thre
   );
 }
 
-/** Counts all of `agents`, and lists those on the current page. */
-export function AgentPanel({ agents, page }: { agents: DeskAgent[], page: DeskAgent[] }): VNode {
+/** Counts all agents, and lists those on the current page. */
+export function AgentPanel({ page }: { page: ViewPage | undefined }): VNode {
   return (
     <section class="wallboard-side" aria-label={common.agents}>
       <ul class="wallboard-counts">
-        {countAgentStates(agents).map(([state, count]) => (
+        {countAgentStates(page?.stateCounts).map(([state, count]) => (
           <li key={state}><b class={count > 99 ? 'wallboard-long' : undefined}>{formatNumber(count)}</b><span>{stateLabels[state]}</span></li>
         ))}
       </ul>
       <ul class="wallboard-agents">
-        {page.map((agent) => <li key={agent.name}><Name row={agent} /><StateBadge agent={agent} /><StateTimer agent={agent} /></li>)}
+        {page?.agents.map((agent) => <li key={agent.name}><Name row={agent} /><StateBadge agent={agent} /><StateTimer agent={agent} /></li>)}
       </ul>
     </section>
   );
