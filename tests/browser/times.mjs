@@ -45,5 +45,5 @@ await runScenario(async () => {
   const log_in = mode === 'first' && await measureFirstPaint(await visit(browser, 'about:blank'), '.login-card');
   const page = await logIn(await visit(browser, home), log_in ? 'desk0@t0' : 'lead@t0', 'secret');
   await waitVisible(page.getByText('Live'));
-  console.log(JSON.stringify(log_in ? { log_in, desk: await measureFirstPaint(page, '.agent-directory li') } : await page.evaluate(measureUpdateLatency, WATCH_MS)));
+  console.log(JSON.stringify(log_in ? { log_in, desk: await measureFirstPaint(page, '.agent-status') } : await page.evaluate(measureUpdateLatency, WATCH_MS)));
 });

@@ -108,7 +108,7 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
       <p class="warning-box agent-notice" role="status">{warning()}</p>
       {isPreview && <p class="visually-hidden" role="alert">{campaignTexts.contactToPreview}: {party.name}</p>}
       <p class="info-box agent-notice" role="status">
-        {call.monitors.map(({ supervisor, mode }) => `${labelOf(monitorModeLabels, mode)}: ${live.agents.get(supervisor)?.title || supervisor}`).join(' · ')}
+        {call.monitors.map(({ supervisor, mode }) => `${labelOf(monitorModeLabels, mode)}: ${live.titles.of(supervisor)}`).join(' · ')}
       </p>
       <Participants call={call} />
       <ColleagueNotes call={call} />

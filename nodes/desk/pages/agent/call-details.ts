@@ -32,9 +32,13 @@ export function isRingingFor(call: DeskCall, agent: DeskAgent): boolean {
 }
 
 /** Returns the other party's name, and their number if it differs from the name. */
-export function otherParty(call: DeskCall, agent: string, live: Pick<LiveState, 'agents' | 'queues'>): { name: string, number: string } {
+export function otherParty(call: DeskCall, agent: string, live: Pick<LiveState, 'titles' | 'queues'>): { name: string, number: string } {
+  const dialledTitle = (): string => {
+    const title = live.queues.get(call.number)?.title || (call.direction === 'outbound' ? '' : live.titles.of(call.number));
+    return title === call.number ? '' : title;
+  };
   const [title, number] = isOutgoing(call, agent)
-    ? [call.campaign?.name || call.number_title || (live.agents.get(call.number) ?? live.queues.get(call.number))?.title, call.number]
+    ? [call.campaign?.name || call.number_title || dialledTitle(), call.number]
     : [call.caller_title, call.caller];
   return { name: title || number || t.unknownNumber, number: title ? number : '' };
 }

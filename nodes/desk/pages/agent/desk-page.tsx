@@ -1,12 +1,13 @@
 // The agent's page: status, active calls, dispositions, callbacks, voicemail, call history, dial pad and directory.
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { isWithCaller } from '../api/agent-states.ts';
 import { can } from '../api/client.ts';
 import type { DeskAgent } from '../api/types.ts';
 import { useApp, useLiveState, usePhone } from '../shell/app-context.ts';
 import { sectionTitles } from '../shell/messages.ts';
 import { common } from '../ui/messages.ts';
-import { CAN_PICK_UP, isWithCaller } from './agent-state.tsx';
+import { CAN_PICK_UP } from './agent-state.tsx';
 import { ActiveCall } from './call-card.tsx';
 import { isRingingFor, otherParty } from './call-details.ts';
 import { campaignStageLabels } from './campaign-messages.ts';
@@ -37,7 +38,7 @@ function Desk(): VNode {
   const [{ session }, live, phone, isMicrophoneDenied] = [useApp(), useLiveState(), usePhone(), useMicrophoneDenied()];
   const agent = live.agents.get(session.name);
   const calls = [...live.calls.values()].filter((call) => call.agent === session.name || agent?.calls.includes(call.call));
-  const recentCalls = useRecentCalls(`${agent?.state} ${calls.length} ${phone?.state === 'ready'}`);
+  const recentCalls = useRecentCalls(calls.length, `${agent?.state} ${phone?.state === 'ready'}`);
   const canWork = can(session, 'Admin/ChangeAgent');
   const canBecomeReady = canWork && !isMicrophoneDenied && !agent?.disposition_due;
   const canPickUp = canBecomeReady && CAN_PICK_UP.includes(agent?.state ?? '');

@@ -1,7 +1,7 @@
 // Finds the colleagues, queues and numbers that an agent can call, consult or transfer to.
+import { searchTerms, type LiveQuery } from '../api/live-view.ts';
 import type { DeskAgent, Session, Target } from '../api/types.ts';
 import { locale } from '../i18n.ts';
-import { stateRank } from './agent-state.tsx';
 
 /** The action for which the agent is choosing a target. */
 export type Handover = 'transfer' | 'consult';
@@ -15,6 +15,8 @@ export interface DialTarget {
   agent?: DeskAgent;
 }
 
+/** The most colleagues that are listed. Users find the rest by searching. */
+const COLLEAGUES_MAX = 40;
 const PHONE_NUMBER = /^\+?[\d\s()/.-]{2,}$/;
 const collator = new Intl.Collator(locale);
 
@@ -23,14 +25,18 @@ export function dialString(text: string): string {
   return text.trim().replace(/^(\+[\d\s]+)\(0\)/, '$1').replace(/[^+*#\d]/g, '');
 }
 
-/** Returns the typed number, then the colleagues by availability, then the queues. Logged-out colleagues appear only in searches. */
-export function findTargets(search: string, handover: Handover | undefined, session: Session, allAgents: Iterable<DeskAgent>): DialTarget[] {
+/** Returns the query for the colleagues that match a search, by availability. Logged-out colleagues appear only in searches. */
+export function colleagueQuery(search: string): LiveQuery {
+  const terms = searchTerms(search);
+  return { table: 'VIEW_TABLE_AGENTS', search: terms, logged_in: !terms.length, order_by: [{ column: 'VIEW_COLUMN_STATE', descending: false }], limit: COLLEAGUES_MAX };
+}
+
+/** Returns the typed number, then the colleagues that the server has found, then the queues. */
+export function findTargets(search: string, handover: Handover | undefined, session: Session, colleagues: readonly DeskAgent[]): DialTarget[] {
   const text = search.trim().toLowerCase();
   const matches = (...names: string[]): boolean => names.some((name) => name.toLowerCase().includes(text));
-  const agents = [...allAgents]
-    .filter((agent) => agent.name !== session.name && (text ? matches(agent.name, agent.title, agent.team) : agent.state !== 'logged-out'))
-    .map((agent) => ({ key: `agent ${agent.name}`, title: agent.title || agent.name, target: { agent: agent.name }, address: agent.name, agent, rank: stateRank(agent) }))
-    .sort((left, right) => left.rank - right.rank || collator.compare(left.title, right.title));
+  const agents = colleagues.filter((agent) => agent.name !== session.name)
+    .map((agent) => ({ key: `agent ${agent.name}`, title: agent.title || agent.name, target: { agent: agent.name }, address: agent.name, agent }));
   const queues = (handover === 'transfer' || (text && !handover) ? Object.entries(session.queues) : [])
     .filter(([name, title]) => matches(name, title))
     .map(([name, title]) => ({ key: `queue ${name}`, title: title || name, target: { queue: name }, address: name }))

@@ -1,20 +1,27 @@
-// The directory of colleagues, queues and numbers.
+// The directory of colleagues, queues and numbers. It receives colleagues from the server only while it lists them.
 import type { RefObject, VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { isWithCaller } from '../api/agent-states.ts';
 import { decimalCallId, rpc } from '../api/client.ts';
 import type { DeskAgent } from '../api/types.ts';
 import { useApp } from '../shell/app-context.ts';
+import { useView } from '../shell/live-views.ts';
 import { Button } from '../ui/button.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
+import { useDebounced } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
-import { isWithCaller, StateBadge, StateTimer } from './agent-state.tsx';
-import { findTargets, type DialTarget, type Handover } from './dial-targets.ts';
+import { StateBadge, StateTimer } from './agent-state.tsx';
+import { colleagueQuery, findTargets, type DialTarget, type Handover } from './dial-targets.ts';
 import { dispositionDrafts } from './disposition-drafts.ts';
 import { t } from './messages.ts';
 import { phoneTexts } from './phone-messages.ts';
 
 /** The maximum number of entries listed. Users find the rest by searching. */
 const ENTRIES_MAX = 40;
+/** How long Enter waits for the results of a search. A later transfer would surprise the agent. */
+const ENTER_TIMEOUT_MS = 3000;
+/** In a larger tenant, the list would change all the time on thousands of idle screens, so it is closed at first. */
+const ALWAYS_LISTED_AGENTS_MAX = 200;
 
 type Action = Handover | 'call';
 
@@ -29,7 +36,16 @@ interface DirectoryProps {
 export function Directory({ agent, handover, onFinished, searchField }: DirectoryProps): VNode {
   const { session, live, phone } = useApp();
   const [search, setSearch] = useState('');
-  const targets = findTargets(search, handover, session, live.agents.values());
+  const [isBrowsing, setBrowsing] = useBrowsing();
+  // The time at which Enter was pressed, while the results for the typed text have not arrived.
+  const enterAtMs = useRef(0);
+
+  const isListing = isBrowsing || Boolean(handover) || search.trim() !== '';
+  const debounced = useDebounced(search.trim());
+  const view = useView(live, 'directory', isBrowsing || handover || debounced ? colleagueQuery(debounced) : undefined);
+  const page = isListing ? view.page : undefined;
+  const isCurrent = view.answers(colleagueQuery(search));
+  const targets = findTargets(search, handover, session, page?.agents ?? []);
 
   function actionsFor({ target }: DialTarget): Action[] {
     if (!isWithCaller(agent)) return phone?.state === 'ready' ? ['call'] : [];
@@ -39,6 +55,7 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
 
   function finish(): void {
     setSearch('');
+    enterAtMs.current = 0;
     // Remove the focus from the field so that keyboard shortcuts work again.
     searchField.current?.blur();
     onFinished();
@@ -56,22 +73,38 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
     finish();
   }
 
-  function onKeyDown({ key }: KeyboardEvent): void {
-    if (key === 'Escape') finish();
+  function performFirst(): void {
     const [first] = targets;
     const action = first && actionsFor(first)[0];
-    if (key === 'Enter' && action) void perform(action, first);
+    if (action) void perform(action, first);
   }
+
+  function onKeyDown({ key }: KeyboardEvent): void {
+    if (key === 'Escape') finish();
+    if (key !== 'Enter' || !isListing) return;
+    // The first colleague of an earlier search may be the wrong one. A typed number comes first whatever the server finds.
+    if (isCurrent || targets[0]?.target.number) performFirst();
+    else enterAtMs.current = Date.now();
+  }
+
+  useLayoutEffect(() => {
+    if (!enterAtMs.current || !isCurrent) return;
+    const waitedMs = Date.now() - enterAtMs.current;
+    enterAtMs.current = 0;
+    if (waitedMs < ENTER_TIMEOUT_MS) performFirst();
+  });
 
   return (
     <section class={handover ? 'card agent-directory agent-highlighted' : 'card agent-directory'} aria-label={t.directory}>
       <header class="agent-card-header">
         <h2>{handover ? { transfer: t.transferTo, consult: t.consultWith }[handover] : t.directory}</h2>
-        {handover && <Button icon="close" variant="plain" label={common.cancel} onClick={finish} />}
+        {handover
+          ? <Button icon="close" variant="plain" label={common.cancel} onClick={finish} />
+          : <Button icon="people" variant="plain" label={t.showColleagues} aria-pressed={isBrowsing} onClick={() => setBrowsing(!isBrowsing)} />}
       </header>
       <input ref={searchField} type="search" value={search} placeholder={t.searchDirectory} aria-label={t.searchDirectory} autocomplete="off"
-        data-key="/" aria-keyshortcuts="/" onInput={(event) => setSearch(event.currentTarget.value)} onKeyDown={onKeyDown} />
-      <ul class="agent-list" tabIndex={0} hidden={!targets.length}>
+        data-key="/" aria-keyshortcuts="/" onInput={(event) => { setSearch(event.currentTarget.value); enterAtMs.current = 0; }} onKeyDown={onKeyDown} />
+      <ul class="agent-list" tabIndex={0} hidden={!targets.length} aria-busy={!isCurrent}>
         {targets.slice(0, ENTRIES_MAX).map((entry) => (
           <li key={entry.key}>
             <span class="agent-list-name">
@@ -86,8 +119,18 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
           </li>
         ))}
       </ul>
-      {!targets.length && <p class="muted">{search.trim() ? common.noMatches : t.noColleagues}</p>}
-      {targets.length > ENTRIES_MAX && <p class="muted">{t.searchForMore}</p>}
+      {isListing && !targets.length && <p class="muted" role="status">{!isCurrent ? common.loading : search.trim() ? common.noMatches : t.noColleagues}</p>}
+      {(targets.length > ENTRIES_MAX || (page && page.total > page.agents.length)) && <p class="muted">{t.searchForMore}</p>}
     </section>
   );
+}
+
+/** Holds whether colleagues are listed without a search. Until the user chooses, that depends on the size of the tenant. */
+function useBrowsing(): [boolean, (isBrowsing: boolean) => void] {
+  const [isBrowsing, setBrowsing] = useState<boolean>();
+  const { page } = useView(useApp().live, 'agent-counts', isBrowsing === undefined ? { table: 'VIEW_TABLE_AGENTS' } : undefined);
+  useLayoutEffect(() => {
+    if (isBrowsing === undefined && page) setBrowsing(page.total <= ALWAYS_LISTED_AGENTS_MAX);
+  }, [isBrowsing, page]);
+  return [isBrowsing ?? false, setBrowsing];
 }

@@ -1,6 +1,7 @@
 // The forms for dispositions and notes. They do not depend on the call cards, so a note keeps its focus and text when its call ends.
 import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { isWithCaller } from '../api/agent-states.ts';
 import type { Contact, DeskAgent, DeskCall } from '../api/types.ts';
 import { queueDispositions } from '../dispositions.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -10,7 +11,6 @@ import { errorMessage } from '../ui/errors.tsx';
 import { Field } from '../ui/field.tsx';
 import { useChanges } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
-import { isWithCaller } from './agent-state.tsx';
 import { customerOf, otherParty } from './call-details.ts';
 import { dispositionDrafts, SAVE_DELAY_MS, type DispositionDrafts, type Draft } from './disposition-drafts.ts';
 import { FollowUpButtons } from './follow-up-buttons.tsx';

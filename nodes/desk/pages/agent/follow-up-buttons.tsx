@@ -15,7 +15,7 @@ export function FollowUpButtons({ callId, party, customer: { number, campaign, v
   if (!canCallBack && !canSendSms) return null;
   function scheduleCallback(): void {
     const { name, title, zone } = session;
-    void showCallbackDialog({ party, target: { name: campaign, call_id: decimalCallId(callId) }, zone, agents: [[name, title || name]], agent: name });
+    void showCallbackDialog({ party, target: { name: campaign, call_id: decimalCallId(callId) }, zone, reserveFor: { self: [name, title || name] } });
   }
   return (
     <div class="buttons">

@@ -72,6 +72,7 @@ export const t = defineMessages({
   searchDirectory: ['Name, queue or number', 'Name, Warteschlange, Nr.', 'Имя, очередь или номер'],
   transferTo: ['Transfer to', 'Weiterleiten an', 'Перевод на'],
   consultWith: ['Consult with', 'Rückfrage bei', 'Консультация с'],
+  showColleagues: ['Show logged-in colleagues', 'Angemeldete Kollegen anzeigen', 'Показать коллег в системе'],
   noColleagues: ['No colleagues are logged in.', 'Es sind keine Kollegen angemeldet.', 'Никого из коллег нет в системе.'],
   searchForMore: ['Not all results are shown. Search to narrow the list.', 'Nicht alle Treffer werden angezeigt. Grenzen Sie die Suche ein.', 'Показаны не все результаты. Уточните поиск.'],
 

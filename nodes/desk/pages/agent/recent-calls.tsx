@@ -20,18 +20,18 @@ const HISTORY_PAGE_SIZE = 50;
 
 type ListedCall = Omit<Contact, 'agent' | 'agent_title'>;
 
-/** Loads the agent's latest calls, and loads them again when `activity` changes or a disposition is saved. */
-export function useRecentCalls(activity: string): Query<Contact[]> {
+/** Loads the agent's latest calls, and loads them again when a call ends, when `activity` changes between calls, or when a disposition is saved. */
+export function useRecentCalls(callCount: number, activity: string): Query<Contact[]> {
   const { session, live } = useApp();
   const isAllowed = can(session, 'Desk/ListRecentCalls');
   const query = useQuery(async () => isAllowed ? (await rpc('Desk/ListRecentCalls')).contacts : [], [isAllowed]);
   const { reload } = query;
   const drafts = dispositionDrafts(session, live);
-  const loadedActivity = useRef(activity);
+  const previous = useRef({ callCount, activity });
   useEffect(() => {
-    if (loadedActivity.current !== activity) reload();
-    loadedActivity.current = activity;
-  }, [activity, reload]);
+    if (callCount < previous.current.callCount || (!callCount && activity !== previous.current.activity)) reload();
+    previous.current = { callCount, activity };
+  }, [callCount, activity, reload]);
   useEffect(() => {
     drafts.addEventListener('saved', reload);
     return () => drafts.removeEventListener('saved', reload);
@@ -111,7 +111,7 @@ export function RecentCalls({ query }: { query: Query<Contact[]> }): VNode {
 function RecentCall({ contact }: { contact: ListedCall }): VNode {
   const { session, live, phone } = useApp();
   const { party, direction, outcome, queue } = contact;
-  const name = live.agents.get(party)?.title || party || t.unknownNumber;
+  const name = (direction === 'outbound' ? party : live.titles.of(party)) || t.unknownNumber;
   const result = outcome === 'completed' ? formatDuration(contact.duration_ms) : direction !== 'inbound' && outcome === 'abandoned' ? t.noAnswer : labelOf(outcomeLabels, outcome);
   const details = [formatTimestamp(contact.ended_ms), labelOf(directionLabels, direction), session.queues[queue] || queue, result];
   return (

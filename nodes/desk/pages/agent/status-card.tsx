@@ -1,5 +1,6 @@
 // The agent's own status, with the buttons that change it.
 import type { VNode } from 'preact';
+import { isWithCaller } from '../api/agent-states.ts';
 import { can } from '../api/client.ts';
 import type { DeskAgent } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
@@ -9,7 +10,7 @@ import { withErrorToast } from '../ui/errors.tsx';
 import { formatTimestamp } from '../ui/format.ts';
 import { Icon } from '../ui/icon.tsx';
 import { MenuButton } from '../ui/menu.tsx';
-import { changeAgent, isWithCaller, makeReady, startBreak, StateBadge, StateTimer } from './agent-state.tsx';
+import { changeAgent, makeReady, startBreak, StateBadge, StateTimer } from './agent-state.tsx';
 import { campaignStageLabels } from './campaign-messages.ts';
 import { t } from './messages.ts';
 
