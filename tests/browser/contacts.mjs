@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { assertAccessible, assertNoOverflow } from './accessible.mjs';
-import { launchWithTone, runScenario, visit, waitVisible } from './people.mjs';
+import { launchWithTone, pickAgent, runScenario, visit, waitVisible } from './people.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 
@@ -201,7 +201,7 @@ async function browseDemo(foreignCall, foreignEvaluation) {
   await admin.goBack();
   await waitVisible(admin.getByText('51–100'));
   await download(admin, button(admin, 'Export as XLSX'), 'solved.xlsx');
-  await admin.getByLabel('Agent').selectOption('Boris Petrov');
+  await pickAgent(admin, 'Boris Petrov');
   await waitVisible(admin.getByText('1–50', { exact: true }));
   await assertAccessible(admin, 'contacts');
   await go(admin, '#quality/scores');

@@ -2,13 +2,15 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { rpc, type Request } from '../api/client.ts';
+import type { LiveState } from '../api/live-state.ts';
 import { serverTime } from '../api/server-clock.ts';
 import type { ScheduleCampaignCallbackRequest } from '../api/types.ts';
 import { defineMessages } from '../i18n.ts';
+import { AgentPicker } from '../supervisor/agent-picker.tsx';
 import { DAY_MS, dateTimeOf, timestampOf } from '../ui/days.ts';
 import { FormDialog, showDialog } from '../ui/dialog.tsx';
 import { errorMessage, showToast } from '../ui/errors.tsx';
-import { SelectField, TextField } from '../ui/field.tsx';
+import { Field, SelectField, TextField } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
 
 const t = defineMessages({
@@ -31,20 +33,18 @@ interface CallbackOptions {
   target: Request<Pick<ScheduleCampaignCallbackRequest, 'name' | 'call_id' | 'contact_id'>>;
   /** The tenant's time zone. */
   zone: string;
-  /** The agents for whom the callback can be reserved. */
-  agents: readonly (readonly [name: string, title: string])[];
-  /** The agent who is selected at first. If unset, any agent can take the callback. */
-  agent?: string;
+  /** An agent can reserve the callback for themselves, which is selected at first. A supervisor searches all agents. */
+  reserveFor: { self: readonly [name: string, title: string] } | { live: LiveState };
 }
 
 export function showCallbackDialog(options: CallbackOptions): Promise<unknown> {
   return showDialog((close) => <CallbackDialog {...options} onClose={() => close()} />);
 }
 
-function CallbackDialog({ party, target, zone, agents, agent: initialAgent = '', onClose }: CallbackOptions & { onClose: () => void }): VNode {
+function CallbackDialog({ party, target, zone, reserveFor, onClose }: CallbackOptions & { onClose: () => void }): VNode {
   const inputValue = (daysAhead: number): string => dateTimeOf(serverTime() + daysAhead * DAY_MS, zone).slice(0, 16).replace(' ', 'T');
   const [time, setTime] = useState(() => inputValue(1));
-  const [agent, setAgent] = useState(initialAgent);
+  const [agent, setAgent] = useState('self' in reserveFor ? reserveFor.self[0] : '');
   const [isSaving, setSaving] = useState(false);
   const [error, setError] = useState('');
 
@@ -64,7 +64,9 @@ function CallbackDialog({ party, target, zone, agents, agent: initialAgent = '',
   return (
     <FormDialog title={t.title(party)} action={t.schedule} error={error} isSaving={isSaving} onClose={onClose} onSubmit={save}>
       <TextField label={t.time} help={t.timeHelp(zone || 'UTC')} type="datetime-local" required min={inputValue(0)} max={inputValue(365)} value={time} onChange={setTime} />
-      <SelectField label={common.agent} value={agent} options={[['', t.anyAgent], ...agents]} onChange={setAgent} />
+      {'self' in reserveFor
+        ? <SelectField label={common.agent} value={agent} options={[['', t.anyAgent], reserveFor.self]} onChange={setAgent} />
+        : <Field label={common.agent}>{(attributes) => <AgentPicker {...attributes} live={reserveFor.live} value={agent} onChange={setAgent} emptyLabel={t.anyAgent} />}</Field>}
     </FormDialog>
   );
 }

@@ -18,7 +18,7 @@ import { NumberFilter, PagedTable } from './paged-table.tsx';
 import { contactSheet } from './result-sheets.ts';
 
 export function ContactTable({ name }: { name: string }): VNode {
-  const [{ session }, names] = [useApp(), useNames()];
+  const [{ session, live }, names] = [useApp(), useNames()];
   const [state, setState] = useState('');
   const [number, setNumber] = useState('');
   const time = (ms: number): string => ms ? formatDateTime(ms, session.zone) : '';
@@ -31,7 +31,7 @@ export function ContactTable({ name }: { name: string }): VNode {
       <MenuButton icon="more" variant="plain" label={`${common.actions}: ${party}`} items={() => [
         canCallBack && {
           label: campaignTexts.scheduleCallback,
-          onSelect: () => showCallbackDialog({ party, target: { name, contact_id: contact.id }, zone: session.zone, agents: names.agents }).then(reload),
+          onSelect: () => showCallbackDialog({ party, target: { name, contact_id: contact.id }, zone: session.zone, reserveFor: { live } }).then(reload),
         },
         ...contact.numbers.map((one) => session.has_sms_provider && {
           label: `SMS: ${one}`, onSelect: () => showConversationDialog(session, { number: one, variables: [['name', contact.name], ...Object.entries(contact.data)] }),

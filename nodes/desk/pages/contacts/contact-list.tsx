@@ -45,7 +45,7 @@ export function ContactList({ filters, paging, onNoDatabase }: { filters: Filter
   const fields: FilterField[] = [
     { name: 'caller', label: t.callerNumber, type: 'tel' },
     { name: 'number', label: t.dialledNumber, type: 'tel' },
-    { name: 'agent', label: common.agent, choices: names.agents },
+    { name: 'agent', label: common.agent, type: 'agent' },
     { name: 'queue', label: common.queue, choices: names.queues },
     { name: 'disposition', label: common.disposition, choices: allDispositions(session).map((name) => [name, name]) },
     { name: 'category', label: transcripts.category, choices: categories },
@@ -126,7 +126,7 @@ async function exportContacts(filters: Filters, names: Names, zone: string): Pro
   let token = '';
   do {
     const page = await rpc('History/SearchContacts', { ...searchRequest(filters), page_size: EXPORT_PAGE_SIZE, page_token: token });
-    rows.push(...page.contacts.map((contact) => cells.map(([, cell]) => cell(contact))));
+    rows.push(...await names.complete(() => page.contacts.map((contact) => cells.map(([, cell]) => cell(contact)))));
     token = page.next_page_token;
   } while (token && rows.length <= EXPORT_ROWS_MAX);
   if (token) showError(t.exportLimited(formatNumber(rows.length - 1)));

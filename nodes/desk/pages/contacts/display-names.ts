@@ -1,16 +1,18 @@
 // Shows agents, queues and times as users know them.
-import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
+import type { AgentTitles } from '../api/agent-titles.ts';
 import { locale } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
-import { canMonitor } from '../shell/sections.ts';
 import { wallClockMs } from '../ui/days.ts';
+import { useChanges } from '../ui/hooks.ts';
 import type { DisplayNames } from './call-timeline.ts';
 
 export type Choices = readonly (readonly [value: string, label: string])[];
 
 export interface Names extends DisplayNames {
-  agents: Choices;
   queues: Choices;
+  /** Returns the result of `build` once the display names that it uses have been loaded, for an export. */
+  complete: AgentTitles['complete'];
 }
 
 const TIME = { timeZone: 'UTC', hour: '2-digit', minute: '2-digit' } as const;
@@ -18,24 +20,15 @@ const dateTime = new Intl.DateTimeFormat(locale, { ...TIME, day: 'numeric', mont
 const timeWithSeconds = new Intl.DateTimeFormat(locale, { ...TIME, second: '2-digit' });
 const collator = new Intl.Collator(locale);
 
-/** Returns the display names. Of all live updates, only those that change the number of agents render the component again. */
+/** Returns the display names, and renders the component again when those of agents have been loaded. */
 export function useNames(): Names {
-  const { live, session } = useApp();
-  // Other roles do not receive all agents, so their filters take a typed name.
-  const [{ queues }, knowsAgents] = [session, canMonitor(session)];
-  const [agentCount, setAgentCount] = useState(live.agents.size);
-  useLayoutEffect(() => {
-    const update = (): void => setAgentCount(live.agents.size);
-    live.addEventListener('change', update);
-    return () => live.removeEventListener('change', update);
-  }, [live]);
-  return useMemo(() => {
-    const agent = (name: string): string => live.agents.get(name)?.title || name;
-    const queue = (name: string): string => (Object.hasOwn(queues, name) && queues[name]) || name;
-    const choices = (names: string[], label: (name: string) => string): Choices => (
-      names.map((name) => [name, label(name)] as const).sort((one, other) => collator.compare(one[1], other[1])));
-    return { agent, queue, agents: choices(knowsAgents && agentCount ? [...live.agents.keys()] : [], agent), queues: choices(Object.keys(queues), queue) };
-  }, [live, queues, knowsAgents, agentCount]);
+  const { live: { titles }, session: { queues } } = useApp();
+  useChanges(titles);
+
+  const queue = (name: string): string => (Object.hasOwn(queues, name) && queues[name]) || name;
+  const choices = useMemo(() => (
+    Object.entries(queues).map(([name, title]) => [name, title || name] as const).sort((one, other) => collator.compare(one[1], other[1]))), [queues]);
+  return { agent: (name) => titles.of(name), queue, queues: choices, complete: (build) => titles.complete(build) };
 }
 
 /** Formats a timestamp in the tenant's time zone, which the date filters also use. */

@@ -1,7 +1,10 @@
 // A row of filters whose values live in the URL.
 import type { VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
+import { useApp } from '../shell/app-context.ts';
 import { navigate, replaceRoute, routeTo, useRoute } from '../shell/router.ts';
+import { canMonitor } from '../shell/sections.ts';
+import { AgentPicker } from '../supervisor/agent-picker.tsx';
 import { Button } from '../ui/button.tsx';
 import { Field, Options } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
@@ -11,7 +14,7 @@ import { t } from './messages.ts';
 export interface FilterField {
   name: string;
   label: string;
-  type?: 'search' | 'tel' | 'number' | 'date';
+  type?: 'search' | 'tel' | 'number' | 'date' | 'agent';
   choices?: Choices;
   /** Leaves out the choice "All". */
   required?: boolean;
@@ -45,11 +48,16 @@ export function FilterForm({ fields, values, errors, onSearch }: FilterFormProps
 
 function Filter({ field, value, error, onCommit }: { field: FilterField, value: string, error: string | undefined, onCommit: (value: string) => void }): VNode {
   const { label, type = 'text', choices = [], required } = field;
+  const { live, session } = useApp();
   const [typed, setTyped] = useState<string>();
   useLayoutEffect(() => setTyped(undefined), [value]);
-  // A link can name an agent or a queue that no longer exists.
+  // A link can name a queue that no longer exists.
   const unlisted: Choices = value && !choices.some(([name]) => name === value) ? [[value, value]] : [];
   const isIncomplete = (text: string): boolean => type === 'date' && text !== '' && text < '2000';
+  // Other roles do not see all agents, so they type the name.
+  if (type === 'agent' && canMonitor(session)) {
+    return <Field label={label} error={error}>{(attributes) => <AgentPicker {...attributes} live={live} value={value} onChange={onCommit} emptyLabel={t.all} allowsUnknown />}</Field>;
+  }
   return (
     <Field label={label} error={error}>
       {(attributes) => choices.length && choices.length <= CHOICES_MAX
@@ -59,7 +67,7 @@ function Filter({ field, value, error, onCommit }: { field: FilterField, value: 
           </select>
         )
         : (
-          <input {...attributes} type={type as 'text'} value={typed ?? value} min={type === 'number' ? 0 : undefined} maxLength={200} autocomplete="off"
+          <input {...attributes} type={type === 'agent' ? 'text' : type as 'text'} value={typed ?? value} min={type === 'number' ? 0 : undefined} maxLength={200} autocomplete="off"
             onInput={(event) => setTyped(event.currentTarget.value)} onChange={({ currentTarget }) => isIncomplete(currentTarget.value) || onCommit(currentTarget.value)} />
         )}
     </Field>

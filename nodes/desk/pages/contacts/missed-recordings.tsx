@@ -44,7 +44,7 @@ export function MissedRecordings({ filters, paging, backRoute }: { filters: Miss
   );
   const fields: FilterField[] = [
     { name: 'reason', label: t.reason, choices: Object.entries(reasons) },
-    { name: 'agent', label: common.agent, choices: names.agents },
+    { name: 'agent', label: common.agent, type: 'agent' },
     { name: 'queue', label: common.queue, choices: names.queues },
     { name: 'from', label: contacts.from, type: 'date' },
     { name: 'to', label: contacts.to, type: 'date' },
@@ -112,7 +112,7 @@ async function exportCalls(filters: MissedFilters, names: Names, zone: string): 
   let token = '';
   do {
     const page = await rpc('History/ListMissedRecordings', { ...requestOf(filters), page_size: EXPORT_PAGE_SIZE, page_token: token });
-    rows.push(...page.calls.map((call) => cells.map(([, cell]) => cell(call))));
+    rows.push(...await names.complete(() => page.calls.map((call) => cells.map(([, cell]) => cell(call)))));
     token = page.next_page_token;
   } while (token && rows.length <= EXPORT_ROWS_MAX);
   if (token) showError(contacts.exportLimited(formatNumber(rows.length - 1)));

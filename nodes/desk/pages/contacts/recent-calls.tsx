@@ -33,7 +33,7 @@ export function RecentCalls({ filters }: { filters: Filters }): VNode {
   const query = useQuery(() => searchCalls(filters, zone, () => shownSearch.current === search), [search, zone]);
   const fields: FilterField[] = [
     { name: 'caller', label: t.callerNumber, type: 'tel' },
-    { name: 'agent', label: common.agent, choices: names.agents },
+    { name: 'agent', label: common.agent, type: 'agent' },
     { name: 'queue', label: common.queue, choices: names.queues },
     { name: 'outcome', label: t.outcome, choices: Object.entries(outcomes) },
     { name: 'from', label: t.from, type: 'date' },
@@ -54,7 +54,7 @@ export function RecentCalls({ filters }: { filters: Filters }): VNode {
   ];
   return (
     <>
-      <div class="page-header"><h1>{t.contacts}</h1>{Boolean(query.data?.calls.length) && <ExportButtons name="contacts" sheet={sheet} />}</div>
+      <div class="page-header"><h1>{t.contacts}</h1>{Boolean(query.data?.calls.length) && <ExportButtons name="contacts" sheet={() => names.complete(sheet)} />}</div>
       <p class="info-box">{t.limitedSearch(formatNumber(CALLS_MAX))}</p>
       <FilterForm fields={fields} values={filters} errors={filterErrors(filters)} onSearch={query.reload} />
       <section class="card contacts-table">

@@ -2,7 +2,6 @@
 import type { VNode } from 'preact';
 import { can, rpc } from '../api/client.ts';
 import { filterErrors, readDate } from '../contacts/contact-filters.ts';
-import { useNames } from '../contacts/display-names.ts';
 import { FilterForm, type FilterField } from '../contacts/filter-form.tsx';
 import { t as contacts } from '../contacts/messages.ts';
 import { PAGE_SIZE, Pager, usePaging } from '../contacts/paging.tsx';
@@ -17,10 +16,10 @@ import { states, t } from './messages.ts';
 import { QualityResult } from './quality-result.tsx';
 
 export function EvaluationList({ isOpen }: { isOpen: boolean }): VNode {
-  const [{ session }, names, forms, { query: parameters }] = [useApp(), useNames(), useForms(), useRoute()];
+  const [{ session }, forms, { query: parameters }] = [useApp(), useForms(), useRoute()];
   const mayEvaluate = can(session, 'Quality/StartEvaluation');
   const staffFields: (FilterField | false)[] = [
-    { name: 'agent', label: common.agent, choices: names.agents },
+    { name: 'agent', label: common.agent, type: 'agent' },
     { name: 'team', label: common.team },
     { name: 'form', label: t.form, choices: forms.choices },
     { name: 'evaluator', label: t.evaluator, choices: mayEvaluate ? [[session.name, t.me]] : undefined },

@@ -41,7 +41,7 @@ export function ScoreReport(): VNode {
   const fields: FilterField[] = [
     { name: 'by', label: t.groupBy, choices: Object.entries(groups), required: true },
     { name: 'interval', label: t.interval, choices: Object.entries(intervals), required: true },
-    ...isAgent ? [] : [{ name: 'agent', label: common.agent, choices: names.agents }, { name: 'team', label: common.team }, { name: 'form', label: t.form, choices: forms.choices }],
+    ...isAgent ? [] : [{ name: 'agent', label: common.agent, type: 'agent' as const }, { name: 'team', label: common.team }, { name: 'form', label: t.form, choices: forms.choices }],
     { name: 'from', label: contacts.from, type: 'date' },
     { name: 'to', label: contacts.to, type: 'date' },
   ];
@@ -86,6 +86,7 @@ interface ScoresProps {
 }
 
 function Scores({ summary: { rows, total }, trend, dates, group, label }: ScoresProps): VNode {
+  const { live } = useApp();
   const [charted, setCharted] = useState(() => rows.slice(0, LINE_STYLES.length).map((row) => row.name));
   const series = charted.map((name, index): ChartSeries => {
     const scores = new Map(trend.rows.filter((row) => row.name === name).map((row) => [row.date, row.mean_score]));
@@ -117,7 +118,7 @@ function Scores({ summary: { rows, total }, trend, dates, group, label }: Scores
       <dl class="quality-figures">{figures.map(([title, value]) => <div key={title} class="card"><dt class="muted">{title}</dt><dd>{value}</dd></div>)}</dl>
       {series.length > 0 && <section class="card"><Chart title={t.meanScore} labels={dates.map(formatShortDate)} series={series} max={100} formatValue={formatScore} /></section>}
       <section class="card" aria-label={t.scores}>
-        <div class="quality-heading"><h2>{t.scores}</h2><ExportButtons name="scores" sheet={sheet} /></div>
+        <div class="quality-heading"><h2>{t.scores}</h2><ExportButtons name="scores" sheet={() => live.titles.complete(sheet)} /></div>
         <DataTable label={group} rows={rows} rowKey={(row) => row.name} columns={columns} initialSort={{ column: 0 }} />
       </section>
     </>

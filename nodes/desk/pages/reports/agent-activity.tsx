@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { rpc } from '../api/client.ts';
 import type { AgentActivity, AgentReportRow } from '../api/types.ts';
+import { useNames } from '../contacts/display-names.ts';
 import { breakLabel } from '../dispositions.ts';
 import { useApp } from '../shell/app-context.ts';
 import { dateTimeOf, formatShortDate } from '../ui/days.ts';
@@ -15,7 +16,6 @@ import { NameField, ReportFrame, useFilters, type Filters } from './filters.tsx'
 import { HistoryResult, contactsHref, loadPages } from './history.tsx';
 import { t } from './messages.ts';
 import { metricTitles, totalTitle } from './metric-labels.ts';
-import { useNames } from './names.ts';
 import { historyPeriod, periodFileName } from './period.ts';
 import { ReportTable } from './report-table.tsx';
 
@@ -36,9 +36,9 @@ function loadLog(filters: Filters, rowsMax: number): Promise<{ rows: AgentActivi
 }
 
 export function AgentActivityReport(): VNode {
-  const [filters, names] = [useFilters('agents'), useNames()];
+  const filters = useFilters('agents');
   const fields = (['team', 'agent'] as const).map((key) => (
-    <NameField key={key} label={common[key]} names={names[key]} value={filters.text(key)} onChange={(name) => filters.set({ [key]: name })} />));
+    <NameField key={key} label={common[key]} subject={key} value={filters.text(key)} onChange={(name) => filters.set({ [key]: name })} />));
   return <ReportFrame filters={filters} fields={fields}><Results filters={filters} /></ReportFrame>;
 }
 
@@ -63,7 +63,7 @@ const reasonOf = ({ reason }: { reason: string }): string => (reason === 'break'
 const sumOf = <Item,>(items: readonly Item[], value: (item: Item) => number): number => items.reduce((sum, item) => sum + value(item), 0);
 
 function Totals({ filters, agents }: { filters: Filters, agents: AgentReportRow[] }): VNode {
-  const [{ session }, { titleOf }, { period }] = [useApp(), useNames().agent, filters];
+  const [{ session }, { agent: titleOf }, { period }] = [useApp(), useNames(), filters];
   const rows = agents.toSorted((left, right) => titleOf(left.agent).localeCompare(titleOf(right.agent)));
   const total: AgentReportRow = {
     agent: '',
@@ -116,7 +116,7 @@ function Totals({ filters, agents }: { filters: Filters, agents: AgentReportRow[
 }
 
 function Log({ filters, rows, hasMore }: { filters: Filters, rows: AgentActivity[], hasMore: boolean }): VNode {
-  const [{ session }, { titleOf }, { period, zone }] = [useApp(), useNames().agent, filters];
+  const [{ session }, { agent: titleOf, complete }, { period, zone }] = [useApp(), useNames(), filters];
   const timeColumn = (title: string, atMs: (row: AgentActivity) => number): TextColumn<AgentActivity> => {
     const value = (row: AgentActivity): string => (atMs(row) ? dateTimeOf(atMs(row), zone) : '');
     return { title, value, render: (row) => (atMs(row) ? `${formatShortDate(value(row).slice(0, 10))},${value(row).slice(10)}` : <span class="badge success">{t.ongoing}</span>) };
@@ -133,7 +133,7 @@ function Log({ filters, rows, hasMore }: { filters: Filters, rows: AgentActivity
   async function sheet(): Promise<Sheet> {
     const all = hasMore ? await loadLog(filters, EXPORT_ROWS_MAX) : { rows, hasMore };
     if (all.hasMore) showError(t.exportTruncated(formatNumber(all.rows.length)));
-    return toSheet(columns, all.rows);
+    return complete(() => toSheet(columns, all.rows));
   }
   return (
     <ReportTable title={t.activityLog} fileName={`agent-activity-${periodFileName(period)}`} columns={columns} rows={rows} sheet={sheet} pageSize={VISIBLE_ROWS}

@@ -2,12 +2,16 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { serverTime } from '../api/server-clock.ts';
 import { useApp } from '../shell/app-context.ts';
+import { useView } from '../shell/live-views.ts';
 import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
+import { AgentPicker } from '../supervisor/agent-picker.tsx';
 import { dateOf } from '../ui/days.ts';
 import { Field, SelectField, type SelectFieldProps } from '../ui/field.tsx';
+import { useChanges } from '../ui/hooks.ts';
 import { presetTitles, t } from './messages.ts';
 import { totalTitle } from './metric-labels.ts';
-import type { Names } from './names.ts';
+import type { Subject } from './metrics.ts';
+import { useTitleOf } from './names.ts';
 import { EARLIEST_DATE, PERIOD_DAYS_MAX, PRESET_NAMES, lengthInDays, parsePeriod, type Period, type Preset } from './period.ts';
 
 type Changes = Record<string, string | undefined>;
@@ -83,8 +87,26 @@ export function ReportFrame({ filters, fields, children }: ReportFrameProps): VN
   );
 }
 
+interface NameFieldProps extends Pick<SelectFieldProps, 'label' | 'value' | 'onChange'> {
+  subject: Subject;
+  /** Further names to offer, such as those in the report's rows. */
+  more?: string[];
+}
+
 /** Selects one queue, agent or other name, or all of them. The current value is offered even if it no longer exists. */
-export function NameField({ names, ...field }: Omit<SelectFieldProps, 'options'> & { names: Names }): VNode {
-  const options = [...new Set([...names.all, field.value])].filter(Boolean).map((name) => [name, names.titleOf(name)] as const);
+export function NameField({ subject, more = [], ...field }: NameFieldProps): VNode {
+  const [{ session, live }, titleOf] = [useApp(), useTitleOf()];
+  const { page } = useView(live, 'teams', subject === 'team' ? { table: 'VIEW_TABLE_AGENTS', with_teams: true } : undefined);
+  // A supervisor of teams sees only their queues, which are among the user's own rows.
+  const isRestricted = session.supervised_teams.length > 0;
+  useChanges(subject === 'queue' && isRestricted ? live : undefined);
+
+  if (subject === 'agent') {
+    return <Field label={field.label}>{(attributes) => <AgentPicker {...attributes} live={live} value={field.value} onChange={field.onChange} emptyLabel={totalTitle} allowsUnknown />}</Field>;
+  }
+
+  const queues = isRestricted ? live.queues.keys() : Object.keys(session.queues);
+  const names = subject === 'queue' ? queues : subject === 'team' ? page?.teams ?? [] : [];
+  const options = [...new Set([...names, ...more, field.value])].filter(Boolean).map((name) => [name, titleOf(subject, name)] as const);
   return <SelectField {...field} options={[['', totalTitle], ...options.sort(([, left], [, right]) => left.localeCompare(right))]} />;
 }

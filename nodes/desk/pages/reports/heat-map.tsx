@@ -15,7 +15,6 @@ import { HEAT_LEVELS, gridFromIntervals, gridFromReport, heatLevel, sumHours, ty
 import { isHistoryMissing } from './history.tsx';
 import { t } from './messages.ts';
 import { metricTitles, totalTitle } from './metric-labels.ts';
-import { useNames } from './names.ts';
 import { historyPeriod, periodFileName, statisticsPeriod } from './period.ts';
 import { CardHeader } from './report-table.tsx';
 
@@ -49,11 +48,11 @@ async function loadGrid({ period, zone }: Filters, queue: string): Promise<{ gri
 }
 
 export function HeatMap(): VNode {
-  const [filters, names] = [useFilters('heat-map'), useNames()];
+  const filters = useFilters('heat-map');
   const metric = filters.choice('metric', METRIC_NAMES);
   const fields = (
     <>
-      <NameField label={common.queue} names={names.queue} value={filters.text('queue')} onChange={(queue) => filters.set({ queue })} />
+      <NameField label={common.queue} subject="queue" value={filters.text('queue')} onChange={(queue) => filters.set({ queue })} />
       <SelectField label={t.metric} value={metric} options={METRIC_NAMES.map((name) => [name, METRICS[name].title])} onChange={(name) => filters.set({ metric: name })} />
     </>
   );

@@ -14,7 +14,7 @@ import { NameField, ReportFrame, useFilters, type Filters } from './filters.tsx'
 import { HistoryResult, contactsHref, loadPages } from './history.tsx';
 import { t } from './messages.ts';
 import { metricDefinitions, metricTitles, totalTitle } from './metric-labels.ts';
-import { useNames } from './names.ts';
+import { useTitleOf } from './names.ts';
 import { contactMetrics as m } from './overview-messages.ts';
 import { historyPeriod, lengthInDays, periodFileName, shiftRange, type DateRange } from './period.ts';
 import { ReportTable } from './report-table.tsx';
@@ -54,7 +54,7 @@ async function loadReport(range: DateRange, group: Group, scope: Scope): Promise
 }
 
 export function Overview(): VNode {
-  const [filters, names] = [useFilters('overview'), useNames()];
+  const filters = useFilters('overview');
   const subject = SUBJECTS.find((key) => filters.text(key));
   const scope: Scope = subject ? { [subject]: filters.text(subject) } : {};
   // The database has no totals for combinations, such as the agents of one queue.
@@ -62,7 +62,7 @@ export function Overview(): VNode {
   const fields = (
     <>
       {SUBJECTS.map((key) => (
-        <NameField key={key} label={GROUP_TITLES[key]} names={names[key]} value={scope[key] ?? ''}
+        <NameField key={key} label={GROUP_TITLES[key]} subject={key} value={scope[key] ?? ''}
           onChange={(name) => filters.set({ queue: undefined, agent: undefined, team: undefined, [key]: name })} />
       ))}
       <SelectField label={t.groupBy} value={group} disabled={Boolean(subject)} options={GROUPS.map((key) => [key, GROUP_TITLES[key]])} onChange={(key) => filters.set({ group: key })} />
@@ -124,8 +124,8 @@ function Charts({ period, rows }: { period: DateRange, rows: ContactReportRow[] 
 }
 
 function Breakdown({ filters, scope, group, report }: { filters: Filters, scope: Scope, group: Group, report: Report }): VNode {
-  const [names, { period }] = [useNames(), filters];
-  const titleOf = ({ name }: ContactReportRow): string => (!name ? totalTitle : group === 'day' ? name : names[group].titleOf(name));
+  const [subjectTitle, { period }] = [useTitleOf(), filters];
+  const titleOf = ({ name }: ContactReportRow): string => (!name ? totalTitle : group === 'day' ? name : subjectTitle(group, name));
   const search = (outcome?: string) => ({ name }: ContactReportRow): string | undefined => {
     const filter = group === 'day' ? scope : { [group]: name };
     // Contacts cannot be searched by team. The total of a report by name leaves out calls that the search would find.

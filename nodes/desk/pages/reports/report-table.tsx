@@ -1,5 +1,6 @@
 // A card with a sortable table, its export buttons and the definitions of its columns.
 import { Fragment, type ComponentChildren, type VNode } from 'preact';
+import { useApp } from '../shell/app-context.ts';
 import { DataTable, type Column } from '../ui/data-table.tsx';
 import { ExportButtons } from '../ui/export-buttons.tsx';
 import type { Sheet } from '../ui/export.ts';
@@ -22,12 +23,13 @@ interface ReportTableProps<Row> {
 }
 
 export function ReportTable<Row>({ title, fileName, columns, rows, rowKey, total, sheet, pageSize, children }: ReportTableProps<Row>): VNode {
+  const { titles } = useApp().live;
   const footer = rows.length > 1 ? total : undefined;
   const definitions = columns.flatMap((column) => (column.format && column.definition ? [column] : []));
   return (
     <section class="card reports-table" aria-label={title}>
       <CardHeader title={title}>
-        {rows.length > 0 && <ExportButtons name={fileName} sheet={sheet ?? (() => toSheet(columns, footer ? [...rows, footer] : rows))} />}
+        {rows.length > 0 && <ExportButtons name={fileName} sheet={sheet ?? (() => titles.complete(() => toSheet(columns, footer ? [...rows, footer] : rows)))} />}
       </CardHeader>
       <DataTable label={title} columns={columns.map(tableColumn)} rows={rows} rowKey={rowKey} footer={footer} emptyText={t.noData} pageSize={pageSize} />
       {children}

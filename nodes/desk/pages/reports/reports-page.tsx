@@ -28,7 +28,9 @@ const PAGES: Record<Tab, ComponentType> = {
 const hasFilters = (tab: string): tab is keyof typeof DEFAULT_PERIODS => Object.hasOwn(DEFAULT_PERIODS, tab);
 
 export default function ReportsPage(): VNode {
-  const [{ session }, { path, query }] = [useApp(), useRoute()];
+  const [{ session, refreshSession }, { path, query }] = [useApp(), useRoute()];
+  // The filters offer the queues in the session, which does not have those that were added since its last renewal.
+  useEffect(() => void refreshSession().catch(() => undefined), [refreshSession]);
   const isAllowed: Partial<Record<Tab, boolean>> = {
     categories: can(session, 'Transcripts/GetCategoryReport'),
     'unmatched-speech': can(session, 'Transcripts/GetUnmatchedSpeechReport'),

@@ -13,7 +13,6 @@ import type { ReportColumn } from './columns.ts';
 import { NameField, ReportFrame, useFilters, type Filters } from './filters.tsx';
 import { HistoryResult, contactsHref } from './history.tsx';
 import { t, tabTitles } from './messages.ts';
-import { useNames } from './names.ts';
 import { historyPeriod, periodFileName } from './period.ts';
 import { ReportTable } from './report-table.tsx';
 import { speech } from './speech-messages.ts';
@@ -22,9 +21,9 @@ import { speech } from './speech-messages.ts';
 const UNMATCHED_ROWS_MAX = 1000;
 
 export function CategoryReport(): VNode {
-  const [filters, names] = [useFilters('categories'), useNames()];
+  const filters = useFilters('categories');
   const fields = (['queue', 'agent'] as const).map((key) => (
-    <NameField key={key} label={common[key]} names={names[key]} value={filters.text(key)} onChange={(name) => filters.set({ [key]: name })} />
+    <NameField key={key} label={common[key]} subject={key} value={filters.text(key)} onChange={(name) => filters.set({ [key]: name })} />
   ));
   return <ReportFrame filters={filters} fields={fields}><CategoryResults filters={filters} /></ReportFrame>;
 }

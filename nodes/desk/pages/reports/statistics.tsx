@@ -14,7 +14,7 @@ import { NameField, ReportFrame, useFilters, type Filters } from './filters.tsx'
 import { comparisonTitles, groupTitles, t } from './messages.ts';
 import { metricDefinitions, metricTitles, subjectTitles, totalTitle } from './metric-labels.ts';
 import { METRICS, SUBJECTS, sumCounts, type Metric, type MetricName, type Subject } from './metrics.ts';
-import { useNames } from './names.ts';
+import { useTitleOf } from './names.ts';
 import { PERIOD_DAYS_MAX, lengthInDays, periodFileName, shiftRange, statisticsPeriod } from './period.ts';
 import { ReportTable } from './report-table.tsx';
 
@@ -65,22 +65,21 @@ export function StatisticsReport(): VNode {
   const filters = useFilters('statistics');
   const { period, zone, choice, set } = filters;
   const [subject, group, comparison, name] = [choice('subject', SUBJECTS), choice('group', GROUPS), choice('compare', COMPARISONS), filters.text('name')];
-  const names = useNames()[subject];
+  const subjectTitle = useTitleOf();
   const offsetDays = { none: 0, previous: lengthInDays(period), week: 7, '4-weeks': 28, year: 364 }[comparison];
   const request = [period.first, period.last, zone, subject, offsetDays];
   const byName = useQuery(() => loadStatistics(filters, offsetDays, { subject }), request);
   const byTime = useQuery(() => loadStatistics(filters, offsetDays, { subject, name, intervals: true, together: true }), [...request, name]);
-  const allNames = [...names.all, ...byName.data?.current.map((row) => row.name) ?? []];
   const fields = (
     <>
       <SelectField label={t.report} value={subject} options={SUBJECTS.map((key) => [key, subjectTitles[key]])} onChange={(key) => set({ subject: key, name: undefined })} />
-      <NameField label={groupTitles.name} value={name} names={{ ...names, all: allNames }} onChange={(chosen) => set({ name: chosen })} />
+      <NameField label={groupTitles.name} value={name} subject={subject} more={byName.data?.current.map((row) => row.name)} onChange={(chosen) => set({ name: chosen })} />
       <SelectField label={t.groupBy} value={group} options={GROUPS.map((key) => [key, groupTitles[key]])} onChange={(key) => set({ group: key })} />
       <SelectField label={t.compareWith} value={comparison} options={COMPARISONS.map((key) => [key, comparisonTitles[key]])} onChange={(key) => set({ compare: key })} />
     </>
   );
   const chart = (statistics: Statistics | null): VNode | null => (
-    statistics && <CallChart title={name ? `${t.calls}: ${names.titleOf(name)}` : t.calls} filters={filters} subject={subject} statistics={statistics} />);
+    statistics && <CallChart title={name ? `${t.calls}: ${subjectTitle(subject, name)}` : t.calls} filters={filters} subject={subject} statistics={statistics} />);
   return (
     <ReportFrame filters={filters} fields={fields}>
       {group === 'name' && byName.data ? <QueryResult query={byTime}>{chart}</QueryResult> : byTime.data && chart(byTime.data)}
@@ -107,8 +106,8 @@ function metricsOf(subject: Subject): [MetricName, Metric][] {
 }
 
 function StatisticsTable({ filters, subject, group, statistics, comparisonTitle }: ResultProps & { group: Group, comparisonTitle: string }): VNode {
-  const [names, name, { zone }] = [useNames()[subject], filters.text('name'), filters];
-  const titleOf = ({ key }: Row): string => (!key ? totalTitle : group === 'name' ? names.titleOf(key) : key);
+  const [subjectTitle, name, { zone }] = [useTitleOf(), filters.text('name'), filters];
+  const titleOf = ({ key }: Row): string => (!key ? totalTitle : group === 'name' ? subjectTitle(subject, key) : key);
   const rows = useMemo(() => groupRows(statistics, group, zone), [statistics, group, zone])
     .filter(({ key }) => group !== 'name' || !name || key === name)
     .sort((left, right) => titleOf(left).localeCompare(titleOf(right)));
@@ -128,7 +127,7 @@ function StatisticsTable({ filters, subject, group, statistics, comparisonTitle 
     })),
   ];
   return (
-    <ReportTable title={name ? `${subjectTitles[subject]}: ${names.titleOf(name)}` : subjectTitles[subject]} fileName={`${subject}-${periodFileName(filters.period)}`}
+    <ReportTable title={name ? `${subjectTitles[subject]}: ${subjectTitle(subject, name)}` : subjectTitles[subject]} fileName={`${subject}-${periodFileName(filters.period)}`}
       columns={columns} rows={rows} total={total} rowKey={(row) => row.key} pageSize={100}>
       {statistics.earlier && <p class="field-help">{t.secondValue} {comparisonTitle}</p>}
     </ReportTable>

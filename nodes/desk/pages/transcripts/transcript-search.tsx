@@ -34,7 +34,7 @@ export function TranscriptSearch({ filters, paging, backRoute }: { filters: Tran
     { name: 'speaker', label: t.speaker, choices: Object.entries(speakers) },
     { name: 'category', label: t.category, choices: categories },
     ...can(session, 'Messages/ListenTo') ? [{ name: 'source', label: t.source, choices: Object.entries(sources) }] : [],
-    { name: 'agent', label: common.agent, choices: names.agents },
+    { name: 'agent', label: common.agent, type: 'agent' },
     { name: 'queue', label: common.queue, choices: names.queues },
     { name: 'from', label: contacts.from, type: 'date' },
     { name: 'to', label: contacts.to, type: 'date' },
