@@ -54,7 +54,7 @@ export function DispositionsPage(): VNode {
 
 function RecordingExceptions(): VNode {
   const query = useQuery(async () => {
-    const lists = await Promise.all(['Number', 'Queue', 'Agent'].map(loadDocuments));
+    const lists = await Promise.all(['Number', 'Queue', 'Agent'].map((kind) => loadDocuments(kind)));
     return lists.flatMap((list) => list.documents).filter((document) => document.recording !== undefined);
   }, []);
   const routeOf = ({ kind, name }: ConfigDocument): string => routeTo(kind === 'Agent' ? ['users', name] : ['configuration', `${kind.toLowerCase()}s`, name]);

@@ -1,63 +1,32 @@
 // Lists the documents of a kind, with search, import, and changes to several at once.
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { loadDocuments, notifyDocumentsChanged, useDocuments, type ConfigDocument } from '../config/documents.ts';
+import { LIST_PAGE_SIZE, loadDocuments, notifyDocumentsChanged, useDocumentPage, useShortList, type ConfigDocument, type DocumentPage } from '../config/documents.ts';
 import { fieldLabel, kindLabel } from '../config/labels.ts';
 import { fieldsOf, kindSchema } from '../config/schema.ts';
 import { labelOf } from '../i18n.ts';
 import { IMPORTABLE_KINDS, showImportDialog } from '../import/import-dialog.tsx';
 import { navigate, routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
-import { DataTable, type Column } from '../ui/data-table.tsx';
-import { QueryResult } from '../ui/errors.tsx';
-import { useQuery } from '../ui/hooks.ts';
+import { DataTable, TablePage, useTablePosition, type Column } from '../ui/data-table.tsx';
+import { QueryResult, withErrorToast } from '../ui/errors.tsx';
+import { useDebounced, useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { showBulkEditDialog } from './bulk-edit-dialog.tsx';
 import { confirmAndDelete } from './change-dialog.tsx';
 import { NEW_SEGMENT } from './document-form.tsx';
-import { listColumns } from './list-columns.tsx';
+import { listColumns, type ListColumn } from './list-columns.tsx';
 import { t } from './messages.ts';
 import { useOwnAccount } from './own-account.ts';
 import { addLabels, pageSummaries, pageTitles } from './titles.ts';
 
+/** A longer list is searched, sorted and paged on the server. Searching in the browser also finds translated values. */
+const LOCAL_ROWS_MAX = 1000;
+
 const nameOf = ({ name }: ConfigDocument): string => name;
 
 export function DocumentList({ kind, basePath }: { kind: string, basePath: string[] }): VNode {
-  const [query, { path }] = [useDocuments(kind), kindSchema(kind)];
-  const [search, setSearch] = useState('');
-  const [ticked, setTicked] = useState<ReadonlySet<string>>(new Set());
-  const teams = useQuery(async () => kind === 'Agent' ? (await loadDocuments('Team')).documents : undefined, [kind]).data;
-  const listRoute = routeTo(basePath);
-  const columns = useMemo((): Column<ConfigDocument>[] => [
-    {
-      title: kind === 'Number' ? kindLabel(kind) : fieldLabel({ section: '', key: 'name' }),
-      value: ({ name }) => name,
-      render: ({ name, going }) => <><a href={`${listRoute}/${encodeURIComponent(name)}`}>{name}</a> {going && <span class="badge warning">{t.beingDeleted}</span>}</>,
-    },
-    { title: fieldLabel({ section: '', key: 'title' }), value: ({ title }) => title ?? '' },
-    ...listColumns(kind, teams),
-  ], [kind, listRoute, teams]);
-  // The text of each row is built once, rather than for each keystroke.
-  const texts = useMemo(() => query.data?.documents.map((document) => columns.map((column) => column.value?.(document)).join('\n').toLowerCase()), [query.data, columns]);
-  const rows = useMemo(() => {
-    const words = search.toLowerCase().split(/\s+/);
-    return query.data?.documents.filter((_document, index) => words.every((word) => texts?.[index]?.includes(word))) ?? [];
-  }, [query.data, texts, search]);
-  // A change never affects rows that the search hides.
-  const selected = rows.filter(({ name }) => ticked.has(name)).map(nameOf);
-  const toggle = (name: string): void => setTicked(new Set(ticked.has(name) ? [...ticked].filter((other) => other !== name) : [...ticked, name]));
-  const isAllSelected = rows.length > 0 && selected.length === rows.length;
-  const selection: Column<ConfigDocument> = {
-    title: t.select,
-    heading: <input type="checkbox" aria-label={t.selectAll} checked={isAllSelected} onChange={() => setTicked(new Set(isAllSelected ? [] : rows.map(nameOf)))} />,
-    render: ({ name }) => <input type="checkbox" aria-label={`${t.select}: ${name}`} checked={ticked.has(name)} onChange={() => toggle(name)} />,
-  };
-  const ownAccount = useOwnAccount(kind, selected);
-  const clearIfDone = (isDone: boolean): void => {
-    if (!isDone) return;
-    setTicked(new Set());
-    ownAccount.onChanged();
-  };
+  const [query, { path }] = [useShortList(kind, LOCAL_ROWS_MAX), kindSchema(kind)];
   return (
     <>
       <div class="page-header">
@@ -67,21 +36,109 @@ export function DocumentList({ kind, basePath }: { kind: string, basePath: strin
       </div>
       <section class="card admin-list">
         <QueryResult query={query}>
-          {({ documents }) => !documents.length ? <p class="muted">{Object.hasOwn(pageSummaries, path) && `${labelOf(pageSummaries, path)}. `}{t.empty}</p> : (
-            <>
-              <div class="buttons">
-                <input type="search" class="admin-search" aria-label={common.search} placeholder={common.search} value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
-                <span class="muted" role="status">{selected.length ? t.selectedCount(selected.length) : t.totalCount(rows.length)}</span>
-                {selected.length > 0 && kind !== 'Prompt' && fieldsOf(kind).length > 0 && (
-                  <Button icon="edit" onClick={() => showBulkEditDialog(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.editSelected}</Button>
-                )}
-                {selected.length > 0 && <Button icon="trash" variant="danger" onClick={() => confirmAndDelete(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.deleteSelected}</Button>}
-              </div>
-              <DataTable label={labelOf(pageTitles, path)} rows={rows} rowKey={nameOf} columns={[selection, ...columns]} emptyText={common.noMatches} />
-            </>
-          )}
+          {(list) => list.total
+            ? <DocumentTable kind={kind} listRoute={routeTo(basePath)} list={list} />
+            : <p class="muted">{Object.hasOwn(pageSummaries, path) && `${labelOf(pageSummaries, path)}. `}{t.empty}</p>}
         </QueryResult>
       </section>
+    </>
+  );
+}
+
+/** The ticked rows. */
+interface Selection {
+  names: ReadonlySet<string>;
+  /** The search with which they were ticked. */
+  search: string;
+  /** Whether the names of all matches are being loaded. */
+  isLoading?: boolean;
+}
+
+const NO_SELECTION: Selection = { names: new Set(), search: '' };
+
+function useColumns(kind: string, listRoute: string): ListColumn[] {
+  const teams = useQuery(async () => kind === 'Agent' ? (await loadDocuments('Team')).documents : undefined, [kind]).data;
+  return useMemo((): ListColumn[] => [
+    {
+      key: 'name',
+      title: kind === 'Number' ? kindLabel(kind) : fieldLabel({ section: '', key: 'name' }),
+      value: ({ name }) => name,
+      render: ({ name, going }) => <><a href={`${listRoute}/${encodeURIComponent(name)}`}>{name}</a> {going && <span class="badge warning">{t.beingDeleted}</span>}</>,
+    },
+    { key: 'title', title: fieldLabel({ section: '', key: 'title' }), value: ({ title }) => title ?? '' },
+    ...listColumns(kind, teams),
+  ], [kind, listRoute, teams]);
+}
+
+/** `list` has either all documents or the first page. */
+function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: string, list: DocumentPage }): VNode {
+  const columns = useColumns(kind, listRoute);
+  const [typed, setTyped] = useState('');
+  const [selection, setSelection] = useState(NO_SELECTION);
+  const search = typed.trim();
+  const isLocal = list.total === list.documents.length;
+
+  // The text of each row is built once, rather than for each keystroke.
+  const texts = useMemo(() => list.documents.map((document) => columns.map((column) => column.value?.(document)).join('\n').toLowerCase()), [list, columns]);
+  const localRows = useMemo(() => {
+    const words = search.toLowerCase().split(/\s+/);
+    return list.documents.filter((_document, index) => words.every((word) => texts[index]?.includes(word)));
+  }, [list, texts, search]);
+
+  const debounced = useDebounced(search);
+  const [position, setPosition] = useTablePosition(debounced);
+  // The first column has the checkboxes.
+  const orderBy = position.sort && `${position.sort.descending ? '-' : ''}${columns[position.sort.column - 1]?.key}`;
+  const isFirstPage = !debounced && !orderBy && !position.page;
+  const pageQuery = useDocumentPage(kind, isLocal || isFirstPage ? undefined : { search: debounced, orderBy, skip: position.page * LIST_PAGE_SIZE });
+  const page = pageQuery.data ?? { ...list, request: { search: '', skip: 0 } };
+  const total = isLocal ? localRows.length : page.total;
+
+  // A change never affects rows that the search hides. Only the server knows which those are in a long list, so a new search starts anew.
+  const ticked = isLocal || selection.search === search ? selection : NO_SELECTION;
+  const selected = isLocal ? localRows.map(nameOf).filter((name) => ticked.names.has(name)) : [...ticked.names];
+  const isAllSelected = Boolean(ticked.isLoading) || (total > 0 && selected.length === total);
+  const toggle = (name: string): void => (
+    setSelection({ search, names: new Set(ticked.names.has(name) ? [...ticked.names].filter((other) => other !== name) : [...ticked.names, name]) }));
+
+  async function toggleAll(): Promise<void> {
+    if (isAllSelected) return setSelection(NO_SELECTION);
+    if (isLocal) return setSelection({ search, names: new Set(localRows.map(nameOf)) });
+
+    const loading = { search, names: new Set<string>(), isLoading: true };
+    setSelection(loading);
+    const matches = await withErrorToast(() => loadDocuments(kind, search));
+    setSelection((current) => current === loading ? { search, names: new Set(matches?.documents.map(nameOf)) } : current);
+  }
+
+  const ownAccount = useOwnAccount(kind, selected);
+  const clearIfDone = (isDone: boolean): void => {
+    if (!isDone) return;
+    setSelection(NO_SELECTION);
+    ownAccount.onChanged();
+  };
+
+  const isStale = !isLocal && page.request.search !== search;
+  const checkboxes: Column<ConfigDocument> = {
+    title: t.select,
+    heading: <input type="checkbox" aria-label={t.selectAll} checked={isAllSelected} onChange={toggleAll} />,
+    render: ({ name }) => <input type="checkbox" aria-label={`${t.select}: ${name}`} checked={ticked.names.has(name)} disabled={isStale || ticked.isLoading} onChange={() => toggle(name)} />,
+  };
+  const table = { label: labelOf(pageTitles, kindSchema(kind).path), rowKey: nameOf, columns: [checkboxes, ...columns], emptyText: common.noMatches, pageSize: LIST_PAGE_SIZE };
+  return (
+    <>
+      <div class="buttons">
+        <input type="search" class="admin-search" aria-label={common.search} placeholder={common.search} maxLength={200} value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
+        <span class="muted" role="status">{ticked.isLoading ? common.loading : selected.length ? t.selectedCount(selected.length) : t.totalCount(total)}</span>
+        {selected.length > 0 && kind !== 'Prompt' && fieldsOf(kind).length > 0 && (
+          <Button icon="edit" onClick={() => showBulkEditDialog(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.editSelected}</Button>
+        )}
+        {selected.length > 0 && <Button icon="trash" variant="danger" onClick={() => confirmAndDelete(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.deleteSelected}</Button>}
+      </div>
+      {pageQuery.error && <QueryResult query={pageQuery}>{() => null}</QueryResult>}
+      {isLocal
+        ? <DataTable {...table} rows={localRows} />
+        : <TablePage {...table} rows={page.documents} position={position} onMove={setPosition} offset={page.request.skip ?? 0} total={total} />}
     </>
   );
 }

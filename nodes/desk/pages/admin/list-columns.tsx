@@ -49,8 +49,13 @@ const SUMMARIES: Record<string, (value: ConfigValue | undefined) => string> = {
   events: (value) => asList(value).map((event) => valueLabel('events', asText(event))).join(', '),
 };
 
+export interface ListColumn extends Column<ConfigDocument> {
+  /** The document's key, by which the server sorts. */
+  key: string;
+}
+
 /** `teams` provides the titles for a team column. */
-export function listColumns(kind: string, teams: readonly ConfigDocument[] = []): Column<ConfigDocument>[] {
+export function listColumns(kind: string, teams: readonly ConfigDocument[] = []): ListColumn[] {
   const teamTitles = new Map(teams.map(({ name, title }) => [name, title]));
   return (COLUMN_KEYS[kind] ?? []).flatMap((key) => findField(kind, key) ?? []).map((field) => {
     const { key } = field;
@@ -64,6 +69,6 @@ export function listColumns(kind: string, teams: readonly ConfigDocument[] = [])
       const [text, flow] = [value(document), key === 'route' && asText(asMapping(document.route).flow)];
       return flow ? <a href={routeTo(['ivr', flow])}>{text}</a> : text.length > CELL_CHARS_MAX ? `${text.slice(0, CELL_CHARS_MAX)}…` : text;
     };
-    return { title: fieldLabel(field), value, render };
+    return { key, title: fieldLabel(field), value, render };
   });
 }

@@ -1,6 +1,8 @@
 // The Users section: Agent documents, and the login passwords that are stored outside them.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { ApiError } from '../api/client.ts';
+import { loadDocuments } from '../config/documents.ts';
 import { InputFrame } from '../config/editor-parts.tsx';
 import { asText } from '../config/values.ts';
 import { passwordProblem, setLoginPassword } from '../passwords/login-passwords.ts';
@@ -20,17 +22,27 @@ const LOGIN_PASSWORD = 'Password';
 /** The roles whose passwords only an admin may set. */
 const PROTECTED_ROLES = ['supervisor', 'auditor', 'admin'];
 
+/** Returns the name of another user that differs only in case. */
+async function findSimilarName(name: string): Promise<string | undefined> {
+  const { documents } = await loadDocuments('Agent', name).catch((error: unknown) => {
+    // A desk server of the previous release cannot search.
+    if (error instanceof ApiError && error.code === 'InvalidArgument') return loadDocuments('Agent');
+    throw error;
+  });
+  return documents.find((other) => other.name !== name && other.name.toLowerCase() === name.toLowerCase())?.name;
+}
+
 function UserForm(props: DocumentFormProps): VNode {
-  const { session, live } = useApp();
+  const { session } = useApp();
   const ownAccount = useOwnAccount(props.kind, [props.name]);
   const [password, setPassword] = useState('');
   const problem = password && passwordProblem(password);
   const editor = usePageEditor(props, {
     hasOtherChanges: password !== '',
-    validate({ name }) {
-      const errors = new Map(problem ? [[LOGIN_PASSWORD, problem]] : []);
-      const similar = !props.name && [...live.agents.keys()].find((other) => other !== name && other.toLowerCase() === asText(name).toLowerCase());
-      return similar ? errors.set('name', t.nameDiffersInCase(similar)) : errors;
+    validate: () => new Map(problem ? [[LOGIN_PASSWORD, problem]] : []),
+    async validateOnServer({ name }) {
+      const similar = !props.name && await findSimilarName(asText(name));
+      return new Map(similar ? [['name', t.nameDiffersInCase(similar)]] : []);
     },
     confirmSave: async (changed, before) => !ownAccount.isIncluded || changed.role === before.role || confirmOwnRoleChange(),
     async onSaved({ name }, reply) {

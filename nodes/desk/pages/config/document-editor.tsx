@@ -25,6 +25,8 @@ export interface EditorOptions {
   loadInitial?: () => Promise<ConfigMapping>;
   /** Finds errors in addition to those of the schema. */
   validate?: (draft: ConfigDocument) => FieldErrors;
+  /** Finds errors that need a request. It is called before a preview or a save, if there are no other errors. */
+  validateOnServer?: (draft: ConfigDocument) => Promise<FieldErrors>;
   /** Whether the form has unsaved input that is not part of the document. */
   hasOtherChanges?: boolean;
   /** Returns other documents to preview and save in the same change, or undefined if the user cancels. It is called before each attempt. */
@@ -168,7 +170,9 @@ export function useDocumentEditor(kind: string, name: string | undefined, option
     if (localErrors(latest.current.state, latest.current.options).size) return fail();
     update({ isBusy: true, serverErrors: undefined });
     try {
-      const { state: { draft: changedDraft, stored: existing }, options: { confirmSave } } = latest.current;
+      const { state: { draft: changedDraft, stored: existing }, options: { confirmSave, validateOnServer } } = latest.current;
+      const errors = await validateOnServer?.(changedDraft);
+      if (errors?.size) return fail(errors);
       if (!dryRun && existing && confirmSave && !await confirmSave(changedDraft, existing)) return false;
       return await submit(dryRun);
     } catch (error) {

@@ -1,5 +1,5 @@
 // Reads, applies and deletes configuration documents.
-import { useEffect } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { ApiError, rpc, send } from '../api/client.ts';
 import type { ApplyReply } from '../api/types.ts';
 import { useQuery, type Query } from '../ui/hooks.ts';
@@ -15,6 +15,28 @@ export interface DocumentList {
   version: number;
 }
 
+/** Some documents of a list, which the server has searched and sorted. */
+export interface DocumentPage {
+  documents: ConfigDocument[];
+  /** The number of matching documents on all pages. */
+  total: number;
+}
+
+export interface PageRequest {
+  /** Words that must each occur in some value of a document. */
+  search: string;
+  /** The key to sort by. A leading `-` reverses the order. */
+  orderBy?: string;
+  skip?: number;
+}
+
+interface ListBody {
+  documents: ConfigDocument[];
+  next_page_token: string;
+  /** A desk server of the previous release does not send it, and cannot search or sort. */
+  total_size?: number;
+}
+
 export interface ApplyOptions {
   dryRun?: boolean;
   /** The description of the change in the version history. */
@@ -25,7 +47,9 @@ export interface ApplyOptions {
   isQuiet?: boolean;
 }
 
-const PAGE_SIZE = 10_000;
+/** The number of documents that a list shows at a time. */
+export const LIST_PAGE_SIZE = 50;
+const DOWNLOAD_PAGE_SIZE = 10_000;
 const REQUEST_TIMEOUT_MS = 25_000;
 const READ_RETRIES_MAX = 2;
 const RETRY_DELAY_MS = 1000;
@@ -34,7 +58,7 @@ export const ATTEMPTS_MAX = 5;
 
 const changes = new EventTarget();
 /** The list requests in progress, which the pickers of a form share. */
-const pendingLists = new Map<string, Promise<DocumentList>>();
+const pendingLists = new Map<string, Promise<unknown>>();
 
 /** Reads from the REST API, and tries again if the cluster is briefly unavailable, as during a leader election or under load. */
 async function get<Body>(path: string, retries = READ_RETRIES_MAX): Promise<{ body: Body, version: number }> {
@@ -49,15 +73,34 @@ async function get<Body>(path: string, retries = READ_RETRIES_MAX): Promise<{ bo
   }
 }
 
-/** Loads all documents of a kind, such as `Queue`. */
-export async function loadDocuments(kind: string): Promise<DocumentList> {
-  type Page = { documents: ConfigDocument[], next_page_token: string };
-  const path = `${kindSchema(kind).path}?page_size=${PAGE_SIZE}`;
+/** Loads all documents of a kind, such as `Queue`, or all that match a search. */
+export async function loadDocuments(kind: string, search = ''): Promise<DocumentList> {
+  const path = listPath(kind, DOWNLOAD_PAGE_SIZE, { search });
   // The first page's version is the oldest, so a change during the download is detected when the list is used as a base.
-  const { body, version } = await get<Page>(path);
+  const { body, version } = await get<ListBody>(path);
   const pages = [body];
-  for (let last = body; last.next_page_token; pages.push(last)) last = (await get<Page>(`${path}&page_token=${last.next_page_token}`)).body;
+  for (let last = body; last.next_page_token; pages.push(last)) last = (await get<ListBody>(`${path}&page_token=${last.next_page_token}`)).body;
   return { documents: pages.flatMap((page) => page.documents), version };
+}
+
+function listPath(kind: string, size: number, { search, orderBy, skip }: PageRequest): string {
+  const parameters = Object.entries({ page_size: size, search, order_by: orderBy, skip }).filter(([, value]) => value);
+  return `${kindSchema(kind).path}?${new URLSearchParams(parameters.map(([name, value]) => [name, String(value)]))}`;
+}
+
+/** Loads one page of a search. */
+async function loadPage(kind: string, request: PageRequest): Promise<DocumentPage> {
+  const { documents, total_size = documents.length } = (await get<ListBody>(listPath(kind, LIST_PAGE_SIZE, request))).body;
+  return { documents, total: total_size };
+}
+
+/** Loads all documents of a kind if there are at most `countMax`, or if the server cannot search. Otherwise it loads the first page. */
+async function loadShortList(kind: string, countMax: number): Promise<DocumentPage> {
+  const { body: first } = await get<ListBody>(listPath(kind, LIST_PAGE_SIZE, { search: '' }));
+  if (first.total_size !== undefined && first.total_size > countMax) return { documents: first.documents, total: first.total_size };
+
+  const { documents } = first.next_page_token ? await loadDocuments(kind) : first;
+  return { documents, total: documents.length };
 }
 
 /** Loads one document. It resolves to undefined if the document does not exist. */
@@ -77,15 +120,31 @@ export async function loadDocument(kind: string, name: string): Promise<{ docume
   }
 }
 
-function loadSharedList(kind: string): Promise<DocumentList> {
-  const pending = pendingLists.get(kind) ?? loadDocuments(kind).finally(() => pendingLists.get(kind) === pending && pendingLists.delete(kind));
-  pendingLists.set(kind, pending);
-  return pending;
-}
-
 /** Loads all documents of a kind, and loads them again whenever this tab changes the configuration or regains the focus. */
 export function useDocuments(kind: string): Query<DocumentList> {
-  const query = useQuery(() => loadSharedList(kind), [kind]);
+  return useSharedList(kind, () => loadDocuments(kind));
+}
+
+/** Like `useDocuments`, for a kind that can have many thousands. If `total` exceeds the documents returned, use `useDocumentPage`. */
+export function useShortList(kind: string, countMax: number): Query<DocumentPage> {
+  return useSharedList(`${kind} ${countMax}`, () => loadShortList(kind, countMax));
+}
+
+/** Loads a page while there is a request. `data` stays until the next page has arrived, and says which request it answers. */
+export function useDocumentPage(kind: string, request: PageRequest | undefined): Query<DocumentPage & { request: PageRequest } | undefined> {
+  const query = useSharedList(`${kind} ${JSON.stringify(request)}`, async () => request && { ...await loadPage(kind, request), request });
+  const latest = useRef(query.data);
+  latest.current = request && (query.data ?? latest.current);
+  return { ...query, data: latest.current };
+}
+
+/** `key` identifies what `load` returns. */
+function useSharedList<List>(key: string, load: () => Promise<List>): Query<List> {
+  const query = useQuery(() => {
+    const pending: Promise<unknown> = pendingLists.get(key) ?? load().finally(() => pendingLists.get(key) === pending && pendingLists.delete(key));
+    pendingLists.set(key, pending);
+    return pending as Promise<List>;
+  }, [key]);
   const { reload } = query;
   useEffect(() => {
     changes.addEventListener('change', reload);

@@ -27,7 +27,6 @@ export const t = defineMessages({
   withoutPrompt: ['Without a prompt', 'Ohne Ansage', 'Без аудиоролика'],
   value: ['Value', 'Wert', 'Значение'],
   onePerLine: ['One per line', 'Ein Eintrag pro Zeile', 'По одному в строке'],
-  typeToSearch: ['Type to search', 'Zum Suchen tippen', 'Начните вводить для поиска'],
   builtIn: ['built in', 'integriert', 'встроенное'],
   percentage: ['A percentage of calls', 'Ein Prozentsatz der Anrufe', 'Процент звонков'],
   percentOfCalls: ['Percentage of calls', 'Prozentsatz der Anrufe', 'Процент звонков'],
