@@ -6,6 +6,7 @@ mod agent;
 mod campaigns;
 mod contacts;
 mod ivr;
+mod large_tenant;
 mod monitoring;
 mod passwords;
 mod reports;
