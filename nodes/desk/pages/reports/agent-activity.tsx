@@ -27,8 +27,8 @@ function requestOf({ period, text }: Filters): { agent: string, team: string, fr
   return { agent: text('agent'), team: text('team'), ...historyPeriod(period), page_size: PAGE_SIZE };
 }
 
-function loadTotals(filters: Filters): Promise<{ rows: AgentReportRow[] }> {
-  return loadPages((token) => rpc('History/GetAgentReport', { ...requestOf(filters), page_token: token }).then((page) => [page.rows, page.next_page_token]));
+function loadTotals(filters: Filters, token: string): Promise<[rows: AgentReportRow[], nextToken: string]> {
+  return rpc('History/GetAgentReport', { ...requestOf(filters), page_token: token }).then((page) => [page.rows, page.next_page_token]);
 }
 
 function loadLog(filters: Filters, rowsMax: number): Promise<{ rows: AgentActivity[], hasMore: boolean }> {
@@ -44,13 +44,17 @@ export function AgentActivityReport(): VNode {
 
 function Results({ filters }: { filters: Filters }): VNode {
   const request = [JSON.stringify(requestOf(filters))];
-  const totals = useQuery(() => loadTotals(filters), request);
+  const firstPage = useQuery(() => loadTotals(filters, ''), request);
+  // The first page is shown at once. The total, sorting and the export need the other agents too.
+  const restToken = firstPage.data?.[1];
+  const rest = useQuery(async () => restToken ? (await loadPages((token) => loadTotals(filters, token || restToken))).rows : [], [...request, restToken]);
   const log = useQuery(() => loadLog(filters, PAGE_SIZE), request);
   return (
-    <HistoryResult query={totals}>
-      {({ rows }) => (
+    <HistoryResult query={firstPage}>
+      {([rows]) => (
         <>
-          <Totals filters={filters} agents={rows} />
+          {restToken && <QueryResult query={rest}>{() => null}</QueryResult>}
+          <Totals filters={filters} agents={[...rows, ...rest.data ?? []]} isPartial={Boolean(restToken) && !rest.data} />
           <QueryResult query={log}>{(page) => <Log filters={filters} {...page} />}</QueryResult>
         </>
       )}
@@ -62,7 +66,7 @@ function Results({ filters }: { filters: Filters }): VNode {
 const reasonOf = ({ reason }: { reason: string }): string => (reason === 'break' ? '' : reason);
 const sumOf = <Item,>(items: readonly Item[], value: (item: Item) => number): number => items.reduce((sum, item) => sum + value(item), 0);
 
-function Totals({ filters, agents }: { filters: Filters, agents: AgentReportRow[] }): VNode {
+function Totals({ filters, agents, isPartial }: { filters: Filters, agents: AgentReportRow[], isPartial: boolean }): VNode {
   const [{ session }, { agent: titleOf }, { period }] = [useApp(), useNames(), filters];
   const rows = agents.toSorted((left, right) => titleOf(left.agent).localeCompare(titleOf(right.agent)));
   const total: AgentReportRow = {
@@ -103,7 +107,7 @@ function Totals({ filters, agents }: { filters: Filters, agents: AgentReportRow[
     ...[...new Set(total.dispositions.map((item) => item.disposition))].sort().map(dispositionColumn),
     { title: totalTitle, format: 'count', value: (row) => sumOf(row.dispositions, (item) => item.count) },
   ];
-  const table = { total, rowKey: (row: AgentReportRow) => row.agent, pageSize: VISIBLE_ROWS };
+  const table = { total, isPartial, rowKey: (row: AgentReportRow) => row.agent, pageSize: VISIBLE_ROWS };
   return (
     <>
       <ReportTable {...table} title={t.timePerAgent} fileName={`agent-time-${periodFileName(period)}`} columns={timeColumns} rows={rows}>

@@ -15,6 +15,8 @@ interface ReportTableProps<Row> {
   rowKey: (row: Row) => string;
   /** The sum of the rows, which is shown if there are several. */
   total?: Row;
+  /** Whether more rows are still loading. The total and the export are not offered until then. */
+  isPartial?: boolean;
   /** Builds the exported table, if it has more rows than the page has loaded. */
   sheet?: () => Promise<Sheet>;
   pageSize?: number;
@@ -22,14 +24,14 @@ interface ReportTableProps<Row> {
   children?: ComponentChildren;
 }
 
-export function ReportTable<Row>({ title, fileName, columns, rows, rowKey, total, sheet, pageSize, children }: ReportTableProps<Row>): VNode {
+export function ReportTable<Row>({ title, fileName, columns, rows, rowKey, total, isPartial, sheet, pageSize, children }: ReportTableProps<Row>): VNode {
   const { titles } = useApp().live;
-  const footer = rows.length > 1 ? total : undefined;
+  const footer = rows.length > 1 && !isPartial ? total : undefined;
   const definitions = columns.flatMap((column) => (column.format && column.definition ? [column] : []));
   return (
     <section class="card reports-table" aria-label={title}>
       <CardHeader title={title}>
-        {rows.length > 0 && <ExportButtons name={fileName} sheet={sheet ?? (() => titles.complete(() => toSheet(columns, footer ? [...rows, footer] : rows)))} />}
+        {rows.length > 0 && !isPartial && <ExportButtons name={fileName} sheet={sheet ?? (() => titles.complete(() => toSheet(columns, footer ? [...rows, footer] : rows)))} />}
       </CardHeader>
       <DataTable label={title} columns={columns.map(tableColumn)} rows={rows} rowKey={rowKey} footer={footer} emptyText={t.noData} pageSize={pageSize} />
       {children}
