@@ -32,7 +32,7 @@ pub(super) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
         step: options.step.max(1),
     };
     let mut report = Map::new();
-    let terms = total_terms(&cluster)?;
+    let terms = cluster.total_terms()?;
     for (kind, count, document) in centre.kinds() {
         report.insert(kind.into(), centre.apply(&cluster, count, document)?);
     }
@@ -60,7 +60,7 @@ pub(super) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
         report
             .insert(name.into(), measure_command(&cluster, idle, QUERIES, |_| Ok(query.to_vec()))?);
     }
-    report.insert("leads_lost".into(), json!(total_terms(&cluster)? - terms));
+    report.insert("leads_lost".into(), json!(cluster.total_terms()? - terms));
     let memory = cluster
         .processes
         .iter()
@@ -71,14 +71,6 @@ pub(super) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
     );
     report.insert("restart_s".into(), json!(round(cluster.restart()?.as_secs_f64())));
     Ok(report.into())
-}
-
-/// Returns the sum of the Raft terms of all shards. An increase between two calls shows that a
-/// leader election took place.
-fn total_terms(cluster: &LoadTestCluster) -> anyhow::Result<u64> {
-    let out = cluster.cordctl(&["-o", "json", "shard", "list"])?;
-    let shards: Value = serde_json::from_slice(&out.stdout)?;
-    Ok(shards.as_array().into_iter().flatten().filter_map(|shard| shard["term"].as_u64()).sum())
 }
 
 /// Benchmarks a `cordctl` command by running it `times` times. It reports the latency and the

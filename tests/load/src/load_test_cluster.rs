@@ -4,6 +4,7 @@
 use std::{
     fs,
     net::SocketAddr,
+    ops::Range,
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
     time::{Duration, Instant},
@@ -16,7 +17,7 @@ use nix::{
 };
 use serde_json::Value;
 use tempfile::TempDir;
-use tests::{http_client, port_reservation::ReservedPortRange};
+use tests::{condition_polling::wait_for, http_client, port_reservation::ReservedPortRange};
 
 use super::{LoadTestOptions, process_usage::MonitoredProcess};
 
@@ -35,6 +36,30 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) enum CallAnswerTiming {
     OnEntry,
     OnAgent,
+}
+
+/// The processes and outside services of a cluster, which always has three nodes.
+pub(super) struct ClusterLayout<'a> {
+    pub(super) gateways: u16,
+    pub(super) database: Option<&'a str>,
+    /// The RTP ports, which the gateways divide among themselves.
+    pub(super) rtp_ports: Range<u16>,
+    /// The URL of a recording store other than the default folder.
+    pub(super) recording_store: Option<&'a str>,
+    /// Extra environment variables for all processes.
+    pub(super) environment: &'a [(&'a str, String)],
+}
+
+impl Default for ClusterLayout<'_> {
+    fn default() -> Self {
+        Self {
+            gateways: 1,
+            database: None,
+            rtp_ports: RTP_FIRST..RTP_FIRST + RTP_COUNT,
+            recording_store: None,
+            environment: &[],
+        }
+    }
 }
 
 /// A running cluster for a load test.
@@ -86,6 +111,18 @@ impl LoadTestCluster {
         gateways: u16,
         database: Option<&str>,
     ) -> anyhow::Result<(Self, u16)> {
+        let layout = ClusterLayout { gateways, database, ..ClusterLayout::default() };
+        Self::with_layout(options, answer, agents, &layout)
+    }
+
+    /// Starts a cluster like `start`, with any layout.
+    pub(super) fn with_layout(
+        options: &LoadTestOptions,
+        answer: CallAnswerTiming,
+        agents: u32,
+        layout: &ClusterLayout<'_>,
+    ) -> anyhow::Result<(Self, u16)> {
+        let ClusterLayout { gateways, database, ref rtp_ports, .. } = *layout;
         let ports = ReservedPortRange::reserve()?;
         let (sip_port, agents_port) = (ports.next_range(gateways)?, ports.next_port()?);
         let dir = tempfile::Builder::new().prefix("cb-load-").tempdir_in("/tmp")?;
@@ -104,6 +141,8 @@ impl LoadTestCluster {
         } else if String::from_utf8_lossy(&help).contains("--no-database") {
             command.arg("--no-database");
         }
+        command.args(layout.recording_store.iter().flat_map(|url| ["--recording-store", url]));
+        command.envs(layout.environment.iter().cloned());
         command.args(options.gateway_flags.iter().map(|flag| format!("--gateway-flag={flag}")));
         // This variable makes `cordboard dev` exit when the load test exits, even after a crash.
         command.env("CORDBOARD_WITH_PARENT", "1");
@@ -111,8 +150,8 @@ impl LoadTestCluster {
             ("--nodes", 3),
             ("--gateways", gateways),
             ("--sip-port", sip_port),
-            ("--rtp-port", RTP_FIRST),
-            ("--rtp-ports", RTP_COUNT / gateways),
+            ("--rtp-port", rtp_ports.start),
+            ("--rtp-ports", (rtp_ports.end - rtp_ports.start) / gateways),
         ] {
             command.arg(name).arg(value.to_string());
         }
@@ -216,6 +255,26 @@ impl LoadTestCluster {
             String::from_utf8_lossy(&out.stderr)
         );
         Ok(out)
+    }
+
+    /// Applies YAML documents. It retries, because the cluster refuses recording policies and
+    /// webhooks until the worker has connected.
+    pub(super) fn apply_documents(&self, yaml: &str) -> anyhow::Result<()> {
+        let file = self.directory().join("documents.yaml");
+        fs::write(&file, yaml)?;
+
+        let apply = || self.cordctl(&["apply", "-f", &file.display().to_string()]);
+        wait_for("the configuration", || apply().ok()).or_else(|_| apply())?;
+        self.cordctl(&["status", "--wait"]).map(drop)
+    }
+
+    /// Returns the sum of the Raft terms of all shards, which grows with every leader election.
+    pub(super) fn total_terms(&self) -> anyhow::Result<u64> {
+        let out = self.cordctl(&["-o", "json", "shard", "list"])?;
+        let shards: Value = serde_json::from_slice(&out.stdout)?;
+        let terms = shards.as_array().into_iter().flatten().map(|shard| shard["term"].as_u64());
+        let total = terms.sum::<Option<u64>>().filter(|total| *total > 0);
+        total.with_context(|| format!("the list of shards has no terms: {shards}"))
     }
 
     /// Returns the process ID of a node, a gateway or the desk web server, given an ID such as

@@ -453,7 +453,12 @@ impl AgentEventLoop {
 
 /// Builds an in-dialog SIP request, such as ACK or BYE. `answered` is the text of the 200 OK that
 /// established the dialog.
-fn in_dialog_request(answered: &str, method: &str, cseq: u32, local: SocketAddr) -> String {
+pub(super) fn in_dialog_request(
+    answered: &str,
+    method: &str,
+    cseq: u32,
+    local: SocketAddr,
+) -> String {
     let id = header(answered, "Call-ID");
     let number = id.split('@').next().unwrap_or("");
     format!(
@@ -466,6 +471,6 @@ fn in_dialog_request(answered: &str, method: &str, cseq: u32, local: SocketAddr)
     )
 }
 
-fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }

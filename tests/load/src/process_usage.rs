@@ -1,12 +1,17 @@
 //! Reads CPU time and resident memory of processes and threads from `/proc`.
 
-use std::{collections::BTreeMap, fs};
+use std::{collections::BTreeMap, fs, ops::RangeInclusive};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 /// Clock ticks per second in the CPU times of `/proc/PID/stat`. This is the kernel's USER_HZ, which
 /// is 100 on all supported architectures.
 const TICKS_PER_S: f64 = 100.0;
+/// The field `ppid` of `/proc/PID/stat`.
+const PARENT_FIELD: usize = 4;
+/// The fields `utime`, `stime`, `cutime` and `cstime`.
+const CPU_FIELDS: RangeInclusive<usize> = 14..=17;
 
 /// A process to measure, with its name in the report and its process ID.
 #[derive(Clone, Debug)]
@@ -72,6 +77,58 @@ fn stat(path: &str) -> Option<(String, f64)> {
     let mut fields = text[close + 2..].split(' ').skip(11);
     let (user, system): (f64, f64) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
     Some((text[open + 1..close].to_owned(), user + system))
+}
+
+/// Returns a process and all its descendants.
+pub(super) fn process_tree(root: u32) -> anyhow::Result<Vec<u32>> {
+    let with_parent = |entry: fs::DirEntry| {
+        let pid: u32 = entry.file_name().to_str()?.parse().ok()?;
+        Some((pid, *stat_numbers(pid, PARENT_FIELD..=PARENT_FIELD)?.first()?))
+    };
+    let all: Vec<_> = fs::read_dir("/proc")?.flatten().filter_map(with_parent).collect();
+
+    let mut tree = vec![root];
+    let mut next = 0;
+    while let Some(parent) = tree.get(next).copied() {
+        tree.extend(all.iter().filter(|it| it.1 == u64::from(parent)).map(|it| it.0));
+        next += 1;
+    }
+    Ok(tree)
+}
+
+/// Returns the CPU seconds of a process, and those of its children that have exited. Returns `None`
+/// if the process itself has exited.
+pub(super) fn own_and_children_cpu(pid: u32) -> Option<(f64, f64)> {
+    let [user, system, children_user, children_system] =
+        stat_numbers(pid, CPU_FIELDS)?.try_into().ok()?;
+    let seconds = |ticks: u64| ticks as f64 / TICKS_PER_S;
+    Some((seconds(user + system), seconds(children_user + children_system)))
+}
+
+/// Returns a process's proportional set size (PSS), which divides shared pages among their users.
+pub(super) fn proportional_bytes(pid: u32) -> Option<u64> {
+    let text = fs::read_to_string(format!("/proc/{pid}/smaps_rollup")).ok()?;
+    let line = text.lines().find_map(|line| line.strip_prefix("Pss:"))?;
+    Some(line.trim_end_matches("kB").trim().parse::<u64>().ok()? * 1_024)
+}
+
+/// Returns numeric fields of `/proc/PID/stat`, which are numbered as in proc(5).
+fn stat_numbers(pid: u32, fields: RangeInclusive<usize>) -> Option<Vec<u64>> {
+    let text = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    // The command name, which is field 2, may contain spaces.
+    let numbered = (3..).zip(text.rsplit_once(") ")?.1.split(' '));
+    numbered.filter(|(at, _)| fields.contains(at)).map(|(_, field)| field.parse().ok()).collect()
+}
+
+/// Raises the limit of open files as far as possible, and fails if it stays below `needed`.
+pub(super) fn raise_open_files_limit(needed: u64) -> anyhow::Result<()> {
+    let (_, hard_limit) = getrlimit(Resource::RLIMIT_NOFILE)?;
+    ensure!(
+        hard_limit >= needed,
+        "this scenario needs {needed} open files, but the hard limit is {hard_limit}; raise it with \
+         `ulimit -Hn {needed}` as root, or run a smaller size"
+    );
+    Ok(setrlimit(Resource::RLIMIT_NOFILE, hard_limit, hard_limit)?)
 }
 
 /// Returns the CPU seconds, with nanosecond precision, of the threads whose names have this prefix.

@@ -12,10 +12,7 @@ use std::{
 
 use anyhow::{Context as _, ensure};
 use history_db::testing::TestDatabase;
-use tests::{
-    background_thread::BackgroundThread, condition_polling::wait_for,
-    port_reservation::ReservedPortRange,
-};
+use tests::{background_thread::BackgroundThread, port_reservation::ReservedPortRange};
 use tokio_rustls::rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned, crypto::ring,
 };
@@ -107,12 +104,7 @@ fn configure(cluster: &LoadTestCluster, variant: MediaVariant) -> anyhow::Result
         MediaVariant::Recording => "kind: Queue\nname: load\nanswer: on-agent\nrecording: always\n",
         MediaVariant::Opus => "kind: Trunk\nname: load\naddresses: [127.0.0.1]\ncodecs: [opus]\n",
     };
-    let file = cluster.directory().join("variant.yaml");
-    fs::write(&file, document)?;
-    // The cluster refuses to record until the worker has connected.
-    let apply = || cluster.cordctl(&["apply", "-f", &file.display().to_string()]);
-    wait_for("the configuration", || apply().ok()).or_else(|_| apply())?;
-    cluster.cordctl(&["status", "--wait"]).map(drop)
+    cluster.apply_documents(document)
 }
 
 fn connect(

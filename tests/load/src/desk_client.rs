@@ -1,0 +1,104 @@
+//! Calls a desk server's API as the web application does.
+
+use std::{net::SocketAddr, time::Duration};
+
+use anyhow::{Context as _, ensure};
+use reqwest::{Client, RequestBuilder, Response, header};
+use serde_json::{Value, json};
+use tokio_rustls::rustls::crypto::ring;
+
+/// The web application's timeout for a request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(25);
+/// Idle connections are kept as a reverse proxy keeps them.
+const IDLE_CONNECTIONS_MAX: usize = 256;
+
+/// The connections to one desk server, which all users share. Clones share them too.
+#[derive(Clone)]
+pub(super) struct DeskClient {
+    pub(super) address: SocketAddr,
+    http: Client,
+}
+
+/// How a browser proves its identity.
+#[derive(Clone)]
+pub(super) enum Credentials {
+    None,
+    Cookie(String),
+    /// The token of a wallboard link.
+    Bearer(String),
+}
+
+/// Returns an HTTP client that ignores the proxy settings of the environment.
+pub(super) fn http_client() -> anyhow::Result<Client> {
+    // This fails harmlessly if a crypto provider is already installed.
+    let _ = ring::default_provider().install_default();
+    let builder = Client::builder().no_proxy().pool_max_idle_per_host(IDLE_CONNECTIONS_MAX);
+    Ok(builder.timeout(REQUEST_TIMEOUT).build()?)
+}
+
+impl DeskClient {
+    pub(super) fn new(address: SocketAddr) -> anyhow::Result<Self> {
+        Ok(Self { address, http: http_client()? })
+    }
+
+    /// Calls a method such as `Desk/GetSession`, and returns the response whatever its status.
+    pub(super) async fn post(
+        &self,
+        credentials: &Credentials,
+        method: &str,
+        request: &Value,
+    ) -> reqwest::Result<Response> {
+        let post = self.http.post(format!("http://{}/api/{method}", self.address));
+        self.authorize(post, credentials).json(request).send().await
+    }
+
+    /// Calls a method and returns its reply.
+    pub(super) async fn rpc(
+        &self,
+        credentials: &Credentials,
+        method: &str,
+        request: &Value,
+    ) -> anyhow::Result<Value> {
+        let response = self.post(credentials, method, request).await?;
+        Ok(successful(response).await.context(method.to_owned())?.json().await?)
+    }
+
+    pub(super) async fn try_log_in(&self, name: &str, password: &str) -> reqwest::Result<Response> {
+        let request = json!({ "name": name, "password": password });
+        self.post(&Credentials::None, "Desk/LogIn", &request).await
+    }
+
+    pub(super) async fn log_in(&self, name: &str, password: &str) -> anyhow::Result<Credentials> {
+        let response = self.try_log_in(name, password).await?;
+        let response =
+            successful(response).await.with_context(|| format!("{name} cannot log in"))?;
+        let cookie = response.headers().get(header::SET_COOKIE).context("no session cookie")?;
+        let cookie = cookie.to_str()?.split(';').next().unwrap_or_default().to_owned();
+
+        // The connection is reused only if the body has been read.
+        response.bytes().await?;
+        Ok(Credentials::Cookie(cookie))
+    }
+
+    /// Requests a file from its start as an audio element does, and returns its length.
+    pub(super) async fn stream(&self, user: &Credentials, path: &str) -> anyhow::Result<usize> {
+        let get = self.http.get(format!("http://{}{path}", self.address));
+        let response = self.authorize(get, user).header(header::RANGE, "bytes=0-").send().await?;
+        Ok(successful(response).await.context(path.to_owned())?.bytes().await?.len())
+    }
+
+    fn authorize(&self, request: RequestBuilder, credentials: &Credentials) -> RequestBuilder {
+        let request = request.header(header::ORIGIN, format!("http://{}", self.address));
+        match credentials {
+            Credentials::None => request,
+            Credentials::Cookie(cookie) => request.header(header::COOKIE, cookie),
+            Credentials::Bearer(token) => request.bearer_auth(token),
+        }
+    }
+}
+
+async fn successful(response: Response) -> anyhow::Result<Response> {
+    let status = response.status();
+    ensure!(status.is_success(), "{status}: {}", response.text().await.unwrap_or_default());
+    Ok(response)
+}
