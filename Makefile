@@ -98,6 +98,7 @@ nightly-status: ## List the parts of make nightly, and show which have passed on
 
 load: packages load-programs ## Run the benchmarks for docs/performance.md: make load [LOAD="--only media"]
 	tests/packages.sh rtpengine
+	tests/packages.sh speech
 	$(MAKE) former FORMER=$(PREVIOUS)
 	$(OPTIMISED_DIR)/load --previous target/former/$(PREVIOUS)/target/$(PROFILE)/cordboard $(LOAD)
 

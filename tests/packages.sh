@@ -28,7 +28,7 @@ wanted+=(multimon-ng:multimon-ng sox:sox)
 for pair in "${wanted[@]}"; do
     command -v "${pair%%:*}" >/dev/null || missing+=("${pair##*:}")
 done
-# Recorded voices show how much speech the removal of DTMF mutes by mistake.
+# Recorded voices show how much speech the removal of DTMF mutes by mistake, and speak in the recording benchmarks.
 if [ "${1:-}" = speech ]; then
     for package in asterisk-core-sounds-fr-wav asterisk-core-sounds-ru-wav codec2-examples; do
         dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
