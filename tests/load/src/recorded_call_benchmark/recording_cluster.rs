@@ -1,0 +1,164 @@
+//! A cluster with PostgreSQL in which every call is recorded, and the phones that call it.
+
+use std::{path::Path, sync::Arc, time::Duration};
+
+use anyhow::{Context as _, ensure};
+use futures::future::try_join_all;
+use serde_json::json;
+use tokio::time::sleep;
+
+use crate::{
+    LoadTestOptions,
+    centre_phones::{CallPlan, CentrePhones, TRUNK_YAML},
+    conversation_audio::{Conversation, ConversationSender},
+    desk_client::{Credentials, DeskClient},
+    load_test_cluster::{CallAnswerTiming, ClusterLayout, LoadTestCluster, QUEUE_DID},
+    measurements::poll_until,
+    postgres_server::PostgresServer,
+    role_usage::RoleMeter,
+};
+
+const CALL_INTERVAL: Duration = Duration::from_millis(23);
+const ASSEMBLY_TIMEOUT: Duration = Duration::from_secs(1_800);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Each session plays this many recordings, which keeps it below its request rate limit.
+const PLAYBACKS_PER_SESSION: usize = 40;
+
+pub(super) struct RecordingCluster {
+    phones: Arc<CentrePhones>,
+    database: tokio_postgres::Client,
+    desk: DeskClient,
+    pub(super) meter: RoleMeter,
+    cluster: LoadTestCluster,
+    _postgres: PostgresServer,
+    /// The number of recordings that earlier rounds have made.
+    recorded: i64,
+}
+
+/// A published recording. Its IDs are hexadecimal.
+pub(super) struct Recording {
+    id: String,
+    call: String,
+    pub(super) duration_ms: i64,
+    pub(super) gap_ms: i64,
+    pub(super) size_bytes: i64,
+}
+
+impl RecordingCluster {
+    /// Starts a cluster with one agent for each of `calls`. `documents` are applied in addition.
+    pub(super) async fn start(
+        options: &LoadTestOptions,
+        calls: u32,
+        layout: ClusterLayout<'_>,
+        documents: &str,
+        conversation: &Arc<Conversation>,
+    ) -> anyhow::Result<Self> {
+        let postgres = PostgresServer::start()?;
+        let layout = ClusterLayout { database: Some(postgres.url()), ..layout };
+        let (cluster, phones_port) =
+            LoadTestCluster::with_layout(options, CallAnswerTiming::OnAgent, calls, &layout)?;
+        cluster.apply_documents(&format!(
+            "{TRUNK_YAML}---\nkind: Queue\nname: load\nanswer: on-agent\nwrap_up_seconds: 0\nrecording: always\n\
+             ---\nkind: Agent\nname: listener\nrole: admin\npassword: secret\n{documents}"
+        ))?;
+
+        let sender = ConversationSender::start(Arc::clone(conversation), &cluster.ports)?;
+        let mut meter = RoleMeter::of_cluster(&cluster);
+        meter.add_tree("postgres", postgres.pid);
+        Ok(Self {
+            phones: CentrePhones::start(phones_port, sender).await?,
+            database: postgres.connect().await?,
+            desk: DeskClient::new(cluster.desk.context("dev.json lists no desk server")?)?,
+            meter,
+            cluster,
+            _postgres: postgres,
+            recorded: 0,
+        })
+    }
+
+    /// Makes concurrent calls, and returns their recordings when all are ready.
+    pub(super) async fn record(
+        &mut self,
+        calls: u32,
+        talk_time: Duration,
+    ) -> anyhow::Result<Vec<Recording>> {
+        let (gateway, number) = (self.cluster.sip, QUEUE_DID.to_owned());
+        let plan = CallPlan { gateway, number, ring_time: Duration::ZERO, has_audio: true };
+        let talks = (0..calls).map(async |index| {
+            sleep(CALL_INTERVAL * index).await;
+            let call = self.phones.connect(&plan).await?;
+            call.talk_until(sleep(talk_time)).await
+        });
+        try_join_all(talks).await?;
+
+        let expected = self.recorded + i64::from(calls);
+        let is_ready = async || {
+            let sql = "SELECT count(*) FROM recordings WHERE state = 'ready'";
+            Ok(self.database.query_one(sql, &[]).await?.try_get::<_, i64>(0)? >= expected)
+        };
+        let is_ready = poll_until(ASSEMBLY_TIMEOUT, POLL_INTERVAL, is_ready).await?;
+        ensure!(is_ready, "the recordings were not ready within {ASSEMBLY_TIMEOUT:?}");
+        self.recorded = expected;
+
+        let recordings = self.latest(calls).await?;
+        let shortest_ms = recordings.iter().map(|it| it.duration_ms - it.gap_ms).min().unwrap_or(0);
+        let is_whole = shortest_ms as f64 >= talk_time.as_secs_f64() * 900.0;
+        ensure!(is_whole, "a recording has only {shortest_ms} ms of audio; try fewer calls");
+        Ok(recordings)
+    }
+
+    /// Plays each recording with the requests of the contact's page: the descriptions, and then the
+    /// audio once for the player and once for the waveform.
+    pub(super) async fn play(&self, recordings: &[Recording]) -> anyhow::Result<()> {
+        for batch in recordings.chunks(PLAYBACKS_PER_SESSION) {
+            let user = self.desk.log_in("listener", "secret").await?;
+            for recording in batch {
+                self.play_one(&user, recording).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the number of chunk objects in the default store.
+    pub(super) fn stored_chunks(&self) -> usize {
+        count_files(&self.cluster.directory().join("recordings/chunks"))
+    }
+
+    async fn play_one(&self, user: &Credentials, recording: &Recording) -> anyhow::Result<()> {
+        let decimal = |id: &str| u64::from_str_radix(id, 16).map(|id| id.to_string());
+        let (list, get) = (
+            json!({ "call_id": decimal(&recording.call)? }),
+            json!({ "id": decimal(&recording.id)? }),
+        );
+        self.desk.rpc(user, "Recordings/ListRecordings", &list).await?;
+        self.desk.rpc(user, "Recordings/GetRecording", &get).await?;
+
+        let path = format!("/api/v1/recordings/{}/audio", recording.id);
+        for _ in ["player", "waveform"] {
+            let length = self.desk.stream(user, &path).await?;
+            ensure!(length > 0, "the audio of recording {} is empty", recording.id);
+        }
+        Ok(())
+    }
+
+    async fn latest(&self, count: u32) -> anyhow::Result<Vec<Recording>> {
+        let sql = "SELECT recording_id, call_id, CAST(duration_ms AS BIGINT), CAST(gap_ms AS BIGINT), \
+                   CAST(size_bytes AS BIGINT) FROM recordings ORDER BY started_at DESC LIMIT $1";
+        let rows = self.database.query(sql, &[&i64::from(count)]).await?;
+        let recordings = rows.iter().map(|row| {
+            Ok(Recording {
+                id: row.try_get(0)?,
+                call: row.try_get(1)?,
+                duration_ms: row.try_get(2)?,
+                gap_ms: row.try_get(3)?,
+                size_bytes: row.try_get(4)?,
+            })
+        });
+        recordings.collect()
+    }
+}
+
+fn count_files(folder: &Path) -> usize {
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.map(|entry| if entry.path().is_dir() { count_files(&entry.path()) } else { 1 }).sum()
+}
