@@ -12,12 +12,13 @@ import { sine } from './sine.mjs';
 /** @type {import('playwright-core').Browser[]} */
 const browsers = [];
 const folder = await mkdtemp(join(tmpdir(), 'cb-people-'));
-const replies = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
+/** The lines that the Rust program writes to this script. */
+export const inputLines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 
 /** Asks the Rust test to perform a step and waits until it is done. @param {string} step */
 export async function requestStep(step) {
   console.log(`please: ${step}`);
-  if ((await replies.next()).done) throw new Error(`the Rust test closed its pipe before it completed the step: ${step}`);
+  if ((await inputLines.next()).done) throw new Error(`the Rust test closed its pipe before it completed the step: ${step}`);
 }
 
 /** Waits until an element is visible. @param {import('playwright-core').Locator} locator */

@@ -1,9 +1,9 @@
-// Measures the desk's rendering times in a real browser for `make load`: node times.mjs http://127.0.0.1:PORT first|changes. It prints JSON
-// and makes no assertions.
-import { launchWithTone, logIn, waitVisible, runScenario, visit } from './people.mjs';
+// Measures the desk's rendering times in a real browser for `make load`: node times.mjs http://127.0.0.1:PORT first|offers AGENTS. It prints
+// JSON and makes no assertions. With `offers`, it answers each line of its input with the latest times, until the input is closed.
+import { inputLines, launchWithTone, logIn, waitVisible, runScenario, visit } from './people.mjs';
 
-const [home = '', mode] = process.argv.slice(2);
-const [LOADS, CPU_SLOWDOWN, WATCH_MS] = [9, 4, 90000];
+const [home = '', mode, agents] = process.argv.slice(2);
+const [LOADS, CPU_SLOWDOWN] = [9, 4];
 
 /**
  * Measures the time from loading a page with an empty cache until a frame that contains `selector` has been drawn.
@@ -28,22 +28,42 @@ async function measureFirstPaint(page, selector) {
   return { kb: bytes / 1000, p50_ms: times.sort((one, other) => one - other)[LOADS >> 1], max_ms: times.at(-1) };
 }
 
-/** Measures the microseconds from each agent state change in the shard until the frame that shows it has been drawn. @param {number} ms */
-const measureUpdateLatency = (ms) => new Promise((done) => {
-  const [startedAt, seen, latencies] = [Date.now(), new Set(), /** @type {number[]} */ ([])];
-  new MutationObserver((records) => records.forEach(({ target }) => {
-    const since = Number(/** @type {HTMLElement} */ (target).dataset['since']);
-    // The DOM changes just before a frame, so a timer fires just after that frame.
-    if (since > startedAt && !seen.has(since)) setTimeout(() => latencies.push((Date.now() - since) * 1000));
+/** Collects the milliseconds from the shard's timestamp of each offer until the frame that shows the ringing call has been drawn. */
+function watchOffers() {
+  const [seen, latencies] = [new Set(), /** @type {number[]} */ ([])];
+  Reflect.set(globalThis, 'offerLatencies', latencies);
+  new MutationObserver(() => {
+    const since = Number(document.querySelector('.agent-call[data-state=ringing] .agent-call-clock .timer')?.getAttribute('data-since'));
+    if (!since || seen.has(since)) return;
     seen.add(since);
-  })).observe(document.body, { subtree: true, attributeFilter: ['data-since'] });
-  setTimeout(() => done(latencies), ms);
-});
+    // A timer that is set just before a frame fires just after it.
+    requestAnimationFrame(() => setTimeout(() => latencies.push(Date.now() - since)));
+  }).observe(document.body, { subtree: true, childList: true, attributeFilter: ['data-since', 'data-state'] });
+}
+
+/** @param {import('playwright-core').Browser} browser @param {string} name */
+async function openDesk(browser, name) {
+  const page = await logIn(await visit(browser, home), name, 'secret');
+  await waitVisible(page.getByText('Live'));
+  return page;
+}
+
+/** @param {import('playwright-core').Browser} browser */
+async function reportOffers(browser) {
+  await openDesk(browser, 'manager');
+  const pages = [];
+  for (let agent = 0; agent < Number(agents); agent += 1) pages.push(await openDesk(browser, `browser${agent}`));
+  await Promise.all(pages.map((page) => page.evaluate(watchOffers)));
+  console.log('[]');
+  while (!(await inputLines.next()).done) {
+    const latencies = await Promise.all(pages.map((page) => page.evaluate(() => Reflect.get(globalThis, 'offerLatencies').splice(0))));
+    console.log(JSON.stringify(latencies.flat()));
+  }
+}
 
 await runScenario(async () => {
   const browser = await launchWithTone(700);
-  const log_in = mode === 'first' && await measureFirstPaint(await visit(browser, 'about:blank'), '.login-card');
-  const page = await logIn(await visit(browser, home), log_in ? 'desk0@t0' : 'lead@t0', 'secret');
-  await waitVisible(page.getByText('Live'));
-  console.log(JSON.stringify(log_in ? { log_in, desk: await measureFirstPaint(page, '.agent-status') } : await page.evaluate(measureUpdateLatency, WATCH_MS)));
+  if (mode === 'offers') return reportOffers(browser);
+  const log_in = await measureFirstPaint(await visit(browser, 'about:blank'), '.login-card');
+  console.log(JSON.stringify({ log_in, desk: await measureFirstPaint(await openDesk(browser, 'browser0'), '.agent-status') }));
 });

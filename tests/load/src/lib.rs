@@ -4,6 +4,9 @@
 mod baseline_benchmark;
 mod call_setup_benchmark;
 mod campaign_benchmark;
+mod centre_phones;
+mod conversation_audio;
+mod desk_client;
 mod gateway_failover_benchmark;
 mod history_lag_benchmark;
 mod ivr_apply_benchmark;
@@ -11,17 +14,21 @@ mod ivr_menu_benchmark;
 mod large_config_benchmark;
 mod load_test_cluster;
 mod load_test_phones;
+mod login_benchmark;
+mod measurements;
 mod media_benchmark;
 mod minimal_sip_parser;
+mod postgres_server;
 mod process_usage;
 mod queue_benchmark;
-mod recording_benchmark;
+mod real_browsers;
+mod recorded_call_benchmark;
 mod release_comparison;
 pub mod replication_benchmarks;
-mod simulated_browsers;
+mod role_usage;
 mod sipp_load_generator;
-mod web_ui_benchmark;
 mod webrtc_cpu_benchmark;
+mod whole_centre_benchmark;
 
 use std::path::{Path, PathBuf};
 
@@ -33,7 +40,7 @@ use tests::benchmark_statistics;
 pub struct LoadTestOptions {
     /// Path of the `cordboard` binary to measure.
     pub cordboard: PathBuf,
-    /// Path of an earlier release's `cordboard` binary, for the `previous` scenario.
+    /// Path of an earlier release's `cordboard` binary, for `previous` and `recorded-call`.
     pub previous: Option<PathBuf>,
     /// Extra flags for every gateway.
     pub gateway_flags: Vec<String>,
@@ -50,8 +57,12 @@ pub struct LoadTestOptions {
     /// Number of connected calls in the gateway failover scenarios. The same number of calls waits
     /// in the queue.
     pub talking: u32,
-    /// Number of connected calls in the `recording` scenario.
-    pub recorded: u32,
+    /// Number of concurrent calls in `recorded-call` and `recorded-objects`, which have their own defaults.
+    pub recorded: Option<u32>,
+    /// The length of those calls.
+    pub call_seconds: Option<u32>,
+    /// Whether both parties of a recorded call speak throughout, instead of taking turns.
+    pub is_double_talk: bool,
     /// Number of callers that agents serve during the queue scenario.
     pub served: u32,
     /// Number of agents in the `centre` scenario, which benchmarks a contact centre of maximum
@@ -63,11 +74,14 @@ pub struct LoadTestOptions {
     /// Number of repetitions in benchmarks that compare the CPU cost of two variants, such as SRTP
     /// and WebRTC. Each repetition measures both variants.
     pub pairs: u32,
-    /// Number of simulated browser pages connected to the desk web application.
-    pub pages: u32,
-    /// Number of agents per tenant in the benchmark of the Desk web application. Each agent's
-    /// browser page shows the state of every agent in the same tenant.
-    pub colleagues: u32,
+    /// Number of agents in the `whole-centre` scenario, to which all its other sizes are proportional.
+    pub seats: u32,
+    /// Number of its concurrent calls that carry audio and are recorded. The default is one per 100 seats.
+    pub audio_calls: Option<u32>,
+    /// How long its steady state is measured.
+    pub seconds: u32,
+    /// Number of users in the `logins` scenario.
+    pub logins: u32,
     /// Country code for phone number normalization, such as DE. An empty string disables
     /// normalization.
     pub country: String,
@@ -85,15 +99,19 @@ impl Default for LoadTestOptions {
             rate: 100,
             waiting: 4_000,
             talking: 1_000,
-            recorded: 400,
+            recorded: None,
+            call_seconds: None,
+            is_double_talk: false,
             served: 600,
             // The product's limit is 100,000 agents. Leave room for the agents that the test
             // cluster starts with.
             agents: 99_000,
             step: 10_000,
             pairs: 5,
-            pages: 5_000,
-            colleagues: 50,
+            seats: 10_000,
+            audio_calls: None,
+            seconds: 120,
+            logins: 5_000,
             country: String::new(),
         }
     }
@@ -133,7 +151,10 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
     scenario("history", &history_lag_benchmark::run)?;
     scenario("dialling", &campaign_benchmark::dial_rate)?;
     scenario("answer", &campaign_benchmark::answer_latency)?;
-    scenario("recording", &recording_benchmark::run)?;
+    if options.previous.is_some() || options.only.iter().any(|only| only == "recorded-call") {
+        scenario("recorded-call", &recorded_call_benchmark::cpu)?;
+    }
+    scenario("recorded-objects", &recorded_call_benchmark::objects)?;
     scenario("queue", &queue_benchmark::queue)?;
     scenario("music", &queue_benchmark::music)?;
     scenario("killed", &gateway_failover_benchmark::killed)?;
@@ -144,12 +165,17 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
     scenario("crowd", &ivr_menu_benchmark::menu_cpu)?;
     scenario("steps", &ivr_menu_benchmark::flow_cpu)?;
     scenario("apply", &ivr_apply_benchmark::apply)?;
-    scenario("desks", &web_ui_benchmark::run)?;
+    scenario("first-page", &real_browsers::first_page)?;
+    scenario("logins", &login_benchmark::run)?;
+    scenario("whole-centre", &whole_centre_benchmark::run)?;
     scenario("legs", &webrtc_cpu_benchmark::run)?;
     // The `centre` scenario, which configures a contact centre of maximum size, takes minutes and
     // runs only on request.
     if options.only.iter().any(|only| only == "centre") {
         scenario("centre", &large_config_benchmark::run)?;
+    }
+    if let Some(unknown) = options.only.iter().find(|name| !report.contains_key(*name)) {
+        anyhow::bail!("there is no scenario {unknown}; --help lists them");
     }
     Ok(json!(report))
 }

@@ -1,6 +1,6 @@
 //! Implements `make load`, the benchmark that produces the figures in docs/performance.md. It runs
 //! the Cordboard binaries found next to this executable, on loopback only, with limits on calls and
-//! time. It prints a table and one line of JSON, and has no pass or fail criteria.
+//! time. It prints a table and one line of JSON, and a missed target does not make it fail.
 
 use std::{io::Write as _, path::PathBuf};
 
@@ -20,15 +20,19 @@ Options:
   --waiting N       Queued callers in queue and music [default: 4000]
   --served N        Callers that agents serve in queue [default: 600]
   --talking N       Connected calls, and as many queued calls, in killed and drained [default: 1000]
-  --recorded N      Connected calls in recording [default: 400]
+  --recorded N      Concurrent calls in recorded-call [default: 60] and recorded-objects [default: 400]
+  --call-seconds N  Length of each call in recorded-call [default: 20] and recorded-objects [default: 180]
+  --double-talk     Both parties of a recorded call speak throughout, instead of taking turns
   --agents N        Agents and DIDs in centre, with one queue per ten agents [default: 99000]
   --step N          Configuration documents per `cordctl apply` in centre [default: 10000]
-  --pairs N         Rounds of each comparison in previous, media, recording, crowd, steps and legs [default: 5]
-  --pages N         Open browser pages in desks [default: 5000]
-  --colleagues N    Agents per tenant in desks [default: 50]
+  --pairs N         Rounds of each comparison in previous, media, recorded-call, crowd, steps and legs [default: 5]
+  --seats N         Agents in whole-centre; scales its queues, tabs and calls too [default: 10000]
+  --audio-calls N   Concurrent calls with audio and recording in whole-centre [default: one per 100 seats]
+  --seconds N       Length of the measured steady state in whole-centre [default: 120]
+  --logins N        Users in logins [default: 5000]
   --country CODE    Normalise phone numbers for this country, such as DE
   --cordboard FILE  Binary to measure [default: cordboard in this program's directory]
-  --previous FILE   Binary of an earlier release, which enables the scenario previous
+  --previous FILE   Binary of an earlier release, which enables the scenarios previous and recorded-call
   --media CASE      Run only this case of media, such as opus:100 (repeatable): g711, srtp, recording or opus, and the legs
   --gateway-flag F  Extra flag for every gateway (repeatable)
   --help            Print this help
@@ -42,7 +46,8 @@ Scenarios:
   history     Time from the end of a call until its row is in SQLite or PostgreSQL
   dialling    Calls per second and CPU per call of an outbound campaign
   answer      Time from the answer of a campaign's contact until the contact hears the agent
-  recording   Gateway CPU and memory with and without call recording, and worker CPU per minute
+  recorded-call     CPU of all processes for one recorded call and its playback, compared with --previous
+  recorded-objects  Objects that recorded calls write, read, list and delete in an S3 bucket
   queue       Time until a free agent rings, queue order and memory per queued call
   music       Memory per queued call with music on hold
   killed      Failover of connected and queued calls when their gateway is killed
@@ -53,7 +58,9 @@ Scenarios:
   crowd       CPU use of 2,000 callers in IVR menus, compared with music on hold
   steps       CPU per call through three IVR steps, compared with direct routing
   apply       Time to apply an IVR flow with 500 steps and 1,000 prompts
-  desks       Update latency and resource use of the agent web application
+  first-page  Time to load the login page and an agent's desk in a browser
+  logins      Rate and CPU of password logins from one address, and throttling of guesses
+  whole-centre      CPU, memory and latency of a whole centre with open tabs, and recovery from a killed desk server
   legs        Gateway CPU per call leg for WebRTC, SRTP and plain RTP
   centre      Time to configure, change, query and restart a very large contact centre";
 
@@ -69,13 +76,17 @@ fn main() -> anyhow::Result<()> {
             "--rate" => options.rate = value()?.parse()?,
             "--waiting" => options.waiting = value()?.parse()?,
             "--talking" => options.talking = value()?.parse()?,
-            "--recorded" => options.recorded = value()?.parse()?,
+            "--recorded" => options.recorded = Some(value()?.parse()?),
+            "--call-seconds" => options.call_seconds = Some(value()?.parse()?),
+            "--double-talk" => options.is_double_talk = true,
             "--served" => options.served = value()?.parse()?,
             "--agents" => options.agents = value()?.parse()?,
             "--step" => options.step = value()?.parse()?,
             "--pairs" => options.pairs = value()?.parse()?,
-            "--pages" => options.pages = value()?.parse()?,
-            "--colleagues" => options.colleagues = value()?.parse()?,
+            "--seats" => options.seats = value()?.parse()?,
+            "--audio-calls" => options.audio_calls = Some(value()?.parse()?),
+            "--seconds" => options.seconds = value()?.parse()?,
+            "--logins" => options.logins = value()?.parse()?,
             "--country" => options.country = value()?,
             "--cordboard" => options.cordboard = PathBuf::from(value()?),
             "--previous" => options.previous = Some(PathBuf::from(value()?)),
