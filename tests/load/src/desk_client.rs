@@ -9,6 +9,8 @@ use tokio_rustls::rustls::crypto::ring;
 
 /// The web application's timeout for a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(25);
+/// A login can also wait five minutes for its turn.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(325);
 /// Idle connections are kept as a reverse proxy keeps them.
 const IDLE_CONNECTIONS_MAX: usize = 256;
 
@@ -41,31 +43,20 @@ impl DeskClient {
         Ok(Self { address, http: http_client()? })
     }
 
-    /// Calls a method such as `Desk/GetSession`, and returns the response whatever its status.
-    pub(super) async fn post(
-        &self,
-        credentials: &Credentials,
-        method: &str,
-        request: &Value,
-    ) -> reqwest::Result<Response> {
-        let post = self.http.post(format!("http://{}/api/{method}", self.address));
-        self.authorize(post, credentials).json(request).send().await
-    }
-
-    /// Calls a method and returns its reply.
+    /// Calls a method such as `Desk/GetSession`, and returns its reply.
     pub(super) async fn rpc(
         &self,
         credentials: &Credentials,
         method: &str,
         request: &Value,
     ) -> anyhow::Result<Value> {
-        let response = self.post(credentials, method, request).await?;
+        let response = self.post(credentials, method, request).send().await?;
         Ok(successful(response).await.context(method.to_owned())?.json().await?)
     }
 
     pub(super) async fn try_log_in(&self, name: &str, password: &str) -> reqwest::Result<Response> {
         let request = json!({ "name": name, "password": password });
-        self.post(&Credentials::None, "Desk/LogIn", &request).await
+        self.post(&Credentials::None, "Desk/LogIn", &request).timeout(LOGIN_TIMEOUT).send().await
     }
 
     pub(super) async fn log_in(&self, name: &str, password: &str) -> anyhow::Result<Credentials> {
@@ -85,6 +76,11 @@ impl DeskClient {
         let get = self.http.get(format!("http://{}{path}", self.address));
         let response = self.authorize(get, user).header(header::RANGE, "bytes=0-").send().await?;
         Ok(successful(response).await.context(path.to_owned())?.bytes().await?.len())
+    }
+
+    fn post(&self, credentials: &Credentials, method: &str, request: &Value) -> RequestBuilder {
+        let post = self.http.post(format!("http://{}/api/{method}", self.address));
+        self.authorize(post, credentials).json(request)
     }
 
     fn authorize(&self, request: RequestBuilder, credentials: &Credentials) -> RequestBuilder {

@@ -1,4 +1,4 @@
-//! Measures the start of a shift, in which thousands of agents log in from one office address, and
+//! Measures the start of a shift, in which thousands of agents log in at once from one address, and
 //! then checks that guessing passwords from that address is still throttled.
 
 use std::{
@@ -19,11 +19,11 @@ use super::{
     desk_client::{Credentials, DeskClient},
     load_test_cluster::{CallAnswerTiming, LoadTestCluster},
     measurements::{Progress, Samples, at_most},
+    process_usage::raise_open_files_limit,
     role_usage::RoleMeter,
 };
 
-/// The number of users who wait for the answer to their login at the same time.
-const LOGINS_AT_ONCE: usize = 64;
+const GUESSES_AT_ONCE: usize = 64;
 const PASSWORD_CHANGES_AT_ONCE: usize = 16;
 /// Each admin sets this many passwords, which is below the request rate limit of a session.
 const USERS_PER_ADMIN: u32 = 100;
@@ -42,6 +42,7 @@ struct Outcomes {
 
 pub(super) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
     ensure!(options.logins > 0, "--logins must be at least 1");
+    raise_open_files_limit(u64::from(options.logins) + 256)?;
     let (cluster, _) = LoadTestCluster::start(options, CallAnswerTiming::OnAgent, 0)?;
     cluster.apply_documents(&config_yaml(options.logins)?)?;
 
@@ -58,7 +59,7 @@ async fn measure(cluster: &LoadTestCluster, users: u32) -> anyhow::Result<Value>
     let (meter, latency) = (RoleMeter::of_cluster(cluster), Samples::default());
     let before = meter.sample()?;
     let correct = (0..users).map(|number| (user(number), password(number)));
-    let logins = attempt(&desk, correct, &latency).await;
+    let logins = attempt(&desk, correct, users as usize, &latency).await;
     let usage = meter.since(&before)?;
     ensure!(logins.accepted > 0, "no login was accepted");
     ensure!(logins.wrong_password == 0, "{} correct passwords failed", logins.wrong_password);
@@ -66,7 +67,7 @@ async fn measure(cluster: &LoadTestCluster, users: u32) -> anyhow::Result<Value>
 
     let began = Instant::now();
     let wrong = (0..GUESSES).map(|number| (user(number), "a wrong guess".to_owned()));
-    let guesses = attempt(&desk, wrong, &Samples::default()).await;
+    let guesses = attempt(&desk, wrong, GUESSES_AT_ONCE, &Samples::default()).await;
     let guessing_s = began.elapsed().as_secs_f64();
     ensure!(guesses.accepted == 0, "{} wrong passwords were accepted", guesses.accepted);
     ensure!(guesses.throttled > 0, "none of {GUESSES} wrong passwords was throttled");
@@ -113,6 +114,7 @@ async fn set_login_passwords(desk: &DeskClient, users: u32) -> anyhow::Result<()
 async fn attempt(
     desk: &DeskClient,
     logins: impl Iterator<Item = (String, String)>,
+    at_once: usize,
     latency: &Samples,
 ) -> Outcomes {
     let attempts = stream::iter(logins).map(async |(name, password)| {
@@ -125,7 +127,7 @@ async fn attempt(
     });
 
     let mut outcomes = Outcomes::default();
-    let mut statuses = std::pin::pin!(attempts.buffer_unordered(LOGINS_AT_ONCE));
+    let mut statuses = std::pin::pin!(attempts.buffer_unordered(at_once));
     while let Some(status) = statuses.next().await {
         match status {
             Some(StatusCode::OK) => outcomes.accepted += 1,

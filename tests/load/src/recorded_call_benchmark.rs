@@ -27,6 +27,8 @@ use super::{
 /// The number of concurrent calls and their length in seconds, unless flags set them.
 const CPU_DEFAULTS: (u32, u32) = (60, 20);
 const OBJECTS_DEFAULTS: (u32, u32) = (400, 180);
+/// The name of the variant that keeps the call's codec, and its setting.
+const KEEP_CODEC: &str = "original";
 const KEEP_CODEC_YAML: &str = "---\nkind: Centre\nname: load\nrecording_format: original\n";
 /// The roles that run a recording's background jobs.
 const BACKGROUND_ROLES: [&str; 2] = ["worker", "postgres"];
@@ -125,7 +127,7 @@ async fn start_variants(options: &LoadTestOptions, calls: u32) -> anyhow::Result
     let settings = [
         ("previous", &previous, ""),
         ("opus", options, ""),
-        ("original", options, KEEP_CODEC_YAML),
+        (KEEP_CODEC, options, KEEP_CODEC_YAML),
     ];
 
     let mut variants = Vec::new();
@@ -146,7 +148,7 @@ impl Variant {
 
         let before = self.cluster.meter.sample()?;
         let recordings = self.cluster.record(calls, talk_time).await.context(self.name)?;
-        self.cluster.play(&recordings).await.context(self.name)?;
+        self.cluster.play(&recordings, self.name == KEEP_CODEC).await.context(self.name)?;
         let active = self.cluster.meter.since(&before)?;
         self.idle_since = Some(self.cluster.meter.sample()?);
 

@@ -108,12 +108,16 @@ impl RecordingCluster {
     }
 
     /// Plays each recording with the requests of the contact's page: the descriptions, and then the
-    /// audio once for the player and once for the waveform.
-    pub(super) async fn play(&self, recordings: &[Recording]) -> anyhow::Result<()> {
+    /// audio once for the player and once for the waveform. `is_original` means that the codec was kept.
+    pub(super) async fn play(
+        &self,
+        recordings: &[Recording],
+        is_original: bool,
+    ) -> anyhow::Result<()> {
         for batch in recordings.chunks(PLAYBACKS_PER_SESSION) {
             let user = self.desk.log_in("listener", "secret").await?;
             for recording in batch {
-                self.play_one(&user, recording).await?;
+                self.play_one(&user, recording, is_original).await?;
             }
         }
         Ok(())
@@ -124,16 +128,25 @@ impl RecordingCluster {
         count_files(&self.cluster.directory().join("recordings/chunks"))
     }
 
-    async fn play_one(&self, user: &Credentials, recording: &Recording) -> anyhow::Result<()> {
+    async fn play_one(
+        &self,
+        user: &Credentials,
+        recording: &Recording,
+        is_original: bool,
+    ) -> anyhow::Result<()> {
         let decimal = |id: &str| u64::from_str_radix(id, 16).map(|id| id.to_string());
-        let (list, get) = (
-            json!({ "call_id": decimal(&recording.call)? }),
-            json!({ "id": decimal(&recording.id)? }),
-        );
-        self.desk.rpc(user, "Recordings/ListRecordings", &list).await?;
-        self.desk.rpc(user, "Recordings/GetRecording", &get).await?;
+        let mut list = json!({ "call_id": decimal(&recording.call)? });
+        let mut get = json!({ "id": decimal(&recording.id)? });
+        let mut path = format!("/api/v1/recordings/{}/audio", recording.id);
+        if is_original {
+            (list["original"], get["original"]) = (true.into(), true.into());
+            path += "?original=true";
+        }
 
-        let path = format!("/api/v1/recordings/{}/audio", recording.id);
+        let listed = self.desk.rpc(user, "Recordings/ListRecordings", &list).await?;
+        let format = &listed["recordings"][0]["format"];
+        ensure!((format == "wav") == is_original, "a recording has the format {format}");
+        self.desk.rpc(user, "Recordings/GetRecording", &get).await?;
         for _ in ["player", "waveform"] {
             let length = self.desk.stream(user, &path).await?;
             ensure!(length > 0, "the audio of recording {} is empty", recording.id);

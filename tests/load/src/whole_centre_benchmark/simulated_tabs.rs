@@ -39,6 +39,9 @@ const SESSION_RENEWAL: Duration = Duration::from_secs(600);
 const SCHEDULE_POLL: Duration = Duration::from_secs(60);
 const WALLBOARD_PAGE_TIME: Duration = Duration::from_secs(15);
 const WALLBOARD_QUEUES_PER_PAGE: usize = 6;
+const WALLBOARD_AGENTS_PER_PAGE: usize = 14;
+/// The WebSocket close code for a session that has ended or is refused.
+const CLOSE_SESSION_ENDED: u16 = 4_401;
 const READ_BUFFER_BYTES: usize = 4_096;
 const DAY_MS: u64 = 86_400_000;
 
@@ -88,6 +91,10 @@ pub(super) struct Tab {
     /// When a supervisor's page last polled, or a wallboard last turned its page.
     refreshed_at: Instant,
     wallboard_page: usize,
+    /// The number of agents that a wallboard pages through.
+    wallboard_agents: usize,
+    /// An agent's page asks once how many colleagues there are, to decide whether to list them.
+    has_counted_colleagues: bool,
 }
 
 #[derive(Deserialize)]
@@ -95,7 +102,13 @@ struct LiveMessage {
     at_ms: u64,
     reconnect_ms: u64,
     updates: Vec<OwnRows>,
-    views: Vec<serde::de::IgnoredAny>,
+    views: Vec<View>,
+}
+
+#[derive(Deserialize)]
+struct View {
+    id: String,
+    total: usize,
 }
 
 #[derive(Deserialize)]
@@ -142,6 +155,8 @@ impl Tab {
             renewed_at,
             refreshed_at,
             wallboard_page: 0,
+            wallboard_agents: 0,
+            has_counted_colleagues: false,
         };
         tokio::spawn(tab.run());
     }
@@ -162,15 +177,10 @@ impl Tab {
             self.crowd.errors.count(&error);
             let delay_max_ms = RETRY_DELAY_MAX_MS.min(RETRY_DELAY_FIRST_MS << failures.min(8));
             failures += 1;
-            sleep(Duration::from_millis(self.random.u64(..=delay_max_ms))).await;
 
             // A browser does not say why a WebSocket was refused, so the page checks its session.
-            let desk = self.crowd.desk(self.number);
-            let response = desk.post(&self.credentials, "Desk/GetSession", &json!({})).await;
-            if response.is_ok_and(|it| it.status() == reqwest::StatusCode::UNAUTHORIZED) {
-                self.crowd.logged_out.fetch_add(1, Relaxed);
-                return;
-            }
+            self.request("Desk/GetSession", json!({}));
+            sleep(Duration::from_millis(self.random.u64(..=delay_max_ms))).await;
         }
     }
 
@@ -184,16 +194,23 @@ impl Tab {
                 timeout(SOCKET_TIMEOUT, socket.next()).await.context("a silent socket")?;
             let text = match message.context("the desk server closed the socket")?? {
                 Message::Text(text) => text,
+                Message::Close(Some(frame)) if u16::from(frame.code) == CLOSE_SESSION_ENDED => {
+                    self.crowd.logged_out.fetch_add(1, Relaxed);
+                    bail!("the session has ended")
+                }
                 Message::Close(frame) => bail!("the desk server closed the socket: {frame:?}"),
                 // The library answers pings.
                 _ => continue,
             };
+            let had_views = !self.has_counted_colleagues;
             self.receive(&text, is_first)?;
 
             // Messages arrive at least every five seconds, which is precise enough for the timers.
             let has_turned_page = self.run_timers();
-            if let Some(views) = (is_first || has_turned_page).then(|| self.views()).flatten() {
-                socket.send(Message::text(views.to_string())).await?;
+            let has_opened_views = is_first && had_views;
+            let has_closed_view = had_views && self.has_counted_colleagues;
+            if has_opened_views || has_turned_page || has_closed_view {
+                socket.send(Message::text(json!({ "views": self.views() }).to_string())).await?;
             }
             is_first = false;
         }
@@ -227,7 +244,7 @@ impl Tab {
 
         // Most of an agent's messages have only queue rows. Parsing them would take CPU from the cluster.
         let is_agent = kind == 0;
-        if is_agent && !is_first && !text.contains("\"agents\":[{") {
+        if self.has_counted_colleagues && !is_first && !text.contains("\"agents\":[{") {
             return Ok(());
         }
         let message: LiveMessage = serde_json::from_str(text).context("an unknown message")?;
@@ -235,6 +252,7 @@ impl Tab {
 
         let mut has_data = !message.views.is_empty();
         if is_agent {
+            self.has_counted_colleagues |= has_data;
             if is_first {
                 self.crowd.first_message.record_bytes(text.len());
             }
@@ -244,6 +262,9 @@ impl Tab {
             }
         } else if has_data {
             self.crowd.view_age.record_since_unix_ms(message.at_ms);
+            if let Some(view) = message.views.iter().find(|view| view.id == "wallboard-agents") {
+                self.wallboard_agents = view.total;
+            }
         }
 
         if has_data && !std::mem::replace(&mut self.is_live, true) {
@@ -270,7 +291,8 @@ impl Tab {
             self.request("Desk/GetCallCard", json!({ "call": call }));
         }
 
-        if is_new_state || row.calls.len() != self.calls.len() {
+        if is_loading || row.calls.len() < self.calls.len() || is_new_state && row.calls.is_empty()
+        {
             self.request("Desk/ListRecentCalls", json!({}));
         }
         if is_loading {
@@ -312,28 +334,36 @@ impl Tab {
         }
     }
 
-    fn views(&self) -> Option<Value> {
+    fn views(&self) -> Value {
         let by_state = json!({ "column": "VIEW_COLUMN_STATE" });
+        let by_duration = json!({ "column": "VIEW_COLUMN_DURATION" });
         let longest_first = json!({ "column": "VIEW_COLUMN_DURATION", "descending": true });
-        let views = match &self.page {
-            Page::Agent { .. } => return None,
+        let counts = json!({ "id": "agent-counts", "table": "VIEW_TABLE_AGENTS" });
+        match &self.page {
+            Page::Agent { .. } if self.has_counted_colleagues => json!([]),
+            Page::Agent { .. } => json!([counts]),
             Page::Supervisor => json!([
+                counts,
                 { "id": "agents", "table": "VIEW_TABLE_AGENTS", "order_by": [by_state], "limit": 25 },
                 { "id": "calls", "table": "VIEW_TABLE_CALLS", "order_by": [longest_first], "limit": 25 },
                 { "id": "queues", "table": "VIEW_TABLE_QUEUES", "limit": 10_000 },
+                { "id": "voicemails", "table": "VIEW_TABLE_VOICEMAILS", "order_by": [by_duration], "limit": 25 },
             ]),
             Page::Wallboard { queues } => {
-                let pages = queues.len().div_ceil(WALLBOARD_QUEUES_PER_PAGE);
-                let offset = self.wallboard_page % pages * WALLBOARD_QUEUES_PER_PAGE;
+                let offset = |rows: usize, per_page: usize| {
+                    self.wallboard_page % rows.div_ceil(per_page).max(1) * per_page
+                };
                 json!([
-                    { "id": "queues", "table": "VIEW_TABLE_QUEUES", "keys": queues, "offset": offset,
+                    { "id": "wallboard-queues", "table": "VIEW_TABLE_QUEUES", "keys": queues,
+                      "offset": offset(queues.len(), WALLBOARD_QUEUES_PER_PAGE),
                       "limit": WALLBOARD_QUEUES_PER_PAGE },
-                    { "id": "agents", "table": "VIEW_TABLE_AGENTS", "queues": queues, "logged_in": true,
-                      "order_by": [by_state, longest_first], "limit": 14 },
+                    { "id": "wallboard-agents", "table": "VIEW_TABLE_AGENTS", "queues": queues,
+                      "logged_in": true, "order_by": [by_state, longest_first],
+                      "offset": offset(self.wallboard_agents, WALLBOARD_AGENTS_PER_PAGE),
+                      "limit": WALLBOARD_AGENTS_PER_PAGE },
                 ])
             }
-        };
-        Some(json!({ "views": views }))
+        }
     }
 
     /// Sends a request without waiting for its reply.
