@@ -13,12 +13,12 @@ use std::{
     time::Duration,
 };
 
+use fair_share::{FairSemaphore, Limits};
 use media::MediaPlane;
 use mtls::GrpcChannelPool;
 use proto::v1::{SpeakNameRequest, sounds_client::SoundsClient};
 use tokio::{
     runtime::Handle,
-    sync::Semaphore,
     time::{Instant, timeout},
 };
 
@@ -32,8 +32,8 @@ use crate::{
 const NAME_PREFIX: &str = "name/";
 /// Maximum number of caller names whose synthesised audio is cached.
 const NAMES_MAX: usize = 500;
-/// Maximum number of concurrent TTS requests.
-const REQUESTS_MAX: usize = 64;
+/// The concurrent TTS requests. A greeting omits a name that is beyond its tenant's share.
+const REQUESTS: Limits = Limits::new(64, 16);
 /// The timeout for synthesising a caller's name. A greeting gives up on the name sooner, but a late
 /// result is still worth caching for that caller's next call.
 const TTS_TIMEOUT: Duration = Duration::from_secs(10);
@@ -50,7 +50,7 @@ pub(crate) struct CallerNameTts {
     /// The prompt names under which synthesised caller names are cached in the media plane, oldest
     /// first.
     cached: Arc<Mutex<VecDeque<String>>>,
-    permits: Arc<Semaphore>,
+    permits: FairSemaphore,
     /// Index of the cluster node whose TTS request last succeeded. It is tried first, because other
     /// nodes may have no TTS engine.
     preferred_node: Arc<AtomicUsize>,
@@ -70,24 +70,28 @@ impl CallerNameTts {
             channels,
             runtime: Handle::current(),
             cached: Arc::default(),
-            permits: Arc::new(Semaphore::new(REQUESTS_MAX)),
+            permits: FairSemaphore::new("caller_names", REQUESTS),
             preferred_node: Arc::default(),
         }
     }
 
     /// Returns the key under which the spoken form of a caller's name is stored in the audio cache.
     /// If the audio is not there yet, text-to-speech is started in the background.
-    pub(crate) fn prompt_name(&self, name: &str, language: &str) -> String {
+    pub(crate) fn prompt_name(&self, tenant: u32, name: &str, language: &str) -> String {
         let prompt_name = format!("{NAME_PREFIX}{language}/{name}");
         if !self.media.reserve_prompt(&prompt_name) {
             return prompt_name;
         }
-        let Ok(slot) = Arc::clone(&self.permits).try_acquire_owned() else {
+        let Some(slot) = self.permits.try_acquire(&tenant.to_string()) else {
             self.evict(&prompt_name);
             return prompt_name;
         };
         let (names, reserved_name) = (self.clone(), prompt_name.clone());
-        let request = SpeakNameRequest { name: name.to_owned(), language: language.to_owned() };
+        let request = SpeakNameRequest {
+            name: name.to_owned(),
+            language: language.to_owned(),
+            tenant_number: tenant,
+        };
         self.runtime.spawn(async move {
             let started = Instant::now();
             let audio = names.synthesize(&request).await;

@@ -97,7 +97,7 @@ impl PromptResolver {
         let mut resolved = Vec::with_capacity(parts.len());
         for part in parts {
             if let Some(name) = part.strip_prefix(CALLER_NAME_PREFIX) {
-                resolved.push(self.caller_names.prompt_name(name, tag));
+                resolved.push(self.caller_names.prompt_name(tenant, name, tag));
             } else if let Some(input) = part.strip_prefix('=') {
                 let (format, text) = input.split_once(':').unwrap_or(("digits", input));
                 // The shard has usually checked the value already. It cannot check secret DTMF

@@ -15,6 +15,7 @@ use std::{
     time::Duration,
 };
 
+use fair_share::{FairSemaphore, Limits};
 use media::{
     MediaLegId, TappedAudio,
     endpointing::{Endpointer, UTTERANCE_MS_MAX, Utterance},
@@ -26,7 +27,7 @@ use proto::v1::{
 };
 use tokio::{
     runtime::Handle,
-    sync::{Semaphore, mpsc},
+    sync::mpsc,
     time::{Instant, sleep_until, timeout, timeout_at},
 };
 use tokio_util::sync::CancellationToken;
@@ -54,13 +55,14 @@ const CONTINUATION_MS: u64 = 1_300;
 const DIGITS_END_SILENCE_MS: u64 = 1_500;
 /// Time limit for recognising an utterance, on all nodes together.
 const RECOGNITION_TIMEOUT: Duration = Duration::from_secs(7);
-/// Maximum number of concurrent requests to nodes. Further utterances fail at once.
-const REQUESTS_MAX: usize = 256;
+/// The concurrent requests to nodes. Utterances beyond their tenant's share fail at once.
+const REQUESTS: Limits = Limits { tenant_max: 256, reserve: 64, waiting_max: 0 };
 
 /// A request to recognise one utterance on a call leg.
 #[derive(Debug)]
 pub(crate) struct RecognitionSession {
     pub(crate) key: MediaLegId,
+    pub(crate) tenant: u32,
     pub(crate) order: RecognizeSpeech,
     pub(crate) audio: mpsc::Receiver<TappedAudio>,
     /// Ends the session, including its request to a node.
@@ -75,7 +77,7 @@ pub(crate) struct SpeechRecognizer {
     router: SipWorkerRouter,
     metrics: Arc<GatewayMetrics>,
     runtime: Handle,
-    permits: Semaphore,
+    permits: FairSemaphore,
     /// Index of the node that last returned a result. It is tried first, because other nodes may be
     /// down or have no engine.
     preferred_node: AtomicUsize,
@@ -97,7 +99,7 @@ impl SpeechRecognizer {
             router,
             metrics,
             runtime: Handle::current(),
-            permits: Semaphore::new(REQUESTS_MAX),
+            permits: FairSemaphore::new("recognitions", REQUESTS),
             preferred_node: AtomicUsize::new(0),
         })
     }
@@ -105,9 +107,9 @@ impl SpeechRecognizer {
     /// Starts a session in the background.
     pub(crate) fn start(self: &Arc<Self>, session: RecognitionSession) {
         let recognizer = Arc::clone(self);
-        let RecognitionSession { key, order, audio, cancellation } = session;
+        let RecognitionSession { key, tenant, order, audio, cancellation } = session;
         self.runtime.spawn(async move {
-            cancellation.run_until_cancelled(recognizer.run(key, order, audio)).await;
+            cancellation.run_until_cancelled(recognizer.run(key, tenant, order, audio)).await;
         });
     }
 
@@ -115,6 +117,7 @@ impl SpeechRecognizer {
     async fn run(
         &self,
         key: MediaLegId,
+        tenant_number: u32,
         order: RecognizeSpeech,
         mut audio: mpsc::Receiver<TappedAudio>,
     ) -> Option<()> {
@@ -134,8 +137,11 @@ impl SpeechRecognizer {
             utterance.append(part);
             let samples: Vec<u8> =
                 utterance.samples.iter().flat_map(|it| it.to_le_bytes()).collect();
-            let request =
-                RecognizeRequest { samples: samples.into(), grammar: Some(grammar.clone()) };
+            let request = RecognizeRequest {
+                samples: samples.into(),
+                grammar: Some(grammar.clone()),
+                tenant_number,
+            };
             let may_continue =
                 !utterance.is_truncated && (is_open_question(&grammar) || grammar.digits_max > 1);
             let deadline = cut_off.min(speech_ended + pause_max);
@@ -173,9 +179,8 @@ impl SpeechRecognizer {
 
     /// Returns the result for an utterance, or the reason why there is none.
     async fn recognize(&self, request: &RecognizeRequest) -> Result<RecognitionResult, String> {
-        let Ok(_permit) = self.permits.try_acquire() else {
-            return Err(format!("the gateway is already recognising {REQUESTS_MAX} utterances"));
-        };
+        let tenant = request.tenant_number.to_string();
+        let _permit = self.permits.acquire(&tenant).await.map_err(|error| error.to_string())?;
         let result = timeout(RECOGNITION_TIMEOUT, self.ask_nodes(request)).await;
         result.unwrap_or_else(|_| Err("no node returned a result in time".to_owned()))
     }

@@ -265,6 +265,7 @@ impl LegReconciler {
     pub(super) fn reconcile(&mut self, now_ms: u64, key: MediaLegId) {
         let Some(leg) = self.legs.get(&key).filter(|leg| leg.is_active()) else { return };
         let is_new = leg.cause.is_none();
+        let tenant = leg.tenant;
 
         match leg.desired.clone() {
             // The INVITE was sent when the leg was created, so a ringing leg only waits.
@@ -277,7 +278,7 @@ impl LegReconciler {
                     return;
                 }
 
-                self.start_recognition(key);
+                self.start_recognition(key, tenant);
                 self.start_machine_detection(key);
                 self.apply_audio_sources(key, &sources);
 

@@ -49,7 +49,7 @@ impl LegReconciler {
     }
 
     /// Starts the speech recognition of an answered leg, at most once.
-    pub(super) fn start_recognition(&mut self, key: MediaLegId) {
+    pub(super) fn start_recognition(&mut self, key: MediaLegId, tenant: u32) {
         let Some(recognition) = self.recognitions.get_mut(&key) else { return };
         let LegRecognition::Pending(order) = recognition else { return };
         let (order, cancellation) = (std::mem::take(&mut **order), CancellationToken::new());
@@ -57,7 +57,7 @@ impl LegReconciler {
         *recognition = LegRecognition::Started { number: order.number, _guard: guard };
         let (tap, audio) = mpsc::channel(TAPPED_PACKETS_MAX);
         self.media.tap_speech(key, Some(tap));
-        self.io.recognize_speech(RecognitionSession { key, order, audio, cancellation });
+        self.io.recognize_speech(RecognitionSession { key, tenant, order, audio, cancellation });
     }
 
     /// Cancels a leg's speech recognition.

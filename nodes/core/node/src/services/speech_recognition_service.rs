@@ -7,13 +7,10 @@ use proto::v1::{
     RecognitionOutcome, RecognitionResult, RecognizeRequest, TaskPriority, WorkerCapability,
     speech_recognition_server::SpeechRecognition,
 };
-use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
-use crate::task_dispatcher::TaskDispatcher;
+use crate::task_dispatcher::{TaskDispatcher, WorkerTaskError};
 
-/// Maximum number of concurrent recognitions. Further requests are refused.
-const CONCURRENT_REQUESTS_MAX: usize = 192;
 /// Maximum size of the audio in bytes: 20 seconds of 16-bit samples.
 const AUDIO_BYTES_MAX: usize = 20 * 2 * audio::SAMPLE_RATE_HZ as usize;
 /// Maximum size of an encoded grammar in bytes.
@@ -22,12 +19,11 @@ const GRAMMAR_BYTES_MAX: usize = 1 << 20;
 /// The implementation of the `SpeechRecognition` gRPC service.
 pub(crate) struct SpeechRecognitionService {
     dispatcher: TaskDispatcher,
-    permits: Semaphore,
 }
 
 impl SpeechRecognitionService {
-    pub(crate) fn new(dispatcher: TaskDispatcher) -> Self {
-        Self { dispatcher, permits: Semaphore::new(CONCURRENT_REQUESTS_MAX) }
+    pub(crate) const fn new(dispatcher: TaskDispatcher) -> Self {
+        Self { dispatcher }
     }
 }
 
@@ -42,10 +38,14 @@ impl SpeechRecognition for SpeechRecognitionService {
         self.dispatcher
             .check(WorkerCapability::Stt, TaskPriority::Live)
             .map_err(|error| Status::failed_precondition(error.to_string()))?;
-        let _permit = self.permits.try_acquire().map_err(|_| {
-            Status::resource_exhausted("this node is recognising too many utterances at once")
-        })?;
-        let result = self.dispatcher.run(Recognize(request)).await.unwrap_or_else(|error| {
+
+        let result = self.dispatcher.run(Recognize(request)).await;
+        // The gateway tries another node, where the tenant may have some of its share left.
+        if let Err(WorkerTaskError::OverShare(refusal)) = result {
+            return Err(Status::resource_exhausted(refusal.to_string()));
+        }
+
+        let result = result.unwrap_or_else(|error| {
             // This is a result and not an error, because another node would use the same engines.
             // The worker has logged the cause.
             tracing::debug!(?error, "speech recognition failed");
@@ -82,7 +82,11 @@ mod tests {
 
     async fn recognize(dispatcher: &TaskDispatcher, bytes: usize) -> Result<i32, Code> {
         let grammar = Some(SpeechGrammar::default());
-        let request = Request::new(RecognizeRequest { samples: vec![0; bytes].into(), grammar });
+        let request = Request::new(RecognizeRequest {
+            samples: vec![0; bytes].into(),
+            grammar,
+            tenant_number: 1,
+        });
         let result = SpeechRecognitionService::new(dispatcher.clone()).recognize(request).await;
         result.map(|reply| reply.into_inner().outcome).map_err(|status| status.code())
     }
