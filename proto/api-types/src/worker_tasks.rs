@@ -41,14 +41,16 @@ mod macros;
 mod messages;
 mod properties;
 mod table;
+mod tenants;
 #[cfg(test)]
 mod tests;
 
 use std::{marker::PhantomData, time::Duration};
 
 pub use self::{
-    properties::{Budget, TaskProperties},
+    properties::{Budget, BudgetLimits, TaskProperties},
     table::*,
+    tenants::tenant_of,
 };
 use crate::v1::{DatabaseTask, EraseHistoryTask, Task, TaskResult, task_result};
 
@@ -101,10 +103,10 @@ impl<T> TaskRequest<T> {
         self
     }
 
-    /// Gives a background task the priority of a task that a call waits for.
+    /// Replaces the declared budget, and with it the priority.
     #[must_use]
-    pub const fn live(mut self) -> Self {
-        self.properties.budget = Budget::Live;
+    pub const fn with_budget(mut self, budget: Budget) -> Self {
+        self.properties.budget = budget;
         self
     }
 

@@ -6,12 +6,13 @@ mod scheduled_reports;
 use std::{sync::Arc, time::Duration};
 
 use api_types::worker_tasks::{TaskRequest, VoicemailEmail};
+use fair_share::{FairSemaphore, Limits, Permit};
 use proto::v1::{
     ExternalServiceRequest, MailState, ReportEmailResult, TaskPriority, VoicemailEmailOrder,
     VoicemailEmailTask, WorkerCapability, command,
 };
 use tokio::{
-    sync::Semaphore,
+    sync::{Semaphore, SemaphorePermit},
     task::JoinSet,
     time::{Instant, timeout, timeout_at},
 };
@@ -24,8 +25,8 @@ use crate::{
     transcription::{TranscriptionTasks, VoicemailText, VoicemailTexts},
 };
 
-/// Maximum number of e-mails sent concurrently, because each is held in memory.
-const CONCURRENT_EMAILS_MAX: usize = 8;
+/// The e-mails that are sent concurrently. They are few, because each is held in memory.
+const CONCURRENT_EMAILS: Limits = Limits::new(8, 4);
 /// An attempt to send an e-mail is stopped this long before its deadline, which leaves time to
 /// report the result to the tenant's shard.
 const RESULT_TIME_RESERVE: Duration = Duration::from_secs(30);
@@ -49,23 +50,37 @@ fn delivery_state(result: Result<(), WorkerTaskError>) -> (MailState, String) {
 
 /// Limits the number of e-mails in progress.
 #[derive(Clone)]
-pub(crate) struct EmailPermits(Arc<Semaphore>);
+pub(crate) struct EmailPermits {
+    shares: FairSemaphore,
+    /// Has a permit for each of `shares`. A stopping node takes them all.
+    in_progress: Arc<Semaphore>,
+}
 
 impl Default for EmailPermits {
     fn default() -> Self {
-        Self(Arc::new(Semaphore::new(CONCURRENT_EMAILS_MAX)))
+        Self {
+            shares: FairSemaphore::new("emails", CONCURRENT_EMAILS),
+            in_progress: Arc::new(Semaphore::new(CONCURRENT_EMAILS.capacity())),
+        }
     }
 }
 
 impl EmailPermits {
+    /// Waits until a tenant may send an e-mail. Returns `None` if the node is stopping.
+    async fn acquire(&self, tenant: u32) -> Option<(Permit, SemaphorePermit<'_>)> {
+        let share = self.shares.acquire(&tenant.to_string()).await.ok()?;
+        Some((share, self.in_progress.acquire().await.ok()?))
+    }
+
     /// Waits for the e-mails in progress to be sent and reported, and prevents new ones from
     /// starting.
     pub(crate) async fn finish(&self) {
-        let all = u32::try_from(CONCURRENT_EMAILS_MAX).unwrap_or(u32::MAX);
-        if let Ok(Ok(permits)) = timeout(SHUTDOWN_TIMEOUT, self.0.acquire_many(all)).await {
+        let all = u32::try_from(CONCURRENT_EMAILS.capacity()).unwrap_or(u32::MAX);
+        let taken = timeout(SHUTDOWN_TIMEOUT, self.in_progress.acquire_many(all)).await;
+        if let Ok(Ok(permits)) = taken {
             permits.forget();
         }
-        self.0.close();
+        self.in_progress.close();
     }
 }
 
@@ -115,7 +130,9 @@ impl VoicemailSender {
             + Duration::from_millis(request.deadline_ms.into()).saturating_sub(RESULT_TIME_RESERVE);
         // Wait until the limit on concurrent e-mails allows another one. If that takes too long,
         // give up: the tenant's state machine treats the attempt as timed out and retries later.
-        let Ok(Ok(_permit)) = timeout_at(until, self.permits.0.acquire()).await else { return };
+        let Ok(Some(_permit)) = timeout_at(until, self.permits.acquire(tenant)).await else {
+            return;
+        };
         let sent = timeout_at(until, Box::pin(self.attempt(request, mail, text, until))).await;
         let (state, why) = delivery_state(sent.unwrap_or(Err(WorkerTaskError::TimedOut)));
         self.metrics.count(state);

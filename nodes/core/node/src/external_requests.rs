@@ -11,10 +11,7 @@ use proto::v1::{
     AuditTask, ChooseAgents, ExternalServiceRequest, HttpLookupOrder, Task, VoicemailEmailOrder,
     command,
 };
-use tokio::{
-    sync::{Semaphore, mpsc},
-    task::JoinSet,
-};
+use tokio::{sync::mpsc, task::JoinSet};
 
 use crate::{
     email_delivery::VoicemailMailer,
@@ -28,9 +25,6 @@ use crate::{
 /// Maximum number of routing requests, HTTP lookups and e-mails that wait to be dispatched. Further
 /// ones are dropped and time out in the ACD state machine.
 pub const QUEUED_REQUESTS_MAX: usize = 1_024;
-/// Maximum number of concurrent requests to external routing services. Further ones are dropped,
-/// and their calls use the queue's fallback strategy after a timeout.
-const CONCURRENT_REQUESTS_MAX: usize = 256;
 /// Maximum length of an agent's name in a response, in bytes.
 const AGENT_NAME_BYTES_MAX: usize = 1_024;
 /// Maximum number of agents read from an external routing service's response. A valid response
@@ -88,7 +82,6 @@ impl ExternalRequestDispatcher {
 
     /// Dispatches requests until the node stops.
     pub async fn run(mut self) {
-        let permits = Arc::new(Semaphore::new(CONCURRENT_REQUESTS_MAX));
         // Dropping the set aborts its tasks, so a stopped node sends no requests.
         let mut tasks = JoinSet::new();
         while let Some((shard, mut ask)) = self.requests.recv().await {
@@ -103,18 +96,9 @@ impl ExternalRequestDispatcher {
                     });
                 }
                 ExternalRequestKind::ExternalRouting => {
-                    let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
-                        tracing::debug!(
-                            shard,
-                            ask = ask.ask,
-                            "external routing request skipped: {CONCURRENT_REQUESTS_MAX} requests are already in progress"
-                        );
-                        continue;
-                    };
                     let (shards, workers) = (self.shards.clone(), self.workers.clone());
                     let contexts = Arc::clone(&self.contexts);
                     tasks.spawn(async move {
-                        let _permit = permit;
                         call_external_router(&shards, &workers, &contexts, shard, ask).await;
                     });
                 }
@@ -139,7 +123,9 @@ async fn call_external_router(
         Ok(choice) => choice.agents,
         // No worker supplied a routing decision. Submit an empty list of agents, so that the queue
         // uses its fallback strategy at once instead of waiting for the timeout.
-        Err(WorkerTaskError::NoWorker | WorkerTaskError::WorkerLost) => Vec::new(),
+        Err(
+            WorkerTaskError::NoWorker | WorkerTaskError::WorkerLost | WorkerTaskError::OverShare(_),
+        ) => Vec::new(),
         Err(error) => {
             contexts.log_throttled(&format!("{endpoint}: {error}"), || {
                 let error = error.to_string();

@@ -13,7 +13,7 @@ use proto::v1::{
     CallVariable, ExternalServiceRequest, HttpLookupOrder, HttpLookupStep, HttpLookupTask,
     LookupError, ReportHttpLookup, command,
 };
-use tokio::{sync::Semaphore, task::JoinSet, time::timeout};
+use tokio::{task::JoinSet, time::timeout};
 
 use crate::{
     metrics::http_lookup_metrics::HttpLookupMetrics,
@@ -23,9 +23,6 @@ use crate::{
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
 
-/// Maximum number of concurrent HTTP lookups. Further lookups are dropped, and their IVR steps time
-/// out.
-const CONCURRENT_LOOKUPS_MAX: usize = 256;
 /// Timeout for submitting the result of an HTTP lookup to the tenant's shard.
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum size in bytes of one call variable (name plus value) in the result of an HTTP lookup.
@@ -35,7 +32,6 @@ const VALUE_BYTES_MAX: usize = 2_048;
 /// Runs the HTTP lookups of IVR flows as concurrent tasks.
 pub(crate) struct HttpLookupRunner {
     client: Arc<HttpLookupClient>,
-    permits: Arc<Semaphore>,
     /// The running lookups. Dropping the set aborts them, so a stopped node sends no requests.
     tasks: JoinSet<()>,
 }
@@ -58,12 +54,11 @@ impl HttpLookupRunner {
     ) -> Self {
         Self {
             client: Arc::new(HttpLookupClient { shards, dispatcher, contexts, metrics }),
-            permits: Arc::new(Semaphore::new(CONCURRENT_LOOKUPS_MAX)),
             tasks: JoinSet::new(),
         }
     }
 
-    /// Starts an HTTP lookup for a tenant, unless the concurrency limit is reached.
+    /// Starts an HTTP lookup for a tenant. Beyond the tenant's share, it fails at once.
     pub(crate) fn start(
         &mut self,
         tenant: u32,
@@ -71,12 +66,8 @@ impl HttpLookupRunner {
         lookup: HttpLookupOrder,
     ) {
         while self.tasks.try_join_next().is_some() {}
-        let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() else {
-            return resource_limits::reached(ResourceLimit::ConcurrentLookups);
-        };
         let client = Arc::clone(&self.client);
         self.tasks.spawn(async move {
-            let _permit = permit;
             client.run_and_submit(tenant, ask, lookup).await;
         });
     }
@@ -95,6 +86,9 @@ impl HttpLookupClient {
         let found = timeout(time_limit, self.look_up(tenant, request, lookup, time_limit))
             .await
             .unwrap_or(Err(WorkerTaskError::TimedOut));
+        if matches!(found, Err(WorkerTaskError::OverShare(_))) {
+            resource_limits::reached(ResourceLimit::ConcurrentLookups);
+        }
         let failure = found.as_ref().err().map(outcome_of);
         self.metrics.count(failure, started.elapsed());
         if let (Err(error), Some(failure)) = (&found, failure)
@@ -187,6 +181,7 @@ const fn outcome_of(error: &WorkerTaskError) -> LookupError {
         WorkerTaskError::NoWorker
         | WorkerTaskError::NotConfigured(_)
         | WorkerTaskError::WorkerLost
+        | WorkerTaskError::OverShare(_)
         | WorkerTaskError::Temporary(_)
         | WorkerTaskError::Refused(..)
         | WorkerTaskError::Permanent(_) => LookupError::Unreachable,

@@ -307,6 +307,7 @@ impl Default for NodeMetrics {
         let certificates = CertificateMetrics::register(&mut all);
         let registry = all.sub_registry_with_prefix("cordboard_node");
         resource_limits::register(registry);
+        fair_share::register_metrics(registry);
 
         // Each feature registers its own metrics.
         let queues = QueueMetrics::default();
@@ -468,6 +469,7 @@ impl NodeMetrics {
 pub fn metrics_sample() -> String {
     let metrics = NodeMetrics::default();
     metrics.set_build_info("n1");
+    fair_share::add_sample_metrics();
     for family in [&metrics.leads, &metrics.applied_index, &metrics.term] {
         family.get_or_create_owned(&ShardLabel { shard: 1 }).set(0);
     }

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use api_types::worker_tasks::SynthesizeSpeech;
+use api_types::{TenantName, worker_tasks::SynthesizeSpeech};
 use proto::v1::{
     SpeechTask, StoreTtsResults, SynthesisedAudio, TaskPriority, WorkerCapability,
     directory_entry::Kind,
@@ -69,16 +69,19 @@ impl PromptSynthesiser {
     /// Runs text-to-speech for prompts that have no audio, except those that failed recently.
     ///
     /// To avoid duplicate work, each node waits a different time after it first sees a prompt (see
-    /// `rank`). Prompts whose wait has not ended are left for a later call.
+    /// `rank`). Prompts whose wait has not ended are left for a later call. So are those beyond one
+    /// batch, so that a tenant's new prompt need not wait for the whole backlog of another.
     async fn synthesise_due(
-        &self,
+        &mut self,
         required: &RequiredPromptAudio,
         first_seen: &mut BTreeMap<String, Instant>,
     ) {
         first_seen.retain(|text_hash, _| {
             required.pending.iter().any(|pending| pending.text_hash == *text_hash)
         });
-        let (mut synthesised, mut since) = (Vec::new(), Instant::now());
+
+        let mut due = Vec::new();
+        let mut due_by_tenant = BTreeMap::<&str, usize>::new();
         for pending in &required.pending {
             let first = *first_seen.entry(pending.text_hash.clone()).or_insert_with(Instant::now);
             let in_backoff = now_us() / 1_000
@@ -88,14 +91,28 @@ impl PromptSynthesiser {
             {
                 continue;
             }
+            let turn = due_by_tenant.entry(&pending.tenant).or_default();
+            due.push((*turn, pending));
+            *turn += 1;
+        }
+        due.sort_by_key(|(turn, _)| *turn);
+
+        let (mut synthesised, mut since) = (Vec::new(), Instant::now());
+        for (turn, pending) in due {
             if !self.has_engine() {
                 break;
             }
-            synthesised.push(self.synthesise(pending).await);
             if synthesised.len() >= BATCH_SIZE_MAX || since.elapsed() > BATCH_DELAY_MAX {
+                // The next call starts with each tenant's first prompt again, so all of those must
+                // have had their turn. It begins when this node's directory has the batch.
+                if turn > 0 {
+                    self.directory.mark_unchanged();
+                    break;
+                }
                 self.save_results(std::mem::take(&mut synthesised)).await;
                 since = Instant::now();
             }
+            synthesised.push(self.synthesise(pending).await);
         }
         self.save_results(synthesised).await;
     }
@@ -121,7 +138,8 @@ impl PromptSynthesiser {
         };
         let speech =
             SpeechTask { text: pending.text.clone(), language: pending.tts_language.clone() };
-        match self.dispatcher.run_for_audio(SynthesizeSpeech(speech)).await {
+        let tenant = TenantName::new(&pending.tenant).display_name();
+        match self.dispatcher.run_for_audio(tenant, SynthesizeSpeech(speech)).await {
             Ok(clip) => match self.audio_store.save(audio::encode_wav(&clip)).await {
                 Ok(name) => (synthesised.sound, synthesised.length_ms) = (name, clip.length_ms()),
                 Err(fault) => synthesised.fault = fault,

@@ -4,27 +4,22 @@
 use api_types::worker_tasks::{BeginSso, FinishSso, SSO_TIMEOUT, WorkerTask};
 use auth::PendingSsoLogin;
 use proto::v1::{OidcAccount, Provider, SsoTask, Task};
-use tokio::{sync::Semaphore, time::timeout};
+use tokio::time::timeout;
 
 use crate::{
     outbound_http_context::OutboundHttpContextBuilder,
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
 
-/// Maximum number of SSO login tasks that run on workers at once. Further tasks wait, so that
-/// logins leave worker capacity for calls.
-const CONCURRENT_STEPS_MAX: usize = 256;
-
 /// The client for the OIDC providers of all tenants.
 pub(crate) struct SsoClient {
     dispatcher: TaskDispatcher,
     contexts: OutboundHttpContextBuilder,
-    permits: Semaphore,
 }
 
 impl SsoClient {
     pub(crate) fn new(dispatcher: TaskDispatcher, contexts: OutboundHttpContextBuilder) -> Self {
-        Self { dispatcher, contexts, permits: Semaphore::new(CONCURRENT_STEPS_MAX) }
+        Self { dispatcher, contexts }
     }
 
     /// Returns the URL of the provider's login page for a tenant's user.
@@ -66,9 +61,8 @@ impl SsoClient {
         secrets: Vec<String>,
     ) -> Result<T::Output, WorkerTaskError> {
         let issuer = task.provider.as_ref().map(|it| it.issuer.clone()).unwrap_or_default();
-        // The timeout also covers the wait for a permit and for the secrets.
+        // The timeout also covers the wait for the secrets.
         let output = timeout(SSO_TIMEOUT, async {
-            let _permit = self.permits.acquire().await;
             task.context = Some(self.contexts.request_context(tenant, secrets).await?);
             self.dispatcher.run(step(task)).await
         });

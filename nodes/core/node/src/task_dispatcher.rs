@@ -2,7 +2,8 @@
 //!
 //! - `api_types::worker_tasks` declares each task's output, capability, budget and timeout.
 //! - A worker attaches one stream for each priority and announces its capabilities. Tasks that a
-//!   call or a login waits for have their own streams and their own concurrency budget.
+//!   call or a login waits for have their own streams.
+//! - Each tenant gets a fair share of every budget, and a bounded queue for it (ADR 0111).
 //! - A task goes to the capable worker with the fewest unfinished tasks. The embedded worker is
 //!   used only if no separate worker is capable. For text-to-speech, a worker with a configured engine
 //!   comes before all workers that fall back to espeak-ng, so that prompts keep one voice.
@@ -27,12 +28,15 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use api_types::worker_tasks::{Budget, TaskProperties, TaskRequest, WorkerTask};
+use api_types::worker_tasks::{
+    Budget, BudgetLimits, TaskProperties, TaskRequest, WorkerTask, tenant_of,
+};
 use audio::AudioClip;
+use fair_share::{FairSemaphore, Limits};
 use prometheus_client::metrics::gauge::Gauge;
 use proto::v1::{DatabaseContents, Task, TaskPriority, TaskResult, WorkerCapability, node_message};
 use tokio::{
-    sync::{Semaphore, oneshot},
+    sync::oneshot,
     time::{Instant, timeout_at},
 };
 
@@ -57,7 +61,7 @@ struct TaskDispatcherInner {
     /// same hash are given object store tasks.
     store_hash: Option<String>,
     /// The permits of each `Budget`, by its discriminant.
-    budgets: [Semaphore; Budget::ALL.len()],
+    budgets: [FairSemaphore; Budget::ALL.len()],
 }
 
 #[derive(Default)]
@@ -87,7 +91,10 @@ impl TaskDispatcher {
                 ..TaskDispatcherState::default()
             }),
             store_hash: voicemail_store.map(audio::store_hash),
-            budgets: Budget::ALL.map(|budget| Semaphore::new(budget.tasks_max())),
+            budgets: Budget::ALL.map(|budget| {
+                let BudgetLimits { name, tenant_max, reserve, waiting_max } = budget.limits();
+                FairSemaphore::new(name, Limits { tenant_max, reserve, waiting_max })
+            }),
         }))
     }
 
@@ -145,12 +152,16 @@ impl TaskDispatcher {
         async move { T::decode(running.await?).ok_or(WorkerTaskError::InvalidResult) }
     }
 
-    /// Runs a task that produces a WAV file, such as text-to-speech, and parses the file.
+    /// Runs a task that produces a WAV file, such as text-to-speech, and parses the file. Such a task
+    /// names no tenant, so the caller says whose share it uses.
     pub(crate) async fn run_for_audio<T: WorkerTask<Output = Vec<u8>>>(
         &self,
+        tenant: &str,
         request: impl Into<TaskRequest<T>>,
     ) -> Result<AudioClip, WorkerTaskError> {
-        let file = self.run(request).await?;
+        let (task, properties) = request.into().into_parts();
+        let result = Box::pin(self.dispatch_for(tenant, &task, properties)).await?;
+        let file = T::decode(result).ok_or(WorkerTaskError::InvalidResult)?;
         audio::parse_stored_wav(&file).ok_or(WorkerTaskError::InvalidResult)
     }
 
@@ -160,10 +171,19 @@ impl TaskDispatcher {
         task: Task,
         properties: TaskProperties,
     ) -> Result<TaskResult, WorkerTaskError> {
+        self.dispatch_for(&tenant_of(&task), &task, properties).await
+    }
+
+    async fn dispatch_for(
+        &self,
+        tenant: &str,
+        task: &Task,
+        properties: TaskProperties,
+    ) -> Result<TaskResult, WorkerTaskError> {
         self.check(properties.capability, properties.budget.priority())?;
 
         let deadline = Instant::now() + properties.timeout;
-        let attempts = timeout_at(deadline, self.run_until(&task, properties, deadline));
+        let attempts = timeout_at(deadline, self.run_until(tenant, task, properties, deadline));
         let result = attempts.await.map_err(|_| WorkerTaskError::TimedOut)??;
 
         match result.output.as_ref().and_then(WorkerTaskError::reported_in) {
@@ -174,12 +194,12 @@ impl TaskDispatcher {
 
     async fn run_until(
         &self,
+        tenant: &str,
         task: &Task,
         properties: TaskProperties,
         deadline: Instant,
     ) -> Result<TaskResult, WorkerTaskError> {
-        // Acquiring a permit cannot fail, because the semaphores are never closed.
-        let _permit = self.0.budgets[properties.budget as usize].acquire().await;
+        let _permit = self.0.budgets[properties.budget as usize].acquire(tenant).await?;
 
         let attempts = if properties.is_repeatable { ATTEMPTS_MAX } else { 1 };
         for attempt in 0..attempts {

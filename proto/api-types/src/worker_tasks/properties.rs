@@ -48,17 +48,29 @@ impl TaskProperties {
 }
 
 /// A limit on a node's concurrent tasks. Separate budgets keep one kind of work from starving
-/// another.
+/// another, and each tenant gets a fair share of every budget (ADR 0111).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Budget {
-    /// Tasks that a call or a login waits for.
-    Live,
+    /// The HTTP lookups of IVR flows.
+    Lookup,
+    /// Requests to external routing services.
+    Routing,
+    /// The steps of SSO logins.
+    Sso,
+    /// Speech recognition in IVR flows.
+    Recognition,
+    /// Text-to-speech for callers' names.
+    CallerName,
+    /// Text-to-speech for the previews of the IVR editor.
+    Preview,
     /// Background tasks that have no budget of their own.
     Background,
     /// Tasks that write records to the history database or expire them.
     Export,
-    /// Searches, reports, changes and erasures in the history database.
+    /// Searches, changes and erasures in the history database.
     Query,
+    /// Reports, which can run for seconds and must not delay searches.
+    Report,
     /// Requests for dial permits, which must not wait for reports.
     Lease,
     /// Deliveries of webhook events and text messages.
@@ -71,13 +83,32 @@ pub enum Budget {
     Transcription,
 }
 
+/// The size of a [`Budget`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BudgetLimits {
+    /// The budget's name in metrics and errors.
+    pub name: &'static str,
+    /// The most tasks that one tenant runs at once.
+    pub tenant_max: usize,
+    /// The further tasks that only other tenants can run.
+    pub reserve: usize,
+    /// The most tasks of one tenant that wait. Further tasks are refused.
+    pub waiting_max: usize,
+}
+
 impl Budget {
     /// All budgets, in the order of their discriminants.
-    pub const ALL: [Self; 9] = [
-        Self::Live,
+    pub const ALL: [Self; 15] = [
+        Self::Lookup,
+        Self::Routing,
+        Self::Sso,
+        Self::Recognition,
+        Self::CallerName,
+        Self::Preview,
         Self::Background,
         Self::Export,
         Self::Query,
+        Self::Report,
         Self::Lease,
         Self::Delivery,
         Self::RecordingJobs,
@@ -85,29 +116,45 @@ impl Budget {
         Self::Transcription,
     ];
 
-    /// Returns the maximum number of concurrent tasks. Further tasks wait.
+    /// Returns the budget's size. The queues of tasks that a call waits for are short, because an
+    /// early fallback is better than a late one.
+    #[must_use]
+    pub const fn limits(self) -> BudgetLimits {
+        let (name, tenant_max, reserve, waiting_max) = match self {
+            Self::Lookup => ("lookups", 256, 128, 64),
+            Self::Routing => ("routing_requests", 256, 128, 64),
+            Self::Sso => ("sso_logins", 256, 64, 1_024),
+            Self::Recognition => ("recognitions", 192, 64, 16),
+            Self::CallerName => ("caller_names", 8, 4, 256),
+            Self::Preview => ("previews", 2, 4, 0),
+            Self::Background => ("background_tasks", 64, 16, 1_024),
+            Self::Export => ("history_exports", 8, 0, 4_096),
+            Self::Query => ("queries", 16, 8, 512),
+            Self::Report => ("reports", 8, 4, 64),
+            Self::Lease => ("dial_permit_requests", 8, 4, 64),
+            // Endpoints that never answer must not delay the others.
+            Self::Delivery => ("deliveries", 1_024, 128, 512),
+            Self::RecordingJobs => ("recording_tasks", 128, 16, 1_024),
+            // Each read holds up to 1 MiB of the node's memory.
+            Self::Playback => ("playback_reads", 32, 8, 256),
+            Self::Transcription => ("transcription_tasks", 64, 8, 1_024),
+        };
+        BudgetLimits { name, tenant_max, reserve, waiting_max }
+    }
+
+    /// Returns the most tasks that all tenants together run at once.
     #[must_use]
     pub const fn tasks_max(self) -> usize {
-        match self {
-            // HTTP lookups, external routing, caller names, speech recognition and SSO each have
-            // their own limit. This value exceeds their sum, so that none can starve another.
-            Self::Live => 1_024,
-            Self::Background | Self::Transcription => 64,
-            Self::Export | Self::Lease => 8,
-            Self::Query => 16,
-            // Endpoints that never answer must not delay the others.
-            Self::Delivery => 1_024,
-            Self::RecordingJobs => 128,
-            // Each read holds up to 1 MiB of the node's memory.
-            Self::Playback => 32,
-        }
+        self.limits().tenant_max + self.limits().reserve
     }
 
     /// Returns the priority of the stream that carries the tasks.
     #[must_use]
     pub const fn priority(self) -> TaskPriority {
         match self {
-            Self::Live => TaskPriority::Live,
+            Self::Lookup | Self::Routing | Self::Sso | Self::Recognition | Self::CallerName => {
+                TaskPriority::Live
+            }
             _ => TaskPriority::Background,
         }
     }

@@ -33,22 +33,22 @@ const EMAIL: TaskProperties = TaskProperties::new("email", WorkerCapability::Smt
 const OBJECT_STORE: TaskProperties =
     TaskProperties::new("object_store", WorkerCapability::ObjectStore).timeout_s(300);
 const SSO: TaskProperties =
-    TaskProperties { timeout: SSO_TIMEOUT, ..basic("sso").budget(Budget::Live) };
+    TaskProperties { timeout: SSO_TIMEOUT, ..basic("sso").budget(Budget::Sso) };
 
 declare_tasks! {
     Envelope(Task.kind) -> TaskResult => basic("unknown");
 
     // The services behind these two must be idempotent, because a failover also repeats requests.
     ExternalRouting(ExternalServiceRequest as request) -> (output.Choice: AgentChoice)
-        => basic("external_routing").budget(Budget::Live).timeout_ms(request.deadline_ms.into());
-    HttpLookup(HttpLookupTask) -> (output.Values: LookupValues) => basic("http_lookup").budget(Budget::Live);
+        => basic("external_routing").budget(Budget::Routing).timeout_ms(request.deadline_ms.into());
+    HttpLookup(HttpLookupTask) -> (output.Values: LookupValues) => basic("http_lookup").budget(Budget::Lookup);
 
     // The timeout exceeds the TTS engine's own, so that the engine's more specific error is reported.
     SynthesizeSpeech(SpeechTask) -> (output.Audio: Vec<u8>)
         => TaskProperties::new("tts", WorkerCapability::Tts).timeout_s(35);
     // A worker gives its STT engines 6 seconds, and a gateway waits for 7.
     Recognize(RecognizeRequest) -> (output.Recognition: RecognitionResult)
-        => TaskProperties::new("speech_recognition", WorkerCapability::Stt).budget(Budget::Live).timeout_ms(6_500);
+        => TaskProperties::new("speech_recognition", WorkerCapability::Stt).budget(Budget::Recognition).timeout_ms(6_500);
     DecodeAudio(Bytes) -> (output.Audio: Vec<u8>) => basic("audio_decoding").timeout_s(300);
 
     VoicemailEmail(VoicemailEmailTask) -> () => EMAIL;
@@ -116,9 +116,9 @@ pub mod campaigns {
         RemoveRegistryNumbers(RemoveRegistryNumbersRequest)
             -> (reply.RegistryNumbersRemoved: RemoveRegistryNumbersReply) => REQUEST;
         ListAttempts(ListCampaignAttemptsRequest) -> (reply.Attempts: CampaignAttemptList) => REQUEST;
-        Report(GetCampaignReportRequest) -> (reply.Report: CampaignReport) => REQUEST;
+        Report(GetCampaignReportRequest) -> (reply.Report: CampaignReport) => REQUEST.budget(Budget::Report);
         ComplianceReport(GetCampaignComplianceReportRequest)
-            -> (reply.ComplianceReport: CampaignComplianceReport) => REQUEST;
+            -> (reply.ComplianceReport: CampaignComplianceReport) => REQUEST.budget(Budget::Report);
         ScheduleCallback(CampaignCallback) -> (reply.Contact: CampaignContactInfo) => REQUEST;
         AddDoNotCall(AddDoNotCallRequest) -> (reply.Imported: ListImportResult, listed_numbers: Vec<String>) => REQUEST;
         ListDoNotCall(ListDoNotCallRequest) -> (reply.DoNotCall: DoNotCallList) => REQUEST;
@@ -166,6 +166,7 @@ pub mod history {
     use super::{history_query_result::Reply, history_query_task::Query as Operation, *};
 
     const QUERY: TaskProperties = sql("history_query", Budget::Query);
+    const REPORT: TaskProperties = QUERY.budget(Budget::Report);
 
     declare_tasks! {
         QueryHistory(HistoryQueryTask.query) -> HistoryQueryResult => QUERY;
@@ -173,10 +174,10 @@ pub mod history {
         Search(ContactSearchQuery) -> (reply.Contacts: SearchContactsResponse, next: NextPage) => QUERY;
         Contact(GetContactRequest) -> (reply.Contact: Option<ContactRecord>) => QUERY;
         Activity(ListAgentActivityRequest) -> (reply.Activity: ListAgentActivityResponse, next: NextPage) => QUERY;
-        Report(ContactReportQuery) -> (reply.Report: ContactReport, next: NextPage) => QUERY;
+        Report(ContactReportQuery) -> (reply.Report: ContactReport, next: NextPage) => REPORT;
         MissedRecordings(ListMissedRecordingsRequest)
             -> (reply.MissedRecordings: ListMissedRecordingsResponse, next: NextPage) => QUERY;
-        AgentReport(GetAgentReportRequest) -> (reply.AgentReport: crate::v1::AgentReport, next: NextPage) => QUERY;
+        AgentReport(GetAgentReportRequest) -> (reply.AgentReport: crate::v1::AgentReport, next: NextPage) => REPORT;
     }
 }
 
@@ -194,7 +195,7 @@ pub mod quality {
         Get(u64) -> (reply.Evaluation: Evaluation) => REQUEST;
         Start(EvaluationStart) -> (reply.Evaluation: Evaluation) => REQUEST;
         Change(EvaluationChange) -> (reply.Evaluation: Evaluation) => REQUEST;
-        Report(EvaluationReportQuery) -> (reply.Report: EvaluationReport, next: NextPage) => REQUEST;
+        Report(EvaluationReportQuery) -> (reply.Report: EvaluationReport, next: NextPage) => REQUEST.budget(Budget::Report);
         Sample(SamplingRound) -> (reply.HasMore: bool) => REQUEST.timeout_s(120);
     }
 }
@@ -292,6 +293,7 @@ pub mod transcripts {
     use super::{transcript_query_result::Reply, transcript_query_task::Query as Operation, *};
 
     const QUERY: TaskProperties = sql("transcript_query", Budget::Query);
+    const REPORT: TaskProperties = QUERY.budget(Budget::Report);
 
     declare_tasks! {
         QueryTranscripts(TranscriptQueryTask.query) -> TranscriptQueryResult => QUERY;
@@ -299,8 +301,8 @@ pub mod transcripts {
         Search(SearchTranscriptsRequest) -> (reply.Transcripts: SearchTranscriptsResponse, next: NextPage) => QUERY;
         Recording(GetRecordingTranscriptRequest) -> (reply.Transcript: Option<Transcript>) => QUERY;
         Voicemail(GetVoicemailTranscriptRequest) -> (reply.Transcript: Option<Transcript>) => QUERY;
-        CategoryReport(GetCategoryReportRequest) -> (reply.CategoryReport: crate::v1::CategoryReport) => QUERY;
-        UnmatchedSpeech(GetUnmatchedSpeechReportRequest) -> (reply.UnmatchedSpeech: UnmatchedSpeechReport) => QUERY;
+        CategoryReport(GetCategoryReportRequest) -> (reply.CategoryReport: crate::v1::CategoryReport) => REPORT;
+        UnmatchedSpeech(GetUnmatchedSpeechReportRequest) -> (reply.UnmatchedSpeech: UnmatchedSpeechReport) => REPORT;
     }
 }
 

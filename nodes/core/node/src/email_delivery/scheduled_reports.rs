@@ -19,9 +19,7 @@ use proto::v1::{
 };
 use tokio::time::sleep;
 
-use super::{
-    CONCURRENT_EMAILS_MAX, EmailPermits, RESULT_TIME_RESERVE, RESULT_TIMEOUT, delivery_state,
-};
+use super::{EmailPermits, RESULT_TIME_RESERVE, RESULT_TIMEOUT, delivery_state};
 use crate::{
     directory::{Directory, ReportDeliveries},
     metrics::email_metrics::EmailMetrics,
@@ -85,8 +83,9 @@ impl ReportMailer {
                         has_warned = true;
                         tracing::warn!("cannot send scheduled reports: {error}");
                     }
+                    // The permits limit the concurrency, and let the tenants take turns.
                     stream::iter(due)
-                        .for_each_concurrent(CONCURRENT_EMAILS_MAX, |due| self.send(&snapshot, due))
+                        .for_each_concurrent(None, |due| self.send(&snapshot, due))
                         .await;
                 }
                 Err(_) => self.metrics.reports_unsent(0),
@@ -120,8 +119,7 @@ impl ReportMailer {
     }
 
     async fn send(&self, snapshot: &ReportSchedulingState, due: DueReport) {
-        // The semaphore is closed when the node is stopping, and no delivery may start then.
-        let Ok(_permit) = self.permits.0.acquire().await else { return };
+        let Some(_permit) = self.permits.acquire(due.tenant).await else { return };
         let email = self.prepare(snapshot, &due).await;
         for (to, attempt) in &due.recipients {
             let note = |state: MailState, why: String| RecordReportDelivery {

@@ -35,8 +35,8 @@ impl HttpLookupMetrics {
                     lookup's timeout (`within`). The outcome `refused` means an HTTP status other than 2xx or 404, a \
                     rejected OAuth token request, or more than 3 redirects. The outcome `unreadable` means that the \
                     HTTP response was not JSON or was larger than 1 MiB. The outcome `unreachable` means a DNS, \
-                    connection, proxy or certificate error, or that no worker was available. The \
-                    outcome `forbidden` means that the HTTP server's address is blocked for lookups. The outcome \
+                    connection, proxy or certificate error, that no worker was available, or that the tenant had too many \
+                    lookups in progress. The outcome `forbidden` means that the HTTP server's address is blocked for lookups. The outcome \
                     `incomplete` means that the request needed a missing secret or variable, such as a withheld \
                     caller ID";
         registry.register("look_ups", help, self.outcomes.clone());

@@ -3,14 +3,14 @@
 
 use std::{sync::Arc, time::Duration};
 
-use api_types::worker_tasks::{DecodeAudio, SynthesizeSpeech, TaskRequest};
+use api_types::worker_tasks::{Budget, DecodeAudio, SynthesizeSpeech, TaskRequest};
 use auth::AuthenticatedUser;
 use futures::{StreamExt as _, stream};
 use proto::v1::{
     AudioFileChunk, FetchAudioRequest, ListPromptsReply, ListPromptsRequest, PromptRow,
     SpeakNameRequest, SpeechTask, StoredAudioFile, TaskPriority, WorkerCapability, sounds_server,
 };
-use tokio::{sync::Semaphore, time::timeout};
+use tokio::time::timeout;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{
@@ -22,9 +22,6 @@ use crate::{
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
 
-/// Maximum number of concurrent text-to-speech requests for caller names. Further requests are
-/// queued until a slot is free or the requesting gateway times out.
-const CONCURRENT_NAMES_MAX: usize = 8;
 /// How long a listing of prompts waits for the durations of recordings that other nodes hold.
 const LENGTHS_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum number of recordings whose duration a listing looks up concurrently.
@@ -35,8 +32,6 @@ const CONCURRENT_LENGTHS_MAX: usize = 8;
 pub(crate) struct AudioService {
     audio_store: AudioStore,
     dispatcher: TaskDispatcher,
-    /// Limits the number of caller names that are synthesised concurrently.
-    name_permits: Arc<Semaphore>,
 }
 
 #[tonic::async_trait]
@@ -45,15 +40,18 @@ impl sounds_server::Sounds for AudioService {
         &self,
         request: Request<Streaming<AudioFileChunk>>,
     ) -> Result<Response<StoredAudioFile>, Status> {
+        let scope = TenantScope::of(&request)?;
         let mut chunks = request.into_inner();
         let first = chunks.message().await?.unwrap_or_default();
         let extension = first.extension.clone();
         let chunks = stream::iter([Ok(first)]).chain(chunks);
         let mut bytes = collect_chunks(chunks, api_types::SOUND_FILE_BYTES_MAX).await?;
         audio::add_missing_header(&mut bytes, &extension);
-        let decoded = self.dispatcher.run_for_audio(DecodeAudio(bytes.into()));
+        let tenant = scope.tenant_or_default().display_name();
+        let decoded = self.dispatcher.run_for_audio(tenant, DecodeAudio(bytes.into()));
         let sound = decoded.await.map_err(|error| match error {
             WorkerTaskError::Permanent(why) => Status::invalid_argument(why),
+            WorkerTaskError::OverShare(_) => Status::resource_exhausted(error.to_string()),
             WorkerTaskError::NoWorker => Status::unavailable(error.to_string()),
             error => Status::internal(error.to_string()),
         })?;
@@ -104,7 +102,7 @@ impl sounds_server::Sounds for AudioService {
         &self,
         request: Request<SpeakNameRequest>,
     ) -> Result<Response<Self::SpeakNameStream>, Status> {
-        let SpeakNameRequest { name, language } = request.into_inner();
+        let SpeakNameRequest { name, language, tenant_number } = request.into_inner();
         if !api_types::is_speakable_name(&name) {
             return Err(Status::invalid_argument(
                 "the text is not a valid caller name for text-to-speech (TTS)",
@@ -113,13 +111,10 @@ impl sounds_server::Sounds for AudioService {
         self.dispatcher
             .check(WorkerCapability::Tts, TaskPriority::Live)
             .map_err(|error| Status::failed_precondition(error.to_string()))?;
-        let _permit = self
-            .name_permits
-            .acquire()
-            .await
-            .map_err(|_| Status::unavailable("this node is shutting down"))?;
         let task = TaskRequest::from(SynthesizeSpeech(SpeechTask { text: name, language }));
-        let synthesised = self.dispatcher.run_for_audio(task.live());
+        let tenant = tenant_number.to_string();
+        let synthesised =
+            self.dispatcher.run_for_audio(&tenant, task.with_budget(Budget::CallerName));
         // The engine's error may contain the caller's name, so it is logged only at debug level.
         let synthesised = synthesised.await.inspect_err(
             |error| tracing::debug!(%error, "the TTS engine failed to synthesise a caller name"),
@@ -154,11 +149,7 @@ impl sounds_server::Sounds for AudioService {
 
 impl AudioService {
     pub(crate) fn new(audio_store: AudioStore, dispatcher: TaskDispatcher) -> Self {
-        Self {
-            audio_store,
-            dispatcher,
-            name_permits: Arc::new(Semaphore::new(CONCURRENT_NAMES_MAX)),
-        }
+        Self { audio_store, dispatcher }
     }
 
     /// Fills in the duration of uploaded recordings. The directory stores it only for TTS audio.

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use api_types::worker_tasks::SynthesizeSpeech;
+use api_types::worker_tasks::{Budget, SynthesizeSpeech, TaskRequest};
 use config::{ConfigSubmitter, DocumentStore, limits::PROMPT_CHARS_MAX};
 use proto::v1::{
     FlowTestEvent, FlowTestInput, PreviewSpeechRequest, SpeechTask, TaskPriority, TestFlowReply,
@@ -13,7 +13,6 @@ use simulator::what_if_analysis::{
     FlowWait, IvrTestCall, IvrTraceEntry, IvrTraceEvent, SENTENCE_CHARS_MAX, add_test_number,
     walk_flow,
 };
-use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 use super::{
@@ -25,7 +24,7 @@ use crate::{
     directory::Directory,
     monotonic_clock::now_us,
     shard_router::ShardRouter,
-    task_dispatcher::TaskDispatcher,
+    task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
 
 /// Maximum number of inputs in one simulated call.
@@ -36,8 +35,6 @@ const INPUT_ITEMS_MAX: usize = 32;
 const NAME_BYTES_MAX: usize = 64;
 /// Maximum length of a variable's value.
 const VALUE_CHARS_MAX: usize = 256;
-/// Maximum number of previews that a node has synthesised concurrently.
-const CONCURRENT_PREVIEWS_MAX: usize = 2;
 
 /// The implementation of the `Flows` gRPC service.
 pub(crate) struct FlowsService {
@@ -46,17 +43,11 @@ pub(crate) struct FlowsService {
     /// Runs one simulation at a time. Configuration changes have a limiter of their own, so a
     /// simulation never delays them.
     simulations: ConfigValidationLimiter,
-    preview_permits: Semaphore,
 }
 
 impl FlowsService {
     pub(crate) fn new(shards: ShardRouter, dispatcher: TaskDispatcher) -> Self {
-        Self {
-            shards,
-            dispatcher,
-            simulations: ConfigValidationLimiter::default(),
-            preview_permits: Semaphore::new(CONCURRENT_PREVIEWS_MAX),
-        }
+        Self { shards, dispatcher, simulations: ConfigValidationLimiter::default() }
     }
 }
 
@@ -88,6 +79,7 @@ impl flows_server::Flows for FlowsService {
         &self,
         request: Request<PreviewSpeechRequest>,
     ) -> Result<Response<Self::PreviewSpeechStream>, Status> {
+        let scope = TenantScope::of(&request)?;
         let PreviewSpeechRequest { text, language } = request.into_inner();
         // The text of a Prompt document is normalised in the same way.
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -102,11 +94,14 @@ impl flows_server::Flows for FlowsService {
         self.dispatcher
             .check(WorkerCapability::Tts, TaskPriority::Background)
             .map_err(|error| Status::failed_precondition(error.to_string()))?;
-        let _permit = self.preview_permits.try_acquire().map_err(|_| {
-            Status::resource_exhausted("too many prompts are being previewed; try again")
+
+        let tenant = scope.tenant_or_default().display_name();
+        let task = TaskRequest::from(SynthesizeSpeech(SpeechTask { text, language }));
+        let sound = self.dispatcher.run_for_audio(tenant, task.with_budget(Budget::Preview));
+        let sound = sound.await.map_err(|error| match error {
+            WorkerTaskError::OverShare(_) => Status::resource_exhausted(error.to_string()),
+            _ => Status::failed_precondition(error.to_string()),
         })?;
-        let sound = self.dispatcher.run_for_audio(SynthesizeSpeech(SpeechTask { text, language }));
-        let sound = sound.await.map_err(|error| Status::failed_precondition(error.to_string()))?;
         Ok(audio_response(&audio::encode_wav(&sound)))
     }
 }

@@ -30,6 +30,7 @@ pub(super) fn database_status(error: WorkerTaskError) -> Status {
         WorkerTaskError::NotConfigured(_) => Status::failed_precondition(error.to_string()),
         WorkerTaskError::Permanent(why) => Status::invalid_argument(why),
         WorkerTaskError::Refused(code, why) => Status::new(code, why),
+        WorkerTaskError::OverShare(_) => Status::resource_exhausted(error.to_string()),
         WorkerTaskError::TimedOut => Status::deadline_exceeded(
             "the history database did not answer in time; try again, or ask for a shorter period",
         ),

@@ -20,6 +20,9 @@ pub(crate) enum WorkerTaskError {
     NotConfigured(WorkerCapability),
     #[error("the worker stopped before it finished the task")]
     WorkerLost,
+    /// The tenant has used up its share of the task's budget.
+    #[error(transparent)]
+    OverShare(#[from] fair_share::Refused),
     #[error("the task timed out")]
     TimedOut,
     #[error("the worker returned an invalid result")]

@@ -1,5 +1,7 @@
 //! Tests the task dispatcher with mock workers and a paused clock.
 
+mod fair_shares;
+
 use std::time::Duration;
 
 use api_types::worker_tasks::{
@@ -27,7 +29,7 @@ use tonic::Code;
 use super::{errors::ERROR_CHARS_MAX, *};
 
 const TIME_LIMIT: Duration = Duration::from_secs(5);
-const BACKGROUND_TASKS_MAX: usize = Budget::Background.tasks_max();
+const BACKGROUND_TASKS_MAX: usize = Budget::Background.limits().tenant_max;
 const DONE: Output = Output::Done(true);
 
 struct MockWorker {
@@ -352,7 +354,7 @@ async fn emails_and_queries_do_not_delay_the_export() {
         start(&dispatcher, email());
         start(&dispatcher, history::Search(Default::default()).with_context(Default::default()));
     }
-    for _ in 0..BACKGROUND_TASKS_MAX + Budget::Query.tasks_max() {
+    for _ in 0..BACKGROUND_TASKS_MAX + Budget::Query.limits().tenant_max {
         worker.next_task().await;
     }
     assert_eq!(worker.next().await, None);
