@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 use futures::future::BoxFuture;
 
 use self::{
-    postgres::PostgresConnection,
+    postgres::{CancelOnDrop, PostgresConnection},
     sqlite::{SqliteConnection, SqliteFile},
 };
 use crate::{
@@ -62,8 +62,10 @@ enum Engine {
 pub(crate) struct Connection {
     engine: Engine,
     pub(crate) timeout: Duration,
-    /// True while a request runs, and for good once one has failed or was cancelled.
+    /// True while a request runs, and for good once one has failed or was cancelled. A late cancel
+    /// request therefore cannot hit the statement of another user.
     failed: bool,
+    access: Access,
 }
 
 impl Connector {
@@ -90,7 +92,7 @@ impl Connector {
             }
             Self::Postgres(url) => Engine::Postgres(PostgresConnection::open(url, timeout).await?),
         };
-        Ok(Connection { engine, timeout, failed: false })
+        Ok(Connection { engine, timeout, failed: false, access })
     }
 }
 
@@ -122,7 +124,16 @@ impl Connection {
             self.failed = true;
             let response = match &self.engine {
                 Engine::Sqlite(engine) => within(self.timeout, engine.run(request)).await?,
-                Engine::Postgres(engine) => within(self.timeout, engine.run(request)).await?,
+                Engine::Postgres(engine) => {
+                    // An abandoned write gets no cancel request. Closing its connection ends it.
+                    let cancel = (self.access == Access::Read).then(|| engine.cancel_on_drop());
+                    let running = async move {
+                        let result = engine.run(request).await;
+                        cancel.into_iter().for_each(CancelOnDrop::disarm);
+                        result
+                    };
+                    within(self.timeout, running).await?
+                }
             };
             self.failed = false;
             Ok(response)

@@ -1,4 +1,4 @@
-//! A bounded pool of connections, which are opened on demand and handed out in order of arrival.
+//! A bounded pool of connections, which are opened on demand and shared fairly between tenants.
 
 use std::{
     ops::{Deref, DerefMut},
@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use fair_share::{FairSemaphore, Limits, Permit, current_tenant};
 
 use crate::{
     Error,
@@ -18,8 +18,11 @@ pub(crate) struct ConnectionPool {
     connector: Connector,
     access: Access,
     timeout: Duration,
-    permits: Arc<Semaphore>,
+    permits: FairSemaphore,
     idle: Mutex<Vec<Connection>>,
+    /// The connections of the reserve are closed after use, so that they rarely count towards the
+    /// server's `max_connections`.
+    idle_max: usize,
 }
 
 /// A borrowed connection. Dropping it returns it to the pool, unless it has failed.
@@ -29,23 +32,27 @@ pub(crate) struct PooledConnection {
     /// If this is true when the value is dropped, the connection is closed, which rolls back.
     pub(crate) in_transaction: bool,
     pool: Arc<ConnectionPool>,
-    _permit: OwnedSemaphorePermit,
+    _permit: Permit,
 }
 
 impl ConnectionPool {
     pub(crate) fn new(
         connector: Connector,
         access: Access,
-        size: usize,
+        resource: &'static str,
+        limits: Limits,
         timeout: Duration,
     ) -> Arc<Self> {
-        let permits = Arc::new(Semaphore::new(size));
-        Arc::new(Self { connector, access, timeout, permits, idle: Mutex::default() })
+        let permits = FairSemaphore::new(resource, limits);
+        let idle_max = limits.tenant_max;
+        Arc::new(Self { connector, access, timeout, permits, idle: Mutex::default(), idle_max })
     }
 
-    /// Returns a connection to a database that has a supported schema.
+    /// Returns a connection to a database that has a supported schema. It counts towards the share of
+    /// the calling task's tenant.
     pub(crate) async fn get(self: &Arc<Self>) -> Result<PooledConnection, Error> {
-        let permit = tokio::time::timeout(self.timeout, self.permits.clone().acquire_owned()).await;
+        let tenant = current_tenant();
+        let permit = tokio::time::timeout(self.timeout, self.permits.acquire(&tenant)).await;
         let Ok(Ok(permit)) = permit else {
             return Err(Error::Unavailable("all of this worker's connections are busy".into()));
         };
@@ -68,11 +75,7 @@ impl ConnectionPool {
         within(self.timeout, async { connecting.await.map_err(|_| Error::stopping())? }).await
     }
 
-    fn lend(
-        self: &Arc<Self>,
-        connection: Connection,
-        permit: OwnedSemaphorePermit,
-    ) -> PooledConnection {
+    fn lend(self: &Arc<Self>, connection: Connection, permit: Permit) -> PooledConnection {
         let (connection, pool) = (Some(connection), self.clone());
         PooledConnection { connection, in_transaction: false, pool, _permit: permit }
     }
@@ -102,7 +105,10 @@ impl Drop for PooledConnection {
             && connection.is_usable()
             && !self.in_transaction
         {
-            self.pool.idle().push(connection);
+            let mut idle = self.pool.idle();
+            if idle.len() < self.pool.idle_max {
+                idle.push(connection);
+            }
         }
     }
 }

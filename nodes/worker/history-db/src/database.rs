@@ -1,5 +1,6 @@
 //! The handle through which a worker uses the history database.
 
+mod backlog_cache;
 mod copy_progress;
 pub(crate) mod journal;
 pub(crate) mod transaction;
@@ -13,10 +14,11 @@ use std::{
     time::Duration,
 };
 
+use fair_share::Limits;
 use futures::future::BoxFuture;
 
-use self::copy_progress::CopyProgress;
 pub(crate) use self::copy_progress::is_running;
+use self::{backlog_cache::BacklogCache, copy_progress::CopyProgress};
 use crate::{
     DatabaseUrl, Dialect, Error, JournalService, Row, Transaction, Value,
     connection::{Access, Connector, Request, within},
@@ -27,8 +29,11 @@ use crate::{
 
 /// The longest that one statement may run.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(30);
-const READ_CONNECTIONS: usize = 4;
-const POSTGRES_WRITE_CONNECTIONS: usize = 4;
+const READ_CONNECTIONS: Limits = Limits::new(4, 4);
+/// A report can keep a core of the database server busy for seconds.
+const REPORT_CONNECTIONS: Limits = Limits::new(3, 4);
+const POSTGRES_WRITE_CONNECTIONS: Limits = Limits::new(4, 4);
+const ONE_CONNECTION: Limits = Limits::new(1, 0);
 
 /// Repairs a tenant's rows after a rewind. That involves every feature, so the module `recovery`
 /// supplies it together with the journal.
@@ -39,6 +44,7 @@ pub(crate) type Recover = fn(Database, String) -> BoxFuture<'static, Result<(), 
 pub struct Database {
     dialect: Dialect,
     readers: Arc<ConnectionPool>,
+    report_readers: Arc<ConnectionPool>,
     writers: Arc<ConnectionPool>,
     /// A connection of its own keeps slow reports from delaying health checks and cursor reads.
     status_reader: Arc<ConnectionPool>,
@@ -48,6 +54,8 @@ pub struct Database {
     /// The database's ID, once the journal has accepted it.
     pub(crate) journaled_id: Arc<OnceLock<String>>,
     pub(crate) copy: CopyProgress,
+    pub(crate) recording_backlog: BacklogCache,
+    pub(crate) transcript_backlog: BacklogCache,
 }
 
 impl Database {
@@ -58,21 +66,32 @@ impl Database {
         let connector = Connector::new(url)?;
         let (dialect, write_connections) = match connector {
             // SQLite allows one writer, and waiting in the pool is fairer than its busy handler.
-            Connector::Sqlite(_) => (Dialect::Sqlite, 1),
+            Connector::Sqlite(_) => (Dialect::Sqlite, ONE_CONNECTION),
             Connector::Postgres(_) => (Dialect::Postgres, POSTGRES_WRITE_CONNECTIONS),
         };
-        let pool =
-            |access, size| ConnectionPool::new(connector.clone(), access, size, STATEMENT_TIMEOUT);
+        let pool = |access, resource, limits| {
+            ConnectionPool::new(connector.clone(), access, resource, limits, STATEMENT_TIMEOUT)
+        };
         Ok(Self {
             dialect,
-            readers: pool(Access::Read, READ_CONNECTIONS),
-            writers: pool(Access::Write, write_connections),
-            status_reader: pool(Access::Read, 1),
+            readers: pool(Access::Read, "read_connections", READ_CONNECTIONS),
+            report_readers: pool(Access::Read, "report_connections", REPORT_CONNECTIONS),
+            writers: pool(Access::Write, "write_connections", write_connections),
+            status_reader: pool(Access::Read, "status_connections", ONE_CONNECTION),
             schema_wanted: Arc::new(AtomicI64::new(BASE_SCHEMA)),
             journal: None,
             journaled_id: Arc::default(),
             copy: CopyProgress::default(),
+            recording_backlog: BacklogCache::default(),
+            transcript_backlog: BacklogCache::default(),
         })
+    }
+
+    /// Returns a handle that reads through the connections for reports, so that slow statements delay
+    /// no search.
+    #[must_use]
+    pub fn for_reports(&self) -> Self {
+        Self { readers: Arc::clone(&self.report_readers), ..self.clone() }
     }
 
     /// Lets the next transaction migrate the schema to the version of this cluster version. That

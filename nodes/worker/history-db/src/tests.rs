@@ -3,6 +3,7 @@
 mod campaigns;
 mod copy;
 mod failures;
+mod fair_shares;
 mod ingest;
 mod job_queue;
 mod manual;

@@ -2,10 +2,11 @@
 //!
 //! Statements are not prepared, so each takes one round trip and is planned for its actual values.
 
+mod cancellation;
 mod tls;
 mod wire_values;
 
-use std::{error::Error as _, io, path::Path, time::Duration};
+use std::{error::Error as _, io, path::Path, sync::Arc, time::Duration};
 
 use socket2::{SockRef, TcpKeepalive};
 use tokio::{
@@ -26,6 +27,8 @@ use crate::{
     database_url::{PostgresUrl, SslMode, server_name},
     row::{self, Decode, ResultSet},
 };
+pub(crate) use cancellation::CancelOnDrop;
+use cancellation::CancelTarget;
 pub(crate) use tls::check_certificate_files;
 use wire_values::ColumnArrays;
 
@@ -49,6 +52,7 @@ pub(crate) struct PostgresConnection {
     client: Client,
     /// The task that owns the socket.
     driver: AbortHandle,
+    cancel_target: Arc<CancelTarget>,
 }
 
 impl PostgresConnection {
@@ -73,6 +77,11 @@ impl PostgresConnection {
 
     pub(crate) fn is_closed(&self) -> bool {
         self.client.is_closed()
+    }
+
+    /// Returns a guard that asks the server to cancel the running statement, unless it is disarmed.
+    pub(crate) fn cancel_on_drop(&self) -> CancelOnDrop {
+        CancelOnDrop::new(&self.cancel_target)
     }
 
     pub(crate) async fn run(&self, request: Request<'_>) -> Result<ResultSet, Error> {
@@ -161,7 +170,22 @@ impl PostgresConnection {
         let tls = tls::TlsHandshake::new(url, host)?;
         let socket = open_socket(host, port).await;
         let socket = socket.map_err(|error| Error::Unavailable(error.to_string()))?;
-        Ok(Box::pin(login.connect_raw(socket, tls)).await.map(|(client, connection)| Self {
+
+        // A name can stand for several servers, and a cancel request must reach this one.
+        let address = match &socket {
+            Either::Left(tcp) => tcp.peer_addr().ok().map(|peer| peer.ip().to_string()),
+            Either::Right(_) => None,
+        };
+        let address = address.unwrap_or_else(|| host.to_owned());
+
+        let connected = Box::pin(login.connect_raw(socket, tls.clone())).await;
+        Ok(connected.map(|(client, connection)| Self {
+            cancel_target: Arc::new(CancelTarget {
+                token: client.cancel_token(),
+                address,
+                port,
+                tls,
+            }),
             client,
             driver: tokio::spawn(connection).abort_handle(),
         }))

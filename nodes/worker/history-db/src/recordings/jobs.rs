@@ -201,8 +201,14 @@ impl Database {
             kind_list(&JobKind::ALL)
         );
         let tenants = self.fetch_status(&sql, &[columns::duration(now_ms)]).await?;
-        let sql = "SELECT @columns FROM stored_recordings WHERE state = 'processing'";
-        Ok(DueJobs { tenants, ..row::only(self.fetch_status(sql, &[]).await?)? })
+
+        let count = async {
+            let sql = "SELECT @columns FROM stored_recordings WHERE state = 'processing'";
+            let counted: DueJobs = row::only(self.fetch_status(sql, &[]).await?)?;
+            Ok((counted.backlog, counted.backlog_since_ms))
+        };
+        let (backlog, backlog_since_ms) = self.recording_backlog.get(now_ms, count).await?;
+        Ok(DueJobs { tenants, backlog, backlog_since_ms })
     }
 
     /// Leases up to `limit` due jobs of a tenant. The earlier kinds come first, and within a kind

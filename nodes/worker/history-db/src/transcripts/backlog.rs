@@ -79,10 +79,14 @@ impl Database {
                 }));
             }
         }
-        let sql = "SELECT @columns FROM transcript_jobs";
-        let backlog: Backlog = row::only(self.fetch_status(sql, &[]).await?)?;
-        result.backlog = backlog.jobs;
-        result.backlog_since_ms = backlog.since_ms;
+
+        let count = async {
+            let sql = "SELECT @columns FROM transcript_jobs";
+            let backlog: Backlog = row::only(self.fetch_status(sql, &[]).await?)?;
+            Ok((backlog.jobs, backlog.since_ms))
+        };
+        (result.backlog, result.backlog_since_ms) =
+            self.transcript_backlog.get(now_ms, count).await?;
         Ok(result)
     }
 

@@ -35,6 +35,7 @@ use crate::{
 };
 
 /// The settings for one TLS handshake.
+#[derive(Clone)]
 pub(super) struct TlsHandshake {
     connector: TlsConnector,
     host: String,
