@@ -30,6 +30,8 @@ pub struct JobKind {
     pub capability: WorkerCapability,
     /// The most rounds that one worker runs at once.
     pub rounds_max: usize,
+    /// How many of those one tenant leaves to the others (ADR 0111).
+    pub(crate) reserve: usize,
     /// How often a worker looks for due jobs.
     pub(crate) poll_ms: u64,
     /// The time from the start of a successful round to the next one.
@@ -68,6 +70,7 @@ const HISTORY_RETENTION: JobKind = JobKind {
     name: "history_retention",
     capability: WorkerCapability::Database,
     rounds_max: 2,
+    reserve: 1,
     poll_ms: 1_000,
     interval_ms: 3_600_000,
     retry_ms: 60_000,
@@ -84,6 +87,7 @@ pub static KINDS: [JobKind; 11] = [
         name: "recording_processing",
         capability: WorkerCapability::Recordings,
         rounds_max: 96,
+        reserve: 16,
         poll_ms: 500,
         interval_ms: 0,
         retry_ms: 500,
@@ -120,12 +124,13 @@ pub static KINDS: [JobKind; 11] = [
         run: |round| Box::pin(refresh_manifests(round)),
         ..HISTORY_RETENTION
     },
-    // A worker sends two requests to its engine at a time, while two more rounds prepare theirs.
+    // A worker sends two of a tenant's requests to its engine at a time, while a third round prepares.
     JobKind {
         id: Id::Transcription,
         name: "transcription",
         capability: WorkerCapability::Transcription,
-        rounds_max: 4,
+        rounds_max: 7,
+        reserve: 4,
         poll_ms: 500,
         interval_ms: 0,
         retry_ms: 500,
@@ -147,6 +152,7 @@ pub static KINDS: [JobKind; 11] = [
         id: Id::WebhookDelivery,
         name: "webhook_delivery",
         rounds_max: 1_000,
+        reserve: 128,
         poll_ms: 250,
         interval_ms: 0,
         retry_ms: 2_000,
@@ -200,7 +206,8 @@ async fn expire_history(mut round: Round) -> Outcome {
 async fn find_recordings(mut round: Round) -> Outcome<Vec<DueJob>> {
     let context = RecordingTask { now_ms: round.host.now_ms(), ..Default::default() };
     let (tenants, ..) = round.poll(recordings::ListDue(true), context).await?;
-    let job = |tenant| DueJob::new(Id::RecordingProcessing, tenant, String::new(), 8);
+    // A busy worker holds about four slots, so one tenant can keep 16 workers busy.
+    let job = |tenant| DueJob::new(Id::RecordingProcessing, tenant, String::new(), 64);
     Ok(tenants.into_iter().map(job).collect())
 }
 

@@ -4,6 +4,7 @@
 use std::{collections::BTreeMap, panic::AssertUnwindSafe, sync::Arc, time::Duration};
 
 use api_types::v1::{JobSchedule, ScheduledJob, task_failure::Reason};
+use fair_share::{Limits, on_behalf_of};
 use futures::{FutureExt as _, future::join_all};
 use tokio::{
     sync::watch,
@@ -159,12 +160,15 @@ impl KindScheduler<'_> {
         Some(Slot { index: first_free?, ..slot })
     }
 
-    /// Keeps one tenant from taking every place, and failing jobs from taking more than half.
+    /// Keeps a tenant within its fair share of the places. A failing job gets a place in the second
+    /// half only if its tenant has no other.
     fn leaves_room_for_others(&self, due: &DueJob, rounds_max: usize) -> bool {
         let running = self.own.iter().filter(|(_, lease)| lease.is_running);
         let of_tenant = running.filter(|(slot, _)| slot.tenant == due.job.tenant).count();
-        (of_tenant == 0 || of_tenant + 1 < rounds_max)
-            && (!due.is_failing || self.rounds.len() < rounds_max / 2)
+
+        let reserve = self.kind.reserve.min(rounds_max);
+        Limits::new(rounds_max - reserve, reserve).admits(of_tenant, self.rounds.len())
+            && (!due.is_failing || of_tenant == 0 || self.rounds.len() < rounds_max / 2)
     }
 
     fn start_round(&mut self, job: ScheduledJob, slot: Slot, schedule: &JobSchedule) {
@@ -180,7 +184,8 @@ impl KindScheduler<'_> {
         let kind = self.kind;
         let round = self.round(job, schedule);
         self.rounds.spawn(async move {
-            let ended = Box::pin(run_leased(kind, &round, &slot, lease)).await;
+            let ended =
+                on_behalf_of(&slot.tenant, Box::pin(run_leased(kind, &round, &slot, lease))).await;
             (slot, ended)
         });
     }

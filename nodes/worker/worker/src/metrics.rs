@@ -50,6 +50,7 @@ impl WorkerMetrics {
         let help = "Number of nodes from which this worker accepts tasks";
         worker.register("nodes_connected", help, nodes_connected.clone());
         worker.register("tasks", "Tasks that this worker has started", started.clone());
+        fair_share::register_metrics(worker);
         let tasks = TaskMetrics {
             started,
             recordings: RecordingMetrics::register(worker),
@@ -61,6 +62,7 @@ impl WorkerMetrics {
     /// Returns example metrics that contain every label value, for generating the documentation.
     pub(crate) fn sample() -> Self {
         let metrics = Self::new("w1");
+        fair_share::add_sample_metrics();
         for task in [
             Kind::ExternalRouting(Default::default()),
             Kind::HttpLookup(Default::default()),

@@ -136,7 +136,8 @@ impl SmsRunner {
                 transport: Arc::clone(&self.transport),
                 context: context.clone(),
             };
-            running.spawn(session::run(config, session, self.is_stopping.subscribe()));
+            let sending = session::run(config, session, self.is_stopping.subscribe());
+            running.spawn(fair_share::on_behalf_of(&scope.tenant, sending));
         }
         Ok(status)
     }

@@ -2,8 +2,9 @@
 //!
 //! - The fallback engine gets a request when the primary engine fails, or when half of the time
 //!   limit has passed without an answer. The first transcript wins.
-//! - Live requests never wait for background requests. Background requests run two at a time, start
-//!   only while no live request is in flight, and respect `Retry-After`.
+//! - Live requests never wait for background requests. Background requests start only while no live
+//!   request is in flight, and respect `Retry-After`.
+//! - Each tenant gets a fair share of the live requests and of the background requests.
 
 mod command_engine;
 mod config;
@@ -17,14 +18,16 @@ mod response;
 mod tests;
 
 use std::{
+    num::NonZeroU16,
     pin::pin,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 
 use audio::{AudioClip, SAMPLE_RATE_HZ};
+use fair_share::{FairSemaphore, Limits, current_tenant};
 use tokio::{
-    sync::{Semaphore, watch},
+    sync::watch,
     time::{Instant, sleep, timeout},
 };
 
@@ -36,8 +39,14 @@ pub(crate) use self::{error::SttError, metrics::SttMetrics};
 const LIVE_TIMEOUT: Duration = Duration::from_secs(6);
 /// Time limit for a background request, to which twice the duration of the audio is added.
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(60);
-/// Maximum number of concurrent background requests. Further requests wait.
-const BACKGROUND_REQUESTS_MAX: usize = 2;
+/// The concurrent background requests. Further requests wait.
+const BACKGROUND_REQUESTS: Limits = Limits::new(2, 4);
+/// The default of `--stt-concurrency` for a command, each of whose requests starts a process.
+const LIVE_PROCESSES_MAX: usize = 16;
+/// The default of `--stt-concurrency` for a service. It leaves the limit to the nodes.
+const LIVE_HTTP_REQUESTS_MAX: usize = 1_024;
+/// The live requests that other tenants can send to an engine beyond `--stt-concurrency`.
+const RESERVED_LIVE_REQUESTS: usize = 4;
 /// Maximum number of times that a background request is sent to an engine that answers 429.
 const RATE_LIMITED_ATTEMPTS_MAX: usize = 3;
 /// The longest `Retry-After` that a background request waits for. It fails on a longer one.
@@ -96,7 +105,7 @@ struct SttEngineInner {
     embeddings: Option<Arc<IntentEmbeddings>>,
     /// The number of live requests in flight.
     live_requests: watch::Sender<usize>,
-    background_permits: Semaphore,
+    background_permits: FairSemaphore,
     live_timeout: Duration,
     metrics: SttMetrics,
 }
@@ -106,6 +115,8 @@ struct Backend {
     /// `primary` or `fallback`, for metrics and logs.
     name: &'static str,
     transport: Transport,
+    /// Live requests wait here instead of in the engine, which knows nothing about tenants.
+    live_permits: FairSemaphore,
     /// The time before which the engine has asked not to get requests.
     suspended_until: Mutex<Instant>,
 }
@@ -135,19 +146,16 @@ impl SttEngine {
         fallback: Option<Transport>,
         embeddings: Option<Arc<IntentEmbeddings>>,
         live_timeout: Duration,
+        concurrency: Option<NonZeroU16>,
         metrics: SttMetrics,
     ) -> Self {
-        let backend = |name, transport| Backend {
-            name,
-            transport,
-            suspended_until: Mutex::new(Instant::now()),
-        };
+        let backend = |name, transport| Backend::new(name, transport, concurrency);
         Self(Arc::new(SttEngineInner {
             primary: backend("primary", primary),
             fallback: fallback.map(|transport| backend("fallback", transport)),
             embeddings,
             live_requests: watch::Sender::new(0),
-            background_permits: Semaphore::new(BACKGROUND_REQUESTS_MAX),
+            background_permits: FairSemaphore::new("stt_background_requests", BACKGROUND_REQUESTS),
             live_timeout,
             metrics,
         }))
@@ -167,8 +175,8 @@ impl SttEngine {
                 self.ask_engines(&EncodedRequest::new(request), self.0.live_timeout).await
             }
             SttPriority::Background => {
-                // Acquiring a permit cannot fail, because the semaphore is never closed.
-                let _permit = self.0.background_permits.acquire().await;
+                // Acquiring a permit cannot fail, because the queue has no limit of its own.
+                let _permit = self.0.background_permits.acquire(&current_tenant()).await;
                 timeout(BACKGROUND_TIMEOUT, self.live_requests_ended())
                     .await
                     .map_err(|_| SttError::Busy)?;
@@ -218,6 +226,7 @@ impl SttEngine {
     /// Asks one engine. A background request is repeated if the engine asks for a short delay.
     async fn ask(&self, backend: &Backend, request: &EncodedRequest) -> Result<SttText, SttError> {
         if request.priority == SttPriority::Live {
+            let _permit = backend.live_permits.acquire(&current_tenant()).await;
             return self.send(backend, request).await;
         }
         for _ in 0..RATE_LIMITED_ATTEMPTS_MAX {
@@ -266,6 +275,17 @@ impl SttPriority {
 }
 
 impl Backend {
+    fn new(name: &'static str, transport: Transport, concurrency: Option<NonZeroU16>) -> Self {
+        let requests_max = match (concurrency, &transport) {
+            (Some(requests), _) => requests.get().into(),
+            (None, Transport::Command(_)) => LIVE_PROCESSES_MAX,
+            (None, Transport::Http(_)) => LIVE_HTTP_REQUESTS_MAX,
+        };
+        let limits = Limits::new(requests_max, RESERVED_LIVE_REQUESTS);
+        let live_permits = FairSemaphore::new("stt_live_requests", limits);
+        Self { name, transport, live_permits, suspended_until: Mutex::new(Instant::now()) }
+    }
+
     /// Returns how long background requests must still wait.
     fn suspension(&self) -> Duration {
         let until = self.suspended_until.lock().unwrap_or_else(PoisonError::into_inner);

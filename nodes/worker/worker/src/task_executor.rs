@@ -5,7 +5,8 @@ mod job_host;
 use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
-use api_types::worker_tasks::{self, Encoded, Request, transcription};
+use api_types::worker_tasks::{self, Budget, Encoded, Request, TaskProperties, transcription};
+use fair_share::on_behalf_of;
 use proto::v1::{
     HistoryCursor, HttpContext, LookupValues, NodeMessage, Task, TaskFailure, TaskPriority,
     TaskResult, TranscriptionResult, TranscriptionTask, WorkerCapability, WorkerHello,
@@ -248,11 +249,13 @@ impl TaskExecutor {
         task: Task,
         clients: &OutboundClients,
     ) -> Result<Encoded<TaskResult>, TaskFailure> {
-        let label = worker_tasks::properties(task.kind.as_ref()).label;
+        let TaskProperties { label, budget, .. } = worker_tasks::properties(task.kind.as_ref());
+        let tenant = worker_tasks::tenant_of(&task);
         let result = match task.kind {
             Some(kind) => {
                 self.metrics.count(label);
-                self.execute(kind.into(), task.routing_context, clients).await
+                let work = self.execute(kind.into(), budget, task.routing_context, clients);
+                on_behalf_of(&tenant, work).await
             }
             None => Err(unsupported("this kind of task; upgrade the worker")),
         };
@@ -271,6 +274,7 @@ impl TaskExecutor {
     async fn execute(
         &self,
         request: Request,
+        budget: Budget,
         routing_context: Option<HttpContext>,
         clients: &OutboundClients,
     ) -> Result<Encoded<TaskResult>, TaskFailure> {
@@ -280,6 +284,12 @@ impl TaskExecutor {
         let store = || self.store.as_ref().ok_or_else(|| unsupported("an object store"));
         let store_failure =
             |error: object_store::Error| temporary(mtls::describe_transport_error(&error));
+        let database = || {
+            self.database().map(|database| match budget {
+                Budget::Report => database.for_reports(),
+                _ => database.clone(),
+            })
+        };
 
         Ok(match request {
             // Requests to the customer's services.
@@ -369,16 +379,16 @@ impl TaskExecutor {
                 responder.reply(sql(self.database()?.erase(&task)).await?)
             }
             Request::QueryHistory(task, responder) => {
-                responder.reply(sql(self.database()?.answer(&task)).await?.into())
+                responder.reply(sql(database()?.answer(&task)).await?.into())
             }
             Request::QueryTranscripts(task, responder) => {
-                responder.reply(sql(self.database()?.query_transcripts(&task)).await?.into())
+                responder.reply(sql(database()?.query_transcripts(&task)).await?.into())
             }
             Request::Quality(task, responder) => {
-                responder.reply(sql(self.database()?.run_quality_task(&task)).await?.into())
+                responder.reply(sql(database()?.run_quality_task(&task)).await?.into())
             }
             Request::Campaign(task, responder) => {
-                responder.reply(sql(self.database()?.run_campaign_task(&task)).await?.into())
+                responder.reply(sql(database()?.run_campaign_task(&task)).await?.into())
             }
             Request::Webhook(task, responder) => {
                 responder.reply(Box::pin(clients.webhooks.run(self.database()?, task)).await?)

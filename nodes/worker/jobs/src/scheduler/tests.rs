@@ -405,7 +405,7 @@ async fn a_backlog_leaves_room_for_another_tenant_and_uses_every_worker() {
     cluster.state().due_transcripts = due_transcripts(&["big", "small"], &[("big", 1)]);
     advance(10).await;
     assert_eq!(cluster.started(Id::Transcription, "big").len(), 3);
-    assert_eq!(cluster.started(Id::Transcription, "small").len(), 1);
+    assert_eq!(cluster.started(Id::Transcription, "small").len(), 2);
 
     cluster.state().due_transcripts = due_transcripts(&["big"], &[]);
     let _second = cluster.start(1, true);
@@ -414,15 +414,31 @@ async fn a_backlog_leaves_room_for_another_tenant_and_uses_every_worker() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn three_backlogs_leave_a_place_for_a_fourth_tenant() {
+    let tenants = ["a", "b", "c", "quiet"];
+    let cluster = Cluster::new(&[(Id::Transcription, "")]);
+    cluster.state().task_ms.extend(tenants.map(|tenant| (tenant, 100_000)));
+    // This is the scheduler of a node, which has no queue in the database.
+    let _scheduler = cluster.start(0, false);
+    for count in 1..=tenants.len() {
+        cluster.state().due_transcripts = due_transcripts(&tenants[..count], &[]);
+        advance(5).await;
+    }
+
+    let rounds = tenants.map(|tenant| cluster.started(Id::Transcription, tenant).len());
+    assert_eq!(rounds, [3, 2, 1, 1]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn tenants_take_turns_and_a_voicemail_has_one_task_at_a_time() {
-    let tenants = ["a", "b", "c", "d", "e", "f", "g", "h"];
+    let tenants = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "n"];
     let cluster = Cluster::new(&[(Id::Transcription, "")]);
     cluster.state().task_ms.extend(tenants.map(|tenant| (tenant, 10_000)));
     cluster.state().due_transcripts = due_transcripts(&tenants[1..], &[("a", 1)]);
     let _first = cluster.start(0, true);
     advance(25).await;
     let order: String = cluster.state().started.iter().map(|it| it.job.tenant.clone()).collect();
-    assert_eq!(order, "abcdefghabcd");
+    assert_eq!(order, "abcdefghijklmnabcdefg");
 
     cluster.state().due_transcripts = due_transcripts(&[], &[("a", 1)]);
     let _second = cluster.start(1, true);

@@ -2,9 +2,10 @@
 
 use std::sync::LazyLock;
 
+use fair_share::{FairSemaphore, Limits, current_tenant};
 use proto::v1::{CallVariable, LookupError, NamedPath};
 use serde_json::Value;
-use tokio::{sync::Semaphore, task::spawn_blocking};
+use tokio::task::spawn_blocking;
 
 use super::{HttpError, HttpResponse};
 
@@ -17,7 +18,8 @@ const SMALL_BYTES_MAX: usize = 64 << 10;
 /// has up to three decimals.
 const EXACT_FLOAT_MAX: f64 = 1e12;
 
-static LARGE_PARSE_PERMIT: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(1));
+static LARGE_PARSE_PERMIT: LazyLock<FairSemaphore> =
+    LazyLock::new(|| FairSemaphore::new("json_parsers", Limits::new(1, 0)));
 
 /// Returns the values that exist at the requested JSON paths.
 pub(super) async fn extract_values(
@@ -27,7 +29,7 @@ pub(super) async fn extract_values(
     if response.body.len() <= SMALL_BYTES_MAX {
         return parse_values(&response, &keep);
     }
-    let _permit = LARGE_PARSE_PERMIT.acquire().await;
+    let _permit = LARGE_PARSE_PERMIT.acquire(&current_tenant()).await;
     let parsed = spawn_blocking(move || parse_values(&response, &keep)).await;
     parsed.map_err(|_| HttpError::unreadable("parsing the response failed unexpectedly"))?
 }

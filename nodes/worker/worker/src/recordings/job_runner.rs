@@ -8,11 +8,12 @@ use std::{
     time::Duration,
 };
 
+use fair_share::{FairSemaphore, Limits, on_behalf_of};
 use history_db::recordings::{Job, JobKind, JobOutcome};
 use proto::v1::RecordingProgress;
 use recording::FileName;
 use tokio::{
-    sync::{Semaphore, mpsc},
+    sync::mpsc,
     task::JoinSet,
     time::{Instant, sleep, timeout_at},
 };
@@ -27,8 +28,10 @@ use super::{
 const PROCESS_TIME: Duration = Duration::from_secs(2);
 /// The assemblies that may run beyond the number of threads. They read or write while others compute.
 const EXTRA_ASSEMBLIES: usize = 2;
-/// The most short jobs that run at a time.
+/// The most short jobs of one tenant that run at a time.
 const SHORT_JOBS_MAX: usize = 16;
+/// The further slots of each group, which one tenant's backlog leaves to the others.
+const RESERVED_SLOTS: usize = 4;
 /// The jobs that only wait for the store, most urgent first.
 const SHORT_JOBS: &[JobKind] = &[
     JobKind::SyncManifest,
@@ -55,7 +58,7 @@ pub(super) struct JobRunner {
 
 struct JobGroup {
     kinds: &'static [JobKind],
-    slots: Arc<Semaphore>,
+    slots: FairSemaphore,
 }
 
 /// What a run has produced.
@@ -73,10 +76,17 @@ impl From<JobOutcome> for JobResult {
 
 impl JobRunner {
     pub(super) fn new(threads: usize) -> Self {
-        let group = |kinds, slots| JobGroup { kinds, slots: Arc::new(Semaphore::new(slots)) };
+        let group = |resource, kinds, slots| JobGroup {
+            kinds,
+            slots: FairSemaphore::new(resource, Limits::new(slots, RESERVED_SLOTS)),
+        };
         Self {
-            assemblies: group(&[JobKind::Assemble], threads + EXTRA_ASSEMBLIES),
-            short_jobs: group(SHORT_JOBS, SHORT_JOBS_MAX),
+            assemblies: group(
+                "recording_assemblies",
+                &[JobKind::Assemble],
+                threads + EXTRA_ASSEMBLIES,
+            ),
+            short_jobs: group("recording_store_jobs", SHORT_JOBS, SHORT_JOBS_MAX),
             running: Mutex::default(),
         }
     }
@@ -125,10 +135,10 @@ impl JobRunner {
     ) -> Result<bool, RecordingError> {
         let (database, tenant) = (&context.resources.database, &context.task.tenant);
         while Instant::now() < deadline {
-            let waiting = timeout_at(deadline, Arc::clone(&group.slots).acquire_owned());
+            let waiting = timeout_at(deadline, group.slots.acquire(tenant));
             let Ok(Ok(first)) = waiting.await else { break };
             let mut slots = vec![first];
-            slots.extend(std::iter::from_fn(|| Arc::clone(&group.slots).try_acquire_owned().ok()));
+            slots.extend(std::iter::from_fn(|| group.slots.try_acquire(tenant)));
             let jobs = database
                 .claim_recording_jobs(tenant, group.kinds, slots.len(), context.now_ms())
                 .await?;
@@ -139,7 +149,8 @@ impl JobRunner {
             for (job, slot) in jobs.into_iter().zip(slots) {
                 let (context, reports) = (Arc::clone(context), reports.clone());
                 running.spawn(async move {
-                    if let Some(report) = Box::pin(run(&context, &job)).await {
+                    let work = Box::pin(run(&context, &job));
+                    if let Some(report) = on_behalf_of(&job.tenant, work).await {
                         // The task that started the job may have ended.
                         let _ = reports.send(report);
                     }

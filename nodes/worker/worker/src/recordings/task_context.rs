@@ -5,10 +5,11 @@ use std::{
     time::Instant,
 };
 
+use fair_share::{FairSemaphore, Limits, current_tenant};
 use history_db::Database;
 use proto::v1::RecordingTask;
 use recording::{MasterKeys, TenantKeys};
-use tokio::{sync::Semaphore, task::spawn_blocking};
+use tokio::task::spawn_blocking;
 
 use super::{
     RecordingError, RecordingMetrics, RecordingStore, shared_object_deletion::KeptObjects,
@@ -22,7 +23,7 @@ pub(super) struct Resources {
     pub(super) metrics: RecordingMetrics,
     pub(super) kept_objects: KeptObjects,
     /// One permit for each thread that may compute at a time.
-    threads: Arc<Semaphore>,
+    threads: FairSemaphore,
 }
 
 /// One task with its tenant's keys and its clock.
@@ -42,7 +43,9 @@ impl Resources {
         metrics: RecordingMetrics,
     ) -> Self {
         store.objects_written = metrics.objects_written.clone();
-        let threads = Arc::new(Semaphore::new(threads));
+
+        // Each computation is short, so taking turns is enough and no thread stays idle as a reserve.
+        let threads = FairSemaphore::new("recording_threads", Limits::new(threads, 0));
         Self {
             database,
             store,
@@ -60,7 +63,7 @@ impl Resources {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, RecordingError> {
         let stopping = || RecordingError::Temporary("the worker is stopping".to_owned());
-        let permit = Arc::clone(&self.threads).acquire_owned().await.map_err(|_| stopping())?;
+        let permit = self.threads.acquire(&current_tenant()).await.map_err(|_| stopping())?;
         let seconds = self.metrics.compute_seconds.clone();
         let computing = spawn_blocking(move || {
             let (_permit, started) = (permit, Instant::now());

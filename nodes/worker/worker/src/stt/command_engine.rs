@@ -2,18 +2,13 @@
 
 use anyhow::ensure;
 use speech::external_program::{self, ProgramError};
-use tokio::sync::Semaphore;
 
-use super::{EncodedRequest, RESPONSE_BYTES_MAX, SttError, SttPriority, SttText, response};
+use super::{EncodedRequest, RESPONSE_BYTES_MAX, SttError, SttText, response};
 use crate::tts_engine::is_installed;
-
-/// Maximum number of concurrent processes for live requests. Further requests wait.
-const LIVE_PROCESSES_MAX: usize = 16;
 
 pub(super) struct CommandEngine {
     program: String,
     args: Vec<String>,
-    live_permits: Semaphore,
 }
 
 impl CommandEngine {
@@ -21,15 +16,10 @@ impl CommandEngine {
         let mut words = command.split_whitespace().map(str::to_owned);
         let program = words.next().unwrap_or_default();
         ensure!(is_installed(&program), "the program {program} was not found");
-        let live_permits = Semaphore::new(LIVE_PROCESSES_MAX);
-        Ok(Self { program, args: words.collect(), live_permits })
+        Ok(Self { program, args: words.collect() })
     }
 
     pub(super) async fn transcribe(&self, request: &EncodedRequest) -> Result<SttText, SttError> {
-        let _permit = match request.priority {
-            SttPriority::Live => self.live_permits.acquire().await.ok(),
-            SttPriority::Background => None,
-        };
         let environment = [
             ("CORDBOARD_LANGUAGE", request.language.as_str()),
             ("CORDBOARD_HINTS", request.hints.as_str()),

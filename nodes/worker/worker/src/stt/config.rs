@@ -1,6 +1,7 @@
 //! The flags that select the speech-to-text (STT) engines.
 
 use std::{
+    num::NonZeroU16,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -32,6 +33,11 @@ pub struct SttConfig {
     /// the language.
     #[arg(long, env = "CORDBOARD_STT_COMMAND", value_name = "COMMAND")]
     pub stt_command: Option<String>,
+    /// Maximum number of one tenant's utterances that the worker sends to an STT engine at once. Set
+    /// it a little below what the engine can transcribe in parallel, so that other tenants find room.
+    /// The default is 16 for a command and 1024 for a service.
+    #[arg(long, env = "CORDBOARD_STT_CONCURRENCY", value_name = "COUNT")]
+    pub stt_concurrency: Option<NonZeroU16>,
     /// URL of a second STT service, which is used when the first engine fails or is slow.
     #[arg(long, env = "CORDBOARD_STT_FALLBACK_URL", value_name = "URL", hide_env_values = true)]
     pub stt_fallback_url: Option<String>,
@@ -107,7 +113,9 @@ impl SttConfig {
             primary.is_some() || embeddings.is_none(),
             "--stt-embeddings-url needs an STT engine; set --stt-url or --stt-command"
         );
-        Ok(primary.map(|it| SttEngine::new(it, fallback, embeddings, LIVE_TIMEOUT, metrics)))
+        Ok(primary.map(|it| {
+            SttEngine::new(it, fallback, embeddings, LIVE_TIMEOUT, self.stt_concurrency, metrics)
+        }))
     }
 
     fn embeddings(&self, http: &HttpTransport) -> anyhow::Result<Option<Arc<IntentEmbeddings>>> {

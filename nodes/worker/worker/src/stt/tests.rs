@@ -58,7 +58,7 @@ impl StandIn {
 
     fn engine(&self, fallback: Option<&Self>, live_timeout: Duration) -> SttEngine {
         let fallback = fallback.map(Self::transport);
-        SttEngine::new(self.transport(), fallback, None, live_timeout, SttMetrics::default())
+        SttEngine::new(self.transport(), fallback, None, live_timeout, None, SttMetrics::default())
     }
 
     async fn next(&mut self) -> Received {
@@ -262,6 +262,30 @@ async fn backlog_never_delays_a_live_request() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
+async fn busy_tenant_leaves_room_in_the_engine_for_another() -> anyhow::Result<()> {
+    for priority in [Live, Background] {
+        let mut service = StandIn::start().await;
+        let (stt_url, stt_concurrency) = (Some(service.url.clone()), NonZeroU16::new(2));
+        let engine = configured(&SttConfig { stt_url, stt_concurrency, ..SttConfig::default() })?;
+        let start_for = |tenant: &'static str| {
+            let request = SttRequest { samples: &SAMPLES, language: "", hints: tenant, priority };
+            let engine = engine.clone();
+            let transcribing = async move { engine.transcribe(request).await };
+            tokio::spawn(fair_share::on_behalf_of(tenant, transcribing))
+        };
+        let _backlog = [(); 10].map(|()| start_for("busy"));
+        let _held = [service.next().await, service.next().await];
+
+        let quiet = start_for("quiet");
+        let request = service.next().await;
+        assert_eq!(request.field("prompt"), Some("quiet"));
+        request.say("billing");
+        assert_eq!(quiet.await??.text, "billing");
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn background_requests_respect_retry_after() -> anyhow::Result<()> {
     let mut service = StandIn::start().await;
     let engine = service.engine(None, LONG);
@@ -317,8 +341,11 @@ async fn recognition_matches_speech_but_not_invented_text() -> anyhow::Result<()
         (String::new(), RecognitionOutcome::NoSpeech),
         (speech_text::hints(&grammar), RecognitionOutcome::NoSpeech),
     ] {
-        let request =
-            RecognizeRequest { samples: vec![1; 1_600].into(), grammar: Some(grammar.clone()) };
+        let request = RecognizeRequest {
+            samples: vec![1; 1_600].into(),
+            grammar: Some(grammar.clone()),
+            tenant_number: 1,
+        };
         let answer = async {
             let request = service.next().await;
             assert!(request.field("prompt").is_some_and(|hints| hints.contains("refund")));
