@@ -4,5 +4,6 @@ pub(crate) mod database_faults;
 mod database_upgrade;
 mod email_reports;
 mod erasure;
+mod fair_shares;
 mod history_export;
 mod webhooks;
