@@ -7,6 +7,7 @@ mod campaign_benchmark;
 mod centre_phones;
 mod conversation_audio;
 mod desk_client;
+mod fairness_benchmark;
 mod gateway_failover_benchmark;
 mod history_lag_benchmark;
 mod ivr_apply_benchmark;
@@ -155,6 +156,7 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
         scenario("recorded-call", &recorded_call_benchmark::cpu)?;
     }
     scenario("recorded-objects", &recorded_call_benchmark::objects)?;
+    scenario("fairness", &fairness_benchmark::run)?;
     scenario("queue", &queue_benchmark::queue)?;
     scenario("music", &queue_benchmark::music)?;
     scenario("killed", &gateway_failover_benchmark::killed)?;

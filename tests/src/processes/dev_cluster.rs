@@ -294,6 +294,13 @@ impl DevCluster {
         self.processes().map(drop)
     }
 
+    /// Keeps the processes' logs out of the output, which no test runner hides in a benchmark.
+    #[must_use]
+    pub const fn without_logs(mut self) -> Self {
+        self.prints_logs = false;
+        self
+    }
+
     /// Stops `cordboard dev` with SIGINT and waits for it to exit. The data directories are
     /// preserved.
     pub fn stop(&mut self) -> anyhow::Result<()> {
