@@ -135,11 +135,11 @@ impl RecordingCluster {
         is_original: bool,
     ) -> anyhow::Result<()> {
         let decimal = |id: &str| u64::from_str_radix(id, 16).map(|id| id.to_string());
-        let mut list = json!({ "call_id": decimal(&recording.call)? });
+        let list = json!({ "call_id": decimal(&recording.call)? });
         let mut get = json!({ "id": decimal(&recording.id)? });
         let mut path = format!("/api/v1/recordings/{}/audio", recording.id);
         if is_original {
-            (list["original"], get["original"]) = (true.into(), true.into());
+            get["original"] = true.into();
             path += "?original=true";
         }
 
