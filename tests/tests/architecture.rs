@@ -47,6 +47,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ),
     ("jobs", &["api-types", "cluster-version", "fair-share"]),
     ("journal", &["api-types"]),
+    ("live-views", &["api-types"]),
     (
         "node",
         &[
@@ -54,6 +55,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "fair-share",
             "jobs",
             "journal",
+            "live-views",
             "acd",
             "auth",
             "cluster",
@@ -116,6 +118,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "mtls",
             "api-types",
             "config",
+            "live-views",
             "spreadsheet-import",
             "test-loopback",
         ],
