@@ -517,6 +517,11 @@ impl AuthenticatedUser {
         self.documents.zone_of(self.tenant.wire_name())
     }
 
+    /// Returns true if both users were loaded from the same version of the configuration.
+    pub fn has_same_configuration(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.documents, &other.documents)
+    }
+
     /// Returns true if the user is sure to see the same data after a configuration change as
     /// before. `self` and `other` are the same user, loaded before and after the change.
     pub fn has_same_visibility(&self, other: &Self) -> bool {
@@ -524,8 +529,7 @@ impl AuthenticatedUser {
         // For a supervisor who is limited to certain teams, require the whole configuration to be
         // unchanged. Team membership is set on each agent, so a change to any agent could alter
         // what that supervisor may see.
-        Arc::ptr_eq(&self.documents, &other.documents)
-            || self.supervised_teams().is_empty() && alike()
+        self.has_same_configuration(other) || self.supervised_teams().is_empty() && alike()
     }
 }
 

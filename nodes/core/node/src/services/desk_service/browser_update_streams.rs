@@ -1,36 +1,33 @@
-//! Implements `WatchDesk`, which streams live updates to the web application.
+//! Implements `WatchDesk`, which streams live updates to one client.
 //!
-//! This node opens one stream per tenant to the shard leader and shares it among that tenant's
-//! browsers. A browser that falls behind receives the current state instead of a backlog.
+//! Each stream carries everything that its user may see. A client that falls behind receives the
+//! current state instead of a backlog. The web application uses `tab_streams` instead.
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    pin::Pin,
-    sync::{Arc, Mutex, PoisonError, Weak},
-    time::Duration,
-};
+use std::{pin::Pin, sync::Arc, time::Duration};
 
 use auth::{AuthenticatedUser, Authenticator};
 use bytes::Bytes;
-use futures::{Stream, StreamExt as _, stream};
+use futures::{Stream, stream};
 use mtls::{AccessRole, GrpcCaller};
 use prost::Message as _;
-use proto::v1::{DeskNotice, DeskNotices, DeskUpdate, Notice, WatchDeskRequest};
+use proto::v1::{DeskNotice, DeskNotices, DeskUpdate, WatchDeskRequest};
 use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore, broadcast, watch},
-    time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until, timeout},
+    sync::{broadcast, watch},
+    time::{Instant, Interval, MissedTickBehavior, interval, sleep_until},
 };
 use tonic::{Request, Status};
 
 use super::{
     live_state_feed::{LiveFeedUpdate, LiveStateFeed, encode_header},
     live_update_visibility::LiveUpdateFilter,
+    notices_and_wallboards::notices_for,
     now_ms,
+    stream_limits::{StreamLimits, StreamPermit},
+    tenant_feeds::{LEADER_SILENCE_MAX, TenantFeeds},
 };
 use crate::{
     resource_limits::{self, ResourceLimit},
     services::tenant_scope::TenantScope,
-    shard_router::ShardRouter,
 };
 
 /// Maximum number of live update streams to browsers (`WatchDesk`) on one node.
@@ -45,12 +42,6 @@ const COALESCE_THRESHOLD: usize = 1_000;
 const COALESCE_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a stream sends a heartbeat and revalidates its session.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
-/// Time without an update from the tenant's shard leader after which this node reconnects to it.
-const LEADER_SILENCE_MAX: Duration = Duration::from_secs(3);
-/// Timeout for one attempt to find the tenant's shard leader. The attempt is repeated while any
-/// browser is subscribed.
-const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
-const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The stream of encoded live updates for one browser tab of the desk web application.
 pub(super) type EncodedUpdateStream = Pin<Box<dyn Stream<Item = Result<Bytes, Status>> + Send>>;
@@ -59,10 +50,8 @@ pub(super) type EncodedUpdateStream = Pin<Box<dyn Stream<Item = Result<Bytes, St
 #[derive(Clone)]
 pub(super) struct BrowserUpdateStreams {
     authenticator: Authenticator,
-    shards: ShardRouter,
-    feeds: Arc<Mutex<BTreeMap<u32, Weak<LiveStateFeed>>>>,
-    permits: Arc<Semaphore>,
-    streams_per_user: Arc<Mutex<HashMap<String, usize>>>,
+    feeds: TenantFeeds,
+    limits: Arc<StreamLimits>,
     /// Becomes true when the node stops.
     stopping: watch::Receiver<bool>,
 }
@@ -70,18 +59,11 @@ pub(super) struct BrowserUpdateStreams {
 impl BrowserUpdateStreams {
     pub(super) fn new(
         authenticator: Authenticator,
-        shards: ShardRouter,
+        feeds: TenantFeeds,
         stopping: watch::Receiver<bool>,
     ) -> Self {
-        let permits = Arc::new(Semaphore::new(STREAMS_MAX));
-        Self {
-            authenticator,
-            shards,
-            feeds: Arc::default(),
-            permits,
-            streams_per_user: Arc::default(),
-            stopping,
-        }
+        let limits = StreamLimits::new(STREAMS_MAX, STREAMS_PER_USER_MAX);
+        Self { authenticator, feeds, limits, stopping }
     }
 
     pub(super) fn open(
@@ -94,8 +76,8 @@ impl BrowserUpdateStreams {
         // Without authentication, every client sees everything.
         let caller = request.extensions().get::<GrpcCaller>().filter(|caller| caller.auth_required);
         let role = caller.map_or(AccessRole::Admin, GrpcCaller::role);
-        let slot = self.acquire_slot(user.as_deref())?;
-        let feed = self.feed(tenant);
+        let slot = self.limits.acquire(user.as_deref())?;
+        let feed = self.feeds.feed(tenant);
         let mut heartbeats = interval(HEARTBEAT_INTERVAL);
         heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let calls = request.get_ref().calls;
@@ -116,103 +98,13 @@ impl BrowserUpdateStreams {
             notices: Vec::new(),
             delayed: Vec::new(),
             due: Instant::now(),
-            permits: Arc::clone(&self.permits),
+            limits: Arc::clone(&self.limits),
             _slot: slot,
         };
         let frames = stream::unfold(subscriber, |mut subscriber| async {
             Some((subscriber.next().await?, subscriber))
         });
         Ok(Box::pin(frames))
-    }
-
-    fn acquire_slot(&self, user: Option<&AuthenticatedUser>) -> Result<UpdateStreamPermit, Status> {
-        let full = |who: &str| {
-            resource_limits::reached(ResourceLimit::DeskStreams);
-            Status::resource_exhausted(format!(
-                "{who} on this node, which is the maximum; try another node"
-            ))
-        };
-        let all = Arc::clone(&self.permits).try_acquire_owned();
-        let all = all.map_err(|_| full(&format!("{STREAMS_MAX} desk pages are open")))?;
-        // The names of API tokens and wallboard links are unique only within their tenant.
-        let qualified = |user: &AuthenticatedUser| match user.tenant.wire_name() {
-            "" => user.name.clone(),
-            tenant => format!("{}@{tenant}", user.name),
-        };
-        let name = user.map(qualified).unwrap_or_default();
-        if !name.is_empty() {
-            let mut streams_per_user =
-                self.streams_per_user.lock().unwrap_or_else(PoisonError::into_inner);
-            let count = streams_per_user.entry(name.clone()).or_default();
-            if *count >= STREAMS_PER_USER_MAX {
-                return Err(full(&format!(
-                    "{name} has {STREAMS_PER_USER_MAX} browser tabs of the web application open"
-                )));
-            }
-            *count += 1;
-        }
-        Ok(UpdateStreamPermit {
-            streams_per_user: Arc::clone(&self.streams_per_user),
-            name,
-            _permit: all,
-        })
-    }
-
-    /// Returns the tenant's live state, which all its browsers on this node share. For the first
-    /// browser, it also subscribes to updates from the shard leader.
-    fn feed(&self, tenant: u32) -> Arc<LiveStateFeed> {
-        let mut feeds = self.feeds.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(feed) = feeds.get(&tenant).and_then(Weak::upgrade) {
-            return feed;
-        }
-        feeds.retain(|_, feed| feed.strong_count() > 0);
-        let feed = Arc::new(LiveStateFeed::new());
-        feeds.insert(tenant, Arc::downgrade(&feed));
-        tokio::spawn(follow_leader(Arc::downgrade(&feed), self.shards.clone(), tenant));
-        feed
-    }
-}
-
-/// Applies updates from the tenant's current leader to a feed, for as long as the feed has
-/// subscribers.
-async fn follow_leader(feed: Weak<LiveStateFeed>, shards: ShardRouter, tenant: u32) {
-    while feed.strong_count() > 0 {
-        match shards.watch_tenant(tenant, LEADER_TIMEOUT).await {
-            Ok(mut news) => {
-                while let Ok(Some(Ok(news))) = timeout(LEADER_SILENCE_MAX, news.next()).await {
-                    let Some(feed) = feed.upgrade() else { return };
-                    feed.apply(news);
-                }
-            }
-            Err(error) => {
-                tracing::debug!(
-                    %error,
-                    "cannot get live call and agent updates for the web application from the shard leader"
-                );
-            }
-        }
-        sleep(RETRY_INTERVAL).await;
-    }
-}
-
-/// Counts one live update stream against the limits on streams per node and per user, until it is
-/// dropped.
-struct UpdateStreamPermit {
-    streams_per_user: Arc<Mutex<HashMap<String, usize>>>,
-    name: String,
-    _permit: OwnedSemaphorePermit,
-}
-
-impl Drop for UpdateStreamPermit {
-    fn drop(&mut self) {
-        let mut streams_per_user =
-            self.streams_per_user.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(count) = streams_per_user.get_mut(&self.name) {
-            *count -= 1;
-            if *count == 0 {
-                streams_per_user.remove(&self.name);
-            }
-        }
     }
 }
 
@@ -234,15 +126,14 @@ struct LiveUpdateSubscriber {
     sent_ms: u64,
     heartbeats: Interval,
     is_finished: bool,
-    /// The supervisors' notices that were last sent to this subscriber, each with its author's
-    /// display name.
-    notices: Vec<(Notice, String)>,
+    /// The supervisors' notices that were last sent to this subscriber.
+    notices: Vec<DeskNotice>,
     /// Low-priority live updates that are held back under load, to be sent as one message at the
     /// time `due`.
     delayed: Vec<Bytes>,
     due: Instant,
-    permits: Arc<Semaphore>,
-    _slot: UpdateStreamPermit,
+    limits: Arc<StreamLimits>,
+    _slot: StreamPermit,
 }
 
 impl LiveUpdateSubscriber {
@@ -274,7 +165,7 @@ impl LiveUpdateSubscriber {
                                 self.due = Instant::now() + COALESCE_INTERVAL;
                             }
                             self.delayed.push(news);
-                            let is_busy = STREAMS_MAX - self.permits.available_permits() > COALESCE_THRESHOLD;
+                            let is_busy = self.limits.open_streams() > COALESCE_THRESHOLD;
                             if !(is_busy && update.can_wait(&self.filter)) {
                                 return Some(Ok(self.flush_delayed()));
                             }
@@ -317,7 +208,7 @@ impl LiveUpdateSubscriber {
     /// Reloads the supervisors' notices for this user, and returns whether they have changed.
     fn refresh_notices(&mut self) -> bool {
         let Some(user) = &self.user else { return false };
-        let notices = self.authenticator.notices(user, now_ms());
+        let notices = notices_for(&self.authenticator, user);
         let has_changed = notices != self.notices;
         self.notices = notices;
         has_changed
@@ -325,14 +216,7 @@ impl LiveUpdateSubscriber {
 
     /// Encodes the supervisors' notices so that they can be appended to an update message.
     fn encode_notices(&self) -> Vec<u8> {
-        let notice = |(notice, title): &(Notice, String)| DeskNotice {
-            by: notice.by.clone(),
-            title: title.clone(),
-            text: notice.text.clone(),
-            at_ms: notice.at_ms,
-            until_ms: notice.until_ms,
-        };
-        let notices = DeskNotices { notices: self.notices.iter().map(notice).collect() };
+        let notices = DeskNotices { notices: self.notices.clone() };
         DeskUpdate { notices: Some(notices), ..DeskUpdate::default() }.encode_to_vec()
     }
 

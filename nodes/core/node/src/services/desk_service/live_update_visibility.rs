@@ -4,22 +4,10 @@
 use std::sync::Arc;
 
 use auth::AuthenticatedUser;
+use live_views::{Access, Row, RowData, Scope, Viewer, Visibility};
 use mtls::AccessRole;
 
-use super::live_state_feed::LiveItemAccessInfo;
 use crate::services::access_control::TenantAccessLevel;
-
-/// How much a subscriber receives about one agent, queue, call or voicemail.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) enum LiveItemVisibility {
-    Hidden,
-    /// Only a colleague's name, team and availability.
-    Colleague,
-    Full,
-    /// The subscriber could see the item before but no longer can, so the update tells the browser
-    /// to remove it.
-    Removed,
-}
 
 /// Decides which agents, queues, calls and voicemails one subscriber to live updates may see.
 #[derive(Debug, Clone)]
@@ -41,50 +29,70 @@ impl LiveUpdateFilter {
 
     /// Returns whether updates to an item have low priority and may be delayed under load. This is
     /// true only if the subscriber is an agent and the item is a queue or another agent.
-    pub(super) fn is_secondary(&self, subject: &LiveItemAccessInfo) -> bool {
+    pub(super) fn is_secondary(&self, row: &Row) -> bool {
         let TenantAccessLevel::Own(user) = &self.access else { return false };
-        match subject {
-            LiveItemAccessInfo::Agent(name) => *name != user.name,
-            LiveItemAccessInfo::Queue(_) => true,
-            LiveItemAccessInfo::Call { .. } | LiveItemAccessInfo::Voicemail { .. } => false,
+        match row.data() {
+            RowData::Agent(agent) => agent.name != user.name,
+            RowData::Queue(_) => true,
+            RowData::Call(_) | RowData::Voicemail(_) => false,
         }
     }
 
-    pub(super) fn visibility(&self, subject: &LiveItemAccessInfo) -> LiveItemVisibility {
-        if self.user.as_ref().is_some_and(|user| user.is_wallboard())
-            && matches!(
-                subject,
-                LiveItemAccessInfo::Call { .. } | LiveItemAccessInfo::Voicemail { .. }
-            )
-        {
-            return LiveItemVisibility::Hidden;
-        }
+    pub(super) fn visibility(&self, row: &Row) -> Visibility {
+        let is_wallboard = || self.user.as_ref().is_some_and(|user| user.is_wallboard());
         let is_own = |agent: &str| self.user.as_ref().is_some_and(|user| user.name == agent);
-        let is_visible = match subject {
-            LiveItemAccessInfo::Agent(name) if is_own(name) => true,
-            LiveItemAccessInfo::Call { agents, .. }
-                if agents.iter().any(|handler| is_own(handler)) =>
-            {
-                true
-            }
+        let is_visible = match row.data() {
+            RowData::Call(_) | RowData::Voicemail(_) if is_wallboard() => false,
+            RowData::Agent(agent) if is_own(&agent.name) => true,
+            RowData::Call(call) if call.hands.iter().any(|agent| is_own(agent)) => true,
             _ if self.is_auditor => false,
-            LiveItemAccessInfo::Agent(name) if matches!(self.access, TenantAccessLevel::Own(_)) => {
-                return if self.access.has_agent(name) {
-                    LiveItemVisibility::Full
-                } else {
-                    LiveItemVisibility::Colleague
-                };
+            RowData::Agent(_) if matches!(self.access, TenantAccessLevel::Own(_)) => {
+                return Visibility::Colleague;
             }
-            LiveItemAccessInfo::Agent(name) => self.access.has_agent(name),
-            LiveItemAccessInfo::Queue(name) => self.access.has_queue(name),
-            LiveItemAccessInfo::Call { agents, queue, callback } => {
-                self.access.has_callback(*callback, queue)
-                    || self.calls && self.access.has_call(agents.iter().map(String::as_str), queue)
+            RowData::Agent(agent) => self.access.has_agent(&agent.name),
+            RowData::Queue(queue) => self.access.has_queue(&queue.name),
+            RowData::Call(call) => {
+                let agents = call.hands.iter().map(String::as_str);
+                self.access.has_callback(call.callback, &call.queue)
+                    || self.calls && self.access.has_call(agents, &call.queue)
             }
-            LiveItemAccessInfo::Voicemail { queue, agent } => {
-                self.access.has_voicemail(queue, agent)
+            RowData::Voicemail(voicemail) => {
+                self.access.has_voicemail(&voicemail.queue, &voicemail.agent)
             }
         };
-        if is_visible { LiveItemVisibility::Full } else { LiveItemVisibility::Hidden }
+        if is_visible { Visibility::Full } else { Visibility::Hidden }
+    }
+}
+
+/// The permissions of a tab on a desk server's stream. They are those of `WatchDesk` with calls.
+pub(super) struct TabAccess {
+    filter: LiveUpdateFilter,
+    viewer: Viewer,
+}
+
+impl TabAccess {
+    pub(super) fn new(user: &Arc<AuthenticatedUser>) -> Self {
+        let filter = LiveUpdateFilter::new(user.role, Some(Arc::clone(user)), true);
+
+        // Tabs with the same scope share views, so a scope must never be wider than the filter.
+        let scope = match &filter.access {
+            _ if filter.is_auditor => Scope::Teams(Vec::new()),
+            TenantAccessLevel::All if user.is_wallboard() => Scope::Wallboard,
+            TenantAccessLevel::All => Scope::Tenant,
+            TenantAccessLevel::Teams(user) => Scope::Teams(user.supervised_teams().to_vec()),
+            TenantAccessLevel::Own(_) => Scope::Agent,
+        };
+        let queues = user.queues().iter().cloned().collect();
+        Self { filter, viewer: Viewer { name: user.name.clone(), queues, scope } }
+    }
+}
+
+impl Access for TabAccess {
+    fn viewer(&self) -> &Viewer {
+        &self.viewer
+    }
+
+    fn visibility(&self, row: &Row) -> Visibility {
+        self.filter.visibility(row)
     }
 }

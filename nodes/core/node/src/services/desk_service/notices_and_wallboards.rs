@@ -1,8 +1,9 @@
 //! Implements the `Desk` gRPC methods that manage wallboard links and the notices that supervisors
 //! send to agents.
 
+use auth::{AuthenticatedUser, Authenticator};
 use proto::v1::{
-    ListWallboardsRequest, Notice, SetNoticeReply, SetNoticeRequest, SetWallboard,
+    DeskNotice, ListWallboardsRequest, Notice, SetNoticeReply, SetNoticeRequest, SetWallboard,
     SetWallboardRequest, Wallboard, WallboardList, directory_entry::Kind,
 };
 use tokio::time::{Instant, sleep};
@@ -97,4 +98,20 @@ fn single_line(text: &str, chars_max: usize) -> Result<String, Status> {
         )));
     }
     Ok(text)
+}
+
+/// Returns the supervisors' current notices for a user.
+pub(super) fn notices_for(
+    authenticator: &Authenticator,
+    user: &AuthenticatedUser,
+) -> Vec<DeskNotice> {
+    let notices = authenticator.notices(user, now_ms()).into_iter();
+    let shown = |(Notice { by, text, at_ms, until_ms, .. }, title)| DeskNotice {
+        by,
+        title,
+        text,
+        at_ms,
+        until_ms,
+    };
+    notices.map(shown).collect()
 }
