@@ -32,6 +32,9 @@ const CLIENT_PINGS: Pings =
 /// Raft's heartbeats detect a failed node, so these pings only free its connections.
 const NODE_PINGS: Pings =
     Pings { interval: Duration::from_secs(2), timeout: Duration::from_secs(2) };
+/// Closing a busy desk server's connection would make it busier, because all its tabs start again.
+const DESK_PINGS: Pings =
+    Pings { interval: Duration::from_secs(5), timeout: Duration::from_secs(10) };
 /// Maximum number of HTTP/2 streams that a client may cancel before the server has accepted them.
 /// Exceeding it closes the connection.
 ///
@@ -145,7 +148,11 @@ fn serve(
     mut closed: watch::Receiver<()>,
 ) -> impl Future<Output = ()> + Send {
     let caller = connection.connect_info();
-    let pings = if caller.role() == AccessRole::Node { NODE_PINGS } else { CLIENT_PINGS };
+    let pings = match caller.role() {
+        AccessRole::Node => NODE_PINGS,
+        AccessRole::Desk => DESK_PINGS,
+        _ => CLIENT_PINGS,
+    };
     let mut builder = http2::Builder::new(runtime.clone());
     builder
         .timer(TokioTimer::new())

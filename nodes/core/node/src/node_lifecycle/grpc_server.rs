@@ -11,8 +11,9 @@ use proto::v1::{
     campaigns_server::CampaignsServer, cluster_server::ClusterServer,
     erasure_server::ErasureServer, flows_server::FlowsServer,
     history_database_server::HistoryDatabaseServer, history_server::HistoryServer,
-    messages_server::MessagesServer, node_erasure_server::NodeErasureServer,
-    quality_server::QualityServer, query_server::QueryServer, recordings_server::RecordingsServer,
+    live_server::LiveServer, messages_server::MessagesServer,
+    node_erasure_server::NodeErasureServer, quality_server::QualityServer,
+    query_server::QueryServer, recordings_server::RecordingsServer,
     retention_server::RetentionServer, secrets_server::SecretsServer, shard_server::ShardServer,
     sms_server::SmsServer, sounds_server::SoundsServer,
     speech_recognition_server::SpeechRecognitionServer, steward_server::StewardServer,
@@ -221,6 +222,7 @@ fn add_admin_services(
     let contexts = OutboundHttpContextBuilder::new(config, shards.clone());
     let sso = SsoClient::new(dispatcher.clone(), contexts);
     let desk = DeskService::new(authenticator.clone(), shards.clone(), sso, records.stopping());
+    routes.add_service(LiveServer::new(desk.live_service()));
     routes.add_service(desk);
 
     let tokens = TokensService { shards: shards.clone(), authenticator: authenticator.clone() };

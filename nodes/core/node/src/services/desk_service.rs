@@ -13,6 +13,10 @@ mod live_update_visibility;
 mod login_passwords;
 mod notices_and_wallboards;
 mod sso_login;
+mod stream_limits;
+mod tab_streams;
+mod tenant_feeds;
+mod tenant_tabs;
 #[cfg(test)]
 mod tests;
 
@@ -54,6 +58,8 @@ use crate::{
     monotonic_clock::now_us, rbac::requester_name, shard_router::ShardRouter, sso_client::SsoClient,
 };
 use browser_update_streams::BrowserUpdateStreams;
+use tab_streams::LiveService;
+use tenant_feeds::TenantFeeds;
 
 /// Timeout for committing a change to the replicated cluster directory (shard 0).
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -71,6 +77,7 @@ pub(crate) struct DeskService {
     querier: ClusterQuerier,
     sso: Arc<SsoClient>,
     streams: BrowserUpdateStreams,
+    live: Arc<LiveService>,
 }
 
 impl DeskService {
@@ -81,8 +88,21 @@ impl DeskService {
         sso: SsoClient,
         stopping: watch::Receiver<bool>,
     ) -> Self {
-        let streams = BrowserUpdateStreams::new(authenticator.clone(), shards.clone(), stopping);
-        Self { authenticator, querier: ClusterQuerier { shards }, sso: Arc::new(sso), streams }
+        let feeds = TenantFeeds::new(shards.clone());
+        let live = LiveService::new(authenticator.clone(), feeds.clone(), stopping.clone());
+        let streams = BrowserUpdateStreams::new(authenticator.clone(), feeds, stopping);
+        Self {
+            authenticator,
+            querier: ClusterQuerier { shards },
+            sso: Arc::new(sso),
+            streams,
+            live: Arc::new(live),
+        }
+    }
+
+    /// Returns the `Live` service, which shares this service's subscriptions to shard leaders.
+    pub(crate) fn live_service(&self) -> LiveService {
+        LiveService::clone(&self.live)
     }
 
     async fn log_in(self, request: Request<LogInRequest>) -> Result<Response<Session>, Status> {
