@@ -4,6 +4,7 @@
 //! request becomes one RPC, which the nodes authenticate and authorize.
 
 mod audio;
+mod document_search;
 mod documents;
 mod errors;
 mod fields;

@@ -12,13 +12,13 @@ use config::DocumentKind;
 use prost::Message as _;
 use prost_reflect::{DynamicMessage, MessageDescriptor};
 use proto::v1::{
-    ApplyReply, ApplyRequest, DeleteRequest, Document, DocumentList, GetDocumentsRequest,
-    SourceFile,
+    ApplyReply, ApplyRequest, DeleteRequest, DocumentList, GetDocumentsRequest, SourceFile,
 };
 use serde_json::Value as Json;
 
 use super::{
     RestApi, body_response, convert,
+    document_search::DocumentSearch,
     errors::ApiError,
     http_input::{HttpInput, JSON, YAML, unsupported_media_type},
     paging::{self, PageRequest},
@@ -72,14 +72,11 @@ async fn get(
     selection: GetDocumentsRequest,
 ) -> Result<Response, ApiError> {
     let (page, is_yaml) = (PageRequest::new(caller.route, input)?, input.wants_other_format);
+    let search = DocumentSearch::new(input)?;
     let reply = caller.read(GET_DOCUMENTS, selection.encode_to_vec()).await?;
     let (body, token, version) = convert(move || {
         let DocumentList { version, documents, .. } = decode_completely(reply)?;
-        let key = |document: &Document| {
-            let key = DocumentKind::of(document).map(|(kind, name)| [kind.name, name].join("\0"));
-            key.unwrap_or_default()
-        };
-        let (documents, token) = page.select(documents, key);
+        let (documents, token, total) = search.select(documents, &page);
         let mut objects = documents.iter().filter_map(config::to_json);
         let body = if is_yaml {
             config::to_yaml(&documents)
@@ -87,7 +84,7 @@ async fn get(
             // The objects stay text, because `serde_json::Value` would sort their keys.
             let objects = objects.collect::<Vec<_>>().join(",");
             format!(
-                r#"{{"documents":[{objects}],"next_page_token":"{token}","version":{version}}}"#
+                r#"{{"documents":[{objects}],"next_page_token":"{token}","total_size":{total},"version":{version}}}"#
             )
         } else {
             objects.next().ok_or_else(ApiError::no_such_resource)?

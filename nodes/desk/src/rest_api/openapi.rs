@@ -11,6 +11,7 @@ use serde_json::{Map, Value, json};
 use super::{
     OPENAPI_OPERATION, OPENAPI_PATH, PATH_PREFIX, RestApi,
     audio::WAV,
+    document_search,
     documents::{VERSION_HEADER, kinds_in_paths},
     errors::ERROR_KINDS,
     http_input::{JSON, YAML},
@@ -127,6 +128,11 @@ fn parameters(schemas: &Schemas<'_>, route: &Route) -> Vec<Value> {
         let text = "The `next_page_token` of the previous page. Keep the filters the same.";
         add(PAGE_TOKEN, "query", false, json!({ "type": "string", "description": text }));
     }
+    if route.is_paged_by_desk() && route.is_documents() {
+        for (name, kind, text) in document_search::PARAMETERS {
+            add(name, "query", false, json!({ "type": kind, "description": text }));
+        }
+    }
     if let Some((name, _)) = route.other_format() {
         let text = format!(
             "The format of the response, instead of an `Accept` header. Without `page_size`, \
@@ -187,6 +193,10 @@ fn responses(schemas: &mut Schemas<'_>, route: &Route) -> Value {
                     json!({ "type": "integer", "description": "The configuration version." }),
                 ),
                 (NEXT_PAGE_TOKEN, token),
+                (
+                    "total_size",
+                    json!({ "type": "integer", "description": "The number of matching documents on all pages." }),
+                ),
             ];
             content(JSON, object(schemas::map(properties)))
         }

@@ -84,6 +84,11 @@ impl PageRequest {
         Ok(Self { prefix, size, after })
     }
 
+    /// Returns the number of items on a full page.
+    pub(super) const fn size(&self) -> usize {
+        self.size
+    }
+
     /// Returns the page's items in order, and the token of the next page, which is empty on the
     /// last page. Items with equal keys stay on one page.
     pub(super) fn select<T>(&self, items: Vec<T>, key: impl Fn(&T) -> String) -> (Vec<T>, String) {

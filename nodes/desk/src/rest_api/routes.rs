@@ -11,6 +11,7 @@ use prost_reflect::{
 use proto::v1::{RestRoute, rest_route::Content};
 
 use super::{
+    document_search,
     errors::ApiError,
     fields::{Field, FieldTable, Format},
     http_input::{self, CSV, YAML},
@@ -211,6 +212,9 @@ impl Route {
         let mut names: Vec<&str> = self.inputs_in(Location::Query).map(Input::name).collect();
         if self.is_paged_by_desk() {
             names.extend([PAGE_SIZE, PAGE_TOKEN]);
+        }
+        if self.is_paged_by_desk() && self.is_documents() {
+            names.extend(document_search::PARAMETERS.map(|(name, ..)| name));
         }
         names.extend(self.other_format().map(|_| "format"));
         names

@@ -370,11 +370,13 @@ impl admin_server::Admin for AdminService {
         if documents.is_empty() && !filter.name.is_empty() {
             return Err(not_found_status("document", &filter.name, "get"));
         }
-        Ok(Response::new(DocumentList {
-            version: directory.version,
-            yaml: config::to_yaml(&documents),
-            documents,
-        }))
+
+        // Printing thousands of agents on this thread would hold up the live data of every tab.
+        let version = directory.version;
+        let print = move || DocumentList { version, yaml: config::to_yaml(&documents), documents };
+        let list = tokio::task::spawn_blocking(print).await;
+        list.map(Response::new)
+            .map_err(|_| Status::unavailable("the node is stopping; try another node"))
     }
 
     async fn list_schedules(
