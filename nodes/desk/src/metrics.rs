@@ -46,7 +46,11 @@ pub(crate) struct DeskMetrics {
     registry: Registry,
     pub(crate) open_tabs: Gauge<i64, AtomicI64>,
     pub(crate) updates: Counter,
+    pub(crate) update_bytes: Counter,
     pub(crate) streams_lost: Counter,
+    pub(crate) waiting_tabs: Gauge<i64, AtomicI64>,
+    pub(crate) unshared_tabs: Gauge<i64, AtomicI64>,
+    pub(crate) tab_resyncs: Counter,
     pub(crate) certificates: CertificateMetrics,
     requests: Family<CounterLabels, Counter>,
     log_ins: Family<CounterLabels, Counter>,
@@ -95,6 +99,31 @@ impl DeskMetrics {
              retried on another node",
             watches_lost.clone(),
         );
+        let update_bytes = Counter::default();
+        desk_registry.register(
+            "live_sent_bytes",
+            "Bytes of live data sent to browser tabs over WebSocket",
+            update_bytes.clone(),
+        );
+        let waiting_tabs = Gauge::default();
+        desk_registry.register(
+            "tabs_waiting",
+            "Browser tabs that wait for their first live data from a node, as they do after a failover",
+            waiting_tabs.clone(),
+        );
+        let unshared_tabs = Gauge::default();
+        desk_registry.register(
+            "tabs_unshared",
+            "Browser tabs that need a stream of their own with a whole tenant's data, because the page or the nodes \
+             belong to an earlier release",
+            unshared_tabs.clone(),
+        );
+        let tab_resyncs = Counter::default();
+        desk_registry.register(
+            "tab_resyncs",
+            "Number of times that a browser tab read too slowly, and received the current state instead of its backlog",
+            tab_resyncs.clone(),
+        );
 
         // HTTP requests.
         let rest_requests = Family::<RestLabels, Counter>::default();
@@ -126,7 +155,11 @@ impl DeskMetrics {
             registry,
             open_tabs: pages,
             updates,
+            update_bytes,
             streams_lost: watches_lost,
+            waiting_tabs,
+            unshared_tabs,
+            tab_resyncs,
             certificates,
             requests,
             log_ins,
@@ -179,6 +212,22 @@ impl DeskMetrics {
         // Writing to a `String` cannot fail.
         let _ = encode(&mut text, &self.registry);
         text
+    }
+}
+
+/// Adds one to a gauge until it is dropped.
+pub(crate) struct GaugeGuard(Gauge<i64, AtomicI64>);
+
+impl GaugeGuard {
+    pub(crate) fn new(gauge: &Gauge<i64, AtomicI64>) -> Self {
+        gauge.inc();
+        Self(gauge.clone())
+    }
+}
+
+impl Drop for GaugeGuard {
+    fn drop(&mut self) {
+        self.0.dec();
     }
 }
 

@@ -24,6 +24,8 @@ use crate::client_limits::REQUEST_WINDOW;
 
 /// Maximum wait for the first response message, across all nodes.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Maximum wait for one node to open a bidirectional stream.
+const DUPLEX_TIMEOUT: Duration = Duration::from_secs(3);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval and timeout of HTTP/2 keep-alive pings.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
@@ -34,8 +36,8 @@ const RESPONSE_BYTES_MAX: usize = 64 << 20;
 /// browsers share this window, so it is large enough that one slow browser does not block the
 /// others.
 const WINDOW_BYTES: u32 = 16 << 20;
-/// Size of the gRPC encoding and decoding buffers, kept small because every open browser tab has
-/// its own stream.
+/// Size of the gRPC encoding and decoding buffers, kept small because every client of
+/// `WatchDesk` has its own stream.
 const BUFFER_BYTES: usize = 512;
 
 /// gRPC connections to the nodes of one cluster.
@@ -157,6 +159,31 @@ impl NodeConnectionPool {
         let turn = self.next_stream.fetch_add(1, Relaxed);
         let opened = self.try_nodes(turn, |node| &node.streams, grpc_request, RESPONSE_TIMEOUT);
         opened.await.map(|(_, response)| response)
+    }
+
+    /// Returns the number of configured nodes.
+    pub(crate) const fn node_count(&self) -> usize {
+        self.all.len()
+    }
+
+    /// Opens a bidirectional stream of live data to one node. `turn` chooses the node.
+    pub(crate) async fn open_duplex(
+        &self,
+        turn: usize,
+        path: &'static str,
+        messages: impl Stream<Item = Bytes> + Send + 'static,
+    ) -> Result<GrpcResponse, Status> {
+        let grpc_request = GrpcRequest {
+            path: PathAndQuery::from_static(path),
+            message: Bytes::new(),
+            is_mutating: false,
+            session: None,
+            browser: None,
+        };
+        let channel = self.all[turn % self.all.len()].streams.clone();
+        let opened =
+            timeout(DUPLEX_TIMEOUT, Box::pin(send(channel, &grpc_request, messages))).await;
+        opened.unwrap_or_else(|_| Err(Status::unavailable("the request to the node timed out")))
     }
 
     /// Sends the request to each node in turn, starting at index `from`, and returns the first

@@ -26,6 +26,11 @@ impl ProtoDescriptors {
             .context("cannot decode the built-in protobuf descriptors")
     }
 
+    /// Looks up a message by its name in the `.proto` files.
+    pub(crate) fn message(&self, name: &str) -> Option<MessageDescriptor> {
+        self.0.get_message_by_name(&format!("{PACKAGE}.{name}"))
+    }
+
     /// Looks up a method by service name and method name.
     pub(crate) fn method(&self, service: &str, method: &str) -> Option<MethodDescriptor> {
         let service = self.0.get_service_by_name(&format!("{PACKAGE}.{service}"))?;
