@@ -13,8 +13,9 @@ use mtls::API_TOKEN_PREFIX;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::{Code, Status};
 
-/// Maximum number of concurrent connections, including WebSockets.
-const CONNECTIONS_MAX: usize = 20_000;
+/// Maximum number of concurrent connections. A working agent's tab has a WebSocket and one or two
+/// idle HTTP connections.
+const CONNECTIONS_MAX: usize = 50_000;
 /// Maximum number of concurrent API requests from all clients.
 const REQUESTS_MAX: usize = 1_024;
 /// Maximum requests in ten seconds per session. The same limit applies per IP address to requests

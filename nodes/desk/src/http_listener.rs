@@ -134,7 +134,7 @@ async fn route(
     let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
     let mut response = match request.uri().path() {
         "/live" if is_get => live_updates::open(&desk, request, address, permit),
-        path if rest_api::serves(path) => rest_api::handle(&desk, request, address).await,
+        path if rest_api::serves(path) => Box::pin(rest_api::handle(&desk, request, address)).await,
         path if path.starts_with(json_api_proxy::PATH_PREFIX) => {
             Box::pin(json_api_proxy::handle(&desk, request, address)).await
         }

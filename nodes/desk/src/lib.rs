@@ -40,6 +40,7 @@ use tokio::{net::TcpListener, sync::OwnedSemaphorePermit};
 
 pub use cli_options::DeskConfig;
 use client_limits::{ClientLimitKind, ClientLimits};
+use live_updates::LiveUpdates;
 use metrics::DeskMetrics;
 use node_client::{GrpcRequest, NodeConnectionPool};
 use protobuf_json::ProtoDescriptors;
@@ -58,6 +59,7 @@ struct WebServerState {
     assets: StaticAssets,
     descriptors: ProtoDescriptors,
     json_cache: UpdateJsonCache,
+    live: LiveUpdates,
     nodes: NodeConnectionPool,
     origins: OriginPolicy,
     limits: ClientLimits,
@@ -112,9 +114,11 @@ pub fn metrics_sample() -> String {
 pub async fn run(config: DeskConfig, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
     let tls = ReloadingTlsAcceptor::load(&config)?;
     let origins = OriginPolicy::from_config(&config, tls.is_some())?;
+    let descriptors = ProtoDescriptors::new()?;
     let desk = Arc::new(WebServerState {
         assets: StaticAssets::new(&config.phones, config.visitor.is_some())?,
-        descriptors: ProtoDescriptors::new()?,
+        live: LiveUpdates::new(&descriptors)?,
+        descriptors,
         json_cache: UpdateJsonCache::default(),
         nodes: NodeConnectionPool::new(&config.nodes, &config.trust)?,
         origins,

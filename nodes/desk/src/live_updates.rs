@@ -1,74 +1,131 @@
-//! Serves `/live`, which forwards `Desk.WatchDesk` updates over a WebSocket as JSON text messages.
-//! If a node fails, the stream restarts on another node without closing the WebSocket.
+//! Serves `/live`, the WebSocket on which a browser tab receives live data as JSON text messages.
+//! If a node fails, the data continues from another node without closing the WebSocket.
+//!
+//! With `?v=2`, a tab receives only what it shows (`tab`), and all such tabs share one stream from
+//! a node (`shared_stream`). Without it, a client receives everything that its user may see, from
+//! a stream of its own (`full_updates`).
 
-use std::{net::IpAddr, sync::Arc, time::Duration};
+mod browser_socket;
+mod full_updates;
+mod older_nodes;
+mod outbox;
+mod shared_stream;
+mod tab;
 
+use std::{
+    hash::{BuildHasher as _, RandomState},
+    net::IpAddr,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use anyhow::Context as _;
 use axum::{
     body::Body,
     http::{HeaderMap, HeaderValue, Request, StatusCode, header, uri::PathAndQuery},
     response::{IntoResponse as _, Response},
 };
-use bytes::Bytes;
-use futures::{SinkExt as _, StreamExt as _};
-use hyper::upgrade::{OnUpgrade, Upgraded};
-use hyper_util::rt::TokioIo;
 use prost::Message as _;
 use prost_reflect::MessageDescriptor;
 use proto::v1::WatchDeskRequest;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
-use tokio_tungstenite::{
-    WebSocketStream,
-    tungstenite::{
-        Message,
-        handshake::derive_accept_key,
-        protocol::{CloseFrame, Role, WebSocketConfig, frame::coding::CloseCode},
-    },
+use tokio::{
+    sync::Semaphore,
+    time::{sleep, timeout},
 };
-use tonic::Code;
+use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
+use tonic::{Code, Status};
 
 use crate::{
     WebServerState,
-    client_limits::{BrowserTabPermit, UnknownToken},
+    client_limits::UnknownToken,
     http_listener::ConnectionPermit,
+    metrics::GaugeGuard,
     node_client::{GrpcRequest, GrpcResponse, is_retryable},
+    protobuf_json::ProtoDescriptors,
     session_cookies,
 };
+use browser_socket::BrowserSocket;
+use shared_stream::SharedStream;
 
-/// Maximum time to send a message before the browser is considered disconnected.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Interval between WebSocket pings. A browser is disconnected if it sends nothing, not even a
-/// pong, between two pings.
-const PING_INTERVAL: Duration = Duration::from_secs(25);
-/// Delay before the update stream is reopened after a node failure.
+/// The average delay before a tab's own stream is reopened after a failure.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// Maximum size of a message from the browser, which sends almost nothing on this socket.
-const INCOMING_BYTES_MAX: usize = 1 << 10;
-/// WebSocket close code for a session that has ended.
-const SESSION_ENDED: CloseCode = CloseCode::Library(4401);
+/// The number of `WatchDesk` streams that are opened at once. Each begins with a whole tenant.
+const CONCURRENT_SNAPSHOTS_MAX: usize = 4;
+/// The time after which a stream that waits for its tenant's leader makes room for the next one.
+const SNAPSHOT_SLOT_TIMEOUT: Duration = Duration::from_millis(250);
 
-type BrowserSocket = WebSocketStream<TokioIo<Upgraded>>;
+/// What the live connections of all tabs share.
+pub(crate) struct LiveUpdates {
+    shared_stream: SharedStream,
+    snapshots: Semaphore,
+    update_type: MessageDescriptor,
+    view_update_type: MessageDescriptor,
+    view_list_type: MessageDescriptor,
+}
 
-/// The live-update connection of one browser tab.
-struct LiveUpdateConnection {
+impl LiveUpdates {
+    pub(crate) fn new(descriptors: &ProtoDescriptors) -> anyhow::Result<Self> {
+        let message =
+            |name| descriptors.message(name).with_context(|| format!("no message {name}"));
+        Ok(Self {
+            shared_stream: SharedStream::default(),
+            snapshots: Semaphore::new(CONCURRENT_SNAPSHOTS_MAX),
+            update_type: message("DeskNews")?,
+            view_update_type: message("ViewUpdate")?,
+            view_list_type: message("ViewList")?,
+        })
+    }
+}
+
+/// The client of one WebSocket.
+struct Client {
     desk: Arc<WebServerState>,
-    grpc_request: GrpcRequest,
-    descriptor: MessageDescriptor,
-    unknown_token: Option<UnknownToken>,
-    _permits: (ConnectionPermit, BrowserTabPermit),
+    token: String,
+    address: IpAddr,
+    /// Set until a node has accepted the token.
+    unknown_token: Mutex<Option<UnknownToken>>,
 }
 
-/// The reason why a tab's update stream ended.
-enum UpdateStreamEndReason {
-    /// The browser disconnected.
-    BrowserClosed,
-    /// The session has ended or lacks permission.
-    Unauthorized,
-    /// The node failed or is overloaded.
-    NodeLost,
+impl Client {
+    /// Records that a node has accepted the client's token.
+    fn confirm_token(&self) {
+        let unknown = self.unknown_token.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if let Some(token) = unknown {
+            self.desk.limits.confirm_token(token);
+        }
+    }
+
+    /// Returns a read-only request in the client's name.
+    fn request(&self, path: &'static str, message: Vec<u8>) -> GrpcRequest {
+        GrpcRequest {
+            path: PathAndQuery::from_static(path),
+            message: message.into(),
+            is_mutating: false,
+            session: self.token.parse().ok(),
+            browser: Some(self.address),
+        }
+    }
+
+    /// Opens a `WatchDesk` stream when it is this client's turn.
+    async fn watch_desk(&self, calls: bool) -> Result<GrpcResponse, Status> {
+        let message = WatchDeskRequest { calls }.encode_to_vec();
+        let request = self.request("/cordboard.v1.Desk/WatchDesk", message);
+
+        let slot = self.desk.live.snapshots.acquire().await;
+        let mut opening = Box::pin(self.desk.nodes.watch(&request));
+        let opened = timeout(SNAPSHOT_SLOT_TIMEOUT, &mut opening).await;
+        drop(slot);
+
+        let response = match opened {
+            Ok(response) => response?,
+            Err(_) => opening.await?,
+        };
+        self.confirm_token();
+        Ok(response)
+    }
 }
 
-/// Upgrades a request to a WebSocket that streams live queue and agent updates. With `?calls=true`,
-/// the updates also include all calls.
+/// Upgrades a request to a WebSocket that streams live data.
 pub(crate) fn open(
     desk: &Arc<WebServerState>,
     mut request: Request<Body>,
@@ -94,25 +151,29 @@ pub(crate) fn open(
             return StatusCode::TOO_MANY_REQUESTS.into_response();
         }
     };
-    let Some(method) = desk.descriptors.method("Desk", "WatchDesk") else {
-        return StatusCode::NOT_FOUND.into_response();
-    };
-    let watch_request = WatchDeskRequest { calls: request.uri().query() == Some("calls=true") };
-    let grpc_request = GrpcRequest {
-        path: PathAndQuery::from_static("/cordboard.v1.Desk/WatchDesk"),
-        message: watch_request.encode_to_vec().into(),
-        is_mutating: false,
-        session: token.parse().ok(),
-        browser: Some(address),
-    };
-    let connection = LiveUpdateConnection {
+
+    let client = Arc::new(Client {
         desk: Arc::clone(desk),
-        grpc_request,
-        descriptor: method.output(),
-        unknown_token,
-        _permits: (connection_permit, tab_permit),
-    };
-    tokio::spawn(connection.run(hyper::upgrade::on(&mut request)));
+        token: token.to_owned(),
+        address,
+        unknown_token: Mutex::new(unknown_token),
+    });
+    let query = request.uri().query();
+    let (has_views, calls) = (query == Some("v=2"), query == Some("calls=true"));
+    let upgrade = hyper::upgrade::on(&mut request);
+    tokio::spawn(async move {
+        let _permits = (connection_permit, tab_permit);
+        let Ok(upgraded) = upgrade.await else { return };
+        let mut socket = BrowserSocket::new(upgraded).await;
+
+        let _open = GaugeGuard::new(&client.desk.metrics.open_tabs);
+        if has_views {
+            tab::serve(&client, &mut socket).await;
+        } else {
+            Box::pin(full_updates::serve(&client, &mut socket, calls)).await;
+        }
+    });
+
     let switch = [
         (header::CONNECTION, HeaderValue::from_static("upgrade")),
         (header::UPGRADE, HeaderValue::from_static("websocket")),
@@ -138,105 +199,26 @@ fn accept_key(headers: &HeaderMap) -> Option<HeaderValue> {
     HeaderValue::from_str(&derive_accept_key(key.as_bytes())).ok()
 }
 
-impl LiveUpdateConnection {
-    async fn run(self, upgrade: OnUpgrade) {
-        let Ok(upgraded) = upgrade.await else { return };
-        let config = WebSocketConfig::default()
-            .read_buffer_size(INCOMING_BYTES_MAX)
-            .write_buffer_size(0)
-            .max_message_size(Some(INCOMING_BYTES_MAX))
-            .max_frame_size(Some(INCOMING_BYTES_MAX));
-        let mut socket =
-            WebSocketStream::from_raw_socket(TokioIo::new(upgraded), Role::Server, Some(config))
-                .await;
-        self.desk.metrics.open_tabs.inc();
-        self.follow(&mut socket).await;
-        self.desk.metrics.open_tabs.dec();
-    }
-
-    async fn follow(&self, socket: &mut BrowserSocket) {
-        let mut unknown_token = self.unknown_token;
-        loop {
-            let end = match Box::pin(self.desk.nodes.watch(&self.grpc_request)).await {
-                Ok(response) => {
-                    if let Some(token) = unknown_token.take() {
-                        self.desk.limits.confirm_token(token);
-                    }
-                    self.forward_updates(socket, response).await
-                }
-                Err(status) => classify_error(status.code()),
-            };
-            match end {
-                UpdateStreamEndReason::BrowserClosed => return,
-                UpdateStreamEndReason::Unauthorized => {
-                    let frame = CloseFrame {
-                        code: SESSION_ENDED,
-                        reason: "session ended; log in again".into(),
-                    };
-                    let _ = timeout(WRITE_TIMEOUT, socket.close(Some(frame))).await;
-                    return;
-                }
-                UpdateStreamEndReason::NodeLost => {
-                    self.desk.metrics.streams_lost.inc();
-                    // Wait briefly before reconnecting to a node. The browser needs no
-                    // notification, because it detects the pause in updates and warns the user
-                    // itself.
-                    sleep(RETRY_DELAY).await;
-                }
-            }
-        }
-    }
-
-    async fn forward_updates(
-        &self,
-        socket: &mut BrowserSocket,
-        mut response: GrpcResponse,
-    ) -> UpdateStreamEndReason {
-        let (mut next_ping, mut is_alive) = (Instant::now() + PING_INTERVAL, true);
-        if let Some(update) = response.first.take()
-            && !self.send_update(socket, update).await
-        {
-            return UpdateStreamEndReason::BrowserClosed;
-        }
-        loop {
-            let is_open = tokio::select! {
-                update = response.rest.message() => match update {
-                    Ok(Some(update)) => self.send_update(socket, update).await,
-                    Ok(None) => return UpdateStreamEndReason::NodeLost,
-                    Err(status) => return classify_error(status.code()),
-                },
-                message = socket.next() => {
-                    is_alive = true;
-                    matches!(message, Some(Ok(message)) if !message.is_close())
-                }
-                () = sleep_until(next_ping) => {
-                    next_ping = Instant::now() + PING_INTERVAL;
-                    std::mem::replace(&mut is_alive, false) && write(socket, Message::Ping(Bytes::new())).await
-                }
-            };
-            if !is_open {
-                return UpdateStreamEndReason::BrowserClosed;
-            }
-        }
-    }
-
-    async fn send_update(&self, socket: &mut BrowserSocket, update: Bytes) -> bool {
-        self.desk.metrics.updates.inc();
-        match self.desk.json_cache.get_or_convert(&self.descriptor, &update) {
-            Some(text) => write(socket, Message::text(text)).await,
-            None => false,
-        }
-    }
+/// Returns true if a stream that ended with this code should be opened again. Any other code means
+/// that the session has ended or lacks permission.
+fn is_temporary(code: Code) -> bool {
+    is_retryable(code) || code == Code::ResourceExhausted
 }
 
-fn classify_error(code: Code) -> UpdateStreamEndReason {
-    if is_retryable(code) || code == Code::ResourceExhausted {
-        UpdateStreamEndReason::NodeLost
-    } else {
-        UpdateStreamEndReason::Unauthorized
-    }
+/// Waits before a stream is reopened. The time is random, so that tabs do not return all at once.
+async fn wait_before_retry() {
+    let share = (random() % 1_000) as u32;
+    sleep(RETRY_DELAY / 2 + RETRY_DELAY * share / 1_000).await;
 }
 
-async fn write(socket: &mut BrowserSocket, message: Message) -> bool {
-    matches!(timeout(WRITE_TIMEOUT, socket.send(message)).await, Ok(Ok(())))
+fn random() -> u64 {
+    RandomState::new().hash_one(())
+}
+
+fn stream_ended() -> Status {
+    Status::unavailable("the node has ended the stream")
+}
+
+fn invalid_data(error: impl std::fmt::Display) -> Status {
+    Status::unavailable(format!("cannot decode the node's live data: {error}"))
 }
