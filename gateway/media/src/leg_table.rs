@@ -10,7 +10,7 @@ use std::sync::Arc;
 use crate::announcement_playback::AnnouncementPlayback;
 use crate::media_interface::MediaLegId;
 use crate::media_leg::MediaLeg;
-use crate::mixer::{LEGS_MAX, MixerSourceLeg};
+use crate::mixer::{AudioOutputMode, LEGS_MAX, MixerSourceLeg};
 use crate::prompt_store::EncodedPrompt;
 use crate::timer_wheel::TimerWheel;
 use crate::voice_bot::BotMediaPort;
@@ -69,6 +69,27 @@ impl<L> LegTable<L> {
 
     pub(crate) fn get_mut(&mut self, index: u32) -> Option<&mut LegWithSocket<L>> {
         self.slots.get_mut(index as usize)?.open_leg.as_mut()
+    }
+
+    /// Returns the number of legs whose codec is not G.711 and whose audio must be encoded for them,
+    /// because they hear a prompt, a mix or a leg with another codec.
+    pub(crate) fn transcoded_legs(&self) -> usize {
+        let codec_of = |leg: &MediaLeg| Some(leg.remote_party.as_ref()?.remote.codec);
+        let source_codec = |key| {
+            let entry = self.slots.get(*self.by_key.get(&key)? as usize)?;
+            codec_of(&entry.open_leg.as_ref()?.leg)
+        };
+        let is_transcoded = |leg: &&MediaLeg| {
+            let Some(codec) = codec_of(leg).filter(|codec| !codec.is_g711()) else { return false };
+            match leg.sources.mode {
+                AudioOutputMode::Silence => false,
+                AudioOutputMode::Generated => true,
+                AudioOutputMode::Relay(key) => source_codec(key).is_some_and(|it| it != codec),
+            }
+        };
+
+        let legs = self.slots.iter().filter_map(|entry| Some(&entry.open_leg.as_ref()?.leg));
+        legs.filter(is_transcoded).count()
     }
 
     /// Returns the table index of one of the legs that receive audio from the leg at `index`.

@@ -1,7 +1,7 @@
 //! The Prometheus counters of the media threads. Each thread writes its own counters without
 //! locking.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 macro_rules! counts {
     ($($(#[$doc:meta])* $variant:ident = $name:literal,)+) => {
@@ -84,16 +84,20 @@ counts! {
 
 /// The counters of one media thread, which is their only writer.
 #[derive(Debug, Default)]
-pub(crate) struct MediaThreadCounters([AtomicU64; MediaCounter::ALL.len()]);
+pub(crate) struct MediaThreadCounters {
+    events: [AtomicU64; MediaCounter::ALL.len()],
+    /// The current number of transcoded legs.
+    pub(crate) transcoded_legs: AtomicUsize,
+}
 
 impl MediaThreadCounters {
     pub(crate) fn add(&self, count: MediaCounter, amount: u64) {
-        let counter = &self.0[count as usize];
+        let counter = &self.events[count as usize];
         // There is only one writer, so no atomic read-modify-write is needed.
         counter.store(counter.load(Relaxed).wrapping_add(amount), Relaxed);
     }
 
     pub(crate) fn get(&self, count: MediaCounter) -> u64 {
-        self.0[count as usize].load(Relaxed)
+        self.events[count as usize].load(Relaxed)
     }
 }

@@ -363,7 +363,9 @@ impl MediaLeg {
         // RTP timestamp, which would look like jitter.
         let arrival = (now_ms as u32).wrapping_mul(party.remote.codec.units_per_ms());
         self.rtcp.record_received(header, (!is_event).then_some(arrival));
-        let header = party.normalize_timestamp(header);
+        // Telephone events and comfort noise use the clock of the negotiated codec.
+        let clock_codec = codec.filter(|_| !is_event).unwrap_or(party.remote.codec);
+        let header = party.normalize_timestamp(header, clock_codec);
         if !party.remote.direction.remote_sends() {
             return ReceivedPacket::WrongDirection;
         }

@@ -192,6 +192,12 @@ impl MediaPlane {
         self.shared.ports.open_legs()
     }
 
+    /// Returns the number of legs whose audio is encoded in a codec other than G.711.
+    pub fn transcoded_legs(&self) -> usize {
+        let counters = self.shared.workers.iter().map(|worker| &worker.counters);
+        counters.map(|counters| counters.transcoded_legs.load(Ordering::Relaxed)).sum()
+    }
+
     /// Returns true if an audio prompt with this name exists. If it does not,
     /// [`MediaPlane::set_sources`] substitutes music on hold.
     pub fn has_prompt(&self, name: &str) -> bool {

@@ -20,9 +20,12 @@ pub(crate) struct RemoteParty {
     pub(crate) last_packet_ms: u64,
     /// The source address of the remote party's RTCP packets.
     rtcp_source: Option<SocketAddr>,
-    /// The last received RTP timestamp and its equivalent on the internal 8 kHz clock. Only used
-    /// for codecs with another clock rate, such as Opus.
+    /// The last received RTP timestamp and its equivalent on the internal 8 kHz clock. They differ
+    /// once the stream has used a codec with another clock rate, such as Opus.
     last_timestamps: Option<(u32, u32)>,
+    /// True if the remote party has negotiated Opus at any time, so that its packets are still
+    /// accepted while it changes to another codec.
+    has_used_opus: bool,
     egress: Option<Arc<dyn EgressFilter>>,
     route: RtpRoute,
 }
@@ -80,6 +83,7 @@ impl RemoteParty {
             last_packet_ms: now_ms,
             rtcp_source: None,
             last_timestamps: None,
+            has_used_opus: remote.codec == Codec::Opus,
             egress: None,
             route: RtpRoute::Latch,
         }
@@ -124,6 +128,7 @@ impl RemoteParty {
         if remote.rtcp != self.remote.rtcp {
             self.rtcp_source = None;
         }
+        self.has_used_opus |= remote.codec == Codec::Opus;
         self.remote = remote;
     }
 
@@ -180,20 +185,18 @@ impl RemoteParty {
             // Treat every dynamic payload type as Opus. The remote party may send with the type
             // from the gateway's SDP offer, which can differ from the type in its own answer (RFC
             // 3264 5.1).
-            96..=127 if self.remote.codec == Codec::Opus => Some(Codec::Opus),
+            96..=127 if self.has_used_opus => Some(Codec::Opus),
             _ => Codec::from_payload_type(payload_type),
         }
     }
 
-    /// Converts a header's RTP timestamp from the codec's clock to the internal 8 kHz clock. The
-    /// codec's rate is a multiple of 8 kHz, so the intervals between packets are preserved.
-    pub(crate) fn normalize_timestamp(&mut self, header: RtpHeader) -> RtpHeader {
-        let units = self.remote.codec.units_per_ms();
-        if units == 8 {
-            return header;
-        }
+    /// Converts a header's RTP timestamp from the clock of `codec` to the internal 8 kHz clock. The
+    /// codec's rate is a multiple of 8 kHz, so the intervals between packets are preserved, also
+    /// across a change of codec.
+    pub(crate) fn normalize_timestamp(&mut self, header: RtpHeader, codec: Codec) -> RtpHeader {
+        let factor = (codec.units_per_ms() / 8) as i32;
         let (theirs, ours) = self.last_timestamps.unwrap_or((header.timestamp, header.timestamp));
-        let step = header.timestamp.wrapping_sub(theirs) as i32 / (units / 8) as i32;
+        let step = header.timestamp.wrapping_sub(theirs) as i32 / factor;
         let timestamp = ours.wrapping_add(step as u32);
         self.last_timestamps = Some((header.timestamp, timestamp));
         RtpHeader { timestamp, ..header }
@@ -201,7 +204,7 @@ impl RemoteParty {
 
     /// Undoes [`RemoteParty::normalize_timestamp`] for the most recent packet.
     pub(crate) fn restore_timestamp(&self, header: RtpHeader) -> RtpHeader {
-        match self.last_timestamps.filter(|_| self.remote.codec.units_per_ms() != 8) {
+        match self.last_timestamps {
             Some((timestamp, _)) => RtpHeader { timestamp, ..header },
             None => header,
         }
@@ -305,6 +308,29 @@ mod tests {
         assert!(party.is_rtcp_source(declared));
         party.set_rtcp_source(declared);
         assert!(party.is_rtcp_source(declared) && !party.is_rtcp_source(stray));
+    }
+
+    #[test]
+    fn timestamps_stay_continuous_when_the_codec_changes() {
+        let endpoint = |codec| RtpEndpoint::new(at("192.168.1.5:4000"), codec);
+        let mut party = RemoteParty::new(0, endpoint(Codec::Pcma));
+        let (mut timestamp, mut normalized) = (u32::MAX - 1_000, Vec::new());
+        for codec in [Codec::Pcma, Codec::Opus, Codec::Pcma, Codec::Opus] {
+            // The first packet of each codec arrives before the SDP that announces it.
+            for sequence in 0..50 {
+                timestamp = timestamp.wrapping_add(20 * codec.units_per_ms());
+                let header =
+                    RtpHeader { marker: false, payload_type: 8, sequence, timestamp, ssrc: 1 };
+                let converted = party.normalize_timestamp(header, codec);
+                assert_eq!(party.restore_timestamp(converted), header);
+                normalized.push(converted.timestamp);
+                party.reconnect(0, endpoint(codec));
+            }
+        }
+        assert!(normalized.windows(2).all(|pair| pair[1].wrapping_sub(pair[0]) == 160));
+
+        party.reconnect(0, endpoint(Codec::Pcma));
+        assert_eq!(party.codec_of(111), Some(Codec::Opus), "packets in flight are still played");
     }
 
     /// Blocks 10.0.0.0/8.

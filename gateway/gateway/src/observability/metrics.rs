@@ -483,6 +483,7 @@ impl GatewayMetrics {
     pub(crate) fn media(&self, plane: &media::MediaPlane) {
         self.media.load.set(plane.load().into());
         self.media.set(plane.open_legs(), |counter| plane.count(counter));
+        self.media.transcoded_legs.set(i64::try_from(plane.transcoded_legs()).unwrap_or(i64::MAX));
     }
 
     /// Returns all metrics as OpenMetrics text.

@@ -1,6 +1,8 @@
 //! Periodic checks of all legs: RTP timeouts, RTCP reports and keep-alives. They also hand over
 //! the audio of recorded calls.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use super::MediaEventLoop;
 use super::audio_playback::send_keep_alive;
 use super::leg_socket::send_report;
@@ -20,7 +22,10 @@ impl MediaEventLoop {
     }
 
     pub(super) fn needs_housekeeping(&self) -> bool {
-        !self.leg_table.is_empty() || self.capture.is_active()
+        // The count of transcoded legs must return to zero after the last leg has closed.
+        !self.leg_table.is_empty()
+            || self.capture.is_active()
+            || self.context.counters.transcoded_legs.load(Relaxed) > 0
     }
 
     /// Checks each leg for an RTP timeout and sends any RTCP report or keep-alive that is due.
@@ -55,6 +60,7 @@ impl MediaEventLoop {
             }
         }
         self.capture.hand_over(now_ms, has_recorded_legs);
+        self.context.counters.transcoded_legs.store(self.leg_table.transcoded_legs(), Relaxed);
     }
 
     /// Returns the current time on both the thread's clock and the Unix clock.

@@ -13,6 +13,7 @@ use super::Labels;
 #[derive(Default)]
 pub(super) struct MediaPlaneMetrics {
     legs: Gauge,
+    pub(super) transcoded_legs: Gauge,
     pub(super) load: Gauge<f64, AtomicU64>,
     events: Family<Labels, Counter>,
     /// The same values in the single gauge of earlier releases.
@@ -23,6 +24,9 @@ impl MediaPlaneMetrics {
     pub(super) fn new(registry: &mut Registry) -> Self {
         let metrics = Self::default();
         registry.register("media_legs", "Current call legs with media", metrics.legs.clone());
+        let help = "Current call legs whose audio the gateway transcodes to and from Opus, G.722 or G.729. Conversion \
+                    between A-law and mu-law is cheap and does not count";
+        registry.register("media_transcoded_legs", help, metrics.transcoded_legs.clone());
         let help = "Share of the last second for which the busiest media thread was working, from 0 to 1. Above \
                     `--media-load-max`, new calls are refused";
         registry.register("media_load_ratio", help, metrics.load.clone());
