@@ -28,6 +28,7 @@ mod speech_recognition_control;
 mod stray_requests;
 mod voice_bot_control;
 mod voicemail;
+mod webrtc_codec;
 mod webrtc_connection;
 
 use std::{

@@ -510,6 +510,7 @@ impl SipWorkerConfig {
         endpoint.media_ip = Some(self.reconciler.rtp_ip);
         endpoint.incarnation = self.reconciler.incarnation;
         endpoint.fingerprint = self.fingerprint;
+        endpoint.webrtc_opus = self.gateway.webrtc_opus;
         endpoint.timers = self.gateway.limits.sip_timers;
         endpoint.setup_timeout_ms = self.gateway.setup_wait_ms;
         // Give the SIP endpoint a higher call leg limit than configured, because `LegReconciler`

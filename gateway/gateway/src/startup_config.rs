@@ -90,6 +90,10 @@ pub struct GatewayConfig {
     /// Disable SRTP: the gateway neither offers nor accepts it.
     #[arg(long, env = "CORDBOARD_NO_SRTP", value_parser = FalseyValueParser::new())]
     pub no_srtp: bool,
+    /// When a browser phone uses Opus although the other party does not: auto (while its network is
+    /// poor), always or never. The gateway then transcodes, which takes much more CPU time.
+    #[arg(long, env = "CORDBOARD_WEBRTC_OPUS", default_value = "auto", value_name = "WHEN")]
+    pub webrtc_opus: sip::OpusPolicy,
     /// First UDP port of the RTP port range.
     #[arg(long, env = "CORDBOARD_RTP_FIRST", default_value_t = 10_000, value_name = "PORT")]
     pub rtp_first: u16,

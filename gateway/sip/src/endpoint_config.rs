@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::public_types::{Codec, RemoteMedia};
+use crate::public_types::{Codec, OpusPolicy, RemoteMedia};
 use cluster_version::Feature;
 
 /// Configuration of an `Endpoint`.
@@ -56,6 +56,8 @@ pub struct EndpointConfig {
     /// Default codecs in order of preference. Codecs other than G.711 require a cluster version
     /// that supports them.
     pub codecs: Vec<Codec>,
+    /// When WebRTC legs use Opus.
+    pub webrtc_opus: OpusPolicy,
     /// Allows SRTP keys over any transport instead of only TLS, for networks that are secured by
     /// other means.
     pub srtp_keys_on_any_transport: bool,
@@ -92,6 +94,7 @@ impl EndpointConfig {
             nonce_lifetime_ms: 60_000,
             session_seconds: 1_800,
             codecs: G711.to_vec(),
+            webrtc_opus: OpusPolicy::Auto,
             srtp_keys_on_any_transport: false,
             challenge_sha256: false,
             fingerprint: None,
@@ -100,7 +103,7 @@ impl EndpointConfig {
 }
 
 /// The codecs that every gateway and remote party supports.
-const G711: [Codec; 2] = [Codec::Pcmu, Codec::Pcma];
+pub(crate) const G711: [Codec; 2] = [Codec::Pcmu, Codec::Pcma];
 
 impl EndpointConfig {
     /// Returns whether media features beyond plain G.711 are enabled. During a rolling upgrade they

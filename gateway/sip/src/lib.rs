@@ -54,7 +54,7 @@ pub use message_writer::COMPLETED_ELSEWHERE;
 pub use public_types::{
     CallerIdOptions, ClientCredentials, Codec, DidAndAuthLookup, DigestHa1, DiversionReason,
     EndpointEffect, FailoverLegState, IceCredentials, InviteParams, LegEndCause, LegId, LocalMedia,
-    MediaDirection, OptionsPingId, OutboundRegistrationId, OutboundRegistrationParams,
+    MediaDirection, OptionsPingId, OpusPolicy, OutboundRegistrationId, OutboundRegistrationParams,
     PendingRegisterId, PresenceState, RegisterOutcome, RegisteredAgent, RegisteredContact,
     RemoteMedia, SrtpPolicy, TemporarySipLogin, TimestampMs, Transport, TransportFlow,
     UnknownLegError, WebrtcParams,

@@ -3,8 +3,10 @@
 
 use bytes::Bytes;
 
-use crate::endpoint_config::EndpointConfig;
-use crate::public_types::{Codec, IceCredentials, LegId, LocalMedia, RemoteMedia, SrtpPolicy};
+use crate::endpoint_config::{EndpointConfig, G711};
+use crate::public_types::{
+    Codec, IceCredentials, LegId, LocalMedia, OpusPolicy, RemoteMedia, SrtpPolicy,
+};
 use crate::sdp::{
     self, AcceptableMediaTypes, DynamicPayloadTypes, LocalWebrtcParams, OfferParams, RemoteSdp,
     SdpError, SdpOrigin,
@@ -45,8 +47,27 @@ impl MediaSession {
         LocalWebrtcParams::derive(config, self.origin.id, self.webrtc?)
     }
 
+    /// Makes `codec` the first choice of a WebRTC session's later offers and answers. Returns
+    /// whether the first choice has changed.
+    pub(crate) fn prefer_for_webrtc(&mut self, codec: Codec, config: &EndpointConfig) -> bool {
+        // No browser has G.729.
+        let is_adjustable = self.webrtc.is_some()
+            && codec != Codec::G729
+            && config.webrtc_opus != OpusPolicy::Always;
+        if !is_adjustable || self.codecs.first() == Some(&codec) {
+            return false;
+        }
+
+        self.codecs = config.usable_codecs(&[&[codec], G711.as_slice()].concat());
+        true
+    }
+
     /// Generates the local SDP offer and stores it in `sdp`.
     pub(crate) fn offer(&mut self, local: LocalMedia, config: &EndpointConfig) {
+        if self.webrtc.is_some() {
+            let codecs = sdp::webrtc_codecs(&self.codecs, config.webrtc_opus, false);
+            self.codecs = config.usable_codecs(&codecs);
+        }
         self.payload_types.assign_missing(self.codecs.contains(&Codec::Opus));
         let comfort_noise = self.remote.is_some_and(|remote| remote.comfort_noise);
         let (codecs, previous_sdp) = (std::mem::take(&mut self.codecs), self.sdp.clone());
@@ -118,6 +139,7 @@ impl MediaSession {
             sdes: !webrtc,
             webrtc,
             codecs,
+            webrtc_offer_policy: None,
             extended_media: rtcp,
         };
         let RemoteSdp { media, payload_types, .. } = sdp::parse(body, &config.limits, &accepted)?;

@@ -14,7 +14,8 @@ pub use endpoint_effects::{EndpointEffect, LegEndCause};
 pub use invite_params::{CallerIdOptions, ClientCredentials, DiversionReason, InviteParams};
 pub(crate) use media_types::SrtpKey;
 pub use media_types::{
-    Codec, IceCredentials, LocalMedia, MediaDirection, RemoteMedia, SrtpPolicy, WebrtcParams,
+    Codec, IceCredentials, LocalMedia, MediaDirection, OpusPolicy, RemoteMedia, SrtpPolicy,
+    WebrtcParams,
 };
 pub use presence_state::PresenceState;
 

@@ -13,15 +13,17 @@ use std::net::{Ipv4Addr, SocketAddr};
 pub(crate) use codecs::{DynamicPayloadTypes, static_payload_type};
 pub(crate) use sdp_writer::{OfferParams, answer, offer};
 use sipx_sdp::{MediaDescription, SessionDescription};
-pub(crate) use webrtc::LocalWebrtcParams;
+pub(crate) use webrtc::{LocalWebrtcParams, webrtc_codecs};
 
 use crate::endpoint_config::SipLimits;
-use crate::public_types::{Codec, MediaDirection, RemoteMedia};
+use crate::public_types::{Codec, MediaDirection, OpusPolicy, RemoteMedia};
 use crate::sdes::{self, CryptoAttribute};
 
 const PTIME_MS: u16 = 20;
 const PTIME_MS_MIN: u16 = 10;
 const PTIME_MS_MAX: u16 = 200;
+/// The bit rate of G.711 and of G.722.
+const G711_BITS_PER_SECOND: u64 = 64_000;
 
 /// Reason why a session description is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -114,6 +116,9 @@ pub(crate) struct AcceptableMediaTypes<'a> {
     /// Whether WebRTC is accepted.
     pub(crate) webrtc: bool,
     pub(crate) codecs: &'a [Codec],
+    /// The policy that selects the codec of a WebRTC offer. It is `None` for an answer, in which the
+    /// remote party has selected one.
+    pub(crate) webrtc_offer_policy: Option<OpusPolicy>,
     /// Whether RTCP, comfort noise and SRTP packets with an MKI are supported.
     pub(crate) extended_media: bool,
 }
@@ -207,10 +212,7 @@ fn parse_audio(
     let fallback_ip = webrtc.map(|_| Ipv4Addr::UNSPECIFIED.into());
     let ip = sdp.address_for(media).or(fallback_ip).filter(|ip| !ip.is_multicast())?;
     let address = SocketAddr::new(ip, media.port);
-    let (codec, payload) = payloads(media).find_map(|payload| {
-        let codec = codecs::codec_of(payload, media.rtpmap(&payload.to_string()))?;
-        accepted.codecs.contains(&codec).then_some((codec, payload))
-    })?;
+    let (codec, payload) = select_codec(sdp, media, accepted, webrtc.is_some())?;
     // Comfort noise is not used with Opus, because payload type 13 is defined only for an 8 kHz RTP
     // clock (RFC 3389 4).
     let comfort_noise = accepted.extended_media
@@ -237,6 +239,41 @@ fn parse_audio(
         webrtc,
     };
     Some((audio, crypto.map_or(0, |crypto| crypto.tag)))
+}
+
+/// Returns a stream's codec and its payload type. The remote party's order decides, except in a
+/// WebRTC offer, because browsers list Opus first whatever their network is like.
+fn select_codec(
+    sdp: &SessionDescription,
+    media: &MediaDescription,
+    accepted: &AcceptableMediaTypes<'_>,
+    is_webrtc: bool,
+) -> Option<(Codec, u8)> {
+    let listed = || {
+        payloads(media).filter_map(|payload| {
+            Some((codecs::codec_of(payload, media.rtpmap(&payload.to_string()))?, payload))
+        })
+    };
+    let Some(policy) = accepted.webrtc_offer_policy.filter(|_| is_webrtc) else {
+        return listed().find(|(codec, _)| accepted.codecs.contains(codec));
+    };
+
+    // TIAS is in bits per second (RFC 3890), and AS in kilobits per second (RFC 8866 5.8).
+    let is_below = |name, needed| bandwidth(sdp, media, name).is_some_and(|limit| limit < needed);
+    let is_constrained =
+        is_below("TIAS", G711_BITS_PER_SECOND) || is_below("AS", G711_BITS_PER_SECOND / 1_000);
+    webrtc_codecs(accepted.codecs, policy, is_constrained)
+        .into_iter()
+        .find_map(|wanted| listed().find(|(codec, _)| *codec == wanted))
+}
+
+/// Returns the value of the `b=` line with this name in a stream, or else in its session.
+fn bandwidth(sdp: &SessionDescription, media: &MediaDescription, wanted: &str) -> Option<u64> {
+    let lines = media.other.iter().chain(&sdp.other).filter(|(kind, _)| *kind == 'b');
+    let (_, value) = lines
+        .filter_map(|(_, line)| line.split_once(':'))
+        .find(|(name, _)| name.eq_ignore_ascii_case(wanted))?;
+    value.trim().parse().ok()
 }
 
 fn payloads(media: &MediaDescription) -> impl Iterator<Item = u8> + '_ {
@@ -301,13 +338,7 @@ fn rtcp_address(
     mux: bool,
 ) -> Option<SocketAddr> {
     // RFC 3556 2: zero bandwidth for both senders and receivers disables RTCP.
-    let is_zero_bandwidth = |wanted: &str| {
-        let lines = media.other.iter().chain(&sdp.other).filter(|(kind, _)| *kind == 'b');
-        lines
-            .filter_map(|(_, value)| value.split_once(':'))
-            .find(|(name, _)| name.eq_ignore_ascii_case(wanted))
-            .is_some_and(|(_, bits)| bits.trim() == "0")
-    };
+    let is_zero_bandwidth = |name| bandwidth(sdp, media, name) == Some(0);
     if rtp.ip().is_unspecified() || (is_zero_bandwidth("RS") && is_zero_bandwidth("RR")) {
         return None;
     }

@@ -201,7 +201,9 @@ impl LegReconciler {
             return self.on_leg_ended(key, v1::EndCause::Media, 0);
         };
         let mut invite = self.ring_invite(ring, media);
-        invite.codecs = self.codecs_for(id);
+        let caller = self.endpoint.remote_media(LegId { leg: CALLER_LEG, ..id });
+        invite.bridged_codec = caller.map(|media| media.codec);
+        invite.codecs = codecs_for(invite.bridged_codec);
         self.endpoint.invite(TimestampMs(now_ms), id, invite);
     }
 
@@ -227,20 +229,6 @@ impl LegReconciler {
             self.on_leg_ended(key, v1::EndCause::Ordered, 0);
         }
         !ended
-    }
-
-    /// Returns the codecs to offer to an agent, with the caller's codec first to avoid transcoding.
-    fn codecs_for(&self, id: LegId) -> Vec<Codec> {
-        let caller =
-            self.endpoint.remote_media(LegId { leg: CALLER_LEG, ..id }).map(|media| media.codec);
-        let others = [Codec::Pcmu, Codec::Pcma].into_iter().filter(|codec| Some(*codec) != caller);
-        // If the caller uses G.711, return an empty list. That selects the default SDP offer, which
-        // already has both PCMU and PCMA.
-        let preferred = caller.filter(|codec| !matches!(codec, Codec::Pcmu | Codec::Pcma));
-        match preferred {
-            Some(codec) => std::iter::once(codec).chain(others).collect(),
-            None => Vec::new(),
-        }
     }
 
     /// Builds the INVITE that rings an agent's phone.
@@ -281,6 +269,7 @@ impl LegReconciler {
                 self.start_recognition(key, tenant);
                 self.start_machine_detection(key);
                 self.apply_audio_sources(key, &sources);
+                self.align_webrtc_codec(key);
 
                 if let Some(announcement) = &announcement
                     && let Some(parts) = self.playable_parts(key, announcement)
@@ -417,6 +406,15 @@ impl LegReconciler {
                 None
             }
         }
+    }
+}
+
+/// Returns the codecs to offer to an agent, with the caller's codec first to avoid transcoding.
+fn codecs_for(caller: Option<Codec>) -> Vec<Codec> {
+    match caller {
+        // An empty list selects the default SDP offer, which has both PCMU and PCMA.
+        None | Some(Codec::Pcmu | Codec::Pcma) => Vec::new(),
+        Some(codec) => vec![codec, Codec::Pcmu, Codec::Pcma],
     }
 }
 

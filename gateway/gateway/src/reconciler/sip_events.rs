@@ -510,6 +510,7 @@ impl LegReconciler {
             (held != leg.held && leg.answered && may_be_agent, leg.owner_epoch);
         leg.held = held;
         self.connect_media(id, media);
+        self.align_webrtc_codec(key(id));
         if hold_changed {
             let command = Kind::HoldLeg(v1::HoldLeg {
                 call: id.call,

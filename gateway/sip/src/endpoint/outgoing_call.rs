@@ -112,6 +112,9 @@ impl Endpoint {
             MediaSession::new(leg, self.core.config.usable_codecs(&invite.codecs), srtp);
         audio.local = Some(media);
         audio.webrtc = to_browser.then_some(0);
+        if let Some(codec) = invite.bridged_codec {
+            audio.prefer_for_webrtc(codec, &self.core.config);
+        }
         audio.offer(media, &self.core.config);
         let dialog = early_dialog(&invite_parts, flow, route);
         let bytes = self.build_initial_invite((leg, &token), &dialog, &branch, invite, &audio.sdp);

@@ -8,7 +8,7 @@ use crate::call_leg::{CallLeg, LegEventOutcome, LegState, PendingReinvite};
 use crate::message_parser::{Method, Response};
 use crate::message_writer;
 use crate::public_types::{
-    LegEndCause, LegId, LocalMedia, TimestampMs, TransportFlow, UnknownLegError,
+    Codec, LegEndCause, LegId, LocalMedia, TimestampMs, TransportFlow, UnknownLegError,
 };
 use crate::timer_heap::LegTimer;
 use crate::transaction::{
@@ -51,6 +51,33 @@ impl Endpoint {
             }
         }
         Ok(())
+    }
+
+    /// Asks an established WebRTC leg to use `codec`, which is that of the leg it is bridged with.
+    /// Does nothing for other legs.
+    ///
+    /// The browser is asked once for each change of `codec`. It may keep another codec, as it does
+    /// while its network is poor.
+    pub fn prefer_codec(&mut self, now: TimestampMs, leg: LegId, codec: Codec) {
+        let Some(call_leg) = self.legs.get_mut(&leg) else { return };
+        let LegState::Established(established) = &mut call_leg.state else { return };
+        // After a failover, the leg's local media is still that of the previous gateway.
+        if established.media_stale || self.core.is_fenced(leg.tenant) {
+            return;
+        }
+        if !call_leg.audio.prefer_for_webrtc(codec, &self.core.config) {
+            return;
+        }
+
+        // An offer that is in progress may still replace the current codec.
+        let offered = established.pending_request.and_then(|pending| pending.media);
+        let is_in_use = call_leg.audio.remote.is_some_and(|remote| remote.codec == codec);
+        if is_in_use && offered.is_none() {
+            return;
+        }
+
+        established.pending_media = established.pending_media.or(offered).or(call_leg.audio.local);
+        send_reinvite_or_refresh(&mut self.core, now, call_leg);
     }
 
     pub(super) fn on_reinvite_response(

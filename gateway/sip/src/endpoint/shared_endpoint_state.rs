@@ -382,6 +382,7 @@ impl SharedEndpointState {
             sdes: keys,
             webrtc,
             codecs,
+            webrtc_offer_policy: Some(self.config.webrtc_opus),
             extended_media: self.config.supports_extended_media(),
         }
     }

@@ -22,6 +22,8 @@ pub struct InviteParams {
     pub media: LocalMedia,
     /// Codecs to offer in order of preference. An empty list selects `EndpointConfig::codecs`.
     pub codecs: Vec<Codec>,
+    /// The codec of the leg that this one will be bridged with. A WebRTC peer is offered it first.
+    pub bridged_codec: Option<Codec>,
     /// The SRTP policy for this leg.
     pub srtp: SrtpPolicy,
     /// Additional headers as name and value. Headers that contain CR or LF, or whose name is not a
@@ -68,6 +70,7 @@ impl InviteParams {
             number: String::new(),
             media,
             codecs: Vec::new(),
+            bridged_codec: None,
             srtp: SrtpPolicy::Default,
             headers: Vec::new(),
             identity: CallerIdOptions::default(),

@@ -17,6 +17,32 @@ pub enum Codec {
     G729,
 }
 
+/// When a WebRTC leg uses Opus although the leg that it is bridged with does not, which makes the
+/// gateway transcode.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum OpusPolicy {
+    /// Opus is used when the browser asks for it, because its network is poor.
+    #[default]
+    Auto,
+    /// Opus is used whenever the browser supports it.
+    Always,
+    /// Opus is used only if the bridged leg uses it.
+    Never,
+}
+
+impl std::str::FromStr for OpusPolicy {
+    type Err = &'static str;
+
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        match name {
+            "auto" => Ok(Self::Auto),
+            "always" => Ok(Self::Always),
+            "never" => Ok(Self::Never),
+            _ => Err("expected auto, always or never"),
+        }
+    }
+}
+
 /// The direction of a stream **as seen by the SDP's author** (RFC 3264). `SendOnly` in a
 /// `RemoteMedia` means that the remote party has put the call on hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]

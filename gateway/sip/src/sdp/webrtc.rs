@@ -13,7 +13,7 @@ use sipx_sdp::{MediaDescription, SessionDescription};
 
 use crate::digest_auth::hex;
 use crate::endpoint_config::EndpointConfig;
-use crate::public_types::{IceCredentials, LocalMedia, WebrtcParams};
+use crate::public_types::{Codec, IceCredentials, LocalMedia, OpusPolicy, WebrtcParams};
 
 /// Transport protocol of DTLS-SRTP (RFC 5764 8) with RTCP feedback (RFC 5124).
 pub(super) const PROTOCOL: &str = "UDP/TLS/RTP/SAVPF";
@@ -49,6 +49,20 @@ impl LocalWebrtcParams {
             ice: IceCredentials { user: *user, password: *rest.first_chunk()? },
             fingerprint,
         })
+    }
+}
+
+/// Returns the codecs of a WebRTC leg in order of preference, which may name Opus twice.
+/// `is_constrained` is true if the browser has too little bandwidth for G.711.
+pub(crate) fn webrtc_codecs(
+    codecs: &[Codec],
+    policy: OpusPolicy,
+    is_constrained: bool,
+) -> Vec<Codec> {
+    match (policy, is_constrained) {
+        (OpusPolicy::Always, _) | (OpusPolicy::Auto, true) => [&[Codec::Opus], codecs].concat(),
+        (OpusPolicy::Auto, false) => [codecs, &[Codec::Opus]].concat(),
+        (OpusPolicy::Never, _) => codecs.to_vec(),
     }
 }
 

@@ -1,8 +1,8 @@
 //! WebRTC phones: SDP negotiation, ICE restarts and temporary logins.
 
 use sip::{
-    EndpointEffect, FailoverLegState, InviteParams, LegEndCause, LegId, MediaDirection,
-    RemoteMedia, Transport, TransportFlow,
+    Codec, EndpointEffect, FailoverLegState, InviteParams, LegEndCause, LegId, MediaDirection,
+    OpusPolicy, RemoteMedia, Transport, TransportFlow,
 };
 
 use super::registrar::{authorization, nonce, register};
@@ -378,4 +378,106 @@ fn temporary_login_authenticates_agent_until_it_expires() {
             "{rejection}"
         );
     }
+}
+
+/// Returns the payload types in the audio line of a message's SDP.
+fn formats(message: &str) -> &str {
+    line(body(message), "m=audio ").splitn(4, ' ').last().unwrap()
+}
+
+fn gateway_with_policy(policy: OpusPolicy) -> EndpointHarness {
+    harness_with(|config| {
+        (config.cluster_version, config.fingerprint) = (12, Some([0xAB; 32]));
+        config.webrtc_opus = policy;
+    })
+}
+
+#[test]
+fn browser_is_offered_the_codec_of_the_bridged_leg_first() {
+    let flow = TransportFlow { transport: Transport::Ws, ..tcp("198.51.100.9:40000", 7) };
+    for (policy, bridged, expected) in [
+        (OpusPolicy::Auto, Codec::Pcmu, "0 8 111 101"),
+        (OpusPolicy::Auto, Codec::Pcma, "8 0 111 101"),
+        (OpusPolicy::Auto, Codec::G722, "9 0 8 111 101"),
+        (OpusPolicy::Auto, Codec::Opus, "111 0 8 101"),
+        (OpusPolicy::Always, Codec::Pcma, "111 0 8 101"),
+        (OpusPolicy::Never, Codec::Pcma, "8 0 101"),
+        (OpusPolicy::Never, Codec::Opus, "111 0 8 101"),
+    ] {
+        let mut harness = gateway_with_policy(policy);
+        let (destination, bridged_codec) = (Some(flow), Some(bridged));
+        let invite = InviteParams { destination, bridged_codec, ..invite_to(CONTACT) };
+        harness.endpoint.invite(harness.now, LEG, invite);
+        harness.drain();
+        assert_eq!(formats(&harness.expect_sent("INVITE ")), expected, "{policy:?} {bridged:?}");
+    }
+}
+
+#[test]
+fn browser_offer_gets_opus_only_if_g711_exceeds_its_bandwidth() {
+    for (policy, bandwidth, expected) in [
+        (OpusPolicy::Auto, "", Codec::Pcmu),
+        (OpusPolicy::Auto, "b=TIAS:32000\n", Codec::Opus),
+        (OpusPolicy::Auto, "b=TIAS:64000\n", Codec::Pcmu),
+        (OpusPolicy::Auto, "b=AS:40\n", Codec::Opus),
+        (OpusPolicy::Auto, "b=TIAS:little\n", Codec::Pcmu),
+        (OpusPolicy::Always, "", Codec::Opus),
+        (OpusPolicy::Never, "b=TIAS:32000\n", Codec::Pcmu),
+    ] {
+        let mut harness = gateway_with_policy(policy);
+        let offer = BROWSER.replace("a=rtcp:9", &format!("{bandwidth}a=rtcp:9"));
+        harness.receive(&invite_with("", &offer));
+        let EndpointEffect::Offered { media: Some(media), .. } = harness.next_effect() else {
+            panic!("expected an Offered effect with media")
+        };
+        assert_eq!(media.codec, expected, "{policy:?} {bandwidth}");
+    }
+}
+
+#[test]
+fn browser_is_asked_once_to_follow_the_bridged_leg() {
+    let mut harness = gateway(1);
+    let (leg, _, ok) = establish_webrtc_call(&mut harness);
+    let prefer = |harness: &mut EndpointHarness, codec| {
+        harness.endpoint.prefer_codec(harness.now, leg, codec);
+        harness.drain();
+    };
+    prefer(&mut harness, Codec::Pcmu);
+    harness.expect_nothing_sent();
+
+    // The browser's network is poor, so it answers with Opus first.
+    prefer(&mut harness, Codec::Pcma);
+    let offer = harness.expect_sent("INVITE ");
+    assert!(formats(&offer).starts_with("8 0 111 "), "{offer}");
+    assert_eq!(ice_credentials(body(&offer)), ice_credentials(body(&ok)));
+    let answer = BROWSER.replace("a=setup:actpass", "a=setup:active");
+    let contact = "Contact: <sip:491234@192.0.2.77:5060>\n";
+    harness.receive(&response_with(&offer, "200 OK", "", contact, &answer));
+    harness.expect_sent("ACK ");
+    assert_eq!(harness.endpoint.remote_media(leg).unwrap().codec, Codec::Opus);
+    prefer(&mut harness, Codec::Pcma);
+    harness.expect_nothing_sent();
+
+    // Another gateway remembers the preference, and its offer still allows Opus.
+    let dialog_state = harness.endpoint.dialog_state(leg).unwrap();
+    let mut next = gateway(2);
+    next.endpoint.adopt(next.now, leg, &dialog_state).unwrap();
+    prefer(&mut next, Codec::G722);
+    next.expect_nothing_sent();
+    next.endpoint.reoffer(next.now, leg, sip::LocalMedia { port: 31_000, ..MEDIA }).unwrap();
+    next.drain();
+    assert_eq!(formats(&next.expect_sent("INVITE ")), formats(&offer));
+
+    // The network recovers, and the browser's offer has no bandwidth limit.
+    harness.receive(&in_dialog_with("INVITE", 2, &ok, "", "application/sdp", BROWSER));
+    assert!(formats(&harness.expect_sent("SIP/2.0 200 OK\r\n")).starts_with("8 "));
+}
+
+#[test]
+fn sip_phone_is_not_asked_to_change_its_codec() {
+    let mut harness = gateway(1);
+    let (leg, _) = harness.establish_incoming();
+    harness.endpoint.prefer_codec(harness.now, leg, Codec::G722);
+    harness.drain();
+    harness.expect_nothing_sent();
 }
