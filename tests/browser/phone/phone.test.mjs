@@ -367,3 +367,33 @@ test('the alarm sounds until a lost connection is restored', async () => {
   await waitForState('ready');
   assert.deepEqual(playingTones, []);
 });
+
+test('the phone asks for Opus while its network is poor, and keeps the call if the gateway refuses', async () => {
+  const offer = `${sdp('caller').replace('SAVPF 0', 'SAVPF 8 0 111')}a=rtpmap:111 opus/48000/2\r\n`;
+  const gateway = activeGateway();
+  let [packetsReceived, fractionLost] = [0, 0.2];
+  const stats = () => [
+    ['in', { type: 'inbound-rtp', kind: 'audio', packetsReceived: packetsReceived += 100 }],
+    ['out', { type: 'remote-inbound-rtp', kind: 'audio', fractionLost }],
+  ];
+  const first = await answerIncomingCall(gateway, offer);
+  assert.match(peers.at(-1).remoteDescription.sdp, /SAVPF 8 0 111\r/);
+  peers.at(-1).stats = stats;
+  const request = await gateway.waitFor('INVITE');
+  assert.match(request.body, /^m=audio .*\r\nb=TIAS:32000\r$/m);
+  assert.match(request.body, /ice-ufrag:0/, 'ICE is not restarted');
+  gateway.respond(request, 488);
+  await advance(10_000);
+  assert.deepEqual([phone.state, gateway.received.filter(({ method }) => method === 'INVITE')], ['talking', []]);
+  await hangUpRemotely(first);
+
+  const second = await answerIncomingCall(gateway, offer);
+  assert.match(peers.at(-1).remoteDescription.sdp, /SAVPF 111 8 0\r/, 'the next call starts with Opus');
+  [peers.at(-1).stats, fractionLost] = [stats, 0];
+  await advance(30_000);
+  const recovery = await gateway.waitFor('INVITE');
+  assert.doesNotMatch(recovery.body, /b=TIAS/);
+  gateway.respond(recovery, 200, [], sdp('caller'));
+  await gateway.waitFor('ACK');
+  await hangUpRemotely(second);
+});

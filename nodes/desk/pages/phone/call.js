@@ -8,7 +8,7 @@ import { RtcSession } from './rtc-session.js';
 import { startTimer, sleep } from './timers.js';
 import { TRANSACTION_TIMEOUT_MS } from './transactions.js';
 
-/** @import { MediaFailure, QualityProblem, Dialog, CallContext, SavedCall, Message, ServerTransaction } from './types.d.ts' */
+/** @import { MediaFailure, OfferPurpose, QualityProblem, Dialog, CallContext, SavedCall, Message, ServerTransaction } from './types.d.ts' */
 
 /** The retransmission timers T1 and T2 (RFC 3261 13.3.1.4). */
 const T1_MS = 500;
@@ -88,7 +88,7 @@ export class Call {
   async dial(number) {
     [this.state, this.caller] = ['calling', number];
     this.context.onChange();
-    const sdp = await this.#createRtc().createOffer();
+    const sdp = await this.#createRtc().createOffer(this.context.network.isPoor);
     if (this.#isEnded) return;
     const invite = this.#outgoingInvite = this.context.userAgent.createInvite(number, sdp);
     this.context.userAgent.sendWithAuth(invite, (response) => void this.#handleInviteResponse(response));
@@ -191,18 +191,23 @@ export class Call {
     this.confirmed = true;
     this.context.onChange();
     if (this.#rtc) await sleep(REMOTE_OFFER_WAIT_MS);
-    if (reconnects === this.#reconnects && remoteOffers === this.#remoteOffers) await this.#renegotiate();
+    if (reconnects === this.#reconnects && remoteOffers === this.#remoteOffers) await this.#renegotiate('connection');
   }
 
-  /** Checks the audio quality and renegotiates a broken media connection. */
+  /** Checks the audio quality, and renegotiates if the media connection is broken or the network needs another codec. */
   async checkQuality() {
     if (this.state !== 'talking' || !this.#rtc) return;
-    const { userAgent, onChange } = this.context;
-    const problem = this.#quality.evaluate(await this.#rtc.stats(), !this.muted);
-    const [previous, { disconnected }] = [this.qualityProblem, this.#rtc];
+    const { userAgent, network, onChange } = this.context;
+    const stats = await this.#rtc.stats();
+    const problem = this.#quality.evaluate(stats, !this.muted);
+    network.update(stats);
+    const [previous, { disconnected, askedForOpus }] = [this.qualityProblem, this.#rtc];
     this.qualityProblem = disconnected || !userAgent.registered ? 'disconnected' : problem;
     if (this.qualityProblem !== previous) onChange();
-    if (disconnected && userAgent.registered && this.confirmed) await this.#renegotiate();
+
+    if (!userAgent.registered || !this.confirmed) return;
+    if (disconnected) await this.#renegotiate('connection');
+    else if (askedForOpus !== network.isPoor) await this.#renegotiate('codec');
   }
 
   get #isEnded() {
@@ -252,7 +257,9 @@ export class Call {
     // Another gateway has a different DTLS fingerprint, and some browsers cannot change it on an existing connection.
     const rtc = this.#rtc && (!body || this.#rtc.isSamePeer(body)) ? this.#rtc : this.#newRtc();
     this.#negotiating = true;
-    const sdp = await (body ? rtc.createAnswer(body) : rtc.createOffer()).catch(() => '');
+    if (!body) rtc.restartIce();
+    const { isPoor } = this.context.network;
+    const sdp = await (body ? rtc.createAnswer(body, isPoor) : rtc.createOffer(isPoor)).catch(() => '');
     this.#negotiating = false;
     if (!sdp || this.#isEnded) {
       if (rtc !== this.#rtc) rtc.close();
@@ -277,22 +284,23 @@ export class Call {
     return true;
   }
 
-  /** Sends offers until one is accepted or the remote party has sent its own. */
-  async #renegotiate() {
+  /** Sends offers until one is accepted or the remote party has sent its own. @param {OfferPurpose} purpose */
+  async #renegotiate(purpose) {
     const remoteOffers = this.#remoteOffers;
     while (!this.#negotiating && !this.#isEnded && remoteOffers === this.#remoteOffers) {
       this.#negotiating = true;
-      const delayMs = await this.#sendReinvite().finally(() => { this.#negotiating = false; });
+      const delayMs = await this.#sendReinvite(purpose).finally(() => { this.#negotiating = false; });
       if (!delayMs) return;
       await sleep(delayMs);
     }
   }
 
-  /** Sends one re-INVITE. Returns the retry delay in milliseconds, or 0 if no retry is needed. */
-  async #sendReinvite() {
+  /** Sends one re-INVITE. Returns the retry delay in milliseconds, or 0 if no retry is needed. @param {OfferPurpose} purpose */
+  async #sendReinvite(purpose) {
     const { transactions } = this.context.userAgent;
     const [dialog, rtc] = [this.#dialog, this.#rtc ?? this.#createRtc()];
-    const sdp = await rtc.createOffer();
+    if (purpose === 'connection') rtc.restartIce();
+    const sdp = await rtc.createOffer(this.context.network.isPoor);
     if (!dialog || this.#isEnded) return 0;
     const invite = inDialogRequest(dialog, 'INVITE', this.#contactHeaders, sdp);
     this.context.onChange();
@@ -319,7 +327,11 @@ export class Call {
     await rtc.rollback();
     // A 481 means that the dialog is unknown (RFC 3261 12.2.1.2), and a 491 that the remote party has its own offer pending (14.1).
     if (status === 481) this.terminate();
-    else if (status !== 491 && status < 500) this.hangUp();
+    if (status !== 491 && status < 500) {
+      // A call whose codec could not be changed still has audio.
+      if (purpose === 'connection' && status !== 481) this.hangUp();
+      return 0;
+    }
     return status === 491 ? (this.#outgoingInvite ? 2_100 : 1) + Math.random() * 1_900 : T1_MS * 2;
   }
 

@@ -5,6 +5,7 @@ import { Devices } from './devices.js';
 import { UserAgent } from './user-agent.js';
 import { autoAnswerSeconds, parse, randomToken } from './message.js';
 import { rejectUnsupported } from './methods.js';
+import { NetworkRating } from './network-rating.js';
 import { TabLock } from './tab-lock.js';
 import { startTimer } from './timers.js';
 import { Tones } from './tones.js';
@@ -37,6 +38,7 @@ export class Phone extends EventTarget {
   /** Whether the phone has connected before or its initial connection timeout has passed. */
   #startupOver = false;
   #alarmOn = false;
+  #network = new NetworkRating();
   #devices = new Devices(() => void this.#call?.attachMicrophone());
   #tones = new Tones(this.#devices);
   #tabLock = new TabLock((held) => held ? this.#open() : this.#close('elsewhere'));
@@ -159,6 +161,7 @@ export class Phone extends EventTarget {
     if (!this.#userAgent) return null;
     const call = this.#call = new Call({
       userAgent: this.#userAgent,
+      network: this.#network,
       microphone: () => this.#devices.microphone(),
       iceServers: () => this.#iceServers,
       onChange: () => this.#update(),

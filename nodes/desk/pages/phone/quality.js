@@ -7,11 +7,14 @@ const WINDOW_POLLS = 3;
 /** The number of consecutive polls without any input after which the microphone is reported as silent. */
 const SILENT_POLLS = 5;
 /** The packet loss threshold, as a fraction of the packets sent. */
-const LOSS_RATIO_MAX = 0.03;
+export const LOSS_RATIO_MAX = 0.03;
 /** The jitter threshold in seconds, which is more than browsers buffer. */
-const JITTER_SECONDS_MAX = 0.05;
+export const JITTER_SECONDS_MAX = 0.05;
 /** The round-trip time in seconds above which people start to talk over each other. */
-const ROUND_TRIP_SECONDS_MAX = 0.4;
+export const ROUND_TRIP_SECONDS_MAX = 0.4;
+
+/** Returns the report of a type for the audio stream or its connection, or an empty object. @param {any[]} stats @param {string} type */
+export const findReport = (stats, type) => stats.find((report) => report.type === type && (report.kind === 'audio' || report.nominated)) ?? {};
 
 export class QualityMonitor {
   /** The latest polls, oldest first. Each holds packets lost, packets received, samples concealed and samples played. @type {number[][]} */
@@ -26,11 +29,9 @@ export class QualityMonitor {
    * @returns {QualityProblem}
    */
   evaluate(stats, unmuted) {
-    /** @param {string} type */
-    const findReport = (type) => stats.find((report) => report.type === type && (report.kind === 'audio' || report.nominated)) ?? {};
-    const [inbound, remoteInbound] = [findReport('inbound-rtp'), findReport('remote-inbound-rtp')];
+    const [inbound, remoteInbound] = [findReport(stats, 'inbound-rtp'), findReport(stats, 'remote-inbound-rtp')];
     // There is no source without a microphone. Firefox reports a source, but not its energy.
-    const { type: hasSource, totalAudioEnergy: energy = NaN } = findReport('media-source');
+    const { type: hasSource, totalAudioEnergy: energy = NaN } = findReport(stats, 'media-source');
     this.#silentPolls = unmuted && (!hasSource || energy === this.#energy) ? this.#silentPolls + 1 : 0;
     this.#energy = energy;
     const audiblyConcealed = inbound.concealedSamples - inbound.silentConcealedSamples;
@@ -41,7 +42,7 @@ export class QualityMonitor {
     if (this.#silentPolls >= SILENT_POLLS) return 'silentMicrophone';
     if (lost > (lost + received) * LOSS_RATIO_MAX || remoteInbound.fractionLost > LOSS_RATIO_MAX) return 'packetLoss';
     if (received > 0 && (inbound.jitter > JITTER_SECONDS_MAX || concealed > played * LOSS_RATIO_MAX)) return 'jitter';
-    return remoteInbound.roundTripTime > ROUND_TRIP_SECONDS_MAX || findReport('candidate-pair').currentRoundTripTime > ROUND_TRIP_SECONDS_MAX
+    return remoteInbound.roundTripTime > ROUND_TRIP_SECONDS_MAX || findReport(stats, 'candidate-pair').currentRoundTripTime > ROUND_TRIP_SECONDS_MAX
       ? 'highLatency' : '';
   }
 }

@@ -1,5 +1,6 @@
 // A call's audio: one RTCPeerConnection to one remote party. This module does not handle SIP.
 
+import { limitBandwidth, moveOpusFirst } from './opus-request.js';
 import { sleep } from './timers.js';
 
 /** @import { MediaFailure } from './types.d.ts' */
@@ -10,6 +11,8 @@ const ICE_GATHERING_TIMEOUT_MS = 500;
 export class RtcSession {
   /** Whether the media has connected at any time. */
   hasConnected = false;
+  /** Whether the latest offer or answer asked for Opus. */
+  askedForOpus = false;
   #connection;
   #iceServers;
 
@@ -45,13 +48,19 @@ export class RtcSession {
     return !current || fingerprint(current) === fingerprint(sdp);
   }
 
-  /** Creates an SDP offer with an ICE restart. */
-  createOffer() {
-    if (!this.#connection.getTransceivers().length) this.#connection.addTransceiver('audio');
+  /** Makes the next offer restart ICE. */
+  restartIce() {
     // An ICE restart allocates new relays, and the credentials from the start of the call may have expired.
     this.#connection.setConfiguration({ ...this.#connection.getConfiguration(), iceServers: this.#iceServers() });
     this.#connection.restartIce();
-    return this.#createLocalDescription();
+  }
+
+  /** Creates an SDP offer. @param {boolean} wantsOpus */
+  async createOffer(wantsOpus) {
+    if (!this.#connection.getTransceivers().length) this.#connection.addTransceiver('audio');
+    this.askedForOpus = wantsOpus;
+    const offer = await this.#createLocalDescription();
+    return wantsOpus ? limitBandwidth(offer) : offer;
   }
 
   /**
@@ -64,9 +73,10 @@ export class RtcSession {
     await this.#connection.setRemoteDescription({ type: early ? 'pranswer' : 'answer', sdp });
   }
 
-  /** Applies a remote offer and returns the SDP answer. @param {string} sdp */
-  async createAnswer(sdp) {
-    await this.#connection.setRemoteDescription({ type: 'offer', sdp });
+  /** Applies a remote offer and returns the SDP answer. @param {string} sdp @param {boolean} wantsOpus */
+  async createAnswer(sdp, wantsOpus) {
+    await this.#connection.setRemoteDescription({ type: 'offer', sdp: wantsOpus ? moveOpusFirst(sdp) : sdp });
+    this.askedForOpus = wantsOpus;
     for (const transceiver of this.#connection.getTransceivers()) transceiver.direction = 'sendrecv';
     return this.#createLocalDescription();
   }

@@ -8,6 +8,7 @@ export type { UserAgent } from './user-agent.js';
 export type { Message } from './message.js';
 export type { ServerTransaction } from './transactions.js';
 export type { PhoneLogin } from '../api/types.ts';
+import type { NetworkRating } from './network-rating.js';
 import type { UserAgent } from './user-agent.js';
 import type { Message } from './message.js';
 import type { ServerTransaction } from './transactions.js';
@@ -89,12 +90,16 @@ export interface UserAgentCallbacks {
 /** The services that the phone provides to a call. */
 export interface CallContext {
   userAgent: UserAgent;
+  network: NetworkRating;
   microphone: () => Promise<MediaStreamTrack | null>;
   /** Returns the TURN servers with their current credentials. */
   iceServers: () => RTCIceServer[];
   onChange: () => void;
   onTrack: (track: MediaStreamTrack) => void;
 }
+
+/** Why the phone sends a re-INVITE: to restore the media connection with an ICE restart, or only to change the codec. */
+export type OfferPurpose = 'connection' | 'codec';
 
 /** The call state that is saved across a reload: the dialog, or the INVITE of a ringing call. */
 export interface SavedCall {
