@@ -4,6 +4,7 @@
 mod admin;
 mod agent;
 mod campaigns;
+mod codecs;
 mod contacts;
 mod ivr;
 mod large_tenant;
