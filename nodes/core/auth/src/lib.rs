@@ -205,6 +205,12 @@ impl Authenticator {
         self.rate_limiter.refund(from);
     }
 
+    /// Records that `agent` has logged in with SSO from the IP address `from`, which raises that
+    /// address's limit on failed logins as a password login does.
+    pub fn record_sso_success(&self, agent: &str, from: Option<IpAddr>, now_ms: u64) {
+        self.rate_limiter.record_sso_success(agent, from, now_ms);
+    }
+
     /// Returns the user that a session token, a wallboard token or an API token belongs to.
     ///
     /// # Errors

@@ -2,7 +2,8 @@
 //! of the two. Each node keeps its own counts in memory.
 //!
 //! The per-user limit does not apply to addresses from which that user has logged in before, so an
-//! attacker cannot lock the user out.
+//! attacker cannot lock the user out. The limit per address grows with the number of users who log
+//! in from it, so that the typing errors of a large office do not lock it out.
 
 use std::{
     collections::HashMap,
@@ -27,6 +28,11 @@ const USER_LIMIT: TokenBucketLimit = TokenBucketLimit { burst: 200, refill_ms: 1
 /// How long an IP address is trusted after a user has logged in from it, in milliseconds. Logins
 /// from a trusted address are exempt from that user's `USER_LIMIT`.
 const TRUSTED_ADDRESS_MS: u64 = 30 * 24 * 3_600_000;
+/// Each time that this many users have logged in from an address, one of its failures is forgiven.
+const LOGINS_PER_FORGIVEN_FAILURE: u64 = 4;
+/// A user's login counts towards that only after a pause of this many milliseconds, so that an
+/// attacker who has an account cannot earn guesses by logging in repeatedly.
+const FORGIVENESS_PAUSE_MS: u64 = 3_600_000;
 /// Maximum number of token buckets in memory. Adding another one evicts an arbitrary bucket.
 const BUCKETS_MAX: usize = 50_000;
 /// Maximum length of a user name in characters. Longer names are truncated.
@@ -58,7 +64,8 @@ pub(crate) struct LoginRateLimiter(Arc<Mutex<HashMap<RateLimitKey, u64>>>);
 
 /// A password attempt that has been counted as a failure in advance.
 pub(crate) struct ChargedAttempt {
-    trusted: RateLimitKey,
+    name: String,
+    from: IpAddr,
     limits: Vec<(RateLimitKey, TokenBucketLimit)>,
 }
 
@@ -72,7 +79,7 @@ impl LoginRateLimiter {
         now_ms: u64,
     ) -> Result<ChargedAttempt, LoginError> {
         let name: String = name.chars().take(NAME_CHARS_MAX).collect();
-        let from = network(from.unwrap_or(IpAddr::V6(Ipv6Addr::UNSPECIFIED)));
+        let from = network(from);
         let trusted = RateLimitKey::TrustedAddress(name.clone(), from);
         let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut limits = vec![
@@ -80,7 +87,7 @@ impl LoginRateLimiter {
             (RateLimitKey::Address(from), ADDRESS_LIMIT),
         ];
         if buckets.get(&trusted).is_none_or(|until_ms| *until_ms <= now_ms) {
-            limits.push((RateLimitKey::User(name), USER_LIMIT));
+            limits.push((RateLimitKey::User(name.clone()), USER_LIMIT));
         }
         let wait_ms = limits
             .iter()
@@ -93,7 +100,7 @@ impl LoginRateLimiter {
         for (key, limit) in &limits {
             charge(&mut buckets, key.clone(), *limit, now_ms);
         }
-        Ok(ChargedAttempt { trusted, limits })
+        Ok(ChargedAttempt { name, from, limits })
     }
 
     /// Refunds an attempt whose password was correct, forgets the user's earlier failures at its
@@ -107,7 +114,13 @@ impl LoginRateLimiter {
                 *full_at_ms = full_at_ms.saturating_sub(limit.refill_ms);
             }
         }
-        put(&mut buckets, attempt.trusted, now_ms + TRUSTED_ADDRESS_MS);
+        trust_address(&mut buckets, attempt.name, attempt.from, now_ms);
+    }
+
+    /// Records that a user has logged in with SSO. The attempt must be refunded separately.
+    pub(crate) fn record_sso_success(&self, name: &str, from: Option<IpAddr>, now_ms: u64) {
+        let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        trust_address(&mut buckets, name.to_owned(), network(from), now_ms);
     }
 
     /// Charges an SSO login attempt to the IP address's limit on failed logins, or returns an error
@@ -115,7 +128,7 @@ impl LoginRateLimiter {
     /// Per-user limits do not apply, because the user is not known yet.
     pub(crate) fn begin(&self, from: Option<IpAddr>, now_ms: u64) -> Result<(), LoginError> {
         let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let key = address_key(from);
+        let key = RateLimitKey::Address(network(from));
         let wait_ms = wait_ms(&buckets, &key, ADDRESS_LIMIT, now_ms);
         if wait_ms > 0 {
             return Err(LoginError::RateLimited { seconds: wait_ms.div_ceil(1_000) });
@@ -128,14 +141,29 @@ impl LoginRateLimiter {
     /// through no fault of the user.
     pub(crate) fn refund(&self, from: Option<IpAddr>) {
         let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(full_at_ms) = buckets.get_mut(&address_key(from)) {
+        if let Some(full_at_ms) = buckets.get_mut(&RateLimitKey::Address(network(from))) {
             *full_at_ms = full_at_ms.saturating_sub(ADDRESS_LIMIT.refill_ms);
         }
     }
 }
 
-fn address_key(from: Option<IpAddr>) -> RateLimitKey {
-    RateLimitKey::Address(network(from.unwrap_or(IpAddr::V6(Ipv6Addr::UNSPECIFIED))))
+/// Trusts the address from which a user has logged in, and forgives a part of one of its failures.
+fn trust_address(
+    buckets: &mut HashMap<RateLimitKey, u64>,
+    name: String,
+    from: IpAddr,
+    now_ms: u64,
+) {
+    let trusted = RateLimitKey::TrustedAddress(name, from);
+    let until_ms = now_ms + TRUSTED_ADDRESS_MS;
+    let is_repeated =
+        buckets.get(&trusted).is_some_and(|before_ms| before_ms + FORGIVENESS_PAUSE_MS > until_ms);
+    put(buckets, trusted, until_ms);
+
+    if !is_repeated && let Some(full_at_ms) = buckets.get_mut(&RateLimitKey::Address(from)) {
+        let forgiven_ms = ADDRESS_LIMIT.refill_ms / LOGINS_PER_FORGIVEN_FAILURE;
+        *full_at_ms = full_at_ms.saturating_sub(forgiven_ms);
+    }
 }
 
 /// Returns the milliseconds until the bucket allows another attempt.
@@ -172,8 +200,8 @@ fn put(buckets: &mut HashMap<RateLimitKey, u64>, key: RateLimitKey, until_ms: u6
 }
 
 /// Reduces an IPv6 address to its /64 network, because one client controls all of it.
-fn network(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
+fn network(address: Option<IpAddr>) -> IpAddr {
+    match address.unwrap_or(Ipv6Addr::UNSPECIFIED.into()).to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
         address => address,
     }
@@ -245,6 +273,38 @@ mod tests {
             })
             .count();
         assert_eq!(checked as u64, ADDRESS_LIMIT.burst);
+    }
+
+    #[test]
+    fn typing_errors_do_not_lock_out_an_office() {
+        let limiter = LoginRateLimiter::default();
+        for number in 0..5_000 {
+            let name = format!("agent{number}");
+            if number % 10 == 0 {
+                assert_eq!(failed_login(&limiter, &name, 1, NOW), LoginError::BadCredentials);
+            }
+            match number % 2 {
+                0 => limiter.record_sso_success(&name, address(1), NOW),
+                _ => assert_eq!(valid_login(&limiter, &name, 1, NOW), Ok(()), "{name}"),
+            }
+        }
+
+        // The office has saved up nothing for a later attack.
+        let guesses = (0..1_000).map(|name| failed_login(&limiter, &name.to_string(), 1, NOW));
+        let checked = guesses.filter(|error| *error == LoginError::BadCredentials).count();
+        assert!(checked as u64 <= ADDRESS_LIMIT.burst, "{checked}");
+    }
+
+    #[test]
+    fn repeated_logins_to_one_account_earn_no_guesses() {
+        let limiter = LoginRateLimiter::default();
+        let checked = (0..1_000).filter(|name| {
+            for _ in 0..LOGINS_PER_FORGIVEN_FAILURE {
+                let _ = valid_login(&limiter, "mallory", 1, NOW);
+            }
+            failed_login(&limiter, &name.to_string(), 1, NOW) == LoginError::BadCredentials
+        });
+        assert_eq!(checked.count() as u64, ADDRESS_LIMIT.burst);
     }
 
     #[test]

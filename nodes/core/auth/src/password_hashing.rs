@@ -20,36 +20,60 @@ const LANES: u32 = 1;
 const SALT_BYTES: usize = 16;
 /// Maximum number of hashes that a node computes at once.
 const RUNNING_MAX: usize = 2;
-/// Maximum number of password checks that are running or waiting on a node.
+/// Maximum number of password checks of one purpose that are running or waiting on a node.
 const ADMITTED_MAX: usize = 128;
+
+/// Why a password is hashed.
+#[derive(Clone, Copy)]
+pub(crate) enum HashPurpose {
+    /// A login. Desk servers queue these by tenant, and send only a few at a time.
+    Login,
+    /// A change of a password. Changes have their own queue and run one at a time, so that a tenant
+    /// which resets all its passwords cannot hold up the logins of others.
+    Change,
+}
 
 /// Limits the password hashing of one node. Clones share the limits.
 #[derive(Clone)]
 pub(crate) struct PasswordHashPool {
-    admitted: Arc<Semaphore>,
+    admitted_logins: Arc<Semaphore>,
+    admitted_changes: Arc<Semaphore>,
+    running_changes: Arc<Semaphore>,
     running: Arc<Semaphore>,
 }
 
-/// A place in the queue for computing one hash.
-pub(crate) struct HashPermit {
-    admitted: OwnedSemaphorePermit,
-    running: Arc<Semaphore>,
-}
+/// The permission to compute one hash now.
+pub(crate) struct HashPermit(Vec<OwnedSemaphorePermit>);
 
 impl Default for PasswordHashPool {
     fn default() -> Self {
-        let [admitted, running] = [ADMITTED_MAX, RUNNING_MAX].map(Semaphore::new).map(Arc::new);
-        Self { admitted, running }
+        let semaphore = |permits| Arc::new(Semaphore::new(permits));
+        Self {
+            admitted_logins: semaphore(ADMITTED_MAX),
+            admitted_changes: semaphore(ADMITTED_MAX),
+            running_changes: semaphore(1),
+            running: semaphore(RUNNING_MAX),
+        }
     }
 }
 
 impl PasswordHashPool {
-    /// Takes a place in the queue. If it is full, the status makes a desk server try another node.
-    pub(crate) fn admit(&self) -> Result<HashPermit, Status> {
-        let admitted = Arc::clone(&self.admitted).try_acquire_owned().map_err(|_| {
+    /// Waits until a hash may be computed. If the queue is full, the status makes a desk server try
+    /// another node.
+    pub(crate) async fn acquire(&self, purpose: HashPurpose) -> Result<HashPermit, Status> {
+        let (admitted, own_limit) = match purpose {
+            HashPurpose::Login => (&self.admitted_logins, None),
+            HashPurpose::Change => (&self.admitted_changes, Some(&self.running_changes)),
+        };
+        let place = Arc::clone(admitted).try_acquire_owned().map_err(|_| {
             Status::unavailable("this node is checking too many passwords; try again")
         })?;
-        Ok(HashPermit { admitted, running: Arc::clone(&self.running) })
+
+        let mut permits = vec![place];
+        for limit in own_limit.into_iter().chain([&self.running]) {
+            permits.push(Arc::clone(limit).acquire_owned().await.map_err(|_| hashing_failed())?);
+        }
+        Ok(HashPermit(permits))
     }
 }
 
@@ -83,9 +107,8 @@ impl HashPermit {
         self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Status> {
-        let running = self.running.acquire_owned().await.map_err(|_| hashing_failed())?;
         // The thread owns the permits, because it continues even if the client disconnects.
-        let permits = (self.admitted, running);
+        let Self(permits) = self;
         let task = tokio::task::spawn_blocking(move || {
             let _permits = permits;
             work()
@@ -123,28 +146,60 @@ fn hashing_failed() -> Status {
 
 #[cfg(test)]
 mod tests {
+    use std::task::{Context, Poll, Waker};
+
     use super::*;
 
     #[tokio::test]
     async fn hash_is_salted_argon2id_and_matches_any_composition_of_its_password() {
         let pool = PasswordHashPool::default();
-        let permit = || pool.admit().expect("the queue has room");
-        let hash = permit().hash("gr\u{fc}ne Wiese").await.expect("the password is hashed");
+        let permit = async || pool.acquire(HashPurpose::Login).await.expect("the queue has room");
+        let hash = permit().await.hash("gr\u{fc}ne Wiese").await.expect("the password is hashed");
         assert!(hash.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{hash}");
-        assert_ne!(permit().hash("gr\u{fc}ne Wiese").await.ok(), Some(hash.clone()));
+        assert_ne!(permit().await.hash("gr\u{fc}ne Wiese").await.ok(), Some(hash.clone()));
         for (password, matches) in [("gru\u{308}ne Wiese", true), ("grune Wiese", false)] {
-            assert_eq!(permit().verify(Some(hash.clone()), password).await.ok(), Some(matches));
+            assert_eq!(
+                permit().await.verify(Some(hash.clone()), password).await.ok(),
+                Some(matches)
+            );
         }
-        assert_eq!(permit().verify(Some("damaged".into()), "damaged").await.ok(), Some(false));
+        assert_eq!(
+            permit().await.verify(Some("damaged".into()), "damaged").await.ok(),
+            Some(false)
+        );
+    }
+
+    /// Starts 1,000 requests for a permit, and returns those that were granted and those that wait.
+    fn flood(
+        pool: &PasswordHashPool,
+        purpose: HashPurpose,
+    ) -> (Vec<HashPermit>, Vec<impl Future<Output = Result<HashPermit, Status>>>) {
+        let (mut running, mut waiting) = (Vec::new(), Vec::new());
+        for _ in 0..1_000 {
+            let mut request = Box::pin(pool.acquire(purpose));
+            match request.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+                Poll::Ready(permit) => running.extend(permit.ok()),
+                Poll::Pending => waiting.push(request),
+            }
+        }
+        (running, waiting)
     }
 
     #[test]
     fn full_queue_refuses_until_a_place_is_free() {
         let pool = PasswordHashPool::default();
-        let mut permits: Vec<_> = (0..1_000).filter_map(|_| pool.admit().ok()).collect();
-        assert_eq!(permits.len(), ADMITTED_MAX);
-        permits.pop();
-        assert!(pool.admit().is_ok());
+        let (running, mut waiting) = flood(&pool, HashPurpose::Login);
+        assert_eq!((running.len(), waiting.len()), (RUNNING_MAX, ADMITTED_MAX - RUNNING_MAX));
+        waiting.pop();
+        assert_eq!(flood(&pool, HashPurpose::Login).1.len(), 1);
+    }
+
+    #[test]
+    fn password_changes_leave_room_for_logins() {
+        let pool = PasswordHashPool::default();
+        let changes = flood(&pool, HashPurpose::Change);
+        let logins = flood(&pool, HashPurpose::Login);
+        assert_eq!((changes.0.len(), logins.0.len(), logins.1.len()), (1, 1, ADMITTED_MAX - 1));
     }
 
     #[test]

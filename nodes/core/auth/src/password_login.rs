@@ -11,14 +11,23 @@ use sha2::{Digest as _, Sha256};
 use tonic::{Code, Status};
 
 use super::{
-    AuthConfigSnapshot, AuthenticatedUser, Authenticator, agent_in, login_rate_limit::LoginError,
-    password_hashing::validate_new_password, session_tokens::verify_password,
+    AuthConfigSnapshot, AuthenticatedUser, Authenticator, agent_in,
+    login_rate_limit::LoginError,
+    password_hashing::{HashPermit, HashPurpose, validate_new_password},
+    session_tokens::verify_password,
 };
 
 /// Returns a value that identifies a password hash without revealing it.
 #[must_use]
 pub fn password_fingerprint(hash: &str) -> Vec<u8> {
     Sha256::digest(hash).to_vec()
+}
+
+/// What a user has entered to prove who they are.
+struct Credentials<'a> {
+    name: &'a str,
+    tenant: &'a str,
+    password: &'a str,
 }
 
 impl Authenticator {
@@ -31,10 +40,12 @@ impl Authenticator {
         from: Option<IpAddr>,
         now_ms: u64,
     ) -> Result<(AuthenticatedUser, String), Status> {
+        let permit = self.hash_pool.acquire(HashPurpose::Login).await?;
         let snapshot = self.current()?;
         let (name, tenant) =
             name.rsplit_once('@').unwrap_or((name, TenantName::DEFAULT.display_name()));
-        let found = self.check_password(&snapshot, name, tenant, password, from, now_ms).await?;
+        let credentials = Credentials { name, tenant, password };
+        let found = self.check_password(permit, &snapshot, credentials, from, now_ms).await?;
         snapshot.begin_session(found, name, now_ms)
     }
 
@@ -56,8 +67,9 @@ impl Authenticator {
             ));
         }
         let tenant = user.tenant.display_name();
-        let checked =
-            self.check_password(&snapshot, &user.name, tenant, current_password, from, now_ms);
+        let credentials = Credentials { name: &user.name, tenant, password: current_password };
+        let permit = self.hash_pool.acquire(HashPurpose::Change).await?;
+        let checked = self.check_password(permit, &snapshot, credentials, from, now_ms);
         // `Unauthenticated` would tell the client that its session has ended.
         checked.await.map_err(|status| match status.code() {
             Code::Unauthenticated => Status::permission_denied("the current password is incorrect"),
@@ -76,7 +88,7 @@ impl Authenticator {
     /// Checks the length of a new login password, and returns its hash.
     pub async fn hash_new_password(&self, password: &str) -> Result<String, Status> {
         validate_new_password(password)?;
-        self.hash_pool.admit()?.hash(password).await
+        self.hash_pool.acquire(HashPurpose::Change).await?.hash(password).await
     }
 
     /// Returns which passwords an agent has, or `None` if there is no such agent.
@@ -106,16 +118,17 @@ impl Authenticator {
 
     /// Returns the user's document if the password is correct. Every failure costs one Argon2id
     /// hash, so that timing reveals neither which users exist nor which kind of password they have.
+    ///
+    /// The attempt is charged only once it holds `permit`. Logins that merely wait for a hash
+    /// therefore use up no limit, and no password is checked before it has been counted.
     async fn check_password(
         &self,
+        permit: HashPermit,
         snapshot: &AuthConfigSnapshot,
-        name: &str,
-        tenant: &str,
-        password: &str,
+        Credentials { name, tenant, password }: Credentials<'_>,
         from: Option<IpAddr>,
         now_ms: u64,
     ) -> Result<Arc<Document>, Status> {
-        let permit = self.hash_pool.admit()?;
         let attempt = self.rate_limiter.charge_attempt(name, from, now_ms);
         let attempt = attempt.map_err(|error| self.login_error(error))?;
         let found = snapshot

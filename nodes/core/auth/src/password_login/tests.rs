@@ -137,3 +137,33 @@ async fn every_failed_login_takes_the_time_of_a_hash() {
         assert!(started.elapsed().as_millis() >= 1, "{name}");
     }
 }
+
+/// Starts 40 logins of `anna` at once, and returns how many ended with each of these codes.
+async fn concurrent_logins(
+    auth: &Authenticator,
+    password: &'static str,
+    codes: [Code; 2],
+) -> [usize; 2] {
+    let mut logins = tokio::task::JoinSet::new();
+    for _ in 0..40 {
+        let auth = auth.clone();
+        logins.spawn(async move {
+            let result = auth.log_in("anna", password, None, NOW).await;
+            result.map_or_else(|status| status.code(), |_| Code::Ok)
+        });
+    }
+    let results = logins.join_all().await;
+    codes.map(|code| results.iter().filter(|result| **result == code).count())
+}
+
+#[tokio::test]
+async fn waiting_logins_use_up_no_limit_and_concurrent_guesses_do() -> Result<(), Status> {
+    let auth = authenticator(snapshot("", ""));
+    auth.update(snapshot("", &auth.hash_new_password("correct horse").await?));
+
+    let correct = concurrent_logins(&auth, "correct horse", [Code::Ok, Code::ResourceExhausted]);
+    assert_eq!(correct.await, [40, 0]);
+    let wrong = concurrent_logins(&auth, "guess", [Code::Unauthenticated, Code::ResourceExhausted]);
+    assert_eq!(wrong.await, [10, 30]);
+    Ok(())
+}

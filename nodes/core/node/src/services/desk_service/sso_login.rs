@@ -59,11 +59,15 @@ impl DeskService {
         let from = browser_address(&request);
         self.authenticator.begin_attempt(from, now_ms())?;
         let ended = self.complete_sso(request.into_inner()).await;
-        // Successful and expired logins are not attempts to guess credentials, so they do not count
-        // against the login rate limit.
-        if ended.as_ref().map_or_else(|status| status.code() == Code::FailedPrecondition, |_| true)
-        {
+
+        // Successful and expired logins, and those that found no worker, are not attempts to guess
+        // credentials, so they do not count against the login rate limit.
+        let code = ended.as_ref().map_or_else(Status::code, |_| Code::Ok);
+        if matches!(code, Code::Ok | Code::FailedPrecondition | Code::Unavailable) {
             self.authenticator.refund_attempt(from);
+        }
+        if let Ok(session) = &ended {
+            self.authenticator.record_sso_success(&session.name, from, now_ms());
         }
         ended.map(Response::new)
     }
