@@ -19,13 +19,17 @@ const CONNECTIONS_MAX: usize = 50_000;
 /// Maximum number of concurrent API requests from all clients.
 const REQUESTS_MAX: usize = 1_024;
 /// Maximum requests in ten seconds per session. The same limit applies per IP address to requests
-/// without a session, and to requests with a token that no node has accepted.
+/// with a token that no node has accepted.
 const REQUESTS_PER_SESSION_MAX: u32 = 200;
 /// Maximum login attempts per user name in one minute.
 const LOG_INS_PER_NAME_MAX: u32 = 10;
-/// Maximum login attempts per IP address in one minute. The limit is high because all agents of a
-/// company may log in from one address at the start of a shift.
-const LOG_INS_PER_ADDRESS_MAX: u32 = 300;
+/// Once the nodes have throttled this many logins from an IP address in one minute, its further
+/// logins are refused without asking a node.
+const THROTTLED_LOG_INS_PER_ADDRESS_MAX: u32 = 300;
+/// Maximum number of requests without a session that are being read, wait or run.
+const ANONYMOUS_REQUESTS_MAX: usize = 15_000;
+/// Maximum body size of such a request, which bounds the memory of those that wait.
+pub(crate) const ANONYMOUS_REQUEST_BYTES_MAX: usize = 8 << 10;
 /// Maximum number of open browser tabs per session.
 const TABS_PER_SESSION_MAX: u32 = 20;
 /// Maximum number of clients (sessions, user names or IP addresses) that one rate limiter tracks.
@@ -86,10 +90,10 @@ pub(crate) struct ClientLimits {
     sessions: RateLimiter,
     /// Counts the requests with other tokens by IP address.
     unknown_tokens: RateLimiter,
-    /// Counts the requests that need no session by IP address.
-    anonymous: RateLimiter,
+    anonymous_requests: Arc<Semaphore>,
     names: RateLimiter,
-    addresses: RateLimiter,
+    /// Counts the logins that nodes have throttled by IP address.
+    throttled_logins: RateLimiter,
     open_tabs: Arc<Mutex<HashMap<u64, u32>>>,
 }
 
@@ -104,9 +108,9 @@ impl Default for ClientLimits {
             valid_tokens: Mutex::default(),
             sessions: RateLimiter::new(REQUESTS_PER_SESSION_MAX, REQUEST_WINDOW),
             unknown_tokens: RateLimiter::new(REQUESTS_PER_SESSION_MAX, REQUEST_WINDOW),
-            anonymous: RateLimiter::new(REQUESTS_PER_SESSION_MAX, REQUEST_WINDOW),
+            anonymous_requests: Arc::new(Semaphore::new(ANONYMOUS_REQUESTS_MAX)),
             names: RateLimiter::new(LOG_INS_PER_NAME_MAX, LOGIN_WINDOW),
-            addresses: RateLimiter::new(LOG_INS_PER_ADDRESS_MAX, LOGIN_WINDOW),
+            throttled_logins: RateLimiter::new(THROTTLED_LOG_INS_PER_ADDRESS_MAX, LOGIN_WINDOW),
             open_tabs: Arc::default(),
         }
     }
@@ -120,7 +124,8 @@ impl ClientLimits {
 
     /// Counts a request against the rate limit of its session or IP address. If the result is an
     /// `UnknownToken`, pass it to `confirm_token` once a node has accepted the request. A valid API
-    /// token is not counted, because the nodes enforce its own limit.
+    /// token is not counted, because the nodes enforce its own limit. Neither is a request without a
+    /// token, which waits in a login queue instead.
     pub(crate) fn check_rate(
         &self,
         token: Option<&str>,
@@ -129,7 +134,7 @@ impl ClientLimits {
         let address = self.address_key(address);
         let is_api_token = token.is_some_and(|token| token.starts_with(API_TOKEN_PREFIX));
         let (is_allowed, unknown) = match token.map(|token| self.hasher.hash_one(token)) {
-            None => (self.anonymous.allow(address), None),
+            None => (true, None),
             Some(token) if self.valid_tokens().contains(&token) => {
                 (is_api_token || self.sessions.allow(token), None)
             }
@@ -198,6 +203,12 @@ impl ClientLimits {
         Arc::clone(&self.requests).try_acquire_owned().map_err(|_| ClientLimitKind::Requests)
     }
 
+    /// Acquires a slot for a request that needs no session. Such requests have their own slots,
+    /// because they may wait for minutes.
+    pub(crate) fn acquire_anonymous_request(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.anonymous_requests).try_acquire_owned().ok()
+    }
+
     /// Acquires a slot for a request with a large body. Hold the permit until the request ends.
     pub(crate) fn acquire_large_request(&self) -> Result<OwnedSemaphorePermit, ClientLimitKind> {
         Arc::clone(&self.large_requests).try_acquire_owned().map_err(|_| ClientLimitKind::Requests)
@@ -210,9 +221,14 @@ impl ClientLimits {
 
     /// Counts a login attempt, and fails if a login rate limit is exceeded.
     pub(crate) fn check_login(&self, name: &str, address: IpAddr) -> Result<(), ClientLimitKind> {
-        let is_allowed = self.addresses.allow(self.address_key(address))
+        let is_allowed = self.throttled_logins.has_room(self.address_key(address))
             && self.names.allow(self.hasher.hash_one(name));
         if is_allowed { Ok(()) } else { Err(ClientLimitKind::LogIns) }
+    }
+
+    /// Records that a node has refused a login from this address because of too many failures.
+    pub(crate) fn note_throttled_login(&self, address: IpAddr) {
+        self.throttled_logins.allow(self.address_key(address));
     }
 
     /// Acquires a slot for an open browser tab of this session.
@@ -231,6 +247,8 @@ impl ClientLimits {
     pub(crate) async fn wait_until_idle(&self) {
         let all = u32::try_from(REQUESTS_MAX).unwrap_or(u32::MAX);
         let _all = self.requests.acquire_many(all).await;
+        let all = u32::try_from(ANONYMOUS_REQUESTS_MAX).unwrap_or(u32::MAX);
+        let _anonymous = self.anonymous_requests.acquire_many(all).await;
     }
 }
 
@@ -285,6 +303,14 @@ impl RateLimiter {
         let is_allowed = *count < self.limit;
         *count += u32::from(is_allowed);
         is_allowed
+    }
+
+    /// Returns whether `allow` would admit a request from `client`, without counting one.
+    fn has_room(&self, client: u64) -> bool {
+        let all = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let (since, counts) = &*all;
+        since.elapsed() >= self.window
+            || counts.get(&client).is_none_or(|count| *count < self.limit)
     }
 
     /// Takes back one request that `allow` counted.

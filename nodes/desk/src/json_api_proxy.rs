@@ -1,7 +1,7 @@
 //! Handles `POST /api/SERVICE/METHOD` by translating JSON to and from the gRPC method of that name.
 //! Nodes authorize each request by its session token or API token.
 
-use std::net::IpAddr;
+use std::{net::IpAddr, time::Duration};
 
 use axum::{
     body::{Body, HttpBody as _, to_bytes},
@@ -17,7 +17,10 @@ use tonic::{Code, Status};
 
 use crate::{
     WebServerState, audio_upload,
-    client_limits::{BODY_TIMEOUT, LARGE_BODY_TIMEOUT, LARGE_REQUEST_BYTES_MAX, REQUEST_BYTES_MAX},
+    client_limits::{
+        ANONYMOUS_REQUEST_BYTES_MAX, BODY_TIMEOUT, LARGE_BODY_TIMEOUT, LARGE_REQUEST_BYTES_MAX,
+        REQUEST_BYTES_MAX,
+    },
     login,
     metrics::ApiRequestOutcome,
     node_client::{GrpcRequest, GrpcResponse, retry_after_seconds},
@@ -131,7 +134,12 @@ async fn proxy(
     // Apply the limits before the body is read, so that a rejected request costs little.
     let too_many = |limit| desk.too_many_requests(limit);
     let unknown_token = desk.limits.check_rate(token, address).map_err(too_many)?;
-    let _permit = desk.limits.acquire_request().map_err(too_many)?;
+    let _permit = match is_anonymous {
+        true => {
+            desk.limits.acquire_anonymous_request().ok_or_else(|| login::queue_is_full(desk))?
+        }
+        false => desk.limits.acquire_request().map_err(too_many)?,
+    };
 
     let path = PathAndQuery::try_from(format!("/{PACKAGE}.{name}"))
         .map_err(|_| Status::invalid_argument("invalid request path"))?;
@@ -157,14 +165,20 @@ async fn proxy(
     let (result, cleared_cookie) = if is_upload {
         (audio_upload::upload(&desk.nodes, &grpc_request, query, body).await, None)
     } else {
-        let (message, cleared_cookie) = login::prepare_request(
-            desk,
-            name,
-            read_body(&method, body, is_large).await?,
-            &parts.headers,
-            address,
-        )?;
-        (desk.nodes.send(&GrpcRequest { message, ..grpc_request }).await, cleared_cookie)
+        let limits = match (is_large, is_anonymous) {
+            (true, _) => (LARGE_BODY_TIMEOUT, LARGE_REQUEST_BYTES_MAX),
+            (false, true) => (BODY_TIMEOUT, ANONYMOUS_REQUEST_BYTES_MAX),
+            (false, false) => (BODY_TIMEOUT, REQUEST_BYTES_MAX),
+        };
+        let message = read_body(&method, body, limits).await?;
+        let (message, cleared_cookie) =
+            login::prepare_request(desk, name, message, &parts.headers, address)?;
+        let grpc_request = GrpcRequest { message, ..grpc_request };
+        let result = match is_anonymous {
+            true => login::send_anonymous(desk, name, &grpc_request, address).await,
+            false => desk.nodes.send(&grpc_request).await,
+        };
+        (result, cleared_cookie)
     };
     desk.limits.note_token_result(token, unknown_token, result.as_ref().err());
 
@@ -186,11 +200,11 @@ async fn proxy(
 }
 
 /// Reads a JSON request body and encodes it as the method's protobuf input.
-async fn read_body(method: &MethodDescriptor, body: Body, is_large: bool) -> Result<Bytes, Status> {
-    let (time_max, bytes_max) = match is_large {
-        true => (LARGE_BODY_TIMEOUT, LARGE_REQUEST_BYTES_MAX),
-        false => (BODY_TIMEOUT, REQUEST_BYTES_MAX),
-    };
+async fn read_body(
+    method: &MethodDescriptor,
+    body: Body,
+    (time_max, bytes_max): (Duration, usize),
+) -> Result<Bytes, Status> {
     let body = timeout(time_max, to_bytes(body, bytes_max)).await;
     let body = body.ok().and_then(Result::ok).ok_or_else(|| {
         let kib = bytes_max >> 10;

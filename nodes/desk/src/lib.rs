@@ -12,6 +12,7 @@ mod http_listener;
 mod json_api_proxy;
 mod live_updates;
 mod login;
+mod login_queue;
 mod metrics;
 mod node_client;
 mod protobuf_json;
@@ -63,6 +64,7 @@ struct WebServerState {
     nodes: NodeConnectionPool,
     origins: OriginPolicy,
     limits: ClientLimits,
+    login_queues: login::LoginQueues,
     metrics: DeskMetrics,
     turn: Option<TurnCredentialIssuer>,
     cluster_tls: mtls::ClusterTls,
@@ -123,6 +125,7 @@ pub async fn run(config: DeskConfig, stop: impl Future<Output = ()>) -> anyhow::
         nodes: NodeConnectionPool::new(&config.nodes, &config.trust)?,
         origins,
         limits: ClientLimits::default(),
+        login_queues: login::LoginQueues::new(config.nodes.len()),
         metrics: DeskMetrics::new(&config.id),
         turn: TurnCredentialIssuer::from_config(&config)?,
         cluster_tls: config.trust.clone(),

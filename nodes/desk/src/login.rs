@@ -1,28 +1,62 @@
-//! Adds rate limits and HttpOnly cookies to login and logout requests. Nodes authenticate the
-//! users.
+//! Adds rate limits, queues and HttpOnly cookies to login and logout requests. Nodes authenticate
+//! the users.
 
 use std::{net::IpAddr, time::SystemTime};
 
+use api_types::TenantName;
 use axum::http::{HeaderMap, HeaderValue};
 use bytes::Bytes;
 use prost::{DecodeError, Message};
 use proto::v1::{
-    BeginLogInReply, BeginLogInRequest, EndLogInRequest, EndSessionRequest, LogInRequest, Session,
+    BeginLogInReply, BeginLogInRequest, EndLogInRequest, EndSessionRequest, ListLogInsRequest,
+    LogInRequest, Session,
 };
-use tonic::Status;
+use tonic::{Code, Status};
 
-use crate::{WebServerState, session_cookies};
+use crate::{
+    WebServerState,
+    client_limits::ClientLimitKind,
+    login_queue::LoginQueue,
+    node_client::{GrpcRequest, GrpcResponse},
+    session_cookies,
+};
 
 const LOG_IN: &str = "Desk/LogIn";
 /// The API method that starts a single sign-on (SSO) login at an OIDC provider. `END_SSO` completes
 /// it.
 const BEGIN_SSO: &str = "Desk/BeginLogIn";
 const END_SSO: &str = "Desk/EndLogIn";
+const LIST_PROVIDERS: &str = "Desk/ListLogIns";
 const LOG_OUT: &str = "Desk/EndSession";
+
+/// The password logins in flight per node, which are enough to keep its two hashing threads busy.
+const PASSWORDS_PER_NODE: usize = 6;
+/// The SSO steps in flight. One tenant's steps of one kind get only a part, because its identity
+/// provider may hang.
+const SSO_STEPS_MAX: usize = 192;
+const SSO_STEPS_PER_LANE_MAX: usize = 24;
+
+/// The queues of the requests that need no session.
+pub(crate) struct LoginQueues {
+    /// The requests that a node answers by itself.
+    passwords: LoginQueue,
+    /// The requests that wait for an identity provider.
+    sso: LoginQueue,
+}
+
+impl LoginQueues {
+    pub(crate) fn new(nodes: usize) -> Self {
+        let passwords = PASSWORDS_PER_NODE * nodes.max(1);
+        Self {
+            passwords: LoginQueue::new(passwords, passwords),
+            sso: LoginQueue::new(SSO_STEPS_MAX, SSO_STEPS_PER_LANE_MAX),
+        }
+    }
+}
 
 /// Returns true if the method can be called without a session.
 pub(crate) fn allows_anonymous(method: &str) -> bool {
-    matches!(method, LOG_IN | "Desk/ListLogIns" | BEGIN_SSO | END_SSO)
+    matches!(method, LOG_IN | LIST_PROVIDERS | BEGIN_SSO | END_SSO)
 }
 
 /// Returns true if the API method submits login credentials. If such a request is rejected, the
@@ -75,6 +109,52 @@ pub(crate) fn prepare_request(
         }
         _ => Ok((message, None)),
     }
+}
+
+/// Sends a request that needs no session to a node, when it is the turn of its tenant.
+pub(crate) async fn send_anonymous(
+    desk: &WebServerState,
+    method: &str,
+    request: &GrpcRequest,
+    address: IpAddr,
+) -> Result<GrpcResponse, Status> {
+    // The tenant is only a claim. A false one gains nothing, because that login fails.
+    let (queues, message) = (&desk.login_queues, &request.message);
+    let (queue, tenant, subject) = match method {
+        LOG_IN => {
+            let name = decode::<LogInRequest>(message)?.name;
+            let (user, tenant) = name.trim().rsplit_once('@').unwrap_or((name.trim(), ""));
+            (&queues.passwords, tenant.to_owned(), user.to_owned())
+        }
+        BEGIN_SSO => (&queues.sso, decode::<BeginLogInRequest>(message)?.tenant, String::new()),
+        END_SSO => {
+            // The state has the form ID:EXPIRY:TENANT:URL:SIGNATURE.
+            let state = decode::<EndLogInRequest>(message)?.state;
+            let tenant = state.split(':').nth(2).unwrap_or_default().to_owned();
+            (&queues.sso, tenant, state)
+        }
+        _ => (&queues.passwords, decode::<ListLogInsRequest>(message)?.tenant, String::new()),
+    };
+
+    // Each method has its own lane, so that a one-time SSO code does not expire behind new logins.
+    let lane = (method, TenantName::new(&tenant).wire_name());
+    let _turn = queue.wait(lane).await.ok_or_else(|| queue_is_full(desk))?;
+    if !is_login_attempt(method) {
+        return desk.nodes.send(request).await;
+    }
+
+    // All nodes hash passwords, but a user always reaches the same one, which counts their failures.
+    let result = desk.nodes.send_by_key(request, &subject).await;
+    if result.as_ref().is_err_and(|status| status.code() == Code::ResourceExhausted) {
+        desk.limits.note_throttled_login(address);
+    }
+    result
+}
+
+/// Counts a request that found no place in a login queue, and returns its error.
+pub(crate) fn queue_is_full(desk: &WebServerState) -> Status {
+    desk.metrics.record_limit_reached(ClientLimitKind::LogIns);
+    Status::unavailable("too many logins are waiting; try again in one minute")
 }
 
 fn check_rate_limit(desk: &WebServerState, name: &str, address: IpAddr) -> Result<(), Status> {

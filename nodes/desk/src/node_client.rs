@@ -1,6 +1,7 @@
 //! Forwards gRPC requests to the cluster as raw bytes, failing over between nodes.
 
 use std::{
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
     net::IpAddr,
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
     time::Duration,
@@ -126,6 +127,19 @@ impl NodeConnectionPool {
             .await?;
         self.preferred.store(index, Relaxed);
         Ok(response)
+    }
+
+    /// Like `send`, but begins with a node that depends only on `key`. Desk servers with the same
+    /// list of nodes choose the same one.
+    pub(crate) async fn send_by_key(
+        &self,
+        grpc_request: &GrpcRequest,
+        key: &str,
+    ) -> Result<GrpcResponse, Status> {
+        let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(key);
+        let first = usize::try_from(hash >> 32).unwrap_or_default();
+        let sent = self.try_nodes(first, |node| &node.requests, grpc_request, RESPONSE_TIMEOUT);
+        sent.await.map(|(_, response)| response)
     }
 
     /// Checks that some node is reachable, and remembers that node so that later requests try it

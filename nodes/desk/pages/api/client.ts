@@ -14,6 +14,8 @@ export class ApiError extends Error {
 
 /** The request timeout, which is longer than the desk server needs to find a responding node. */
 const REQUEST_TIMEOUT_MS = 25_000;
+/** The timeout of logins, which the desk server queues for up to five minutes. */
+const LOGIN_TIMEOUT_MS = 300_000 + REQUEST_TIMEOUT_MS;
 const HTTP_STATUS_CODES: Record<number, string> = {
   400: 'InvalidArgument', 401: 'Unauthenticated', 403: 'PermissionDenied', 404: 'NotFound', 409: 'FailedPrecondition', 422: 'InvalidArgument', 429: 'ResourceExhausted',
 };
@@ -51,7 +53,7 @@ function connectionLost(): never {
 }
 
 function post(method: string, request: object): Promise<Response> {
-  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+  const signal = AbortSignal.timeout(method.endsWith('LogIn') ? LOGIN_TIMEOUT_MS : REQUEST_TIMEOUT_MS);
   return send(`/api/${method}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(request), signal });
 }
 

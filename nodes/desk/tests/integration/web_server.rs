@@ -1,6 +1,7 @@
 //! Tests the desk server against fake nodes: sessions, rejected requests, and live updates during
 //! node failover.
 
+mod login_queue;
 mod recording_audio;
 mod rest_api;
 
@@ -66,6 +67,8 @@ impl Desk for FakeNode {
     async fn log_in(&self, request: Request<LogInRequest>) -> Result<Response<Session>, Status> {
         match request.get_ref().password.as_str() {
             "secret" => Ok(Response::new(Self::session())),
+            "which node" => Ok(Response::new(Session { title: self.0.into(), ..Self::session() })),
+            "throttled" => Err(Status::resource_exhausted("too many failed logins")),
             _ => Err(Status::unauthenticated("the name or the password is wrong")),
         }
     }

@@ -1,4 +1,5 @@
 //! Tests the web application and the REST API.
 
 mod desk_web_app;
+mod office_logins;
 mod rest_api;
