@@ -13,7 +13,7 @@ import dashboards
 import helm_python as helm
 import kubernetes_validate as schemas  # type: ignore[import-untyped]
 import yaml
-from chart_tests import call_recording, history_database, platform_values, upgrades
+from chart_tests import call_recording, history_database, platform_values, upgrades, worker_autoscaling
 
 HERE = Path(__file__).parent
 CHART = HERE / "chart"
@@ -34,6 +34,7 @@ WITH_WORKERS: dict[str, Any] = {
 }
 # Additional values that the chart must render, besides those in FOLDERS.
 EXTRA_VALUES: list[dict[str, Any]] = [
+    history_database.POSTGRES | worker_autoscaling.autoscaled(cpuRequest=2, recordingBacklog=200),
     {
         "certificates": {"issuer": {"name": "ours"}},
         "gateways": {"autoscaling": {"enabled": True}, "externalAddress": True},
@@ -96,6 +97,9 @@ INVALID_VALUES: list[tuple[dict[str, Any], str]] = [
     ({"desk": {"tls": {"secret": "desk"}}}, "desk.host"),
     ({"desk": {"host": "https://desk.example.com"}}, "/desk/host"),
     ({"workers": {"replicas": -1}}, "/workers/replicas"),
+    (worker_autoscaling.autoscaled(min=9), "workers.autoscaling.max"),
+    (worker_autoscaling.autoscaled(cpuRequest="0"), "/workers/autoscaling/cpuRequest"),
+    (history_database.SQLITE | worker_autoscaling.autoscaled(), "Turn workers.autoscaling off"),
     ({"nodes": {"flags": ["--embedded-worker=false"]}}, "workers.replicas"),
     ({"backups": {"to": "/backups/"}}, "backups.claim"),
     ({"backups": {"to": "s3://backups/monday"}}, "/backups/to"),
@@ -263,6 +267,7 @@ def check(chart: helm.Chart, write: bool) -> Iterator[str]:
     for values in EXTRA_VALUES:
         yield from problems(rendered(chart, values))
     yield from worker_problems(chart)
+    yield from worker_autoscaling.problems()
     yield from zone_problems(chart)
     yield from upgrades.problems()
     yield from platform_values.problems()

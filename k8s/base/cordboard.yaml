@@ -354,7 +354,7 @@ spec:
             failureThreshold: 3
           resources:
             limits:
-              memory: 512Mi
+              memory: 1Gi
             requests:
               cpu: 100m
               memory: 64Mi

@@ -174,7 +174,8 @@ desk:
     secret: { name: "", key: secret }
   resources:
     requests: { cpu: 100m, memory: 64Mi }
-    limits: { memory: 512Mi }
+    # This leaves room for 10,000 browser tabs on one pod, while it also imports a spreadsheet.
+    limits: { memory: 1Gi }
   # These values are described under `nodes`.
   labels: {}
   annotations: {}
@@ -193,6 +194,19 @@ workers:
   # Number of worker pods. With 0, each node runs an embedded worker. Any other number turns the embedded workers off,
   # so use at least 2 for high availability.
   replicas: 0
+  # Scale separate workers with a HorizontalPodAutoscaler instead of `replicas`. It cannot be used with SQLite.
+  autoscaling:
+    enabled: false
+    min: 2
+    max: 8
+    # The CPU request of each pod, which replaces the one in `resources`, and the share of it that pods should use.
+    cpuRequest: "1"
+    cpuPercent: 70
+    # Also run one worker for this many recordings in cordboard_node_recording_backlog, which needs an external metrics
+    # adapter. 0 turns this off.
+    recordingBacklog: 0
+    # Further entries for the autoscaler's spec.metrics.
+    metrics: []
   resources:
     requests: { cpu: 100m, memory: 128Mi }
     limits: { memory: 1Gi }

@@ -127,6 +127,8 @@ def reused_values_problems() -> Iterator[str]:
         "desk": {"turn": {"urls": ["turn:turn.example.com"], "secret": {"name": "turn"}}},
     }
     for values in (features, new_features):
+        # The desk's default memory limit has grown, and a reused value rightly keeps the old one.
+        values.setdefault("desk", {})["resources"] = {"limits": {"memory": "512Mi"}}
         if render(values, defaults=PREVIOUS_VALUES) != render(values):
             yield f"--reuse-values from the previous chart renders other objects than a new installation of {values}"
 

@@ -13,6 +13,11 @@ k8s/chart_tests/rendering.py replaces this file to test upgrades.
 {{ lookup "apps/v1" "StatefulSet" (include "cordboard.gateways.namespace" .) (printf "%s-gateway" (include "cordboard.fullname" .)) | toJson }}
 {{- end }}
 
+{{/* The Deployment of the workers, or {}. */}}
+{{- define "cordboard.live.workers" -}}
+{{ lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-worker" (include "cordboard.fullname" .)) | toJson }}
+{{- end }}
+
 {{/* The Namespace of the gateways, or {}. */}}
 {{- define "cordboard.live.gatewayNamespace" -}}
 {{ lookup "v1" "Namespace" "" (include "cordboard.gateways.namespace" .) | toJson }}

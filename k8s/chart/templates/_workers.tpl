@@ -2,12 +2,19 @@
 
 {{/* "true" if separate workers run, and empty otherwise. */}}
 {{- define "cordboard.workers.enabled" -}}
-{{ if or (.Values.workers).replicas (include "cordboard.database.isSqlite" .) }}true{{ end }}
+{{ if or (not (include "cordboard.workers.embedded" .)) (include "cordboard.database.isSqlite" .) }}true{{ end }}
 {{- end }}
 
 {{/* "true" if the nodes run embedded workers, and empty otherwise. They stand in while the one SQLite worker restarts. */}}
 {{- define "cordboard.workers.embedded" -}}
-{{ if not (.Values.workers).replicas }}true{{ end }}
+{{ if not (or (.Values.workers).replicas ((.Values.workers).autoscaling).enabled) }}true{{ end }}
+{{- end }}
+
+{{/* workers.autoscaling as JSON, or {} if it is off. The defaults are for `--reuse-values` from a chart without it. */}}
+{{- define "cordboard.workers.autoscaling" -}}
+{{- $settings := (.Values.workers).autoscaling | default dict }}
+{{- $defaults := dict "min" 2 "max" 8 "cpuRequest" "1" "cpuPercent" 70 }}
+{{- toJson (ternary (mergeOverwrite $defaults $settings) dict (not (empty $settings.enabled))) }}
 {{- end }}
 
 {{/* The current name of a flag, without its value. See nodes/programs/cordboard/src/renamed_flags.rs. */}}

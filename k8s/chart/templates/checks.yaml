@@ -84,6 +84,14 @@
 {{- if and ((.database).sqlite).enabled (gt (int (.workers).replicas) 1) }}
 {{- fail "SQLite allows only one worker. Set workers.replicas to 0 or 1, or use database.postgres." }}
 {{- end }}
+{{- with include "cordboard.workers.autoscaling" $ | fromJson }}
+{{- if (($.Values.database).sqlite).enabled }}
+{{- fail "SQLite allows only one worker. Turn workers.autoscaling off, or use database.postgres." }}
+{{- end }}
+{{- if gt (int .min) (int .max) }}
+{{- fail (printf "workers.autoscaling.min (%d) must not be greater than workers.autoscaling.max (%d)." (int .min) (int .max)) }}
+{{- end }}
+{{- end }}
 {{- if and ($postgres.caSecret).name (not ($postgres.urlSecret).name) }}
 {{- fail "database.postgres.caSecret needs a PostgreSQL URL. Set database.postgres.urlSecret.name." }}
 {{- end }}

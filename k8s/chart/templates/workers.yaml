@@ -6,6 +6,11 @@
 {{- $secretFiles := concat (include "cordboard.workers.secretFiles" . | fromJsonArray) (include "cordboard.database.secretFiles" . | fromJsonArray) }}
 {{- $secretFiles = concat $secretFiles (include "cordboard.recording.secretFiles" . | fromJsonArray) }}
 {{- $name := printf "%s-workers" $fullname }}
+{{- $autoscaling := include "cordboard.workers.autoscaling" . | fromJson }}
+{{- $resources := deepCopy ($workers.resources | default dict) }}
+{{- with $autoscaling }}
+{{- $resources = mergeOverwrite $resources (dict "requests" (dict "cpu" .cpuRequest)) }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -18,7 +23,14 @@ spec:
   replicas: 1
   strategy: { type: Recreate }
   {{- else }}
+  {{- if not $autoscaling }}
   replicas: {{ $workers.replicas }}
+  {{- else }}
+  {{- /* If the field left the manifest, Kubernetes would reset it to 1 and delete the other workers at once. */}}
+  {{- with (include "cordboard.live.workers" . | fromJson).spec }}
+  replicas: {{ .replicas | default $autoscaling.min }}
+  {{- end }}
+  {{- end }}
   # Start each new pod before stopping an old one, so that HTTP lookups always find a worker.
   strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
   {{- end }}
@@ -86,7 +98,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
-          resources: {{- toYaml ($workers.resources | default dict) | nindent 12 }}
+          resources: {{- toYaml $resources | nindent 12 }}
           volumeMounts:
             - { name: certificates, mountPath: /certificates, readOnly: true }
             # Temporary space for a --tts-command and for SQLite.
@@ -125,6 +137,40 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {{- include "cordboard.selector" $pod | nindent 6 }}
+{{- with $autoscaling }}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata:
+  name: {{ $fullname }}-worker
+  namespace: {{ $.Release.Namespace }}
+  labels: {{- include "cordboard.labels" $ | nindent 4 }}
+spec:
+  scaleTargetRef: { apiVersion: apps/v1, kind: Deployment, name: {{ $fullname }}-worker }
+  minReplicas: {{ .min }}
+  maxReplicas: {{ .max }}
+  metrics:
+    - type: Resource
+      resource: { name: cpu, target: { type: Utilization, averageUtilization: {{ .cpuPercent }} } }
+    {{- with .recordingBacklog }}
+    # The metric is external because a node reports it, not the workers.
+    - type: External
+      external:
+        metric: { name: cordboard_node_recording_backlog }
+        target: { type: AverageValue, averageValue: {{ . | quote }} }
+    {{- end }}
+    {{- with .metrics }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+  behavior:
+    # Each worker opens its own database connections, so add them gradually.
+    scaleUp:
+      policies: [{ type: Pods, value: 2, periodSeconds: 60 }]
+    # Remove one worker at a time, and only after sustained low load, because others must repeat the jobs that it cannot finish.
+    scaleDown:
+      stabilizationWindowSeconds: 600
+      policies: [{ type: Pods, value: 1, periodSeconds: 120 }]
+{{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 apiVersion: networking.k8s.io/v1
