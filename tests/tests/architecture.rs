@@ -119,6 +119,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "api-types",
             "config",
             "live-views",
+            "fair-share",
             "spreadsheet-import",
             "test-loopback",
         ],

@@ -12,7 +12,6 @@ mod http_listener;
 mod json_api_proxy;
 mod live_updates;
 mod login;
-mod login_queue;
 mod metrics;
 mod node_client;
 mod protobuf_json;
@@ -106,6 +105,7 @@ impl WebServerState {
 /// generated from it.
 #[must_use]
 pub fn metrics_sample() -> String {
+    fair_share::add_sample_metrics();
     DeskMetrics::new("d1").text()
 }
 

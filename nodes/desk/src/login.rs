@@ -1,22 +1,27 @@
 //! Adds rate limits, queues and HttpOnly cookies to login and logout requests. Nodes authenticate
 //! the users.
 
-use std::{net::IpAddr, time::SystemTime};
+use std::{
+    net::IpAddr,
+    time::{Duration, SystemTime},
+};
 
 use api_types::TenantName;
 use axum::http::{HeaderMap, HeaderValue};
 use bytes::Bytes;
+use config::limits::NAME_CHARS_MAX;
+use fair_share::{FairSemaphore, Limits};
 use prost::{DecodeError, Message};
 use proto::v1::{
     BeginLogInReply, BeginLogInRequest, EndLogInRequest, EndSessionRequest, ListLogInsRequest,
     LogInRequest, Session,
 };
+use tokio::time::timeout;
 use tonic::{Code, Status};
 
 use crate::{
     WebServerState,
     client_limits::ClientLimitKind,
-    login_queue::LoginQueue,
     node_client::{GrpcRequest, GrpcResponse},
     session_cookies,
 };
@@ -29,27 +34,38 @@ const END_SSO: &str = "Desk/EndLogIn";
 const LIST_PROVIDERS: &str = "Desk/ListLogIns";
 const LOG_OUT: &str = "Desk/EndSession";
 
-/// The password logins in flight per node, which are enough to keep its two hashing threads busy.
+/// One tenant's password logins in flight per node, which are enough to keep its two hashing threads
+/// busy.
 const PASSWORDS_PER_NODE: usize = 6;
-/// The SSO steps in flight. One tenant's steps of one kind get only a part, because its identity
-/// provider may hang.
-const SSO_STEPS_MAX: usize = 192;
-const SSO_STEPS_PER_LANE_MAX: usize = 24;
+/// Maximum number of one tenant's requests that wait in one queue.
+const WAITING_MAX: usize = 10_000;
+/// Maximum time that a request waits for its turn.
+const WAIT_MAX: Duration = Duration::from_secs(300);
+/// The requests in flight for each step of SSO. The reserve is large because an identity provider may
+/// hang.
+const SSO_LIMITS: Limits = Limits { tenant_max: 24, reserve: 72, waiting_max: WAITING_MAX };
 
-/// The queues of the requests that need no session.
+/// Queues the requests that need no session, so that a whole shift can log in at once.
+///
+/// A node hashes only a few passwords at a time, and a request to it times out within seconds. The
+/// desk server therefore sends a few requests, and keeps the others waiting. Each method has its own
+/// queue, so that a one-time SSO code does not expire behind new logins.
 pub(crate) struct LoginQueues {
-    /// The requests that a node answers by itself.
-    passwords: LoginQueue,
-    /// The requests that wait for an identity provider.
-    sso: LoginQueue,
+    passwords: FairSemaphore,
+    provider_lists: FairSemaphore,
+    sso_redirects: FairSemaphore,
+    sso_logins: FairSemaphore,
 }
 
 impl LoginQueues {
     pub(crate) fn new(nodes: usize) -> Self {
-        let passwords = PASSWORDS_PER_NODE * nodes.max(1);
+        let tenant_max = PASSWORDS_PER_NODE * nodes.max(1);
+        let passwords = Limits { tenant_max, reserve: 2, waiting_max: WAITING_MAX };
         Self {
-            passwords: LoginQueue::new(passwords, passwords),
-            sso: LoginQueue::new(SSO_STEPS_MAX, SSO_STEPS_PER_LANE_MAX),
+            passwords: FairSemaphore::new("password_logins", passwords),
+            provider_lists: FairSemaphore::new("sso_provider_lists", SSO_LIMITS),
+            sso_redirects: FairSemaphore::new("sso_redirects", SSO_LIMITS),
+            sso_logins: FairSemaphore::new("sso_logins", SSO_LIMITS),
         }
     }
 }
@@ -126,19 +142,22 @@ pub(crate) async fn send_anonymous(
             let (user, tenant) = name.trim().rsplit_once('@').unwrap_or((name.trim(), ""));
             (&queues.passwords, tenant.to_owned(), user.to_owned())
         }
-        BEGIN_SSO => (&queues.sso, decode::<BeginLogInRequest>(message)?.tenant, String::new()),
+        BEGIN_SSO => {
+            (&queues.sso_redirects, decode::<BeginLogInRequest>(message)?.tenant, String::new())
+        }
         END_SSO => {
             // The state has the form ID:EXPIRY:TENANT:URL:SIGNATURE.
             let state = decode::<EndLogInRequest>(message)?.state;
             let tenant = state.split(':').nth(2).unwrap_or_default().to_owned();
-            (&queues.sso, tenant, state)
+            (&queues.sso_logins, tenant, state)
         }
-        _ => (&queues.passwords, decode::<ListLogInsRequest>(message)?.tenant, String::new()),
+        _ => (&queues.provider_lists, decode::<ListLogInsRequest>(message)?.tenant, String::new()),
     };
 
-    // Each method has its own lane, so that a one-time SSO code does not expire behind new logins.
-    let lane = (method, TenantName::new(&tenant).wire_name());
-    let _turn = queue.wait(lane).await.ok_or_else(|| queue_is_full(desk))?;
+    let tenant: String =
+        TenantName::new(&tenant).wire_name().chars().take(NAME_CHARS_MAX).collect();
+    let turn = timeout(WAIT_MAX, queue.acquire(&tenant)).await;
+    let _turn = turn.ok().and_then(Result::ok).ok_or_else(|| queue_is_full(desk))?;
     if !is_login_attempt(method) {
         return desk.nodes.send(request).await;
     }

@@ -65,6 +65,7 @@ impl DeskMetrics {
         registry.register_collector(Box::new(telemetry::ProcessMetrics::start()));
         let certificates = CertificateMetrics::register(&mut registry);
         let desk_registry = registry.sub_registry_with_prefix("cordboard_desk");
+        fair_share::register_metrics(desk_registry);
 
         let build: Family<BuildLabels, Gauge> = Family::default();
         build

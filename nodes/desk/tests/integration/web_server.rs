@@ -68,6 +68,10 @@ impl Desk for FakeNode {
         match request.get_ref().password.as_str() {
             "secret" => Ok(Response::new(Self::session())),
             "which node" => Ok(Response::new(Session { title: self.0.into(), ..Self::session() })),
+            "slow" => {
+                login_queue::SLOW_LOGINS_STARTED.add_permits(1);
+                std::future::pending().await
+            }
             "throttled" => Err(Status::resource_exhausted("too many failed logins")),
             _ => Err(Status::unauthenticated("the name or the password is wrong")),
         }

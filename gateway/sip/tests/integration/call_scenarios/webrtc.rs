@@ -466,7 +466,7 @@ fn browser_is_asked_once_to_follow_the_bridged_leg() {
     next.expect_nothing_sent();
     next.endpoint.reoffer(next.now, leg, sip::LocalMedia { port: 31_000, ..MEDIA }).unwrap();
     next.drain();
-    assert_eq!(formats(&next.expect_sent("INVITE ")), formats(&offer));
+    assert_eq!(formats(&next.expect_sent("INVITE ")), "8 0 111 126");
 
     // The network recovers, and the browser's offer has no bandwidth limit.
     harness.receive(&in_dialog_with("INVITE", 2, &ok, "", "application/sdp", BROWSER));

@@ -3,8 +3,12 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
+use tokio::sync::Semaphore;
 
 use super::*;
+
+/// Gets a permit for each login with the password `slow`, which the fake nodes never answer.
+pub(super) static SLOW_LOGINS_STARTED: Semaphore = Semaphore::const_new(0);
 
 /// Sends a request without a session, and returns its HTTP status and its body.
 async fn anonymous(desk: SocketAddr, method: &str, body: Value) -> (String, Value) {
@@ -66,4 +70,20 @@ async fn login_that_is_too_large_to_queue_is_rejected() {
     let (desk, _nodes) = start_cluster().await;
     let (status, error) = log_in(desk, "anna", &"x".repeat(8 << 10)).await;
     assert_eq!(status, "400", "{error}");
+}
+
+#[tokio::test]
+async fn tenant_logs_in_while_another_has_a_backlog() {
+    let (desk, _nodes) = start_cluster().await;
+    for number in 0..200 {
+        tokio::spawn(async move { log_in(desk, &format!("agent{number}@large"), "slow").await });
+    }
+    let started = timeout(TIMEOUT, SLOW_LOGINS_STARTED.acquire_many(12)).await;
+    started.expect("six logins reach each node").expect("the semaphore is open").forget();
+
+    // The backlog would take minutes, because each of its logins must time out.
+    let (status, _) =
+        timeout(TIMEOUT, log_in(desk, "anna@small", "secret")).await.expect("in time");
+    assert_eq!(status, "200");
+    assert!(SLOW_LOGINS_STARTED.available_permits() < 100, "the others wait in the desk");
 }
