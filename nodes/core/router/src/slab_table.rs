@@ -24,6 +24,8 @@ pub trait SlabKey: Copy {
 pub struct SlabTable<K, T> {
     rows: Vec<Option<T>>,
     free: BTreeSet<u32>,
+    /// Counts the writes to each slot. It is not replicated state, so no decision may depend on it.
+    revisions: Vec<u32>,
     freeze: Option<Box<CopyOnWriteView<T>>>,
     key: PhantomData<K>,
 }
@@ -43,7 +45,13 @@ struct CopyOnWriteView<T> {
 
 impl<K: SlabKey, T> Default for SlabTable<K, T> {
     fn default() -> Self {
-        SlabTable { rows: Vec::new(), free: BTreeSet::new(), freeze: None, key: PhantomData }
+        SlabTable {
+            rows: Vec::new(),
+            free: BTreeSet::new(),
+            revisions: Vec::new(),
+            freeze: None,
+            key: PhantomData,
+        }
     }
 }
 
@@ -66,6 +74,12 @@ impl<K: SlabKey, T> SlabTable<K, T> {
     /// Returns a row, or `None` if its slot is empty.
     pub fn get(&self, key: K) -> Option<&T> {
         self.rows.get(key.slot() as usize)?.as_ref()
+    }
+
+    /// Returns a number that changes whenever a slot may have been written. Readers that look for
+    /// changes use it to skip rows. It differs between replicas, and starts again after a restore.
+    pub fn revision(&self, slot: u32) -> u32 {
+        self.revisions.get(slot as usize).copied().unwrap_or_default()
     }
 
     /// Returns the rows in key order.
@@ -95,6 +109,7 @@ impl<K: SlabKey, T> SlabTable<K, T> {
             }
             table.rows.push(Some(row));
         }
+        table.revisions.resize(table.rows.len(), 0);
         Some(table)
     }
 }
@@ -102,7 +117,7 @@ impl<K: SlabKey, T> SlabTable<K, T> {
 impl<K: SlabKey, T: Clone> SlabTable<K, T> {
     /// Returns a row for modification, or `None` if its slot is empty.
     pub fn get_mut(&mut self, key: K) -> Option<&mut T> {
-        self.copy_on_write(key.slot());
+        self.before_write(key.slot());
         self.rows.get_mut(key.slot() as usize)?.as_mut()
     }
 
@@ -110,13 +125,14 @@ impl<K: SlabKey, T: Clone> SlabTable<K, T> {
     pub fn insert(&mut self, row: T) -> K {
         match self.free.pop_first() {
             Some(slot) => {
-                self.copy_on_write(slot);
+                self.before_write(slot);
                 debug_assert!(self.rows[slot as usize].is_none(), "a free slot must be empty");
                 self.rows[slot as usize] = Some(row);
                 K::from_slot(slot)
             }
             None => {
                 self.rows.push(Some(row));
+                self.revisions.push(1);
                 K::from_slot(self.rows.len() as u32 - 1)
             }
         }
@@ -124,7 +140,7 @@ impl<K: SlabKey, T: Clone> SlabTable<K, T> {
 
     /// Removes a row, which must exist.
     pub fn remove(&mut self, key: K) -> T {
-        self.copy_on_write(key.slot());
+        self.before_write(key.slot());
         let row = self.rows[key.slot() as usize].take().expect("the row to remove exists");
         self.free.insert(key.slot());
         row
@@ -164,10 +180,13 @@ impl<K: SlabKey, T: Clone> SlabTable<K, T> {
         more
     }
 
-    /// Copies a slot's row if a snapshot in progress has not read it yet. It must be called before
-    /// the slot is modified.
+    /// Counts a write, and copies the slot's row if a snapshot in progress has not read it yet. It
+    /// must be called before the slot is modified.
     #[inline]
-    fn copy_on_write(&mut self, slot: u32) {
+    fn before_write(&mut self, slot: u32) {
+        if let Some(revision) = self.revisions.get_mut(slot as usize) {
+            *revision = revision.wrapping_add(1);
+        }
         if self.freeze.is_some() {
             self.preserve_row(slot);
         }

@@ -36,11 +36,26 @@ pub struct LiveUpdateCursor {
     /// The position at which the scan for changes resumes: a table (agents, queues or calls) and a
     /// row index in that table.
     next: (ChangeScanTable, u32),
+    skips_unwritten_rows: bool,
+}
+
+impl LiveUpdateCursor {
+    /// Chooses whether the next scans skip the agents and calls whose own rows have not been written.
+    /// Such a scan is cheap in a tenant of any size. It finds offers and changes of state, but only
+    /// a complete scan finds a change that comes from elsewhere, such as from monitoring.
+    pub fn skip_unwritten_rows(&mut self, skips: bool) {
+        self.skips_unwritten_rows = skips;
+    }
 }
 
 /// The name and content hash of each agent, queue or call as of the previous scan, indexed by table
 /// slot. A different hash in the next scan means that the item has changed.
-type RowContentHashes = Vec<Option<(Name, u64)>>;
+#[derive(Debug, Default)]
+struct RowContentHashes {
+    hashes: Vec<Option<(Name, u64)>>,
+    /// The revision of each slot when it was hashed.
+    revisions: Vec<u32>,
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum ChangeScanTable {
@@ -72,6 +87,7 @@ impl Tenant {
     ) -> bool {
         let LiveUpdateChanges { updates, callers } = changes;
         let (rows, from) = cursor.next;
+        let skips = cursor.skips_unwritten_rows;
         let (end, after) = match rows {
             ChangeScanTable::Agents => {
                 let fingerprint =
@@ -80,7 +96,7 @@ impl Tenant {
                 let end = scan_table(
                     self.cx.router.agents(),
                     &mut cursor.agents,
-                    (from, rows_max),
+                    (from, rows_max, skips),
                     fingerprint,
                     emit,
                     &mut updates.agents_gone,
@@ -95,7 +111,7 @@ impl Tenant {
                 let end = scan_table(
                     self.cx.router.queues(),
                     &mut cursor.queues,
-                    (from, rows_max),
+                    (from, rows_max, false),
                     fingerprint,
                     emit,
                     &mut updates.queues_gone,
@@ -114,7 +130,7 @@ impl Tenant {
                 let end = scan_table(
                     &self.cx.calls,
                     &mut cursor.calls,
-                    (from, rows_max),
+                    (from, rows_max, skips),
                     fingerprint,
                     emit,
                     &mut updates.calls_gone,
@@ -409,19 +425,32 @@ impl VoicemailStore {
 fn scan_table<K: SlabKey, T>(
     table: &SlabTable<K, T>,
     cursor: &mut RowContentHashes,
-    (from, rows_max): (u32, u32),
+    (from, rows_max, skips_unwritten): (u32, u32, bool),
     fingerprint: impl Fn(K, &T) -> Option<(Name, u64)>,
     mut emit: impl FnMut(K, &T),
     removed: &mut Vec<String>,
 ) -> Option<u32> {
     let end = table.slots();
-    cursor.resize(cursor.len().max(end as usize), None);
-    let until = end.min(from.saturating_add(rows_max.max(1)));
-    for slot in from..until {
+    let slots = cursor.hashes.len().max(end as usize);
+    cursor.hashes.resize(slots, None);
+    cursor.revisions.resize(slots, 0);
+
+    let mut rows_left = rows_max.max(1);
+    for slot in from..end {
+        let revision = table.revision(slot);
+        if skips_unwritten && cursor.revisions[slot as usize] == revision {
+            continue;
+        }
+        if rows_left == 0 {
+            return Some(slot);
+        }
+        rows_left -= 1;
+        cursor.revisions[slot as usize] = revision;
+
         let key = K::from_slot(slot);
         let row = table.get(key);
         let now = row.and_then(|row| fingerprint(key, row));
-        let known = &mut cursor[slot as usize];
+        let known = &mut cursor.hashes[slot as usize];
         if *known == now {
             continue;
         }
@@ -434,5 +463,5 @@ fn scan_table<K: SlabKey, T>(
             emit(key, row);
         }
     }
-    (until < end).then_some(until)
+    None
 }

@@ -26,6 +26,9 @@ const UPDATE_INTERVAL_MIN: Duration = Duration::from_millis(40);
 /// After scanning a tenant for live updates, the stream pauses for this many times the scan's
 /// duration. This keeps a large tenant from monopolising the shard actor.
 const PAUSE_FACTOR: u32 = 10;
+/// If a complete scan takes longer than this, the tenant counts as large. Its scans then skip the
+/// rows that have not been written, except for one complete scan per `HEARTBEAT_INTERVAL`.
+const LARGE_SCAN: Duration = Duration::from_millis(4);
 /// Maximum number of agents, queues or calls that are scanned for changes in one step, so that the
 /// shard actor is never blocked for long.
 const ROWS_PER_SCAN: u32 = 2_000;
@@ -79,9 +82,14 @@ impl LocalReplicaQueries {
         let (mut sent, mut applied, mut is_full_state) = (LiveUpdateCursor::default(), None, true);
         let (mut documents, mut sent_at) = (self.document_store().await, Instant::now());
         let shard = self.owners.placement().shard_of(tenant);
+        // The applied index at the latest complete scan, and the time of the next one.
+        let (mut verified, mut complete_scan_at) = (None, Instant::now());
         loop {
+            let is_complete = is_full_state || Instant::now() >= complete_scan_at;
+            sent.skip_unwritten_rows(!is_complete);
+            let before = if is_complete { verified } else { applied };
             let Some(mut scan) =
-                self.scan_rows(tenant, applied, sent, LiveUpdateChanges::default()).await
+                self.scan_rows(tenant, before, sent, LiveUpdateChanges::default()).await
             else {
                 return;
             };
@@ -94,6 +102,15 @@ impl LocalReplicaQueries {
                 duration += scan.duration;
             }
             sent = scan.sent;
+            if is_complete {
+                verified = Some(now);
+                if duration > LARGE_SCAN {
+                    // The interval pays for this scan, so offers need not wait for a long pause.
+                    complete_scan_at =
+                        Instant::now() + HEARTBEAT_INTERVAL.max(duration * PAUSE_FACTOR);
+                    duration = Duration::ZERO;
+                }
+            }
             let heartbeat_due = sent_at.elapsed() >= HEARTBEAT_INTERVAL;
             if applied != Some(now) || heartbeat_due {
                 let current = self.document_store().await;
@@ -102,6 +119,7 @@ impl LocalReplicaQueries {
                     // Send the subscriber the full state again.
                     (documents, sent, applied, is_full_state) =
                         (current, LiveUpdateCursor::default(), None, true);
+                    verified = None;
                     continue;
                 }
             }
