@@ -119,6 +119,8 @@ machine-detection: ## Measure both error rates of answering machine detection (d
 load-history: packages ## Benchmark searches, reports, ingest and campaigns in the history database: make load-history [LOAD="postgres 1000000"]
 	$(LOAD_HISTORY) $(or $(LOAD),sqlite 1000000)
 	$(if $(LOAD),,$(LOAD_HISTORY) postgres 10000000)
+	$(if $(LOAD),,$(LOAD_HISTORY) postgres 1000000 ingest)
+	$(if $(LOAD),,$(LOAD_HISTORY) postgres 5000 reports)
 	$(if $(LOAD),,$(LOAD_HISTORY) postgres 1000000 transcripts)
 	$(if $(LOAD),,$(LOAD_HISTORY) sqlite 1000000 campaigns)
 	$(if $(LOAD),,$(LOAD_HISTORY) postgres 1000000 campaigns)

@@ -3,6 +3,7 @@
 //! PostgreSQL is Debian's, which `tests/packages.sh` installs. Each server runs in a temporary
 //! folder, listens on a loopback address, and stops when its [`TestDatabase`] is dropped.
 
+mod latency_proxy;
 mod memory_journal;
 
 use std::{
@@ -21,7 +22,10 @@ use nix::{
 };
 use tempfile::TempDir;
 
-pub use self::memory_journal::{MemoryJournal, MemoryJournalState};
+pub use self::{
+    latency_proxy::LatencyProxy,
+    memory_journal::{MemoryJournal, MemoryJournalState},
+};
 use crate::Database;
 
 /// The user and group ID of `nobody`. PostgreSQL refuses to run as root.
@@ -146,6 +150,43 @@ impl TestDatabase {
         Database::open(&url)
             .expect("the database opens")
             .with_journal(Arc::new(self.journal.clone()))
+    }
+
+    /// Opens a PostgreSQL database like [`Self::open`], through a proxy that adds `latency` to each
+    /// round trip.
+    #[must_use]
+    pub fn open_through_proxy(&self, latency: Duration) -> (Database, LatencyProxy) {
+        let server = self.address.expect("the database is PostgreSQL");
+        let proxy = LatencyProxy::start(server, latency);
+        let url = self.url.replacen(&server.to_string(), &proxy.address().to_string(), 1);
+        let database = Database::open(&url.parse().expect("the URL is valid"));
+        let database = database.expect("the database opens");
+        database.set_cluster_version(cluster_version::LATEST_VERSION);
+        (database.with_journal(Arc::new(self.journal.clone())), proxy)
+    }
+
+    /// Runs statements with the engine's own client, which has no time limit.
+    pub fn run_script(&self, sql: &str) {
+        if self.address.is_some() {
+            self.psql("postgres", sql).expect("the script succeeds");
+        } else {
+            run(Command::new("sqlite3").args(["-bail", "-cmd", ".timeout 30000", &self.url, sql]));
+        }
+    }
+
+    /// Returns the CPU time that PostgreSQL's processes have used so far. It is zero for SQLite.
+    #[must_use]
+    pub fn server_cpu_time(&self) -> Duration {
+        let Some(server) = &self.server else { return Duration::ZERO };
+        let children = live_children(server.id()).into_iter().map(|child| child.to_string());
+        let mut ticks = 0;
+        for pid in children.chain([server.id().to_string()]) {
+            let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+            let fields = stat.rsplit_once(") ").unwrap_or_default().1.split(' ');
+            // These are the user and system time of the process and of its exited children.
+            ticks += fields.skip(11).take(4).filter_map(|it| it.parse::<u64>().ok()).sum::<u64>();
+        }
+        Duration::from_millis(ticks * 10)
     }
 
     /// Returns the journal that all handles of [`Self::open`] share. A restore does not change it.

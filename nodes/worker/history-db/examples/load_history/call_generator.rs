@@ -36,13 +36,18 @@ impl Centre {
         format!("+493000{:06}", person * 7_919 % 1_000_000)
     }
 
+    /// Returns the start of one of a day's calls.
+    pub(crate) const fn offered_ms(&self, day_ms: u64, index: u64) -> u64 {
+        day_ms + OPENING_MS + index * OPEN_MS / self.calls_per_day
+    }
+
     /// Adds the records of one call: its CDR, the agent's state changes and usually a disposition.
     /// Agents take turns. They log in before their first call and log out after their last.
     pub(crate) fn add_call(&self, day_ms: u64, index: u64, records: &mut Vec<Record>) {
         let mut rng = fastrand::Rng::with_seed(day_ms + index);
         let (number, turn) = (index % self.agents, index / self.agents);
         let (agent, team) = (agent_name(number), format!("team{}", number / 20));
-        let offered_ms = day_ms + OPENING_MS + index * OPEN_MS / self.calls_per_day;
+        let offered_ms = self.offered_ms(day_ms, index);
         // The day after the history has other callers, some of whom called the day before.
         let caller = self.caller(index + (day_ms - LAST_DAY_MS));
         let call = self.call(&mut rng, caller, offered_ms, &agent, &team);
@@ -82,7 +87,7 @@ impl Centre {
         }
         if index + self.agents >= self.calls_per_day {
             // The logout is exactly as long before the next login as that record says.
-            let login_ms = day_ms + OPENING_MS + number * OPEN_MS / self.calls_per_day;
+            let login_ms = self.offered_ms(day_ms, number);
             add(login_ms + OPEN_MS + HOUR_MS, change("ready", "logged-out", 0));
         } else if turn % 20 == 19 {
             add(ended_ms + 21_000, change("ready", "not-ready", 1_000));

@@ -11,7 +11,7 @@ use crate::call_generator::{Centre, DAY_MS, LAST_DAY_MS};
 /// A day is copied in this many statements for each table, so that none of them times out.
 const SLICES: u64 = 8;
 /// Each caller calls again after this number of days.
-const CALLER_CYCLE_DAYS: u64 = 20;
+pub(crate) const CALLER_CYCLE_DAYS: u64 = 20;
 
 const TABLES: [&str; 5] = [
     "stored_contacts",
@@ -58,19 +58,19 @@ pub(crate) async fn copy_to_earlier_days(db: &Database, centre: &Centre) {
 }
 
 /// How the last day's values change in one copy.
-struct DayCopy {
-    is_postgres: bool,
-    days_ago: u64,
-    id_offset: u64,
+pub(crate) struct DayCopy {
+    pub(crate) is_postgres: bool,
+    pub(crate) days_ago: u64,
+    pub(crate) id_offset: u64,
 }
 
 impl DayCopy {
     /// Returns the SQL expression for a column's new value.
-    fn value(&self, column: &str) -> String {
+    pub(crate) fn value(&self, column: &str) -> String {
         let days = self.days_ago;
         match column {
             "contact_id" => format!("contact_id + {}", self.id_offset),
-            "call_id" => format!("substr(call_id, 1, 12) || '{days:04x}'"),
+            "call_id" | "recording_id" => format!("substr({column}, 1, 12) || '{days:04x}'"),
             "caller" | "caller_e164" | "caller_key" => {
                 format!("'+4930{:02}' || substr({column}, 8)", days % CALLER_CYCLE_DAYS)
             }
@@ -108,7 +108,7 @@ fn source_rows(table: &str, slice: u64, ids: u64) -> (String, Vec<Value>) {
     (condition, Vec::new())
 }
 
-async fn columns_of(db: &Database, table: &str) -> Vec<String> {
+pub(crate) async fn columns_of(db: &Database, table: &str) -> Vec<String> {
     let sql = match db.dialect() {
         Dialect::Sqlite => "SELECT name FROM pragma_table_info($1)",
         Dialect::Postgres => {
@@ -132,4 +132,26 @@ pub(crate) async fn execute(db: &Database, sql: &str, params: &[Value]) {
     let mut tx = db.begin().await.unwrap();
     tx.execute(sql, params).await.unwrap();
     tx.commit().await.unwrap();
+}
+
+/// Drops the indexes of a table, except its primary key, and returns the statements that create them.
+/// Building an index afterwards is several times faster than filling it row by row.
+pub(crate) async fn drop_indexes(db: &Database, table: &str) -> Vec<String> {
+    let sql = match db.dialect() {
+        Dialect::Sqlite => {
+            "SELECT name, sql FROM sqlite_schema WHERE type = 'index' AND tbl_name = $1
+                AND sql IS NOT NULL"
+        }
+        Dialect::Postgres => {
+            "SELECT indexname, indexdef FROM pg_indexes WHERE tablename = $1
+                AND indexname NOT LIKE '%pkey'"
+        }
+    };
+    let mut definitions = Vec::new();
+    for row in db.query(sql, &[table.into()]).await.unwrap() {
+        let [Value::Text(name), Value::Text(definition)] = &row[..] else { panic!("{row:?}") };
+        execute(db, &format!("DROP INDEX {name}"), &[]).await;
+        definitions.push(definition.clone());
+    }
+    definitions
 }

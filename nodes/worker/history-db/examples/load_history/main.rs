@@ -10,13 +10,17 @@
 //!
 //! With the third argument `transcripts`, it instead benchmarks the search in that number of
 //! transcripts, in a temporary database. With `campaigns`, it benchmarks the import and the
-//! dialling of a campaign with that number of contacts.
+//! dialling of a campaign with that number of contacts. With `ingest`, it measures how fast recorded
+//! calls with webhooks are stored beside that number of contacts. With `reports`, it times the
+//! monthly reports of a centre with that number of agents.
 #![allow(clippy::print_stdout, reason = "this benchmark prints its results")]
 #![allow(clippy::unwrap_used, reason = "the benchmark aborts if it cannot continue")]
 
 mod call_generator;
 mod campaign_dialling;
 mod day_copies;
+mod ingest_rate;
+mod monthly_reports;
 mod query_timing;
 mod recording_search;
 mod transcript_search;
@@ -63,6 +67,16 @@ fn main() {
             report(timings, &mut figures);
             figures
         }
+        ([subject], Some(temporary)) if subject == "ingest" => {
+            runtime.block_on(Box::pin(ingest_rate::measure(temporary, count)))
+        }
+        ([subject], Some(temporary)) if subject == "reports" => {
+            let mut figures = serde_json::Map::from_iter([("agents".to_owned(), count.into())]);
+            let measuring = monthly_reports::measure(temporary, count, &mut figures);
+            let timings = runtime.block_on(Box::pin(measuring));
+            report(timings, &mut figures);
+            figures
+        }
         _ => {
             drop(temporary);
             exit_with_usage()
@@ -73,7 +87,7 @@ fn main() {
 
 fn exit_with_usage() -> ! {
     eprintln!("usage: load_history sqlite|postgres|DATABASE CONTACTS");
-    eprintln!("       load_history sqlite|postgres COUNT transcripts|campaigns");
+    eprintln!("       load_history sqlite|postgres COUNT transcripts|campaigns|ingest|reports");
     std::process::exit(2)
 }
 
