@@ -176,7 +176,7 @@ async fn proxy(
         let grpc_request = GrpcRequest { message, ..grpc_request };
         let result = match is_anonymous {
             true => login::send_anonymous(desk, name, &grpc_request, address).await,
-            false => desk.nodes.send(&grpc_request).await,
+            false => desk.nodes.send_within(&grpc_request, time_limit(&method)).await,
         };
         (result, cleared_cookie)
     };
@@ -225,6 +225,15 @@ fn find_method(desk: &WebServerState, name: &str) -> Option<MethodDescriptor> {
         .then(|| desk.descriptors.method(service, method))?
         .filter(|method| !method.is_client_streaming() || name == audio_upload::METHOD)
         .filter(|_| name != SMS_CALLBACK)
+}
+
+/// Returns the time that a slow RPC may take, which its REST route declares.
+fn time_limit(method: &MethodDescriptor) -> Option<Duration> {
+    let extension = method.parent_pool().get_extension_by_name("cordboard.v1.rest_route")?;
+    let options = method.options();
+    let routes = options.get_extension(&extension);
+    let seconds = routes.as_list()?.first()?.as_message()?.get_field_by_name("timeout_seconds")?;
+    seconds.as_u32().filter(|seconds| *seconds > 0).map(|it| Duration::from_secs(it.into()))
 }
 
 /// Returns true if the gRPC method changes state and is therefore unsafe to retry. Read-only

@@ -57,6 +57,15 @@ struct NodeChannels {
     streams: Channel,
 }
 
+/// How long a request may take on all nodes together.
+#[derive(Clone, Copy)]
+enum TimeLimit {
+    /// Each node gets an equal share of [`RESPONSE_TIMEOUT`], so that a hung node cannot use it all.
+    Quick,
+    /// A node may use all the time until this deadline, for example to compute a report.
+    Slow(Instant),
+}
+
 /// An encoded gRPC request and its metadata.
 pub(crate) struct GrpcRequest {
     /// The method's path, `/cordboard.v1.SERVICE/METHOD`.
@@ -111,19 +120,32 @@ impl NodeConnectionPool {
     /// Sends a gRPC request to the node that responded last, and fails over to the other nodes if
     /// the error is retryable.
     pub(crate) async fn send(&self, grpc_request: &GrpcRequest) -> Result<GrpcResponse, Status> {
-        self.send_within(grpc_request, None).await
+        self.send_to_preferred(grpc_request, TimeLimit::Quick).await
     }
 
-    /// Like `send`, but gives each node `node_timeout` to respond, if it is set.
+    /// Like `send`, but lets the request take as long as `limit`, if it is set.
     pub(crate) async fn send_within(
         &self,
         grpc_request: &GrpcRequest,
-        node_timeout: Option<Duration>,
+        limit: Option<Duration>,
     ) -> Result<GrpcResponse, Status> {
-        let nodes = u32::try_from(self.all.len()).unwrap_or(1);
-        let total = node_timeout.map_or(RESPONSE_TIMEOUT, |each| each.saturating_mul(nodes));
+        let Some(limit) = limit else { return self.send(grpc_request).await };
+        let deadline = Instant::now() + limit;
+
+        // A hung node would use all the time. If no node answers, the request reports the reason.
+        if self.all.len() > 1 {
+            let _ = Box::pin(self.probe()).await;
+        }
+        self.send_to_preferred(grpc_request, TimeLimit::Slow(deadline)).await
+    }
+
+    async fn send_to_preferred(
+        &self,
+        grpc_request: &GrpcRequest,
+        limit: TimeLimit,
+    ) -> Result<GrpcResponse, Status> {
         let (index, response) = self
-            .try_nodes(self.preferred.load(Relaxed), |node| &node.requests, grpc_request, total)
+            .try_nodes(self.preferred.load(Relaxed), |node| &node.requests, grpc_request, limit)
             .await?;
         self.preferred.store(index, Relaxed);
         Ok(response)
@@ -171,7 +193,7 @@ impl NodeConnectionPool {
     /// to spread the load, and the other nodes are tried if it is unavailable.
     pub(crate) async fn watch(&self, grpc_request: &GrpcRequest) -> Result<GrpcResponse, Status> {
         let turn = self.next_stream.fetch_add(1, Relaxed);
-        let opened = self.try_nodes(turn, |node| &node.streams, grpc_request, RESPONSE_TIMEOUT);
+        let opened = self.try_nodes(turn, |node| &node.streams, grpc_request, TimeLimit::Quick);
         opened.await.map(|(_, response)| response)
     }
 
@@ -202,17 +224,17 @@ impl NodeConnectionPool {
 
     /// Sends the request to each node in turn, starting at index `from`, and returns the first
     /// successful response with that node's index.
-    ///
-    /// The remaining time is divided equally among the nodes, so that a hung node cannot use it
-    /// all.
     async fn try_nodes(
         &self,
         from: usize,
         channel: fn(&NodeChannels) -> &Channel,
         grpc_request: &GrpcRequest,
-        total_timeout: Duration,
+        limit: TimeLimit,
     ) -> Result<(usize, GrpcResponse), Status> {
-        let deadline = Instant::now() + total_timeout;
+        let (deadline, is_slow) = match limit {
+            TimeLimit::Quick => (Instant::now() + RESPONSE_TIMEOUT, false),
+            TimeLimit::Slow(deadline) => (deadline, true),
+        };
         let mut last_error = Status::unavailable(
             "no node is reachable; check that the nodes in --nodes are running",
         );
@@ -220,17 +242,25 @@ impl NodeConnectionPool {
         for step in 0..count {
             let index = from.wrapping_add(step) % count;
             let remaining = deadline.saturating_duration_since(Instant::now());
-            let share = remaining / u32::try_from(count - step).unwrap_or(1);
+            let shares = if is_slow { 1 } else { count - step };
+            let share = remaining / u32::try_from(shares).unwrap_or(1);
             let attempt = Box::pin(send_reconnecting(channel(&self.all[index]), grpc_request));
             match timeout(share, attempt).await {
                 Ok(Ok(response)) => return Ok((index, response)),
                 Ok(Err(status)) if grpc_request.is_mutating && may_have_been_applied(&status) => {
                     return Err(unknown_outcome());
                 }
+                // All nodes use the same database, so another would only repeat the slow query.
+                Ok(Err(status)) if is_slow && status.code() == Code::DeadlineExceeded => {
+                    return Err(status);
+                }
                 Ok(Err(status)) if is_retryable(status.code()) => last_error = status,
                 Ok(Err(status)) => return Err(status),
                 Err(_) if grpc_request.is_mutating => return Err(unknown_outcome()),
                 Err(_) => last_error = Status::unavailable("the request to the node timed out"),
+            }
+            if Instant::now() >= deadline {
+                break;
             }
         }
         Err(last_error)

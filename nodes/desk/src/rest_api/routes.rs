@@ -33,7 +33,7 @@ pub(super) struct Route {
     pub(super) preset: DynamicMessage,
     pub(super) inputs: Vec<Input>,
     pub(super) shape: Shape,
-    /// How long a node may take to respond, if the RPC is slower than most.
+    /// How long the request may take, if the RPC is slower than most.
     pub(super) timeout: Option<Duration>,
 }
 

@@ -1,6 +1,6 @@
 //! Tests the REST API against a fake node: status codes, CSRF protection and CSV exports.
 
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
 use proto::v1::{
     AgentReport, ContactRecord, ContactReport, GetAgentReportRequest, GetContactReportRequest,
@@ -20,6 +20,7 @@ const BEARER: &str = "authorization: Bearer a-token";
 #[derive(Default)]
 struct FakeHistory {
     was_limited: AtomicBool,
+    agent_reports: AtomicU32,
 }
 
 fn rate_limited(seconds: u32) -> Status {
@@ -79,18 +80,24 @@ impl History for FakeHistory {
         &self,
         _: Request<GetAgentReportRequest>,
     ) -> Result<Response<AgentReport>, Status> {
-        Err(Status::unavailable("the database is down"))
+        let number = self.agent_reports.fetch_add(1, Relaxed) + 1;
+        Err(Status::deadline_exceeded(format!("report {number} took too long")))
     }
 }
 
 async fn start() -> SocketAddr {
+    start_desk(&[start_node().await]).await
+}
+
+async fn start_node() -> SocketAddr {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
     let node = listener.local_addr().expect("the socket has a local address");
     let server = Server::builder()
+        .add_service(tonic_health::server::health_reporter().1)
         .add_service(HistoryServer::new(FakeHistory::default()))
         .add_service(DeskServer::new(FakeNode("n1")));
     tokio::spawn(server.serve_with_incoming(TcpListenerStream::new(listener)));
-    start_desk(&[node]).await
+    node
 }
 
 /// Sends a request such as `GET /queues`, and returns the raw response in lower case.
@@ -156,6 +163,22 @@ async fn failures_have_the_right_status_and_headers() {
     assert_eq!(session["name"], "anna", "a bearer token needs no Origin header: {head}");
     let login = json!({ "name": "anna", "password": "secret" });
     assert!(post(desk, "Desk/LogIn", &login, &headers).await.0.contains(" 403 "));
+}
+
+#[tokio::test]
+async fn a_report_avoids_a_hung_node_and_is_not_repeated_after_its_time_limit() {
+    let hung = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
+    let hung = (hung.local_addr().expect("the socket has a local address"), hung);
+    let node = start_node().await;
+    let desk = start_desk(&[hung.0, node, node, node]).await;
+
+    let response = send(desk, "GET /reports/agents", BEARER, "").await;
+    assert!(response.starts_with("http/1.1 503 "), "{response}");
+    assert!(response.contains("report 1 took too long"), "{response}");
+
+    let headers = format!("{BEARER}\r\ncontent-type: application/json");
+    let (_, error) = post(desk, "History/GetAgentReport", &json!({}), &headers).await;
+    assert!(error.to_string().contains("report 2 took too long"), "{error}");
 }
 
 #[tokio::test]
