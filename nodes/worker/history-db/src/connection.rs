@@ -156,6 +156,17 @@ impl Connection {
         self.run(Request::Query(&row::expand(sql, T::COLUMNS), params)).await?.decode()
     }
 
+    pub(crate) async fn fetch_each<T: Decode>(
+        &mut self,
+        sql: &str,
+        params: Vec<Vec<Value>>,
+    ) -> Result<Vec<T>, Error> {
+        if params.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.run(Request::QueryEach(&row::expand(sql, T::COLUMNS), params)).await?.decode()
+    }
+
     /// Starts a transaction that may write.
     pub(crate) async fn begin(&mut self) -> Result<(), Error> {
         self.script(match self.dialect() {

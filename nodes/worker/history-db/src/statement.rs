@@ -56,16 +56,31 @@ impl<'a> Statement<'a> {
         }
     }
 
-    /// Returns the clause that makes SQLite use an index, since it has no statistics to choose by.
+    /// Returns the clause of [`indexed_by`] for this statement's engine.
     pub(crate) fn indexed_by(&self, index: &str) -> String {
-        match self.db.dialect() {
-            Dialect::Sqlite => format!("INDEXED BY {index}"),
-            Dialect::Postgres => String::new(),
-        }
+        indexed_by(self.db.dialect(), index)
     }
 
     pub(crate) async fn fetch_all<T: Decode>(self, sql: &str) -> Result<Vec<T>, Error> {
         self.db.fetch_all(sql, &self.params).await
+    }
+}
+
+/// Returns the clause that makes SQLite use an index, since it has no statistics to choose by.
+pub(crate) fn indexed_by(dialect: Dialect, index: &str) -> String {
+    match dialect {
+        Dialect::Sqlite => format!("INDEXED BY {index}"),
+        Dialect::Postgres => String::new(),
+    }
+}
+
+/// Returns the condition `column = value` for a lookup that selects its index with `ORDER BY column`,
+/// as [`crate::Transaction::fetch_each`] describes. Unlike PostgreSQL, SQLite would not use the
+/// index's later columns after a range.
+pub(crate) fn key_equals(dialect: Dialect, column: &str, value: &str) -> String {
+    match dialect {
+        Dialect::Sqlite => format!("{column} = {value}"),
+        Dialect::Postgres => format!("{column} BETWEEN {value} AND {value}"),
     }
 }
 

@@ -8,6 +8,7 @@ use super::contact_row::{ContactKey, key_params};
 use crate::{
     Error, Transaction, Value, columns,
     row::{self, NamedValues},
+    statement::key_equals,
 };
 
 /// How long the shard accepts a permit after it was leased.
@@ -94,7 +95,8 @@ impl Attempt {
         ids: &BTreeSet<u64>,
     ) -> Result<Vec<Self>, Error> {
         let keys = ids.iter().map(|id| vec![tenant.into(), columns::call_id(*id).into()]).collect();
-        Self::select(tx, "tenant = $1 AND attempt_id = $2", keys).await
+        Self::select(tx, "tenant = $1 AND attempt_id BETWEEN $2 AND $2 ORDER BY attempt_id", keys)
+            .await
     }
 
     /// Loads all attempts of these contacts.
@@ -102,8 +104,9 @@ impl Attempt {
         tx: &mut Transaction,
         contacts: BTreeSet<ContactKey>,
     ) -> Result<Vec<Self>, Error> {
-        Self::select(tx, "campaign_id = $1 AND campaign_contact_id = $2", key_params(contacts))
-            .await
+        let condition = "campaign_id = $1 AND campaign_contact_id BETWEEN $2 AND $2
+            ORDER BY campaign_contact_id";
+        Self::select(tx, condition, key_params(contacts)).await
     }
 
     /// Loads the attempts to reach these numbers in any campaign that started at or after a time,
@@ -116,9 +119,12 @@ impl Attempt {
     ) -> Result<Vec<Self>, Error> {
         let key =
             |number: &String| vec![tenant.into(), number.as_str().into(), Value::Time(since_ms)];
-        let condition = "tenant = $1 AND number = $2 AND started_at >= $3
-            AND COALESCE(outcome, '') <> 'not-dialled'";
-        Self::select(tx, condition, numbers.iter().map(key).collect()).await
+        let condition = format!(
+            "tenant = $1 AND {} AND started_at >= $3 AND COALESCE(outcome, '') <> 'not-dialled'
+            ORDER BY number",
+            key_equals(tx.dialect(), "number", "$2")
+        );
+        Self::select(tx, &condition, numbers.iter().map(key).collect()).await
     }
 
     /// Loads the attempts in these stages that started at or before a time.

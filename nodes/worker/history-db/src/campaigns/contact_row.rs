@@ -103,7 +103,8 @@ impl Contact {
         keys: BTreeSet<ContactKey>,
     ) -> Result<Vec<Self>, Error> {
         let sql = format!(
-            "SELECT @columns FROM {TABLE} WHERE campaign_id = $1 AND campaign_contact_id = $2"
+            "SELECT @columns FROM {TABLE} WHERE campaign_id = $1 AND campaign_contact_id BETWEEN $2 AND $2
+            ORDER BY campaign_contact_id"
         );
         tx.fetch_each(&sql, key_params(keys)).await
     }

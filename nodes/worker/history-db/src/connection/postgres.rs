@@ -8,6 +8,7 @@ mod wire_values;
 
 use std::{error::Error as _, io, path::Path, sync::Arc, time::Duration};
 
+use futures::future::try_join3;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::{
     net::{TcpStream, UnixStream},
@@ -36,6 +37,12 @@ use wire_values::ColumnArrays;
 const SERVER_VERSION_MIN: i64 = 150_000;
 /// Keepalive probes detect a dead server while a connection is idle or waits for a migration.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Leaves the planner only the indexes that have a statement's order.
+const FORCE_INDEX_ORDER: &str =
+    "SET enable_seqscan = off; SET enable_sort = off; SET enable_incremental_sort = off";
+const RESET_PLANNER: &str =
+    "RESET enable_seqscan; RESET enable_sort; RESET enable_incremental_sort";
 
 /// A TCP or Unix socket.
 type Socket = Either<TcpStream, UnixStream>;
@@ -105,7 +112,13 @@ impl PostgresConnection {
                     arrays.select(),
                     sql.replace('$', "batch.c"),
                 );
-                self.query(&sql, &arrays.typed()).await
+
+                // The three requests are sent in this order, without waiting for an answer.
+                let params = arrays.typed();
+                let script = async |sql| self.client.batch_execute(sql).await.map_err(failed);
+                let lookups = self.query(&sql, &params);
+                let all = try_join3(script(FORCE_INDEX_ORDER), lookups, script(RESET_PLANNER));
+                Ok(all.await?.1)
             }
             Request::Insert { target, rows, suffix } => {
                 let arrays = ColumnArrays::new(rows);

@@ -14,10 +14,8 @@ use super::handling_agents::agent_parts;
 use crate::{
     Error, Transaction, Value,
     columns::{self, stored_ms, stored_name},
+    statement::key_equals,
 };
-
-const SELECT_TEAM: &str = "SELECT @columns FROM stored_agent_states
-    WHERE tenant = $1 AND agent = $2 AND started_at <= $3 ORDER BY started_at DESC LIMIT 1";
 
 sql_row! {
     struct TeamRow {
@@ -69,7 +67,12 @@ impl<'a> AgentTeams<'a> {
             vec![tenant.into(), agent.into(), Value::Time(at_ms)]
         };
         let keys = keys.into_iter().map(params).collect();
-        for row in tx.fetch_each::<TeamRow>(SELECT_TEAM, keys).await? {
+        let sql = format!(
+            "SELECT @columns FROM stored_agent_states WHERE tenant = $1 AND {} AND started_at <= $3
+            ORDER BY agent DESC, started_at DESC LIMIT 1",
+            key_equals(tx.dialect(), "agent", "$2")
+        );
+        for row in tx.fetch_each::<TeamRow>(&sql, keys).await? {
             teams.from_states.insert((row.tenant, row.agent, row.asked_ms), row.team);
         }
         Ok(teams)

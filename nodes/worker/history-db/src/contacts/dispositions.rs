@@ -3,7 +3,10 @@
 //! A disposition can arrive before or after its CDR, and call IDs can repeat. It belongs to the last
 //! contact with its call ID that started before it was set.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use api_types::v1::{DispositionRecord, Record, record::Kind};
 
@@ -20,21 +23,24 @@ const ON_CONFLICT: &str = "ON CONFLICT (tenant, call_id, set_at, agent)
     DO UPDATE SET disposition = excluded.disposition, note = excluded.note
     WHERE stored_dispositions.disposition IS DISTINCT FROM excluded.disposition";
 
-/// Selects the stored and the correct disposition of each contact with a call ID.
-const COMPARE: &str = "SELECT c.@columns, (
-        SELECT d.disposition FROM stored_dispositions d
-        WHERE d.tenant = $1 AND d.call_id = $2 AND d.set_at >= c.started_at AND NOT EXISTS (
-            SELECT 1 FROM stored_contacts later
-            WHERE later.tenant = $1 AND later.call_id = $2
-                AND later.started_at > c.started_at AND later.started_at <= d.set_at)
-        ORDER BY d.set_at DESC, d.agent LIMIT 1) AS correct
-    FROM stored_contacts c WHERE c.tenant = $1 AND c.call_id = $2";
+const OF_CALL: &str = "tenant = $1 AND call_id BETWEEN $2 AND $2 ORDER BY call_id";
 
 sql_row! {
-    struct Comparison {
-        contact_id: i64,
+    #[derive(PartialEq, Eq, PartialOrd, Ord)]
+    struct CallKey { tenant: String, call_id: String }
+
+    struct StoredDisposition {
+        call: CallKey,
+        set_ms: u64 as Time = "set_at",
+        agent: String,
         disposition: String as OrDefault,
-        correct: String as OrDefault = COMPUTED,
+    }
+
+    struct StoredContact {
+        call: CallKey,
+        contact_id: i64,
+        started_ms: u64 as Time = "started_at",
+        disposition: String as OrDefault,
     }
 }
 
@@ -90,13 +96,7 @@ impl<'a> Dispositions<'a> {
         for (tenant, call) in calls {
             keys.push(vec![tenant.into(), columns::call_id(call).into()]);
         }
-        let mut corrections: BTreeMap<String, Vec<i64>> = BTreeMap::new();
-        for row in tx.fetch_each::<Comparison>(COMPARE, keys).await? {
-            if row.disposition != row.correct {
-                corrections.entry(row.correct).or_default().push(row.contact_id);
-            }
-        }
-        for (disposition, ids) in corrections {
+        for (disposition, ids) in corrections(tx, keys).await? {
             let ids = id_list(&ids);
             let sql =
                 format!("UPDATE stored_contacts SET disposition = $1 WHERE contact_id IN {ids}");
@@ -104,4 +104,39 @@ impl<'a> Dispositions<'a> {
         }
         Ok(())
     }
+}
+
+/// Returns the contacts of these calls whose disposition is outdated, by the one that they must get.
+async fn corrections(
+    tx: &mut Transaction,
+    calls: Vec<Vec<Value>>,
+) -> Result<BTreeMap<String, Vec<i64>>, Error> {
+    let sql = format!("SELECT @columns FROM stored_dispositions WHERE {OF_CALL}");
+    let mut dispositions: BTreeMap<CallKey, BTreeMap<_, String>> = BTreeMap::new();
+    for set in tx.fetch_each::<StoredDisposition>(&sql, calls).await? {
+        // Of the dispositions of one millisecond, that of the first agent by name applies.
+        let order = (set.set_ms, Reverse(set.agent));
+        dispositions.entry(set.call).or_default().insert(order, set.disposition);
+    }
+
+    let sql = format!("SELECT @columns FROM stored_contacts WHERE {OF_CALL}");
+    let key = |call: &CallKey| vec![call.tenant.as_str().into(), call.call_id.as_str().into()];
+    let keys = dispositions.keys().map(key).collect();
+    let mut contacts: Vec<StoredContact> = tx.fetch_each(&sql, keys).await?;
+
+    // From the newest contact to the oldest, each takes the dispositions since its start.
+    contacts.sort_unstable_by_key(|contact| Reverse(contact.started_ms));
+    let mut corrections: BTreeMap<String, Vec<i64>> = BTreeMap::new();
+    for contact in contacts {
+        let Some(remaining) = dispositions.get_mut(&contact.call) else { continue };
+        let mut latest = None;
+        while let Some(own) = remaining.last_entry().filter(|it| it.key().0 >= contact.started_ms) {
+            latest.get_or_insert(own.remove());
+        }
+        let correct = latest.unwrap_or_default();
+        if correct != contact.disposition {
+            corrections.entry(correct).or_default().push(contact.contact_id);
+        }
+    }
+    Ok(corrections)
 }

@@ -84,18 +84,17 @@ impl Transaction {
 
     /// Runs a SELECT statement once for each list of parameters, in one round trip, and returns all
     /// rows. The statement must use `$` only for parameters.
+    ///
+    /// PostgreSQL plans it without table scans and sorts, so its ORDER BY clause selects the index,
+    /// whatever the statistics say (ADR 0112). Where several indexes start with the tenant, write
+    /// `tenant = $1 AND key BETWEEN $2 AND $2 ORDER BY key`. After `key = $2`, the order would mean
+    /// nothing, and each lookup could read all of the tenant's rows from another index.
     pub async fn fetch_each<T: Decode>(
         &mut self,
         sql: &str,
         params: Vec<Vec<Value>>,
     ) -> Result<Vec<T>, Error> {
-        if params.is_empty() {
-            return Ok(Vec::new());
-        }
-        self.connection
-            .run(Request::QueryEach(&row::expand(sql, T::COLUMNS), params))
-            .await?
-            .decode()
+        self.connection.fetch_each(sql, params).await
     }
 
     /// Inserts rows that have the same columns, in order and in one round trip. `suffix` is empty or

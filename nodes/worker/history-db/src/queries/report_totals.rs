@@ -95,7 +95,8 @@ pub(super) async fn add(tx: &mut Transaction, contacts: &[NewContact<'_>]) -> Re
 
     let keys = callers.into_iter().map(|(tenant, number)| vec![tenant.into(), number.into()]);
     let keys: Vec<Vec<Value>> = keys.collect();
-    let select = "SELECT @columns FROM last_calls WHERE tenant = $1 AND caller_key = $2";
+    let select = "SELECT @columns FROM last_calls
+        WHERE tenant = $1 AND caller_key BETWEEN $2 AND $2 ORDER BY caller_key";
     let mut batch = Batch::default();
     for LastCallRow { tenant, caller_key, call } in tx.fetch_each(select, keys).await? {
         batch.last_calls.insert((tenant, caller_key), call);

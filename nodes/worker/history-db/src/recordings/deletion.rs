@@ -29,7 +29,8 @@ use crate::{
 };
 
 /// Selects a call's recordings.
-const OF_CALL: &str = "SELECT @columns FROM stored_recordings WHERE tenant = $1 AND call_id = $2";
+const OF_CALL: &str = "SELECT @columns FROM stored_recordings
+    WHERE tenant = $1 AND call_id BETWEEN $2 AND $2 ORDER BY call_id";
 
 sql_row! {
     /// A recording as an erasure sees it.
