@@ -39,9 +39,8 @@ impl Database {
 
         agent_states::merge(&mut tx, &task.records).await?;
         let teams = AgentTeams::read(&mut tx, &task.records).await?;
-        crate::recordings::store(&mut tx, &task.records).await?;
+        crate::recordings::store(&mut tx, &task.records, &teams).await?;
         crate::recordings::store_callbacks(&mut tx, &task.records).await?;
-        crate::recordings::teams::store(&mut tx, &task.records, &teams).await?;
         crate::transcripts::store_voicemails(&mut tx, &task.records).await?;
         let dispositions = Dispositions::of(&task.records);
         let new_contacts = contacts::insert(&mut tx, &task.records, &teams, &dispositions).await?;

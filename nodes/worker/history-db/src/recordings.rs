@@ -24,11 +24,12 @@ mod json_columns;
 mod legal_holds;
 mod locked_objects;
 mod manifest_jobs;
+mod participants;
 mod protection;
 mod retention;
 mod scoped_holds;
 mod search;
-pub(crate) mod teams;
+mod teams;
 
 pub use self::{
     adoption::{IndexEntry, IndexedRecording},

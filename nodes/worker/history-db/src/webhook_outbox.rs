@@ -25,7 +25,7 @@ mod message_id;
 mod retry_policy;
 mod webhook_row;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use api_types::TenantName;
 use api_types::{
@@ -148,31 +148,46 @@ async fn enqueue_for(
     now_ms: u64,
 ) -> Result<(), Error> {
     let mut row = WebhookRow::lock_or_create(transaction, webhook).await?;
-    let (mut ids, mut deliveries, mut seen) = (Vec::new(), Vec::new(), HashMap::new());
+    let keys = events.iter().map(|event| row.ordering_key(&event.subject)).collect();
+    let mut busy_keys = keys_in_progress(transaction, keys).await?;
+
+    let (mut deliveries, mut seen) = (Vec::new(), HashMap::new());
     for event in events {
         let id = row.add_delivery();
         let repeats = seen.entry(&event.body).and_modify(|repeats| *repeats += 1).or_insert(0);
-        ids.push(id);
+        let key = row.ordering_key(&event.subject);
+        let state = if busy_keys.insert(key.clone()) { "pending" } else { "blocked" };
         deliveries.push(vec![
             ("delivery_id", id.into()),
             ("webhook_id", row.id.into()),
-            ("ordering_key", row.ordering_key(&event.subject).into()),
+            ("ordering_key", key.into()),
             ("message_id", message_id::new(webhook, &event.subject, &event.body, *repeats).into()),
             ("event_type", event.event_type.name().into()),
             ("call_id", event.call_id().into()),
             ("body", event.body.as_str().into()),
-            ("state", "blocked".into()),
+            ("state", state.into()),
             ("occurred_at", Value::Time(event.occurred_ms)),
             ("queued_at", Value::Time(now_ms)),
             ("due_at", Value::Time(now_ms)),
         ]);
     }
     transaction.insert("webhook_deliveries", deliveries, "").await?;
-    unblock(transaction, &ids).await?;
     row.save(transaction).await
 }
 
-/// Restores the ordering invariant after these deliveries were queued or finished: for each of their
+/// Returns those of the ordering keys that have an event which is pending, retrying or being sent.
+async fn keys_in_progress(
+    transaction: &mut Transaction,
+    keys: BTreeSet<String>,
+) -> Result<BTreeSet<String>, Error> {
+    // These three states are neighbours in the index.
+    let sql = "SELECT ordering_key FROM webhook_deliveries
+        WHERE ordering_key = $1 AND state BETWEEN 'pending' AND 'sending' ORDER BY state LIMIT 1";
+    let keys = keys.into_iter().map(|key| vec![key.into()]).collect();
+    transaction.fetch_each(sql, keys).await.map(BTreeSet::from_iter)
+}
+
+/// Restores the ordering invariant after these deliveries were replayed or finished: for each of their
 /// ordering keys that has no event in progress, the earliest blocked event becomes pending.
 async fn unblock(transaction: &mut Transaction, changed: &[i64]) -> Result<(), Error> {
     for changed in changed.chunks(BATCH_ROWS) {

@@ -2,6 +2,8 @@
 //!
 //! These functions need schema version 2.
 
+use std::collections::BTreeSet;
+
 use api_types::{
     erasure::is_external_party,
     v1::{
@@ -228,17 +230,19 @@ async fn adopt_record(
 ) -> Result<(), Error> {
     let record =
         RecordingRecord { recording: seen.id, ..manifest.record.clone().unwrap_or_default() };
+    let writes =
+        [ingest::RecordingWrite { record: &record, teams: BTreeSet::new(), may_exist: true }];
     if let Some(stored) = seen.stored() {
         // A record that was exported again lacks the numbers that a legal hold kept from an erasure.
         if has_end(manifest) && (!has_end(stored) || stored.file.is_empty()) {
-            ingest::write_rows(tx, tenant, &[&record]).await?;
+            ingest::write_rows(tx, tenant, &writes).await?;
         }
         return Ok(());
     }
 
     let sql = "DELETE FROM deleted_recordings WHERE tenant = $1 AND recording_id = $2";
     tx.execute(sql, &with_key(tenant, seen.id, [])).await?;
-    ingest::write_rows(tx, tenant, &[&record]).await?;
+    ingest::write_rows(tx, tenant, &writes).await?;
     // Without this job, chunks that could complete the recording would be deleted as strays.
     if !manifest.gaps.is_empty() || !has_end(manifest) {
         jobs::replace(tx, tenant, vec![NewJob::for_chunks(seen.id, JobKind::Assemble, 0)]).await?;

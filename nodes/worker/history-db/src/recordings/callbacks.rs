@@ -3,38 +3,55 @@
 //! Only the CDR has that number. Erasures and legal holds must still find the recordings by it
 //! after the contact has expired or been erased, so it becomes a participant of the kind `callback`.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use api_types::{
     erasure::callback_number,
     number_key,
     v1::{Record, record::Kind},
 };
 
-use super::manifest_jobs;
+use super::{manifest_jobs, participants::participant_row};
 use crate::{Error, Transaction, Value, columns, statement::with_key};
 
 sql_row! {
     struct CallbackRecording {
+        tenant: String,
         id: u64 as Hex = "recording_id",
+        started_ms: u64 as Time = "started_at",
         is_ready: bool = "state = 'ready'",
+        number_key: String = "$4",
     }
 }
 
 /// Stores the callbacks in a batch's CDRs. The transaction must hold their tenants' locks.
 pub(crate) async fn store_callbacks(tx: &mut Transaction, records: &[Record]) -> Result<(), Error> {
+    let mut callbacks = Vec::new();
     for record in records {
         let Some(Kind::Call(call)) = &record.kind else { continue };
         let Some(number) = callback_number(call) else { continue };
-        let tenant = columns::tenant(record);
-        let sql = "SELECT @columns FROM stored_recordings
-            WHERE tenant = $1 AND call_id = $2 AND call_started_at = $3";
-        let call_id = columns::call_id(call.call);
-        let params = [tenant.as_str().into(), call_id.into(), Value::Time(call.offered_ms)];
-        for CallbackRecording { id, is_ready } in tx.fetch_all(sql, &params).await? {
-            store(tx, &tenant, id, number).await?;
-            if is_ready {
-                manifest_jobs::queue_sync(tx, &tenant, &[id]).await?;
-            }
+        callbacks.push(vec![
+            columns::tenant(record).into(),
+            columns::call_id(call.call).into(),
+            Value::Time(call.offered_ms),
+            columns::stored_name(&number_key(number)).into(),
+        ]);
+    }
+
+    let sql = "SELECT @columns FROM stored_recordings
+        WHERE tenant = $1 AND call_id BETWEEN $2 AND $2 AND call_started_at = $3 ORDER BY call_id";
+    let (mut rows, mut ready) = (Vec::new(), BTreeMap::<String, BTreeSet<u64>>::new());
+    for recording in tx.fetch_each(sql, callbacks).await? {
+        let CallbackRecording { tenant, id, started_ms, is_ready, number_key } = recording;
+        rows.push(participant_row(&tenant, id, started_ms, "callback", number_key));
+        if is_ready {
+            ready.entry(tenant).or_default().insert(id);
         }
+    }
+    tx.insert("recording_participants", rows, "ON CONFLICT DO NOTHING").await?;
+
+    for (tenant, ids) in ready {
+        manifest_jobs::queue_sync(tx, &tenant, &Vec::from_iter(ids)).await?;
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use api_types::v1::{CallRecording, RecordingRecord, RecordingSpan, RecordingSpan
 
 use super::AssembledFile;
 use crate::{
-    Database, Error, Transaction,
+    Database, Error, Transaction, Value,
     columns::{self, unsigned},
     statement::{hex_id_list, with_key},
 };
@@ -22,26 +22,12 @@ sql_row! {
     }
 }
 
-/// Stores the stopped and paused time of recordings whose rows have been written.
-pub(super) async fn store_pauses(
-    tx: &mut Transaction,
-    tenant: &str,
-    records: &[&RecordingRecord],
-) -> Result<(), Error> {
-    if !tx.has_journal_tables() {
-        return Ok(());
-    }
-    let sql = "UPDATE stored_recordings SET stopped_ms = $3, paused_ms = $4
-        WHERE tenant = $1 AND recording_id = $2";
-    for record in records {
-        let pauses = record.timeline.iter().filter(|span| span.kind() == RecordingSpanKind::Pause);
-        let (stops, pauses): (Vec<_>, Vec<_>) = pauses.partition(|span| span.detail == STOPPED);
-        if !stops.is_empty() || !pauses.is_empty() {
-            let durations = [stops, pauses].map(|spans| columns::duration(covered_ms(spans)));
-            tx.execute(sql, &with_key(tenant, record.recording, durations)).await?;
-        }
-    }
-    Ok(())
+/// Returns the columns with a recording's stopped and paused time.
+pub(super) fn pause_columns(record: &RecordingRecord) -> [(&'static str, Value); 2] {
+    let pauses = record.timeline.iter().filter(|span| span.kind() == RecordingSpanKind::Pause);
+    let (stops, pauses): (Vec<_>, Vec<_>) = pauses.partition(|span| span.detail == STOPPED);
+    [("stopped_ms", stops), ("paused_ms", pauses)]
+        .map(|(column, spans)| (column, columns::duration(covered_ms(spans))))
 }
 
 /// Stores the one-way time of a recording's file.

@@ -14,15 +14,17 @@ use super::{
     durations,
     jobs::{self, NewJob},
     json_columns::{format_names, format_spans},
-    legal_holds, manifest_jobs, protection,
+    legal_holds, manifest_jobs, participants, protection,
     retention::record_expiry,
+    teams,
 };
 use crate::{
     Error, Transaction, Value,
-    columns::{self, name, stored_ms, stored_name},
+    columns::{self, name, stored_ms},
+    contacts::agent_teams::AgentTeams,
     erased_calls::{erases_audio, stored_erasures},
     row::NamedValues,
-    statement::{hex_id_list, recording_values, with_key},
+    statement::{recording_values, with_key},
     value::system_time_ms,
     webhook_outbox::short_hash,
 };
@@ -46,6 +48,18 @@ const APPLY_END: &str = "ON CONFLICT (tenant, recording_id) DO UPDATE SET
     queue = excluded.queue, queues = excluded.queues, queue_set = excluded.queue_set,
     agent = excluded.agent, agents = excluded.agents, language = excluded.language";
 
+/// The columns that schema version 2 adds to [`APPLY_END`].
+const APPLY_PAUSES: &str = ", stopped_ms = excluded.stopped_ms, paused_ms = excluded.paused_ms";
+
+/// A record that is about to become a recording's rows.
+pub(super) struct RecordingWrite<'a> {
+    pub(super) record: &'a RecordingRecord,
+    /// The teams that the agents were in at the time.
+    pub(super) teams: BTreeSet<String>,
+    /// False if the recording is known to have no rows, which makes writing them faster.
+    pub(super) may_exist: bool,
+}
+
 /// What the database already knows about a recording.
 #[derive(Clone, Copy)]
 enum Known {
@@ -65,7 +79,11 @@ sql_row! {
 }
 
 /// Stores a batch's recordings. The transaction must hold their tenants' locks.
-pub(crate) async fn store(tx: &mut Transaction, records: &[Record]) -> Result<(), Error> {
+pub(crate) async fn store(
+    tx: &mut Transaction,
+    records: &[Record],
+    teams: &AgentTeams<'_>,
+) -> Result<(), Error> {
     let mut tenants = BTreeMap::<String, BTreeMap<u64, &RecordingRecord>>::new();
     for record in records {
         let Some(Kind::Recording(recording)) = &record.kind else { continue };
@@ -76,7 +94,7 @@ pub(crate) async fn store(tx: &mut Transaction, records: &[Record]) -> Result<()
         }
     }
     for (tenant, recordings) in &tenants {
-        store_tenant(tx, tenant, recordings).await?;
+        store_tenant(tx, tenant, recordings, teams).await?;
     }
     Ok(())
 }
@@ -85,6 +103,7 @@ async fn store_tenant(
     tx: &mut Transaction,
     tenant: &str,
     recordings: &BTreeMap<u64, &RecordingRecord>,
+    agent_teams: &AgentTeams<'_>,
 ) -> Result<(), Error> {
     let known = read_known(tx, tenant, recordings.keys().copied().collect()).await?;
     let erasures = stored_erasures(tx, recordings.values().map(|it| it.call).collect()).await?;
@@ -105,7 +124,13 @@ async fn store_tenant(
 
     let (mut stored, mut unwanted, mut new_jobs) = (Vec::new(), Vec::new(), Vec::new());
     let (mut deleted, mut changed, mut undecided) = (Vec::new(), Vec::new(), Vec::new());
+    let mut repeated_teams = BTreeMap::new();
     for (&id, &record) in recordings {
+        // The migration to schema version 2 adds the teams of the recordings before it.
+        let teams = match tx.has_journal_tables() {
+            true => agent_teams.of_recording(tenant, record),
+            false => BTreeSet::new(),
+        };
         let (is_held, may_assemble) = match known.get(&id).copied() {
             // The gateway has been writing chunks since the deletion.
             Some(Known::Deleted) => {
@@ -114,6 +139,7 @@ async fn store_tenant(
                 continue;
             }
             Some(Known::Stored { has_end_record, .. }) if has_end_record || !is_end(record) => {
+                repeated_teams.insert(id, teams);
                 continue;
             }
             Some(Known::Stored { is_held, is_ready, has_assembly_job, .. }) => {
@@ -130,7 +156,7 @@ async fn store_tenant(
             new_jobs.push(NewJob::for_chunks(id, JobKind::DeleteChunks, 0));
             continue;
         }
-        stored.push(record);
+        stored.push(RecordingWrite { record, teams, may_exist: known.contains_key(&id) });
         if may_assemble {
             let due_ms = match is_end(record) {
                 true => stored_ms(record.ended_at_ms) + LAST_CHUNK_DELAY_MS,
@@ -144,6 +170,7 @@ async fn store_tenant(
         locate_deleted(tx, tenant, record.recording, record.started_at_ms).await?;
     }
     write_rows(tx, tenant, &stored).await?;
+    teams::add(tx, tenant, repeated_teams).await?;
     for (id, hold) in &holds {
         legal_holds::store(tx, tenant, *id, hold).await?;
     }
@@ -178,14 +205,17 @@ async fn read_known(
     tenant: &str,
     ids: Vec<u64>,
 ) -> Result<BTreeMap<u64, Known>, Error> {
-    let sql = "SELECT r.recording_id AS id, FALSE AS is_deleted, r.has_end_record,
-            r.legal_hold IS NOT NULL AS is_held,
-            (SELECT j.kind FROM recording_jobs j
-                WHERE j.recording_id = $2 AND j.tenant = $1 AND j.file = '') AS job,
-            r.state = 'ready' AS is_ready
-        FROM stored_recordings r WHERE r.tenant = $1 AND r.recording_id = $2
-        UNION ALL SELECT recording_id, TRUE, FALSE, FALSE, NULL, FALSE
-        FROM deleted_recordings WHERE tenant = $1 AND recording_id = $2";
+    let sql = "SELECT * FROM (SELECT r.recording_id AS id, FALSE AS is_deleted, r.has_end_record,
+                r.legal_hold IS NOT NULL AS is_held,
+                (SELECT j.kind FROM recording_jobs j
+                    WHERE j.recording_id BETWEEN $2 AND $2 AND j.tenant = $1 AND j.file = ''
+                    ORDER BY j.recording_id LIMIT 1) AS job,
+                r.state = 'ready' AS is_ready
+            FROM stored_recordings r WHERE r.tenant = $1 AND r.recording_id BETWEEN $2 AND $2
+            ORDER BY r.recording_id) stored
+        UNION ALL SELECT * FROM (SELECT recording_id, TRUE, FALSE, FALSE, CAST(NULL AS TEXT), FALSE
+            FROM deleted_recordings WHERE tenant = $1 AND recording_id BETWEEN $2 AND $2
+            ORDER BY recording_id) deleted";
     let keys = ids.into_iter().map(|id| with_key(tenant, id, [])).collect();
     let known = |row: &KnownRow| match row.is_deleted {
         true => Known::Deleted,
@@ -204,48 +234,32 @@ async fn read_known(
 pub(super) async fn write_rows(
     tx: &mut Transaction,
     tenant: &str,
-    records: &[&RecordingRecord],
+    writes: &[RecordingWrite<'_>],
 ) -> Result<(), Error> {
-    if records.is_empty() {
-        return Ok(());
-    }
-    let mut rows = Vec::new();
-    let mut timelines = Vec::new();
-    let mut participants = Vec::new();
-    for record in records {
-        let id = record.recording;
-        rows.push(recording_row(tenant, record));
-        let spans = format_spans(&record.timeline);
-        timelines.push(recording_values(tenant, id, [("spans", spans.into())]));
-        for (kind, name) in participants_of(record) {
-            participants.push(participant_row(tenant, id, record.started_at_ms, kind, name));
+    let (mut new_rows, mut other_rows, mut timelines) = (Vec::new(), Vec::new(), Vec::new());
+    for &RecordingWrite { record, may_exist, .. } in writes {
+        let mut row = recording_row(tenant, record);
+        if tx.has_journal_tables() {
+            row.extend(durations::pause_columns(record));
+        }
+        if may_exist {
+            other_rows.push(row)
+        } else {
+            new_rows.push(row)
+        }
+
+        // The record of the start has no timeline, and a missing row means the same.
+        if may_exist || !record.timeline.is_empty() {
+            let spans = format_spans(&record.timeline);
+            timelines.push(recording_values(tenant, record.recording, [("spans", spans.into())]));
         }
     }
-    tx.insert("stored_recordings", rows, APPLY_END).await?;
-    durations::store_pauses(tx, tenant, records).await?;
 
+    let pauses = if tx.has_journal_tables() { APPLY_PAUSES } else { "" };
+    tx.insert("stored_recordings", new_rows, "").await?;
+    tx.insert("stored_recordings", other_rows, &format!("{APPLY_END}{pauses}")).await?;
     tx.upsert("recording_timelines", &["tenant", "recording_id"], &[], timelines).await?;
-
-    let ids = hex_id_list(&records.iter().map(|record| record.recording).collect::<Vec<_>>());
-    // A callback's number comes from the CDR, so this record cannot replace it.
-    let sql = format!(
-        "DELETE FROM recording_participants
-        WHERE tenant = $1 AND recording_id IN {ids} AND kind <> 'callback'"
-    );
-    tx.execute(&sql, &[tenant.into()]).await?;
-    tx.insert("recording_participants", participants, "").await
-}
-
-/// Returns a row of `recording_participants`.
-pub(super) fn participant_row(
-    tenant: &str,
-    recording: u64,
-    started_ms: u64,
-    kind: &str,
-    name: String,
-) -> NamedValues {
-    let started_at = ("started_at", Value::Time(started_ms));
-    recording_values(tenant, recording, [started_at, ("kind", kind.into()), ("name", name.into())])
+    participants::replace(tx, tenant, writes).await
 }
 
 fn recording_row(tenant: &str, record: &RecordingRecord) -> NamedValues {
@@ -280,15 +294,6 @@ fn recording_row(tenant: &str, record: &RecordingRecord) -> NamedValues {
         ("queues", format_names(&record.queues).into()),
         ("agents", format_names(&record.agents).into()),
     ]
-}
-
-/// Returns the kind and the name of each row in `recording_participants`.
-fn participants_of(record: &RecordingRecord) -> BTreeSet<(&'static str, String)> {
-    let agents = record.agents.iter().map(|agent| ("agent", agent));
-    let queues = record.queues.iter().map(|queue| ("queue", queue));
-    let unanswered = record.queues.last().filter(|_| record.agents.is_empty());
-    let all = agents.chain(queues).chain(unanswered.map(|queue| ("unanswered", queue)));
-    all.map(|(kind, name)| (kind, stored_name(name))).collect()
 }
 
 const fn is_end(record: &RecordingRecord) -> bool {
