@@ -4,6 +4,7 @@ pub(crate) mod agent_teams;
 pub(crate) mod dispositions;
 pub(crate) mod handling_agents;
 mod reconstructed_timeline;
+pub(crate) mod team_members;
 
 use std::{
     borrow::Cow,
@@ -15,7 +16,10 @@ use api_types::{
     v1::{CallDirection, CallOutcome, CallRecord, CallSegment, Record, SegmentKind, record::Kind},
 };
 
-use self::{agent_teams::AgentTeams, dispositions::Dispositions, handling_agents::last_agent};
+use self::{
+    agent_teams::AgentTeams, dispositions::Dispositions, handling_agents::last_agent,
+    team_members::TeamMember,
+};
 use crate::{
     Error, Transaction, Value,
     columns::{self, duration, name},
@@ -52,16 +56,25 @@ pub(crate) async fn insert<'a>(
 ) -> Result<Vec<NewContact<'a>>, Error> {
     let mut calls = BTreeMap::new();
     let mut contacts = Vec::new();
+    let mut members = BTreeSet::new();
     for record in records {
         let Some(Kind::Call(call)) = &record.kind else { continue };
         let (tenant, call_id) = (columns::tenant(record), columns::call_id(call.call));
         let (team, disposition) =
             (teams.of_last_agent(&tenant, call), dispositions.latest(&tenant, call.call));
-        contacts.push(contact_row(&tenant, call, team, disposition));
+        let mut contact = contact_row(&tenant, call, team, disposition);
+        if tx.has_journal_tables() {
+            contact.push(("recording_missed_reason", name(&call.recording_missed_reason)));
+        }
+        contacts.push(contact);
+
+        let [team, agent] = [team, last_agent(call)].map(columns::stored_name);
+        members.insert(TeamMember { tenant: tenant.clone(), team, agent });
         calls.entry((tenant, call_id, columns::stored_ms(call.offered_ms))).or_insert(call);
     }
     let suffix = "ON CONFLICT DO NOTHING RETURNING @columns";
     let added: Vec<AddedContact> = tx.insert_returning("stored_contacts", contacts, suffix).await?;
+    team_members::insert(tx, members).await?;
 
     let mut new_contacts = Vec::with_capacity(added.len());
     for row in added {

@@ -65,6 +65,13 @@ pub(crate) const MIGRATIONS: &[Migration] = &[
         Script::Portable(include_str!("../migrations/0002_views.sql")),
         Script::Portable(include_str!("../migrations/0002_sms_opt_outs.sql")),
         Script::Portable(include_str!("../migrations/0002_jobs.sql")),
+        Script::Portable(include_str!("../migrations/0002_agent_report.sql")),
+        // An index answers without the table only for rows that a vacuum has seen. By default, the
+        // newest fifth of the contacts, which reports ask for most, could be waiting for one.
+        Script::Postgres(
+            "ALTER TABLE stored_contacts SET (autovacuum_vacuum_insert_scale_factor = 0.01,
+                autovacuum_vacuum_insert_threshold = 100000)",
+        ),
     ]),
 ];
 

@@ -57,7 +57,6 @@ impl Database {
 /// Makes new contacts known to searches and reports. Their tenants must be locked.
 pub(crate) async fn index(tx: &mut Transaction, contacts: &[NewContact<'_>]) -> Result<(), Error> {
     participants::insert(tx, contacts).await?;
-    missed_recordings::store_reasons(tx, contacts).await?;
     report_totals::add(tx, contacts).await
 }
 

@@ -77,6 +77,11 @@ async fn expire_tenant(
     progress.add(crate::campaigns::expire(tx, tenant, before_ms).await?);
     progress.has_more |= crate::queries::expire(tx, tenant, before_ms).await?;
     progress.has_more |= crate::webhook_outbox::expire(tx, tenant, before_ms).await?;
+
+    // This looks at every agent, so only the last step does it.
+    if !progress.has_more {
+        crate::contacts::team_members::expire(tx, tenant).await?;
+    }
     Ok(progress)
 }
 

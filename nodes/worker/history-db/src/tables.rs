@@ -38,6 +38,7 @@ pub(crate) const TABLES: &[(&str, TableClass)] = &[
     ("stored_segments", Rebuilt),
     ("stored_surveys", Rebuilt),
     ("stored_unmatched_utterances", Rebuilt),
+    ("team_members", Rebuilt),
     ("webhook_deliveries", Rebuilt),
     ("contact_categories", Recomputed),
     ("cordboard_migrations", Recomputed),

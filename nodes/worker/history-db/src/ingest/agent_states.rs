@@ -4,26 +4,29 @@
 //! therefore never overlap, even if changes arrive twice or out of order, as they can after a
 //! restore or a tenant move. A state that lasts less than a millisecond is replaced by the next one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::v1::{AgentRecord, Record, record::Kind};
 
 use crate::{
     Error, Transaction, Value,
     columns::{self, stored_ms, stored_name},
+    contacts::team_members::{self, TeamMember},
     row,
+    statement::key_equals,
 };
 
 /// The state of an agent who does not exist.
 const ABSENT: &str = "absent";
 
-/// Selects an agent's intervals that start from `$3` to `$4`, and their neighbour on either side.
-const SELECT_AFFECTED: &str = "SELECT @columns FROM stored_agent_states
-    WHERE tenant = $1 AND agent = $2
-        AND started_at >= COALESCE((SELECT MAX(started_at) FROM stored_agent_states
-            WHERE tenant = $1 AND agent = $2 AND started_at <= $3), $3)
-        AND started_at <= COALESCE((SELECT MIN(started_at) FROM stored_agent_states
-            WHERE tenant = $1 AND agent = $2 AND started_at > $4), $4)";
+/// Selects an agent's latest interval.
+const LATEST: &str = "ORDER BY agent DESC, started_at DESC LIMIT 1";
+/// Select the intervals among which changes from `$3` to `$4` fall, and their neighbours.
+const AROUND_CHANGES: [&str; 3] = [
+    "AND started_at <= $3 ORDER BY agent DESC, started_at DESC LIMIT 1",
+    "AND started_at > $3 AND started_at <= $4 ORDER BY agent, started_at",
+    "AND started_at > $4 ORDER BY agent, started_at LIMIT 1",
+];
 
 sql_row! {
     #[derive(Clone, Default, PartialEq)]
@@ -46,6 +49,9 @@ sql_row! {
 /// Consecutive intervals of one agent, by their start.
 type Timeline = BTreeMap<u64, Interval>;
 
+/// The changes of one batch by tenant and agent.
+type Agents<'a> = BTreeMap<(String, String), AgentBatch<'a>>;
+
 #[derive(Default)]
 struct AgentBatch<'a> {
     changes: Vec<(u64, &'a AgentRecord)>,
@@ -54,45 +60,81 @@ struct AgentBatch<'a> {
 
 /// Merges the batch's state changes into the stored intervals. The tenants must be locked.
 pub(super) async fn merge(tx: &mut Transaction, records: &[Record]) -> Result<(), Error> {
-    let mut agents: BTreeMap<(String, String), AgentBatch<'_>> = BTreeMap::new();
+    let mut agents = Agents::new();
     for record in records {
         let Some(Kind::Agent(change)) = &record.kind else { continue };
         let key = (columns::tenant(record), stored_name(&change.agent));
         agents.entry(key).or_default().changes.push((stored_ms(record.at_ms), change));
     }
+    agents.values_mut().for_each(|batch| batch.changes.sort_by_key(|(at_ms, _)| *at_ms));
 
-    let mut ranges = Vec::with_capacity(agents.len());
-    for ((tenant, agent), batch) in &mut agents {
-        batch.changes.sort_by_key(|(at_ms, _)| *at_ms);
-        let time = |change: Option<&(u64, _)>| Value::Time(change.map_or(0, |(at_ms, _)| *at_ms));
-        let (first, last) = (time(batch.changes.first()), time(batch.changes.last()));
-        ranges.push(vec![tenant.as_str().into(), agent.as_str().into(), first, last]);
+    // Changes almost always follow the latest interval, which is then the only one that they affect.
+    let all = agents.iter().map(|(key, batch)| batch.params(key)).collect();
+    read_stored(tx, &mut agents, LATEST, all).await?;
+    let late = agents.iter().filter(|(_, batch)| batch.is_late());
+    let late: Vec<_> = late.map(|(key, batch)| batch.params(key)).collect();
+    agents.values_mut().filter(|batch| batch.is_late()).for_each(|batch| batch.stored.clear());
+    for clauses in AROUND_CHANGES {
+        read_stored(tx, &mut agents, clauses, late.clone()).await?;
     }
-    for row in tx.fetch_each::<IntervalRow>(SELECT_AFFECTED, ranges).await? {
+
+    let (mut new_rows, mut changed_rows, mut members) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for ((tenant, agent), batch) in &agents {
+        for (started_ms, interval) in batch.merged() {
+            let rows = match batch.stored.get(&started_ms) {
+                Some(stored) if *stored == interval => continue,
+                Some(_) => &mut changed_rows,
+                None => &mut new_rows,
+            };
+            let (tenant, agent) = (tenant.clone(), agent.clone());
+            if batch.stored.values().all(|stored| stored.team != interval.team) {
+                let team = interval.team.clone();
+                members.insert(TeamMember { tenant: tenant.clone(), team, agent: agent.clone() });
+            }
+            let duration =
+                interval.ended_ms.map(|ms| columns::duration(ms.saturating_sub(started_ms)));
+            let row = IntervalRow { tenant, agent, started_ms, interval };
+            rows.push(row::encode(&row, [("duration_ms", duration.into())]));
+        }
+    }
+
+    // A plain insert is faster, and the tenant's lock ensures that these rows are still missing.
+    tx.insert("stored_agent_states", new_rows, "").await?;
+    tx.upsert("stored_agent_states", &["tenant", "agent", "started_at"], &[], changed_rows).await?;
+    team_members::insert(tx, members).await
+}
+
+/// Adds the intervals that `clauses` select for each list of parameters to their agents' batches.
+async fn read_stored(
+    tx: &mut Transaction,
+    agents: &mut Agents<'_>,
+    clauses: &str,
+    params: Vec<Vec<Value>>,
+) -> Result<(), Error> {
+    let agent = key_equals(tx.dialect(), "agent", "$2");
+    let sql =
+        format!("SELECT @columns FROM stored_agent_states WHERE tenant = $1 AND {agent} {clauses}");
+    for row in tx.fetch_each::<IntervalRow>(&sql, params).await? {
         let batch = agents.entry((row.tenant, row.agent)).or_default();
         batch.stored.insert(row.started_ms, row.interval);
     }
-
-    let mut rows = Vec::new();
-    for ((tenant, agent), batch) in &agents {
-        for (started_ms, interval) in batch.merged() {
-            if batch.stored.get(&started_ms) != Some(&interval) {
-                let duration =
-                    interval.ended_ms.map(|ms| columns::duration(ms.saturating_sub(started_ms)));
-                let row = IntervalRow {
-                    tenant: tenant.clone(),
-                    agent: agent.clone(),
-                    started_ms,
-                    interval,
-                };
-                rows.push(row::encode(&row, [("duration_ms", duration.into())]));
-            }
-        }
-    }
-    tx.upsert("stored_agent_states", &["tenant", "agent", "started_at"], &[], rows).await
+    Ok(())
 }
 
 impl AgentBatch<'_> {
+    /// Returns the tenant, the agent, and the times of the first and the last change.
+    fn params(&self, (tenant, agent): &(String, String)) -> Vec<Value> {
+        let time = |change: Option<&(u64, _)>| Value::Time(change.map_or(0, |(at_ms, _)| *at_ms));
+        let (first, last) = (time(self.changes.first()), time(self.changes.last()));
+        vec![tenant.as_str().into(), agent.as_str().into(), first, last]
+    }
+
+    /// Returns true if a change precedes a stored interval.
+    fn is_late(&self) -> bool {
+        let first_ms = self.changes.first().map(|(at_ms, _)| at_ms);
+        self.stored.keys().next_back() > first_ms
+    }
+
     /// Returns the stored intervals with the changes applied.
     fn merged(&self) -> Timeline {
         let mut timeline = self.stored.clone();

@@ -13,9 +13,8 @@ use api_types::v1::{
 
 use super::{contact_search::has_contact_participant, cut_page};
 use crate::{
-    Database, Error, Transaction,
-    columns::{self, unsigned},
-    contacts::NewContact,
+    Database, Error,
+    columns::unsigned,
     statement::Statement,
     visibility::{has_recording_participant, is_contact_visible, is_recording_visible},
 };
@@ -85,22 +84,6 @@ sql_row! {
         gap_ms: u64 as OrDefault,
         reasons: Vec<String> as Words = COMPUTED,
     }
-}
-
-/// Stores why new contacts were not recorded.
-pub(super) async fn store_reasons(
-    tx: &mut Transaction,
-    contacts: &[NewContact<'_>],
-) -> Result<(), Error> {
-    if !tx.has_journal_tables() {
-        return Ok(());
-    }
-    let sql = "UPDATE stored_contacts SET recording_missed_reason = $2 WHERE contact_id = $1";
-    for contact in contacts.iter().filter(|it| !it.call.recording_missed_reason.is_empty()) {
-        let reason = columns::name(&contact.call.recording_missed_reason);
-        tx.execute(sql, &[contact.contact_id.into(), reason]).await?;
-    }
-    Ok(())
 }
 
 pub(super) async fn run(
