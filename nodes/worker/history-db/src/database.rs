@@ -144,6 +144,15 @@ impl Database {
         self.readers.get().await?.fetch_all(sql, params).await
     }
 
+    /// Runs a statement like [`Transaction::fetch_each`], on a read connection.
+    pub(crate) async fn fetch_each<T: Decode>(
+        &self,
+        sql: &str,
+        params: Vec<Vec<Value>>,
+    ) -> Result<Vec<T>, Error> {
+        self.readers.get().await?.fetch_each(sql, params).await
+    }
+
     /// Runs a statement that returns at most one row.
     pub async fn fetch_optional<T: Decode>(
         &self,

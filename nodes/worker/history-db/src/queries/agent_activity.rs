@@ -12,11 +12,14 @@ use api_types::v1::{
 use super::cut_page;
 use crate::{Database, Error, Value, statement::Statement, value::TIME_MS_MAX};
 
-pub(super) const SESSION: &str = "session";
+const SESSION: &str = "session";
 const BREAK: &str = "break";
 /// These conditions must match those of the partial indexes in `0001_queries.sql`.
-const IS_LOGGED_OUT: &str = "state IN ('logged-out', 'absent')";
+pub(super) const IS_LOGGED_OUT: &str = "state IN ('logged-out', 'absent')";
 pub(super) const IS_BREAK: &str = "state = 'not-ready'";
+/// The states that tell whether an agent is logged in. Those of a call do not.
+pub(super) const SHOWS_LOGIN_STATUS: &str =
+    "state IN ('ready', 'not-ready', 'wrap-up', 'logged-out', 'absent')";
 
 /// Where the starts of sessions are found.
 #[derive(Clone, Copy)]
@@ -48,11 +51,13 @@ pub(super) async fn run(
     task: &HistoryQueryTask,
     filter: &ListAgentActivityRequest,
 ) -> Result<(ListAgentActivityResponse, Option<HistoryPagePosition>), Error> {
+    // The sessions of other teams' agents are skipped before their states are looked up.
+    let has_team_members = !filter.team.is_empty() && db.has_journal_tables().await?;
     let mut activities = Vec::new();
     if filter.kind != BREAK {
         for logins in [Logins::AfterLogout, Logins::OldestInterval] {
             let mut statement = Statement::new(db, &task.tenant);
-            let sql = select_sessions(&mut statement, task, filter, logins);
+            let sql = select_sessions(&mut statement, task, filter, logins, has_team_members);
             let rows = statement.fetch_all(&sql).await?;
             activities.extend(rows.into_iter().map(|row| session_from(row, task)));
         }
@@ -96,8 +101,15 @@ fn select_sessions(
     task: &HistoryQueryTask,
     filter: &ListAgentActivityRequest,
     logins: Logins,
+    has_team_members: bool,
 ) -> String {
-    let agents = agent_condition(statement, task, filter);
+    let mut agents = agent_condition(statement, task, filter);
+    if has_team_members {
+        agents += &format!(
+            " AND (agent IN (SELECT agent FROM team_members WHERE tenant = $1 AND team = {})) IS TRUE",
+            statement.bind(filter.team.as_str())
+        );
+    }
     let logins = match logins {
         Logins::AfterLogout => {
             let index = if filter.agent.is_empty() { "logouts_by_end" } else { "logouts_by_agent" };
@@ -138,7 +150,7 @@ fn select_sessions(
     );
     let is_logged_in = format!(
         "(SELECT state FROM stored_agent_states WHERE {same_agent} AND started_at >= a.started_at
-            AND state IN ('ready', 'not-ready', 'wrap-up', 'logged-out', 'absent')
+            AND {SHOWS_LOGIN_STATUS}
         ORDER BY started_at LIMIT 1) NOT IN ('logged-out', 'absent')"
     );
     let breaks = format!(
