@@ -1,5 +1,6 @@
 //! Tests against real databases. Starting PostgreSQL is slow, so each test makes several checks.
 
+mod agent_report;
 mod campaigns;
 mod copy;
 mod failures;
@@ -9,6 +10,7 @@ mod job_queue;
 mod manual;
 mod postgres_tls;
 mod quality;
+mod query_plans;
 mod recordings;
 mod transcript_search;
 
