@@ -13,9 +13,10 @@ use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 
 use super::backlog::Backlog;
 
-/// The most chunks of the record store in one batch, about 1 MiB. In larger transactions, the
-/// database writes its index pages less often and catches up faster.
-const CHUNKS_PER_BATCH: usize = 4;
+/// The most chunks of the record store in one batch, about 3 MiB. A larger batch has more of each
+/// call's records, so the database updates fewer rows and catches up faster. But a batch locks its
+/// tenants, and a campaign's request for dial permits can wait only four seconds.
+const CHUNKS_PER_BATCH: usize = 12;
 /// Pause after a failed attempt.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Interval at which a leader reads the cursor of an idle shard, in case the database was restored

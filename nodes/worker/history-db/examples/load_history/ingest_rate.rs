@@ -24,10 +24,10 @@ use crate::{
 /// 10,000 agents who take 25 calls a second.
 const CENTRE: Centre = Centre { days: 1, calls_per_day: 1_440_000, agents: 10_000, queues: 300 };
 /// The size of the exporter's batches while it catches up.
-const BATCH_BYTES: usize = 1 << 20;
+const BATCH_BYTES: usize = 3 << 20;
 /// Every agent has had a call before the measurement starts.
-const WARM_UP_CONTACTS: u64 = 6_000;
-const MEASURED_CONTACTS: u64 = 10_000;
+const WARM_UP_CONTACTS: u64 = 5_000;
+const MEASURED_CONTACTS: u64 = 8_000;
 const LATENCY: Duration = Duration::from_millis(1);
 
 /// The tables with indexes that new rows do not just append to, and the most copies that each gets.
@@ -88,8 +88,10 @@ pub(crate) async fn measure(
 
     if db.dialect() == Dialect::Postgres {
         add("PostgreSQL CPU per contact in microseconds", per_contact(cpu.as_secs_f64() * 1e6));
+
+        // Connecting does not count.
         let (db, proxy) = test.open_through_proxy(LATENCY);
-        exporter.export(&db, 1).await;
+        db.begin().await.unwrap().rollback().await.unwrap();
         let round_trips_before = proxy.round_trips();
         let far = exporter.export(&db, MEASURED_CONTACTS).await;
         let round_trips = proxy.round_trips() - round_trips_before;

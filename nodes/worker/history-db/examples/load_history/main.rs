@@ -33,12 +33,15 @@ use history_db::{Database, testing::TestDatabase};
 use call_generator::{Centre, DAY_MS, LAST_DAY_MS};
 use query_timing::Timing;
 
-/// The number of records in one transaction while the exporter catches up, less than its 1 MiB.
+/// The number of records in one transaction while the exporter catches up, less than its 3 MiB.
 const BATCH_RECORDS: usize = 5_000;
 /// The number of contacts over which the ingest rate is measured.
 const INGEST_CONTACTS_MAX: u64 = 100_000;
 /// These replace the settings that make PostgreSQL fast and small for tests.
 const POSTGRES_SETTINGS: [&str; 3] = ["fsync=on", "shared_buffers=1GB", "max_wal_size=4GB"];
+/// Reports only read, so their data is generated without most of the write-ahead log.
+const REPORT_SETTINGS: [&str; 4] =
+    ["shared_buffers=1GB", "wal_level=minimal", "max_wal_senders=0", "max_wal_size=256MB"];
 
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -46,6 +49,7 @@ fn main() {
     let count = count.parse().unwrap_or_else(|_| exit_with_usage());
     let temporary = match database.as_str() {
         "sqlite" => Some(TestDatabase::sqlite()),
+        "postgres" if subject == ["reports"] => Some(TestDatabase::postgres_with(&REPORT_SETTINGS)),
         "postgres" => Some(TestDatabase::postgres_with(&POSTGRES_SETTINGS)),
         _ => None,
     };

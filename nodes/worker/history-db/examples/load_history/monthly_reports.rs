@@ -201,7 +201,8 @@ async fn fill(test: &TestDatabase, db: &Database, agents: u64) {
     test.run_script(&indexes.join(";\n"));
 }
 
-/// Returns the statement that gives each agent, team and queue a row of totals in each slot.
+/// Returns the statement that gives each agent, team and queue a row of totals in each slot. Reports
+/// read the agents' intervals only on the first and the last day.
 fn insert_totals(slots: &str, span_ms: u64) -> String {
     format!(
         "INSERT INTO contact_totals (span_ms, start_ms, contacts, answered, response_ms, identified,
@@ -213,6 +214,8 @@ fn insert_totals(slots: &str, span_ms: u64) -> String {
             SELECT 'agent' AS subject, agent AS name FROM agents
             UNION SELECT 'team', team FROM agents UNION SELECT 'queue', queue FROM agents
             UNION SELECT 'tenant', 'main') names
+        WHERE subject <> 'agent' OR {span_ms} = {DAY_MS}
+            OR ms < {FIRST_DAY_MS} + {DAY_MS} OR ms >= {LAST_DAY_MS} - {DAY_MS}
         ORDER BY 2"
     )
 }

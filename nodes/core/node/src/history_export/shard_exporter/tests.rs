@@ -150,16 +150,16 @@ async fn records_are_batched_and_an_idle_shard_causes_no_work() {
 }
 
 #[tokio::test]
-async fn a_backlog_is_exported_in_batches_of_one_mebibyte() {
+async fn a_backlog_is_exported_in_batches_of_three_mebibytes() {
     let (world, mut node) = (World::default(), Node::new(1_000));
-    for call in 1..=30 {
+    for call in 1..=90 {
         // Two such records fill a chunk.
         let caller = "5".repeat(100 << 10);
         let kind = Some(Kind::Call(CallRecord { call, caller, ..CallRecord::default() }));
         node.store.put(SHARD, call, vec![Record { at_ms: call, kind, ..Record::default() }]);
     }
-    node.lead(&world, 30).await;
-    assert_eq!(world.calls(), ids(1..=30));
+    node.lead(&world, 90).await;
+    assert_eq!(world.calls(), ids(1..=90));
     assert!((3..=4).contains(&world.commits.get()), "{} commits", world.commits.get());
 }
 
