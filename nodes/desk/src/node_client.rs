@@ -160,7 +160,7 @@ impl NodeConnectionPool {
     ) -> Result<GrpcResponse, Status> {
         let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(key);
         let first = usize::try_from(hash >> 32).unwrap_or_default();
-        let sent = self.try_nodes(first, |node| &node.requests, grpc_request, RESPONSE_TIMEOUT);
+        let sent = self.try_nodes(first, |node| &node.requests, grpc_request, TimeLimit::Quick);
         sent.await.map(|(_, response)| response)
     }
 
