@@ -213,6 +213,7 @@ pub mod recordings {
 
         Search(RecordingSearch) -> (page: RecordingPage) => REQUEST;
         Get(u64) -> (page: RecordingPage) => REQUEST;
+        GetConverted(u64) -> (page: RecordingPage) => REQUEST.budget(Budget::Playback);
         Read(RecordingRange) -> (audio: Vec<u8>) => REQUEST.budget(Budget::Playback);
         Delete(u64) -> (page: RecordingPage) => REQUEST;
         GetStatus(bool) -> (status: TenantRecordingStatus) => REQUEST;
