@@ -2,11 +2,9 @@
 
 use opus_rs::multistream::{ChannelMappingTable, MultistreamDecoder};
 
+use crate::frame::{FRAME_SAMPLES, SAMPLE_RATE_HZ, SAMPLES_PER_MS};
 use crate::ogg::Page;
-use crate::opus_file::{
-    CHANNEL_MAPPING, FRAME_SAMPLES, PRE_SKIP_SAMPLES, SAMPLE_RATE_HZ, SAMPLES_PER_MS,
-    identification_header,
-};
+use crate::opus_file::{CHANNEL_MAPPING, PRE_SKIP_SAMPLES, identification_header};
 
 const CHANNELS: u16 = 2;
 /// The size of one sample of both channels.
@@ -15,7 +13,7 @@ const BLOCK_BYTES: u16 = 2 * CHANNELS;
 /// RFC 7845, section 4.6, asks for at least 80 ms.
 const PRE_ROLL_SAMPLES: usize = 3 * FRAME_SAMPLES;
 
-/// Converts a file that [`crate::Assembler`] wrote to 16-bit stereo PCM at [`SAMPLE_RATE_HZ`]. The
+/// Converts an Ogg file that [`crate::Assembler`] wrote to 16-bit stereo PCM at [`SAMPLE_RATE_HZ`]. The
 /// output is about 15 times as large as the input, and up to 200 times for silence.
 pub struct WavDecoder {
     /// The bytes that do not make a complete page yet.
@@ -42,6 +40,9 @@ pub enum DecodeError {
     /// The file is shorter than the recording.
     #[error("the recording's audio ends too early; download it again")]
     Truncated,
+    /// The Opus encoder refused the decoded audio during a conversion.
+    #[error("the Opus encoder failed: {0}; please report this as a bug")]
+    Encoder(&'static str),
 }
 
 impl std::fmt::Debug for WavDecoder {
