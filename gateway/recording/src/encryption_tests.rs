@@ -211,5 +211,12 @@ fn names_round_trip_and_sort_by_time() -> TestResult {
     let file = FileName { revision: 1, ..FileName::generate(7, 0xabc, NOW_MS)? };
     let text = "recordings/7/2027-01-15/0000000000000abc-0000000000000001.ogg.enc";
     assert_eq!((file.to_string().as_str(), FileName::parse(text)), (text, Some(file)));
+
+    let wav = FileName { format: crate::FileFormat::Wav, ..file };
+    assert_eq!(FileName::parse(&text.replace(".ogg", ".wav")), Some(wav));
+    assert_eq!(FileName::parse(&text.replace(".ogg", ".mp3")), None);
+    for file in [file, wav] {
+        assert_eq!(file.folder().file_of_manifest(&file.manifest()), Some(file));
+    }
     Ok(())
 }

@@ -7,8 +7,9 @@
 //! The master key also encrypts each file's manifest and the store's copies of the tenants' keys
 //! (ADR 0084). [`SharedObjectBuilder`] combines the chunks of several calls in one object (ADR 0110).
 //!
-//! [`Assembler`] turns the chunks into a stereo Ogg Opus file and lists its gaps, and [`WavDecoder`]
-//! converts that file to PCM. The module [`conversation`] prepares recordings for transcription.
+//! [`Assembler`] turns the chunks into a stereo file and lists its gaps (ADR 0109). [`WavDecoder`]
+//! converts an Ogg Opus file to PCM, and [`OpusConverter`] a G.711 file to Ogg Opus. The module
+//! [`conversation`] prepares recordings for transcription.
 
 mod assembly;
 mod chunk_encryption;
@@ -18,6 +19,8 @@ mod encryption_error;
 #[cfg(test)]
 mod encryption_tests;
 mod file_encryption;
+mod frame;
+mod g711_file;
 mod hpke;
 mod master_key;
 mod object_encryption;
@@ -36,10 +39,11 @@ pub use assembly::{
 pub use chunk_encryption::{CHUNK_BYTES_MAX, CHUNK_MS, ChunkDecryptor, ChunkEncryptor};
 pub use encryption_error::EncryptionError;
 pub use file_encryption::{EncryptedFile, FileDecryptor, FileEncryptor, SEGMENT_BYTES};
+pub use frame::SAMPLE_RATE_HZ;
+pub use g711_file::OpusConverter;
 pub use master_key::{MasterKey, MasterKeys};
 pub use object_encryption::DecryptedObject;
-pub use object_names::{ChunkName, FileName, KeyName, RecordingFolder};
-pub use opus_file::SAMPLE_RATE_HZ;
+pub use object_names::{ChunkName, FileFormat, FileName, KeyName, RecordingFolder};
 pub use shared_object_names::{SharedObjectName, SliceKeyName};
 pub use shared_objects::{
     SHARED_OBJECT_BYTES_MAX, SLICE_TABLE_BYTES_MAX, SharedObjectBuilder, SliceKey,

@@ -29,7 +29,7 @@ pub struct ChunkName {
     pub sequence: u32,
 }
 
-/// The name of a finished file: `recordings/TENANT/YYYY-MM-DD/RECORDING-REVISION.ogg.enc`.
+/// The name of a finished file: `recordings/TENANT/YYYY-MM-DD/RECORDING-REVISION.FORMAT.enc`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FileName {
     /// The tenant's number.
@@ -40,10 +40,22 @@ pub struct FileName {
     pub recording: u64,
     /// A random number, so that assembling a recording again never overwrites a file in use.
     pub revision: u64,
+    /// What the file holds.
+    pub format: FileFormat,
+}
+
+/// The format of a recording's file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum FileFormat {
+    /// Ogg Opus.
+    Ogg,
+    /// G.711 in a WAV file. It requires cluster version 15.
+    Wav,
 }
 
 /// The folder beside a recording's files: `recordings/TENANT/YYYY-MM-DD/RECORDING`. It holds
-/// `REVISION.manifest` for each file, or the marker `deleted`.
+/// `REVISION.manifest` for each Ogg file and `REVISION.wav.manifest` for each WAV file, or the
+/// marker `deleted`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RecordingFolder {
     /// The tenant's number.
@@ -109,15 +121,31 @@ impl fmt::Display for ChunkName {
     }
 }
 
+impl FileFormat {
+    /// Returns the extension of such a file, which is also the format's name in the API.
+    pub const fn extension(self) -> &'static str {
+        match self {
+            FileFormat::Ogg => "ogg",
+            FileFormat::Wav => "wav",
+        }
+    }
+
+    /// Returns the format with this name. Workers of the previous release name none.
+    pub fn named(name: &str) -> FileFormat {
+        if name == FileFormat::Wav.extension() { FileFormat::Wav } else { FileFormat::Ogg }
+    }
+}
+
 impl FileName {
-    /// Returns a name with a new revision.
+    /// Returns the name of an Ogg file with a new revision.
     pub fn generate(
         tenant: u32,
         recording: u64,
         started_at_ms: u64,
     ) -> Result<FileName, EncryptionError> {
         let day = RecordingFolder::new(tenant, recording, started_at_ms).day;
-        Ok(FileName { tenant, day, recording, revision: u64::from_be_bytes(random_bytes()?) })
+        let revision = u64::from_be_bytes(random_bytes()?);
+        Ok(FileName { tenant, day, recording, revision, format: FileFormat::Ogg })
     }
 
     /// Returns the folder that holds the file's manifest.
@@ -127,7 +155,11 @@ impl FileName {
 
     /// Returns the name of the file's manifest.
     pub fn manifest(&self) -> String {
-        format!("{}/{:016x}.manifest", self.folder(), self.revision)
+        let extension = match self.format {
+            FileFormat::Ogg => "manifest",
+            FileFormat::Wav => "wav.manifest",
+        };
+        format!("{}/{:016x}.{extension}", self.folder(), self.revision)
     }
 
     /// Returns the folder that has a subfolder for each day with files of this tenant.
@@ -137,7 +169,8 @@ impl FileName {
 
     /// Parses a name relative to the root of the store. Returns `None` for any other object.
     pub fn parse(text: &str) -> Option<FileName> {
-        let mut parts = text.strip_prefix("recordings/")?.strip_suffix(".ogg.enc")?.split('/');
+        let (path, extension) = text.strip_suffix(".enc")?.rsplit_once('.')?;
+        let mut parts = path.strip_prefix("recordings/")?.split('/');
         let (tenant, day) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
         let (recording, revision) = parts.next()?.split_once('-')?;
         let name = FileName {
@@ -145,6 +178,7 @@ impl FileName {
             day,
             recording: parse_id(recording)?,
             revision: parse_id(revision)?,
+            format: FileFormat::named(extension),
         };
         (name.to_string() == text).then_some(name)
     }
@@ -153,7 +187,8 @@ impl FileName {
 impl fmt::Display for FileName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let prefix = Self::tenant_prefix(self.tenant);
-        write!(f, "{prefix}/{}/{:016x}-{:016x}.ogg.enc", self.day, self.recording, self.revision)
+        let FileName { day, recording, revision, format, .. } = self;
+        write!(f, "{prefix}/{day}/{recording:016x}-{revision:016x}.{}.enc", format.extension())
     }
 }
 
@@ -184,9 +219,15 @@ impl RecordingFolder {
 
     /// Returns the file that an object describes, if it is a manifest in this folder.
     pub fn file_of_manifest(&self, object: &str) -> Option<FileName> {
-        let revision = parse_id(object.strip_suffix(".manifest")?.rsplit_once('/')?.1)?;
-        let file =
-            FileName { tenant: self.tenant, day: self.day, recording: self.recording, revision };
+        let stem = object.strip_suffix(".manifest")?.rsplit_once('/')?.1;
+        let (revision, extension) = stem.split_once('.').unwrap_or((stem, ""));
+        let file = FileName {
+            tenant: self.tenant,
+            day: self.day,
+            recording: self.recording,
+            revision: parse_id(revision)?,
+            format: FileFormat::named(extension),
+        };
         (file.manifest() == object).then_some(file)
     }
 }

@@ -6,11 +6,12 @@
 use std::{collections::BTreeMap, ops::Range};
 
 use api_types::v1::{CallRecording, RecordingChannel, RecordingSpanKind};
+use media::decoding::SampleRate;
 
 use super::{excluded_periods, spans};
 use crate::{
     assembly::{speech_detection::SpeechDetector, time_ranges::TimeRanges},
-    opus_file::SAMPLES_PER_MS,
+    frame::{SAMPLES_PER_MS, stride},
 };
 
 /// The longest audio of one window, including the gaps between its turns.
@@ -104,16 +105,15 @@ pub fn recording_windows(recording: &CallRecording) -> Vec<Vec<Turn>> {
 
 /// Finds the speech in a voicemail's samples at 8 kHz, and returns its windows.
 pub fn voicemail_windows(samples: &[i16]) -> Vec<Vec<Turn>> {
-    // The detector measures only power, so repeating each sample is enough to double the rate.
-    let audio: Vec<i16> = samples.iter().flat_map(|sample| [*sample; 2]).collect();
     let mut detector = SpeechDetector::default();
-    detector.push(0, &audio);
-    let duration_ms = audio.len() as i64 / SAMPLES_PER_MS;
+    detector.push(0, samples, SampleRate::Narrow);
+    let length = (samples.len() * stride(SampleRate::Narrow)) as i64;
+    let duration_ms = length / SAMPLES_PER_MS;
     let padded = |speech: Range<i64>| {
         (speech.start / SAMPLES_PER_MS - PADDING_MS).max(0)
             ..(speech.end / SAMPLES_PER_MS + PADDING_MS).min(duration_ms)
     };
-    let speech: TimeRanges = detector.spans(audio.len() as i64).iter().map(padded).collect();
+    let speech: TimeRanges = detector.spans(length).iter().map(padded).collect();
     let clip = |period| Clip { speaker: (RecordingChannel::Customer, 0), party: "", period };
     pack(join_turns(speech.iter().flat_map(split).map(clip).collect()))
 }
