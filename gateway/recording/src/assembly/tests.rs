@@ -5,6 +5,7 @@ mod dtmf;
 mod dtmf_judges;
 mod dtmf_recovery;
 mod files;
+mod formats;
 mod gaps;
 mod missing_rtp;
 mod placement;
@@ -15,10 +16,12 @@ use api_types::v1::{RecordingChannel, RecordingTrack};
 use audio_codec::Encoder as _;
 use audio_codec::g722::{Bitrate, G722Encoder};
 use fastrand::Rng;
+use media::decoding::{SampleRate, Upsampler};
 use media::{Codec, g711};
 use opus_rs::{Application, OpusEncoder};
 
 use super::*;
+use crate::frame::FRAME_SAMPLES;
 
 type Period = std::ops::Range<i64>;
 type Chunk = (ChunkName, RecordingChunk);
@@ -165,9 +168,13 @@ fn span(kind: RecordingSpanKind, period: Period) -> RecordingSpan {
     RecordingSpan { kind: kind.into(), from_ms, until_ms, ..RecordingSpan::default() }
 }
 
-fn assembler(duration_ms: i64, timeline: Vec<RecordingSpan>) -> Assembler {
+fn record(duration_ms: i64, timeline: Vec<RecordingSpan>) -> RecordingRecord {
     let (started_at_ms, ended_at_ms) = (ORIGIN.0, ORIGIN.unix_ms(duration_ms));
-    Assembler::new(&RecordingRecord { started_at_ms, ended_at_ms, timeline, ..Default::default() })
+    RecordingRecord { started_at_ms, ended_at_ms, timeline, ..Default::default() }
+}
+
+fn assembler(duration_ms: i64, timeline: Vec<RecordingSpan>) -> Assembler {
+    Assembler::new(&record(duration_ms, timeline), FileFormat::Ogg)
         .expect("the recording has ended")
 }
 
@@ -180,14 +187,21 @@ fn assemble(mut assembler: Assembler, mut chunks: Vec<Chunk>) -> (Assembly, Vec<
     (assembler.finish(&mut ogg).expect("encoding should succeed"), ogg)
 }
 
-/// Returns both channels before they are encoded, which is much quicker than [`assemble`].
+/// Returns both channels at 16 kHz before they are encoded, which is much quicker than [`assemble`].
 fn mix(duration_ms: i64, mut chunks: Vec<Chunk>) -> [Vec<i16>; 2] {
     chunks.sort_by_key(|(name, _)| *name);
     let (mut mixer, mut channels) =
         (Mixer::new(duration_ms, &TimeRanges::default()), [vec![], vec![]]);
+    let mut upsamplers = [Upsampler::default(); 2];
     let mut drain = |mixer: &mut Mixer, received_until_ms| {
         while let Some(frame) = mixer.next_frame(received_until_ms) {
-            channels.iter_mut().zip(frame).for_each(|(channel, audio)| channel.extend(audio));
+            for ((channel, upsampler), audio) in channels.iter_mut().zip(&mut upsamplers).zip(frame)
+            {
+                match audio.rate() {
+                    SampleRate::Narrow => upsampler.upsample(audio.samples(), channel),
+                    SampleRate::Wide => channel.extend(audio.samples()),
+                }
+            }
         }
     };
     for (name, chunk) in chunks {

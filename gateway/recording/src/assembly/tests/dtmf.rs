@@ -72,7 +72,7 @@ fn speech_is_not_mistaken_for_tones() -> Result<(), Box<dyn std::error::Error>> 
                 |n: usize| Some(f64::from(i16::from_le_bytes(*speech.get(n * 441 / 320)?)));
             let audio: Vec<i16> = (0..).map_while(sample).map(|s| (s * gain) as i16).collect();
             total += audio.len() as i64;
-            removed += muted_length(audio);
+            removed += muted_length(&audio);
         }
     }
     assert!(total > ms_to_samples(120_000) && removed * 200 < total, "{removed} of {total}");
@@ -96,23 +96,26 @@ fn recorded_speech_is_rarely_muted() {
             );
             let audio = super::dtmf_judges::run_filter(&script, &[]);
             let total_ms = audio.len() as i64 / SAMPLES_PER_MS;
-            let muted_ms = muted_length(audio) / SAMPLES_PER_MS;
+            let muted_ms = muted_length(&audio) / SAMPLES_PER_MS;
             eprintln!("{files}, {format}: {muted_ms} ms of {total_ms} ms are muted");
             assert!(total_ms > 180_000 && muted_ms * 200 < total_ms);
         }
     }
 }
 
-/// Returns how many samples the remover silences.
-fn muted_length(audio: Vec<i16>) -> i64 {
-    let mut audio = std::collections::VecDeque::from(audio);
+/// Returns how many of these samples at 16 kHz the remover silences.
+fn muted_length(samples: &[i16]) -> i64 {
+    let mut audio = leg_audio::LegAudio::default();
+    audio.request_rate(SampleRate::Wide);
+    audio.write(0, samples);
+
     let mut finder = dtmf_removal::ToneFinder::default();
     let (mut start, mut muted) = (0, 0);
-    while !audio.is_empty() {
+    while audio.length() > 0 {
         let frame = start..start + ms_to_samples(60);
         finder.search(start, &audio);
         muted += finder.tones(frame.clone()).map(|range| range.end - range.start).sum::<i64>();
-        audio.drain(..audio.len().min((frame.end - start) as usize));
+        audio.take_frame();
         start = frame.end;
     }
     muted

@@ -250,8 +250,11 @@ fn key_press_silences_only_its_own_leg_and_its_own_moment() {
     assert_eq!(assembler.push_chunk(name, chunk, &mut Vec::new()), Ok(()));
 
     let frames: Vec<_> = std::iter::from_fn(|| assembler.mixer.next_frame(i64::MAX)).collect();
-    let [left, right] =
-        [0, 1].map(|side| frames.iter().flat_map(|it| it[side]).collect::<Vec<_>>());
+    let [left, right] = [0, 1].map(|side| {
+        let (mut upsampler, mut audio) = (Upsampler::default(), Vec::new());
+        frames.iter().for_each(|it| upsampler.upsample(it[side].samples(), &mut audio));
+        audio
+    });
     assert_near(&loud_periods(&left, 5), &[0..920, 1_180..2_000], 5, "the customer");
     assert_near(&loud_periods(&right, 5), std::slice::from_ref(&(0..2_000)), 5, "the agent");
 }

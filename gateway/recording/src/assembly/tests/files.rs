@@ -23,13 +23,13 @@ fn conversation() -> (Assembly, Vec<u8>) {
     assemble(assembler(9_007, timeline), capture(1, 0..9_100, &[customer, agent].concat()))
 }
 
-fn decode(duration_ms: u64, ogg: &[u8]) -> Result<Vec<u8>, DecodeError> {
+pub(super) fn decode(duration_ms: u64, ogg: &[u8]) -> Result<Vec<u8>, DecodeError> {
     let (mut decoder, mut wav) = (WavDecoder::new(duration_ms), Vec::new());
     ogg.chunks(777).try_for_each(|piece| decoder.push(piece, &mut wav))?;
     decoder.finish(&mut wav).map(|()| wav)
 }
 
-fn channels(pcm: &[u8]) -> [Vec<i16>; 2] {
+pub(super) fn channels(pcm: &[u8]) -> [Vec<i16>; 2] {
     let samples = pcm.as_chunks().0.iter().copied().map(i16::from_le_bytes);
     [0, 1].map(|channel| samples.clone().skip(channel).step_by(2).collect())
 }
