@@ -1,4 +1,4 @@
-//! Assembles a recording's chunks into a stereo Ogg Opus file.
+//! Assembles a recording's chunks into a stereo file.
 //!
 //! `mixer` sorts the packets by leg. Each `rtp_stream` orders and decodes its packets, and its
 //! `playout_clock` gives them their positions. `dtmf_removal`, `telephone_events` and
@@ -6,11 +6,13 @@
 //! the gaps, and `missing_rtp` the one-way audio. Only the last few seconds of audio are in memory.
 //!
 //! Times in these modules are relative to the start of the recording. They count samples at 16 kHz
-//! unless their names end in `_ms`.
+//! unless their names end in `_ms`. The audio itself stays at 8 kHz where all its codecs are narrowband.
 
 mod coverage;
 mod dtmf_removal;
 mod dtmf_spectrum;
+mod file_writer;
+mod leg_audio;
 mod missing_rtp;
 mod mixer;
 mod playout_clock;
@@ -28,12 +30,13 @@ use api_types::v1::{
 
 use self::coverage::Coverage;
 pub use self::coverage::{CLOCK_SKEW_TOLERANCE_MS, EDGE_TOLERANCE_MS};
+use self::file_writer::FileWriter;
 use self::missing_rtp::MissingRtp;
 use self::mixer::Mixer;
 use self::telephone_events::KeyPress;
 use self::time_ranges::TimeRanges;
-use crate::ChunkName;
-use crate::opus_file::{OpusFileWriter, SAMPLES_PER_MS};
+use crate::frame::SAMPLES_PER_MS;
+use crate::{ChunkName, FileFormat};
 
 /// The longest audio of one recording: 24 hours. The rest of a longer call is listed as a gap.
 pub const DURATION_MS_MAX: u64 = 24 * 3_600_000;
@@ -49,7 +52,7 @@ pub struct Assembler {
     coverage: Coverage,
     missing_rtp: MissingRtp,
     mixer: Mixer,
-    writer: OpusFileWriter,
+    writer: FileWriter,
 }
 
 /// What is known about an assembled recording.
@@ -78,6 +81,10 @@ pub enum AssemblyError {
     /// The caller did not sort the chunks.
     #[error("the chunk {0} is out of order; sort the chunks by name")]
     OutOfOrder(ChunkName),
+    /// A WAV file was requested for a recording that is not all G.711, has no audio, lasts more than
+    /// two hours or lacks more than five minutes in one piece.
+    #[error("the recording cannot keep its codec; assemble it as Ogg Opus")]
+    NeedsOpus,
     /// The Opus encoder refused its input.
     #[error("the Opus encoder failed: {0}; please report this as a bug")]
     Encoder(&'static str),
@@ -95,7 +102,7 @@ impl std::fmt::Debug for Assembler {
 
 impl Assembler {
     /// Starts to assemble the recording that has this record of its end.
-    pub fn new(record: &RecordingRecord) -> Result<Assembler, AssemblyError> {
+    pub fn new(record: &RecordingRecord, format: FileFormat) -> Result<Assembler, AssemblyError> {
         if record.ended_at_ms == 0 {
             return Err(AssemblyError::NotEnded);
         }
@@ -111,8 +118,7 @@ impl Assembler {
         let mixer = Mixer::new(duration_ms, &pauses_ms);
         let mut coverage = Coverage::new(origin, end_ms, pauses_ms);
         coverage.add_unusable(duration_ms..end_ms, RecordingGapCause::NotCaptured);
-        let writer = OpusFileWriter::new(record.recording as u32, duration_ms as u64)
-            .map_err(AssemblyError::Encoder)?;
+        let writer = FileWriter::new(format, record.recording, duration_ms as u64)?;
         let record = record.clone();
         Ok(Assembler {
             record,
@@ -126,12 +132,12 @@ impl Assembler {
         })
     }
 
-    /// Takes the next chunk, and appends the completed part of the file to `ogg`.
+    /// Takes the next chunk, and appends the completed part of the file to `file`.
     pub fn push_chunk(
         &mut self,
         name: &ChunkName,
         chunk: &RecordingChunk,
-        ogg: &mut Vec<u8>,
+        file: &mut Vec<u8>,
     ) -> Result<(), AssemblyError> {
         if chunk.from_ms < self.latest_from_ms {
             return Err(AssemblyError::OutOfOrder(*name));
@@ -139,7 +145,8 @@ impl Assembler {
         self.latest_from_ms = chunk.from_ms;
         let period_ms =
             self.origin.relative_ms(chunk.from_ms)..self.origin.relative_ms(chunk.until_ms);
-        self.encode(period_ms.start, ogg)?;
+        self.writer.admit(&chunk.tracks)?;
+        self.encode(period_ms.start, file)?;
         let capture = self.coverage.add_chunk(name, chunk);
         for track in &chunk.tracks {
             if let Err(cause) = self.mixer.add_track(capture, period_ms.start, track) {
@@ -156,11 +163,11 @@ impl Assembler {
         self.coverage.add_unreadable_chunk(name, cause);
     }
 
-    /// Appends the rest of the file to `ogg`.
-    pub fn finish(mut self, ogg: &mut Vec<u8>) -> Result<Assembly, AssemblyError> {
-        self.encode(i64::MAX, ogg)?;
+    /// Appends the rest of the file to `file`.
+    pub fn finish(mut self, file: &mut Vec<u8>) -> Result<Assembly, AssemblyError> {
+        self.encode(i64::MAX, file)?;
         let mut timeline = self.speech_spans();
-        self.writer.finish(ogg).map_err(AssemblyError::Encoder)?;
+        self.writer.finish(file)?;
         let gaps = self.coverage.gaps();
         timeline.extend(self.missing_rtp.spans(self.origin, &self.record.timeline, &gaps));
         timeline.splice(..0, self.record.timeline);
@@ -194,9 +201,14 @@ impl Assembler {
     }
 
     /// Encodes the audio that no packet arriving after `received_until_ms` can change.
-    fn encode(&mut self, received_until_ms: i64, ogg: &mut Vec<u8>) -> Result<(), AssemblyError> {
+    fn encode(&mut self, received_until_ms: i64, file: &mut Vec<u8>) -> Result<(), AssemblyError> {
+        let due_ms = received_until_ms.min(self.duration_ms) - self.mixer.position_ms();
+        if !self.writer.is_ready(due_ms)? {
+            return Ok(());
+        }
+
         while let Some(frame) = self.mixer.next_frame(received_until_ms) {
-            self.writer.push(&frame, ogg).map_err(AssemblyError::Encoder)?;
+            self.writer.push(frame, file)?;
         }
         Ok(())
     }
@@ -252,10 +264,4 @@ pub fn can_decode_g729() -> bool {
 
 const fn ms_to_samples(ms: i64) -> i64 {
     ms.saturating_mul(SAMPLES_PER_MS)
-}
-
-/// Returns the mean square of the samples.
-fn power(samples: &[i16]) -> f32 {
-    let squares: i64 = samples.iter().map(|sample| i64::from(*sample).pow(2)).sum();
-    squares as f32 / samples.len().max(1) as f32
 }

@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use super::dtmf_spectrum::{BLOCK_SAMPLES, Block, Digit, Resemblance, WINDOW_BLOCKS};
+use super::leg_audio::LegAudio;
 use super::ms_to_samples;
 use super::time_ranges::TimeRanges;
 
@@ -70,15 +71,15 @@ struct Tone {
 impl ToneFinder {
     /// Searches a leg's buffer, which begins at `start`, up to [`SEARCH_AHEAD`]. What follows the buffer
     /// is silence.
-    pub(super) fn search(&mut self, start: i64, audio: &VecDeque<i16>) {
+    pub(super) fn search(&mut self, start: i64, audio: &LegAudio) {
         self.candidates.remove_ended(start);
         self.keying.remove_ended(start);
         self.position = self.position.max(start);
 
-        let audio_end = start + audio.len() as i64;
+        let audio_end = start + audio.length();
         while self.position < start + SEARCH_AHEAD {
             if self.position < audio_end {
-                self.push(block_at(audio, (self.position - start) as usize));
+                self.push(Block::new(audio.narrowband_at(self.position - start)));
             } else if self.history.iter().any(|block| block.energy > 0.0) {
                 self.push(Block::SILENT);
             } else {
@@ -157,13 +158,4 @@ impl Tone {
         let share_min = if energy > 0.5 * self.energy { 0.15 } else { 0.5 };
         energy > share_min * block.energy
     }
-}
-
-/// Returns the block that starts at an index of the buffer, at half its sample rate.
-fn block_at(audio: &VecDeque<i16>, index: usize) -> Block {
-    let mut samples = [0.0; BLOCK_SAMPLES];
-    for (n, sample) in audio.range(index..).take(BLOCK_LENGTH as usize).enumerate() {
-        samples[n / 2] += 0.5 * f32::from(*sample);
-    }
-    Block::new(samples)
 }

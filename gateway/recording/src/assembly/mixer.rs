@@ -1,22 +1,24 @@
 //! Turns the tracks of chunks into frames of stereo audio.
 //!
 //! Each leg has one buffer that all its streams write to, so a leg is never heard twice. The legs of
-//! a channel are then summed.
+//! a channel are then summed. A channel is narrowband unless one of its legs has a wideband codec.
 
+use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, VecDeque};
 
 use api_types::v1::{RecordingChannel, RecordingGapCause, RecordingTrack};
 use media::Codec;
+use media::decoding::{SampleRate, Upsampler};
 
 use super::dtmf_removal::{SEARCH_AHEAD, ToneFinder};
+use super::leg_audio::LegAudio;
 use super::ms_to_samples;
 use super::playout_clock::DELAY_MAX;
 use super::rtp_stream::{Packet, RtpStream};
 use super::speech_detection::SpeechDetector;
 use super::telephone_events::KeyPress;
 use super::time_ranges::TimeRanges;
-use crate::opus_file::{FRAME_SAMPLES, StereoFrame};
+use crate::frame::{FRAME_SAMPLES, Frame, SAMPLES_PER_MS, StereoFrame, stride};
 
 /// Packets are decoded if they arrived up to this long after the frame that is being mixed. A delayed
 /// packet may belong to that frame, and a DTMF tone is only recognised some time after its start.
@@ -45,6 +47,15 @@ pub(super) struct Mixer {
     legs: BTreeMap<LegKey, Leg>,
     /// The audio of the packet that was decoded last.
     decoded: Vec<i16>,
+    /// For each channel, converts the narrowband legs while another leg is wideband.
+    upsamplers: [Upsampler; 2],
+}
+
+/// The sums of a channel's legs during one frame, by sample rate.
+struct ChannelSum {
+    narrow: Frame,
+    /// Present if the channel has a wideband leg, even a silent one.
+    wide: Option<Frame>,
 }
 
 #[derive(Default)]
@@ -53,8 +64,7 @@ struct Leg {
     streams: BTreeMap<(usize, u32, u8), RtpStream>,
     /// When each capture received packets of this leg.
     reception: BTreeMap<usize, TimeRanges>,
-    /// The audio from the start of the next frame.
-    audio: VecDeque<i16>,
+    audio: LegAudio,
     tone_finder: ToneFinder,
     /// The key presses whose audio has not been decoded yet.
     key_presses: Vec<KeyPress>,
@@ -72,7 +82,13 @@ impl Mixer {
             pauses: pauses.collect(),
             legs: BTreeMap::new(),
             decoded: Vec::new(),
+            upsamplers: Default::default(),
         }
+    }
+
+    /// Returns the start of the next frame.
+    pub(super) fn position_ms(&self) -> i64 {
+        self.position / SAMPLES_PER_MS
     }
 
     /// Queues a track of the chunk that starts at `from_ms`, or returns why its audio is missing.
@@ -136,28 +152,33 @@ impl Mixer {
         if frame.start >= self.end || decode_until + DELAY_MAX > ms_to_samples(received_until_ms) {
             return None;
         }
-        let mut sums = [[0i32; FRAME_SAMPLES]; 2];
+
+        let mut sums = [ChannelSum::SILENT; 2];
         for ((channel, _), leg) in &mut self.legs {
             leg.decode(frame.start, decode_until, &mut self.decoded);
             leg.place_key_presses(frame.start, decode_until);
             leg.tone_finder.search(frame.start, &leg.audio);
-            let Some(mut audio) = leg.take_frame() else { continue };
+            let sum =
+                sums[usize::from(*channel != RecordingChannel::Customer)].at(leg.audio.rate());
+            let Some(mut audio) = leg.audio.take_frame() else { continue };
+
             let muted = (self.pauses.within(frame.clone()))
                 .chain(leg.tone_finder.tones(frame.clone()))
                 .chain(leg.keyed.within(frame.clone()))
                 .chain(std::iter::once(self.end.min(frame.end)..frame.end));
+            let stride = stride(audio.rate());
             for range in muted {
-                audio[(range.start - frame.start) as usize..(range.end - frame.start) as usize]
-                    .fill(0);
+                let [from, until] = [range.start, range.end].map(|at| (at - frame.start) as usize);
+                audio.samples_mut()[from / stride..until.div_ceil(stride)].fill(0);
             }
-            leg.speech.push(frame.start, &audio);
-            let sum = &mut sums[usize::from(*channel != RecordingChannel::Customer)];
-            sum.iter_mut().zip(audio).for_each(|(sum, sample)| *sum += i32::from(sample));
+
+            leg.speech.push(frame.start, audio.samples(), audio.rate());
+            sum.add(audio.samples());
         }
         self.position = frame.end;
-        Some(
-            sums.map(|sum| sum.map(|sample| sample.clamp(i16::MIN.into(), i16::MAX.into()) as i16)),
-        )
+
+        let ([left, right], [left_upsampler, right_upsampler]) = (sums, &mut self.upsamplers);
+        Some([left.into_frame(left_upsampler), right.into_frame(right_upsampler)])
     }
 
     /// Returns when each party spoke.
@@ -167,19 +188,43 @@ impl Mixer {
     }
 }
 
+impl ChannelSum {
+    const SILENT: ChannelSum = ChannelSum { narrow: Frame::silent(SampleRate::Narrow), wide: None };
+
+    /// Returns the sum of the legs that have this rate.
+    fn at(&mut self, rate: SampleRate) -> &mut Frame {
+        match rate {
+            SampleRate::Narrow => &mut self.narrow,
+            SampleRate::Wide => self.wide.get_or_insert_with(|| Frame::silent(rate)),
+        }
+    }
+
+    fn into_frame(self, upsampler: &mut Upsampler) -> Frame {
+        let Some(mut wide) = self.wide else {
+            *upsampler = Upsampler::default();
+            return self.narrow;
+        };
+
+        let mut upsampled = Vec::with_capacity(FRAME_SAMPLES);
+        upsampler.upsample(self.narrow.samples(), &mut upsampled);
+        wide.add(&upsampled);
+        wide
+    }
+}
+
 impl Leg {
     /// Decodes the packets that arrived before `until` into the buffer, which begins at `start`.
     fn decode(&mut self, start: i64, until: i64, decoded: &mut Vec<i16>) {
+        let is_wide = self.streams.values().any(|stream| stream.rate() == SampleRate::Wide);
+        self.audio.request_rate(if is_wide { SampleRate::Wide } else { SampleRate::Narrow });
+
         for ((capture, ..), stream) in &mut self.streams {
-            while let Some(position) = stream.decode_next(until, decoded) {
+            while let Some(position) = stream.decode_next(until, self.audio.rate(), decoded) {
                 // When two gateways have the leg, the one that took over the call is heard.
                 if self.reception.range(capture + 1..).any(|(_, newer)| newer.contains(position)) {
                     continue;
                 }
-                let samples = decoded.get((start - position).max(0) as usize..).unwrap_or_default();
-                let offset = (position - start).max(0) as usize;
-                self.audio.resize(self.audio.len().max(offset + samples.len()), 0);
-                self.audio.range_mut(offset..).zip(samples).for_each(|(old, new)| *old = *new);
+                self.audio.write(position - start, decoded);
             }
         }
         self.streams.retain(|_, stream| !stream.is_idle_since(start - STREAM_IDLE));
@@ -200,18 +245,6 @@ impl Leg {
             });
             self.keyed.extend(press.periods(by_timestamp));
         }
-    }
-
-    /// Removes the next frame from the buffer. Returns `None` if the buffer is empty.
-    fn take_frame(&mut self) -> Option<[i16; FRAME_SAMPLES]> {
-        if self.audio.is_empty() {
-            self.audio.shrink_to_fit();
-            return None;
-        }
-        let mut frame = [0; FRAME_SAMPLES];
-        let samples = self.audio.drain(..self.audio.len().min(FRAME_SAMPLES));
-        frame.iter_mut().zip(samples).for_each(|(slot, sample)| *slot = sample);
-        Some(frame)
     }
 }
 
@@ -236,7 +269,7 @@ fn split_packets(track: &RecordingTrack, from_ms: i64) -> Option<Vec<Packet>> {
     (0..count).map(packet).collect()
 }
 
-fn codec_named(name: &str) -> Option<Codec> {
+pub(super) fn codec_named(name: &str) -> Option<Codec> {
     match name.to_ascii_uppercase().as_str() {
         "PCMU" => Some(Codec::Pcmu),
         "PCMA" => Some(Codec::Pcma),

@@ -23,6 +23,8 @@ const LOST_PACKETS_MAX: u16 = 3;
 pub(super) struct PlayoutClock {
     units_per_ms: i64,
     previous: Option<PlacedPacket>,
+    /// How many packets after the previous one are known not to be early for its schedule.
+    checked_packets: usize,
 }
 
 struct PlacedPacket {
@@ -40,7 +42,7 @@ struct Estimate {
 
 impl PlayoutClock {
     pub(super) fn new(units_per_ms: u32) -> PlayoutClock {
-        PlayoutClock { units_per_ms: units_per_ms.into(), previous: None }
+        PlayoutClock { units_per_ms: units_per_ms.into(), previous: None, checked_packets: 0 }
     }
 
     /// Returns the position of the next packet, which has `length` samples.
@@ -51,9 +53,13 @@ impl PlayoutClock {
         is_quiet: bool,
         following: impl Iterator<Item = &'a Packet> + Clone,
     ) -> i64 {
-        let estimate = self.estimate(packet, length, following);
-        let position = self.corrected(packet, &estimate, is_quiet).unwrap_or(estimate.position);
-        let position = position.max(packet.arrival - DELAY_MAX);
+        let position = self.on_schedule(packet, length, following.clone()).unwrap_or_else(|| {
+            self.checked_packets = 0;
+            let estimate = self.estimate(packet, length, following);
+            let position = self.corrected(packet, &estimate, is_quiet).unwrap_or(estimate.position);
+            position.max(packet.arrival - DELAY_MAX)
+        });
+
         let (sequence, timestamp) = (packet.sequence, packet.timestamp);
         self.previous = Some(PlacedPacket { sequence, timestamp, position, length });
         position
@@ -63,6 +69,36 @@ impl PlayoutClock {
     pub(super) fn position_of(&self, timestamp: u32) -> Option<i64> {
         let previous = self.previous.as_ref()?;
         Some(previous.position + self.samples_between(previous.timestamp, timestamp))
+    }
+
+    /// Returns the position that continues the previous packet, if the estimate would differ from it
+    /// by at most [`ERROR_IGNORED`]. That is the usual case, and proving it looks at each packet about
+    /// once, whereas every estimate looks at three seconds of packets.
+    fn on_schedule<'a>(
+        &mut self,
+        packet: &Packet,
+        length: i64,
+        following: impl Iterator<Item = &'a Packet> + Clone,
+    ) -> Option<i64> {
+        let expected = self.position_of(packet.timestamp)?;
+        let lateness = packet.arrival - expected;
+        let has_advanced = expected > self.previous.as_ref()?.position;
+        if !has_advanced || !(-ERROR_IGNORED..=DELAY_MAX).contains(&lateness) {
+            return None;
+        }
+
+        let mut checked = self.checked_packets.saturating_sub(1);
+        let unchecked = following.clone().skip(checked);
+        for next in unchecked.take_while(|next| next.arrival <= packet.arrival + DELAY_MAX) {
+            if next.arrival < self.position_of(next.timestamp)? - ERROR_IGNORED {
+                return None;
+            }
+            checked += 1;
+        }
+        self.checked_packets = checked;
+
+        let is_punctual = |(arrival, distance)| arrival - distance <= expected + ERROR_IGNORED;
+        self.talkspurt(packet, length, following).any(is_punctual).then_some(expected)
     }
 
     /// Continues from the previous packet. Returns `None` if the estimate should be used instead.
@@ -95,25 +131,36 @@ impl PlayoutClock {
         length: i64,
         following: impl Iterator<Item = &'a Packet> + Clone,
     ) -> Estimate {
-        // The estimate stops at a break in the timestamps, which may be silence or a jump.
-        let talkspurt = following
-            .take_while(|next| next.arrival <= packet.arrival + DELAY_MAX)
-            .scan((packet.sequence, packet.timestamp), |(sequence, timestamp), next| {
+        let talkspurt = self.talkspurt(packet, length, following);
+        let position = talkspurt
+            .clone()
+            .fold(packet.arrival, |best, (arrival, distance)| best.min(arrival - distance));
+        let mut punctual = talkspurt
+            .filter(|(arrival, distance)| arrival - distance <= position + PACE_JITTER_MAX)
+            .map(|(arrival, _)| arrival);
+        let first = punctual.next().unwrap_or(packet.arrival);
+        Estimate { position, is_paced: punctual.any(|arrival| arrival >= first + PACE_SPAN_MIN) }
+    }
+
+    /// Returns the arrival times of a packet and those that follow, each with its distance from the
+    /// packet. They stop at a break in the timestamps, which may be silence or a jump.
+    fn talkspurt<'a>(
+        &self,
+        packet: &Packet,
+        length: i64,
+        following: impl Iterator<Item = &'a Packet> + Clone,
+    ) -> impl Iterator<Item = (i64, i64)> + Clone {
+        let rest = following.take_while(|next| next.arrival <= packet.arrival + DELAY_MAX).scan(
+            (packet.sequence, packet.timestamp),
+            move |(sequence, timestamp), next| {
                 let step = self.samples_between(*timestamp, next.timestamp);
                 let packets = next.sequence.wrapping_sub(*sequence);
                 (*sequence, *timestamp) = (next.sequence, next.timestamp);
                 let distance = self.samples_between(packet.timestamp, next.timestamp);
                 is_continuous(step, packets, length).then_some((next.arrival, distance))
-            });
-        let position = talkspurt
-            .clone()
-            .fold(packet.arrival, |best, (arrival, distance)| best.min(arrival - distance));
-        let mut punctual = std::iter::once((packet.arrival, 0))
-            .chain(talkspurt)
-            .filter(|(arrival, distance)| arrival - distance <= position + PACE_JITTER_MAX)
-            .map(|(arrival, _)| arrival);
-        let first = punctual.next().unwrap_or(packet.arrival);
-        Estimate { position, is_paced: punctual.any(|arrival| arrival >= first + PACE_SPAN_MIN) }
+            },
+        );
+        std::iter::once((packet.arrival, 0)).chain(rest)
     }
 
     fn samples_between(&self, earlier: u32, later: u32) -> i64 {

@@ -6,7 +6,7 @@ use media::Codec;
 use media::decoding::{LegDecoder, SAMPLES_MAX, SampleRate, Upsampler};
 
 use super::playout_clock::{DELAY_MAX, PlayoutClock};
-use super::power;
+use crate::frame::{power, stride};
 
 /// The most packets that a packet is compared with, which limits the work per packet.
 const NEIGHBOURS_MAX: usize = 300;
@@ -25,9 +25,11 @@ pub(super) struct RtpStream {
     queue: VecDeque<Packet>,
     queued_bytes: usize,
     latest_arrival: i64,
+    highest_timestamp: Option<u32>,
     decoder: LegDecoder,
-    /// Present for codecs that decode to 8 kHz.
-    upsampler: Option<Upsampler>,
+    rate: SampleRate,
+    /// Converts narrowband audio while the leg is wideband.
+    upsampler: Upsampler,
     clock: PlayoutClock,
     /// The position that follows the latest decoded packet.
     end: i64,
@@ -58,11 +60,17 @@ impl RtpStream {
             queue: VecDeque::new(),
             queued_bytes: 0,
             latest_arrival: i64::MIN,
+            highest_timestamp: None,
             decoder: LegDecoder::new(codec, rate)?,
-            upsampler: (rate == SampleRate::Narrow).then(Upsampler::default),
+            rate,
+            upsampler: Upsampler::default(),
             clock: PlayoutClock::new(codec.units_per_ms()),
             end: i64::MIN,
         })
+    }
+
+    pub(super) fn rate(&self) -> SampleRate {
+        self.rate
     }
 
     pub(super) fn queued_bytes(&self) -> usize {
@@ -87,9 +95,15 @@ impl RtpStream {
         self.latest_arrival = packet.arrival;
         let recent = (self.queue.iter().rev().take(NEIGHBOURS_MAX))
             .take_while(|other| other.arrival >= packet.arrival - DELAY_MAX);
-        if recent.clone().any(|other| other.is_duplicate_of(&packet)) {
+
+        // Nearly every packet has a new timestamp, which saves the search for a duplicate.
+        let is_above = |highest: u32| packet.timestamp.wrapping_sub(highest) as i32 > 0;
+        if self.highest_timestamp.is_none_or(is_above) {
+            self.highest_timestamp = Some(packet.timestamp);
+        } else if recent.clone().any(|other| other.is_duplicate_of(&packet)) {
             return;
         }
+
         let overtaken_by = recent.take_while(|other| other.was_sent_after(&packet)).count();
         let index = self.queue.len() - overtaken_by;
         // A late packet fills a hole in the sequence numbers. Without one, the sender has restarted.
@@ -101,7 +115,15 @@ impl RtpStream {
     }
 
     /// Decodes the next packet into `audio` if it arrived before `time`, and returns its position.
-    pub(super) fn decode_next(&mut self, time: i64, audio: &mut Vec<i16>) -> Option<i64> {
+    /// The audio has the given rate, which is at least the codec's.
+    pub(super) fn decode_next(
+        &mut self,
+        time: i64,
+        rate: SampleRate,
+        audio: &mut Vec<i16>,
+    ) -> Option<i64> {
+        debug_assert!(stride(rate) <= stride(self.rate));
+
         self.queue.front().filter(|packet| packet.arrival < time)?;
         let packet = self.queue.pop_front()?;
         self.queued_bytes -= packet.memory_bytes();
@@ -111,17 +133,16 @@ impl RtpStream {
         if decoded.is_empty() {
             return Some(packet.arrival);
         }
-        let length = decoded.len() as i64 * if self.upsampler.is_some() { 2 } else { 1 };
+        let length = (decoded.len() * stride(self.rate)) as i64;
         let following = self.queue.iter().take(NEIGHBOURS_MAX);
         let position = self.clock.place(&packet, length, power(decoded) < QUIET_POWER, following);
-        match &mut self.upsampler {
-            Some(upsampler) => {
-                if position != self.end {
-                    *upsampler = Upsampler::default();
-                }
-                upsampler.upsample(decoded, audio);
-            }
-            None => audio.extend_from_slice(decoded),
+        if rate == self.rate || position != self.end {
+            self.upsampler = Upsampler::default();
+        }
+        if rate == self.rate {
+            audio.extend_from_slice(decoded);
+        } else {
+            self.upsampler.upsample(decoded, audio);
         }
         self.end = position + length;
         Some(position)

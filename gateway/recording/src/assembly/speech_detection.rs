@@ -1,7 +1,10 @@
 //! Voice activity detection for one leg: speech is audio that is clearly louder than the leg's noise.
 
+use media::decoding::SampleRate;
+
+use super::ms_to_samples;
 use super::time_ranges::TimeRanges;
-use super::{ms_to_samples, power};
+use crate::frame::{power, stride};
 
 const BLOCK_LENGTH: i64 = ms_to_samples(20);
 /// The range of the noise estimate. With `SPEECH_TO_NOISE_MIN`, audio below about -50 dBFS is never
@@ -28,8 +31,8 @@ impl Default for SpeechDetector {
 }
 
 impl SpeechDetector {
-    pub(crate) fn push(&mut self, position: i64, audio: &[i16]) {
-        for (index, block) in audio.chunks(BLOCK_LENGTH as usize).enumerate() {
+    pub(crate) fn push(&mut self, position: i64, audio: &[i16], rate: SampleRate) {
+        for (index, block) in audio.chunks(BLOCK_LENGTH as usize / stride(rate)).enumerate() {
             let (start, power) = (position + index as i64 * BLOCK_LENGTH, power(block));
             if power > SPEECH_TO_NOISE_MIN * self.noise_power {
                 let previous_end = self.spans.iter().next_back().map(|span| span.end);
