@@ -54,7 +54,7 @@ CREATE OR REPLACE VIEW recordings WITH (security_invoker) AS SELECT
     duration_ms, -- The length of the audio, including pauses and gaps.
     gap_ms, -- The total length of the missing audio. NULL until the recording is ready.
     gaps, -- The missing periods as a JSON array in text form. Each has `from_ms` and `until_ms` in Unix time, and `cause`.
-    size_bytes, -- The size of the Ogg Opus file.
+    size_bytes, -- The size of the stored audio file.
     sha256, -- The SHA-256 hash of that file in hexadecimal.
     legal_hold, -- The reason for the legal hold, if there is one.
     COALESCE(job_error, file_error) AS

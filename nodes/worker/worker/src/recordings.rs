@@ -5,6 +5,7 @@
 
 mod assembly_job;
 mod chunk_lookup;
+mod conversion;
 mod deletion_jobs;
 mod file_writer;
 mod job_runner;
@@ -106,6 +107,12 @@ impl RecordingArchive {
             }
             Request::Get(id, responder) => {
                 responder.reply(page_of(database.recording(tenant, visibility, id).await?))
+            }
+            Request::GetConverted(id, responder) => {
+                responder.reply(page_of(Box::pin(conversion::describe(&context, id)).await?))
+            }
+            Request::Read(range, responder) if range.converted => {
+                responder.reply(Box::pin(conversion::read(&context, &range)).await?)
             }
             Request::Read(range, responder) => {
                 responder.reply(Box::pin(playback::read(&context, &range)).await?)

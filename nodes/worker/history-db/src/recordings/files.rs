@@ -65,7 +65,7 @@ sql_row! {
     pub struct StoredFile {
         /// The file's name and key.
         pub object: FileKey,
-        /// The size of the Ogg Opus file before encryption.
+        /// The size of the audio file before encryption.
         pub size_bytes: u64 as Wrapping,
         /// The SHA-256 hash of that file in hexadecimal.
         pub sha256: String,

@@ -52,6 +52,8 @@ sql_row! {
         agents: Vec<String> as JsonText,
         size_bytes: u64 as OrDefault<Wrapping>,
         sha256: String as OrDefault,
+        format: String as OrDefault = "(SELECT CASE WHEN n.name LIKE '%.wav.enc' THEN 'wav' ELSE 'ogg' END
+            FROM recording_files n WHERE n.tenant = r.tenant AND n.recording_id = r.recording_id)",
         gaps: Vec<RecordingGap> as OrDefault,
         legal_hold: String as OrDefault,
         error: String as OrDefault = "COALESCE(r.job_error, r.file_error)",

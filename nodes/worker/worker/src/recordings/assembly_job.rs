@@ -15,6 +15,7 @@ use history_db::recordings::{
 use proto::v1::{
     RecordingGap, RecordingGapCause, RecordingManifest, RecordingRecord, RecordingSpanKind,
 };
+use recording::{FileFormat, FileName};
 use sha2::{Digest as _, Sha256};
 
 use super::{
@@ -97,7 +98,12 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
         return Ok(again(UPLOAD_POLL_MS, job.state.clone()).into());
     }
 
-    let Some(mut written) = file_writer::write(context, job, &record, &chunks).await? else {
+    // Late audio must not cost a recording its codec, even if the setting has changed.
+    let file = manifest.as_ref().and_then(|manifest| FileName::parse(&manifest.file));
+    let has_wav = file.is_some_and(|file| file.format == FileFormat::Wav);
+    let keeps_codec = has_manifests && (context.task.keeps_codec || has_wav);
+    let writing = file_writer::write(context, job, &record, &chunks, keeps_codec);
+    let Some(mut written) = writing.await? else {
         // The lease is lost, so the outcome will be ignored.
         return Ok(again(0, job.state.clone()).into());
     };

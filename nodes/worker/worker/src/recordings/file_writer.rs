@@ -7,7 +7,8 @@ use futures::future::try_join_all;
 use history_db::recordings::{FileKey, Job, StoredFile};
 use proto::v1::{RecordingGapCause, RecordingRecord};
 use recording::{
-    Assembler, Assembly, ChunkDecryptor, ChunkName, EncryptionError, FileEncryptor, FileName,
+    Assembler, Assembly, ChunkDecryptor, ChunkName, EncryptionError, FileEncryptor, FileFormat,
+    FileName,
 };
 
 use super::{RecordingError, RecordingStore, TaskContext, recording_store::StoredChunk};
@@ -49,7 +50,27 @@ struct Pipeline {
 }
 
 /// Assembles the chunks and writes the file. Returns `None` if the job has lost its lease.
+///
+/// Only the chunks tell whether the call's codec can be kept. If it cannot, which usually shows in
+/// the first batch, the assembly starts again with Ogg Opus.
 pub(super) async fn write(
+    context: &TaskContext,
+    job: &Job,
+    record: &RecordingRecord,
+    chunks: &[StoredChunk],
+    keeps_codec: bool,
+) -> Result<Option<WrittenFile>, RecordingError> {
+    if keeps_codec {
+        match Box::pin(write_as(FileFormat::Wav, context, job, record, chunks)).await {
+            Err(RecordingError::NeedsOpus) => {}
+            result => return result,
+        }
+    }
+    Box::pin(write_as(FileFormat::Ogg, context, job, record, chunks)).await
+}
+
+async fn write_as(
+    format: FileFormat,
     context: &TaskContext,
     job: &Job,
     record: &RecordingRecord,
@@ -57,10 +78,11 @@ pub(super) async fn write(
 ) -> Result<Option<WrittenFile>, RecordingError> {
     let (resources, keys) = (&context.resources, context.keys());
     let name = FileName::generate(context.task.tenant_number, job.recording, record.started_at_ms)?;
+    let name = FileName { format, ..name };
     let mut pipeline = Box::new(Pipeline {
         encryptor: FileEncryptor::new(&keys.newest_public_key()?, name)?,
         decryptor: ChunkDecryptor::new(keys),
-        assembler: Assembler::new(record)?,
+        assembler: Assembler::new(record, format)?,
         unreadable: UnreadableChunks::default(),
     });
     let duration_ms = record.ended_at_ms.saturating_sub(record.started_at_ms);
@@ -109,25 +131,25 @@ async fn read_batch(
 impl Pipeline {
     /// Takes the next chunks, and returns the next bytes of the stored file.
     fn push(&mut self, batch: &Batch) -> Result<Vec<u8>, RecordingError> {
-        let (mut ogg, mut stored) = (Vec::new(), Vec::new());
+        let (mut audio, mut stored) = (Vec::new(), Vec::new());
         for (name, object) in batch {
             match self.decryptor.decrypt(name, object) {
-                Ok(chunk) => self.assembler.push_chunk(name, &chunk, &mut ogg)?,
+                Ok(chunk) => self.assembler.push_chunk(name, &chunk, &mut audio)?,
                 Err(error) => {
                     self.assembler.push_unreadable_chunk(name, error.gap_cause());
                     self.unreadable.add(error);
                 }
             }
         }
-        self.encryptor.push(&ogg, &mut stored);
+        self.encryptor.push(&audio, &mut stored);
         Ok(stored)
     }
 
     /// Returns the last bytes of the stored file, and its description.
     fn finish(mut self) -> Result<(Vec<u8>, WrittenFile), RecordingError> {
-        let (mut ogg, mut stored) = (Vec::new(), Vec::new());
-        let assembly = self.assembler.finish(&mut ogg)?;
-        self.encryptor.push(&ogg, &mut stored);
+        let (mut audio, mut stored) = (Vec::new(), Vec::new());
+        let assembly = self.assembler.finish(&mut audio)?;
+        self.encryptor.push(&audio, &mut stored);
         let encrypted = self.encryptor.finish(&mut stored);
         let (recording, name) = (encrypted.name.recording, encrypted.name.to_string());
         let file = StoredFile {

@@ -19,9 +19,7 @@ pub(super) async fn read(
     context: &TaskContext,
     range: &RecordingRange,
 ) -> Result<Vec<u8>, RecordingError> {
-    if range.length > RANGE_BYTES_MAX {
-        return Err(refusal(range, "can be read only 1 MiB at a time; request a shorter range"));
-    }
+    check_length(range)?;
     let error = match try_read(context, range, None).await? {
         Attempt::Audio(audio) => return Ok(audio),
         Attempt::Outdated(error) => error,
@@ -104,6 +102,13 @@ async fn try_read(
     Ok(Attempt::Audio(audio.inspect_err(|_| _ = resources.metrics.damaged_objects.inc())?))
 }
 
-fn refusal(range: &RecordingRange, reason: &str) -> RecordingError {
+pub(super) fn check_length(range: &RecordingRange) -> Result<(), RecordingError> {
+    if range.length > RANGE_BYTES_MAX {
+        return Err(refusal(range, "can be read only 1 MiB at a time; request a shorter range"));
+    }
+    Ok(())
+}
+
+pub(super) fn refusal(range: &RecordingRange, reason: &str) -> RecordingError {
     RecordingError::Permanent(format!("recording {:016x} {reason}", range.id))
 }

@@ -12,7 +12,7 @@ use recording::{MasterKeys, TenantKeys};
 use tokio::task::spawn_blocking;
 
 use super::{
-    RecordingError, RecordingMetrics, RecordingStore, shared_object_deletion::KeptObjects,
+    RecordingError, RecordingMetrics, RecordingStore, conversion::Conversions, shared_object_deletion::KeptObjects,
 };
 
 /// What all of a worker's recording tasks share.
@@ -22,6 +22,7 @@ pub(super) struct Resources {
     pub(super) master_keys: MasterKeys,
     pub(super) metrics: RecordingMetrics,
     pub(super) kept_objects: KeptObjects,
+    pub(super) conversions: Conversions,
     /// One permit for each thread that may compute at a time.
     threads: FairSemaphore,
 }
@@ -52,6 +53,7 @@ impl Resources {
             master_keys,
             metrics,
             kept_objects: KeptObjects::default(),
+            conversions: Conversions::default(),
             threads,
         }
     }

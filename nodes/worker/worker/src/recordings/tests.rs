@@ -5,6 +5,7 @@ mod assembly;
 mod deletion;
 mod faulty_store;
 mod interruptions;
+mod kept_codec;
 mod keys;
 mod legal_holds;
 mod manifests;
@@ -50,6 +51,7 @@ struct Tenant {
     master_key: MasterKey,
     keys: Vec<RecordingKey>,
     now_ms: u64,
+    keeps_codec: bool,
 }
 
 /// A call that has just ended, with the chunks that its gateway has encrypted.
@@ -73,6 +75,7 @@ impl Tenant {
             master_key,
             keys,
             now_ms,
+            keeps_codec: false,
         }
     }
 
@@ -165,6 +168,7 @@ impl Tenant {
                 events,
                 ..Default::default()
             }],
+            keeps_codec: self.keeps_codec,
             operation: Some(operation),
             ..RecordingTask::default()
         };

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use proto::v1::{CallRecording, RecordingRange, RecordingTask, TranscriptionTask};
 use recording::{
-    SAMPLE_RATE_HZ,
+    FileFormat,
     conversation::{Turn, TurnDecoder},
 };
 
 use super::{RecordingArchive, RecordingError, TaskContext, playback};
 
-/// The size of one read, which is about a minute of conversation.
+/// The size of one read, which is about a minute of conversation in Ogg Opus.
 const READ_BYTES: u32 = 256 << 10;
 
 /// Reads a recording once from start to end, and keeps only the turns that have not been taken yet.
@@ -36,10 +36,16 @@ impl RecordingArchive {
             ..RecordingTask::default()
         };
         let sha256 = recording.sha256.clone();
+        let format = FileFormat::named(&recording.format);
         TurnReader {
             context: TaskContext::new(Arc::clone(&self.resources), task),
-            next_range: RecordingRange { id: recording.id, offset: 0, length: READ_BYTES, sha256 },
-            decoder: Some(TurnDecoder::new(recording.duration_ms, turns)),
+            next_range: RecordingRange {
+                id: recording.id,
+                length: READ_BYTES,
+                sha256,
+                ..RecordingRange::default()
+            },
+            decoder: Some(TurnDecoder::new(format, recording.duration_ms, turns)),
         }
     }
 }
@@ -55,17 +61,18 @@ impl TurnReader {
         loop {
             let mut decoder = self.decoder.take().ok_or_else(damaged)?;
             if let Some(turns) = decoder.take(count) {
+                let rate_hz = decoder.sample_rate_hz();
                 self.decoder = Some(decoder);
-                let resample = |turn: &Vec<i16>| speech::resample_to_8_khz(turn, SAMPLE_RATE_HZ);
+                let resample = move |turn: &Vec<i16>| speech::resample_to_8_khz(turn, rate_hz);
                 return resources.compute(move || turns.iter().map(resample).collect()).await;
             }
-            let ogg = Box::pin(playback::read(&self.context, &self.next_range)).await?;
-            if ogg.is_empty() {
+            let bytes = Box::pin(playback::read(&self.context, &self.next_range)).await?;
+            if bytes.is_empty() {
                 return Err(damaged());
             }
-            self.next_range.offset += ogg.len() as u64;
+            self.next_range.offset += bytes.len() as u64;
             self.decoder =
-                resources.compute(move || decoder.push(&ogg).ok().map(|()| decoder)).await?;
+                resources.compute(move || decoder.push(&bytes).ok().map(|()| decoder)).await?;
         }
     }
 }

@@ -55,6 +55,7 @@ impl From<RecordingError> for JobError {
             RecordingError::Temporary(text) | RecordingError::Permanent(text) => {
                 Self::Temporary(text)
             }
+            RecordingError::NeedsOpus => Self::Temporary(error.to_string()),
         }
     }
 }

@@ -37,8 +37,15 @@ async fn recording_is_ready_soon_after_the_call_and_late_chunks_fill_its_gaps() 
         assert_eq!(tenant.ready_events().await, 2);
 
         let whole = tenant.read(&worker, 1).await.expect("it is readable");
-        let range =
-            |sha256| Operation::Read(RecordingRange { id: 1, offset: 5, length: 9, sha256 });
+        let range = |sha256| {
+            Operation::Read(RecordingRange {
+                id: 1,
+                offset: 5,
+                length: 9,
+                sha256,
+                converted: false,
+            })
+        };
         let current = range(tenant.get(1).await.sha256);
         assert_eq!(tenant.run(&worker, current).await.audio, whole[5..14]);
         let error = tenant.try_run(&worker, range(first.sha256)).await.expect_err("it has changed");

@@ -187,6 +187,18 @@ async fn only_speech_is_sent_with_one_request_for_each_speaker() {
 }
 
 #[tokio::test]
+async fn recording_that_kept_its_codec_is_transcribed() {
+    let (database, engine) = (TestDatabase::sqlite(), ToneEngine::start().await);
+    let mut tenant = Tenant { keeps_codec: true, ..Tenant::new(&database.open(), 1) };
+    let worker = tenant.worker();
+    tenant.conversation(&worker, 1).await;
+    assert_eq!(tenant.get(1).await.format, "wav");
+
+    assert_eq!(tenant.transcribe(&engine.transcriber(), &worker).await.done, 1);
+    tenant.assert_transcript().await;
+}
+
+#[tokio::test]
 async fn a_job_continues_across_tasks_and_outages_without_timestamps() {
     let (database, engine) = (TestDatabase::sqlite(), ToneEngine::start().await);
     let mut tenant = Tenant::new(&database.open(), 1);
