@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { filterErrors, readFilters, searchRequest } from '../../nodes/desk/pages/contacts/contact-filters.ts';
 import { oggPieces } from '../../nodes/desk/pages/contacts/ogg-pieces.ts';
+import { wavPieces } from '../../nodes/desk/pages/contacts/wav-pieces.ts';
 import { addPeaks } from '../../nodes/desk/pages/contacts/waveform-peaks.ts';
 import { intervalStarts, parseOffset } from '../../nodes/desk/pages/quality/evaluation-values.ts';
 
@@ -35,6 +36,21 @@ test('an Ogg stream is split into pieces that each start with the headers, howev
     for await (const { bytes, fromMs, untilMs } of oggPieces(ReadableStream.from(chunks), 4000)) pieces.push([fromMs, untilMs, Buffer.from(bytes)]);
     const piece = (/** @type {number} */ first) => Buffer.concat([...pages.slice(0, 2), ...pages.slice(first, first + 2)]);
     assert.deepEqual(pieces, [[0, 4000, piece(2)], [4000, 8000, piece(4)], [8000, 9000, piece(6)]]);
+  }
+});
+
+test('a WAV stream is split into pieces whose headers have their own sizes, however its bytes arrive', async () => {
+  const file = Buffer.from(Array.from({ length: 58 + 5 * 16 }, (_, index) => index));
+  for (const size of [1, 59, file.length]) {
+    const chunks = Array.from({ length: Math.ceil(file.length / size) }, (_, index) => file.subarray(index * size, (index + 1) * size));
+    const pieces = [];
+    for await (const { bytes, fromMs, untilMs } of wavPieces(ReadableStream.from(chunks), 2)) {
+      const piece = Buffer.from(bytes);
+      assert.deepEqual(piece.subarray(8, 46), file.subarray(8, 46));
+      assert.deepEqual(piece.subarray(58), file.subarray(58 + fromMs * 16, 58 + untilMs * 16));
+      pieces.push([fromMs, untilMs, ...[4, 46, 54].map((offset) => piece.readUInt32LE(offset))]);
+    }
+    assert.deepEqual(pieces, [[0, 2, 82, 16, 32], [2, 4, 82, 16, 32], [4, 5, 66, 8, 16]]);
   }
 });
 

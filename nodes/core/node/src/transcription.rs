@@ -106,7 +106,7 @@ fn task_for(directory: &Directory, name: &str) -> TranscriptionTask {
     }
 }
 
-fn documents_of<'a>(
+pub(crate) fn documents_of<'a>(
     documents: &'a DocumentStore,
     kind: &str,
     tenant: &'a str,

@@ -38,6 +38,7 @@ export const FIELD_LABELS: Record<string, Translations> = {
   recording_retention_days: ['Keep recordings (days)', 'Aufzeichnungen aufbewahren (Tage)', 'Хранить записи (дни)'],
   recording_minimum_retention_days: ['Minimum retention (days)', 'Mindestaufbewahrung (Tage)', 'Минимальный срок хранения (дни)'],
   recording_retention_grace_days: ['Grace period for shorter retention (days)', 'Karenzzeit bei kürzerer Aufbewahrung (Tage)', 'Отсрочка сокращения срока хранения (дни)'],
+  recording_format: ['Recording format', 'Aufzeichnungsformat', 'Формат записей'],
   boost_seconds: ['Waiting time bonus (seconds)', 'Wartezeitbonus (Sekunden)', 'Бонус ко времени ожидания (секунды)'],
 
   route: ['Calls go to', 'Ziel der Anrufe', 'Куда направлять звонки'],

@@ -97,6 +97,7 @@ export const VALUE_LABELS: Record<string, Translations> = {
   g722: ['G.722', 'G.722', 'G.722'],
   g729: ['G.729', 'G.729', 'G.729'],
   opus: ['Opus', 'Opus', 'Opus'],
+  original: ['Original codec', 'Originalcodec', 'Исходный кодек'],
 
   always: ['Always', 'Immer', 'Всегда'],
   never: ['Never', 'Nie', 'Никогда'],

@@ -1,7 +1,7 @@
 // Splits an Ogg Opus stream (RFC 3533, RFC 7845) into short files that can be decoded one at a time.
 
-export interface OggPiece {
-  /** A complete file: the stream's headers and some of its audio pages. */
+export interface AudioPiece {
+  /** A complete file: the stream's headers and some of its audio. */
   bytes: Uint8Array<ArrayBuffer>;
   fromMs: number;
   untilMs: number;
@@ -15,7 +15,7 @@ const GRANULES_PER_MS = 48;
 const HEADER_PAGES = 2;
 
 /** Yields pieces of about `lengthMs`. It relies on recordings having no packets that span pages. */
-export async function* oggPieces(stream: ReadableStream<Uint8Array>, lengthMs: number): AsyncGenerator<OggPiece> {
+export async function* oggPieces(stream: ReadableStream<Uint8Array>, lengthMs: number): AsyncGenerator<AudioPiece> {
   const pages: Uint8Array[] = [];
   let [fromMs, untilMs] = [0, 0];
   for await (const page of oggPages(stream)) {
@@ -46,7 +46,7 @@ function pageSize(bytes: Uint8Array): number {
   return bytes.subarray(PAGE_HEADER_BYTES, headerSize).reduce((size, segment) => size + segment, headerSize);
 }
 
-function concatenate(parts: Uint8Array[]): Uint8Array<ArrayBuffer> {
+export function concatenate(parts: Uint8Array[]): Uint8Array<ArrayBuffer> {
   const whole = new Uint8Array(parts.reduce((size, part) => size + part.length, 0));
   let offset = 0;
   for (const part of parts) {

@@ -18,7 +18,8 @@ export interface CallPlayback {
 }
 
 export function audioUrl(recording: CallRecording): string {
-  return `/api/v1/recordings/${BigInt(recording.id).toString(16).padStart(16, '0')}/audio`;
+  const query = recording.format === 'wav' ? '?original=true' : '';
+  return `/api/v1/recordings/${BigInt(recording.id).toString(16).padStart(16, '0')}/audio${query}`;
 }
 
 export function endOf(recording: CallRecording): number {
@@ -50,7 +51,8 @@ async function loadRecordings(callId: string, startMs: number, endMs: number): P
   const { recordings } = await rpc('Recordings/ListRecordings', { call_id: decimalCallId(callId) as unknown as number });
   // A call ID can repeat, so the times decide which recordings belong to this call.
   const own = recordings.filter((recording) => recording.started_at_ms >= startMs && recording.started_at_ms <= endMs).reverse();
-  return Promise.all(own.map(({ id }) => rpc('Recordings/GetRecording', { id })));
+  // A desk server of the previous release does not know `original`, and has no WAV files.
+  return Promise.all(own.map(({ id, format }) => rpc('Recordings/GetRecording', format === 'wav' ? { id, original: true } : { id })));
 }
 
 /** A player that emits `change`. Every playback is audited, so it requests no audio until the user plays. */

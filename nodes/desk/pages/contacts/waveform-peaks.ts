@@ -1,6 +1,7 @@
 // Computes the bars of a recording's waveform. Memory use does not depend on the length of the recording.
 import type { CallRecording } from '../api/types.ts';
 import { oggPieces } from './ogg-pieces.ts';
+import { wavPieces } from './wav-pieces.ts';
 
 /** The height of each bar from 0 to 1, for the customer's channel and the agent's. */
 export type Peaks = readonly [customer: Float32Array, agent: Float32Array];
@@ -25,7 +26,8 @@ export function speechOutline({ timeline, started_at_ms, duration_ms }: CallReco
 /** Decodes a recording piece by piece. After each piece it yields the waveform so far, followed by the outline of the rest. */
 export async function* decodePeaks(recording: CallRecording, file: ReadableStream<Uint8Array>): AsyncGenerator<Peaks> {
   const [decoder, peaks] = [new OfflineAudioContext(2, 1, SAMPLE_RATE_HZ), speechOutline(recording)];
-  for await (const { bytes, fromMs, untilMs } of oggPieces(file, PIECE_MS)) {
+  const pieces = recording.format === 'wav' ? wavPieces : oggPieces;
+  for await (const { bytes, fromMs, untilMs } of pieces(file, PIECE_MS)) {
     const audio = await decoder.decodeAudioData(bytes.buffer);
     const [firstBar, lastBar] = [fromMs / recording.duration_ms * BARS, untilMs / recording.duration_ms * BARS];
     peaks.forEach((bars, channel) => addPeaks(bars, audio.getChannelData(channel), firstBar, lastBar));

@@ -178,7 +178,10 @@ fn responses(schemas: &mut Schemas<'_>, route: &Route) -> Value {
     let is_document_read = route.is_documents() && route.method == Method::GET;
     let types = match &route.shape {
         Shape::Audio => json!({ WAV: { "schema": { "type": "string", "format": "binary" } } }),
-        Shape::RecordingAudio => content(OGG, json!({ "type": "string", "format": "binary" })),
+        Shape::RecordingAudio => {
+            let file = json!({ "schema": { "type": "string", "format": "binary" } });
+            json!({ OGG: file, WAV: file })
+        }
         Shape::Single(list) => content(JSON, schemas.output_reference(&list.item)),
         Shape::List(_) if route.is_paged_by_desk() => {
             let mut properties = schemas.output_properties(&route.rpc.output());

@@ -1,5 +1,5 @@
-//! Serves a call recording as an Ogg Opus file, with range requests and conditional requests
-//! (RFC 9110, sections 13 and 14).
+//! Serves a call recording as an Ogg Opus or WAV file, with range requests and conditional
+//! requests (RFC 9110, sections 13 and 14).
 //!
 //! A block is requested from a node only when the client has read the previous one. A paused player
 //! therefore holds one block, and no stream that could stall the connection to the node.
@@ -26,6 +26,7 @@ const BLOCK_BYTES: u32 = 256 << 10;
 struct Download {
     caller: RpcCaller,
     id: u64,
+    original: bool,
     sha256: String,
     remaining: Range<u64>,
 }
@@ -36,10 +37,11 @@ pub(super) async fn serve(
     headers: &HeaderMap,
     is_head: bool,
 ) -> Result<Response, ApiError> {
-    let id = request.transcode_to::<GetRecordingAudioRequest>()?.id;
+    let GetRecordingAudioRequest { id, original, .. } = request.transcode_to()?;
     // The request has no length yet, so the reply only describes the file.
-    let RecordingAudioBlock { size_bytes, sha256, .. } =
+    let RecordingAudioBlock { size_bytes, sha256, format, .. } =
         RecordingAudioBlock::decode(caller.call(request).await?)?;
+    let (media_type, extension) = if format == "wav" { (WAV, "wav") } else { (OGG, "ogg") };
     let etag = format!("\"{sha256}\"");
     let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     if text(header::IF_NONE_MATCH).is_some_and(|tags| matches_any(tags, &etag)) {
@@ -49,8 +51,8 @@ pub(super) async fn serve(
     let range = text(header::RANGE).filter(|_| is_unchanged && !is_head);
     let range = range.and_then(|range| parse_range(range, size_bytes));
     let mut response = Response::builder()
-        .header(header::CONTENT_TYPE, OGG)
-        .header(header::CONTENT_DISPOSITION, format!("inline; filename=\"{id:016x}.ogg\""))
+        .header(header::CONTENT_TYPE, media_type)
+        .header(header::CONTENT_DISPOSITION, format!("inline; filename=\"{id:016x}.{extension}\""))
         .header(header::ACCEPT_RANGES, "bytes")
         .header(header::ETAG, etag);
     if let Some(range) = &range {
@@ -67,7 +69,7 @@ pub(super) async fn serve(
     let body = if is_head || remaining.is_empty() {
         Body::empty()
     } else {
-        let mut download = Download { caller, id, sha256, remaining };
+        let mut download = Download { caller, id, original, sha256, remaining };
         // The first block is read now, so that a failure can still become an HTTP status.
         let request = download.next_request(is_whole_file)?;
         let reply = download.caller.call(&request).await?;
@@ -110,6 +112,7 @@ impl Download {
             length,
             sha256,
             starts_download,
+            original: self.original,
         })?;
         Ok(request)
     }

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use api_types::TenantName;
 use proto::v1::{
-    ExpireHistoryTask, RecordingExpiry, RecordingTask, ScheduledJob, ScheduledJobKind, Task,
-    WebhookCleanup, WebhookTask, recording_task, task::Kind, webhook_task,
+    ExpireHistoryTask, RecordingExpiry, RecordingFormat, RecordingTask, ScheduledJob,
+    ScheduledJobKind, Task, WebhookCleanup, WebhookTask, document, recording_task, task::Kind,
+    webhook_task,
 };
 
 use super::{JobCoordinator, job_list};
@@ -16,6 +17,7 @@ use crate::{
     monotonic_clock::{DAY_MS, now_us},
     recording_archive::task_for,
     task_dispatcher::WorkerTaskError,
+    transcription::documents_of,
     webhook_delivery::subscriptions,
 };
 
@@ -112,7 +114,18 @@ fn recording_task(
         *batch = RecordingExpiry { cursor: std::mem::take(&mut batch.cursor), ..rules };
     }
     let subscriptions = subscriptions(directory, [TenantName::new(&job.tenant).wire_name()]);
-    Some(RecordingTask { operation: Some(operation), ..task_for(&tenant, subscriptions) })
+    Some(RecordingTask {
+        operation: Some(operation),
+        keeps_codec: keeps_codec(directory, &job.tenant),
+        ..task_for(&tenant, subscriptions)
+    })
+}
+
+/// Returns whether a tenant's Centre asks for recordings in the call's own codec.
+fn keeps_codec(directory: &Directory, tenant: &str) -> bool {
+    documents_of(directory.document_store(), "Centre", tenant).any(|kind| {
+        matches!(kind, document::Kind::Centre(it) if it.recording_format() == RecordingFormat::Original)
+    })
 }
 
 /// Lists the webhooks, ordered by tenant and name.
@@ -128,7 +141,7 @@ pub(super) fn existing_webhooks(directory: &Directory) -> WebhookCleanup {
 mod tests {
     use proto::v1::{
         Centre, ChangeRecordingKeys, DirectoryEntry, Document, RecordingKey, RecordingPublicKey,
-        change_recording_keys::Change, directory_entry, document,
+        change_recording_keys::Change, directory_entry,
     };
 
     use super::*;
@@ -190,6 +203,19 @@ mod tests {
 
         add_key(&mut directory, 3);
         assert_eq!(recording_task(&directory, &job, requested), None);
+    }
+
+    #[test]
+    fn only_the_tenant_that_asks_for_it_keeps_its_codec() {
+        let mut directory = at_cluster_version(15);
+        let recording_format = RecordingFormat::Original.into();
+        let original = Centre { name: "main".into(), recording_format, ..Centre::default() };
+        let kind = Some(document::Kind::Centre(original.into()));
+        let documents =
+            vec![tenant("acme", ""), centre("", 0), Document { kind, ..centre("acme", 0) }];
+        directory.apply(put(directory.version(), documents)).expect("the change is accepted");
+
+        assert!(keeps_codec(&directory, "acme") && !keeps_codec(&directory, "main"));
     }
 
     #[test]

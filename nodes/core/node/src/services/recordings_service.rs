@@ -4,6 +4,7 @@
 //! The node decides what a user may access, and a worker does the rest. Audio passes through the
 //! node's memory one block at a time.
 
+mod conversion;
 mod key_management;
 mod playback_audit;
 mod reindex;
@@ -65,8 +66,13 @@ impl recordings_server::Recordings for RecordingsService {
             let what = "a search for stops, pauses or one-way audio";
             self.history.require_missed_recordings(what).await?;
         }
+
+        let needs_ogg = conversion::is_released_export(&filter);
         let search = search::plan(&planner, filter).map_err(Status::invalid_argument)?;
-        let page = self.run(&access, recordings::Search(search)).await?;
+        let mut page = self.run(&access, recordings::Search(search)).await?;
+        if needs_ogg {
+            self.convert_page(&access, &mut page).await;
+        }
         Ok(Response::new(search::response(page)))
     }
 
@@ -75,30 +81,47 @@ impl recordings_server::Recordings for RecordingsService {
         request: Request<GetRecordingRequest>,
     ) -> Result<Response<CallRecording>, Status> {
         let (access, id) = (self.access(&request).await?, request.get_ref().id);
-        self.get_or_refuse(&request, &access, id, Attempt::Show(id)).await.map(Response::new)
+        let mut recording = self.get_or_refuse(&request, &access, id, Attempt::Show(id)).await?;
+        if !request.get_ref().original {
+            self.describe_as_ogg(&access, std::slice::from_mut(&mut recording)).await;
+        }
+        Ok(Response::new(recording))
     }
 
     async fn get_recording_audio(
         &self,
         request: Request<GetRecordingAudioRequest>,
     ) -> Result<Response<RecordingAudioBlock>, Status> {
-        let &GetRecordingAudioRequest { id, offset, length, ref sha256, .. } = request.get_ref();
+        let &GetRecordingAudioRequest { id, offset, length, ref sha256, original, .. } =
+            request.get_ref();
         if length > BLOCK_BYTES_MAX {
             let why = format!("length: a block has at most {BLOCK_BYTES_MAX} bytes");
             return Err(Status::invalid_argument(why));
         }
         let access = self.access(&request).await?;
         let attempt = Attempt::of_audio(request.get_ref());
-        let recording = self.get_or_refuse(&request, &access, id, attempt).await?;
+        let mut recording = self.get_or_refuse(&request, &access, id, attempt).await?;
+
+        let converted = !original && conversion::is_wav(&recording);
+        if converted {
+            if *sha256 == recording.sha256 {
+                return Err(Status::failed_precondition(format!(
+                    "recording {id:016x} is stored as WAV and was described before its conversion to \
+                     Ogg Opus had finished; download it again, or request the original file"
+                )));
+            }
+            recording = self.converted(&access, id).await?;
+        }
         check_playable(&recording, sha256)?;
-        let CallRecording { size_bytes, sha256, .. } = recording;
+
+        let CallRecording { size_bytes, sha256, format, .. } = recording;
         let mut data = Vec::new();
         if length > 0 && offset < size_bytes {
             self.playbacks.record(&request, &access.tenant.name).await?;
-            let range = RecordingRange { id, offset, length, sha256: sha256.clone() };
+            let range = RecordingRange { id, offset, length, sha256: sha256.clone(), converted };
             data = self.run(&access, recordings::Read(range)).await?;
         }
-        Ok(Response::new(RecordingAudioBlock { size_bytes, sha256, data }))
+        Ok(Response::new(RecordingAudioBlock { size_bytes, sha256, data, format }))
     }
 
     async fn delete_recording(

@@ -41,6 +41,10 @@ export const SYSTEM_HELP: Record<string, readonly [de: string, ru: string]> = {
     'So lange lassen sich Aufzeichnungen nicht löschen, auch nicht auf Antrag der Person. Nur Administratoren können dies ändern.',
     'В течение этого срока записи нельзя удалить, даже по запросу клиента. Меняет только администратор.',
   ],
+  'centre.recording_format': [
+    'Opus komprimiert die Aufzeichnungen. Das Originalformat speichert G.711-Anrufe unverändert als WAV, mit weniger Rechenzeit und mehrfachem Speicherbedarf.',
+    'Opus сжимает записи. Исходный формат сохраняет звонки G.711 без изменений в WAV: меньше нагрузка на процессор, но в несколько раз больше места.',
+  ],
   'centre.recording_retention_grace_days': [
     'Eine kürzere Frist gilt erst nach so vielen Tagen und lässt sich bis dahin zurücknehmen. Nur Administratoren können dies ändern.',
     'Более короткий срок вступает в силу через столько дней, и до тех пор его можно отменить. Меняет только администратор.',

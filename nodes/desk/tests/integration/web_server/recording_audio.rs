@@ -49,7 +49,12 @@ impl Recordings for FakeRecordings {
             self.0.lock().expect("the lock is not poisoned").push(request);
         }
         let (sha256, data) = ("abc".to_owned(), data.into_bytes());
-        Ok(Response::new(RecordingAudioBlock { size_bytes: SIZE, sha256, data }))
+        Ok(Response::new(RecordingAudioBlock {
+            size_bytes: SIZE,
+            sha256,
+            data,
+            format: String::new(),
+        }))
     }
 
     async fn list_recordings(

@@ -46,7 +46,7 @@ pub(crate) enum RecordingCommand {
     /// - `started_at_ms`, `duration_ms`, `direction`, `caller`, `number`, `queues`, `agents`: The
     ///   recorded part of the call.
     ///
-    /// - `size_bytes`, `sha256`: The size and hash of the Ogg Opus file.
+    /// - `format`, `size_bytes`, `sha256`: The stored file's format (`ogg` or `wav`), size and hash.
     ///
     /// - `gaps`: The periods whose audio is missing, each with `offset_ms`, `duration_ms` and `cause`.
     ///
@@ -74,7 +74,8 @@ pub(crate) enum RecordingCommand {
     Get {
         #[command(flatten)]
         recording: RecordingId,
-        /// File to write: FILE.wav for 16-bit PCM, or FILE.ogg for the stored Ogg Opus.
+        /// File to write: FILE.ogg for Ogg Opus, or FILE.wav for 16-bit PCM. A recording that is stored
+        /// as WAV is written to FILE.wav unchanged, as G.711.
         #[arg(long, value_name = "FILE", value_parser = AudioFile::parse)]
         to: AudioFile,
     },
@@ -334,7 +335,8 @@ async fn fetch(
     id: u64,
     cluster: &mut ClusterConnection,
 ) -> Result<CallRecording, CliError> {
-    cluster.send(what, GetRecordingRequest { id }, RecordingsClient::get_recording).await
+    let request = GetRecordingRequest { id, original: true };
+    cluster.send(what, request, RecordingsClient::get_recording).await
 }
 
 async fn fetch_page(
@@ -342,6 +344,7 @@ async fn fetch_page(
     request: ListRecordingsRequest,
     cluster: &mut ClusterConnection,
 ) -> Result<ListRecordingsResponse, CliError> {
+    let request = ListRecordingsRequest { original: true, ..request };
     cluster.send(what, request, RecordingsClient::list_recordings).await
 }
 

@@ -165,7 +165,9 @@ async fn check_roles_teams_and_tenants(cluster: &ThreeNodeCluster, annas: u64, b
         ("kim", annas, Code::Ok, Code::Ok),
     ] {
         let session = log_in(cluster, user).await;
-        let get = client.get_recording(with_session(&session, GetRecordingRequest { id })).await;
+        let get = client
+            .get_recording(with_session(&session, GetRecordingRequest { id, original: false }))
+            .await;
         assert_eq!(code(get), may_get, "{user}");
         // A player requests several ranges.
         for offset in [0, 10, 20] {

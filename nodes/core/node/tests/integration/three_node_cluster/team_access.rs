@@ -68,7 +68,7 @@ async fn check_access(cluster: &ThreeNodeCluster, node: &Channel, id: u64, call_
         (RecordingsClient::new(node.clone()), HistoryClient::new(node.clone()));
     for (user, expected, count) in [("kim", Code::Ok, 1), ("sam", Code::NotFound, 0)] {
         let session = log_in(cluster, user).await;
-        let show = with_session(&session, GetRecordingRequest { id });
+        let show = with_session(&session, GetRecordingRequest { id, original: false });
         assert_eq!(code(recordings.get_recording(show).await), expected, "{user}");
         let audio = recordings.get_recording_audio(with_session(&session, download(id))).await;
         assert_eq!(code(audio), expected, "{user}");

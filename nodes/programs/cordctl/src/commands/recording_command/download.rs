@@ -12,7 +12,7 @@ use clap::ValueEnum;
 use proto::v1::{
     CallRecording, GetRecordingAudioRequest, RecordingState, recordings_client::RecordingsClient,
 };
-use recording::WavDecoder;
+use recording::{FileFormat, WavDecoder};
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep};
 
@@ -37,9 +37,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The format of a downloaded recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum AudioFormat {
-    /// Ogg Opus, exactly as it is stored.
+    /// Ogg Opus, exactly as it is stored, or converted if the recording is stored as WAV.
     Ogg,
-    /// WAV with 16-bit PCM.
+    /// WAV with 16-bit PCM, or exactly as it is stored if the recording is stored as WAV.
     Wav,
 }
 
@@ -122,9 +122,18 @@ impl AudioFile {
             CliError::Local(format!("{what}: cannot write {}: {error}", self.path.display()))
         };
         let failed = |left: String| CliError::Incomplete { what: what.to_owned(), left };
+
+        let is_stored_as_wav = FileFormat::named(&recording.format) == FileFormat::Wav;
+        let original = self.format == AudioFormat::Wav;
+        let recording = if is_stored_as_wav && !original {
+            &describe_conversion(what, recording, cluster).await?
+        } else {
+            recording
+        };
+
         let mut file = PartialFile::create(&self.path).map_err(cannot_write)?;
-        let mut decoder =
-            (self.format == AudioFormat::Wav).then(|| WavDecoder::new(recording.duration_ms));
+        let needs_decoder = self.format == AudioFormat::Wav && !is_stored_as_wav;
+        let mut decoder = needs_decoder.then(|| WavDecoder::new(recording.duration_ms));
         let (mut offset, mut received, mut wav) = (0, Sha256::new(), Vec::new());
         // The first request is always made, because the node explains why a recording is not ready.
         loop {
@@ -134,6 +143,7 @@ impl AudioFile {
                 length: BLOCK_BYTES,
                 sha256: recording.sha256.clone(),
                 starts_download: offset == 0,
+                original,
             };
             let data =
                 cluster.send(what, request, RecordingsClient::get_recording_audio).await?.data;
@@ -191,6 +201,18 @@ impl Drop for PartialFile {
     fn drop(&mut self) {
         let _ = fs::remove_file(&self.path);
     }
+}
+
+/// Returns a recording with the size and the hash of the Ogg Opus file that its WAV file converts to.
+async fn describe_conversion(
+    what: &str,
+    recording: &CallRecording,
+    cluster: &mut ClusterConnection,
+) -> Result<CallRecording, CliError> {
+    let request = GetRecordingAudioRequest { id: recording.id, ..Default::default() };
+    let file =
+        cluster.send_long_running(what, request, RecordingsClient::get_recording_audio).await?;
+    Ok(CallRecording { size_bytes: file.size_bytes, sha256: file.sha256, ..recording.clone() })
 }
 
 pub(super) fn hex_digest(hash: Sha256) -> String {
