@@ -3,11 +3,11 @@
 
 use std::{fs, ops::Range, time::Duration};
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
 use serde_json::Value;
 
 use crate::{
-    audio::test_tones,
+    audio::test_tones::{self, G711Law},
     condition_polling::{DEFAULT_TIMEOUT, unix_ms, wait_with_timeout},
     fixtures::call_fixture::CallParticipant,
     processes::dev_cluster::DevCluster,
@@ -22,6 +22,7 @@ const TONE_PRESENT: f64 = 3_000.0;
 const TONE_ABSENT: f64 = 1_000.0;
 const SAMPLES_PER_MS: usize = 8;
 const WAV_HEADER_BYTES: usize = 44;
+const G711_HEADER_BYTES: usize = 58;
 
 /// A channel of a recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,17 +85,8 @@ impl DownloadedRecording {
         let file = cluster.dir().join("recording.wav");
         cluster.query(&["recording", "get", id, "--to", &file.to_string_lossy()])?;
         let (details, wav) = (cluster.query(&["recording", "show", id])?, fs::read(file)?);
-        // The format is PCM, with two channels, 16,000 samples per second and 16 bits per sample.
-        let format = b"fmt \x10\0\0\0\x01\0\x02\0\x80\x3e\0\0\0\xfa\0\0\x04\0\x10\0data";
-        ensure!(
-            wav.starts_with(b"RIFF") && wav.get(12..40) == Some(&format[..]),
-            "not the WAV format"
-        );
-        // The audio is narrowband, so every second sample is enough.
-        let frames = || wav.get(WAV_HEADER_BYTES..).unwrap_or_default().chunks_exact(8);
-        let channels = [0, 2].map(|at| {
-            frames().map(|it| i16::from_le_bytes([it[at], it[at + 1]])).collect::<Vec<_>>()
-        });
+        let channels =
+            if details["format"] == "wav" { g711_channels(&wav)? } else { pcm_channels(&wav)? };
         let number = |value: &Value| value.as_u64().with_context(|| format!("invalid: {details}"));
         let length_ms = (channels[0].len() / SAMPLES_PER_MS) as u64;
         ensure!(length_ms.abs_diff(number(&details["duration_ms"])?) <= WINDOW_MS, "{length_ms}");
@@ -165,4 +157,28 @@ impl DownloadedRecording {
         });
         window.map_or(0.0, |samples| test_tones::amplitude(samples, f64::from(hz)))
     }
+}
+
+/// Returns the samples of a WAV file that was decoded from Ogg Opus, at 8 kHz.
+fn pcm_channels(wav: &[u8]) -> anyhow::Result<[Vec<i16>; 2]> {
+    // The format is PCM, with two channels, 16,000 samples per second and 16 bits per sample.
+    let format = b"fmt \x10\0\0\0\x01\0\x02\0\x80\x3e\0\0\0\xfa\0\0\x04\0\x10\0data";
+    ensure!(wav.starts_with(b"RIFF") && wav.get(12..40) == Some(&format[..]), "not the WAV format");
+
+    // The audio is narrowband, so every second sample is enough.
+    let frames = || wav.get(WAV_HEADER_BYTES..).unwrap_or_default().chunks_exact(8);
+    Ok([0, 2].map(|at| frames().map(|it| i16::from_le_bytes([it[at], it[at + 1]])).collect()))
+}
+
+/// Returns the samples of a recording that kept its codec.
+fn g711_channels(wav: &[u8]) -> anyhow::Result<[Vec<i16>; 2]> {
+    // After the format tag come two channels and 8,000 samples per second.
+    let law = match wav.get(20..28) {
+        Some(b"\x06\0\x02\0\x40\x1f\0\0") => G711Law::A,
+        Some(b"\x07\0\x02\0\x40\x1f\0\0") => G711Law::Mu,
+        other => bail!("not stereo G.711: {other:?}"),
+    };
+
+    let frames = || wav.get(G711_HEADER_BYTES..).unwrap_or_default().chunks_exact(2);
+    Ok([0, 1].map(|channel| frames().map(|it| law.decode(it[channel])).collect()))
 }

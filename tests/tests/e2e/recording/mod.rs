@@ -2,6 +2,7 @@
 
 mod quality_evaluation;
 pub(crate) mod recording_audio;
+mod recording_formats;
 mod recording_integrity;
 mod recording_pauses;
 mod recording_retention;
