@@ -16,7 +16,7 @@ use prost::Message as _;
 use prost_reflect::DynamicMessage;
 use proto::v1::{GetRecordingAudioRequest, RecordingAudioBlock};
 
-use super::{errors::ApiError, rpc_caller::RpcCaller};
+use super::{audio::WAV, errors::ApiError, rpc_caller::RpcCaller};
 
 pub(super) const OGG: &str = "audio/ogg";
 /// The size of the blocks in which the file is read.

@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use fair_share::on_behalf_of;
 use proto::v1::{CallRecording, RecordingRange};
 use recording::{DecodeError, FileFormat, OpusConverter};
 use sha2::{Digest as _, Sha256};
@@ -23,7 +24,7 @@ use super::{RecordingError, TaskContext, playback};
 /// enough for the longest file.
 const MEMORY_BYTES_MAX: u64 = 128 << 20;
 /// How long a conversion stays in memory.
-const LIFETIME: Duration = Duration::from_mins(10);
+const LIFETIME: Duration = Duration::from_secs(600);
 /// The size of one read of the stored file, which is about half a minute of audio.
 const READ_BYTES: u32 = 512 << 10;
 
@@ -135,7 +136,8 @@ impl Conversions {
 
         let (context, recording, all) = (Arc::clone(context), recording.clone(), self.clone());
         tokio::spawn(async move {
-            sender.send_replace(Some(convert(&context, &recording).await));
+            let converting = Box::pin(convert(&context, &recording));
+            sender.send_replace(Some(on_behalf_of(&context.task.tenant, converting).await));
             drop((sender, context, recording));
             sleep(LIFETIME).await;
             all.lock().retain(|it| it.is_running() || it.started.elapsed() < LIFETIME);

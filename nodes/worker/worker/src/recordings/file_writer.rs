@@ -7,8 +7,8 @@ use futures::future::try_join_all;
 use history_db::recordings::{FileKey, Job, StoredFile};
 use proto::v1::{RecordingGapCause, RecordingRecord};
 use recording::{
-    Assembler, Assembly, ChunkDecryptor, ChunkName, EncryptionError, FileEncryptor, FileFormat,
-    FileName,
+    Assembler, Assembly, AssemblyError, ChunkDecryptor, ChunkName, EncryptionError, FileEncryptor,
+    FileFormat, FileName,
 };
 
 use super::{RecordingError, RecordingStore, TaskContext, recording_store::StoredChunk};
@@ -62,7 +62,7 @@ pub(super) async fn write(
 ) -> Result<Option<WrittenFile>, RecordingError> {
     if keeps_codec {
         match Box::pin(write_as(FileFormat::Wav, context, job, record, chunks)).await {
-            Err(RecordingError::NeedsOpus) => {}
+            Err(error) if error == AssemblyError::NeedsOpus.into() => {}
             result => return result,
         }
     }

@@ -15,8 +15,6 @@ pub(crate) enum RecordingError {
     Temporary(String),
     /// The request fails until somebody acts, for example by restoring a key. Jobs retry it anyway.
     Permanent(String),
-    /// The recording cannot be assembled as a WAV file.
-    NeedsOpus,
 }
 
 impl fmt::Display for RecordingError {
@@ -24,7 +22,6 @@ impl fmt::Display for RecordingError {
         match self {
             Self::Database(error) => error.fmt(f),
             Self::Temporary(text) | Self::Permanent(text) => f.write_str(text),
-            Self::NeedsOpus => AssemblyError::NeedsOpus.fmt(f),
         }
     }
 }
@@ -43,10 +40,7 @@ impl From<EncryptionError> for RecordingError {
 
 impl From<AssemblyError> for RecordingError {
     fn from(error: AssemblyError) -> Self {
-        match error {
-            AssemblyError::NeedsOpus => Self::NeedsOpus,
-            other => Self::Permanent(other.to_string()),
-        }
+        Self::Permanent(error.to_string())
     }
 }
 
@@ -60,9 +54,6 @@ impl From<RecordingError> for TaskFailure {
             }
             RecordingError::Permanent(text) => {
                 Self { reason: Some(Reason::Permanent(text)), detail }
-            }
-            RecordingError::NeedsOpus => {
-                Self { reason: Some(Reason::Permanent(detail.clone())), detail }
             }
         }
     }

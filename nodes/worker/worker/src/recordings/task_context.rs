@@ -12,7 +12,8 @@ use recording::{MasterKeys, TenantKeys};
 use tokio::task::spawn_blocking;
 
 use super::{
-    RecordingError, RecordingMetrics, RecordingStore, conversion::Conversions, shared_object_deletion::KeptObjects,
+    RecordingError, RecordingMetrics, RecordingStore, conversion::Conversions,
+    shared_object_deletion::KeptObjects,
 };
 
 /// What all of a worker's recording tasks share.

@@ -55,7 +55,6 @@ impl From<RecordingError> for JobError {
             RecordingError::Temporary(text) | RecordingError::Permanent(text) => {
                 Self::Temporary(text)
             }
-            RecordingError::NeedsOpus => Self::Temporary(error.to_string()),
         }
     }
 }
