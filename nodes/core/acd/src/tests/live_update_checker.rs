@@ -24,6 +24,8 @@ struct SubscriberState {
 pub(super) struct TestUpdateSubscriber {
     cursor: LiveUpdateCursor,
     rows: SubscriberState,
+    /// A second subscriber, whose scans skip the rows that have not been written.
+    skipping: (LiveUpdateCursor, SubscriberState),
 }
 
 impl TestUpdateSubscriber {
@@ -33,7 +35,29 @@ impl TestUpdateSubscriber {
         let mut changes = LiveUpdateChanges::default();
         while tenant.scan_desk_changes(&mut self.cursor, ROWS_PER_SCAN, &mut changes) {}
         self.rows.apply(&changes);
+        self.check_skipping_scan(tenant);
         changes
+    }
+
+    /// Starts the second subscriber again, because a restored tenant counts its writes from zero.
+    pub(super) fn note_restore(&mut self) {
+        self.skipping = Default::default();
+    }
+
+    /// Checks that offers and changes of state do not need a complete scan.
+    fn check_skipping_scan(&mut self, tenant: &Tenant) {
+        let (cursor, rows) = &mut self.skipping;
+        let mut changes = LiveUpdateChanges::default();
+        while tenant.scan_desk_changes(cursor, ROWS_PER_SCAN, &mut changes) {}
+        rows.apply(&changes);
+        cursor.skip_unwritten_rows(true);
+
+        let states = |rows: &SubscriberState| -> Vec<_> {
+            let agents = rows.agents.values().map(|it| (&it.name, &it.state, &it.calls));
+            let calls = rows.calls.values().map(|it| (&it.call, &it.state, &it.hands));
+            agents.chain(calls).map(|row| format!("{row:?}")).collect()
+        };
+        assert_eq!(states(rows), states(&self.rows));
     }
 
     pub(super) fn call(&self, id: &str) -> Option<&DeskCall> {

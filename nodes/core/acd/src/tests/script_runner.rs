@@ -121,6 +121,7 @@ impl GoldenScriptRunner {
     /// Replaces the tenant on which the script runs.
     pub(super) fn set_tenant(&mut self, tenant: Tenant) {
         self.tenant = tenant;
+        self.desk.note_restore();
         self.timeline_checker.resume(&self.tenant);
     }
 
@@ -473,6 +474,7 @@ impl GoldenScriptRunner {
                     .expect("a fresh snapshot can be restored");
                 assert_eq!(restored.hash(), self.tenant.hash());
                 self.tenant = restored;
+                self.desk.note_restore();
             }
             ["show", what @ ..] => self.show(what),
             other => panic!("no such command: {other:?}"),

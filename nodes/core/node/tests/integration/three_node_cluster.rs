@@ -22,6 +22,7 @@ mod api_tokens;
 mod call_actions;
 mod cdr_streaming;
 mod config_history;
+mod desk_tabs;
 mod external_routing;
 mod gateway_config_updates;
 mod ivr_http_lookups;
