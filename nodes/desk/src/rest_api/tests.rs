@@ -324,3 +324,40 @@ fn documents_with_settings_of_a_later_release_are_not_shown_incompletely() {
     let error = documents::decode_completely(reply.into()).expect_err("a field is unknown");
     assert_eq!(error.status, StatusCode::SERVICE_UNAVAILABLE);
 }
+
+#[tokio::test]
+async fn documents_are_searched_sorted_and_skipped() {
+    let agent = |(name, team): (&str, &str)| {
+        let (name, team, ha1_md5) = (name.into(), team.into(), "fade".repeat(8));
+        let agent = proto::v1::Agent { name, team, ha1_md5, ..proto::v1::Agent::default() };
+        let kind = Some(proto::v1::document::Kind::Agent(agent));
+        proto::v1::Document { kind, ..proto::v1::Document::default() }
+    };
+    let agents = [("cleo", "Day"), ("anna", "night"), ("ben", "day"), ("dan", "late")].map(agent);
+    let select = async |query: &str| {
+        let (route, input) = read(&format!("GET /config/agents?{query}"), "").await?;
+        let search = document_search::DocumentSearch::new(&input)?;
+        let (page, token, total) =
+            search.select(agents.to_vec(), &PageRequest::new(route, &input)?);
+        let names: Vec<_> =
+            page.iter().filter_map(|it| Some(config::DocumentKind::of(it)?.1)).collect();
+        let more = if token.is_empty() { "" } else { "..." };
+        Ok::<_, ApiError>(format!("{}{more} of {total}", names.join(" ")))
+    };
+
+    for (query, expected) in [
+        ("search=DAY", "ben cleo of 2"),
+        ("search=day+cl", "cleo of 1"),
+        ("search=day&page_size=1", "ben... of 2"),
+        ("search=fade", " of 0"),
+        ("search=agent", " of 0"),
+        ("skip=1&page_size=2", "ben cleo of 4"),
+        ("order_by=-team&page_size=2", "anna dan of 4"),
+        ("order_by=team&skip=9", " of 4"),
+    ] {
+        assert_eq!(select(query).await.ok().as_deref(), Some(expected), "{query}");
+    }
+    for query in ["skip=-1", "skip=1&page_token=x"] {
+        assert!(select(query).await.is_err(), "{query}");
+    }
+}

@@ -1,6 +1,7 @@
 //! Tests the desk server against fake nodes: sessions, rejected requests, and live updates during
 //! node failover.
 
+mod live_tabs;
 mod login_queue;
 mod recording_audio;
 mod rest_api;
@@ -310,8 +311,12 @@ fn same_origin_headers(desk: SocketAddr, cookie: &str) -> String {
 }
 
 async fn watch(desk: SocketAddr, cookie: &str) -> WebSocketStream<TcpStream> {
+    watch_path(desk, "/live", cookie).await
+}
+
+async fn watch_path(desk: SocketAddr, path: &str, cookie: &str) -> WebSocketStream<TcpStream> {
     let mut request =
-        format!("ws://{desk}/live").into_client_request().expect("the WebSocket URL is valid");
+        format!("ws://{desk}{path}").into_client_request().expect("the WebSocket URL is valid");
     request.headers_mut().insert(
         "origin",
         format!("http://{desk}").parse().expect("the origin is a valid header value"),
