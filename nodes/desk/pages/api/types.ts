@@ -537,6 +537,7 @@ export interface CallRecording {
   agents: string[];
   size_bytes: number;
   sha256: string;
+  format: string;
   gaps: RecordingGap[];
   stopped_ms?: number;
   paused_ms?: number;
@@ -863,6 +864,7 @@ export interface Centre {
   recording_retention_days: number;
   recording_minimum_retention_days: number;
   recording_retention_grace_days: number;
+  recording_format: RecordingFormat;
   history_retention_days: number;
   transcription: TranscriptionPolicy;
   transcripts_keep_phone_numbers: boolean;
@@ -2049,10 +2051,12 @@ export interface GetRecordingAudioRequest {
   length: number;
   sha256: string;
   starts_download: boolean;
+  original: boolean;
 }
 
 export interface GetRecordingRequest {
   id: number;
+  original: boolean;
 }
 
 export type GetRecordingRetentionRequest = { [key: string]: never };
@@ -2359,6 +2363,7 @@ export interface ListRecordingsRequest {
   with_legal_hold: boolean;
   page_size: number;
   page_token: string;
+  original: boolean;
 }
 
 export interface ListRecordingsResponse {
@@ -2863,6 +2868,7 @@ export interface RecordingAudioBlock {
   size_bytes: number;
   sha256: string;
   data: string;
+  format: string;
 }
 
 export type RecordingChannel = 'RECORDING_CHANNEL_UNSPECIFIED' | 'RECORDING_CHANNEL_CUSTOMER' | 'RECORDING_CHANNEL_AGENT';
@@ -2876,6 +2882,8 @@ export interface RecordingDefaults {
 }
 
 export type RecordingEnd = 'RECORDING_END_UNSPECIFIED' | 'RECORDING_END_ORDERED' | 'RECORDING_END_SILENCE' | 'RECORDING_END_FULL' | 'RECORDING_END_LOST' | 'RECORDING_END_FAILED';
+
+export type RecordingFormat = 'RECORDING_FORMAT_UNSPECIFIED' | 'RECORDING_FORMAT_OPUS' | 'RECORDING_FORMAT_ORIGINAL';
 
 export interface RecordingGap {
   from_ms: number;
@@ -3665,6 +3673,7 @@ export interface SourceFile {
 export interface SpeakNameRequest {
   name: string;
   language: string;
+  tenant_number: number;
 }
 
 export type Speaker = 'SPEAKER_UNSPECIFIED' | 'SPEAKER_CUSTOMER' | 'SPEAKER_AGENT';
