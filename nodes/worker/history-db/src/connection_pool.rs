@@ -3,7 +3,7 @@
 use std::{
     ops::{Deref, DerefMut},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use fair_share::{FairSemaphore, Limits, Permit, current_tenant};
@@ -14,14 +14,17 @@ use crate::{
     migrations,
 };
 
+/// How long an unused connection of the reserve stays open.
+const RESERVE_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+
 pub(crate) struct ConnectionPool {
     connector: Connector,
     access: Access,
     timeout: Duration,
     permits: FairSemaphore,
-    idle: Mutex<Vec<Connection>>,
-    /// The connections of the reserve are closed after use, so that they rarely count towards the
-    /// server's `max_connections`.
+    /// The unused connections with the times of their return, oldest first.
+    idle: Mutex<Vec<(Connection, Instant)>>,
+    /// The idle connections that stay open however long they are unused.
     idle_max: usize,
 }
 
@@ -58,8 +61,8 @@ impl ConnectionPool {
         };
         let idle = {
             let mut idle = self.idle();
-            idle.retain(Connection::is_usable);
-            idle.pop()
+            idle.retain(|(connection, _)| connection.is_usable());
+            idle.pop().map(|(connection, _)| connection)
         };
         if let Some(connection) = idle {
             return Ok(self.lend(connection, permit));
@@ -75,12 +78,20 @@ impl ConnectionPool {
         within(self.timeout, async { connecting.await.map_err(|_| Error::stopping())? }).await
     }
 
+    /// Closes the connections of the reserve that have not been used lately.
+    pub(crate) fn shrink(&self, now: Instant) {
+        let mut idle = self.idle();
+        let unused = idle.partition_point(|(_, since)| *since + RESERVE_IDLE_TIMEOUT < now);
+        let surplus = idle.len().saturating_sub(self.idle_max);
+        idle.drain(..unused.min(surplus));
+    }
+
     fn lend(self: &Arc<Self>, connection: Connection, permit: Permit) -> PooledConnection {
         let (connection, pool) = (Some(connection), self.clone());
         PooledConnection { connection, in_transaction: false, pool, _permit: permit }
     }
 
-    fn idle(&self) -> MutexGuard<'_, Vec<Connection>> {
+    fn idle(&self) -> MutexGuard<'_, Vec<(Connection, Instant)>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -105,10 +116,7 @@ impl Drop for PooledConnection {
             && connection.is_usable()
             && !self.in_transaction
         {
-            let mut idle = self.pool.idle();
-            if idle.len() < self.pool.idle_max {
-                idle.push(connection);
-            }
+            self.pool.idle().push((connection, Instant::now()));
         }
     }
 }

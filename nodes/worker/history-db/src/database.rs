@@ -11,7 +11,7 @@ use std::{
         Arc, OnceLock,
         atomic::{AtomicI64, Ordering},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use fair_share::Limits;
@@ -92,6 +92,14 @@ impl Database {
     #[must_use]
     pub fn for_reports(&self) -> Self {
         Self { readers: Arc::clone(&self.report_readers), ..self.clone() }
+    }
+
+    /// Closes the connections that only a busy period needed, because they count towards the
+    /// server's `max_connections`. Call it regularly.
+    pub fn close_unused_connections(&self, now: Instant) {
+        for pool in [&self.readers, &self.report_readers, &self.writers] {
+            pool.shrink(now);
+        }
     }
 
     /// Lets the next transaction migrate the schema to the version of this cluster version. That

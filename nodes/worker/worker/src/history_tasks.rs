@@ -3,7 +3,7 @@
 
 use std::{
     sync::Arc,
-    time::{Duration, SystemTime},
+    time::{Duration, Instant, SystemTime},
 };
 
 use anyhow::Context as _;
@@ -157,6 +157,8 @@ async fn check_health(database: Database, url: DatabaseUrl, sender: watch::Sende
             }
             sender.send_replace(health);
         }
+
+        database.close_unused_connections(Instant::now());
         sleep(CHECK_INTERVAL).await;
     }
 }

@@ -1,6 +1,6 @@
 //! Tests that tenants share the connections fairly, and that abandoned statements stop.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use fair_share::on_behalf_of;
 use futures::FutureExt as _;
@@ -21,13 +21,17 @@ const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Waits until `pg_stat_activity` shows this many slow statements.
 async fn wait_for_slow_statements(db: &Database, expected: i64) {
-    let sql = "SELECT COUNT(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'";
+    wait_for_sessions(db, "wait_event = 'PgSleep'", expected).await;
+}
+
+async fn wait_for_sessions(db: &Database, condition: &str, expected: i64) {
+    let sql = &format!("SELECT COUNT(*) FROM pg_stat_activity WHERE {condition}");
     let polling = async {
         while db.fetch_status::<i64>(sql, &[]).await != Ok(vec![expected]) {
             sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout(PATIENCE, polling).await.unwrap_or_else(|_| panic!("{expected} statements must run"));
+    timeout(PATIENCE, polling).await.unwrap_or_else(|_| panic!("no {expected} with {condition}"));
 }
 
 #[tokio::test]
@@ -68,6 +72,16 @@ async fn open_transactions_of_a_tenant_do_not_block_the_ingest() {
 
     let storing = append(&db, "cluster", vec![cdr("busy", answered_call(1, START_MS))]);
     timeout(PATIENCE, storing).await.expect("the ingest finds a connection");
+
+    // The fifth connection stays open for the next busy moment, but not for long.
+    drop(fifth);
+    for transaction in open {
+        transaction.commit().await.expect("the transaction commits");
+    }
+    for (seconds, connections) in [(0, 5), (60, 4)] {
+        db.close_unused_connections(Instant::now() + Duration::from_secs(seconds));
+        wait_for_sessions(&db, "query = 'COMMIT'", connections).await;
+    }
 }
 
 #[tokio::test]
