@@ -12,14 +12,16 @@
 //! | Resume the export to the history database | [`ExportCursor`] |
 //! | Search ended calls | [`RecordStore::search`] |
 //! | Erase a person's data | [`RecordStore::find_number`], [`RecordStore::apply_tombstones`] |
-//! | Sum statistics over a period | [`aggregate_stats`] |
+//! | Sum statistics over a period | [`aggregate_stats`], [`AgentTotalsCache`] |
 //! | Count dispositions, breaks or IVR steps | [`BreakdownCounter`] |
 
+mod agent_totals;
 mod record_cursor;
 mod record_store;
 mod stats_aggregation;
 mod stats_breakdowns;
 
+pub use agent_totals::AgentTotalsCache;
 pub use record_cursor::{RecordCursor, RecordCursorError};
 pub use record_store::{
     CallSearchPage, EndedCallFilter, ExportCursor, ExportCursorError, RecordChunk, RecordFilter,

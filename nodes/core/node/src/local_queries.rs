@@ -70,6 +70,7 @@ pub struct NodeBootInfo {
 pub struct LocalReplicaQueries {
     owners: ShardActorMap,
     records: RecordStore,
+    agent_totals: Arc<history::AgentTotalsCache>,
     members: ClusterMembers,
     own_node: u64,
     boot: NodeBootInfo,
@@ -94,6 +95,7 @@ impl LocalReplicaQueries {
         let version = env!("CARGO_PKG_VERSION").into();
         Self {
             owners,
+            agent_totals: Arc::default(),
             records,
             members,
             own_node,

@@ -16,6 +16,20 @@ impl TenantView<'_> {
     /// Returns the statistics of the current interval, with one record per queue, agent, DID or
     /// region. `subject` selects which, and is `queue`, `agent`, `number` or `region`.
     pub fn counts(&self, subject: &str) -> Vec<IntervalRecord> {
+        self.counts_for(subject, None)
+    }
+
+    /// Returns one agent's statistics of the current interval, without visiting the other agents.
+    pub fn agent_counts(&self, name: &str) -> Vec<IntervalRecord> {
+        self.counts_for("agent", Some(name))
+    }
+
+    /// Returns the number of agents.
+    pub fn agent_count(&self) -> usize {
+        self.cx.router.agents().len()
+    }
+
+    fn counts_for(&self, subject: &str, agent: Option<&str>) -> Vec<IntervalRecord> {
         let cx = self.cx;
         let interval = |name: &str, counts: Counts| IntervalRecord {
             subject: subject.to_owned(),
@@ -40,7 +54,12 @@ impl TenantView<'_> {
                     .collect()
             }
             "agent" => {
-                let agents = cx.router.agents().iter().map(|(key, row)| {
+                let keys = match agent {
+                    Some(name) => cx.router.agents().find(name).into_iter().collect(),
+                    None => cx.router.agents().keys(),
+                };
+                let agents = keys.into_iter().map(|key| {
+                    let row = &cx.router[key];
                     let mut counts = (*row.counts).clone();
                     counts.add_time(row.state() as usize, self.now - row.status().counted_until);
                     IntervalRecord {

@@ -10,6 +10,9 @@ use tonic::Status;
 use super::LocalReplicaQueries;
 use crate::monotonic_clock::now_us;
 
+/// The number of agents from which a tenant's queries for one agent's totals use the cache.
+const CACHED_AGENTS_MIN: usize = 200;
+
 /// The reason why a statistics query failed.
 #[derive(Debug)]
 pub enum StatsQueryError {
@@ -52,16 +55,23 @@ impl LocalReplicaQueries {
         request: StatsRequest,
     ) -> Result<StatsReply, StatsQueryError> {
         let subject = stored_subject(&request.subject);
+        let agent = Some(request.name.clone())
+            .filter(|name| request.subject == "agent" && !name.is_empty());
         let no_leader = || StatsQueryError::NotLeader(NotLeader::default());
         let shard = self.owners.placement().shard_of(tenant).ok_or_else(no_leader)?;
         let seen = self.read_as_leader(shard, move |core| {
             let tenants = core.tenants(shard)?;
             let (state, name) = (tenants.active(tenant)?, tenants.name(tenant).to_owned());
             let applied = core.host().status(shard)?.applied;
-            let rows = state.view_at(now_us() / 1_000).counts(subject);
-            Some(CurrentStatsInterval { shard, name, applied, now_ms: state.now(), rows })
+            let view = state.view_at(now_us() / 1_000);
+            let rows =
+                agent.as_ref().map_or_else(|| view.counts(subject), |it| view.agent_counts(it));
+            let current = CurrentStatsInterval { shard, name, applied, now_ms: state.now(), rows };
+            Some((current, view.agent_count() >= CACHED_AGENTS_MIN))
         });
-        let current = seen.await.map_err(StatsQueryError::NotLeader)?.ok_or_else(no_leader)?;
+        let (current, is_large) =
+            seen.await.map_err(StatsQueryError::NotLeader)?.ok_or_else(no_leader)?;
+        let agent_totals = self.agent_totals.clone();
         let records = self.records.clone();
         // Read every shard that has hosted the tenant, because statistics from before a move stay
         // with the former shard.
@@ -71,8 +81,9 @@ impl LocalReplicaQueries {
             .read_local_directory(move |directory| directory.lacks_statistics(from_ms, until_ms));
         let has_restore_gap = is_restored.await.ok_or_else(no_leader)?;
         // Disk reads must not block an async thread.
-        let read = tokio::task::spawn_blocking(move || {
-            aggregate_stats(&records, &shards, &request, current)
+        let read = tokio::task::spawn_blocking(move || match is_large {
+            true => agent_totals.aggregate(&records, &shards, &request, current),
+            false => aggregate_stats(&records, &shards, &request, current),
         });
         let mut reply = read
             .await
