@@ -328,7 +328,7 @@ fn documents_with_settings_of_a_later_release_are_not_shown_incompletely() {
 #[tokio::test]
 async fn documents_are_searched_sorted_and_skipped() {
     let agent = |(name, team): (&str, &str)| {
-        let (name, team, ha1_md5) = (name.into(), team.into(), "fade".repeat(8));
+        let (name, team, ha1_md5) = (name.into(), team.into(), [0xfa, 0xde].repeat(8));
         let agent = proto::v1::Agent { name, team, ha1_md5, ..proto::v1::Agent::default() };
         let kind = Some(proto::v1::document::Kind::Agent(agent));
         proto::v1::Document { kind, ..proto::v1::Document::default() }
