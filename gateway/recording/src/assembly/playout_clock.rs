@@ -173,3 +173,41 @@ fn is_continuous(step: i64, packets: u16, length: i64) -> bool {
     let packets = if packets > LOST_PACKETS_MAX + 1 { 1 } else { packets };
     step > 0 && step <= length * i64::from(packets)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shortcut_agrees_with_the_full_estimate() {
+        let length = ms_to_samples(20);
+        let mut shortcuts = 0;
+        for seed in 0..20 {
+            let mut rng = fastrand::Rng::with_seed(seed);
+            let (mut delay_ms, mut arrival) = (100, 0);
+            let mut packets = Vec::new();
+            for index in 0..600 {
+                delay_ms = if rng.u8(..100) == 0 { rng.i64(0..200) } else { delay_ms };
+                let sent_ms = 20 * i64::from(index);
+                arrival = ms_to_samples(sent_ms + delay_ms + rng.i64(0..25)).max(arrival);
+                let timestamp = 160 * u32::from(index);
+                packets.push(Packet { arrival, sequence: index, timestamp, payload: Box::new([]) });
+            }
+
+            let mut clock = PlayoutClock::new(8);
+            for (index, packet) in packets.iter().enumerate() {
+                let (following, is_quiet) = (packets[index + 1..].iter(), rng.bool());
+                let estimate = clock.estimate(packet, length, following.clone());
+                let expected =
+                    clock.corrected(packet, &estimate, is_quiet).unwrap_or(estimate.position);
+                assert_eq!(
+                    clock.place(packet, length, is_quiet, following),
+                    expected,
+                    "seed {seed}"
+                );
+                shortcuts += usize::from(clock.checked_packets > 0);
+            }
+        }
+        assert!(shortcuts > 1_000, "{shortcuts}");
+    }
+}

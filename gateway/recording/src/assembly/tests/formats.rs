@@ -42,7 +42,7 @@ fn ogg_packets(mut ogg: &[u8]) -> Vec<&[u8]> {
 fn keep(
     duration_ms: i64,
     timeline: Vec<RecordingSpan>,
-    chunks: Vec<Chunk>,
+    chunks: &[Chunk],
 ) -> Result<Vec<u8>, AssemblyError> {
     let mut assembler = Assembler::new(&record(duration_ms, timeline), FileFormat::Wav)?;
     let mut wav = Vec::new();
@@ -152,7 +152,7 @@ fn kept_file_has_the_octets_of_the_call_except_pauses_and_digits() -> Result<(),
             until_ms: ORIGIN.unix_ms(3_100),
             ..RecordingEvent::default()
         });
-        let wav = keep(5_007, vec![span(RecordingSpanKind::Pause, 1_000..2_000)], chunks)?;
+        let wav = keep(5_007, vec![span(RecordingSpanKind::Pause, 1_000..2_000)], &chunks)?;
         assert_eq!((wav.len(), wav[20]), (WAV_HEADER_BYTES + 5_007 * 16, format_tag));
 
         let muted = [[1_000..2_000, 4_000..4_100], [1_000..2_000, 2_920..3_180]];
@@ -175,7 +175,7 @@ fn kept_file_has_the_octets_of_the_call_except_pauses_and_digits() -> Result<(),
 fn kept_file_has_the_customers_law_even_after_a_silent_start() -> Result<(), AssemblyError> {
     let agent = Phone::new(AGENT, Codec::Pcmu).send(20_000..21_000, steady_tone);
     let customer = Phone::new(CUSTOMER, Codec::Pcma).send(20_020..21_000, steady_tone);
-    let wav = keep(21_000, vec![], capture(1, 0..21_000, &[agent, customer.clone()].concat()))?;
+    let wav = keep(21_000, vec![], &capture(1, 0..21_000, &[agent, customer.clone()].concat()))?;
 
     assert_eq!(octets(&wav, 0, 20_020..20_040), customer[0].payload);
     let [_, right] = play(21_000, &convert(21_000, &wav, 4_096).expect("the file is valid"));
@@ -189,13 +189,13 @@ fn other_codecs_long_calls_and_long_gaps_need_opus() {
     for codec in [Codec::G722, Codec::Opus] {
         let late = Phone::new(AGENT, codec).send(3_000..3_100, steady_tone);
         let chunks = capture(1, 0..4_000, &[g711.clone(), late].concat());
-        assert_eq!(keep(4_000, vec![], chunks), Err(AssemblyError::NeedsOpus));
+        assert_eq!(keep(4_000, vec![], &chunks), Err(AssemblyError::NeedsOpus));
     }
     for duration_ms in [0, 6 * 60_000] {
         let chunks = capture(1, 0..4_000, &g711);
-        assert_eq!(keep(duration_ms, vec![], chunks), Err(AssemblyError::NeedsOpus));
+        assert_eq!(keep(duration_ms, vec![], &chunks), Err(AssemblyError::NeedsOpus));
     }
-    assert_eq!(keep(4_000, vec![], capture(1, 0..4_000, &[])), Err(AssemblyError::NeedsOpus));
+    assert_eq!(keep(4_000, vec![], &capture(1, 0..4_000, &[])), Err(AssemblyError::NeedsOpus));
 
     let starts = |ms| Assembler::new(&record(ms, vec![]), FileFormat::Wav).is_ok();
     assert!(starts(2 * 3_600_000) && !starts(2 * 3_600_000 + 1));
@@ -205,7 +205,7 @@ fn other_codecs_long_calls_and_long_gaps_need_opus() {
 fn conversion_gives_the_encoded_file_and_refuses_damage() -> Result<(), AssemblyError> {
     let packets = Phone::new(CUSTOMER, Codec::Pcmu).send(0..2_020, steady_tone);
     let chunks = capture(1, 0..2_020, &packets);
-    let wav = keep(2_007, vec![], chunks.clone())?;
+    let wav = keep(2_007, vec![], &chunks)?;
     let (_, encoded) = assemble(assembler(2_007, vec![]), chunks);
     for piece_bytes in [7, 961, wav.len()] {
         assert!(convert(2_007, &wav, piece_bytes).as_ref() == Ok(&encoded), "{piece_bytes}");
