@@ -97,6 +97,7 @@ fn exit_with_usage() -> ! {
 
 async fn measure(url: &str, centre: &Centre) -> serde_json::Map<String, serde_json::Value> {
     let db = Database::open(&url.parse().unwrap()).unwrap();
+    db.set_cluster_version(cluster_version::LATEST_VERSION);
     let used = db.query("SELECT 1 FROM export_cursors", &[]).await.unwrap();
     assert!(used.is_empty(), "the database must be empty, because the benchmark fills it");
     println!(

@@ -97,6 +97,7 @@ fn tasks(centre: &Centre, run: u64) -> Vec<(&'static str, HistoryQueryTask)> {
     };
     let agent_report = HistoryQueryTask {
         query: Some(Query::AgentReport(GetAgentReportRequest::default())),
+        page_size: 100,
         ..report("agent", "", 0)
     };
     let after = Some(HistoryPagePosition { started_ms: day_ms, ..Default::default() });
