@@ -173,7 +173,8 @@ mod tests {
         }
 
         let cached = cache.0.lock().expect("the lock is not poisoned");
-        assert_eq!(cached.iter().filter(|(_, sums)| sums.is_some()).count(), 4);
+        let latest = cached.iter().filter(|(period, _)| period.until_ms == 6 * INTERVAL_MS);
+        assert_eq!(latest.filter(|(_, sums)| sums.is_some()).count(), 4);
         records.stop();
     }
 }

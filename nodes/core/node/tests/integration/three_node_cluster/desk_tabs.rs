@@ -60,6 +60,9 @@ name: vera
 password: a-secret
 role: viewer
 ---
+kind: Tenant
+name: acme
+---
 kind: Queue
 name: support
 tenant: acme
