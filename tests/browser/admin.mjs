@@ -59,6 +59,7 @@ async function addUser(page) {
   await assertErrorAt(page, 'Name', 'already in use');
   assert.equal((await stored(page, 'agents/petra'))['role'], 'supervisor', 'adding must not replace a user');
   await page.getByLabel('Name').fill('Petra');
+  await press(page, 'Save');
   await assertErrorAt(page, 'Name', 'upper and lower case');
   await page.getByLabel('Name').fill('nina');
   await field(page, 'Shown as').fill(HOSTILE_TITLE);

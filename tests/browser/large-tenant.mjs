@@ -70,10 +70,12 @@ async function pageThroughAgents(page) {
   await agents.getByRole('button', { name: 'Next page' }).press('Enter');
   await text(agents, '26–50 / 1,202');
   await text(firstRow, 'Colleague 25');
+  // A row that has scrolled under the page's header would count as too small a target.
+  await page.evaluate(() => scrollTo(0, 0));
   await assertAccessible(page, 'large-supervisor');
 
   // A search starts on the first page, and also matches the label of a state.
-  await page.getByRole('searchbox').fill('north logged');
+  await page.getByRole('searchbox').fill('north out');
   await text(agents, 'Agents: 11');
   await text(firstRow, 'Colleague 100');
   await page.getByRole('searchbox').fill('nobody');
