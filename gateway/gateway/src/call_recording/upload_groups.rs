@@ -112,7 +112,8 @@ impl UploadGroups {
         if !matches!(member.state, KeyState::Unwritten { due_ms } if due_ms <= now_ms) {
             return None;
         }
-        let first_object = sharing_group(&mut self.groups, id, member.group)?.next_object;
+        let next_object = sharing_group(&mut self.groups, id, member.group)?.next_object;
+        let first_object = self.open.get(&member.group).map_or(next_object, |it| it.builder.name());
 
         // A retry writes the same key, because the failed request may still take effect.
         if member.key.is_none() {
