@@ -46,7 +46,9 @@ pub(crate) enum RecordingCommand {
     /// - `started_at_ms`, `duration_ms`, `direction`, `caller`, `number`, `queues`, `agents`: The
     ///   recorded part of the call.
     ///
-    /// - `format`, `size_bytes`, `sha256`: The stored file's format (`ogg` or `wav`), size and hash.
+    /// - `size_bytes`, `sha256`: The size and hash of the stored file.
+    ///
+    /// - `format`: `wav` for a recording that kept its codec. It is absent for Ogg Opus.
     ///
     /// - `gaps`: The periods whose audio is missing, each with `offset_ms`, `duration_ms` and `cause`.
     ///

@@ -21,7 +21,7 @@ impl_to_json! { CallRecording as it =>
     id: Hex, call_id: Hex, tenant: Tenant, state = it.state().word(), started_at_ms, duration_ms,
     direction, caller: Nullable, number: Nullable, queues, agents, size_bytes, sha256: Nullable,
     gaps = gaps(it), stopped_ms, paused_ms, one_way_ms, legal_hold: Nullable, legal_holds,
-    error: Nullable, format: Nullable,
+    error: Nullable, format: OmitEmpty = if it.format == "wav" { "wav" } else { "" },
 }
 
 impl_to_json! { RecordingLegalHold => reason, hold_id: NullableHex }
