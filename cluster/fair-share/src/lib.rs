@@ -55,7 +55,8 @@ impl Limits {
     /// together hold `held_by_all`.
     #[must_use]
     pub fn admits(self, held: usize, held_by_all: usize) -> bool {
-        self.capacity().saturating_sub(held_by_all) > held.min(self.reserve)
+        let free = self.capacity().saturating_sub(held_by_all);
+        held < self.tenant_max && free > held.min(self.reserve)
     }
 }
 

@@ -157,7 +157,8 @@ fn check_shares(clients: &[Client<'_>], limits: Limits, seed: u64) {
 
     // Nobody waits without a reason.
     for client in clients.iter().filter(|client| !client.waiting.is_empty()) {
-        assert!(free <= client.held.len().min(limits.reserve), "seed {seed}");
+        let held = client.held.len();
+        assert!(held == limits.tenant_max || free <= held.min(limits.reserve), "seed {seed}");
         assert!(client.waiting.len() <= limits.waiting_max, "seed {seed}");
     }
 }
