@@ -36,12 +36,15 @@ fn abandoned_reports_stop_with_a_separate_worker() -> anyhow::Result<()> {
 #[test]
 fn abandoned_reports_stop_with_an_embedded_worker() -> anyhow::Result<()> {
     let database = TestDatabase::postgres();
+    let flags = vec![format!("--database={}", database.url())];
     let options = DevClusterOptions {
-        dev_flags: vec!["--no-database".to_owned()],
-        node_flags: vec![format!("--database={}", database.url())],
+        dev_flags: flags.clone(),
+        node_flags: flags,
         ..DevClusterOptions::one_node(CONFIG)
     };
-    abandon_reports(DevCluster::start(options)?, &database)
+    let mut cluster = DevCluster::start(options)?;
+    cluster.kill("w1")?;
+    abandon_reports(cluster, &database)
 }
 
 fn abandon_reports(mut cluster: DevCluster, database: &TestDatabase) -> anyhow::Result<()> {
@@ -57,13 +60,16 @@ fn abandon_reports(mut cluster: DevCluster, database: &TestDatabase) -> anyhow::
     let mut lock = runtime.block_on(db.begin())?;
     runtime.block_on(lock.execute("SET LOCAL idle_in_transaction_session_timeout = 0", &[]))?;
     runtime.block_on(lock.execute("LOCK TABLE stored_agent_states", &[]))?;
-    let wait_for_reports = |expected: i64| {
+    let wait_for_reports = |step: &str, expected: usize| {
         // A background job that waits for the same lock is in a write transaction.
-        let sql = "SELECT COUNT(*) FROM pg_stat_activity
+        let sql = "SELECT query FROM pg_stat_activity
             WHERE wait_event_type = 'Lock' AND backend_xid IS NULL";
-        wait_with_timeout(&format!("{expected} reports run"), STOP_TIMEOUT, || {
-            (runtime.block_on(db.fetch_one::<i64>(sql, &[])) == Ok(expected)).then_some(())
-        })
+        let mut running = Ok(Vec::<String>::new());
+        let reached = wait_with_timeout(step, STOP_TIMEOUT, || {
+            running = runtime.block_on(db.fetch_all(sql, &[]));
+            running.as_ref().is_ok_and(|running| running.len() == expected).then_some(())
+        });
+        reached.with_context(|| format!("expected {expected} statements, but found {running:?}"))
     };
 
     let mut clients = Vec::new();
@@ -72,21 +78,21 @@ fn abandon_reports(mut cluster: DevCluster, database: &TestDatabase) -> anyhow::
         write!(client, "GET /api/v1/reports/agents HTTP/1.1\r\nHost: {desk}\r\n{busy}\r\n\r\n")?;
         clients.push(client);
     }
-    wait_for_reports(3)?;
+    wait_for_reports("the reports start", 3)?;
     ensure!(succeeds(&busy, "/contacts"), "a tenant's reports do not block its searches");
     ensure!(succeeds(&quiet, "/reports/contacts"), "another tenant's report finds a connection");
-    wait_for_reports(3)?;
+    wait_for_reports("the reports still run", 3)?;
     drop(clients);
-    wait_for_reports(0)?;
+    wait_for_reports("the reports stop", 0)?;
 
     let mut cordctl = Command::new(binary("cordctl")?);
     cordctl.arg("--dev").arg(cluster.dir()).args(["--tenant", "acme", "agent", "activity"]);
     let mut cordctl = cordctl.stdout(Stdio::null()).spawn()?;
-    let started = wait_for_reports(1);
+    let started = wait_for_reports("the query of cordctl starts", 1);
     cordctl.kill()?;
     cordctl.wait()?;
     started?;
-    wait_for_reports(0)?;
+    wait_for_reports("the query of cordctl stops", 0)?;
 
     runtime.block_on(lock.rollback())?;
     ensure!(succeeds(&busy, "/reports/agents"), "the next report is not cancelled");
