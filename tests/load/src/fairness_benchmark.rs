@@ -10,7 +10,7 @@ mod two_tenants;
 
 use std::{sync::Arc, time::Duration};
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use serde_json::{Map, Value, json};
 use tests::benchmark_statistics::{median, percentile, round};
 use tokio::{
@@ -64,7 +64,9 @@ pub(super) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
             processes.cluster.apply(&webhook_documents(tenants.services.address))?;
         }
         let compared = runtime.block_on(compare(&tenants, resource, options.pairs));
-        report.insert(name.to_owned(), compared.with_context(|| format!("cannot measure {name}"))?);
+        // One resource that cannot be measured says nothing about the others.
+        let result = compared.unwrap_or_else(|error| json!({ "error": format!("{error:#}") }));
+        report.insert(name.to_owned(), result);
     }
     Ok(report.into())
 }

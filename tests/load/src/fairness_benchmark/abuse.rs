@@ -16,10 +16,10 @@ use tokio::{
 
 use super::{Resource, two_tenants::TwoTenants};
 
-/// The calls whose lookups hang. They exceed what a node runs and queues for one tenant.
-const HANGING_CALLS: usize = 350;
 /// A node runs this many lookups for one tenant.
 const HANGING_LOOKUPS: u64 = 256;
+/// How long a lookup hangs, and with it its call.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 const REPORT_CLIENTS: usize = 12;
 const MONTHLY_REPORT: &str = "/reports/agents?from=2026-02-01&until=2026-03-01&page_size=1000";
 /// The callers who speak at once. They exceed what a node runs and queues for one tenant.
@@ -30,8 +30,8 @@ const RECORDING_BACKLOG: &str = "
     SELECT 'busy', lpad(to_hex(id), 16, '0'), '', (ARRAY['assemble', 'delete_chunks'])[id % 2 + 1], id
     FROM generate_series(1, 100000) id ON CONFLICT DO NOTHING";
 const RECORDING_BACKLOG_JOBS: u64 = 100_000;
-/// The pause between the calls that each cause an event for all of the tenant's webhooks.
-const EVENT_INTERVAL: Duration = Duration::from_millis(20);
+/// The pause between calls. Each causes a lookup, or an event for all of the tenant's webhooks.
+const CALL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long an abuse may take to start or to subside.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -62,13 +62,13 @@ impl Abuse {
         match resource {
             Resource::Lookups => {
                 tenants.services.is_hanging.send_replace(true);
-                for _ in 0..HANGING_CALLS {
-                    abuse.clients.spawn(stay_on_call(Arc::clone(tenants), "6001", SETTLE_TIMEOUT));
-                    sleep(Duration::from_millis(4)).await;
-                }
+                abuse.clients.spawn(keep_calling(Arc::clone(tenants), "6001", LOOKUP_TIMEOUT));
                 settle(async || Ok(requests.load(Ordering::Relaxed) >= HANGING_LOOKUPS)).await?;
             }
             Resource::Connections | Resource::Speech => {
+                // The clients ignore errors, so this shows a request that can never succeed.
+                request(tenants, resource).await.context("the abuser's first request failed")?;
+
                 let clients = if resource == Resource::Speech { SPEAKERS } else { REPORT_CLIENTS };
                 for _ in 0..clients {
                     abuse.start_client();
@@ -83,7 +83,8 @@ impl Abuse {
             }
             Resource::Webhooks => {
                 tenants.services.is_hanging.send_replace(true);
-                abuse.clients.spawn(cause_events(Arc::clone(tenants)));
+                let duration = Duration::from_millis(200);
+                abuse.clients.spawn(keep_calling(Arc::clone(tenants), "6003", duration));
                 settle(async || Ok(requests.load(Ordering::Relaxed) >= 500)).await?;
             }
         }
@@ -125,11 +126,7 @@ impl Abuse {
         let resource = self.resource;
         self.clients.spawn(async move {
             loop {
-                let result = match resource {
-                    Resource::Speech => tenants.busy.recognize().await,
-                    _ => tenants.busy.get(MONTHLY_REPORT).await,
-                };
-                match result {
+                match request(&tenants, resource).await {
                     Ok(()) => _ = succeeded.fetch_add(1, Ordering::Relaxed),
                     // A refused caller needs a moment to say it again.
                     Err(_) => sleep(Duration::from_secs(1)).await,
@@ -139,17 +136,25 @@ impl Abuse {
     }
 }
 
-async fn stay_on_call(tenants: Arc<TwoTenants>, number: &str, duration: Duration) {
-    let _call = tenants.call(number, &tenants.next_caller());
-    sleep(duration).await;
+/// Has an utterance of the busy tenant recognised, or requests its monthly report.
+async fn request(tenants: &TwoTenants, resource: Resource) -> anyhow::Result<()> {
+    match resource {
+        Resource::Speech => tenants.busy.recognize().await,
+        _ => tenants.busy.get(MONTHLY_REPORT).await,
+    }
 }
 
-async fn cause_events(tenants: Arc<TwoTenants>) {
-    let (mut calls, mut ticks) = (JoinSet::new(), interval(EVENT_INTERVAL));
+async fn keep_calling(tenants: Arc<TwoTenants>, number: &'static str, duration: Duration) {
+    let (mut calls, mut ticks) = (JoinSet::new(), interval(CALL_INTERVAL));
     loop {
         ticks.tick().await;
         while calls.try_join_next().is_some() {}
-        calls.spawn(stay_on_call(Arc::clone(&tenants), "6003", Duration::from_millis(200)));
+
+        let tenants = Arc::clone(&tenants);
+        calls.spawn(async move {
+            let _call = tenants.call(number, &tenants.next_caller());
+            sleep(duration).await;
+        });
     }
 }
 
