@@ -214,8 +214,10 @@ fn parse_audio(
     let address = SocketAddr::new(ip, media.port);
     let (codec, payload) = select_codec(sdp, media, accepted, webrtc.is_some())?;
     // Comfort noise is not used with Opus, because payload type 13 is defined only for an 8 kHz RTP
-    // clock (RFC 3389 4).
+    // clock (RFC 3389 4). Nor is it used with a browser, which would then suppress what it takes for
+    // silence, but only after its own offers.
     let comfort_noise = accepted.extended_media
+        && webrtc.is_none()
         && codec != Codec::Opus
         && payloads(media).any(|it| it == codecs::COMFORT_NOISE);
     let payload_types = dynamic_payload_types(media);

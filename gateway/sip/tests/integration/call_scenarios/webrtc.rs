@@ -468,9 +468,10 @@ fn browser_is_asked_once_to_follow_the_bridged_leg() {
     next.drain();
     assert_eq!(formats(&next.expect_sent("INVITE ")), "8 0 111 126");
 
-    // The network recovers, and the browser's offer has no bandwidth limit.
+    // The network recovers, and the browser's offer has no bandwidth limit. The answer has no comfort
+    // noise, which would turn on the browser's silence suppression in the middle of the call.
     harness.receive(&in_dialog_with("INVITE", 2, &ok, "", "application/sdp", BROWSER));
-    assert!(formats(&harness.expect_sent("SIP/2.0 200 OK\r\n")).starts_with("8 "));
+    assert_eq!(formats(&harness.expect_sent("SIP/2.0 200 OK\r\n")), "8 126");
 }
 
 #[test]
