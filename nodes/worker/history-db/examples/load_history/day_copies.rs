@@ -70,7 +70,9 @@ impl DayCopy {
         let days = self.days_ago;
         match column {
             "contact_id" => format!("contact_id + {}", self.id_offset),
-            "call_id" | "recording_id" => format!("substr({column}, 1, 12) || '{days:04x}'"),
+            "call_id" => format!("substr(call_id, 1, 12) || '{days:04x}'"),
+            // The letter x keeps a copy's key from being that of its source.
+            "recording_id" => format!("substr(recording_id, 1, 12) || 'x{days:03x}'"),
             "caller" | "caller_e164" | "caller_key" => {
                 format!("'+4930{:02}' || substr({column}, 8)", days % CALLER_CYCLE_DAYS)
             }
