@@ -229,7 +229,8 @@ impl Bucket {
         let prefix = query.get("prefix").map_or("", String::as_str);
         let latest: BTreeMap<_, _> = self.versions.iter().map(|it| (&it.key, &it.body)).collect();
         let (mut xml, mut folders) = (String::new(), BTreeSet::new());
-        for (key, body) in latest {
+        let is_after_start = |key: &String| query.get("start-after").is_none_or(|it| key > it);
+        for (key, body) in latest.into_iter().filter(|(key, _)| is_after_start(key)) {
             let (Some(rest), Some(body)) = (key.strip_prefix(prefix), body) else { continue };
             match rest.split_once('/').filter(|_| query.contains_key("delimiter")) {
                 Some((folder, _)) => drop(folders.insert(folder)),

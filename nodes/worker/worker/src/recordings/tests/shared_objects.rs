@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use recording::{SharedObjectBuilder, SharedObjectName, SliceKey, SliceKeyName};
 
-use super::{rewinds::open, *};
+use super::{rewinds::open, s3_mock::S3Mock, *};
 
 /// The name and the contents of an object.
 type Object = (String, Vec<u8>);
@@ -222,6 +222,38 @@ async fn database_alone_cannot_release_a_calls_slices() {
     tenant.assert_finished(&worker, 1).await;
 }
 
+#[tokio::test]
+async fn slices_are_read_from_either_s3_bucket_and_no_version_is_left() {
+    let (engine, s3) = (TestDatabase::sqlite(), S3Mock::start().await);
+    let (db, urls) = (engine.open(), ["s3://main/prefix", "s3://short-lived/prefix"]);
+    s3.state().bucket("main").is_versioned = true;
+    let open = |url, chunk_url| {
+        let store = RecordingStore::open(url, chunk_url, &s3.environment, Default::default());
+        store.expect("the URLs are valid")
+    };
+
+    for (number, url) in (1..).zip(urls) {
+        let mut tenant = Tenant::new(&db, number);
+        let worker = tenant.start_worker(open(urls[0], Some(urls[1])), &[&tenant.master_key]);
+        let group = tenant.group(&[0, 2]);
+        let mut objects = group.objects.clone();
+        for call in &group.calls {
+            let (name, last) = &call.own.chunks[CHUNKS - 1];
+            objects.extend([call.key.clone(), (name.to_string(), last.clone())]);
+            tenant.report(call.own.end.clone()).await;
+        }
+        for (name, contents) in objects {
+            open(url, None).write_object(&name, contents).await.expect("it is accepted");
+        }
+
+        tenant.wait(&worker, HOUR_MS).await;
+        for id in [1, 2] {
+            assert_eq!(tenant.play(&worker, id).await, [true; CHUNKS]);
+        }
+        assert_eq!(["main", "short-lived"].map(|bucket| s3.count(bucket, "chunks/")), [0, 0]);
+    }
+}
+
 /// Lets uploads, reports, deletions, holds, restarts and rewinds happen in a random order.
 async fn run_random_events(seed: u64) {
     const CALLS: usize = 4;
@@ -244,6 +276,8 @@ async fn run_random_events(seed: u64) {
     }
     rng.shuffle(&mut uploads);
 
+    // The first query creates the schema, which the first backup must have.
+    assert_eq!(tenant.find(1).await, None);
     let (mut worker, mut backup) = (tenant.worker(), engine.back_up("first"));
     let mut deleted = BTreeSet::new();
     for step in 0..60 {
