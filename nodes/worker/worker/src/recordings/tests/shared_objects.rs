@@ -276,8 +276,8 @@ async fn run_random_events(seed: u64) {
     }
     rng.shuffle(&mut uploads);
 
-    // The first query creates the schema, which the first backup must have.
-    assert_eq!(tenant.find(1).await, None);
+    // This creates the schema, which the first backup must have.
+    assert_eq!(tenant.db.has_journal_tables().await, Ok(true));
     let (mut worker, mut backup) = (tenant.worker(), engine.back_up("first"));
     let mut deleted = BTreeSet::new();
     for step in 0..60 {
