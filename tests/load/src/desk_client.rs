@@ -11,6 +11,7 @@ use tokio_rustls::rustls::crypto::ring;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(25);
 /// A login can also wait five minutes for its turn.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(325);
+const SETUP_ATTEMPTS_MAX: u32 = 8;
 /// Idle connections are kept as a reverse proxy keeps them.
 const IDLE_CONNECTIONS_MAX: usize = 256;
 
@@ -91,6 +92,19 @@ impl DeskClient {
             Credentials::Bearer(token) => request.bearer_auth(token),
         }
     }
+}
+
+/// Repeats a step of a benchmark's set-up, so that one timeout of a busy cluster does not end the run.
+pub(super) async fn with_retries<T>(
+    step: impl AsyncFn() -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    for _ in 1..SETUP_ATTEMPTS_MAX {
+        match step().await {
+            Ok(done) => return Ok(done),
+            Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
+        }
+    }
+    step().await
 }
 
 async fn successful(response: Response) -> anyhow::Result<Response> {

@@ -16,7 +16,7 @@ use tests::benchmark_statistics::round;
 
 use super::{
     LoadTestOptions,
-    desk_client::{Credentials, DeskClient},
+    desk_client::{Credentials, DeskClient, with_retries},
     load_test_cluster::{CallAnswerTiming, LoadTestCluster},
     measurements::{Progress, Samples, at_most},
     process_usage::raise_open_files_limit,
@@ -24,7 +24,7 @@ use super::{
 };
 
 const GUESSES_AT_ONCE: usize = 64;
-const PASSWORD_CHANGES_AT_ONCE: usize = 16;
+const PASSWORD_CHANGES_AT_ONCE: usize = 6;
 /// Each admin sets this many passwords, which is below the request rate limit of a session.
 const USERS_PER_ADMIN: u32 = 100;
 /// Each guess is for another user, so that only the limit per address can stop it.
@@ -103,9 +103,8 @@ async fn set_login_passwords(desk: &DeskClient, users: u32) -> anyhow::Result<()
 
     let changes = stream::iter(0..users).map(async |number| {
         let request = json!({ "name": user(number), "password": password(number) });
-        desk.rpc(&admins[number as usize % admins.len()], "Desk/SetPassword", &request)
-            .await
-            .map(drop)
+        let admin = &admins[number as usize % admins.len()];
+        with_retries(async || desk.rpc(admin, "Desk/SetPassword", &request).await).await.map(drop)
     });
     changes.buffer_unordered(PASSWORD_CHANGES_AT_ONCE).try_collect().await
 }

@@ -36,7 +36,7 @@ use super::{
     LoadTestOptions,
     centre_phones::CentrePhones,
     conversation_audio::{Conversation, ConversationSender},
-    desk_client::{Credentials, DeskClient},
+    desk_client::{Credentials, DeskClient, with_retries},
     load_test_cluster::{CallAnswerTiming, ClusterLayout, LoadTestCluster},
     load_test_phones::lock,
     measurements::{Progress, Samples, at_most, ensure_sampled},
@@ -51,9 +51,9 @@ const GATEWAYS: u16 = 2;
 const RTP_PORTS: std::ops::Range<u16> = 34_000..62_000;
 /// Open files for other purposes than tabs, such as the connections for requests.
 const SPARE_FILES: u64 = 3_000;
-const LOGINS_AT_ONCE: usize = 32;
-/// Tabs are opened only while fewer than this many are waiting for their first data.
-const TABS_LOADING_MAX: usize = 64;
+const LOGINS_AT_ONCE: usize = 16;
+/// Tabs are opened only while few others wait for their first data, and few of their requests are open.
+const LOADING_MAX: usize = 64;
 const LIVE_TIMEOUT: Duration = Duration::from_secs(120);
 const WARM_UP: Duration = Duration::from_secs(15);
 /// The target for recovery. The cluster is watched at least this long after a desk server is killed.
@@ -172,11 +172,13 @@ impl WholeCentre {
 
     async fn open_tabs(&self) -> anyhow::Result<()> {
         let (crowd, size) = (&self.crowd, self.size);
-        let manager = crowd.desk(0).log_in("manager", PASSWORD).await?;
+        let desk = crowd.desk(0);
+        let manager = with_retries(async || desk.log_in("manager", PASSWORD).await).await?;
         for number in 0..size.wallboards {
             let name = format!("wall{number}");
-            let links =
-                crowd.desk(0).rpc(&manager, "Desk/SetScreen", &json!({ "name": name })).await?;
+            let request = json!({ "name": name });
+            let create = async || desk.rpc(&manager, "Desk/SetScreen", &request).await;
+            let links = with_retries(create).await?;
             let link =
                 links["screens"].as_array().into_iter().flatten().find(|it| it["name"] == name);
             let token =
@@ -192,7 +194,9 @@ impl WholeCentre {
         let logins = stream::iter((size.wallboards..).zip(supervisors.chain(agents)));
         let logins = logins.map(async |(number, (name, page))| {
             let began = Instant::now();
-            while number > crowd.live.load(Relaxed) + TABS_LOADING_MAX {
+            while number > crowd.live.load(Relaxed) + LOADING_MAX
+                || crowd.loading_requests.load(Relaxed) > LOADING_MAX
+            {
                 ensure!(
                     began.elapsed() < LIVE_TIMEOUT,
                     "tabs get no data: {:?}",
@@ -200,7 +204,8 @@ impl WholeCentre {
                 );
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
-            let credentials = crowd.desk(number).log_in(&name, PASSWORD).await?;
+            let desk = crowd.desk(number);
+            let credentials = with_retries(async || desk.log_in(&name, PASSWORD).await).await?;
             Tab::open(crowd, number, page, credentials);
             Ok(())
         });
@@ -208,7 +213,7 @@ impl WholeCentre {
     }
 
     fn measure(&mut self, duration: Duration) -> anyhow::Result<Map<String, Value>> {
-        let database = self.phone_runtime.block_on(self.postgres.connect())?;
+        let database = self.phone_runtime.block_on(async { self.postgres.connect() })?;
         let polling = event_latency::poll_contacts(database, Arc::clone(&self.history_lag));
         let polling = self.phone_runtime.spawn(polling);
         // The first query returns all earlier calls.
@@ -344,17 +349,13 @@ impl WholeCentre {
         let sql = "SELECT count(*) FILTER (WHERE state = 'ready'), count(*) FILTER (WHERE state = 'processing'), \
                    CAST(coalesce(sum(gap_ms), 0) AS BIGINT), CAST(coalesce(sum(one_way_ms), 0) AS BIGINT) \
                    FROM recordings";
-        let row = self.phone_runtime.block_on(async {
-            anyhow::Ok(self.postgres.connect().await?.query_one(sql, &[]).await?)
-        })?;
-        let column = |index: usize| row.try_get::<_, i64>(index);
-
-        let ready = column(0)?;
+        let query = async { self.postgres.connect()?.numbers(sql).await };
+        let [ready, processing, gap_ms, one_way_ms] = self.phone_runtime.block_on(query)?;
         Ok(json!({
             "ready": ready,
-            "processing": column(1)?,
-            "gap_ms": column(2)?,
-            "one_way_ms": column(3)?,
+            "processing": processing,
+            "gap_ms": gap_ms,
+            "one_way_ms": one_way_ms,
             "samples": (audio_calls > 0).then_some(ready),
         }))
     }

@@ -14,7 +14,7 @@ use crate::{
     desk_client::{Credentials, DeskClient},
     load_test_cluster::{CallAnswerTiming, ClusterLayout, LoadTestCluster, QUEUE_DID},
     measurements::poll_until,
-    postgres_server::PostgresServer,
+    postgres_server::{PostgresServer, SqlSession},
     role_usage::RoleMeter,
 };
 
@@ -26,13 +26,13 @@ const PLAYBACKS_PER_SESSION: usize = 40;
 
 pub(super) struct RecordingCluster {
     phones: Arc<CentrePhones>,
-    database: tokio_postgres::Client,
+    database: SqlSession,
     desk: DeskClient,
     pub(super) meter: RoleMeter,
     cluster: LoadTestCluster,
     _postgres: PostgresServer,
     /// The number of recordings that earlier rounds have made.
-    recorded: i64,
+    recorded: u64,
 }
 
 /// A published recording. Its IDs are hexadecimal.
@@ -67,7 +67,7 @@ impl RecordingCluster {
         meter.add_tree("postgres", postgres.pid);
         Ok(Self {
             phones: CentrePhones::start(phones_port, sender).await?,
-            database: postgres.connect().await?,
+            database: postgres.connect()?,
             desk: DeskClient::new(cluster.desk.context("dev.json lists no desk server")?)?,
             meter,
             cluster,
@@ -91,10 +91,11 @@ impl RecordingCluster {
         });
         try_join_all(talks).await?;
 
-        let expected = self.recorded + i64::from(calls);
+        let expected = self.recorded + u64::from(calls);
         let is_ready = async || {
             let sql = "SELECT count(*) FROM recordings WHERE state = 'ready'";
-            Ok(self.database.query_one(sql, &[]).await?.try_get::<_, i64>(0)? >= expected)
+            let [ready] = self.database.numbers(sql).await?;
+            Ok(ready >= expected)
         };
         let is_ready = poll_until(ASSEMBLY_TIMEOUT, POLL_INTERVAL, is_ready).await?;
         ensure!(is_ready, "the recordings were not ready within {ASSEMBLY_TIMEOUT:?}");
@@ -154,17 +155,19 @@ impl RecordingCluster {
         Ok(())
     }
 
-    async fn latest(&self, count: u32) -> anyhow::Result<Vec<Recording>> {
-        let sql = "SELECT recording_id, call_id, CAST(duration_ms AS BIGINT), CAST(gap_ms AS BIGINT), \
-                   CAST(size_bytes AS BIGINT) FROM recordings ORDER BY started_at DESC LIMIT $1";
-        let rows = self.database.query(sql, &[&i64::from(count)]).await?;
-        let recordings = rows.iter().map(|row| {
+    async fn latest(&mut self, count: u32) -> anyhow::Result<Vec<Recording>> {
+        let sql = format!(
+            "SELECT recording_id, call_id, duration_ms, gap_ms, size_bytes FROM recordings \
+             ORDER BY started_at DESC LIMIT {count}"
+        );
+        let rows = self.database.query(&sql).await?;
+        let recordings = rows.into_iter().map(|[id, call, duration_ms, gap_ms, size_bytes]| {
             Ok(Recording {
-                id: row.try_get(0)?,
-                call: row.try_get(1)?,
-                duration_ms: row.try_get(2)?,
-                gap_ms: row.try_get(3)?,
-                size_bytes: row.try_get(4)?,
+                id,
+                call,
+                duration_ms: duration_ms.parse()?,
+                gap_ms: gap_ms.parse()?,
+                size_bytes: size_bytes.parse()?,
             })
         });
         recordings.collect()

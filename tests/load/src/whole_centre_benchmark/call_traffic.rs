@@ -11,8 +11,8 @@ use std::{
 
 use anyhow::ensure;
 use tokio::{
-    sync::{Semaphore, watch},
-    time::{Instant, sleep, sleep_until},
+    sync::{OwnedSemaphorePermit, Semaphore, watch},
+    time::{Instant, sleep, sleep_until, timeout},
 };
 
 use super::centre_config::{
@@ -26,7 +26,8 @@ use crate::{
 /// Filling is a closed loop, so that it is as fast as the cluster allows without overloading it.
 const FILLING_CALLS_AT_ONCE: u32 = 16;
 /// A call that takes longer is waiting in a queue, and no longer holds the others back.
-const FILLING_PATIENCE: Duration = Duration::from_millis(500);
+const FILLING_PATIENCE: Duration = Duration::from_secs(1);
+const FILLING_ATTEMPTS_MAX: u32 = 40;
 const BROWSER_TALK_TIME: Duration = Duration::from_secs(3);
 /// The pause after a browser agent's call, which is longer than the wrap-up.
 const BROWSER_PAUSE: Duration = Duration::from_secs(2);
@@ -79,14 +80,7 @@ impl CallTraffic {
             let remaining = remaining_talk_time(&mut random);
             let permit = Arc::clone(&permits).acquire_owned().await?;
             tokio::spawn(async move {
-                let mut connecting = Box::pin(traffic.phones.connect(&plan));
-                let early = tokio::time::timeout(FILLING_PATIENCE, &mut connecting).await;
-                drop(permit);
-                let call = match early {
-                    Ok(call) => call,
-                    Err(_) => connecting.await,
-                };
-
+                let call = traffic.connect_while_filling(&plan, permit).await;
                 let end = async {
                     let _ = is_full.wait_for(|is_full| *is_full).await;
                     sleep(remaining).await;
@@ -103,6 +97,27 @@ impl CallTraffic {
         }
         tokio::spawn(self.place_arrivals(random));
         Ok(())
+    }
+
+    /// Dials again after a refusal. Meanwhile it keeps its permit, which slows the filling down.
+    async fn connect_while_filling(
+        &self,
+        plan: &CallPlan,
+        permit: OwnedSemaphorePermit,
+    ) -> anyhow::Result<PhoneCall> {
+        for _ in 1..FILLING_ATTEMPTS_MAX {
+            let mut connecting = Box::pin(self.phones.connect(plan));
+            match timeout(FILLING_PATIENCE, &mut connecting).await {
+                Ok(Ok(call)) => return Ok(call),
+                Ok(Err(error)) => self.lost.count(&error),
+                Err(_) => {
+                    drop(permit);
+                    return connecting.await;
+                }
+            }
+            sleep(FILLING_PATIENCE).await;
+        }
+        self.phones.connect(plan).await
     }
 
     /// Places calls as a Poisson process, whether or not the cluster keeps up.

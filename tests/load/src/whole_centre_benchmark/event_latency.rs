@@ -6,7 +6,7 @@ use axum::{Router, body::Bytes, extract::State, http::StatusCode, routing::post}
 use serde::Deserialize;
 use tokio::net::TcpListener;
 
-use crate::measurements::Samples;
+use crate::{measurements::Samples, postgres_server::SqlSession};
 
 /// The pause between two queries, which is part of the measured lag.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -38,18 +38,18 @@ pub(super) async fn receive_webhooks(latency: Arc<Samples>) -> anyhow::Result<So
 
 /// Records the time from the end of each call until its row is visible. It returns only on failure.
 pub(super) async fn poll_contacts(
-    database: tokio_postgres::Client,
+    mut database: SqlSession,
     lag: Arc<Samples>,
 ) -> anyhow::Result<()> {
-    let sql = "SELECT contact_id, CAST(extract(epoch FROM ended_at) * 1000 AS BIGINT) \
-               FROM contacts WHERE contact_id > $1";
-    let statement = database.prepare(sql).await?;
-
-    let mut last_id = 0_i64;
+    let mut last_id = 0_u64;
     loop {
-        for row in database.query(&statement, &[&last_id]).await? {
-            last_id = last_id.max(row.try_get(0)?);
-            lag.record_since_unix_ms(row.try_get::<_, i64>(1)?.unsigned_abs());
+        let sql = format!(
+            "SELECT contact_id, CAST(extract(epoch FROM ended_at) * 1000 AS BIGINT) \
+             FROM contacts WHERE contact_id > {last_id}"
+        );
+        for [id, ended_ms] in database.query(&sql).await? {
+            last_id = last_id.max(id.parse()?);
+            lag.record_since_unix_ms(ended_ms.parse()?);
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }

@@ -59,6 +59,8 @@ pub(super) struct Crowd {
     pub(super) desks: Mutex<Vec<DeskClient>>,
     /// The number of tabs that have received all their data on their current socket.
     pub(super) live: AtomicUsize,
+    /// The number of unanswered requests that agents' pages have made while loading.
+    pub(super) loading_requests: AtomicUsize,
     pub(super) disconnects: AtomicU64,
     /// How often an agent's tab showed that the agent was logged out, or a session was refused.
     pub(super) logged_out: AtomicU64,
@@ -370,12 +372,16 @@ impl Tab {
     fn request(&self, method: &'static str, request: Value) {
         let (crowd, credentials) = (Arc::clone(&self.crowd), self.credentials.clone());
         let desk = crowd.desk(self.number);
+        let loading = usize::from(matches!(self.page, Page::Agent { .. }) && self.state.is_empty());
+        crowd.loading_requests.fetch_add(loading, Relaxed);
+
         tokio::spawn(async move {
             let began = Instant::now();
             match desk.rpc(&credentials, method, &request).await {
                 Ok(_) => crowd.requests.record(began.elapsed()),
                 Err(error) => crowd.errors.count(&error),
             }
+            crowd.loading_requests.fetch_sub(loading, Relaxed);
         });
     }
 }
