@@ -7,9 +7,8 @@
 //! `interval_statistics.rs` keeps a second copy of the statistics records for a longer time.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
     sync::{
-        Arc, Mutex, PoisonError,
+        Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, Ordering},
         mpsc::{Receiver, SyncSender, TrySendError, sync_channel},
     },
@@ -25,6 +24,7 @@ use proto::v1::{CallRecord, Record, record::Kind};
 use tokio::sync::watch;
 
 mod call_search;
+mod ended_call_cache;
 mod export_cursor;
 mod interval_statistics;
 mod record_chunks;
@@ -35,6 +35,7 @@ mod record_reader;
 mod tests;
 
 pub use call_search::{CallSearchPage, EndedCallFilter};
+use ended_call_cache::{CallSignature, EndedCallCache};
 pub use export_cursor::{ExportCursor, ExportCursorError};
 pub(crate) use interval_statistics::STATS_DAYS_MAX;
 pub use interval_statistics::{
@@ -55,22 +56,9 @@ const WRITE_QUEUE_MAX: usize = 4_096;
 /// The writer thread rests this long when its queue is empty, unless somebody waits for it. Writing
 /// several entries per wake-up takes much less CPU.
 const WRITER_PAUSE: Duration = Duration::from_millis(50);
-/// Maximum number of ended calls cached in memory for call lists that do not search the disk.
-const ENDED_CALLS_MAX: usize = 10_000;
 /// Maximum number of stored CDRs and events that are scanned at startup to rebuild the cache of
 /// ended calls.
 const STARTUP_SCAN_MAX: usize = 50_000;
-
-/// A cache of the CDRs of the most recently ended calls of all tenants. Replaying the Raft log
-/// overwrites existing entries instead of adding duplicates.
-#[derive(Default)]
-struct EndedCallCache {
-    /// The calls by tenant, end time and call ID.
-    calls: BTreeMap<(String, u64, u64), CallRecord>,
-    /// The keys of `calls`, ordered by end time across tenants, so that the oldest call can be
-    /// evicted.
-    oldest: BTreeSet<(u64, u64, String)>,
-}
 
 enum RecordWriterTask {
     Put {
@@ -206,7 +194,7 @@ impl RecordStore {
     }
 
     fn cache_ended_calls(&self, records: &[Record]) {
-        let mut ended = self.ended_calls.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut ended = self.ended_call_cache();
         for record in records.iter().filter(|record| matches!(record.kind, Some(Kind::Call(_)))) {
             ended.insert(self.tombstones.redacted(record).as_ref().unwrap_or(record));
         }
@@ -337,31 +325,28 @@ impl RecordStore {
         limit: usize,
         matches: impl Fn(&CallRecord) -> bool,
     ) -> Vec<CallRecord> {
-        let ended = self.ended_calls.lock().unwrap_or_else(PoisonError::into_inner);
-        let all =
-            ended.calls.range((tenant.to_owned(), 0, 0)..=(tenant.to_owned(), u64::MAX, u64::MAX));
-        all.rev().map(|(_, call)| call).filter(|call| matches(call)).take(limit).cloned().collect()
+        self.ended_call_cache().find(tenant, CallSignature::ANY, limit, matches)
+    }
+
+    /// Returns the same as [`Self::ended_calls`] for a search, but skips most other calls unread.
+    #[must_use]
+    pub fn search_ended_calls(
+        &self,
+        tenant: &str,
+        limit: usize,
+        filter: &EndedCallFilter,
+    ) -> Vec<CallRecord> {
+        self.ended_call_cache().find(tenant, filter.signature(), limit, |it| filter.matches(it))
     }
 
     /// Returns the end time of the oldest cached call of any tenant, if there is one.
     #[must_use]
     pub fn ended_since(&self) -> Option<u64> {
-        let ended = self.ended_calls.lock().unwrap_or_else(PoisonError::into_inner);
-        ended.oldest.first().map(|(ended_ms, ..)| *ended_ms)
+        self.ended_call_cache().oldest_ms()
     }
-}
 
-impl EndedCallCache {
-    fn insert(&mut self, record: &Record) {
-        let Record { kind: Some(Kind::Call(call)), tenant, .. } = record else { return };
-        // Call lists do not show the timeline, which can be most of a CDR.
-        let summary = CallRecord { segments: Vec::new(), ..call.clone() };
-        self.calls.insert((tenant.clone(), call.ended_ms, call.call), summary);
-        self.oldest.insert((call.ended_ms, call.call, tenant.clone()));
-        while self.oldest.len() > ENDED_CALLS_MAX {
-            let Some((ended_ms, call, tenant)) = self.oldest.pop_first() else { return };
-            self.calls.remove(&(tenant, ended_ms, call));
-        }
+    fn ended_call_cache(&self) -> MutexGuard<'_, EndedCallCache> {
+        self.ended_calls.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -6,7 +6,7 @@ use cluster::{OutboxRecordKey, RaftStoreError};
 use prost::Message as _;
 use proto::v1::{CallRecord, ListCallsRequest, Record, SearchCursor, record::Kind};
 
-use super::{RecordStore, TIMESTAMP_SKEW_MS};
+use super::{CallSignature, RecordStore, TIMESTAMP_SKEW_MS};
 
 /// The criteria of a search for ended calls.
 pub struct EndedCallFilter {
@@ -40,18 +40,15 @@ impl EndedCallFilter {
     #[must_use]
     pub fn matches(&self, call: &CallRecord) -> bool {
         let ListCallsRequest { queue, agent, from_ms, until_ms, .. } = &self.request;
-        let mut agents = [&call.agent, &call.made_by]
-            .into_iter()
-            .chain(call.parts.iter().map(|part| &part.agent));
-        let called = (!call.made_by.is_empty()).then_some(&call.number);
         (queue.is_empty() || call.queue == *queue)
-            && (agent.is_empty() || agents.any(|handler| handler == agent))
+            && (agent.is_empty() || agents_of(call).any(|handler| handler == agent))
             && call.ended_ms >= *from_ms
             && (*until_ms == 0 || call.ended_ms < *until_ms)
-            && [&call.caller, &call.caller_normal]
-                .into_iter()
-                .chain(called)
-                .any(|number| self.matches_number(number))
+            && numbers_of(call).any(|number| self.matches_number(number))
+    }
+
+    pub(super) fn signature(&self) -> CallSignature {
+        CallSignature::new([self.request.agent.as_str()], [self.digits.as_str()])
     }
 
     fn matches_number(&self, number: &str) -> bool {
@@ -63,7 +60,19 @@ impl EndedCallFilter {
     }
 }
 
-fn strip_punctuation(number: &str) -> String {
+/// Returns the agents by whom a search finds a call.
+pub(super) fn agents_of(call: &CallRecord) -> impl Iterator<Item = &str> {
+    let handlers = call.parts.iter().map(|part| &part.agent);
+    [&call.agent, &call.made_by].into_iter().chain(handlers).map(String::as_str)
+}
+
+/// Returns the phone numbers by which a search finds a call.
+pub(super) fn numbers_of(call: &CallRecord) -> impl Iterator<Item = &str> {
+    let called = (!call.made_by.is_empty()).then_some(&call.number);
+    [&call.caller, &call.caller_normal].into_iter().chain(called).map(String::as_str)
+}
+
+pub(super) fn strip_punctuation(number: &str) -> String {
     number.chars().filter(char::is_ascii_alphanumeric).collect()
 }
 
@@ -152,7 +161,7 @@ mod tests {
     use cluster::{CdrOutbox, CdrOutboxLimits};
 
     use super::*;
-    use crate::record_store::ENDED_CALLS_MAX;
+    use crate::record_store::ended_call_cache::ENDED_CALLS_MAX;
 
     #[test]
     fn paged_search_finds_each_call_exactly_once() {

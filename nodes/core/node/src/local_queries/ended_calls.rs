@@ -28,14 +28,9 @@ impl LocalReplicaQueries {
         let name = self.read_tenant_as_leader(tenant, |_, name| name.to_owned()).await?;
         let (is_search, filter) = (request.search.is_some(), EndedCallFilter::new(request));
         if !is_search {
-            let calls = self
-                .records
-                .ended_calls(&name, limit, |call| filter.matches(call))
-                .iter()
-                .map(ended_call_info)
-                .collect();
+            let calls = self.records.search_ended_calls(&name, limit, &filter);
             return Ok(CallList {
-                calls,
+                calls: calls.iter().map(ended_call_info).collect(),
                 since_ms: self.records.ended_since().unwrap_or_default(),
                 ..CallList::default()
             });
