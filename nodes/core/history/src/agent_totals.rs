@@ -8,7 +8,6 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use api_types::call_statistics::INTERVAL_MS;
 use proto::v1::{Counts, StatsReply, StatsRequest};
 
 use crate::{CurrentStatsInterval, RecordStore, StatsAggregationError, aggregate_stats};
@@ -17,8 +16,6 @@ use crate::{CurrentStatsInterval, RecordStore, StatsAggregationError, aggregate_
 const PERIODS_MAX: usize = 8;
 /// The longest period, which is a day on which clocks are put back.
 const PERIOD_MS_MAX: u64 = 25 * 3_600_000;
-/// The time after its end from which an interval gets no more records.
-const SETTLE_MS: u64 = 60_000;
 
 #[derive(PartialEq)]
 struct Period {
@@ -95,8 +92,8 @@ fn settled_until_ms(request: &StatsRequest, current: &CurrentStatsInterval) -> O
     let is_total = request.subject == "agent" && !request.intervals && !request.together;
     let in_progress = current.rows.iter().find(|row| is_total && row.name == request.name)?;
 
-    let settled_ms = current.now_ms.saturating_sub(SETTLE_MS).min(in_progress.from_ms);
-    let until_ms = settled_ms - settled_ms % INTERVAL_MS;
+    // The log entry that begins an interval writes the last records of the previous one.
+    let until_ms = in_progress.from_ms;
     let length_ms = until_ms.checked_sub(request.from_ms)?;
     let is_suitable = (1..=PERIOD_MS_MAX).contains(&length_ms);
     (is_suitable && in_progress.from_ms < request.until_ms).then_some(until_ms)
@@ -115,6 +112,7 @@ fn read_sums(records: &RecordStore, period: &Period, current: &CurrentStatsInter
 
 #[cfg(test)]
 mod tests {
+    use api_types::call_statistics::INTERVAL_MS;
     use cluster::{CdrOutbox, CdrOutboxLimits};
     use proto::v1::{IntervalRecord, Record, record::Kind};
 
@@ -150,7 +148,7 @@ mod tests {
             records.put(1, ended, rows.into());
 
             for (tenant, name) in [("", "anna"), ("", "ben"), ("", "new"), ("acme", "anna")] {
-                for (first, elapsed_ms) in [(1, 5), (1, 2 * SETTLE_MS), (3, 2 * SETTLE_MS)] {
+                for (first, elapsed_ms) in [(1, 5), (1, 120_000), (3, 120_000)] {
                     let now_ms = (ended + 1) * INTERVAL_MS + elapsed_ms;
                     let current = || CurrentStatsInterval {
                         shard: 1,
