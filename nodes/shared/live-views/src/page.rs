@@ -104,10 +104,14 @@ impl<'a, A: Access> VisibleRows<'a, A> {
                 deduplicate(&mut rows);
                 return rows;
             }
+            Scope::Tenant | Scope::Wallboard if table == ViewTable::Agents => {
+                return self.members_of(&query.queues);
+            }
             Scope::Tenant | Scope::Wallboard => return state.table(table),
             Scope::Agent if table == ViewTable::Agents => return state.table(table),
-            Scope::Agent => &[],
-            Scope::Teams(teams) => teams.as_slice(),
+            Scope::Teams(teams) if table != ViewTable::Queues => teams.as_slice(),
+            // The user's own topics include the queues of their teams.
+            Scope::Agent | Scope::Teams(_) => &[],
         };
 
         let members = teams.iter().flat_map(|team| state.of_topic(&Topic::Team(team.clone())));
@@ -117,6 +121,24 @@ impl<'a, A: Access> VisibleRows<'a, A> {
 
         let rows = topics.flat_map(|topic| state.of_topic(&topic));
         let mut rows = rows.filter(|row| row.table() == table).collect();
+        deduplicate(&mut rows);
+        rows
+    }
+
+    /// Returns the agents of some queues, or all agents if no queue is given.
+    fn members_of(&self, queues: &[String]) -> Vec<&'a Arc<Row>> {
+        if queues.is_empty() {
+            return self.state.table(ViewTable::Agents);
+        }
+
+        let of_queue = |queue: &String| self.state.of_topic(&Topic::QueueMembers(queue.clone()));
+        let lists: Vec<_> = queues.iter().map(of_queue).collect();
+        // Where agents serve many queues, the whole table is shorter than the lists together.
+        if lists.iter().map(|list| list.len()).sum::<usize>() > self.state.agent_count() {
+            return self.state.table(ViewTable::Agents);
+        }
+
+        let mut rows = lists.into_iter().flatten().collect();
         deduplicate(&mut rows);
         rows
     }

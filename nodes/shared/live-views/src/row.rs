@@ -44,6 +44,8 @@ pub(crate) enum Topic {
     Queue(String),
     /// The agents of a team.
     Team(String),
+    /// The agents of a queue.
+    QueueMembers(String),
     /// The calls of a queue that no agent handles.
     UnassignedCalls(String),
 }
@@ -195,7 +197,8 @@ fn topics_of(data: &RowData) -> Vec<Topic> {
     match data {
         RowData::Agent(agent) => {
             let team = (!agent.team.is_empty()).then(|| Topic::Team(agent.team.clone()));
-            team.into_iter().chain([Topic::Agent(agent.name.clone())]).collect()
+            let queues = agent.queues.iter().cloned().map(Topic::QueueMembers);
+            team.into_iter().chain([Topic::Agent(agent.name.clone())]).chain(queues).collect()
         }
         RowData::Queue(queue) => vec![Topic::Queue(queue.name.clone())],
         RowData::Call(call) => {

@@ -78,6 +78,10 @@ impl LiveState {
         self.version
     }
 
+    pub(crate) fn agent_count(&self) -> usize {
+        self.agents.len()
+    }
+
     pub(crate) fn table(&self, table: ViewTable) -> Vec<&Arc<Row>> {
         match table {
             ViewTable::Agents => self.agents.values().collect(),

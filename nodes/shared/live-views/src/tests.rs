@@ -238,6 +238,22 @@ fn a_tab_and_a_change_cost_the_same_in_a_tenant_of_any_size() {
 }
 
 #[test]
+fn a_view_of_some_queues_examines_only_their_agents() {
+    let checks = |others: usize| {
+        let mut centre = Centre::with_agents(others);
+        let member = |name| DeskAgent { queues: vec!["q1".into()], ..agent(name, "ready") };
+        centre.apply(DeskUpdate { agents: vec![member("b1"), member("b2")], ..no_change() });
+        centre.open(0, "wallboard", &[], Scope::Wallboard);
+
+        let (table, queues) = (ViewTable::Agents.into(), vec!["q0".into(), "q1".into()]);
+        let page = centre.view(0, ViewQuery { table, queues, limit: 9, ..ViewQuery::default() });
+        assert_eq!(page.keys, ["b1", "b2"]);
+        centre.checks.get()
+    };
+    assert_eq!(checks(10), checks(2_000));
+}
+
+#[test]
 fn tabs_are_admitted_gradually() {
     let mut centre = Centre::with_agents(1);
     for tab in 0..250 {

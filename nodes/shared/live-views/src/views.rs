@@ -21,7 +21,8 @@ use crate::{
 const ROWS_PER_TICK: usize = 30_000;
 /// The cost of a view apart from the rows that it examines, in rows.
 const ROWS_PER_VIEW: usize = 100;
-/// The time between two refreshes of a view grows with its table, from this time to the next.
+/// The time between two refreshes of a view grows with the tenant, by a millisecond for each agent,
+/// from this time to the next.
 const REFRESH_MS_MIN: u64 = 200;
 const REFRESH_MS_MAX: u64 = 1_000;
 
@@ -99,6 +100,7 @@ impl Views {
         let mut due: Vec<_> = self.0.iter_mut().filter(|(_, view)| is_due(view)).collect();
         due.sort_unstable_by_key(|(_, view)| view.due_ms);
 
+        let refresh_ms = (state.agent_count() as u64).clamp(REFRESH_MS_MIN, REFRESH_MS_MAX);
         let mut work = 0;
         for (ViewKey(audience, _), view) in due {
             if work >= ROWS_PER_TICK {
@@ -117,7 +119,7 @@ impl Views {
             }
             view.page = page;
             view.version = Some(state.version());
-            view.due_ms = now_ms + (examined as u64 * 10).clamp(REFRESH_MS_MIN, REFRESH_MS_MAX);
+            view.due_ms = now_ms + refresh_ms;
         }
 
         let is_awaited = |view: &&mut View| view.version.is_some() && !view.new_tabs.is_empty();
