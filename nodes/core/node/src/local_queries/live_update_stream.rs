@@ -23,8 +23,8 @@ use crate::{actor::SubscribeTenantChanges, monotonic_clock::now_us};
 /// Minimum time between live updates to the web application. It is short because agents wait for a
 /// call to appear on screen.
 const UPDATE_INTERVAL_MIN: Duration = Duration::from_millis(40);
-/// After scanning a tenant for live updates, the stream pauses for this many times the scan's
-/// duration. This keeps a large tenant from monopolising the shard actor.
+/// A large tenant's complete scans are at least this many times their duration apart. This keeps it
+/// from monopolising the shard actor.
 const PAUSE_FACTOR: u32 = 10;
 /// If a complete scan takes longer than this, the tenant counts as large. Its scans then skip the
 /// rows that have not been written, except for one complete scan per `HEARTBEAT_INTERVAL`.
@@ -105,10 +105,8 @@ impl LocalReplicaQueries {
             if is_complete {
                 verified = Some(now);
                 if duration > LARGE_SCAN {
-                    // The interval pays for this scan, so offers need not wait for a long pause.
                     complete_scan_at =
                         Instant::now() + HEARTBEAT_INTERVAL.max(duration * PAUSE_FACTOR);
-                    duration = Duration::ZERO;
                 }
             }
             let heartbeat_due = sent_at.elapsed() >= HEARTBEAT_INTERVAL;
@@ -135,7 +133,10 @@ impl LocalReplicaQueries {
                     return;
                 }
             }
-            let resume_at = Instant::now() + UPDATE_INTERVAL_MIN.max(duration * PAUSE_FACTOR);
+
+            // The pause does not grow with the scan's duration. That includes the time for which the
+            // thread was preempted, so a busy machine would hold offers back many times as long.
+            let resume_at = Instant::now() + UPDATE_INTERVAL_MIN;
             tokio::select! {
                 Some(()) = change_signals.recv() => {}
                 () = sleep_until((sent_at + HEARTBEAT_INTERVAL).into()) => {}
