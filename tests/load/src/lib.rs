@@ -77,6 +77,8 @@ pub struct LoadTestOptions {
     pub pairs: u32,
     /// Number of agents in the `whole-centre` scenario, to which all its other sizes are proportional.
     pub seats: u32,
+    /// Its calls per second. The default is 56 for 10,000 seats.
+    pub centre_rate: Option<u32>,
     /// Number of its concurrent calls that carry audio and are recorded. The default is one per 100 seats.
     pub audio_calls: Option<u32>,
     /// How long its steady state is measured.
@@ -110,6 +112,7 @@ impl Default for LoadTestOptions {
             step: 10_000,
             pairs: 5,
             seats: 10_000,
+            centre_rate: None,
             audio_calls: None,
             seconds: 120,
             logins: 5_000,

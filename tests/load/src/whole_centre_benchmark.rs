@@ -81,7 +81,13 @@ struct WholeCentre {
 
 pub(super) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
     ensure!((100..=14_000).contains(&options.seats), "--seats must be from 100 to 14000");
-    let size = CentreSize::with_seats(options.seats as usize);
+    let mut size = CentreSize::with_seats(options.seats as usize);
+    if let Some(rate) = options.centre_rate.map(f64::from) {
+        let rate_max = size.calls_per_s;
+        ensure!((1.0..=rate_max).contains(&rate), "--centre-rate must be from 1 to {rate_max:.0}");
+        size.calls_per_s = rate;
+    }
+
     let audio_calls = options.audio_calls.unwrap_or(options.seats / 100) as usize;
     ensure!(audio_calls <= size.talking(), "--audio-calls must be at most {}", size.talking());
     raise_open_files_limit(size.tabs() as u64 + SPARE_FILES)?;

@@ -27,6 +27,7 @@ Options:
   --step N          Configuration documents per `cordctl apply` in centre [default: 10000]
   --pairs N         Rounds of each comparison in previous, media, recorded-call, crowd, steps and legs [default: 5]
   --seats N         Agents in whole-centre; scales its queues, tabs and calls too [default: 10000]
+  --centre-rate N   Calls per second in whole-centre, for a machine that carries its tabs but not all its calls
   --audio-calls N   Concurrent calls with audio and recording in whole-centre [default: one per 100 seats]
   --seconds N       Length of the measured steady state in whole-centre [default: 120]
   --logins N        Users in logins [default: 5000]
@@ -85,6 +86,7 @@ fn main() -> anyhow::Result<()> {
             "--step" => options.step = value()?.parse()?,
             "--pairs" => options.pairs = value()?.parse()?,
             "--seats" => options.seats = value()?.parse()?,
+            "--centre-rate" => options.centre_rate = Some(value()?.parse()?),
             "--audio-calls" => options.audio_calls = Some(value()?.parse()?),
             "--seconds" => options.seconds = value()?.parse()?,
             "--logins" => options.logins = value()?.parse()?,
