@@ -94,7 +94,7 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
   const page = pageQuery.data ?? { ...list, request: { search: '', skip: 0 } };
   const total = isLocal ? localRows.length : page.total;
 
-  // A change never affects rows that the search hides. Only the server knows which those are in a long list, so a new search starts anew.
+  // A change never affects rows that the search hides. Only the server knows which those are in a long list, so a new search clears the selection.
   const ticked = isLocal || selection.search === search ? selection : NO_SELECTION;
   const selected = isLocal ? localRows.map(nameOf).filter((name) => ticked.names.has(name)) : [...ticked.names];
   const isAllSelected = Boolean(ticked.isLoading) || (total > 0 && selected.length === total);
