@@ -33,6 +33,16 @@ pub(crate) enum Access {
     Write,
 }
 
+/// When PostgreSQL plans a statement.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Planning {
+    /// For each run and its values.
+    EachTime,
+    /// Once for a few seconds. This suits only statements whose best plan is the same for all values,
+    /// such as a lookup by key.
+    Cached,
+}
+
 /// Opens connections to one database.
 #[derive(Clone)]
 pub(crate) enum Connector {
@@ -62,6 +72,8 @@ enum Engine {
 pub(crate) struct Connection {
     engine: Engine,
     pub(crate) timeout: Duration,
+    /// The pool resets this for each user.
+    pub(crate) planning: Planning,
     /// True while a request runs, and for good once one has failed or was cancelled. A late cancel
     /// request therefore cannot hit the statement of another user.
     failed: bool,
@@ -92,7 +104,7 @@ impl Connector {
             }
             Self::Postgres(url) => Engine::Postgres(PostgresConnection::open(url, timeout).await?),
         };
-        Ok(Connection { engine, timeout, failed: false, access })
+        Ok(Connection { engine, timeout, planning: Planning::EachTime, failed: false, access })
     }
 }
 
@@ -127,8 +139,9 @@ impl Connection {
                 Engine::Postgres(engine) => {
                     // An abandoned write gets no cancel request. Closing its connection ends it.
                     let cancel = (self.access == Access::Read).then(|| engine.cancel_on_drop());
+                    let planning = self.planning;
                     let running = async move {
-                        let result = engine.run(request).await;
+                        let result = engine.run(request, planning).await;
                         cancel.into_iter().for_each(CancelOnDrop::disarm);
                         result
                     };
@@ -154,6 +167,18 @@ impl Connection {
         params: &[Value],
     ) -> Result<Vec<T>, Error> {
         self.run(Request::Query(&row::expand(sql, T::COLUMNS), params)).await?.decode()
+    }
+
+    /// Runs one statement with [`Planning::Cached`].
+    pub(crate) async fn fetch_by_key<T: Decode>(
+        &mut self,
+        sql: &str,
+        params: &[Value],
+    ) -> Result<Vec<T>, Error> {
+        let planning = std::mem::replace(&mut self.planning, Planning::Cached);
+        let rows = self.fetch_all(sql, params).await;
+        self.planning = planning;
+        rows
     }
 
     pub(crate) async fn fetch_each<T: Decode>(

@@ -10,7 +10,7 @@ use fair_share::{FairSemaphore, Limits, Permit, current_tenant};
 
 use crate::{
     Error,
-    connection::{Access, Connection, Connector, within},
+    connection::{Access, Connection, Connector, Planning, within},
     migrations,
 };
 
@@ -86,7 +86,8 @@ impl ConnectionPool {
         idle.drain(..unused.min(surplus));
     }
 
-    fn lend(self: &Arc<Self>, connection: Connection, permit: Permit) -> PooledConnection {
+    fn lend(self: &Arc<Self>, mut connection: Connection, permit: Permit) -> PooledConnection {
+        connection.planning = Planning::EachTime;
         let (connection, pool) = (Some(connection), self.clone());
         PooledConnection { connection, in_transaction: false, pool, _permit: permit }
     }

@@ -152,6 +152,15 @@ impl Database {
         self.readers.get().await?.fetch_all(sql, params).await
     }
 
+    /// Runs a statement like [`Transaction::fetch_by_key`], on a read connection.
+    pub(crate) async fn fetch_by_key<T: Decode>(
+        &self,
+        sql: &str,
+        params: &[Value],
+    ) -> Result<Vec<T>, Error> {
+        self.readers.get().await?.fetch_by_key(sql, params).await
+    }
+
     /// Runs a statement like [`Transaction::fetch_each`], on a read connection.
     pub(crate) async fn fetch_each<T: Decode>(
         &self,

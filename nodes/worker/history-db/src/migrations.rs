@@ -186,7 +186,7 @@ pub(crate) async fn check_version(connection: &mut Connection) -> Result<i64, Er
 /// Returns the schema version, or an error if it exceeds `supported`.
 async fn supported_version(connection: &mut Connection, supported: i64) -> Result<i64, Error> {
     let sql = "SELECT COALESCE(MAX(version), 0) FROM cordboard_migrations";
-    let found = row::only(connection.fetch_all(sql, &[]).await?)?;
+    let found = row::only(connection.fetch_by_key(sql, &[]).await?)?;
     if found > supported { Err(Error::NewerSchema { found, supported }) } else { Ok(found) }
 }
 

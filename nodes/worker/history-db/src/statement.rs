@@ -64,6 +64,10 @@ impl<'a> Statement<'a> {
     pub(crate) async fn fetch_all<T: Decode>(self, sql: &str) -> Result<Vec<T>, Error> {
         self.db.fetch_all(sql, &self.params).await
     }
+
+    pub(crate) async fn fetch_by_key<T: Decode>(self, sql: &str) -> Result<Vec<T>, Error> {
+        self.db.fetch_by_key(sql, &self.params).await
+    }
 }
 
 /// Returns the clause that makes SQLite use an index, since it has no statistics to choose by.

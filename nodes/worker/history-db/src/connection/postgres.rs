@@ -1,12 +1,20 @@
 //! The PostgreSQL engine: connecting, running requests and classifying errors.
 //!
-//! Statements are not prepared, so each takes one round trip and is planned for its actual values.
+//! A statement takes one round trip. It is planned for its actual values, unless its caller allows
+//! [`Planning::Cached`].
 
 mod cancellation;
+mod statement_cache;
 mod tls;
 mod wire_values;
 
-use std::{error::Error as _, io, path::Path, sync::Arc, time::Duration};
+use std::{
+    error::Error as _,
+    io,
+    path::Path,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use futures::future::try_join3;
 use socket2::{SockRef, TcpKeepalive};
@@ -15,7 +23,7 @@ use tokio::{
     task::AbortHandle,
 };
 use tokio_postgres::{
-    Client,
+    Client, Statement,
     config::SslMode as Encryption,
     error::SqlState,
     types::{ToSql, Type},
@@ -24,12 +32,13 @@ use tokio_util::either::Either;
 
 use crate::{
     Error, Value,
-    connection::Request,
+    connection::{Planning, Request},
     database_url::{PostgresUrl, SslMode, server_name},
     row::{self, Decode, ResultSet},
 };
 pub(crate) use cancellation::CancelOnDrop;
 use cancellation::CancelTarget;
+use statement_cache::StatementCache;
 pub(crate) use tls::check_certificate_files;
 use wire_values::ColumnArrays;
 
@@ -43,6 +52,9 @@ const FORCE_INDEX_ORDER: &str =
     "SET enable_seqscan = off; SET enable_sort = off; SET enable_incremental_sort = off";
 const RESET_PLANNER: &str =
     "RESET enable_seqscan; RESET enable_sort; RESET enable_incremental_sort";
+
+/// A statement's parameters with their types.
+type Params<'a> = [(&'a (dyn ToSql + Sync), Type)];
 
 /// A TCP or Unix socket.
 type Socket = Either<TcpStream, UnixStream>;
@@ -60,6 +72,7 @@ pub(crate) struct PostgresConnection {
     /// The task that owns the socket.
     driver: AbortHandle,
     cancel_target: Arc<CancelTarget>,
+    statements: StatementCache,
 }
 
 impl PostgresConnection {
@@ -91,18 +104,27 @@ impl PostgresConnection {
         CancelOnDrop::new(&self.cancel_target)
     }
 
-    pub(crate) async fn run(&self, request: Request<'_>) -> Result<ResultSet, Error> {
+    pub(crate) async fn run(
+        &self,
+        request: Request<'_>,
+        planning: Planning,
+    ) -> Result<ResultSet, Error> {
         let failed = |error| to_error(&error);
         match request {
             Request::Script(sql) => {
                 self.client.batch_execute(sql).await.map_err(failed)?;
                 Ok(ResultSet::default())
             }
-            Request::Query(sql, params) => self.query(sql, &wire_values::typed(params)).await,
+            Request::Query(sql, params) => {
+                self.query(sql, &wire_values::typed(params), planning).await
+            }
             Request::Execute(sql, params) => {
                 let params = wire_values::typed(params);
-                let changed = self.client.execute_typed(sql, &params).await.map_err(failed)?;
-                Ok(ResultSet { changed, ..ResultSet::default() })
+                let changed = match self.prepared(sql, &params, planning).await? {
+                    Some(statement) => self.client.execute(&statement, &values(&params)).await,
+                    None => self.client.execute_typed(sql, &params).await,
+                };
+                Ok(ResultSet { changed: changed.map_err(failed)?, ..ResultSet::default() })
             }
             Request::QueryEach(sql, lists) => {
                 let arrays = ColumnArrays::new(lists);
@@ -116,24 +138,44 @@ impl PostgresConnection {
                 // The three requests are sent in this order, without waiting for an answer.
                 let params = arrays.typed();
                 let script = async |sql| self.client.batch_execute(sql).await.map_err(failed);
-                let lookups = self.query(&sql, &params);
+                let lookups = self.query(&sql, &params, Planning::EachTime);
                 let all = try_join3(script(FORCE_INDEX_ORDER), lookups, script(RESET_PLANNER));
                 Ok(all.await?.1)
             }
             Request::Insert { target, rows, suffix } => {
                 let arrays = ColumnArrays::new(rows);
                 let sql = format!("INSERT INTO {target} {} {suffix}", arrays.select());
-                self.query(&sql, &arrays.typed()).await
+                self.query(&sql, &arrays.typed(), planning).await
             }
         }
+    }
+
+    async fn prepared(
+        &self,
+        sql: &str,
+        params: &Params<'_>,
+        planning: Planning,
+    ) -> Result<Option<Statement>, Error> {
+        if planning == Planning::EachTime {
+            return Ok(None);
+        }
+        let types = params.iter().map(|(_, kind)| kind.clone()).collect();
+        let statement = self.statements.get(&self.client, sql, types, Instant::now()).await;
+        statement.map_err(|error| to_error(&error))
     }
 
     async fn query(
         &self,
         sql: &str,
-        params: &[(&(dyn ToSql + Sync), Type)],
+        params: &Params<'_>,
+        planning: Planning,
     ) -> Result<ResultSet, Error> {
-        let found = self.client.query_typed(sql, params).await.map_err(|error| to_error(&error))?;
+        let found = match self.prepared(sql, params, planning).await? {
+            Some(statement) => self.client.query(&statement, &values(params)).await,
+            None => self.client.query_typed(sql, params).await,
+        };
+        let found = found.map_err(|error| to_error(&error))?;
+
         let columns = found.first().map_or(&[][..], tokio_postgres::Row::columns);
         let names = columns.iter().map(|column| column.name().to_owned()).collect();
 
@@ -200,13 +242,14 @@ impl PostgresConnection {
                 tls,
             }),
             client,
+            statements: StatementCache::default(),
             driver: tokio::spawn(connection).abort_handle(),
         }))
     }
 
     async fn prepare_session(&self, timeout: Duration) -> Result<(), Error> {
         let sql = row::expand("SELECT @columns", <ServerSettings as Decode>::COLUMNS);
-        for server in self.query(&sql, &[]).await?.decode::<ServerSettings>()? {
+        for server in self.query(&sql, &[], Planning::EachTime).await?.decode::<ServerSettings>()? {
             if server.version < SERVER_VERSION_MIN {
                 return Err(Error::Misconfigured("it needs PostgreSQL 15 or later".into()));
             }
@@ -236,6 +279,10 @@ impl Drop for PostgresConnection {
     fn drop(&mut self) {
         self.driver.abort();
     }
+}
+
+fn values<'a>(params: &Params<'a>) -> Vec<&'a (dyn ToSql + Sync)> {
+    params.iter().map(|(value, _)| *value).collect()
 }
 
 async fn open_socket(host: &str, port: u16) -> io::Result<Socket> {

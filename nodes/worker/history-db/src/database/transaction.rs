@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::{
     Dialect, Error, Row, Value,
-    connection::Request,
+    connection::{Planning, Request},
     connection_pool::PooledConnection,
     database::journal::{self, TransactionJournal},
     error::Failure,
@@ -41,6 +41,21 @@ impl Transaction {
     #[must_use]
     pub const fn has_journal_tables(&self) -> bool {
         self.schema_version >= migrations::JOURNAL_SCHEMA
+    }
+
+    /// Lets PostgreSQL reuse the plans of the following statements, which must find their rows by key.
+    pub(crate) fn with_cached_plans(mut self) -> Self {
+        self.connection.planning = Planning::Cached;
+        self
+    }
+
+    /// Runs a statement whose plan PostgreSQL may reuse, because it finds its rows by key.
+    pub(crate) async fn fetch_by_key<T: Decode>(
+        &mut self,
+        sql: &str,
+        params: &[Value],
+    ) -> Result<Vec<T>, Error> {
+        self.connection.fetch_by_key(sql, params).await
     }
 
     /// Returns the database engine.

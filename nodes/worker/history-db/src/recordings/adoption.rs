@@ -161,7 +161,7 @@ impl Database {
         id: u64,
     ) -> Result<IndexedRecording, Error> {
         let sql = IndexRow::select(self.dialect());
-        let rows = self.fetch_status::<IndexRow>(&sql, &with_key(tenant, id, [])).await?;
+        let rows = self.fetch_by_key::<IndexRow>(&sql, &with_key(tenant, id, [])).await?;
         Ok(row::only(rows)?.into_recording(tenant, id))
     }
 

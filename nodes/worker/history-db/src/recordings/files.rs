@@ -150,7 +150,7 @@ impl Database {
                 AND t.recording_id = r.recording_id
             WHERE r.tenant = $1 AND r.recording_id = $2";
         let mut rows: Vec<AssemblyRow> =
-            self.fetch_status(sql, &with_key(&job.tenant, job.recording, [])).await?;
+            self.fetch_by_key(sql, &with_key(&job.tenant, job.recording, [])).await?;
         Ok(rows.pop().map(|row| AssemblyInput {
             record: RecordingRecord {
                 recording: job.recording,
@@ -173,7 +173,7 @@ impl Database {
         expires_ms: u64,
         now_ms: u64,
     ) -> Result<bool, Error> {
-        let mut tx = self.begin_for(&job.tenant).await?;
+        let mut tx = self.begin_for(&job.tenant).await?.with_cached_plans();
         if !jobs::renew(&mut tx, job, now_ms).await? {
             return tx.rollback().await.map(|()| false);
         }
@@ -204,7 +204,7 @@ impl Database {
         now_ms: u64,
     ) -> Result<bool, Error> {
         let (tenant, object) = (job.tenant.as_str(), &assembled.file.object);
-        let mut tx = self.begin_for(tenant).await?;
+        let mut tx = self.begin_for(tenant).await?.with_cached_plans();
         // A deletion that has ever been claimed may have removed the file.
         let cancel = "DELETE FROM recording_jobs
             WHERE tenant = $1 AND recording_id = $2 AND file = $3 AND lease = 0";
@@ -241,7 +241,7 @@ impl Database {
              WHERE {}",
             key_condition(&mut statement, visibility, recording)
         );
-        Ok(statement.fetch_all(&sql).await?.pop())
+        Ok(statement.fetch_by_key(&sql).await?.pop())
     }
 
     /// Returns a page of the data keys that a version before `version` wraps, continuing after the

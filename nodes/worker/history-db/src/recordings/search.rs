@@ -138,7 +138,7 @@ impl Database {
             WHERE {}",
             key_condition(&mut statement, visibility, recording)
         );
-        let mut found = statement.fetch_all::<RecordingDetails>(&sql).await?.pop().map(|row| {
+        let mut found = statement.fetch_by_key::<RecordingDetails>(&sql).await?.pop().map(|row| {
             let mut timeline = row.spans;
             timeline.extend(row.speech);
             timeline.sort_by_key(|span| span.from_ms);

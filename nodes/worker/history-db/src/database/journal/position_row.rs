@@ -54,8 +54,11 @@ impl PositionRow {
         let sql = "SELECT p.@columns FROM database_identity i
             LEFT JOIN journal_positions p ON p.tenant = $1";
         let tenants: BTreeSet<&str> = tenants.iter().copied().collect();
-        let keys = tenants.iter().map(|it| vec![(*it).into()]).collect();
-        let rows: Vec<TenantPosition> = tx.fetch_each(sql, keys).await?;
+        let keys: Vec<_> = tenants.iter().map(|it| vec![(*it).into()]).collect();
+        let rows: Vec<TenantPosition> = match keys.as_slice() {
+            [key] => tx.fetch_by_key(sql, key).await?,
+            _ => tx.fetch_each(sql, keys).await?,
+        };
 
         let database = rows.first().map(|first| first.database.clone());
         let by_tenant =
