@@ -5,9 +5,13 @@
 //! Claiming a job moves its due time to the end of a lease, so the job of a lost worker simply
 //! becomes due again. Every change raises the job's lease number, and a result that carries an
 //! older number is ignored.
+//!
+//! A tenant's lock admits one transaction at a time, and a recording has about six runs of jobs. Claims
+//! and the ordinary ends of short jobs therefore do without it. They cannot deadlock, because a claim
+//! never waits for a row, and such an end changes only one.
 
 use crate::{
-    Database, Error, Transaction, Value, columns, row,
+    Database, Dialect, Error, Transaction, Value, columns, row,
     statement::{distinct_values, with_key},
 };
 
@@ -220,7 +224,12 @@ impl Database {
         limit: usize,
         now_ms: u64,
     ) -> Result<Vec<Job>, Error> {
-        let mut tx = self.begin_for(tenant).await?;
+        let mut tx = self.begin_checked(tenant).await?.with_cached_plans();
+        let locking = match tx.dialect() {
+            Dialect::Sqlite => "",
+            Dialect::Postgres => "FOR UPDATE SKIP LOCKED",
+        };
+
         let mut jobs = Vec::new();
         let lease_end = lease_end("$3", "attempts + 1");
         let claim = format!(
@@ -229,9 +238,12 @@ impl Database {
              RETURNING @columns"
         );
         for kind in kinds {
+            if jobs.len() == limit {
+                break;
+            }
             let due = format!(
                 "SELECT @columns FROM recording_jobs
-                 WHERE tenant = $1 AND kind = $2 AND due_ms <= $3 ORDER BY due_ms LIMIT {}",
+                 WHERE tenant = $1 AND kind = $2 AND due_ms <= $3 ORDER BY due_ms LIMIT {} {locking}",
                 limit - jobs.len()
             );
             let params = [tenant.into(), kind.name().into(), columns::duration(now_ms)];
@@ -259,7 +271,15 @@ impl Database {
         outcome: &JobOutcome,
         now_ms: u64,
     ) -> Result<bool, Error> {
-        let mut tx = self.begin_for(&job.tenant).await?;
+        // Ingest relies on an assembly job staying one, and a failure is noted in the recording's row.
+        let has_failed =
+            job.attempts > 1 || matches!(outcome, JobOutcome::Again { error: Some(_), .. });
+        let tx = match job.kind == JobKind::Assemble || has_failed {
+            true => self.begin_for(&job.tenant).await?,
+            false => self.begin().await?,
+        };
+
+        let mut tx = tx.with_cached_plans();
         let is_leased = end(&mut tx, job, outcome, now_ms).await?;
         tx.commit().await?;
         Ok(is_leased)

@@ -1,5 +1,6 @@
 //! Tests of the recordings' index. The worker's tests cover it together with the store.
 
+mod job_claims;
 mod missed;
 mod safeguards;
 mod transcripts;

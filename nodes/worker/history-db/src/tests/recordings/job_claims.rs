@@ -1,0 +1,61 @@
+//! Tests that jobs are claimed and ended without the tenant's lock, and still only once.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use tokio::time::timeout;
+
+use super::*;
+
+const PATIENCE: Duration = Duration::from_secs(20);
+
+#[tokio::test]
+async fn short_jobs_run_while_another_transaction_has_the_tenant() {
+    let test = TestDatabase::postgres();
+    let db = test.open();
+    store(&db, "main", (1..=3).map(ended)).await;
+    publish_all(&db).await;
+
+    let mut other = db.begin_for("main").await.unwrap();
+    let first = "UPDATE recording_jobs SET waited_ms = 1 WHERE recording_id = '0000000000000001'";
+    other.execute(first, &[]).await.unwrap();
+
+    let work = async {
+        let jobs = db.claim_recording_jobs("main", &[JobKind::DeleteChunks], 9, LATER_MS).await;
+        let mut finished = Vec::new();
+        for job in jobs.unwrap() {
+            assert_eq!(db.end_recording_job(&job, &JobOutcome::Done, LATER_MS).await, Ok(true));
+            finished.push(job.recording);
+        }
+        finished
+    };
+    let mut finished = timeout(PATIENCE, work).await.expect("nothing waits for the transaction");
+    finished.sort_unstable();
+    assert_eq!(finished, [2, 3]);
+
+    other.commit().await.unwrap();
+    let left = db.claim_recording_jobs("main", &[JobKind::DeleteChunks], 9, LATER_MS).await;
+    assert_eq!(left.unwrap().iter().map(|job| job.recording).collect::<Vec<_>>(), [1]);
+}
+
+#[tokio::test]
+async fn concurrent_workers_claim_each_job_once() {
+    let test = TestDatabase::postgres();
+    store(&test.open(), "main", (1..=200).map(ended)).await;
+
+    let worker = async |limit| {
+        let (db, mut claimed) = (test.open(), Vec::new());
+        for _ in 0..200 {
+            let jobs = db.claim_recording_jobs("main", &[JobKind::Assemble], limit, LATER_MS).await;
+            let jobs = jobs.unwrap();
+            if jobs.is_empty() {
+                break;
+            }
+            claimed.extend(jobs.iter().map(|job| job.recording));
+        }
+        claimed
+    };
+    let mut claimed = join_all((1..=4).map(worker)).await.concat();
+    claimed.sort_unstable();
+    assert_eq!(claimed, (1..=200).collect::<Vec<_>>());
+}
