@@ -1,8 +1,14 @@
 //! Runs the tasks that arrive on one stream from a node, and sends back their results.
 
 mod job_host;
+mod report_throttle;
 
-use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    pin::pin,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use anyhow::Context as _;
 use api_types::worker_tasks::{self, Budget, Encoded, Request, TaskProperties, transcription};
@@ -20,6 +26,7 @@ use tokio::{
 };
 use tokio_stream::{Stream, StreamExt as _};
 
+use self::report_throttle::ReportThrottle;
 use crate::{
     email::Mailer,
     external_routing::ExternalRoutingClient,
@@ -60,6 +67,7 @@ pub(crate) struct TaskExecutor {
     /// credentials.
     store_hash: String,
     history: Option<HistoryDatabase>,
+    reports: ReportThrottle,
     journal: Arc<JournalLink>,
     pub(crate) jobs: JobLink,
     recordings: Option<RecordingArchive>,
@@ -115,6 +123,7 @@ impl TaskExecutor {
                 .map(audio::store_hash)
                 .unwrap_or_default(),
             history,
+            reports: ReportThrottle::default(),
             journal,
             jobs: JobLink::default(),
             recordings,
@@ -254,6 +263,7 @@ impl TaskExecutor {
         let result = match task.kind {
             Some(kind) => {
                 self.metrics.count(label);
+                let _turn = self.reports.admit(&tenant, budget, Instant::now()).await;
                 let work = self.execute(kind.into(), budget, task.routing_context, clients);
                 on_behalf_of(&tenant, work).await
             }
