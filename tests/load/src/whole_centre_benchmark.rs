@@ -222,8 +222,6 @@ impl WholeCentre {
         let database = self.phone_runtime.block_on(async { self.postgres.connect() })?;
         let polling = event_latency::poll_contacts(database, Arc::clone(&self.history_lag));
         let polling = self.phone_runtime.spawn(polling);
-        // The first query returns all earlier calls.
-        sleep(Duration::from_secs(2));
 
         let first_message = self.crowd.first_message.take();
         let setup_errors =

@@ -29,7 +29,10 @@ const RECORDING_BACKLOG: &str = "
     INSERT INTO recording_jobs (tenant, recording_id, file, kind, due_ms)
     SELECT 'busy', lpad(to_hex(id), 16, '0'), '', (ARRAY['assemble', 'delete_chunks'])[id % 2 + 1], id
     FROM generate_series(1, 100000) id ON CONFLICT DO NOTHING";
-const RECORDING_BACKLOG_JOBS: u64 = 100_000;
+const RECORDING_BACKLOG_JOBS: i64 = 100_000;
+/// A job that has run stays for at least a minute, so the length of the queue shows no progress.
+const UNTOUCHED_JOBS: &str =
+    "SELECT COUNT(*) FROM recording_jobs WHERE tenant = 'busy' AND lease = 0";
 /// The pause between calls. Each causes a lookup, or an event for all of the tenant's webhooks.
 const CALL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long an abuse may take to start or to subside.
@@ -77,9 +80,9 @@ impl Abuse {
             }
             Resource::RecordingJobs => {
                 tenants.execute(RECORDING_BACKLOG).await?;
-                let sql = "SELECT COUNT(*) FROM recording_jobs WHERE tenant = 'busy'";
-                let all = RECORDING_BACKLOG_JOBS.cast_signed();
-                settle(async || Ok(tenants.count(sql).await? < all)).await?;
+                let has_begun =
+                    async || Ok(tenants.count(UNTOUCHED_JOBS).await? < RECORDING_BACKLOG_JOBS);
+                settle(has_begun).await?;
             }
             Resource::Webhooks => {
                 tenants.services.is_hanging.send_replace(true);
@@ -100,21 +103,31 @@ impl Abuse {
             }
             Resource::Connections | Resource::Speech => self.succeeded.load(Ordering::Relaxed),
             Resource::RecordingJobs => {
-                // The worker locks the tenant too, so the two cannot deadlock.
+                let left = tenants.count(UNTOUCHED_JOBS).await?;
+
+                // A worker that changes several rows locks the tenant too, so the two cannot deadlock.
                 let mut transaction = tenants.database.begin().await?;
                 transaction.lock_tenants(&["busy"]).await?;
                 let sql = "DELETE FROM recording_jobs WHERE tenant = 'busy'";
-                let left = transaction.execute(sql, &[]).await?;
+                transaction.execute(sql, &[]).await?;
                 transaction.commit().await?;
                 ensure!(left > 0, "the backlog did not last for the whole measurement");
-                RECORDING_BACKLOG_JOBS.saturating_sub(left)
+                RECORDING_BACKLOG_JOBS.abs_diff(left)
             }
         };
 
         self.clients.shutdown().await;
         tenants.services.is_hanging.send_replace(false);
-        // The records of the last calls must reach the outbox before it counts as empty.
-        sleep(Duration::from_millis(600)).await;
+
+        // The records of the last calls must reach the outbox before it counts as empty. Records are
+        // stored in order, so the contact of a later call shows that they have.
+        let caller = tenants.next_caller();
+        let call = tenants.call("6003", &caller);
+        settle(async || Ok(call.is_answered())).await?;
+        drop(call);
+        let sql = format!("SELECT COUNT(*) FROM contacts WHERE caller = '{caller}'");
+        settle(async || Ok(tenants.count(&sql).await? > 0)).await?;
+
         let sql = "SELECT COUNT(*) FROM webhooks WHERE tenant = 'busy' AND backlog > 0";
         settle(async || Ok(tenants.count(sql).await? == 0)).await?;
         Ok(served)

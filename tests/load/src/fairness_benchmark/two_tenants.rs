@@ -282,6 +282,13 @@ impl TenantClient {
     }
 }
 
+impl Call<'_> {
+    /// Returns true once the cluster has answered the call.
+    pub(super) fn is_answered(&self) -> bool {
+        self.phone.get_call(&self.id).is_some_and(|call| call.state == TestCallState::Up)
+    }
+}
+
 impl Drop for Call<'_> {
     fn drop(&mut self) {
         match self.phone.get_call(&self.id).map(|call| call.state) {

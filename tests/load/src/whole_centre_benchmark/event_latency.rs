@@ -41,7 +41,8 @@ pub(super) async fn poll_contacts(
     mut database: SqlSession,
     lag: Arc<Samples>,
 ) -> anyhow::Result<()> {
-    let mut last_id = 0_u64;
+    let earlier_calls = "SELECT COALESCE(MAX(contact_id), 0) FROM contacts";
+    let [mut last_id] = database.numbers(earlier_calls).await?;
     loop {
         let sql = format!(
             "SELECT contact_id, CAST(extract(epoch FROM ended_at) * 1000 AS BIGINT) \
