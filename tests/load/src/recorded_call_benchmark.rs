@@ -212,6 +212,8 @@ async fn count_objects(options: &LoadTestOptions) -> anyhow::Result<Value> {
     let conversation = Conversation::load(options.is_double_talk)?;
     let ports = ReservedPortRange::reserve()?;
     let server = S3Server::start(&ports)?;
+    // SeaweedFS takes seconds to create a bucket's volumes, which the gateway would treat as an outage.
+    server.put(&format!("{BUCKET}/warm-up"), &[], "warm-up")?;
 
     let mut environment = server.environment();
     let is_endpoint = |name: &str| name.starts_with("AWS_ENDPOINT_URL");
@@ -254,6 +256,7 @@ async fn count_objects(options: &LoadTestOptions) -> anyhow::Result<Value> {
             "kb_written": rate(counts.bytes_written / 1_000),
             "kb_read": rate(counts.bytes_read / 1_000),
         },
+        "writes": counts.writes_by_kind,
         "cpu_ms_per_call": ROLES.into_iter().map(per_call).collect::<Value>(),
         "gap_ms": recordings.iter().map(|recording| recording.gap_ms).sum::<i64>(),
         "target_chunks_left": at_most(proxy.stored_chunks() as f64, 0.0),

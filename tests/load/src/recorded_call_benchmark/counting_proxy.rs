@@ -1,7 +1,7 @@
 //! Counts the requests that pass through to an S3 server, independently of the product's metrics.
 
 use std::{
-    collections::HashSet,
+    collections::{BTreeMap, HashSet},
     net::SocketAddr,
     sync::{Arc, Mutex},
 };
@@ -19,10 +19,12 @@ use tokio::net::TcpListener;
 use crate::{desk_client::http_client, load_test_phones::lock};
 
 /// What the clients have done to the bucket.
-#[derive(Clone, Copy, Default)]
+#[derive(Default)]
 pub(super) struct StoreCounts {
     /// PUT requests, including the parts of a multipart upload.
     pub(super) writes: u64,
+    /// The same by the kind of object, or as `failed`.
+    pub(super) writes_by_kind: BTreeMap<&'static str, u64>,
     /// GET and HEAD requests for an object.
     pub(super) reads: u64,
     /// GET requests for the bucket.
@@ -80,7 +82,7 @@ impl CountingProxy {
         let response = forwarded.headers(head.headers).body(body.clone()).send().await?;
         let (status, mut headers) = (response.status(), response.headers().clone());
         let content = response.bytes().await?;
-        self.count(&head.method, &head.uri, &body, content.len());
+        self.count(&head.method, &head.uri, &body, status, content.len());
 
         headers.remove(header::TRANSFER_ENCODING);
         let mut response = Response::new(Body::from(content));
@@ -88,7 +90,14 @@ impl CountingProxy {
         Ok(response)
     }
 
-    fn count(&self, method: &Method, uri: &Uri, body: &[u8], response_bytes: usize) {
+    fn count(
+        &self,
+        method: &Method,
+        uri: &Uri,
+        body: &[u8],
+        status: StatusCode,
+        response_bytes: usize,
+    ) {
         let path = uri.path().trim_start_matches('/');
         let key = path.strip_prefix(BUCKET).unwrap_or(path).trim_start_matches('/');
         let (mut counts, mut keys) = (lock(&self.counts), lock(&self.keys));
@@ -98,7 +107,10 @@ impl CountingProxy {
             Method::PUT => {
                 counts.writes += 1;
                 counts.bytes_written += body.len() as u64;
-                keys.insert(key.to_owned());
+
+                let kind = if status.is_success() { kind_of(key) } else { "failed" };
+                *counts.writes_by_kind.entry(kind).or_default() += 1;
+                keys.extend(status.is_success().then(|| key.to_owned()));
             }
             Method::GET | Method::HEAD if key.is_empty() => counts.lists += 1,
             Method::GET | Method::HEAD => {
@@ -115,5 +127,16 @@ impl CountingProxy {
             }
             _ => {}
         }
+    }
+}
+
+fn kind_of(key: &str) -> &'static str {
+    let extension = key.rsplit_once('.').map(|(_, extension)| extension);
+    match (key.starts_with("chunks/"), extension) {
+        (true, Some("key")) => "slice_keys",
+        (true, _) if key.contains("/shared/") => "shared_objects",
+        (true, _) => "single_chunks",
+        (false, Some("enc")) => "files",
+        (false, _) => "manifests",
     }
 }
