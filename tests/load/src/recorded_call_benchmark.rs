@@ -7,6 +7,7 @@ mod recording_cluster;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use futures::future::try_join_all;
 use serde_json::{Map, Value, json};
 use tests::{
     benchmark_statistics::{median, round},
@@ -25,14 +26,15 @@ use super::{
 };
 
 /// The number of concurrent calls and their length in seconds, unless flags set them.
-const CPU_DEFAULTS: (u32, u32) = (60, 20);
+const CPU_DEFAULTS: (u32, u32) = (100, 180);
 const OBJECTS_DEFAULTS: (u32, u32) = (400, 180);
 /// The name of the variant that keeps the call's codec, and its setting.
 const KEEP_CODEC: &str = "original";
 const KEEP_CODEC_YAML: &str = "---\nkind: Centre\nname: load\nrecording_format: original\n";
 /// The roles that run a recording's background jobs.
 const BACKGROUND_ROLES: [&str; 2] = ["worker", "postgres"];
-const IDLE_TIME: Duration = Duration::from_secs(15);
+/// How long the idle rate is measured.
+const IDLE_TIME: Duration = Duration::from_secs(30);
 const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(400);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -75,13 +77,14 @@ async fn compare_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
     let (calls, talk_time) = calls_and_length(options, CPU_DEFAULTS)?;
     let mut variants = start_variants(options, calls).await?;
 
-    for pair in 0..options.pairs {
-        let order = if pair % 2 == 0 { [0, 1, 2] } else { [2, 1, 0] };
-        for index in order {
-            let variant = &mut variants[index];
+    // A round takes minutes, so the variants run it at the same time and meet the same machine.
+    for _ in 0..options.pairs {
+        let rounds = variants.iter_mut().map(async |variant| {
             let used = variant.run_round(calls, talk_time).await?;
             progress.log(&format!("{} used {used:.2} s of CPU", variant.name));
-        }
+            anyhow::Ok(())
+        });
+        try_join_all(rounds).await?;
     }
 
     for variant in &mut variants {
@@ -97,22 +100,31 @@ async fn compare_cpu(options: &LoadTestOptions) -> anyhow::Result<Value> {
     tokio::time::sleep(IDLE_TIME).await;
 
     let mut report = Map::new();
-    let mut costs = Vec::new();
+    let (mut costs, mut totals) = (Vec::new(), Vec::new());
     for (variant, before) in variants.iter().zip(&samples) {
         let idle = variant.cluster.meter.since(before)?;
         let rounds: Vec<_> = variant.rounds.iter().map(|round| round.cost(&idle)).collect();
-        report.insert(variant.name.into(), variant.summary(&rounds, &idle, calls));
-        report.insert(format!("{}_percent", variant.name), shares(&rounds));
-        costs.push(rounds.iter().map(CpuUsage::of_product).collect::<Vec<_>>());
+        report.insert(variant.name.into(), variant.summary(&rounds, calls));
+
+        let cost: Vec<f64> = rounds.iter().map(CpuUsage::of_product).collect();
+        let idle_s = |round: &Round| idle.of_product() / idle.elapsed_s * round.active.elapsed_s;
+        totals.push(cost.iter().zip(&variant.rounds).map(|(cost, it)| cost + idle_s(it)).collect());
+        costs.push(cost);
     }
 
-    let ratios = |index: usize| -> Vec<f64> {
-        costs[index].iter().zip(&costs[0]).map(|(new, old)| round(new / old)).collect()
+    let ratios_of = |values: &[Vec<f64>], index: usize| -> Vec<f64> {
+        values[index].iter().zip(&values[0]).map(|(new, old)| round(new / old)).collect()
     };
+    let ratios = |index| ratios_of(&costs, index);
+    let with_idle = |index| median(ratios_of(&totals, index));
     let size_ratio = |index: usize| variants[index].bytes_per_call() / variants[0].bytes_per_call();
     let seconds = talk_time.as_secs();
     report.insert("calls".into(), json!({ "concurrent": calls, "seconds": seconds }));
     report.insert("cpu_ratios".into(), json!({ "opus": ratios(1), "original": ratios(2) }));
+    report.insert(
+        "with_idle_cluster".into(),
+        json!({ "opus": with_idle(1), "original": with_idle(2) }),
+    );
     report.insert("original_size_ratio".into(), json!(round(size_ratio(2))));
     report.insert("target_opus_cpu_ratio".into(), at_most(median(ratios(1)), 0.4));
     report.insert("target_original_cpu_ratio".into(), at_most(median(ratios(2)), 0.2));
@@ -171,39 +183,37 @@ impl Variant {
         median(self.rounds.iter().map(|round| round.bytes_per_call).collect())
     }
 
-    fn summary(&self, costs: &[CpuUsage], idle: &CpuUsage, calls: u32) -> Value {
-        let total: f64 = costs.iter().map(CpuUsage::of_product).sum();
-        let percent = |part: f64| round(part * 100.0 / total);
-        let active_cpu: f64 = self.rounds.iter().map(|round| round.active.of_product()).sum();
-        let active_s: f64 = self.rounds.iter().map(|round| round.active.elapsed_s).sum();
-        let per_call = median(costs.iter().map(CpuUsage::of_product).collect()) / f64::from(calls);
-        json!({
-            "cpu_ms_per_call": round(per_call * 1e3),
+    /// Returns the median CPU time of a call in milliseconds, in all and for each role.
+    fn summary(&self, costs: &[CpuUsage], calls: u32) -> Value {
+        let per_call = |seconds: &dyn Fn(&CpuUsage) -> f64| {
+            round(median(costs.iter().map(seconds).collect()) * 1e3 / f64::from(calls))
+        };
+        let mut summary = json!({
+            "cpu_ms_per_call": per_call(&CpuUsage::of_product),
             "kb_per_call": round(self.bytes_per_call() / 1e3),
-            "idle_percent": percent(idle.of_product() / idle.elapsed_s * active_s),
-            "late_work_percent": percent(total - active_cpu),
-        })
+        });
+        for role in ROLES {
+            summary[role] = per_call(&|cost| cost.of(role)).into();
+        }
+        summary
     }
 }
 
 impl Round {
-    /// Returns all CPU time of the active period, plus what the background jobs used afterwards
-    /// beyond their idle rate.
+    /// Returns the CPU time beyond the idle rate: that of all roles in the active period, and that of
+    /// the background jobs afterwards.
     fn cost(&self, idle: &CpuUsage) -> CpuUsage {
+        let beyond_idle = |usage: &CpuUsage, role| {
+            (usage.of(role) - idle.of(role) / idle.elapsed_s * usage.elapsed_s).max(0.0)
+        };
         let mut cost = self.active.clone();
-        for role in BACKGROUND_ROLES {
-            let idle_s = idle.of(role) / idle.elapsed_s * self.afterwards.elapsed_s;
-            *cost.seconds.entry(role).or_default() += (self.afterwards.of(role) - idle_s).max(0.0);
+        for role in ROLES {
+            let is_background = BACKGROUND_ROLES.contains(&role);
+            let late = if is_background { beyond_idle(&self.afterwards, role) } else { 0.0 };
+            cost.seconds.insert(role, beyond_idle(&self.active, role) + late);
         }
         cost
     }
-}
-
-/// Returns each role's percentage of the CPU time.
-fn shares(costs: &[CpuUsage]) -> Value {
-    let total: f64 = costs.iter().map(CpuUsage::of_product).sum();
-    let share = |role| round(costs.iter().map(|cost| cost.of(role)).sum::<f64>() * 100.0 / total);
-    ROLES.into_iter().map(|role| (role, share(role))).collect()
 }
 
 async fn count_objects(options: &LoadTestOptions) -> anyhow::Result<Value> {
