@@ -2,7 +2,8 @@
 //!
 //! Records arrive in the order of their time and in the exporter's batches. A call's records are
 //! therefore spread over several transactions, and later ones update the rows of earlier ones. Each
-//! answered call is recorded, and a webhook subscribes to `call.answered` and `call.ended`.
+//! answered call is recorded, and a webhook subscribes to `call.answered` and `call.ended`. A last
+//! measurement leaves out the recordings and the webhook.
 
 use std::{
     collections::BTreeMap,
@@ -48,6 +49,7 @@ struct Exporter {
     /// The records that are not exported yet, by their time and a serial number.
     pending: BTreeMap<(u64, u64), Record>,
     records: u64,
+    has_recordings: bool,
 }
 
 /// What a number of batches has stored, and the time that the database took.
@@ -70,7 +72,7 @@ pub(crate) async fn measure(
 
     let mut figures = serde_json::Map::new();
     let mut add = |name: &str, value: f64| {
-        println!("{name:<48}{value:>10.0}");
+        println!("{name:<52}{value:>10.0}");
         figures.insert(name.to_owned(), value.round().into());
     };
     let count = "SELECT COUNT(*) FROM stored_contacts";
@@ -98,6 +100,13 @@ pub(crate) async fn measure(
         add("contacts per second, 1 ms away", far.rate());
         add("round trips per batch", round_trips as f64 / far.batches as f64);
     }
+
+    // The first export also has the ends of the recordings that are in progress.
+    exporter.has_recordings = false;
+    exporter.task.subscriptions.clear();
+    exporter.export(&db, WARM_UP_CONTACTS).await;
+    let plain = exporter.export(&db, 2 * MEASURED_CONTACTS).await;
+    add("contacts per second without recording or webhook", plain.rate());
     figures
 }
 
@@ -116,7 +125,7 @@ impl Exporter {
         };
         let (cluster, subscriptions) = ("benchmark".into(), vec![webhook]);
         let task = StoreHistoryTask { cluster, subscriptions, ..StoreHistoryTask::default() };
-        Self { task, calls: 0, pending: BTreeMap::new(), records: 0 }
+        Self { task, calls: 0, pending: BTreeMap::new(), records: 0, has_recordings: true }
     }
 
     /// Stores whole batches until they have had at least this number of contacts.
@@ -149,7 +158,9 @@ impl Exporter {
             let mut records = Vec::new();
             CENTRE.add_call(LAST_DAY_MS, self.calls, &mut records);
             self.calls += 1;
-            if let Some(Kind::Call(call)) = records.last().and_then(|last| last.kind.as_ref()) {
+            if let Some(Kind::Call(call)) = records.last().and_then(|last| last.kind.as_ref())
+                && self.has_recordings
+            {
                 records.extend(answer_and_recording(call));
             }
             for record in records {
