@@ -74,17 +74,23 @@ mod tests {
     #[tokio::test]
     async fn repeated_statements_are_prepared_until_they_expire() {
         let test = TestDatabase::postgres();
-        let url: crate::DatabaseUrl = test.url().parse().unwrap();
+        let url: crate::DatabaseUrl = test.url().parse().expect("the URL is valid");
         let Location::Postgres(url) = url.0 else { panic!("the database is PostgreSQL") };
-        let connection = PostgresConnection::open(&url, Duration::from_secs(60)).await.unwrap();
+        let connection = PostgresConnection::open(&url, Duration::from_secs(60))
+            .await
+            .expect("the database works");
         let (client, cache, start) =
             (&connection.client, StatementCache::default(), Instant::now());
         let is_prepared = async |sql: &str, kind, after| {
-            cache.get(client, sql, vec![kind], start + after).await.unwrap().is_some()
+            cache
+                .get(client, sql, vec![kind], start + after)
+                .await
+                .expect("the database works")
+                .is_some()
         };
         let on_server = async || {
             let rows = client.query_typed("SELECT 1 FROM pg_prepared_statements", &[]).await;
-            rows.unwrap().len()
+            rows.expect("the database works").len()
         };
 
         assert!(!is_prepared("SELECT $1", Type::TEXT, Duration::ZERO).await);

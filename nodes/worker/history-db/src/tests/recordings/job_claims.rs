@@ -16,14 +16,14 @@ async fn short_jobs_run_while_another_transaction_has_the_tenant() {
     store(&db, "main", (1..=3).map(ended)).await;
     publish_all(&db).await;
 
-    let mut other = db.begin_for("main").await.unwrap();
+    let mut other = db.begin_for("main").await.expect("the database works");
     let first = "UPDATE recording_jobs SET waited_ms = 1 WHERE recording_id = '0000000000000001'";
-    other.execute(first, &[]).await.unwrap();
+    other.execute(first, &[]).await.expect("the database works");
 
     let work = async {
         let jobs = db.claim_recording_jobs("main", &[JobKind::DeleteChunks], 9, LATER_MS).await;
         let mut finished = Vec::new();
-        for job in jobs.unwrap() {
+        for job in jobs.expect("the database works") {
             assert_eq!(db.end_recording_job(&job, &JobOutcome::Done, LATER_MS).await, Ok(true));
             finished.push(job.recording);
         }
@@ -33,9 +33,12 @@ async fn short_jobs_run_while_another_transaction_has_the_tenant() {
     finished.sort_unstable();
     assert_eq!(finished, [2, 3]);
 
-    other.commit().await.unwrap();
+    other.commit().await.expect("the database works");
     let left = db.claim_recording_jobs("main", &[JobKind::DeleteChunks], 9, LATER_MS).await;
-    assert_eq!(left.unwrap().iter().map(|job| job.recording).collect::<Vec<_>>(), [1]);
+    assert_eq!(
+        left.expect("the database works").iter().map(|job| job.recording).collect::<Vec<_>>(),
+        [1]
+    );
 }
 
 #[tokio::test]
@@ -47,7 +50,7 @@ async fn concurrent_workers_claim_each_job_once() {
         let (db, mut claimed) = (test.open(), Vec::new());
         for _ in 0..200 {
             let jobs = db.claim_recording_jobs("main", &[JobKind::Assemble], limit, LATER_MS).await;
-            let jobs = jobs.unwrap();
+            let jobs = jobs.expect("the database works");
             if jobs.is_empty() {
                 break;
             }
