@@ -20,8 +20,8 @@ Options:
   --waiting N       Queued callers in queue and music [default: 4000]
   --served N        Callers that agents serve in queue [default: 600]
   --talking N       Connected calls, and as many queued calls, in killed and drained [default: 1000]
-  --recorded N      Concurrent calls in recorded-call [default: 60] and recorded-objects [default: 400]
-  --call-seconds N  Length of each call in recorded-call [default: 20] and recorded-objects [default: 180]
+  --recorded N      Concurrent calls in recorded-call [default: 100] and recorded-objects [default: 400]
+  --call-seconds N  Length of each call in recorded-call and recorded-objects [default: 180]
   --double-talk     Both parties of a recorded call speak throughout, instead of taking turns
   --agents N        Agents and DIDs in centre, with one queue per ten agents [default: 99000]
   --step N          Configuration documents per `cordctl apply` in centre [default: 10000]
