@@ -100,6 +100,22 @@ test('a view stays open for its last user, and can be reopened before the server
   assert.deepEqual(namesIn(view), ['anna']);
 });
 
+test('a view that was closed for a while shows nothing until its new answer arrives', async ({ mock }) => {
+  const [[socket], view] = [sockets, live.view('directory')];
+  socket.accept();
+  const [query, close] = await open(view, search(''));
+  socket.answer({ query, keys: ['anna'], agents: [agent('anna')] });
+  close();
+  await settle();
+  mock.timers.tick(3000);
+
+  await open(view, search(''));
+  await open(view, search(''));
+  assert.deepEqual([view.page, view.answers(search(''))], [undefined, false]);
+  socket.answer({ query, keys: ['ben'], agents: [agent('ben')] });
+  assert.deepEqual(namesIn(view), ['ben']);
+});
+
 test('a search stays within the limits of the server, and names the states whose labels match', () => {
   assert.deepEqual(searchTerms(' PAUS nord', { 'not-ready': 'Pause', ready: 'Bereit' }), [{ text: 'paus', states: ['not-ready'] }, { text: 'nord', states: [] }]);
   assert.deepEqual(searchTerms(`${'😀'.repeat(99)} `.repeat(20)), Array(8).fill({ text: '😀'.repeat(64), states: [] }));

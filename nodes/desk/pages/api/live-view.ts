@@ -27,6 +27,8 @@ export const ALL_QUEUES: LiveQuery = { table: 'VIEW_TABLE_QUEUES', limit: 10_000
 /** The server closes a connection whose views exceed its limits, so longer searches are cut off. */
 const SEARCH_TERMS_MAX = 8;
 const TERM_CHARS_MAX = 64;
+/** By this time, the server has dropped a closed view, and sends a new answer if it is opened again. */
+const CLOSE_NOTICED_MS = 2000;
 
 /** Splits a search into words. A word also matches each state whose label contains it, because the server knows no translations. */
 export function searchTerms(search: string, ...stateLabels: Readonly<Record<string, string>>[]): ViewSearchTerm[] {
@@ -65,11 +67,15 @@ export class LiveView {
    * or closed and then restored before it has noticed.
    */
   #received: ViewPage | undefined;
+  #closedAtMs = 0;
+  /** True if the view has been closed for a while since `#received` was last updated. */
+  #isOutdated = false;
 
   constructor(readonly id: string, private readonly onQueryChanged: () => void) {}
 
   /** Subscribes until the returned function is called. */
   open(query: LiveQuery): () => void {
+    this.#isOutdated ||= !this.#users && Date.now() - this.#closedAtMs > CLOSE_NOTICED_MS;
     this.#users += 1;
     this.query = completeQuery(this.id, query);
     this.#publish();
@@ -79,6 +85,7 @@ export class LiveView {
       this.#users -= 1;
       if (this.#users) return;
       this.query = undefined;
+      this.#closedAtMs = Date.now();
       // A component that changes its query opens the view again at once, and keeps showing the page.
       queueMicrotask(() => { if (!this.#users) this.page = undefined; });
       this.onQueryChanged();
@@ -112,10 +119,12 @@ export class LiveView {
       stateCounts: update.state_counts,
       teams: update.teams,
     };
+    this.#isOutdated = false;
     this.#publish();
   }
 
   #publish(): void {
+    if (this.#isOutdated) return;
     if (this.query && this.#received && queryKey(this.#received.query) === queryKey(this.query)) this.page = this.#received;
   }
 }
