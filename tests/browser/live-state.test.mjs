@@ -152,6 +152,18 @@ test('a reconnect waits for its share of the server\'s period, checks no session
   assert.deepEqual([sockets[1].sent, sessionChecks], [[[query]], 0]);
 });
 
+test('failed attempts keep to the server\'s period', async ({ mock }) => {
+  sockets[0].accept();
+  for (const count of [1, 2, 3]) {
+    sockets.at(-1).close();
+    await settle();
+    mock.timers.tick(4999);
+    assert.equal(sockets.length, count);
+    mock.timers.tick(1);
+  }
+  assert.equal(sockets.length, 4);
+});
+
 test('a silent socket is replaced after the same random wait, unless the phone rings', ({ mock }) => {
   sockets[0].accept();
   mock.timers.tick(12_000);

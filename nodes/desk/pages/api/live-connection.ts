@@ -114,7 +114,8 @@ export class LiveConnection {
     if (hasFailed) this.#failedAttempts += 1;
     const backoffMs = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** (this.#failedAttempts - 1));
     // The end of a session concerns one user, who should not wait for the other tabs.
-    const periodMs = hasFailed ? backoffMs : hasSessionEnded ? CLOSE_DELAYS_MS[CLOSE_SESSION_ENDED] ?? 0 : this.#reconnectMs;
+    const spreadMs = hasSessionEnded ? CLOSE_DELAYS_MS[CLOSE_SESSION_ENDED] ?? 0 : this.#reconnectMs;
+    const periodMs = hasFailed ? Math.max(backoffMs, spreadMs) : spreadMs;
 
     // Browsers do not report why a WebSocket was refused. A reconnect that succeeds needs no such request.
     if (hasFailed && !hasSessionEnded) void this.#checkSession();

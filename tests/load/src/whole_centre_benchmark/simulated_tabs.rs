@@ -178,6 +178,7 @@ impl Tab {
 
             self.crowd.errors.count(&error);
             let delay_max_ms = RETRY_DELAY_MAX_MS.min(RETRY_DELAY_FIRST_MS << failures.min(8));
+            let delay_max_ms = delay_max_ms.max(self.reconnect_ms);
             failures += 1;
 
             // A browser does not say why a WebSocket was refused, so the page checks its session.
