@@ -23,12 +23,15 @@ const collator = new Intl.Collator(locale);
 /** Returns the display names, and renders the component again when those of agents have been loaded. */
 export function useNames(): Names {
   const { live: { titles }, session: { queues } } = useApp();
-  useChanges(titles);
+  const changes = useChanges(titles);
 
-  const queue = (name: string): string => (Object.hasOwn(queues, name) && queues[name]) || name;
-  const choices = useMemo(() => (
-    Object.entries(queues).map(([name, title]) => [name, title || name] as const).sort((one, other) => collator.compare(one[1], other[1]))), [queues]);
-  return { agent: (name) => titles.of(name), queue, queues: choices, complete: (build) => titles.complete(build) };
+  return useMemo(() => ({
+    agent: (name) => titles.of(name),
+    queue: (name) => (Object.hasOwn(queues, name) && queues[name]) || name,
+    queues: Object.entries(queues).map(([name, title]) => [name, title || name] as const).sort((one, other) => collator.compare(one[1], other[1])),
+    complete: (build) => titles.complete(build),
+  // eslint-disable-next-line react-hooks/exhaustive-deps -- a new object tells callers' memos that the display names have changed
+  }), [queues, titles, changes]);
 }
 
 /** Formats a timestamp in the tenant's time zone, which the date filters also use. */

@@ -1,13 +1,14 @@
 import { useCallback, useEffect, useLayoutEffect, useReducer, useState } from 'preact/hooks';
 import { ApiError } from '../api/client.ts';
 
-/** Renders the component again whenever the source emits `change`. */
-export function useChanges(source: EventTarget | undefined): void {
-  const [, rerender] = useReducer((count: number, _event: Event) => count + 1, 0);
+/** Renders the component again whenever the source emits `change`. Returns the number of those changes. */
+export function useChanges(source: EventTarget | undefined): number {
+  const [changes, rerender] = useReducer((count: number, _event: Event) => count + 1, 0);
   useLayoutEffect(() => {
     source?.addEventListener('change', rerender);
     return () => source?.removeEventListener('change', rerender);
   }, [source, rerender]);
+  return changes;
 }
 
 export interface Query<T> {
