@@ -25,7 +25,7 @@ interface AgentPickerProps extends ControlAttributes {
   scope?: AgentScope;
   /** The text of the option that chooses nobody. If unset, there is no such option. */
   emptyLabel?: string;
-  /** Offers the typed text if it matches nobody, because history can name agents who have been deleted. */
+  /** Offers the typed text after the matches, because history can name agents who have been deleted. */
   allowsUnknown?: boolean;
 }
 
@@ -42,7 +42,7 @@ export function AgentPicker({ live, value, onChange, scope, emptyLabel, allowsUn
   const options: ComboboxOption[] = [
     ...emptyLabel && !typed ? [{ value: '', label: emptyLabel }] : [],
     ...agents.map((agent) => ({ value: agent.name, label: agent.title || agent.name, detail: [agent.title && agent.name, agent.team, stateLabel(agent)].filter(Boolean).join(' · ') })),
-    ...allowsUnknown && typed && isCurrent && !total ? [{ value: typed, label: typed }] : [],
+    ...allowsUnknown && typed && isCurrent && !agents.some((agent) => agent.name === typed || agent.title === typed) ? [{ value: typed, label: typed }] : [],
   ];
   const status = !isCurrent ? common.loading : !total ? common.noMatches : total > agents.length ? common.firstMatches(formatNumber(agents.length), formatNumber(total)) : '';
 

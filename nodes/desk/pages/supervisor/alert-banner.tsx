@@ -33,22 +33,23 @@ function AlertList({ settings }: { settings: AlertSettings }): VNode {
     if (settings.notify && fresh.length) notify(fresh);
   });
   const visible = alerts.filter((alert) => !tracker.isDismissed(alert));
+  const moreCount = Math.max(0, visible.length - SHOWN_MAX) + unlistedCount;
   const dismiss = (dismissed: Alert[]): void => {
     dismissed.forEach((alert) => tracker.dismiss(alert));
     rerender();
   };
   return (
-    <ul class="supervisor-alerts" aria-label={t.alerts} aria-live="polite" hidden={!visible.length}>
+    <ul class="supervisor-alerts" aria-label={t.alerts} aria-live="polite" hidden={!visible.length && !moreCount}>
       {visible.slice(0, SHOWN_MAX).map((alert) => (
         <li key={alert.key} data-severity={alert.severity}>
           <SeverityIcon severity={alert.severity} /><span>{describe(alert)}</span>
           <Button icon="close" variant="plain" label={`${t.dismiss}: ${describe(alert)}`} onClick={() => dismiss([alert])} />
         </li>
       ))}
-      {visible.length > 1 && (
+      {(visible.length > 1 || moreCount > 0) && (
         <li aria-live="off">
-          {visible.length > SHOWN_MAX && <a href={routeTo(['supervisor'], { show: 'alerts' })}>{t.more(formatNumber(visible.length - SHOWN_MAX + unlistedCount))}</a>}
-          <Button variant="plain" onClick={() => dismiss(visible)}>{t.dismissAll}</Button>
+          {moreCount > 0 && <a href={routeTo(['supervisor'], { show: 'alerts' })}>{t.more(formatNumber(moreCount))}</a>}
+          {visible.length > 1 && <Button variant="plain" onClick={() => dismiss(visible)}>{t.dismissAll}</Button>}
         </li>
       )}
     </ul>
