@@ -87,6 +87,10 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
     else enterAtMs.current = Date.now();
   }
 
+  // If the caller hangs up meanwhile, an intended transfer must not become a new call.
+  const hasCaller = isWithCaller(agent);
+  useLayoutEffect(() => { enterAtMs.current = 0; }, [handover, hasCaller]);
+
   useLayoutEffect(() => {
     if (!enterAtMs.current || !isCurrent) return;
     const waitedMs = Date.now() - enterAtMs.current;

@@ -327,7 +327,7 @@ export class Call {
     await rtc.rollback();
     // A 481 means that the dialog is unknown (RFC 3261 12.2.1.2), and a 491 that the remote party has its own offer pending (14.1).
     if (status === 481) this.terminate();
-    if (status !== 491 && status < 500) {
+    if (status !== 491 && (status < 500 || purpose === 'codec')) {
       // A call whose codec could not be changed still has audio.
       if (purpose === 'connection' && status !== 481) this.hangUp();
       return 0;
