@@ -86,8 +86,13 @@ part_upgrade_from_13() { upgrade_from "$VERSION_13"; }
 part_upgrade_from_14() { upgrade_from "$PREVIOUS"; }
 
 part_campaign_tests() { slow_tests "binary(e2e) and $CAMPAIGN_TESTS"; }
-part_recording_tests() { slow_tests "binary(e2e) and $RECORDING_TESTS"; }
 part_speech_accuracy() { slow_tests "binary(e2e) and $SPEECH_ACCURACY"; }
+
+part_recording_tests() {
+    CORDBOARD_PREVIOUS=$(earlier_release "$PREVIOUS")
+    export CORDBOARD_PREVIOUS
+    slow_tests "binary(e2e) and $RECORDING_TESTS"
+}
 
 part_history_tests() {
     CORDBOARD_PREVIOUS=$(earlier_release "$PREVIOUS")
