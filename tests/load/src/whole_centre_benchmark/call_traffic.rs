@@ -26,7 +26,7 @@ use crate::{
 /// Filling is a closed loop, so that it is as fast as the cluster allows without overloading it.
 const FILLING_CALLS_AT_ONCE: u32 = 16;
 /// A call that takes longer is waiting in a queue, and no longer holds the others back.
-const FILLING_PATIENCE: Duration = Duration::from_secs(1);
+const FILLING_TIMEOUT: Duration = Duration::from_secs(1);
 const FILLING_ATTEMPTS_MAX: u32 = 40;
 const BROWSER_TALK_TIME: Duration = Duration::from_secs(3);
 /// The pause after a browser agent's call, which is longer than the wrap-up.
@@ -107,7 +107,7 @@ impl CallTraffic {
     ) -> anyhow::Result<PhoneCall> {
         for _ in 1..FILLING_ATTEMPTS_MAX {
             let mut connecting = Box::pin(self.phones.connect(plan));
-            match timeout(FILLING_PATIENCE, &mut connecting).await {
+            match timeout(FILLING_TIMEOUT, &mut connecting).await {
                 Ok(Ok(call)) => return Ok(call),
                 Ok(Err(error)) => self.lost.count(&error),
                 Err(_) => {
@@ -115,7 +115,7 @@ impl CallTraffic {
                     return connecting.await;
                 }
             }
-            sleep(FILLING_PATIENCE).await;
+            sleep(FILLING_TIMEOUT).await;
         }
         self.phones.connect(plan).await
     }

@@ -17,7 +17,7 @@ use crate::{
 
 const SLOW: &str = "SELECT COUNT(*) FROM pg_sleep(600)";
 /// This is shorter than the statement timeout, which would also end the slow statements.
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Waits until `pg_stat_activity` shows this many slow statements.
 async fn wait_for_slow_statements(db: &Database, expected: i64) {
@@ -31,7 +31,9 @@ async fn wait_for_sessions(db: &Database, condition: &str, expected: i64) {
             sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout(PATIENCE, polling).await.unwrap_or_else(|_| panic!("no {expected} with {condition}"));
+    timeout(WAIT_TIMEOUT, polling)
+        .await
+        .unwrap_or_else(|_| panic!("no {expected} with {condition}"));
 }
 
 #[tokio::test]
@@ -71,7 +73,7 @@ async fn open_transactions_of_a_tenant_do_not_block_the_ingest() {
     assert!((&mut fifth).now_or_never().is_none());
 
     let storing = append(&db, "cluster", vec![cdr("busy", answered_call(1, START_MS))]);
-    timeout(PATIENCE, storing).await.expect("the ingest finds a connection");
+    timeout(WAIT_TIMEOUT, storing).await.expect("the ingest finds a connection");
 
     // The fifth connection stays open for the next busy moment, but not for long.
     drop(fifth);

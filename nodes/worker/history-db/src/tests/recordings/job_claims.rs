@@ -7,7 +7,7 @@ use tokio::time::timeout;
 
 use super::*;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tokio::test]
 async fn short_jobs_run_while_another_transaction_has_the_tenant() {
@@ -29,7 +29,8 @@ async fn short_jobs_run_while_another_transaction_has_the_tenant() {
         }
         finished
     };
-    let mut finished = timeout(PATIENCE, work).await.expect("nothing waits for the transaction");
+    let mut finished =
+        timeout(WAIT_TIMEOUT, work).await.expect("nothing waits for the transaction");
     finished.sort_unstable();
     assert_eq!(finished, [2, 3]);
 
