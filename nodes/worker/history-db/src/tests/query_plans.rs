@@ -70,6 +70,26 @@ async fn the_rows_read_do_not_depend_on_statistics() {
 }
 
 #[tokio::test]
+async fn a_lookup_uses_its_index_although_a_scan_looks_cheaper() {
+    let test = TestDatabase::postgres();
+    let db = test.open();
+    store(&db, calls(0..3)).await;
+    test.run_script("ANALYZE");
+
+    let mut tx = db.begin().await.expect("the transaction starts");
+    let scans = "SELECT seq_scan FROM pg_stat_xact_user_tables WHERE relname = 'last_calls'";
+    let before: u64 = tx.fetch_one(scans, &[]).await.expect("the counter is read");
+    let lookup = "SELECT caller_key FROM last_calls WHERE tenant = $1 ORDER BY caller_key";
+    let found = tx.fetch_each::<String>(lookup, vec![vec!["main".into()]]).await;
+    assert_eq!(found.map(|keys| keys.len()), Ok(3));
+    assert_eq!(tx.fetch_one(scans, &[]).await, Ok(before));
+
+    // Other statements may scan again.
+    tx.query(lookup, &["main".into()]).await.expect("the query succeeds");
+    assert_eq!(tx.fetch_one(scans, &[]).await, Ok(before + 1));
+}
+
+#[tokio::test]
 async fn the_round_trips_do_not_depend_on_the_size_of_a_batch() {
     let test = TestDatabase::postgres();
     let (db, proxy) = test.open_through_proxy(Duration::ZERO);
