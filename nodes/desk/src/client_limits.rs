@@ -21,7 +21,8 @@ const REQUESTS_MAX: usize = 1_024;
 /// Maximum requests in ten seconds per session. The same limit applies per IP address to requests
 /// with a token that no node has accepted.
 const REQUESTS_PER_SESSION_MAX: u32 = 200;
-/// Maximum login attempts per user name in one minute.
+/// Maximum login attempts per user name and IP address in one minute. Without the address, anybody
+/// could lock a user out. The nodes limit the guesses from all addresses together.
 const LOG_INS_PER_NAME_MAX: u32 = 10;
 /// Once the nodes have throttled this many logins from an IP address in one minute, its further
 /// logins are refused without asking a node.
@@ -221,8 +222,9 @@ impl ClientLimits {
 
     /// Counts a login attempt, and fails if a login rate limit is exceeded.
     pub(crate) fn check_login(&self, name: &str, address: IpAddr) -> Result<(), ClientLimitKind> {
-        let is_allowed = self.throttled_logins.has_room(self.address_key(address))
-            && self.names.allow(self.hasher.hash_one(name));
+        let address = self.address_key(address);
+        let is_allowed = self.throttled_logins.has_room(address)
+            && self.names.allow(self.hasher.hash_one((name, address)));
         if is_allowed { Ok(()) } else { Err(ClientLimitKind::LogIns) }
     }
 
@@ -329,12 +331,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn login_rate_limit_applies_per_user_name() {
+    fn login_rate_limit_applies_per_user_name_and_address() {
         let limits = ClientLimits::default();
         let address = IpAddr::from(Ipv4Addr::LOCALHOST);
         let tries = (0..50).filter(|_| limits.check_login("anna", address).is_ok()).count();
         assert_eq!(u32::try_from(tries), Ok(LOG_INS_PER_NAME_MAX));
         assert_eq!(limits.check_login("boris", address), Ok(()));
+        assert_eq!(limits.check_login("anna", IpAddr::from([127, 0, 0, 2])), Ok(()));
     }
 
     #[test]
