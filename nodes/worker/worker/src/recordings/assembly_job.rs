@@ -111,7 +111,13 @@ pub(super) async fn run(context: &TaskContext, job: &Job) -> Result<JobResult, R
         // The previous release, which may still read the index, does not know these entries.
         written.assembly.timeline.retain(|span| span.kind() != RecordingSpanKind::NoAudio);
     }
+    let name = written.file.object.name.clone();
     let result = conclude(context, job, &input, &record, &listing, &chunks, written);
+    if result.file.is_none() {
+        // Only the file's deletion job knows of it, and a rewind could lose that job. After a failure
+        // here, the job still runs.
+        let _ = resources.store.delete_object(&name).await;
+    }
     if has_manifests && let Some(file) = &result.file {
         manifest_sync::write_first_manifest(context, &file.assembled, manifest.as_ref()).await?;
     }

@@ -57,6 +57,25 @@ async fn finished_recording_is_adopted_from_every_earlier_state() {
 }
 
 #[tokio::test]
+async fn repeated_restores_leave_no_file_of_a_deleted_recording_with_a_gap() {
+    let engine = TestDatabase::sqlite();
+    let mut tenant = Tenant::new(&open(&engine), 1);
+    tenant.ended_call(1, &[0, 2]).await;
+    let backup = engine.back_up("processing");
+
+    for _ in 0..3 {
+        let worker = tenant.restore(&engine, &backup);
+        tenant.wait(&worker, MINUTE_MS).await;
+        assert_eq!(tenant.stored(".ogg.enc").len(), 1);
+    }
+
+    let worker = tenant.worker();
+    tenant.run(&worker, Operation::Delete(1)).await;
+    tenant.wait(&worker, MINUTE_MS).await;
+    assert_eq!(tenant.stored(".ogg.enc").len(), 0);
+}
+
+#[tokio::test]
 async fn backup_during_any_request_to_the_store_loses_no_file() {
     let engine = TestDatabase::sqlite();
     let db = open(&engine);
