@@ -359,6 +359,7 @@ pub(super) async fn announce_ready(
             "started_at": time_text(row.started_at_ms),
             "duration_ms": contents.duration_ms,
             "gap_ms": contents.gap_ms(),
+            "format": if object.name.ends_with(".wav.enc") { "wav" } else { "ogg" },
             "size_bytes": size_bytes,
             "sha256": sha256,
         });
