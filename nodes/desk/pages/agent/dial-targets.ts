@@ -18,7 +18,7 @@ export interface DialTarget {
 /** The most colleagues that are listed. Users find the rest by searching. */
 const COLLEAGUES_MAX = 40;
 const PHONE_NUMBER = /^\+?[\d\s()/.-]{2,}$/;
-const collator = new Intl.Collator(locale);
+const collator = new Intl.Collator(locale, { numeric: true });
 
 /** Removes the spaces and punctuation with which people write phone numbers, and the optional trunk prefix in `+49 (0)30`. */
 export function dialString(text: string): string {
@@ -36,6 +36,8 @@ export function findTargets(search: string, handover: Handover | undefined, sess
   const text = search.trim().toLowerCase();
   const matches = (...names: string[]): boolean => names.some((name) => name.toLowerCase().includes(text));
   const agents = colleagues.filter((agent) => agent.name !== session.name)
+    // Enter chooses the first, which must not be a420 if a42 was typed.
+    .sort((left, right) => Number(right.name.toLowerCase() === text) - Number(left.name.toLowerCase() === text))
     .map((agent) => ({ key: `agent ${agent.name}`, title: agent.title || agent.name, target: { agent: agent.name }, address: agent.name, agent }));
   const queues = (handover === 'transfer' || (text && !handover) ? Object.entries(session.queues) : [])
     .filter(([name, title]) => matches(name, title))

@@ -18,7 +18,7 @@ export interface Names extends DisplayNames {
 const TIME = { timeZone: 'UTC', hour: '2-digit', minute: '2-digit' } as const;
 const dateTime = new Intl.DateTimeFormat(locale, { ...TIME, day: 'numeric', month: 'short', year: 'numeric' });
 const timeWithSeconds = new Intl.DateTimeFormat(locale, { ...TIME, second: '2-digit' });
-const collator = new Intl.Collator(locale);
+const collator = new Intl.Collator(locale, { numeric: true });
 
 /** Returns the display names, and renders the component again when those of agents have been loaded. */
 export function useNames(): Names {

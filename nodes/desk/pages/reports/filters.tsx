@@ -108,5 +108,5 @@ export function NameField({ subject, more = [], ...field }: NameFieldProps): VNo
   const queues = isRestricted ? live.queues.keys() : Object.keys(session.queues);
   const names = subject === 'queue' ? queues : subject === 'team' ? page?.teams ?? [] : [];
   const options = [...new Set([...names, ...more, field.value])].filter(Boolean).map((name) => [name, titleOf(subject, name)] as const);
-  return <SelectField {...field} options={[['', totalTitle], ...options.sort(([, left], [, right]) => left.localeCompare(right))]} />;
+  return <SelectField {...field} options={[['', totalTitle], ...options.sort(([, left], [, right]) => left.localeCompare(right, undefined, { numeric: true }))]} />;
 }
