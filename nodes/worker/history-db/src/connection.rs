@@ -86,7 +86,7 @@ impl Connector {
         match &url.0 {
             Location::Sqlite(path) => Ok(Self::Sqlite(Arc::new(SqliteFile::lock(path)?))),
             Location::Postgres(url) => {
-                postgres::check_certificate_files(url)?;
+                postgres::check_files(url)?;
                 Ok(Self::Postgres(Arc::new(PostgresUrl::clone(url))))
             }
         }

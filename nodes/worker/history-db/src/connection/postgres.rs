@@ -4,48 +4,42 @@
 //! [`Planning::Cached`].
 
 mod cancellation;
+mod login;
+mod socket;
 mod statement_cache;
 mod tls;
 mod wire_values;
 
 use std::{
     error::Error as _,
-    io,
-    path::Path,
     sync::Arc,
     time::{Duration, Instant},
 };
 
 use futures::future::try_join3;
-use socket2::{SockRef, TcpKeepalive};
-use tokio::{
-    net::{TcpStream, UnixStream},
-    task::AbortHandle,
-};
+use tokio::task::AbortHandle;
 use tokio_postgres::{
     Client, Statement,
-    config::SslMode as Encryption,
     error::SqlState,
     types::{ToSql, Type},
 };
-use tokio_util::either::Either;
 
 use crate::{
     Error, Value,
     connection::{Planning, Request},
-    database_url::{PostgresUrl, SslMode, server_name},
+    database_url::PostgresUrl,
     row::{self, Decode, ResultSet},
 };
 pub(crate) use cancellation::CancelOnDrop;
 use cancellation::CancelTarget;
+use login::Login;
+pub(crate) use login::check_files;
+use socket::Address;
 use statement_cache::StatementCache;
-pub(crate) use tls::check_certificate_files;
 use wire_values::ColumnArrays;
 
 /// Views that respect their reader's row-level security need PostgreSQL 15.
 const SERVER_VERSION_MIN: i64 = 150_000;
-/// Keepalive probes detect a dead server while a connection is idle or waits for a migration.
-const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Leaves the planner only the indexes that have a statement's order.
 const FORCE_INDEX_ORDER: &str =
@@ -55,9 +49,6 @@ const RESET_PLANNER: &str =
 
 /// A statement's parameters with their types.
 type Params<'a> = [(&'a (dyn ToSql + Sync), Type)];
-
-/// A TCP or Unix socket.
-type Socket = Either<TcpStream, UnixStream>;
 
 sql_row! {
     struct ServerSettings {
@@ -76,22 +67,38 @@ pub(crate) struct PostgresConnection {
 }
 
 impl PostgresConnection {
-    /// Connects to the first of the URL's servers that accepts writes.
+    /// Connects to the first address of the URL's servers that accepts writes.
     pub(crate) async fn open(url: &PostgresUrl, timeout: Duration) -> Result<Self, Error> {
+        let no_answer = || format!("no answer within {} s", url.connect_timeout.as_secs());
         let mut failures = Vec::new();
-        for (host, port) in &url.servers {
-            let connecting = async {
-                let connection = Self::log_in(url, host, *port).await?;
-                connection.prepare_session(timeout).await?;
-                Ok::<_, Error>(connection)
+        for server in &url.servers {
+            let resolving = Address::resolve(server, url.tcp);
+            let addresses = match tokio::time::timeout(url.connect_timeout, resolving).await {
+                Ok(addresses) => addresses.map_err(|error| error.to_string()),
+                Err(_) => Err(format!("looking up the name got {}", no_answer())),
             };
-            let cause = match tokio::time::timeout(url.connect_timeout, connecting).await {
-                Ok(Err(Error::Unavailable(cause))) => cause,
-                Ok(result) => return result,
-                Err(_) => format!("no answer within {} s", url.connect_timeout.as_secs()),
-            };
-            failures.push(format!("{}: {cause}", server_name(host, *port)));
+            let addresses = addresses.unwrap_or_else(|cause| {
+                failures.push(format!("{server}: {cause}"));
+                Vec::new()
+            });
+
+            for address in &addresses {
+                let connecting = Box::pin(async {
+                    let connection = Login { url, server, address }.run().await?;
+                    connection.prepare_session(timeout).await?;
+                    Ok::<_, Error>(connection)
+                });
+                let cause = match tokio::time::timeout(url.connect_timeout, connecting).await {
+                    Ok(Err(Error::Unavailable(cause))) => cause,
+                    Ok(result) => return result,
+                    Err(_) => no_answer(),
+                };
+                failures.push(format!("{server}: {cause}"));
+            }
         }
+
+        // The addresses of one name often fail alike.
+        failures.dedup();
         Err(Error::Unavailable(failures.join("; ")))
     }
 
@@ -187,66 +194,6 @@ impl PostgresConnection {
         Ok(ResultSet { names, rows, changed: 0 })
     }
 
-    /// Logs in with or without TLS, in the order that libpq uses for the URL's `sslmode`.
-    async fn log_in(url: &PostgresUrl, host: &str, port: u16) -> Result<Self, Error> {
-        let (first, fallback) = match url.ssl_mode {
-            _ if host.starts_with('/') => (Encryption::Disable, None),
-            SslMode::Disable => (Encryption::Disable, None),
-            SslMode::Allow => (Encryption::Disable, Some(Encryption::Require)),
-            SslMode::Prefer => (Encryption::Require, Some(Encryption::Disable)),
-            SslMode::Require | SslMode::VerifyCa | SslMode::VerifyFull => {
-                (Encryption::Require, None)
-            }
-        };
-        let error = match Self::start_session(url, host, port, first).await? {
-            Ok(connection) => return Ok(connection),
-            Err(error) => error,
-        };
-        let Some(fallback) = fallback else { return Err(to_login_error(&error)) };
-        // If the server itself rejected the first attempt, that is the more useful reason.
-        let second = Self::start_session(url, host, port, fallback).await?;
-        second.map_err(|last| to_login_error(if error.code().is_some() { &error } else { &last }))
-    }
-
-    /// The outer error means that no login was attempted, and the inner one that it failed.
-    async fn start_session(
-        url: &PostgresUrl,
-        host: &str,
-        port: u16,
-        encryption: Encryption,
-    ) -> Result<Result<Self, tokio_postgres::Error>, Error> {
-        let mut login = url.login.clone();
-        login.ssl_mode(encryption);
-        if login.get_password().is_none()
-            && let Ok(password) = std::env::var("PGPASSWORD")
-        {
-            login.password(password);
-        }
-        let tls = tls::TlsHandshake::new(url, host)?;
-        let socket = open_socket(host, port).await;
-        let socket = socket.map_err(|error| Error::Unavailable(error.to_string()))?;
-
-        // A name can stand for several servers, and a cancel request must reach this one.
-        let address = match &socket {
-            Either::Left(tcp) => tcp.peer_addr().ok().map(|peer| peer.ip().to_string()),
-            Either::Right(_) => None,
-        };
-        let address = address.unwrap_or_else(|| host.to_owned());
-
-        let connected = Box::pin(login.connect_raw(socket, tls.clone())).await;
-        Ok(connected.map(|(client, connection)| Self {
-            cancel_target: Arc::new(CancelTarget {
-                token: client.cancel_token(),
-                address,
-                port,
-                tls,
-            }),
-            client,
-            statements: StatementCache::default(),
-            driver: tokio::spawn(connection).abort_handle(),
-        }))
-    }
-
     async fn prepare_session(&self, timeout: Duration) -> Result<(), Error> {
         let sql = row::expand("SELECT @columns", <ServerSettings as Decode>::COLUMNS);
         for server in self.query(&sql, &[], Planning::EachTime).await?.decode::<ServerSettings>()? {
@@ -283,29 +230,6 @@ impl Drop for PostgresConnection {
 
 fn values<'a>(params: &Params<'a>) -> Vec<&'a (dyn ToSql + Sync)> {
     params.iter().map(|(value, _)| *value).collect()
-}
-
-async fn open_socket(host: &str, port: u16) -> io::Result<Socket> {
-    if host.starts_with('/') {
-        let path = Path::new(host).join(format!(".s.PGSQL.{port}"));
-        return Ok(Either::Right(UnixStream::connect(path).await?));
-    }
-    let socket = TcpStream::connect((host, port)).await?;
-    socket.set_nodelay(true)?;
-    let keepalive =
-        TcpKeepalive::new().with_time(KEEPALIVE_INTERVAL).with_interval(KEEPALIVE_INTERVAL);
-    SockRef::from(&socket).set_tcp_keepalive(&keepalive)?;
-    Ok(Either::Left(socket))
-}
-
-fn to_login_error(error: &tokio_postgres::Error) -> Error {
-    let io_error = error.source().and_then(|cause| cause.downcast_ref::<io::Error>());
-    // rustls reports a rejected certificate as invalid data.
-    let is_network_error = io_error.is_some_and(|io| io.kind() != io::ErrorKind::InvalidData);
-    if error.code().is_some() || error.is_closed() || is_network_error {
-        return to_error(error);
-    }
-    Error::Misconfigured(format!("{}; check the database URL", with_cause(error)))
 }
 
 /// Classifies an error by its SQLSTATE. The server's detail line is left out, as it quotes rows.

@@ -7,9 +7,9 @@
 use std::{sync::Arc, time::Duration};
 
 use tokio::{runtime::Handle, time::timeout};
-use tokio_postgres::CancelToken;
+use tokio_postgres::{CancelToken, NoTls};
 
-use super::{open_socket, tls::TlsHandshake};
+use super::{socket::Address, tls::TlsHandshake};
 
 /// After this time, the server has noticed the closed connection, or it is unreachable.
 const SEND_TIMEOUT: Duration = Duration::from_secs(2);
@@ -17,10 +17,10 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(2);
 /// A session, and the way to its server.
 pub(super) struct CancelTarget {
     pub(super) token: CancelToken,
-    /// An IP address, or the folder of a Unix socket.
-    pub(super) address: String,
-    pub(super) port: u16,
-    pub(super) tls: TlsHandshake,
+    /// A name can stand for several servers, and a cancel request must reach this one.
+    pub(super) address: Address,
+    /// `None` if the session is not encrypted.
+    pub(super) tls: Option<TlsHandshake>,
 }
 
 /// Sends a cancel request when it is dropped.
@@ -50,8 +50,12 @@ impl Drop for CancelOnDrop {
 impl CancelTarget {
     /// A failure is harmless, because the connection is closed too.
     async fn send(&self) {
-        let Ok(socket) = open_socket(&self.address, self.port).await else { return };
-        if let Err(error) = self.token.cancel_query_raw(socket, self.tls.clone()).await {
+        let Ok(socket) = self.address.connect().await else { return };
+        let sent = match self.tls.clone() {
+            Some(tls) => self.token.cancel_query_raw(socket, tls).await,
+            None => self.token.cancel_query_raw(socket, NoTls).await,
+        };
+        if let Err(error) = sent {
             tracing::debug!(%error, "cannot send a cancel request to PostgreSQL");
         }
     }

@@ -1,12 +1,12 @@
-//! TLS for PostgreSQL, which verifies the server's certificate as libpq does.
-//!
-//! The chain is verified whenever root certificates are configured, and the host name only with
-//! `sslmode=verify-full`. The files are read for each connection, so they can be renewed.
+//! TLS for PostgreSQL. The files are read for each connection, so they can be renewed.
+
+mod certificate_files;
+mod verifier;
+mod x509;
 
 use std::{
-    fmt::Display,
     io,
-    path::Path,
+    net::Ipv4Addr,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
@@ -19,46 +19,63 @@ use tokio_postgres::tls::{ChannelBinding, TlsConnect};
 use tokio_rustls::{
     TlsConnector,
     rustls::{
-        self, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme,
-        client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
-        crypto::WebPkiSupportedAlgorithms,
-        pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem::PemObject as _},
-        server::ParsedCertificate,
+        self, ClientConfig,
+        pki_types::ServerName,
+        sign::SingleCertAndKey,
+        version::{TLS12, TLS13},
     },
 };
 use x509_cert::{Certificate, der::Decode as _};
 
-use super::Socket;
+use super::socket::Socket;
 use crate::{
     Error,
-    database_url::{PostgresUrl, SslMode},
+    database_url::{SslMode, TlsSettings},
 };
+pub(super) use certificate_files::CertificateFiles;
+use verifier::Verifier;
 
 /// The settings for one TLS handshake.
 #[derive(Clone)]
 pub(super) struct TlsHandshake {
     connector: TlsConnector,
-    host: String,
+    server_name: ServerName<'static>,
 }
 
 pub(super) struct TlsSocket(tokio_rustls::client::TlsStream<Socket>);
 
-#[derive(Debug)]
-struct Verifier {
-    /// If there are none, the connection is encrypted but the server is not authenticated.
-    trusted: Vec<CertificateDer<'static>>,
-    verifies_host: bool,
-    algorithms: WebPkiSupportedAlgorithms,
-}
-
-/// Fails if a certificate or key that the URL needs cannot be read.
-pub(crate) fn check_certificate_files(url: &PostgresUrl) -> Result<(), Error> {
-    client_config(url).map(drop)
-}
-
 impl TlsHandshake {
-    pub(super) fn new(url: &PostgresUrl, host: &str) -> Result<Self, Error> {
-        Ok(Self { connector: Arc::new(client_config(url)?).into(), host: host.to_owned() })
+    pub(super) fn new(settings: &TlsSettings, host: &str) -> Result<Self, Error> {
+        let files = CertificateFiles::read(settings)?;
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let verifier = Verifier {
+            trusted: files.trusted,
+            host: (settings.mode == SslMode::VerifyFull).then(|| host.to_owned()),
+            algorithms: provider.signature_verification_algorithms,
+        };
+
+        let versions =
+            [settings.allows_tls13.then_some(&TLS13), settings.allows_tls12.then_some(&TLS12)];
+        let versions: Vec<_> = versions.into_iter().flatten().collect();
+        let builder = ClientConfig::builder_with_provider(provider)
+            .with_protocol_versions(&versions)
+            .map_err(|error| Error::Misconfigured(error.to_string()))?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(verifier));
+        let mut config = match files.client {
+            Some(key) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(key))),
+            None => builder.with_no_client_auth(),
+        };
+        config.enable_sni = settings.sends_server_name;
+        if settings.is_direct {
+            config.alpn_protocols = vec![b"postgresql".to_vec()];
+        }
+
+        // The verifier has the host, so this name is only for SNI. A host that is no valid DNS name
+        // must not prevent encryption, and rustls sends no SNI for an IP address.
+        let server_name = ServerName::try_from(host.to_owned())
+            .unwrap_or_else(|_| ServerName::IpAddress(Ipv4Addr::UNSPECIFIED.into()));
+        Ok(Self { connector: Arc::new(config).into(), server_name })
     }
 }
 
@@ -68,117 +85,9 @@ impl TlsConnect<Socket> for TlsHandshake {
     type Future = BoxFuture<'static, io::Result<TlsSocket>>;
 
     fn connect(self, socket: Socket) -> Self::Future {
-        Box::pin(async move {
-            let name = ServerName::try_from(self.host)
-                .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
-            self.connector.connect(name, socket).await.map(TlsSocket)
-        })
-    }
-}
-
-fn client_config(url: &PostgresUrl) -> Result<ClientConfig, Error> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let verifier = Verifier {
-        trusted: trusted_certificates(url)?,
-        verifies_host: url.ssl_mode == SslMode::VerifyFull,
-        algorithms: provider.signature_verification_algorithms,
-    };
-    let builder = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .map_err(|error| Error::Misconfigured(error.to_string()))?
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verifier));
-    let (Some(certificate), Some(key)) = (&url.ssl_cert, &url.ssl_key) else {
-        return Ok(builder.with_no_client_auth());
-    };
-    let chain = read_certificates(Path::new(certificate))?;
-    let key_path = Path::new(key);
-    let key = PrivateKeyDer::from_pem_file(key_path).map_err(|e| unreadable(key_path, &e))?;
-    builder.with_client_auth_cert(chain, key).map_err(|error| unreadable(key_path, &error))
-}
-
-fn trusted_certificates(url: &PostgresUrl) -> Result<Vec<CertificateDer<'static>>, Error> {
-    let default_file = std::env::home_dir().map(|home| home.join(".postgresql/root.crt"));
-    let trusted = match (url.ssl_root_cert.as_deref(), default_file) {
-        _ if url.ssl_mode == SslMode::Disable => Vec::new(),
-        (Some("system"), _) => rustls_native_certs::load_native_certs().certs,
-        (Some(file), _) => read_certificates(Path::new(file))?,
-        (None, Some(file)) if file.exists() => read_certificates(&file)?,
-        (None, _) => Vec::new(),
-    };
-    if trusted.is_empty() && url.ssl_mode >= SslMode::VerifyCa {
-        return Err(Error::Misconfigured(
-            "there is no CA certificate to verify the server with; add sslrootcert=FILE to the URL, \
-             or sslrootcert=system for the operating system's CAs"
-                .into(),
-        ));
-    }
-    Ok(trusted)
-}
-
-fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
-    let certificates = CertificateDer::pem_file_iter(path)
-        .and_then(|certificates| certificates.collect::<Result<Vec<_>, _>>())
-        .map_err(|error| unreadable(path, &error))?;
-    if certificates.is_empty() {
-        return Err(unreadable(path, &"it contains no PEM certificate"));
-    }
-    Ok(certificates)
-}
-
-fn unreadable(path: &Path, cause: &dyn Display) -> Error {
-    Error::Misconfigured(format!("reading {} failed: {cause}", path.display()))
-}
-
-impl ServerCertVerifier for Verifier {
-    fn verify_server_cert(
-        &self,
-        end_entity: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        host: &ServerName<'_>,
-        _ocsp_response: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        let certificate = ParsedCertificate::try_from(end_entity)?;
-        // A self-signed certificate is often its own root, which rustls would reject as a CA.
-        let is_pinned = self.trusted.iter().any(|trusted| trusted[..] == end_entity[..]);
-        if !self.trusted.is_empty() && !is_pinned {
-            let mut roots = RootCertStore::empty();
-            roots.add_parsable_certificates(self.trusted.iter().cloned());
-            rustls::client::verify_server_cert_signed_by_trust_anchor(
-                &certificate,
-                &roots,
-                intermediates,
-                now,
-                self.algorithms.all,
-            )?;
-        }
-        if self.verifies_host {
-            rustls::client::verify_server_name(&certificate, host)?;
-        }
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        rustls::crypto::verify_tls12_signature(message, certificate, signature, &self.algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        rustls::crypto::verify_tls13_signature(message, certificate, signature, &self.algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
+        Box::pin(
+            async move { self.connector.connect(self.server_name, socket).await.map(TlsSocket) },
+        )
     }
 }
 
@@ -196,6 +105,8 @@ fn server_end_point(der: &[u8]) -> Option<Vec<u8>> {
     // Each pair of object identifiers is RSA and ECDSA with that hash function.
     let algorithm = match signature.as_str() {
         "1.2.840.113549.1.1.11" | "1.2.840.10045.4.3.2" => &digest::SHA256,
+        // SHA-1 is replaced with SHA-256.
+        "1.2.840.113549.1.1.5" | "1.2.840.10045.4.1" => &digest::SHA256,
         "1.2.840.113549.1.1.12" | "1.2.840.10045.4.3.3" => &digest::SHA384,
         "1.2.840.113549.1.1.13" | "1.2.840.10045.4.3.4" => &digest::SHA512,
         _ => return None,
