@@ -88,11 +88,18 @@ impl TestDatabase {
     /// Starts a PostgreSQL standby that follows this server by asynchronous streaming replication.
     #[must_use]
     pub fn start_standby(&self) -> Self {
+        self.start_copy(|data| {
+            run(Command::new(programs().join("pg_basebackup"))
+                .args(["--write-recovery-conf", "--checkpoint=fast", "--no-sync"])
+                .args(["--dbname", &self.url_for("postgres"), "--pgdata"])
+                .arg(data));
+        })
+    }
+
+    /// Starts a server with this one's settings, on the data folder that `create` makes.
+    pub(crate) fn start_copy(&self, create: impl FnOnce(&Path)) -> Self {
         let folder = TempDir::new().expect("a temporary folder can be created");
-        run(Command::new(programs().join("pg_basebackup"))
-            .args(["--write-recovery-conf", "--checkpoint=fast", "--no-sync"])
-            .args(["--dbname", &self.url_for("postgres"), "--pgdata"])
-            .arg(folder.path().join("data")));
+        create(&folder.path().join("data"));
         Self::start_server(folder, self.settings)
     }
 
@@ -127,6 +134,18 @@ impl TestDatabase {
     #[must_use]
     pub fn url(&self) -> &str {
         &self.url
+    }
+
+    /// Returns the PostgreSQL server's address.
+    #[cfg(test)]
+    pub(crate) fn address(&self) -> SocketAddr {
+        self.address.expect("the database is PostgreSQL")
+    }
+
+    /// Returns the folder that has PostgreSQL's `data` folder and its `server.log`.
+    #[cfg(test)]
+    pub(crate) fn folder(&self) -> &Path {
+        self.folder.path()
     }
 
     /// Returns the PostgreSQL URL for another role. The superuser is `postgres`.
@@ -371,7 +390,7 @@ fn template() -> PathBuf {
 }
 
 /// Returns the folder with the programs of the newest installed PostgreSQL server.
-fn programs() -> PathBuf {
+pub(crate) fn programs() -> PathBuf {
     let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
     let folders = versions.map(|version| version.path().join("bin"));
     let newest = folders.filter(|folder| folder.join("initdb").exists()).max();
@@ -398,7 +417,7 @@ fn is_root() -> bool {
     fs::metadata("/proc/self").is_ok_and(|process| process.uid() == 0)
 }
 
-fn run(command: &mut Command) {
+pub(crate) fn run(command: &mut Command) {
     let output = command.output().unwrap_or_else(|error| panic!("{command:?} failed: {error}"));
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{command:?} failed: {errors}");

@@ -7,6 +7,7 @@ mod failures;
 mod fair_shares;
 mod ingest;
 mod job_queue;
+mod libpq;
 mod manual;
 mod postgres_tls;
 mod quality;
