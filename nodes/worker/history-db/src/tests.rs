@@ -13,6 +13,7 @@ mod postgres_tls;
 mod quality;
 mod query_plans;
 mod recordings;
+mod standby;
 mod transcript_search;
 
 use api_types::v1::{
