@@ -50,9 +50,9 @@ pub struct TaskExecutorConfig {
     #[arg(long, env = "CORDBOARD_VOICEMAIL_STORE", value_name = "URL")]
     pub voicemail_store: Option<String>,
     /// History database: the path of a SQLite file, or a PostgreSQL URL such as
-    /// postgres://cordboard:PASSWORD@db.example.com/cordboard?sslmode=verify-full. SQLite needs
-    /// exactly one separate worker. With PostgreSQL, give every worker the same database. Use the
-    /// environment variable to keep the password out of the process list.
+    /// postgres://cordboard:PASSWORD@db.example.com/cordboard?sslmode=verify-full&sslrootcert=system.
+    /// SQLite needs exactly one separate worker. With PostgreSQL, give every worker the same
+    /// database. Use the environment variable to keep the password out of the process list.
     #[arg(long, env = "CORDBOARD_DATABASE", hide_env_values = true, value_name = "URL")]
     pub database: Option<String>,
     /// Call recording settings.
