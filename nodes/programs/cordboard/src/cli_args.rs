@@ -9,7 +9,7 @@ use desk::DeskConfig;
 use gateway::GatewayConfig;
 use mtls::{AccessRole as CertificateRole, ClusterTls, HostName};
 use node::NodeConfig;
-use worker::{TaskExecutorConfig, WorkerConfig};
+use worker::{OutboundHttpConfig, TaskExecutorConfig, WorkerConfig};
 
 /// Cordboard is a highly available contact centre server with ACD queues, IVR and voicemail over
 /// SIP.
@@ -208,6 +208,27 @@ pub(crate) enum RecordingKeyCommand {
         /// File to create. An existing file is never overwritten.
         file: PathBuf,
     },
+    /// Create the first master key as a Kubernetes Secret. The Helm chart runs this command in a
+    /// Job.
+    #[command(hide = true)]
+    Kubernetes(MasterKeySecretArgs),
+}
+
+/// Arguments of `recording-key kubernetes`.
+#[derive(Debug, ClapArgs)]
+pub(crate) struct MasterKeySecretArgs {
+    /// Name of the Secret, in the namespace of this pod. An existing Secret is never changed.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) secret: String,
+    /// Name of the Secret's entry that holds the master key.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) key: String,
+    /// The workers' recording store. No key is created if the store needs an earlier one.
+    #[arg(long, value_name = "URL")]
+    pub(crate) recording_store: String,
+    /// The proxy and the CAs for reaching the store.
+    #[command(flatten)]
+    pub(crate) outbound_http: OutboundHttpConfig,
 }
 
 /// The subcommands of `certs`.

@@ -95,7 +95,9 @@ fn main() -> ExitCode {
         }
         CordboardCommand::Man { dir } => man_pages::write_man_pages(&dir),
         CordboardCommand::Certs(command) => run_async(1, || certs_command::run(&command)),
-        CordboardCommand::RecordingKey(command) => recording_key_command::run(&command),
+        CordboardCommand::RecordingKey(command) => {
+            run_async(1, || recording_key_command::run(&command))
+        }
         CordboardCommand::ExpandVolumes(args) => run_async(1, || volume_expansion::run(&args)),
         CordboardCommand::Demo(args) => run_async(1, || demo_command::run(args, stop_signal())),
         CordboardCommand::Dev(args) => match args.command {

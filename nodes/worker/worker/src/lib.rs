@@ -44,7 +44,7 @@ pub use crate::{
     email::{SmtpConfig, SmtpOAuthConfig, SmtpTlsMode},
     history_tasks::check_database,
     http_transport::OutboundHttpConfig,
-    recordings::{RecordingConfig, create_master_key_file},
+    recordings::{RecordingConfig, create_master_key_file, generate_first_master_key},
     stt::SttConfig,
     tts_engine::TtsConfig,
     worker_config::{TaskExecutorConfig, WorkerConfig},

@@ -8,6 +8,7 @@ mod chunk_lookup;
 mod conversion;
 mod deletion_jobs;
 mod file_writer;
+mod first_master_key;
 mod job_runner;
 mod key_rotation;
 mod manifest_folders;
@@ -39,7 +40,10 @@ use proto::v1::{
 };
 use recording::MasterKeys;
 
-pub use self::recording_config::{RecordingConfig, create_master_key_file};
+pub use self::{
+    first_master_key::generate_first_master_key,
+    recording_config::{RecordingConfig, create_master_key_file},
+};
 use self::{
     job_runner::JobRunner,
     recording_store::RecordingStore,
