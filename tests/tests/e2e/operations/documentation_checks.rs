@@ -1,12 +1,14 @@
-//! Checks the user documentation in `README.md` and `docs/`. Its links must work, and it must
-//! mention the terms that users search for.
+//! Checks the user documentation in `README.md` and `docs/`. Its links and its first call must
+//! work, and it must mention the terms that users search for.
 
 use std::{
     fs,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 use anyhow::{Context as _, ensure};
+use tests::processes::dev_cluster::{DevCluster, DevClusterOptions};
 
 /// The terms that users search for, grouped by the file in `docs/` that must mention them.
 const TERMS: [(&str, &[&str]); 15] = [
@@ -93,5 +95,28 @@ fn standard_terms_lead_to_their_pages() -> anyhow::Result<()> {
             );
         }
     }
+    Ok(())
+}
+
+#[test]
+fn sipp_command_of_the_readme_succeeds_against_the_demo() -> anyhow::Result<()> {
+    let readme = fs::read_to_string(root().join("README.md"))?;
+    let line = readme.split('`').find_map(|code| code.strip_prefix("sipp "));
+    let line = line.context("the README has no SIPp command")?;
+
+    let options = DevClusterOptions { demo: true, ..DevClusterOptions::one_node("") };
+    let mut cluster = DevCluster::start(options)?;
+    let gateway = cluster.process("g1")?.sip.context("the gateway has no SIP address")?;
+
+    // The further flags keep SIPp on loopback and away from the ports of other tests.
+    let ports = &cluster.ports;
+    let output = Command::new("sipp")
+        .args(line.replace("127.0.0.1:5060", &gateway.to_string()).split_whitespace())
+        .args(["-i", "127.0.0.1", "-nostdin", "-timeout", "90s", "-timeout_error"])
+        .args(["-p", &ports.next_port()?.to_string()])
+        .args(["-mp", &ports.next_range(4)?.to_string()])
+        .args(["-cp", &ports.next_port()?.to_string()])
+        .output()?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Ok(())
 }

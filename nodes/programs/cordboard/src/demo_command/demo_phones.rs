@@ -270,8 +270,8 @@ impl DemoPhones {
                 EndpointEffect::Send { flow, bytes } => {
                     drop(self.socket.send_to(&bytes, flow.remote))
                 }
-                EndpointEffect::Offered { leg, number, media, .. } => {
-                    self.on_invite(now_ms, leg, number, is_auto_answer);
+                EndpointEffect::Offered { leg, number, caller, media, .. } => {
+                    self.on_invite(now_ms, leg, number, &caller, is_auto_answer);
                     if let Some(media) = media {
                         self.connect(leg, media);
                     }
@@ -313,7 +313,14 @@ impl DemoPhones {
         }
     }
 
-    fn on_invite(&mut self, now_ms: u64, leg: LegId, number: String, is_auto_answer: bool) {
+    fn on_invite(
+        &mut self,
+        now_ms: u64,
+        leg: LegId,
+        number: String,
+        caller: &str,
+        is_auto_answer: bool,
+    ) {
         let (tone, (next_action, delay_ms)) = if leg.tenant == CARRIER_TENANT {
             (PartyTone::Caller, demo_carrier::reaction(&number))
         } else {
@@ -323,8 +330,8 @@ impl DemoPhones {
                 let _ = self.endpoint.end(TimestampMs(now_ms), old, 200, "another call");
             }
             let (ring_ms, talk_ms) = match is_auto_answer {
-                true => (0, demo_call_timings::CAMPAIGN_CALL_MS_MAX),
-                false => (demo_call_timings::ring_ms(), demo_call_timings::talk_ms()),
+                true => (0, demo_call_timings::AGENT_WAIT_MS_MAX),
+                false => (demo_call_timings::ring_ms(), demo_call_timings::agent_talk_ms(caller)),
             };
             (PartyTone::Agent, (NextPhoneAction::Answer { talk_ms }, ring_ms))
         };
