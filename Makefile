@@ -17,7 +17,7 @@ OPTIMISED_DIR = $(TARGET_DIR)/$(PROFILE)
 BUILD_OPTIMISED = $(CARGO) build $(OPTIMISED) -p cordboard -p cordctl
 IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
-.PHONY: help build load-programs dev whisper test quick check fix sim sim-long fuzz faults former nightly nightly-status load load-dtmf load-acd machine-detection load-history load-cluster advisories k8s manifests bundle image package release packages
+.PHONY: help build load-programs dev whisper test quick check fix sim sim-long fuzz faults former nightly nightly-status load load-dtmf load-acd machine-detection load-history load-cluster advisories k8s k8s-production k8s-programs manifests bundle image whisper-image push package release packages
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -145,6 +145,10 @@ bundle: packages ## Regenerate the web application's API types and its bundle in
 image: build ## Build an OCI image with cordboard and cordctl: target/image/cordboard.tar
 	$(IMAGE_BUILDER)
 
+whisper-image: ## Build an OCI image with the local speech-to-text engine: target/image/cordboard-whisper.tar [WHISPER_MODEL=openai/whisper-small]
+	@tests/packages.sh release
+	k8s/python.sh k8s/whisper_image.py --output '$(TARGET_DIR)/image' --model '$(WHISPER_MODEL)'
+
 package: build ## Build a Debian package with systemd units, man pages and completions in target/package (see docs/install.md)
 	nodes/programs/cordboard/package/build.sh
 
@@ -160,6 +164,13 @@ release: ## Build the image, chart and Debian package in target/dist, if make ni
 	@tests/packages.sh release
 	@k8s/python.sh k8s/release.py --binaries '$(or $(BINARIES),$(TARGET_DIR)/release)' --image-builder '$(IMAGE_BUILDER)' \
 		--output '$(DIST)' --version '$(VERSION)' --registry '$(REGISTRY)' $(if $(filter 1,$(PLAIN_HTTP)),--plain-http)
+
+ifeq ($(filter push,$(MAKECMDGOALS))$(REGISTRY),push)
+$(error make push needs a registry, such as REGISTRY=registry.example.com/voice)
+endif
+push: image whisper-image ## Build and push both images: make push REGISTRY=HOST/PATH [PLAIN_HTTP=1] [VERSION=TAG]
+	@k8s/python.sh k8s/push.py --images '$(TARGET_DIR)/image' --version '$(VERSION)' --registry '$(REGISTRY)' \
+		$(if $(filter 1,$(PLAIN_HTTP)),--plain-http)
 
 packages:
 	@tests/packages.sh

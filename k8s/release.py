@@ -71,22 +71,30 @@ class Registry:
         if self.manifest(f"{self.charts}/cordboard:{version}"):
             raise ReleaseError(f"{self.charts}/cordboard:{version} is already released; choose another VERSION")
 
-    def push(self, image: Path, chart: Path, version: str) -> None:
-        """Push the image and then the chart, and print their references."""
-        reference = f"{self.image}:{version}"
+    def push_image(self, image: Path, reference: str) -> None:
+        """Push an image and print its reference. A tag is never moved, because machines cache images by tag."""
         manifest = run("skopeo", "inspect", "--raw", f"oci-archive:{image}")
         if self.manifest(reference) not in (None, manifest):
             raise ReleaseError(f"{reference} already holds another image; choose another VERSION")
         self.skopeo("copy", "--preserve-digests", f"oci-archive:{image}", f"docker://{reference}")
         print(f"pushed {reference}@sha256:{hashlib.sha256(manifest).hexdigest()}")
+
+    def push(self, image: Path, chart: Path, version: str) -> None:
+        """Push the image and then the chart, and print their references."""
+        self.push_image(image, f"{self.image}:{version}")
         with helm.RegistryClient(plain_http=self.plain_http, credentials_file=self.auth_file) as client:
             client.push(chart, f"oci://{self.charts}", plain_http=self.plain_http)
         print(f"pushed oci://{self.charts}/cordboard --version {version}")
 
 
+def workspace_version() -> str:
+    """Return the version in Cargo.toml."""
+    return str(tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"])
+
+
 def release_version(requested: str, binaries: Path) -> str:
     """Return the version of the release, after checking that the sources and the binaries agree with it."""
-    base: str = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
+    base = workspace_version()
     if requested and not re.fullmatch(re.escape(base) + SUFFIX_PATTERN, requested):
         raise ReleaseError(
             f"VERSION must be {base} or a pre-release such as {base}-rc.1, not {requested!r}; "

@@ -1,5 +1,6 @@
 """Computes sentence embeddings with an ONNX model, for matching intents by meaning."""
 
+import shutil
 from pathlib import Path
 
 import numpy as np
@@ -20,12 +21,19 @@ class Embedder:
         folder = Path(model) if Path(model).is_dir() else _download(model)
         if missing := [name for name in MODEL_FILES if not (folder / name).is_file()]:
             raise ModelError(f"it lacks {', '.join(missing)}")
+        self._folder = folder
         self._tokenizer = Tokenizer.from_file(str(folder / "tokenizer.json"))
         self._tokenizer.enable_truncation(TOKENS_MAX)
         self._tokenizer.enable_padding()
         options = onnxruntime.SessionOptions()
         options.intra_op_num_threads = 1
         self._session = onnxruntime.InferenceSession(folder / "onnx/model.onnx", options)
+
+    def export(self, folder: Path) -> None:
+        """Copies the model's files to a folder, from which another instance can load them."""
+        for name in MODEL_FILES:
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(self._folder / name, folder / name)
 
     def embed(self, texts: list[str]) -> list[list[float]]:
         """Returns a vector of length 1 for each text."""

@@ -2,6 +2,7 @@
 
 import argparse
 import os
+import shutil
 import signal
 import sys
 from pathlib import Path
@@ -52,6 +53,12 @@ def parse_arguments() -> argparse.Namespace:
     )
     parser.add_argument("--cache", type=Path, required=True, help="folder for converted models; run.sh sets it")
     parser.add_argument("--prepare", action="store_true", help="download and convert the model, then exit")
+    parser.add_argument(
+        "--export",
+        type=Path,
+        metavar="DIR",
+        help="copy the prepared models to DIR/speech and DIR/embeddings, then exit",
+    )
     return parser.parse_args()
 
 
@@ -66,7 +73,10 @@ def main() -> None:
         embedder = Embedder(args.embeddings_model)
     except ModelError as error:
         sys.exit(f"cannot use the model {args.embeddings_model}: {error}")
-    if args.prepare:
+    if args.export:
+        shutil.copytree(model, args.export / "speech", dirs_exist_ok=True)
+        embedder.export(args.export / "embeddings")
+    if args.prepare or args.export:
         return
     live = ProcessPool(model, args.processes, args.threads, niceness=0)
     background = ProcessPool(model, 1, args.threads, niceness=BACKGROUND_NICENESS)
