@@ -9,6 +9,11 @@ fullnameOverride: ""
 # Labels for every object that the chart renders, and for every pod.
 commonLabels: {}
 
+# Secrets to create in the release's namespace, for the values below that name one, such as
+# { cordboard-database: { url: "postgres://..." } }. Keep the file with these values out of Git. A change restarts the pods,
+# one at a time. Neither `helm uninstall` nor the removal of an entry deletes a Secret.
+secrets: {}
+
 image:
   # A repository that your Kubernetes cluster can reach. `make release REGISTRY=...` pushes the image and sets this value
   # in the chart that it publishes.
@@ -87,8 +92,11 @@ gateways:
   # Gateways run in a separate namespace because host networking needs the privileged Pod Security level.
   # Defaults to the release's namespace with the suffix "-gateways".
   namespace: ""
-  # Create that namespace with its Pod Security labels, unless it exists. `helm uninstall` keeps it.
+  # Create that namespace with its Pod Security labels. `helm uninstall` keeps it. If the namespace exists without the
+  # privileged level that host networking needs, `helm install` fails and prints the command that labels it.
   createNamespace: true
+  # Secrets to create in that namespace, in the format of `secrets`.
+  secrets: {}
   # `host` uses host networking, with one gateway per machine. Use `pod` only if phones and carriers can reach pod IPs.
   network: host
   # SIP address advertised to phones and carriers: an IP address, a DNS name or `$(POD_IP)`. Defaults to the pod's IP.
@@ -253,8 +261,14 @@ recording:
   # namespace and in gateways.namespace, where it needs only the right to write. For workers, it overrides the same
   # variables in backups.secret.
   secret: ""
-  # Secret with the master keys, which only workers get. The first key encrypts. Keep a copy outside the cluster.
-  masterKeySecret: { name: "", keys: [master-key] }
+  # Secret with the master keys, which only workers get. Keep a copy outside the cluster.
+  masterKeySecret:
+    name: ""
+    # The Secret's entries. The first key encrypts.
+    keys: [master-key]
+    # Let a Job create the Secret with one new key, unless the Secret exists or the store needs an earlier key. The Secret
+    # does not belong to the release, so Helm and Argo CD never change or delete it.
+    create: false
   # Each gateway's buffer for encrypted audio during an outage of the store.
   spool:
     sizeMiB: 1024
@@ -315,6 +329,29 @@ stt:
     model: ""
     apiKeySecret: { name: "", key: api-key }
 
+# The local speech-to-text engine, instead of stt.url; see docs/speech-engines.md. `make push` builds and pushes its image.
+whisper:
+  enabled: false
+  image:
+    # Defaults to image.repository with the suffix "-whisper".
+    repository: ""
+    # Defaults to the tag of `image`. To pin the image, append its digest, as in 0.1.0@sha256:9f86d0...
+    tag: ""
+  replicas: 2
+  # How many callers each pod recognises at once, and the CPU threads for each. Request a core for each thread. One more
+  # process works on transcripts at low priority.
+  processes: 1
+  threads: 1
+  resources:
+    requests: { cpu: "1", memory: 1Gi }
+    limits: { memory: 2Gi }
+  # These values are described under `nodes`.
+  labels: {}
+  annotations: {}
+  priorityClassName: ""
+  nodeSelector: {}
+  tolerations: []
+
 # Configuration documents, such as queues and agents, which a Job applies together after each install, upgrade and
 # rollback. If a document is invalid, nothing is applied and the release fails; see the log of the Job RELEASE-configuration.
 configuration:
@@ -330,7 +367,7 @@ configuration:
   # the documents of the same tenants that you applied yourself with `cordctl apply --prune`.
   prune: true
 
-# The pods of all Jobs (certificates, configuration, volume expansion and backups) and of `helm test`.
+# The pods of all Jobs (certificates, master key, configuration, volume expansion and backups) and of `helm test`.
 jobs:
   labels: {}
   annotations: {}
@@ -400,7 +437,33 @@ monitoring:
   runbookUrl: ""
 
 networkPolicy:
+  # Restrict the incoming connections of the pods in the release's namespace.
   enabled: true
+  # Restrict their outgoing connections; see "Restrict outgoing connections" in docs/production.md. Each list holds the
+  # egress rules of a NetworkPolicy, which the chart gives to the pods that need that destination. A rule without `to`
+  # allows every address, and an empty list allows nothing.
+  egress:
+    enabled: false
+    # OpenShift's DNS pods listen on port 5353.
+    dns:
+      - ports: [{ port: 53, protocol: UDP }, { port: 53 }, { port: 5353, protocol: UDP }, { port: 5353 }]
+    # For the Jobs that create Secrets and expand volumes. Use the API server's own port, not that of its Service.
+    kubernetesApi:
+      - ports: [{ port: 443 }, { port: 6443 }]
+    # For workers.
+    database:
+      - ports: [{ port: 5432 }]
+    # For workers, backups and the master key's Job. With backups in an object store, also for the nodes, which restore them.
+    objectStore:
+      - ports: [{ port: 443 }]
+    # For the pods that send traces.
+    traces:
+      - ports: [{ port: 4317 }]
+    # For workers: HTTP lookups, webhooks, SSO, SMTP, SMS providers and hosted speech engines. The default is every public address.
+    external:
+      - to:
+          - ipBlock: { cidr: 0.0.0.0/0, except: [10.0.0.0/8, 100.64.0.0/10, 169.254.0.0/16, 172.16.0.0/12, 192.168.0.0/16] }
+          - ipBlock: { cidr: "2000::/3" }
 
 # DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local

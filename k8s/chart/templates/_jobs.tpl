@@ -5,13 +5,10 @@
 {{ (.Values.jobs).resources | default (dict "requests" (dict "cpu" "50m" "memory" "32Mi") "limits" (dict "memory" "256Mi")) | toYaml }}
 {{- end }}
 
-{{/*
-A Job that runs now, and a CronJob that repeats it. Takes a dict with "root", "name", "schedule" and "pod" (the text of the
-pod template).
-*/}}
-{{- define "cordboard.repeatedJob" -}}
+{{/* A Job that runs again whenever its pod changes. Takes a dict with "root", "name" and "pod" (the text of the pod template). */}}
+{{- define "cordboard.job" -}}
 {{- if gt (len .name) 52 }}
-{{- fail (printf "the CronJob name %s is longer than the 52 characters that Kubernetes allows. Set a shorter fullnameOverride." .name) }}
+{{- fail (printf "the name %s is longer than 52 characters, which is too long for a Job or CronJob. Set a shorter fullnameOverride." .name) }}
 {{- end }}
 {{- $deleted := .root.Values.certificates.deleteFinishedJob | default false -}}
 apiVersion: batch/v1
@@ -33,6 +30,11 @@ spec:
   {{- end }}
   backoffLimit: 20
   template: {{- .pod | nindent 4 }}
+{{- end }}
+
+{{/* Such a Job, and a CronJob that repeats it. The dict also has the "schedule". */}}
+{{- define "cordboard.repeatedJob" -}}
+{{ include "cordboard.job" . }}
 ---
 apiVersion: batch/v1
 kind: CronJob

@@ -6,6 +6,13 @@ shares them with its subcharts.
 values in a way that tolerates a missing section, such as `(.Values.mail).server`.
 */}}
 
+{{/* Refuses a section whose defaults are missing for that reason. Takes a dict with "name", "section" and a "key" that it must have. */}}
+{{- define "cordboard.requireDefaults" -}}
+{{- if not (hasKey .section .key) }}
+{{- fail (printf "%s.%s is missing. If the installed chart did not have it, upgrade with --reset-then-reuse-values instead of --reuse-values." .name .key) }}
+{{- end }}
+{{- end }}
+
 {{/* The prefix of all object names. */}}
 {{- define "cordboard.fullname" -}}
 {{ .Values.fullnameOverride | default .Release.Name }}
@@ -50,6 +57,15 @@ app.kubernetes.io/component: {{ .part }}
 {{- define "cordboard.selector" -}}
 app.kubernetes.io/name: cordboard
 {{ include "cordboard.workloadSelector" . }}
+{{- end }}
+
+{{/* A label selector for the pods of several components. Takes a dict with "root" and "parts". */}}
+{{- define "cordboard.componentSelector" -}}
+matchLabels:
+  app.kubernetes.io/name: cordboard
+  app.kubernetes.io/instance: {{ include "cordboard.fullname" .root }}
+matchExpressions:
+  - { key: app.kubernetes.io/component, operator: In, values: {{ toJson .parts }} }
 {{- end }}
 
 {{- define "cordboard.node.domain" -}}

@@ -3,7 +3,10 @@ The parts that all pods have in common. Unless a comment says otherwise, each te
 context), "part" (the component, such as node) and "settings" (the component's section of the values).
 */}}
 
-{{/* A pod's labels and annotations. The optional "metricsPort" adds the annotations for Prometheus. */}}
+{{/*
+A pod's labels and annotations. The optional "metricsPort" adds the annotations for Prometheus. The optional "secrets"
+has the Secrets that the chart creates in the pod's namespace, so that the pod is replaced when they change.
+*/}}
 {{- define "cordboard.pod.metadata" -}}
 labels:
   {{- include "cordboard.labelsWith" (dict "root" .root "labels" (.settings).labels) | nindent 2 }}
@@ -11,6 +14,9 @@ labels:
 {{- $annotations := dict }}
 {{- with .metricsPort }}
 {{- $annotations = dict "prometheus.io/scrape" "true" "prometheus.io/port" (toString .) }}
+{{- end }}
+{{- with .secrets }}
+{{- $_ := set $annotations "checksum/secrets" (toJson . | sha256sum) }}
 {{- end }}
 {{- with mergeOverwrite $annotations ((.settings).annotations | default dict) }}
 annotations: {{- toYaml . | nindent 2 }}
@@ -51,6 +57,11 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{/* A container's image and security context. Takes the root context. */}}
 {{- define "cordboard.container" -}}
 image: {{ include "cordboard.image" . }}
+{{ include "cordboard.containerSettings" . }}
+{{- end }}
+
+{{/* The same without the image. Takes the root context. */}}
+{{- define "cordboard.containerSettings" -}}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
   allowPrivilegeEscalation: false

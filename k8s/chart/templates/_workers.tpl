@@ -10,6 +10,20 @@
 {{ if not (or (.Values.workers).replicas ((.Values.workers).autoscaling).enabled) }}true{{ end }}
 {{- end }}
 
+{{/* JSON list of the components whose pods run workers. */}}
+{{- define "cordboard.workers.parts" -}}
+{{ toJson (ternary (list "worker" "node") (list "worker") (eq (include "cordboard.workers.embedded" .) "true")) }}
+{{- end }}
+
+{{/* The URL of the first speech-to-text engine, or nothing. */}}
+{{- define "cordboard.stt.url" -}}
+{{- if (.Values.whisper).enabled -}}
+http://{{ include "cordboard.fullname" . }}-whisper.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:8178
+{{- else }}
+{{- (.Values.stt).url | default "" }}
+{{- end }}
+{{- end }}
+
 {{/* workers.autoscaling as JSON, or {} if it is off. The defaults are for `--reuse-values` from a chart without it. */}}
 {{- define "cordboard.workers.autoscaling" -}}
 {{- $settings := (.Values.workers).autoscaling | default dict }}
@@ -87,7 +101,7 @@ named after the flag that reads it.
   "smtp-server" $mail.server "mail-from" $mail.from "mail-tls" $mail.tls "mail-user" $mail.user
   "smtp-oauth-token-url" ($mail.oauth).tokenUrl "smtp-oauth-client-id" ($mail.oauth).clientId "smtp-oauth-scope" ($mail.oauth).scope
   "tts-url" $tts.url "tts-model" $tts.model "tts-voices" (join "," $voices)
-  "stt-url" $stt.url "stt-model" $stt.model "stt-fallback-url" ($stt.fallback).url "stt-fallback-model" ($stt.fallback).model
+  "stt-url" (include "cordboard.stt.url" .) "stt-model" $stt.model "stt-fallback-url" ($stt.fallback).url "stt-fallback-model" ($stt.fallback).model
 }}
 {{- range include "cordboard.workers.secretFiles" . | fromJsonArray }}
 {{- $_ := set $values (printf "%s-file" .mount.name) (printf "%s/value" .mount.mountPath) }}

@@ -70,8 +70,11 @@
 {{- end }}
 {{- end }}
 {{- with .stt }}
-{{- if and (or .model (.apiKeySecret).name (.fallback).url) (not .url) }}
-{{- fail "the stt values need a speech-to-text service. Set stt.url." }}
+{{- if and (or .model (.apiKeySecret).name (.fallback).url) (not (include "cordboard.stt.url" $)) }}
+{{- fail "the stt values need a speech-to-text service. Set stt.url or whisper.enabled." }}
+{{- end }}
+{{- if and .url ($.Values.whisper).enabled }}
+{{- fail "stt.url cannot be combined with whisper.enabled. Turn whisper.enabled off, or move the URL to stt.fallback.url." }}
 {{- end }}
 {{- if and (or (.fallback).model ((.fallback).apiKeySecret).name) (not (.fallback).url) }}
 {{- fail "the stt.fallback values need a second speech-to-text service. Set stt.fallback.url." }}
@@ -100,7 +103,10 @@
 {{- fail "call recording needs the history database. Set database.sqlite.enabled or database.postgres.urlSecret.name." }}
 {{- end }}
 {{- if and $recording.store (not ($recording.masterKeySecret).name) }}
-{{- fail "call recording needs a master key. Put one from `cordboard recording-key generate` in a Secret, and set recording.masterKeySecret.name." }}
+{{- fail "call recording needs a master key. Set recording.masterKeySecret.name to the Secret that has it. In a new installation, also set recording.masterKeySecret.create=true." }}
+{{- end }}
+{{- if and $recording.store ($recording.masterKeySecret).create (hasKey (.secrets | default dict) $recording.masterKeySecret.name) }}
+{{- fail (printf "the Secret %s is defined in `secrets`, so the chart cannot also generate it. Turn recording.masterKeySecret.create off." $recording.masterKeySecret.name) }}
 {{- end }}
 {{- if and (or $recording.chunkStore $recording.secret ($recording.masterKeySecret).name) (not $recording.store) }}
 {{- fail "the recording values need a store. Set recording.store." }}

@@ -1,6 +1,6 @@
 {{- $settings := .Values.desk }}
 {{- $fullname := include "cordboard.fullname" . }}
-{{- $pod := dict "root" . "part" "desk" "settings" $settings "metricsPort" 7081 }}
+{{- $pod := dict "root" . "part" "desk" "settings" $settings "metricsPort" 7081 "secrets" .Values.secrets }}
 {{- $name := printf "%s-desks" $fullname }}
 {{- /* Behind a LoadBalancer Service there is no proxy, so the desk terminates TLS itself. */}}
 {{- $tls := $settings.loadBalancer.enabled }}

@@ -3,7 +3,7 @@
 {{- $settings := .Values.gateways }}
 {{- $recording := .Values.recording | default dict }}
 {{- $spoolClaim := include "cordboard.recording.spoolClaim" . | fromJson }}
-{{- $pod := dict "root" . "part" "gateway" "settings" $settings "metricsPort" 7061 "namespace" $namespace "usesKubernetesApi" $settings.externalAddress }}
+{{- $pod := dict "root" . "part" "gateway" "settings" $settings "metricsPort" 7061 "secrets" $settings.secrets "namespace" $namespace "usesKubernetesApi" $settings.externalAddress }}
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
 {{- $fullname := include "cordboard.fullname" . }}
-{{- $pod := dict "root" . "part" "node" "settings" .Values.nodes "metricsPort" 7001 }}
+{{- $pod := dict "root" . "part" "node" "settings" .Values.nodes "metricsPort" 7001 "secrets" .Values.secrets }}
 {{- $secretFiles := list }}
 {{- $databaseEnv := list }}
 {{- $credentials := list .Values.backups.secret }}

@@ -2,7 +2,7 @@
 {{- $workers := .Values.workers | default dict }}
 {{- $isSqlite := include "cordboard.database.isSqlite" . }}
 {{- $fullname := include "cordboard.fullname" . }}
-{{- $pod := dict "root" . "part" "worker" "settings" $workers "metricsPort" 7091 }}
+{{- $pod := dict "root" . "part" "worker" "settings" $workers "metricsPort" 7091 "secrets" .Values.secrets }}
 {{- $secretFiles := concat (include "cordboard.workers.secretFiles" . | fromJsonArray) (include "cordboard.database.secretFiles" . | fromJsonArray) }}
 {{- $secretFiles = concat $secretFiles (include "cordboard.recording.secretFiles" . | fromJsonArray) }}
 {{- $name := printf "%s-workers" $fullname }}
