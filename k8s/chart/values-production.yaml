@@ -1,0 +1,63 @@
+# Values for a highly available contact centre that records and transcribes its calls, with PostgreSQL and an object store.
+#
+# Use this file unchanged, and put what belongs to your site in two files of your own, as docs/production.md shows:
+#
+#   site.yaml      image.repository, recording.store and backups.to
+#   secrets.yaml   the Secrets cordboard-database and cordboard-store
+#
+# values.yaml describes every value, and docs/sizing.md says how much a centre of your size needs.
+
+nodes:
+  # Three nodes keep their quorum when one fails. Each needs its own machine.
+  replicas: 3
+  apart: required
+  # Set this to `required` if you have three availability zones, so that the loss of one never takes two nodes.
+  zones: preferred
+
+gateways:
+  # When a gateway fails, the other takes over its calls, so each must be able to carry all of them.
+  replicas: 2
+  # Set this to true in a cloud whose machines have their public address behind 1:1 NAT. Otherwise calls have no audio.
+  externalAddress: false
+
+workers:
+  # Separate workers keep the encoding of recordings away from call routing, and the master key and the database's
+  # password away from the nodes.
+  replicas: 2
+  resources:
+    requests: { cpu: 500m, memory: 256Mi }
+
+database:
+  postgres:
+    # BACK UP the database. It holds the contact history, the transcripts and the index of the recordings.
+    urlSecret: { name: cordboard-database, key: url }
+    # With a CA, workers require TLS and verify the server's name.
+    caSecret: { name: cordboard-database, key: ca.crt }
+
+recording:
+  # BACK UP the bucket in recording.store, for example by replicating it to another region.
+  # Its credentials are in this Secret, in both namespaces. With cloud workload identity, set the name to "" and
+  # annotate the service accounts of the workers and the gateways instead.
+  secret: cordboard-store
+  # BACK UP this Secret, apart from the bucket. No recording can be played without it. A Job creates it once, and no
+  # upgrade, uninstall or reinstall changes it.
+  masterKeySecret: { name: cordboard-master-key, create: true }
+  spool:
+    # Audio waits here while the bucket is unreachable. On a volume, it also survives the gateway's pod.
+    persistence: { enabled: true }
+
+backups:
+  # A CronJob saves the configuration, the voicemail and the statistics to backups.to every night.
+  secret: cordboard-store
+
+whisper:
+  # Speech is transcribed inside the cluster, so no audio goes to a third party. To use a hosted engine instead, turn
+  # this off and set stt.url.
+  enabled: true
+  replicas: 2
+
+networkPolicy:
+  enabled: true
+  # Each pod may open only the connections that its role needs. The default rules limit the ports of the database and the
+  # object store, but not their addresses. A CRM or mail server on a private address needs an entry in `external`.
+  egress: { enabled: true }
