@@ -13,7 +13,15 @@ import dashboards
 import helm_python as helm
 import kubernetes_validate as schemas  # type: ignore[import-untyped]
 import yaml
-from chart_tests import call_recording, history_database, platform_values, upgrades, worker_autoscaling
+from chart_tests import (
+    call_recording,
+    history_database,
+    network_policies,
+    platform_values,
+    production,
+    upgrades,
+    worker_autoscaling,
+)
 
 HERE = Path(__file__).parent
 CHART = HERE / "chart"
@@ -77,6 +85,7 @@ EXTRA_VALUES: list[dict[str, Any]] = [
     history_database.POSTGRES,
     call_recording.WITH_SQLITE,
     platform_values.EVERYTHING,
+    network_policies.EVERY_POD,
 ]
 # API groups of operators, which the Kubernetes schemas do not cover.
 OPERATOR_API_GROUPS = ("cert-manager.io/", "monitoring.coreos.com/")
@@ -128,6 +137,11 @@ INVALID_VALUES: list[tuple[dict[str, Any], str]] = [
     (history_database.SQLITE | {"recording": {"store": call_recording.STORE}}, "recording.masterKeySecret.name"),
     ({"recording": {"masterKeySecret": {"name": "master"}}}, "Set recording.store"),
     ({"recording": {"store": "bucket"}}, "/recording/store"),
+    (production.VALUES | {"secrets": {production.MASTER_KEY: {"master-key": "own"}}}, "masterKeySecret.create off"),
+    ({"secrets": {"store": {"PORT": 9000}}}, "/secrets/store/PORT"),
+    ({"gateways": {"secrets": {"Store": {"a": "b"}}}}, "Store"),
+    ({"whisper": {"enabled": True}, "stt": {"url": "http://stt"}}, "stt.fallback.url"),
+    ({"networkPolicy": {"egress": {"database": [{"port": 5432}]}}}, "/networkPolicy/egress/database"),
 ]
 
 
@@ -182,7 +196,8 @@ def pod_problems(workload: dict[str, Any], objects: list[dict[str, Any]]) -> Ite
     services = [obj for obj in objects if obj["kind"] == "Service" and selects(obj["spec"]["selector"], obj)]
     service_names = [obj["metadata"]["name"] for obj in services]
     # Workers only make outbound connections, so they have no Service.
-    if container["name"] != "worker" and workload["spec"].get("serviceName", f"{name}s") not in service_names:
+    service = workload["spec"].get("serviceName", name if container["name"] == "whisper" else f"{name}s")
+    if container["name"] != "worker" and service not in service_names:
         yield f"{name}: its Service does not select its pods"
     ports = {port["name"] for port in container["ports"]}
     target_ports = {port["targetPort"] for obj in services for port in obj["spec"]["ports"]}
@@ -273,6 +288,8 @@ def check(chart: helm.Chart, write: bool) -> Iterator[str]:
     yield from platform_values.problems()
     yield from history_database.problems()
     yield from call_recording.problems()
+    yield from production.problems()
+    yield from network_policies.problems()
     expected_files = dashboards.files()
     for folder in FOLDERS:
         values = yaml.safe_load((folder / "values.yaml").read_text())

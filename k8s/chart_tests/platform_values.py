@@ -10,7 +10,8 @@ from pathlib import Path
 import helm_python as helm
 import yaml
 
-from .rendering import CHART, Object, Values, arguments, of_kind, pods, render, render_chart
+from . import production
+from .rendering import CHART, Object, Values, arguments, merged, of_kind, pods, render, render_chart
 
 DIGEST = "sha256:" + "ab" * 32
 SCHEDULING: Values = {
@@ -84,6 +85,16 @@ def pod_problems(objects: list[Object]) -> Iterator[str]:
         # With separate workers, the nodes ignore their SMTP and TTS flags.
         if name != "node":
             yield from file_problems(name, pod)
+
+
+def optional_pod_problems() -> Iterator[str]:
+    """Check that the settings also reach the pods of the production values."""
+    rendered = pods(render(merged(production.VALUES, {"whisper": SCHEDULING, "jobs": SCHEDULING})))
+    for name in ("whisper", "master-key"):
+        metadata, spec = rendered[name]["metadata"], rendered[name]["spec"]
+        found = spec | {"labels": {"tier": metadata["labels"].get("tier")}}
+        found |= {"annotations": {"sidecar": metadata["annotations"].get("sidecar")}}
+        yield from (f"{name}: the pod lacks its {key}" for key in SCHEDULING if found.get(key) != SCHEDULING[key])
 
 
 def file_problems(name: str, pod: Object) -> Iterator[str]:
@@ -239,6 +250,7 @@ def problems() -> Iterator[str]:
     """Describe each value that does not have its effect."""
     objects = render(EVERYTHING)
     yield from pod_problems(objects)
+    yield from optional_pod_problems()
     yield from object_problems(objects)
     yield from flag_problems(objects)
     yield from oauth_problems()

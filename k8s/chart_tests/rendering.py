@@ -16,19 +16,28 @@ Object = dict[str, Any]
 CHART = Path(__file__).parents[1] / "chart"
 
 
-def render_chart(chart: Path, values: Values, release: str = "cordboard") -> list[Object]:
-    """Validate the values and return the objects of a chart in the namespace `cordboard`."""
+def chart_files(chart: Path, values: Values, release: str = "cordboard") -> dict[str, str]:
+    """Validate the values and return the text of each template of a chart in the namespace `cordboard`."""
     with helm.Chart.load(chart) as loaded:
         loaded.validate_schema(values)
-        files = loaded.render(values, name=release, namespace="cordboard")
+        return loaded.render(values, name=release, namespace="cordboard")
+
+
+def objects_in(files: dict[str, str]) -> list[Object]:
+    """Parse the rendered manifests."""
     texts = [text for path, text in sorted(files.items()) if path.endswith(".yaml")]
     return [obj for text in texts for obj in yaml.load_all(text, yaml.CSafeLoader) if obj]
 
 
-def render(values: Values, live: dict[str, Object] | None = None, defaults: Path | None = None) -> list[Object]:
+def render_chart(chart: Path, values: Values, release: str = "cordboard") -> list[Object]:
+    """Return the objects of any chart."""
+    return objects_in(chart_files(chart, values, release))
+
+
+def our_files(values: Values, live: dict[str, Object] | None, defaults: Path | None) -> dict[str, str]:
     """Render our chart. `live` has the result of each lookup in _live.tpl, and `defaults` replaces values.yaml."""
     if not live and not defaults:
-        return render_chart(CHART, values)
+        return chart_files(CHART, values)
     with tempfile.TemporaryDirectory() as folder:
         copy = Path(shutil.copytree(CHART, Path(folder) / "chart"))
         lookups = copy / "templates" / "_live.tpl"
@@ -39,7 +48,35 @@ def render(values: Values, live: dict[str, Object] | None = None, defaults: Path
         lookups.write_text("\n".join(templates))
         if defaults:
             shutil.copy(defaults, copy / "values.yaml")
-        return render_chart(copy, values)
+        return chart_files(copy, values)
+
+
+def render(values: Values, live: dict[str, Object] | None = None, defaults: Path | None = None) -> list[Object]:
+    """Return our chart's objects."""
+    return objects_in(our_files(values, live, defaults))
+
+
+def notes(values: Values, live: dict[str, Object] | None = None) -> str:
+    """Return the notes that Helm prints for our chart."""
+    return our_files(values, live, None)["cordboard/templates/NOTES.txt"]
+
+
+def refusal(values: Values, live: dict[str, Object] | None = None, defaults: Path | None = None) -> str:
+    """Return the error with which our chart refuses the values, or nothing if it accepts them."""
+    try:
+        our_files(values, live, defaults)
+    except helm.HelmError as error:
+        return str(error)
+    return ""
+
+
+def merged(base: Values, overrides: Values) -> Values:
+    """Combine values as a second `--values` file does."""
+    combined = base | overrides
+    for key in base.keys() & overrides.keys():
+        if isinstance(base[key], dict) and isinstance(overrides[key], dict):
+            combined[key] = merged(base[key], overrides[key])
+    return combined
 
 
 def of_kind(objects: list[Object], kind: str) -> dict[str, Object]:

@@ -3,10 +3,8 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-import helm_python as helm
-
 from .call_recording import WITH_SQLITE, persistent_spool
-from .rendering import Object, Values, arguments, of_kind, pods, render
+from .rendering import Object, Values, arguments, notes, of_kind, pods, refusal, render
 
 PREVIOUS_VALUES = Path(__file__).parent / "previous-values.yaml"
 AUTOSCALING: Values = {"gateways": {"autoscaling": {"enabled": True, "min": 2}}}
@@ -61,15 +59,12 @@ def deployed(values: Values) -> dict[str, Object]:
 
 def refusal_problems() -> Iterator[str]:
     """Describe each upgrade that the chart wrongly allows or refuses."""
-    for before, after, refusal in UPGRADES:
-        live = deployed(before)
-        try:
-            render(after, live)
-            if refusal:
-                yield f"the upgrade from {before} to {after} must be refused"
-        except helm.HelmError as error:
-            if not refusal or refusal not in str(error):
-                yield f"the upgrade from {before} to {after} is refused for the wrong reason: {error}"
+    for before, after, expected in UPGRADES:
+        error = refusal(after, deployed(before))
+        if expected and not error:
+            yield f"the upgrade from {before} to {after} must be refused"
+        elif error and (not expected or expected not in error):
+            yield f"the upgrade from {before} to {after} is refused for the wrong reason: {error}"
 
 
 def autoscaling_problems() -> Iterator[str]:
@@ -106,10 +101,34 @@ def storage_problems() -> Iterator[str]:
 def namespace_problems() -> Iterator[str]:
     """Check that the chart neither deletes the gateways' namespace nor claims one that it did not create."""
     for owner, is_managed in (({"meta.helm.sh/release-name": "cordboard"}, True), ({}, False)):
-        namespaces = of_kind(render({}, {"gatewayNamespace": {"metadata": {"annotations": owner}}}), "Namespace")
+        live = deployed({}) | {"gatewayNamespace": {"metadata": {"annotations": owner}}}
+        namespaces = of_kind(render({}, live), "Namespace")
         policies = [obj["metadata"]["annotations"]["helm.sh/resource-policy"] for obj in namespaces.values()]
         if policies != (["keep"] if is_managed else []):
             yield f"a namespace with the annotations {owner} is rendered with the policies {policies}"
+
+
+def pod_security_problems() -> Iterator[str]:
+    """Check that a namespace which may forbid the gateways fails an installation, and is a warning in an upgrade."""
+    enforce = "pod-security.kubernetes.io/enforce"
+    remedy = f"kubectl label namespace cordboard-gateways {enforce}=privileged"
+    # The values, the metadata of the existing namespace, and whether that is a problem.
+    cases: list[tuple[Values, Object, bool]] = [
+        ({}, {}, True),
+        ({}, {"labels": {enforce: "baseline"}}, True),
+        ({}, {"annotations": {"meta.helm.sh/release-name": "other"}}, True),
+        ({}, {"labels": {enforce: "privileged"}}, False),
+        ({}, {"annotations": {"meta.helm.sh/release-name": "cordboard"}}, False),
+        ({"gateways": {"network": "pod"}}, {}, False),
+        ({"gateways": {"createNamespace": False}}, {}, False),
+    ]
+    for values, metadata, is_problem in cases:
+        live = {"gatewayNamespace": {"metadata": {"name": "cordboard-gateways", **metadata}}}
+        error = refusal(values, live)
+        if (bool(error), remedy in error) != (is_problem, is_problem):
+            yield f"installing {values} with the namespace {metadata} gives the error {error!r}"
+        if (remedy in notes(values, deployed(values) | live)) != is_problem:
+            yield f"upgrading {values} with the namespace {metadata} must {'' if is_problem else 'not '}warn"
 
 
 def reused_values_problems() -> Iterator[str]:
@@ -139,4 +158,5 @@ def problems() -> Iterator[str]:
     yield from autoscaling_problems()
     yield from storage_problems()
     yield from namespace_problems()
+    yield from pod_security_problems()
     yield from reused_values_problems()
