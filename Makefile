@@ -130,11 +130,17 @@ advisories: ## Check the dependencies for security advisories, in a download or 
 
 # The oldest release that the Helm chart supports.
 FORMER_K8S ?= 65855ca
-k8s: image load-programs ## Test docs/kubernetes.md on a real Kubernetes cluster: install, calls, scaling, upgrade, data loss and restore
+K8S_TRIAL = PYTHONPATH=k8s k8s/python.sh k8s/trial/main.py --programs target/kubernetes $(if $(KEEP),--keep)
+k8s: image whisper-image load-programs k8s-programs ## Test docs/production.md and docs/kubernetes.md on a real Kubernetes cluster: install, calls, scaling, upgrade, data loss and restore
+	$(MAKE) former FORMER=$(FORMER_K8S) WHAT=image
+	$(K8S_TRIAL) --former target/former/$(FORMER_K8S) --crowd target/release/crowd
+
+k8s-production: image whisper-image k8s-programs ## Test only docs/production.md, which needs no earlier release
+	$(K8S_TRIAL)
+
+k8s-programs:
 	tests/packages.sh kubernetes
 	k8s/trial/programs.sh target/kubernetes
-	$(MAKE) former FORMER=$(FORMER_K8S) WHAT=image
-	k8s/python.sh k8s/trial/main.py --programs target/kubernetes --former target/former/$(FORMER_K8S) --crowd target/release/crowd
 
 manifests: ## Regenerate the manifests in k8s/ from the Helm chart
 	k8s/python.sh k8s/manifests.py --write

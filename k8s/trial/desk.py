@@ -17,8 +17,12 @@ class Workstation:
         """Create the working folder and load the manual."""
         self.folder, self.cluster = folder, cluster
         folder.mkdir()
-        # `make k8s` has already built the images of both releases.
-        (folder / "Makefile").write_text("image:\n\ttest -f target/image/cordboard.tar\n")
+        # `make k8s` has already built the images, which would need the internet.
+        targets = [
+            "image:\n\ttest -f target/image/cordboard.tar\n",
+            f"push:\n\t$(MAKE) -C '{ROOT}' --assume-old=image --assume-old=whisper-image push\n",
+        ]
+        (folder / "Makefile").write_text("".join(targets))
         self.page = ManualPage(ROOT / "docs" / "kubernetes.md", folder)
         self.disaster_recovery = ManualPage(ROOT / "docs" / "disaster-recovery.md", folder)
 

@@ -7,7 +7,7 @@ from kubernetes import Kubernetes
 from lan import Machine
 
 # Volumes per machine, enough to replace all that the test destroys.
-VOLUMES_PER_MACHINE = 4
+VOLUMES_PER_MACHINE = 7
 STORAGE_CLASS: dict[str, Any] = {
     "apiVersion": "storage.k8s.io/v1",
     "kind": "StorageClass",

@@ -1,6 +1,7 @@
-"""Runs the commands of docs/kubernetes.md on a real Kubernetes cluster while simulated calls are in progress.
+"""Runs the commands of docs/production.md and docs/kubernetes.md on a real Kubernetes cluster, with simulated calls.
 
-`make k8s` runs this test. It needs root, the tools from `programs.sh`, images of two releases, and the `crowd` program.
+`make k8s` runs this test. It needs root, the tools from `programs.sh` and the images. docs/kubernetes.md also needs the
+image of an earlier release and the `crowd` program, and is left out without them.
 """
 
 import argparse
@@ -16,6 +17,7 @@ import disks
 import images
 import lan
 import neighbours
+import production
 import watch
 from crowd import CARRIER, CallGenerator, centre_config
 from desk import GATEWAYS, NODES, ROOT, Workstation
@@ -171,25 +173,38 @@ def test_quorum_recovery(workstation: Workstation) -> None:
     print("the cluster was recovered from one node's volume", flush=True)
 
 
+def test_kubernetes_page(workstation: Workstation, previous_release: Path, generator: CallGenerator) -> None:
+    """Run every block of docs/kubernetes.md, starting from an empty cluster."""
+    cluster = workstation.cluster
+    watch.start_prometheus(cluster.folder, cluster.config, ROOT / "k8s" / "alerts.yaml")
+    test_helm_lifecycle(workstation, previous_release, generator)
+    test_platform_values(workstation)
+    test_restore_and_load_balancer(workstation, generator)
+    test_kustomize_install(workstation, generator)
+    test_quorum_recovery(workstation)
+    if workstation.page.remaining_blocks:
+        raise RuntimeError(f"these blocks of docs/kubernetes.md were not run:\n{workstation.page.remaining_blocks}")
+
+
 def main() -> None:
     """Start the test environment and run all scenarios."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--programs", type=Path, required=True, help="folder in which programs.sh installed Kubernetes")
-    parser.add_argument("--former", type=Path, required=True, help="checkout of the previous release, after make image")
-    parser.add_argument(
-        "--crowd", type=Path, required=True, help="path of the crowd call generator from the tests package"
-    )
+    parser.add_argument("--former", type=Path, help="checkout of the previous release, after make image")
+    parser.add_argument("--crowd", type=Path, help="path of the crowd call generator from the tests package")
     parser.add_argument("--talking", type=int, default=50)
     parser.add_argument("--waiting", type=int, default=300)
     parser.add_argument("--keep", action="store_true", help="after a failure, keep the cluster until you press Enter")
     args = parser.parse_args()
-    programs, previous_release = args.programs.resolve(), args.former.resolve()
-    generator = CallGenerator(args.crowd.resolve(), args.talking, args.waiting)
+    if bool(args.former) != bool(args.crowd):
+        parser.error("--former and --crowd must be used together")
+    programs = args.programs.resolve()
 
     folder = lan.enter_hub(programs / "bin")
     run("ip", "address", "add", CARRIER, "dev", "lo")
     neighbours.start_registry(folder)
-    store_env = neighbours.start_object_store(folder)
+    store = neighbours.start_object_store(folder)
+    database = neighbours.start_postgres(folder)
     machines = [Machine(number, folder) for number in range(1, MACHINES + 1)]
     cluster = Kubernetes(
         programs, folder, machines, images.write_pause_image(programs / "bin" / "pause", folder / "pause.tar")
@@ -197,17 +212,13 @@ def main() -> None:
     disks.create_volumes(cluster)
     print(f"Kubernetes is up; KUBECONFIG={cluster.config}", flush=True)
     workstation = Workstation(folder / "desk", cluster)
-    (workstation.folder / "store.env").write_text(store_env)
+    (workstation.folder / "store.env").write_text("".join(f"{name}={value}\n" for name, value in store.items()))
     browser.create_certificate(workstation.folder)
     try:
-        watch.start_prometheus(folder, cluster.config, ROOT / "k8s" / "alerts.yaml")
-        test_helm_lifecycle(workstation, previous_release, generator)
-        test_platform_values(workstation)
-        test_restore_and_load_balancer(workstation, generator)
-        test_kustomize_install(workstation, generator)
-        test_quorum_recovery(workstation)
-        if workstation.page.remaining_blocks:
-            raise RuntimeError(f"these blocks of docs/kubernetes.md were not run:\n{workstation.page.remaining_blocks}")
+        production.test_production_guide(workstation, database, store)
+        if args.former:
+            generator = CallGenerator(args.crowd.resolve(), args.talking, args.waiting)
+            test_kubernetes_page(workstation, args.former.resolve(), generator)
     except Exception:
         if args.keep:
             traceback.print_exc()

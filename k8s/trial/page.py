@@ -30,10 +30,13 @@ class ManualPage:
         # Shell functions that earlier commands defined, which later commands can use as in a single shell.
         self.functions: list[str] = []
         self.remaining_blocks = re.findall(r"^```console\n(.*?)^```$", self.text, re.MULTILINE | re.DOTALL)
+        # The YAML blocks whose first line is a comment with a file name.
+        named_block = r"^```yaml\n# (\S+\.yaml)\n(.*?)^```$"
+        self.files: dict[str, str] = dict(re.findall(named_block, self.text, re.MULTILINE | re.DOTALL))
 
     def run_section(self, section: str, block: int | None = None) -> None:
         """Run all blocks of a section, or only the block with the given zero-based index."""
-        [text] = re.findall(rf"^## {section}\n(.*?)(?=^## |\Z)", self.text, re.MULTILINE | re.DOTALL)
+        [text] = re.findall(rf"^## {re.escape(section)}\n(.*?)(?=^## |\Z)", self.text, re.MULTILINE | re.DOTALL)
         blocks = re.findall(r"^```console\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
         for selected in blocks if block is None else [blocks[block]]:
             for command in parse_commands(selected):
