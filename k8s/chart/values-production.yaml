@@ -43,7 +43,10 @@ recording:
   # upgrade, uninstall or reinstall changes it.
   masterKeySecret: { name: cordboard-master-key, create: true }
   spool:
-    # Audio waits here while the bucket is unreachable. On a volume, it also survives the gateway's pod.
+    # Audio waits here while the bucket is unreachable. A recorded call needs 1.1 MiB a minute, so this lasts for about 15
+    # minutes with 500 calls on one gateway. Choose the size before you install, because the claims are hard to change.
+    sizeMiB: 8192
+    # Each gateway gets a volume of twice that size, so that the audio survives its pod.
     persistence: { enabled: true }
 
 backups:
