@@ -124,7 +124,7 @@ def problems() -> Iterator[str]:
     narrowed |= {"private https": API_JOBS, "private store": {"worker", "backups", "master-key", "node"}}
     yield from differences("the page's example", yaml.safe_load(example), narrowed)
 
-    nothing = {"networkPolicy": {"egress": {"database": []}}}
+    nothing: Values = {"networkPolicy": {"egress": {"database": []}}}
     yield from differences("an empty list", nothing, DEFAULTS | {"database": set()})
 
     unrestricted = render(merged(EVERY_POD, {"networkPolicy": {"egress": {"enabled": False}}}))
