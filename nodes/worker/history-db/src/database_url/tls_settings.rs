@@ -68,7 +68,8 @@ impl TlsSettings {
             return Err(invalid("sslnegotiation=direct requires sslmode=require or stricter"));
         }
 
-        let certificate_modes = [("disable", false), ("allow", true)];
+        // `PostgresUrl` refuses `require`, and gives the reason.
+        let certificate_modes = [("disable", false), ("allow", true), ("require", true)];
         Ok(Self {
             mode,
             root_cert: parameters.get("sslrootcert").map(str::to_owned),
