@@ -61,17 +61,17 @@ def place_call(workstation: Workstation, centre: str) -> None:
     [number] = [it["name"] for it in documents if it["kind"] == "Number"]
     first, second = workstation.gateways()
 
-    def is_agent(text: str) -> bool:
-        return text in workstation.cordctl("agent", "show", name)
+    def agent_field(field: str) -> Any:
+        return json.loads(workstation.cordctl("-o", "json", "agent", "show", name))[field]
 
     agent = f"<sip:{name}@{first}>;auth_pass={password};answermode=auto"
     with softphone(workstation.folder / "agent", CARRIER, 5100, agent, "Good morning."):
-        wait_for("the agent's registration", lambda: is_agent(f"sip:{name}"))
+        wait_for("the agent's registration", lambda: agent_field("contacts"))
         caller = f"<sip:+442079460042@{CARRIER}>;regint=0"
         sentence = "Hello. I have a question about my order. Can you help me with my order, please?"
         with softphone(workstation.folder / "caller", CARRIER, 5200, caller, sentence, dial=f"sip:{number}@{second}"):
-            wait_for("the agent's answer", lambda: is_agent("talking"))
-            wait_for("the end of the call", lambda: not is_agent("talking"))
+            wait_for("the agent's answer", lambda: agent_field("state") == "talking")
+            wait_for("the end of the call", lambda: agent_field("state") != "talking")
 
 
 def test_master_key(workstation: Workstation, page: ManualPage) -> None:
