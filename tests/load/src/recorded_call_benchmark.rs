@@ -222,8 +222,10 @@ async fn count_objects(options: &LoadTestOptions) -> anyhow::Result<Value> {
     let conversation = Conversation::load(options.is_double_talk)?;
     let ports = ReservedPortRange::reserve()?;
     let server = S3Server::start(&ports)?;
-    // SeaweedFS takes seconds to create a bucket's volumes, which the gateway would treat as an outage.
-    server.put(&format!("{BUCKET}/warm-up"), &[], "warm-up")?;
+    // A new SeaweedFS takes one write, and holds the next for 15 s. To a gateway, that is an outage.
+    for number in 0..3 {
+        server.put(&format!("{BUCKET}/warm-up-{number}"), &[], "warm-up")?;
+    }
 
     let mut environment = server.environment();
     let is_endpoint = |name: &str| name.starts_with("AWS_ENDPOINT_URL");
