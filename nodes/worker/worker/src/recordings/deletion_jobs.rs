@@ -11,6 +11,8 @@ use super::{
 
 /// The time after which a folder of chunks is checked again, in case a gateway is still writing.
 const RECHECK_DELAY_MS: u64 = 60_000;
+/// The fingerprint of a job that has deleted a slice key.
+const HAD_SLICES: &str = "had slices";
 /// The step in which orphaned chunks wait for their record.
 const ORPHAN_STEP_MS: u64 = 24 * 3_600_000;
 /// The delay before a locked object is tried again, if the end of its lock is unknown.
@@ -36,12 +38,20 @@ pub(super) async fn delete_chunks(
     if let Some(lock) = deletion.lock {
         return Ok(wait_for_lock(context, job, lock));
     }
-    if has_slices {
+    // A run that is in progress has not seen this deletion, and its end removes the job. The second
+    // look therefore queues it again.
+    if has_slices || job.state.fingerprint == HAD_SLICES {
         shared_object_deletion::queue(context).await?;
     }
 
-    let is_done = deletion.count == 0 && job.state.waited_ms > 0;
-    Ok(if is_done { JobOutcome::Done } else { wait(job, RECHECK_DELAY_MS) })
+    if deletion.count == 0 && job.state.waited_ms > 0 {
+        return Ok(JobOutcome::Done);
+    }
+    let mut outcome = wait(job, RECHECK_DELAY_MS);
+    if has_slices && let JobOutcome::Again { state, .. } = &mut outcome {
+        HAD_SLICES.clone_into(&mut state.fingerprint);
+    }
+    Ok(outcome)
 }
 
 /// Fails unless the store has a recording's deletion marker, or its file and manifest. The deletion of

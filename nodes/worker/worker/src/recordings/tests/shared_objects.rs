@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use history_db::recordings::{JobKind, JobOutcome};
 use recording::{SharedObjectBuilder, SharedObjectName, SliceKey, SliceKeyName};
 
 use super::{rewinds::open, s3_mock::S3Mock, *};
@@ -144,6 +145,29 @@ async fn erased_call_loses_its_key_while_a_held_call_keeps_the_object() {
         assert_eq!((tenant.objects(), tenant.next_job_ms().await), ((0, 2), None));
     })
     .await;
+}
+
+#[tokio::test]
+async fn call_that_ends_while_objects_are_being_deleted_leaves_none() {
+    let engine = TestDatabase::sqlite();
+    let mut tenant = Tenant::new(&engine.open(), 1);
+    let (worker, group) = (tenant.worker(), tenant.group(&[0, 0]));
+    group.objects.iter().for_each(|object| tenant.put(object));
+    tenant.hang_up(&group.calls[0]).await;
+    tenant.wait(&worker, 5 * MINUTE_MS).await;
+    assert_eq!(tenant.remaining(&group), [0, 1]);
+
+    // This run finds that the second call needs both objects, and ends after that call.
+    let (db, name, now_ms) = (tenant.db.clone(), tenant.name(), tenant.now_ms);
+    assert_eq!(db.queue_shared_object_deletion(&name, now_ms).await, Ok(()));
+    let claimed = db.claim_recording_jobs(&name, &[JobKind::DeleteSharedObjects], 1, now_ms).await;
+    let running = claimed.expect("the claim succeeds").remove(0);
+    tenant.hang_up(&group.calls[1]).await;
+    tenant.wait(&worker, 5 * SECOND_MS).await;
+    assert_eq!(db.end_recording_job(&running, &JobOutcome::Done, now_ms).await, Ok(true));
+
+    tenant.wait(&worker, 5 * MINUTE_MS).await;
+    assert_eq!((tenant.objects(), tenant.next_job_ms().await), ((0, 2), None));
 }
 
 #[tokio::test]
