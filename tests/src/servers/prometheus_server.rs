@@ -12,6 +12,9 @@ use serde_json::{Value, json};
 
 use crate::{http_client, processes::dev_cluster::DevCluster};
 
+/// The value of every target's `cordboard_cluster` label.
+pub const CLUSTER_LABEL: &str = "test";
+
 /// A Prometheus server; it is killed when dropped.
 #[derive(Debug)]
 pub struct PrometheusServer {
@@ -20,27 +23,42 @@ pub struct PrometheusServer {
 }
 
 impl PrometheusServer {
-    /// Starts Prometheus, which scrapes the nodes and gateways every second and evaluates the given
-    /// rules.
+    /// Starts Prometheus, which scrapes the nodes, the gateways, the worker and the desk every
+    /// second and evaluates the given rules.
     pub fn start(cluster: &mut DevCluster, rules: &str) -> anyhow::Result<Self> {
-        let address = SocketAddr::from(([127, 0, 0, 1], cluster.ports.next_port()?));
-        let targets: Vec<String> =
-            cluster.processes()?.iter().map(|row| row.http.to_string()).collect();
+        Self::start_with_targets(cluster, rules, &[])
+    }
+
+    /// Like [`Self::start`], and also scrapes processes that were started outside `cordboard dev`.
+    pub fn start_with_targets(
+        cluster: &mut DevCluster,
+        rules: &str,
+        extra_targets: &[SocketAddr],
+    ) -> anyhow::Result<Self> {
+        let mut targets: Vec<SocketAddr> =
+            cluster.processes()?.iter().map(|row| row.http).collect();
+        targets.extend([cluster.http_address("w1")?, cluster.http_address("d1")?]);
+        targets.extend(extra_targets);
+
+        let group = json!({ "targets": targets, "labels": { "cordboard_cluster": CLUSTER_LABEL } });
         let config = json!({
             "global": { "scrape_interval": "1s", "scrape_timeout": "1s" },
             "rule_files": ["rules.yaml"],
-            "scrape_configs": [{ "job_name": "cordboard", "static_configs": [{ "targets": targets }] }],
+            "scrape_configs": [{ "job_name": "cordboard", "static_configs": [group] }],
         });
         let folder = cluster.dir().join("prometheus");
         fs::create_dir(&folder)?;
         fs::write(folder.join("rules.yaml"), rules)?;
         // The Prometheus configuration is written as JSON, which is also valid YAML.
         fs::write(folder.join("config.yaml"), config.to_string())?;
+
+        let address = SocketAddr::from(([127, 0, 0, 1], cluster.ports.next_port()?));
         let log = fs::File::create(folder.join("log"))?;
         let child = Command::new("prometheus")
             .arg(format!("--config.file={}", folder.join("config.yaml").display()))
             .arg(format!("--storage.tsdb.path={}", folder.display()))
             .arg(format!("--web.listen-address={address}"))
+            .arg("--enable-feature=exemplar-storage")
             .stdin(Stdio::null())
             .stderr(log)
             .spawn()
@@ -50,15 +68,27 @@ impl PrometheusServer {
 
     /// Runs a PromQL query and returns the resulting series.
     pub fn query(&self, promql: &str) -> anyhow::Result<Vec<Value>> {
+        let data = self.get("query", promql)?;
+        Ok(data["result"].as_array().cloned().unwrap_or_default())
+    }
+
+    /// Returns the exemplars of the series that a PromQL query selects. Each has `labels` and a
+    /// `value`.
+    pub fn exemplars(&self, promql: &str) -> anyhow::Result<Vec<Value>> {
+        let data = self.get("query_exemplars", promql)?;
+        let series = data.as_array().into_iter().flatten();
+        Ok(series.filter_map(|series| series["exemplars"].as_array()).flatten().cloned().collect())
+    }
+
+    /// Sends a query to an endpoint of the HTTP API, and returns the `data` of the response.
+    fn get(&self, endpoint: &str, promql: &str) -> anyhow::Result<Value> {
         let encoded: String = promql.bytes().map(|byte| format!("%{byte:02x}")).collect();
-        let (head, body) = http_client::get(
-            self.address,
-            &format!("/api/v1/query?query={encoded}"),
-            Duration::from_secs(5),
-        )?;
+        let path = format!("/api/v1/{endpoint}?query={encoded}");
+        let (head, body) = http_client::get(self.address, &path, Duration::from_secs(5))?;
         ensure!(head.contains(" 200 "), "{promql}: {head} {body}");
-        let response: Value = serde_json::from_str(&body)?;
-        Ok(response["data"]["result"].as_array().cloned().unwrap_or_default())
+
+        let mut response: Value = serde_json::from_str(&body)?;
+        Ok(response["data"].take())
     }
 }
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 use tests::{
     condition_polling::{DEFAULT_TIMEOUT, wait_for_command_with_timeout},
     processes::dev_cluster::{DevCluster, DevClusterOptions},
-    servers::prometheus_server::PrometheusServer,
+    servers::prometheus_server::{CLUSTER_LABEL, PrometheusServer},
 };
 
 const DASHBOARDS: &str = "../k8s/dashboards";
@@ -21,7 +21,6 @@ const SECOND_TENANT: &str =
     "kind: Tenant\nname: acme\n---\nkind: Queue\nname: support\ntenant: acme\n";
 
 /// Returns the name and PromQL query of each Grafana panel, for all queues of the given tenants.
-/// The test's Prometheus sets no cluster label.
 fn panel_queries(tenants: &str) -> anyhow::Result<Vec<(String, String)>> {
     let mut found = Vec::new();
     for file in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(DASHBOARDS))? {
@@ -34,7 +33,10 @@ fn panel_queries(tenants: &str) -> anyhow::Result<Vec<(String, String)>> {
                 .flatten()
                 .filter_map(|target| target["expr"].as_str());
             let fill_in = |query: &str| {
-                query.replace("$queue", ".*").replace("$tenant", tenants).replace("$cluster", "")
+                query
+                    .replace("$queue", ".*")
+                    .replace("$tenant", tenants)
+                    .replace("$cluster", CLUSTER_LABEL)
             };
             found.extend(queries.map(|query| (name.clone(), fill_in(query))));
         }

@@ -36,8 +36,8 @@ fn each_outage_raises_an_alert_until_it_ends() -> anyhow::Result<()> {
     })?;
     let rules = RULES.replace("interval: 15s", "interval: 500ms").replace("for: 1m", "for: 0s");
     let prometheus = PrometheusServer::start(&mut cluster, &rules)?;
-    wait_for_command("all five processes are scraped", || {
-        prometheus.query("up == 1").ok().filter(|up| up.len() == 5)
+    wait_for_command("all seven processes are scraped", || {
+        prometheus.query("up == 1").ok().filter(|up| up.len() == 7)
     })?;
     wait_for_alerts(&prometheus, &[])?;
     cluster.kill("g1")?;
