@@ -30,6 +30,7 @@ const CORE_FILES: &[&str] = &[
     "document.proto",
     "erasure.proto",
     "flows.proto",
+    "health.proto",
     "hours.proto",
     "journal.proto",
     "log.proto",

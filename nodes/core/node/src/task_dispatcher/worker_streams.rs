@@ -188,7 +188,8 @@ impl WorkerStreamHandle {
             Some(worker_message::Kind::JobRequest(request)) => {
                 enqueue(&dispatcher.state().requests.jobs, *id, request);
             }
-            Some(worker_message::Kind::Hello(_)) | None => {}
+            Some(worker_message::Kind::Hello(_) | worker_message::Kind::Dependencies(_)) | None => {
+            }
         }
     }
 
