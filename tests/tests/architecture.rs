@@ -36,6 +36,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("recording", &["api-types", "media"]),
     ("speech", &["audio", "spoken-values"]),
     ("fair-share", &[]),
+    ("health", &["api-types"]),
     ("mtls", &[]),
     ("telemetry", &[]),
     ("cluster", &["proto", "mtls"]),
@@ -53,6 +54,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         &[
             "cluster-version",
             "fair-share",
+            "health",
             "jobs",
             "journal",
             "live-views",
@@ -81,6 +83,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "cluster-version",
             "config",
             "fair-share",
+            "health",
             "history-db",
             "jobs",
             "recording",
@@ -98,6 +101,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         &[
             "cluster-version",
             "fair-share",
+            "health",
             "sip",
             "media",
             "speech",
@@ -128,6 +132,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         "cordctl",
         &[
             "config",
+            "health",
             "simulator",
             "spreadsheet-import",
             "proto",
