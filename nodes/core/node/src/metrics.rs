@@ -1,16 +1,13 @@
 //! The node's Prometheus metrics and their text encoding. Labels never contain personal data.
 
-use std::{
-    sync::atomic::{AtomicI64, AtomicU64},
-    time::Duration,
-};
+use std::sync::atomic::{AtomicI64, AtomicU64};
 
 use prometheus_client::{
     encoding::{EncodeLabelSet, text::encode},
     metrics::{counter::Counter, family::Family, gauge::Gauge},
     registry::{Metric, Registry, Unit},
 };
-use proto::v1::{MailState, QueueInfo};
+use proto::v1::QueueInfo;
 use telemetry::{CertificateMetrics, raise_counter};
 
 use crate::resource_limits;
@@ -491,24 +488,14 @@ pub fn metrics_sample() -> String {
         queue.tenant,
         QueueInfo { name: queue.queue, ..QueueInfo::default() },
     );
-    metrics.recordings.count_failures("process", 0);
     let provider = proto::v1::SmsProviderStatus { name: "carrier".into(), ..Default::default() };
     metrics.sms.set_provider("", &provider);
-    metrics.webhooks.count(&Default::default());
     metrics
         .webhooks
         .set(&[proto::v1::WebhookStatus { name: "crm".into(), ..Default::default() }], 0);
-    metrics.campaigns.count_attempts(&[proto::v1::AttemptOutcome::Answered]);
     let mut campaigns = metrics.campaigns.tenant_gauges();
     let running = vec!["renewals".to_owned()];
     campaigns.set("main", &proto::v1::CampaignLeaseResult { running, ..Default::default() }, &[]);
-    metrics.lookups.count(None, Duration::ZERO);
-    for failure in proto::v1::LookupError::ALL {
-        metrics.lookups.count(Some(failure), Duration::ZERO);
-    }
-    for state in [MailState::Sent, MailState::Waiting, MailState::Refused] {
-        metrics.emails.count(state);
-    }
     metrics.text()
 }
 

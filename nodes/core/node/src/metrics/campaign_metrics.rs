@@ -67,6 +67,11 @@ impl CampaignMetrics {
             "The campaign's calls that are ringing or answered",
             self.calls.clone(),
         );
+
+        // A series that starts at zero lets a query see its first increase.
+        for outcome in (1..).map_while(|number: i32| AttemptOutcome::try_from(number).ok()) {
+            self.attempts_with(outcome);
+        }
     }
 
     /// Returns the outcomes of the attempts that end in these records.
@@ -82,10 +87,14 @@ impl CampaignMetrics {
 
     pub(crate) fn count_attempts(&self, outcomes: &[AttemptOutcome]) {
         for outcome in outcomes {
-            let name = outcome.as_str_name().trim_start_matches("ATTEMPT_OUTCOME_");
-            let label = [("outcome", name.to_ascii_lowercase().replace('_', "-"))];
-            self.attempts.get_or_create_owned(&label).inc();
+            self.attempts_with(*outcome).inc();
         }
+    }
+
+    fn attempts_with(&self, outcome: AttemptOutcome) -> Counter {
+        let name = outcome.as_str_name().trim_start_matches("ATTEMPT_OUTCOME_");
+        let label = [("outcome", name.to_ascii_lowercase().replace('_', "-"))];
+        self.attempts.get_or_create_owned(&label)
     }
 
     pub(crate) fn tenant_gauges(&self) -> TenantCampaignGauges {

@@ -1,6 +1,9 @@
 //! Metrics about e-mail delivery attempts. Labels give the outcome and never a recipient.
 
-use prometheus_client::{metrics::gauge::Gauge, registry::Registry};
+use prometheus_client::{
+    metrics::{counter::Counter, gauge::Gauge},
+    registry::Registry,
+};
 use proto::v1::MailState;
 
 use super::LabelledCounters;
@@ -26,12 +29,21 @@ impl EmailMetrics {
              Raft leader of shard 0) reports this metric. Run `cordctl report list` to see why a report was not sent",
             self.reports_unsent.clone(),
         );
+
+        // A series that starts at zero lets a query see its first increase.
+        for state in [MailState::Sent, MailState::Waiting, MailState::Refused] {
+            self.attempts_in(state);
+        }
     }
 
     /// Records a finished delivery attempt.
     pub(crate) fn count(&self, state: MailState) {
+        self.attempts_in(state).inc();
+    }
+
+    fn attempts_in(&self, state: MailState) -> Counter {
         let outcome = if state == MailState::Waiting { "later" } else { state.word() };
-        self.attempts.get_or_create_owned(&[("outcome", outcome)]).inc();
+        self.attempts.get_or_create_owned(&[("outcome", outcome)])
     }
 
     /// Sets the number of recipients whose latest report could not be sent.

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use prometheus_client::{
-    metrics::histogram::Histogram,
+    metrics::{counter::Counter, histogram::Histogram},
     registry::{Registry, Unit},
 };
 use proto::v1::LookupError;
@@ -42,12 +42,22 @@ impl HttpLookupMetrics {
         registry.register("look_ups", help, self.outcomes.clone());
         let help = "Duration of HTTP lookups made by IVR flows, for all outcomes";
         registry.register_with_unit("look_up", help, Unit::Seconds, self.duration.clone());
+
+        // A series that starts at zero lets a query see its first increase.
+        self.lookups_with(None);
+        for failure in LookupError::ALL {
+            self.lookups_with(Some(failure));
+        }
     }
 
     /// Records a finished lookup.
     pub(crate) fn count(&self, failure: Option<LookupError>, elapsed: Duration) {
-        let outcome = failure.map_or("found", LookupError::label);
-        self.outcomes.get_or_create_owned(&[("outcome", outcome)]).inc();
+        self.lookups_with(failure).inc();
         self.duration.observe(elapsed.as_secs_f64());
+    }
+
+    fn lookups_with(&self, failure: Option<LookupError>) -> Counter {
+        let outcome = failure.map_or("found", LookupError::label);
+        self.outcomes.get_or_create_owned(&[("outcome", outcome)])
     }
 }

@@ -51,6 +51,11 @@ impl RecordingMetrics {
              Every node counts each of them",
             self.spools_abandoned.clone(),
         );
+
+        // A series that starts at zero lets a query see its first increase.
+        for operation in ["process", "expire", "rewrap", "create_key", "manifests"] {
+            self.count_failures(operation, 0);
+        }
     }
 
     pub(crate) fn set_backlog(&self, recordings: u64) {

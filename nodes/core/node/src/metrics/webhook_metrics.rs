@@ -42,6 +42,9 @@ impl WebhookMetrics {
              reports this metric",
             self.delay.clone(),
         );
+
+        // A series that starts at zero lets a query see its first increase.
+        self.count(&WebhookAttemptCounts::default());
     }
 
     /// Records the attempts that a delivery task made.
