@@ -23,6 +23,7 @@ mod outbound_http;
 mod recordings;
 mod sms;
 mod stt;
+mod task_durations;
 mod task_executor;
 #[cfg(test)]
 mod test_servers;

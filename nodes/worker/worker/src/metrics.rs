@@ -10,7 +10,7 @@ use prometheus_client::{
 use proto::v1::task::Kind;
 use telemetry::CertificateMetrics;
 
-use crate::{recordings::RecordingMetrics, stt::SttMetrics};
+use crate::{recordings::RecordingMetrics, stt::SttMetrics, task_durations::TaskDurations};
 
 /// All metrics of the worker process.
 pub(crate) struct WorkerMetrics {
@@ -25,6 +25,7 @@ pub(crate) struct WorkerMetrics {
 pub(crate) struct TaskMetrics {
     /// The number of started tasks by kind.
     started: Family<[(&'static str, &'static str); 1], Counter>,
+    pub(crate) durations: TaskDurations,
     pub(crate) recordings: RecordingMetrics,
     pub(crate) stt: SttMetrics,
 }
@@ -53,6 +54,7 @@ impl WorkerMetrics {
         fair_share::register_metrics(worker);
         let tasks = TaskMetrics {
             started,
+            durations: TaskDurations::register(worker),
             recordings: RecordingMetrics::register(worker),
             stt: SttMetrics::register(worker),
         };
@@ -77,7 +79,9 @@ impl WorkerMetrics {
             Kind::StoreHistory(Default::default()),
             Kind::ExpireHistory(Default::default()),
         ] {
-            metrics.tasks.count(worker_tasks::properties(Some(&task)).label);
+            let label = worker_tasks::properties(Some(&task)).label;
+            metrics.tasks.count(label);
+            drop(metrics.tasks.durations.start(label));
         }
         metrics
     }

@@ -263,6 +263,7 @@ impl TaskExecutor {
         let result = match task.kind {
             Some(kind) => {
                 self.metrics.count(label);
+                let _timer = self.metrics.durations.start(label);
                 let _turn = self.reports.admit(&tenant, budget, Instant::now()).await;
                 let work = self.execute(kind.into(), budget, task.routing_context, clients);
                 on_behalf_of(&tenant, work).await
