@@ -134,9 +134,13 @@ async fn route(
     let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
     let mut response = match request.uri().path() {
         "/live" if is_get => live_updates::open(&desk, request, address, permit),
-        path if rest_api::serves(path) => Box::pin(rest_api::handle(&desk, request, address)).await,
+        path if rest_api::serves(path) => {
+            let handler = Box::pin(rest_api::handle(&desk, request, address));
+            desk.metrics.rest_latency.measure(handler).await
+        }
         path if path.starts_with(json_api_proxy::PATH_PREFIX) => {
-            Box::pin(json_api_proxy::handle(&desk, request, address)).await
+            let handler = Box::pin(json_api_proxy::handle(&desk, request, address));
+            desk.metrics.web_latency.measure(handler).await
         }
         path if path.starts_with(sms_callbacks::PATH_PREFIX) => {
             Box::pin(sms_callbacks::handle(&desk, request, address)).await

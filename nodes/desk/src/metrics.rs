@@ -1,12 +1,12 @@
 //! Prometheus metrics of the desk web server. Labels never contain user names or IP addresses.
 
-use std::sync::atomic::AtomicI64;
+use std::{sync::atomic::AtomicI64, time::Instant};
 
 use axum::http::StatusCode;
 use prometheus_client::{
     encoding::text::encode,
-    metrics::{counter::Counter, family::Family, gauge::Gauge},
-    registry::Registry,
+    metrics::{counter::Counter, family::Family, gauge::Gauge, histogram::Histogram},
+    registry::{Registry, Unit},
 };
 use telemetry::CertificateMetrics;
 
@@ -14,6 +14,9 @@ use crate::client_limits::ClientLimitKind;
 
 /// The `operation` label of the REST requests that match no operation.
 pub(crate) const UNKNOWN_OPERATION: &str = "unknown";
+
+/// Histogram bucket bounds for the duration of API requests, in seconds.
+const REQUEST_SECONDS: [f64; 10] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 5.0, 15.0];
 
 type CounterLabels = [(&'static str, &'static str); 1];
 type RestLabels = [(&'static str, String); 2];
@@ -52,6 +55,9 @@ pub(crate) struct DeskMetrics {
     pub(crate) unshared_tabs: Gauge<i64, AtomicI64>,
     pub(crate) tab_resyncs: Counter,
     pub(crate) certificates: CertificateMetrics,
+    /// The duration of the web application's own requests.
+    pub(crate) web_latency: RequestLatency,
+    pub(crate) rest_latency: RequestLatency,
     requests: Family<CounterLabels, Counter>,
     log_ins: Family<CounterLabels, Counter>,
     limits: Family<CounterLabels, Counter>,
@@ -133,6 +139,16 @@ impl DeskMetrics {
             "REST API requests, by OpenAPI operation ID and HTTP status code",
             rest_requests.clone(),
         );
+        let latency = Family::<CounterLabels, Histogram>::new_with_constructor(|| {
+            Histogram::new(REQUEST_SECONDS)
+        });
+        desk_registry.register_with_unit(
+            "request",
+            "Time until the response to an API request begins. The `api` label is `rest` for the REST API, and \
+             `web` for the requests of the web application",
+            Unit::Seconds,
+            latency.clone(),
+        );
         let mut family = |name: &str, help: &str| {
             let family = Family::<CounterLabels, Counter>::default();
             desk_registry.register(name, help, family.clone());
@@ -162,6 +178,8 @@ impl DeskMetrics {
             unshared_tabs,
             tab_resyncs,
             certificates,
+            web_latency: RequestLatency(latency.get_or_create_owned(&[("api", "web")])),
+            rest_latency: RequestLatency(latency.get_or_create_owned(&[("api", "rest")])),
             requests,
             log_ins,
             limits,
@@ -213,6 +231,19 @@ impl DeskMetrics {
         // Writing to a `String` cannot fail.
         let _ = encode(&mut text, &self.registry);
         text
+    }
+}
+
+/// The histogram of one API's request durations.
+pub(crate) struct RequestLatency(Histogram);
+
+impl RequestLatency {
+    /// Runs a request handler, and records how long it took.
+    pub(crate) async fn measure<T>(&self, handler: impl Future<Output = T>) -> T {
+        let started = Instant::now();
+        let response = handler.await;
+        self.0.observe(started.elapsed().as_secs_f64());
+        response
     }
 }
 
