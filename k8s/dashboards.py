@@ -7,10 +7,23 @@ real cluster.
 import json
 from pathlib import Path
 
-from grafana import callers, calls, cluster, one_call
+from grafana import (
+    callers,
+    calls,
+    campaigns,
+    cluster,
+    dependencies,
+    desk,
+    one_call,
+    recording,
+    sms,
+    speech,
+    traces,
+    webhooks,
+)
 
 FOLDER = Path(__file__).parent / "dashboards"
-MODULES = [callers, calls, cluster, one_call]
+MODULES = [callers, calls, campaigns, cluster, dependencies, desk, one_call, recording, sms, speech, traces, webhooks]
 
 
 def files() -> dict[Path, str]:
