@@ -5,6 +5,7 @@ use std::{
     io::{BufRead as _, BufReader, Write as _},
     net::{SocketAddr, TcpListener, TcpStream},
     sync::{Arc, Mutex, PoisonError, Weak},
+    time::Duration,
 };
 
 const RESPONSE: &str =
@@ -21,10 +22,15 @@ pub struct MockCrm {
 impl MockCrm {
     /// Starts the server on a free loopback port.
     pub fn start() -> anyhow::Result<Self> {
+        Self::start_with_delay(Duration::ZERO)
+    }
+
+    /// Starts a slow server, which waits for `delay` before each response.
+    pub fn start_with_delay(delay: Duration) -> anyhow::Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let crm = Self { address: listener.local_addr()?, requests: Arc::default() };
         let requests = Arc::downgrade(&crm.requests);
-        std::thread::spawn(move || serve(&listener, &requests));
+        std::thread::spawn(move || serve(&listener, &requests, delay));
         Ok(crm)
     }
 
@@ -35,7 +41,7 @@ impl MockCrm {
     }
 }
 
-fn serve(listener: &TcpListener, requests: &Weak<Mutex<Vec<String>>>) {
+fn serve(listener: &TcpListener, requests: &Weak<Mutex<Vec<String>>>, delay: Duration) {
     for mut stream in listener.incoming().flatten() {
         let Some(requests) = requests.upgrade() else { return };
         let lines = BufReader::new(&stream)
@@ -45,6 +51,7 @@ fn serve(listener: &TcpListener, requests: &Weak<Mutex<Vec<String>>>) {
         let head = lines.collect::<Vec<_>>().join("\n");
         if !head.is_empty() {
             requests.lock().unwrap_or_else(PoisonError::into_inner).push(head);
+            std::thread::sleep(delay);
             let _ = stream.write_all(RESPONSE.as_bytes());
         }
     }
