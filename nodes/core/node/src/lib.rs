@@ -14,8 +14,8 @@
 //!
 //! 1. **Foundations**, which know nothing of replicas: [`monotonic_clock`], [`resource_limits`],
 //!    [`metrics`], [`cluster_members`], [`rbac`], [`grpc_metadata`], [`acd_proto_conversion`],
-//!    [`refused_calls`], [`gateway_spools`], `sip_trace_relay`, `disk_failure`, `audio_transfer` and
-//!    `task_dispatcher`.
+//!    [`refused_calls`], [`gateway_spools`], `gateway_relay`, `sip_trace_relay`, `disk_failure`,
+//!    `audio_transfer` and `task_dispatcher`.
 //! 2. **Replicated state**, which is deterministic, and views of it: [`shard_tenants`],
 //!    [`directory`], [`state_machine`], [`tenant_move_protocol`], [`membership_view`],
 //!    `quality_documents` and [`tenant_placement`].
@@ -55,6 +55,7 @@ mod email_delivery;
 mod erasure_replay;
 mod evaluation_sampling;
 pub mod external_requests;
+mod gateway_relay;
 pub mod gateway_spools;
 pub mod grpc_metadata;
 mod health_server;

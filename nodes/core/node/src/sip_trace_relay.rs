@@ -1,31 +1,21 @@
 //! Relays SIP trace requests to the gateways that hold a stream open at this node. The responses
 //! are not stored.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::time::Duration;
 
-use futures::{Stream, StreamExt as _, future::join_all};
+use futures::{Stream, future::join_all};
 use mtls::GrpcChannelPool;
 use proto::v1::{GatewaySipTrace, SipTraceReply, SipTraceRequest, query_client::QueryClient};
-use tokio::{
-    sync::{mpsc, oneshot},
-    time::timeout,
-};
+use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 use crate::{
     cluster_members::ClusterMembers,
+    gateway_relay::{GatewayRelay, RelayedRequest},
     grpc_metadata::{MESSAGE_BYTES_MAX, call_with_timeout},
 };
 
-/// Maximum number of gateways connected to one node for trace requests.
-const GATEWAYS_MAX: usize = 1_024;
-/// Maximum number of queued trace requests per gateway.
-const QUEUED_REQUESTS_MAX: usize = 16;
 /// Timeout for a gateway's response.
 const GATEWAY_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -52,102 +42,52 @@ pub(crate) async fn query_all_nodes(
 
 /// Relays SIP trace requests to the gateways connected to this node. Clones share the state.
 #[derive(Clone, Default)]
-pub struct SipTraceRelay(Arc<Mutex<BTreeMap<String, mpsc::Sender<PendingTraceRequest>>>>);
+pub struct SipTraceRelay(GatewayRelay<SipTraceRequest>);
 
-/// A SIP trace request with the channel for its response.
-struct PendingTraceRequest {
-    request: SipTraceRequest,
-    answer: oneshot::Sender<GatewaySipTrace>,
+impl RelayedRequest for SipTraceRequest {
+    type Response = GatewaySipTrace;
+
+    fn with_id(self, id: u64) -> Self {
+        Self { question: id, ..self }
+    }
+
+    fn id_of(response: &GatewaySipTrace) -> u64 {
+        response.question
+    }
 }
 
 impl SipTraceRelay {
-    fn gateways(&self) -> MutexGuard<'_, BTreeMap<String, mpsc::Sender<PendingTraceRequest>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Registers a gateway until its stream ends or it reconnects. Returns the stream of requests
-    /// for it.
-    ///
-    /// # Errors
-    ///
-    /// Fails if too many gateways are connected.
+    /// for it, or fails if too many gateways are connected.
     pub(crate) fn register(
         &self,
         gateway: String,
         replies: impl Stream<Item = GatewaySipTrace> + Send + Unpin + 'static,
     ) -> Result<ReceiverStream<Result<SipTraceRequest, Status>>, Status> {
-        let (request_sender, pending) = mpsc::channel(QUEUED_REQUESTS_MAX);
-        let (requests, outgoing) = mpsc::channel(QUEUED_REQUESTS_MAX);
-        let mut gateways = self.gateways();
-        gateways.retain(|_, request_sender| !request_sender.is_closed());
-        if gateways.len() >= GATEWAYS_MAX && !gateways.contains_key(&gateway) {
-            return Err(Status::resource_exhausted(format!(
-                "this node already serves call trace requests for {GATEWAYS_MAX} gateways; try another node"
-            )));
-        }
-        gateways.insert(gateway, request_sender);
-        drop(gateways);
-        tokio::spawn(relay(pending, requests, replies));
-        Ok(ReceiverStream::new(outgoing))
+        self.0.register(gateway, replies)
     }
 
     /// Returns each connected gateway's SIP trace of a call.
     pub(crate) async fn query_gateways(&self, request: SipTraceRequest) -> Vec<GatewaySipTrace> {
-        let gateways = self.gateways().clone();
-        let pending = gateways
-            .into_iter()
-            .map(|(gateway, request_sender)| (gateway, request_sender, request.clone()));
-        join_all(pending.map(|(gateway, request_sender, request)| async move {
-            let (answer, receiver) = oneshot::channel();
-            let response = timeout(GATEWAY_TIMEOUT, async {
-                request_sender.send(PendingTraceRequest { request, answer }).await.ok()?;
-                receiver.await.ok()
-            });
+        let pending = self.0.gateways().into_iter().map(|(gateway, _)| (gateway, request.clone()));
+        join_all(pending.map(|(gateway, request)| async move {
+            let response = timeout(GATEWAY_TIMEOUT, self.0.ask(&gateway, request)).await;
             let no_response = || GatewaySipTrace {
                 gateway,
                 fault: "the gateway did not respond".to_owned(),
                 ..GatewaySipTrace::default()
             };
-            response.await.ok().flatten().unwrap_or_else(no_response)
+            response.ok().flatten().unwrap_or_else(no_response)
         }))
         .await
     }
 }
 
-/// Forwards requests to one gateway, and routes each response to its requester.
-async fn relay(
-    mut pending: mpsc::Receiver<PendingTraceRequest>,
-    requests: mpsc::Sender<Result<SipTraceRequest, Status>>,
-    mut replies: impl Stream<Item = GatewaySipTrace> + Unpin,
-) {
-    let mut open: BTreeMap<u64, oneshot::Sender<GatewaySipTrace>> = BTreeMap::new();
-    let mut last = 0;
-    loop {
-        tokio::select! {
-            // The channel closes when the gateway reconnects on another stream, which ends this
-            // task.
-            next = pending.recv() => {
-                let Some(PendingTraceRequest { request, answer }) = next else { return };
-                last += 1;
-                // Remove the SIP trace requests whose requesters have timed out.
-                open.retain(|_, answer| !answer.is_closed());
-                open.insert(last, answer);
-                if requests.try_send(Ok(SipTraceRequest { question: last, ..request })).is_err() {
-                    return;
-                }
-            }
-            next = replies.next() => {
-                let Some(response) = next else { return };
-                if let Some(answer) = open.remove(&response.question) {
-                    let _ = answer.send(response);
-                }
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use futures::StreamExt as _;
+    use tokio::sync::mpsc;
+
     use super::*;
 
     #[tokio::test]
