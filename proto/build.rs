@@ -28,6 +28,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "sms",
         "campaigns",
         "database",
+        "doctor",
     ];
     let files = files.map(|name| format!("cordboard/v1/{name}.proto"));
     tonic_prost_build::configure()

@@ -5,7 +5,9 @@
 //! - Each process records the outcomes of its uses in a [`HealthTracker`], and sends the tracker's
 //!   report to every node.
 //! - A node [merges](merge) the observations of all processes into one state per dependency.
+//! - [`checks`] has what the processes share for the active checks of `cordctl doctor`.
 
+pub mod checks;
 #[cfg(test)]
 mod generated_files;
 mod kinds;

@@ -70,6 +70,10 @@ declare_tasks! {
     // The output is false if more rows have expired.
     ExpireHistory(ExpireHistoryTask) -> (output.Done: bool) => sql("history_retention", Budget::Export).timeout_s(120);
 
+    // The node sends this task to a chosen worker, outside the budgets.
+    Doctor(DoctorTask) -> (output.DoctorResult: DoctorResult)
+        => TaskProperties::new("doctor", WorkerCapability::Doctor).at_most_once();
+
     // These tasks contain one of the operations that the modules below declare.
     Campaign(Box<CampaignTask> as task) -> (output.CampaignResult: Box<CampaignResult>)
         => campaigns::properties(task.operation.as_ref());

@@ -55,6 +55,7 @@ fn name_in<'a>(kind: &'a Kind, routing_context: Option<&'a HttpContext>) -> Opti
         | Kind::StoreHistory(_)
         | Kind::ExpireHistory(_)
         | Kind::EraseHistory(_)
-        | Kind::Database(_) => return None,
+        | Kind::Database(_)
+        | Kind::Doctor(_) => return None,
     })
 }
