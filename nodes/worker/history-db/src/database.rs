@@ -137,6 +137,15 @@ impl Database {
         id.ok_or_else(|| Error::Misconfigured("its table database_identity is empty".into()))
     }
 
+    /// Commits a write that changes no value. Unlike [`Self::id`], it fails on a standby and without
+    /// the permission to write. It never migrates the schema.
+    pub async fn check_write(&self) -> Result<(), Error> {
+        let mut tx = Transaction::begin(self.writer().await?).await?;
+        let sql = "UPDATE cordboard_migrations SET version = version WHERE version = 1";
+        tx.execute(sql, &[]).await?;
+        tx.commit().await
+    }
+
     /// Runs a SELECT statement on a read connection, and returns its rows without decoding them.
     pub async fn query(&self, sql: &str, params: &[Value]) -> Result<Vec<Row>, Error> {
         Ok(self.result_set(sql, params).await?.rows)

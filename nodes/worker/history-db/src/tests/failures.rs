@@ -225,3 +225,22 @@ async fn wrong_setups_and_hangs_get_clear_errors() {
         assert!(!connection.is_usable());
     }
 }
+
+#[tokio::test]
+async fn write_check_passes_on_both_engines_and_fails_on_a_standby() {
+    let [sqlite, postgres] = [TestDatabase::sqlite(), TestDatabase::postgres()];
+    for test in [&sqlite, &postgres] {
+        let db = test.open_before_upgrade();
+        let migrations = || db.query("SELECT * FROM cordboard_migrations", &[]);
+        let before = migrations().await.expect("the schema is created");
+
+        // A check must not be what ends the chance to roll back.
+        db.set_cluster_version(cluster_version::LATEST_VERSION);
+        db.check_write().await.expect("the database takes the write");
+        assert_eq!(migrations().await.expect("the table is readable"), before);
+    }
+
+    let standby = postgres.start_standby();
+    let db = Database::open(&url(standby.url())).expect("the URL is valid");
+    db.check_write().await.expect_err("a standby takes no write");
+}
