@@ -96,6 +96,11 @@ impl MasterKeys {
         &self.current
     }
 
+    /// Returns the fingerprints of all keys, starting with the one that encrypts.
+    pub fn fingerprints(&self) -> Vec<String> {
+        std::iter::once(&self.current).chain(&self.previous).map(MasterKey::fingerprint).collect()
+    }
+
     /// Returns the key with this fingerprint.
     pub fn find(&self, fingerprint: &str) -> Option<&MasterKey> {
         let mut all = std::iter::once(&self.current).chain(&self.previous);

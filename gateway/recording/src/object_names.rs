@@ -239,6 +239,9 @@ impl fmt::Display for RecordingFolder {
 }
 
 impl KeyName {
+    /// The folder of all tenants' keys.
+    pub const FOLDER: &str = "recordings/keys";
+
     /// Returns the name of a key of the tenant with this name.
     pub fn new(tenant_name: &str, key: &RecordingPublicKey) -> KeyName {
         KeyName {
@@ -251,7 +254,7 @@ impl KeyName {
 
     /// Returns the folder of a tenant's keys.
     pub fn tenant_prefix(tenant_name: &str) -> String {
-        format!("recordings/keys/{tenant_name}")
+        format!("{}/{tenant_name}", Self::FOLDER)
     }
 
     /// Parses the name of an object in that folder. Returns `None` if it is not a key.

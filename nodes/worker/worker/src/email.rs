@@ -42,6 +42,18 @@ impl Mailer {
         self.send(move |from| report_email::compose(from, task)).await
     }
 
+    /// Logs in and has the sender accepted, but sends no e-mail. Returns what it has done.
+    pub(crate) async fn check(&self) -> Result<String, String> {
+        let server = self.config.server()?;
+        let mut connection = Box::pin(server.open_session(&self.tokens)).await?;
+        // The check has passed, so an error on QUIT does not matter.
+        let _ = connection.quit().await;
+
+        let (host, port) = &server.address;
+        let action = if server.login.is_some() { "logged in" } else { "connected" };
+        Ok(format!("{action} to {host}:{port}, which accepts the sender"))
+    }
+
     /// Composes and delivers an e-mail. Composing runs on a blocking thread, so that a large e-mail
     /// does not delay tasks that callers are waiting for.
     async fn send(

@@ -114,7 +114,8 @@ async fn run_until_stopped(
             "ignoring --voicemail-store: a local folder works only with the nodes' embedded workers"
         );
     }
-    let executor = TaskExecutor::new(&config.executor, own_port, metrics.tasks.clone())?;
+    let mut executor = TaskExecutor::new(&config.executor, own_port, metrics.tasks.clone())?;
+    executor.trust = config.trust.clone();
     let connections = Arc::new(NodeConnections::new(&config, executor, metrics)?);
     let mut background = JoinSet::new();
     background.spawn(config.trust.clone().watch());

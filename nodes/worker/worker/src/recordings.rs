@@ -7,6 +7,7 @@ mod assembly_job;
 mod chunk_lookup;
 mod conversion;
 mod deletion_jobs;
+mod doctor_checks;
 mod file_writer;
 mod first_master_key;
 mod job_runner;

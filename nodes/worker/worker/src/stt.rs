@@ -8,6 +8,7 @@
 
 mod command_engine;
 mod config;
+mod doctor_checks;
 mod embeddings;
 mod error;
 mod http_engine;

@@ -1,5 +1,6 @@
 //! Runs the tasks that arrive on one stream from a node, and sends back their results.
 
+mod doctor_checks;
 mod job_host;
 mod report_throttle;
 
@@ -13,6 +14,7 @@ use std::{
 use anyhow::Context as _;
 use api_types::worker_tasks::{self, Budget, Encoded, Request, TaskProperties, transcription};
 use fair_share::on_behalf_of;
+use mtls::ClusterTls;
 use proto::v1::{
     HistoryCursor, HttpContext, LookupValues, NodeMessage, Task, TaskFailure, TaskPriority,
     TaskResult, TranscriptionResult, TranscriptionTask, WorkerCapability, WorkerHello,
@@ -60,6 +62,8 @@ pub(crate) struct TaskExecutor {
     tokens: AccessTokenCache,
     mailer: Mailer,
     tts: Option<TtsEngine>,
+    /// True if a flag selects a TTS engine, even if that engine could not be set up.
+    has_tts_flags: bool,
     stt: Option<SttEngine>,
     transcriber: Option<Transcriber>,
     store: Option<VoicemailObjectStore>,
@@ -74,6 +78,8 @@ pub(crate) struct TaskExecutor {
     pub(crate) sms: SmsRunner,
     /// The port of this process's health server, which outbound requests must not reach.
     own_port: Option<u16>,
+    /// The certificates of a separate worker. An embedded worker has none.
+    pub(crate) trust: ClusterTls,
     metrics: TaskMetrics,
 }
 
@@ -113,6 +119,7 @@ impl TaskExecutor {
             sms: SmsRunner::new(&transport, own_port),
             mailer: Mailer::new(config.mail.clone(), OutboundHttpClient::new(&transport)),
             tts: config.speech.engine(&transport),
+            has_tts_flags: config.speech.selects_engine(),
             transcriber: stt.clone().map(Transcriber::new),
             stt,
             transport,
@@ -128,6 +135,7 @@ impl TaskExecutor {
             jobs: JobLink::default(),
             recordings,
             own_port,
+            trust: ClusterTls::off(),
             metrics,
         })
     }
@@ -136,6 +144,7 @@ impl TaskExecutor {
     pub(crate) fn hello(&self, id: &str, priority: TaskPriority) -> WorkerHello {
         let capabilities = [
             Some(WorkerCapability::Basic),
+            Some(WorkerCapability::Doctor),
             self.mailer.is_configured().then_some(WorkerCapability::Smtp),
             self.tts.as_ref().map(|_| WorkerCapability::Tts),
             self.store.as_ref().map(|_| WorkerCapability::ObjectStore),
@@ -355,6 +364,11 @@ impl TaskExecutor {
             Request::Recording(task, responder) => {
                 let archive = self.recordings.as_ref().ok_or_else(|| unsupported("recordings"))?;
                 responder.reply(Box::pin(archive.run(task)).await?)
+            }
+
+            // The checks of `cordctl doctor`.
+            Request::Doctor(task, responder) => {
+                responder.reply(Box::pin(self.run_doctor_task(task)).await)
             }
 
             // The voicemail store.

@@ -57,6 +57,11 @@ pub struct TtsConfig {
 }
 
 impl TtsConfig {
+    /// Returns whether a flag selects an engine.
+    pub(crate) fn selects_engine(&self) -> bool {
+        self.speech_command.iter().chain(&self.speech_url).any(|flag| !flag.trim().is_empty())
+    }
+
     /// Returns this worker's text-to-speech engine, or `None` if it has none and must leave speech
     /// synthesis to other workers.
     pub(crate) fn engine(&self, transport: &HttpTransport) -> Option<TtsEngine> {

@@ -38,23 +38,33 @@ impl SmtpServer {
         email: &Message,
         tokens: &SmtpTokenSource,
     ) -> Result<(), TaskFailure> {
-        let mut connection = self.connect().await.map_err(setup_failure)?;
-        if let Some(login) = &self.login {
-            login.authenticate(&mut connection, tokens).await.map_err(setup_failure)?;
-        }
-        // Test the sender address with a separate `MAIL FROM` command, because its rejection here
-        // cannot concern the recipient or the message, whatever the reply says.
-        let rejected = |what: &'static str| {
-            move |error| setup_failure(format!("the SMTP server did not accept {what}: {error}"))
-        };
-        let sender = Mail::new(Some(self.from.clone()), Vec::new());
-        connection.command(sender).await.map_err(rejected("the sender (--mail-from)"))?;
-        connection.command("RSET\r\n").await.map_err(rejected("the RSET command"))?;
+        let mut connection = self.open_session(tokens).await.map_err(setup_failure)?;
         let sent = connection.send(email.envelope(), &email.formatted()).await;
         sent.map_err(|error| delivery_failure(&error))?;
         // The server has accepted the e-mail, so an error on QUIT does not matter.
         let _ = connection.quit().await;
         Ok(())
+    }
+
+    /// Connects, logs in and tests the sender address.
+    pub(super) async fn open_session(
+        &self,
+        tokens: &SmtpTokenSource,
+    ) -> Result<AsyncSmtpConnection, String> {
+        let mut connection = self.connect().await?;
+        if let Some(login) = &self.login {
+            login.authenticate(&mut connection, tokens).await?;
+        }
+
+        // Test the sender address with a separate `MAIL FROM` command, because its rejection here
+        // cannot concern the recipient or the message, whatever the reply says.
+        let rejected = |what: &'static str| {
+            move |error| format!("the SMTP server did not accept {what}: {error}")
+        };
+        let sender = Mail::new(Some(self.from.clone()), Vec::new());
+        connection.command(sender).await.map_err(rejected("the sender (--mail-from)"))?;
+        connection.command("RSET\r\n").await.map_err(rejected("the RSET command"))?;
+        Ok(connection)
     }
 
     async fn connect(&self) -> Result<AsyncSmtpConnection, String> {

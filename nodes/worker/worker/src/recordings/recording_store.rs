@@ -2,6 +2,7 @@
 
 mod chunks;
 mod location;
+mod probes;
 mod shared_objects;
 mod small_objects;
 

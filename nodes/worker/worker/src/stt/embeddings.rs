@@ -156,7 +156,7 @@ impl IntentEmbeddings {
     }
 
     /// Returns a vector of length 1 for each text. Errors quote neither the texts nor the response.
-    async fn embed(&self, texts: &[&str]) -> anyhow::Result<Vec<Vec<f32>>> {
+    pub(super) async fn embed(&self, texts: &[&str]) -> anyhow::Result<Vec<Vec<f32>>> {
         let body = json!({ "model": self.model, "input": texts });
         let mut post = self.client.post(self.url.clone()).json(&body);
         if let Some(key) = &self.key {

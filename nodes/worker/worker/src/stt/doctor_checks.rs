@@ -1,0 +1,64 @@
+//! Tries each speech-to-text engine for `cordctl doctor`.
+
+use audio::SAMPLE_RATE_HZ;
+use futures::future::join_all;
+use health::{
+    DependencyKind,
+    checks::{Check, try_dependency},
+};
+use proto::v1::{CheckResult, CheckStatus};
+use tokio::time::Instant;
+
+use super::{Backend, EncodedRequest, SttEngine, SttPriority, SttRequest, Transport};
+
+const KIND: DependencyKind = DependencyKind::SpeechToText;
+const SLOW_REMEDY: &str = "Give the engine more CPU or a smaller model, or IVR flows will not understand \
+                           callers in time. If it was still loading its model, run the checks again.";
+
+impl SttEngine {
+    /// Tries each engine separately, because a working fallback would hide a broken primary engine.
+    pub(crate) async fn check(&self) -> Vec<CheckResult> {
+        let backends = [&self.0.primary].into_iter().chain(&self.0.fallback);
+        let engines = join_all(backends.map(|backend| self.check_backend(backend)));
+
+        let (mut results, embeddings) = tokio::join!(engines, self.check_embeddings());
+        results.extend(embeddings);
+        results
+    }
+
+    /// Sends one second of silence. The request bypasses the tenants' shares and the metrics.
+    async fn check_backend(&self, backend: &Backend) -> CheckResult {
+        let request = EncodedRequest::new(SttRequest {
+            samples: &vec![0; SAMPLE_RATE_HZ as usize],
+            language: "",
+            hints: "",
+            priority: SttPriority::Live,
+        });
+
+        let started = Instant::now();
+        let attempt = async {
+            let transcript = match &backend.transport {
+                Transport::Http(engine) => engine.transcribe(&request).await,
+                Transport::Command(engine) => engine.transcribe(&request).await,
+            };
+            transcript.map_err(|error| error.to_string())?;
+            Ok(format!("transcribed a second of audio in {} ms", started.elapsed().as_millis()))
+        };
+        let mut result = try_dependency(KIND, Box::pin(attempt)).await;
+
+        if result.status() == CheckStatus::Ok && started.elapsed() > self.0.live_timeout {
+            result = Check::Dependency(KIND).warning(&result.message, SLOW_REMEDY);
+        }
+        CheckResult { target: backend.name.to_owned(), ..result }
+    }
+
+    async fn check_embeddings(&self) -> Option<CheckResult> {
+        let service = self.0.embeddings.as_ref()?;
+        let attempt = async {
+            service.embed(&["test"]).await.map_err(|error| format!("{error:#}"))?;
+            Ok("fetched the embedding of a word".to_owned())
+        };
+        let result = try_dependency(KIND, Box::pin(attempt)).await;
+        Some(CheckResult { target: "embeddings".to_owned(), ..result })
+    }
+}
