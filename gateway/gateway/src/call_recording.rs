@@ -80,24 +80,23 @@ impl CallRecorder {
         metrics: Arc<GatewayMetrics>,
     ) -> anyhow::Result<(Arc<Self>, Option<RecordingThread>)> {
         let clock = recording_clock.monotonic;
-        let (changes, thread) =
-            match config.recording_chunk_store.as_ref().or(config.recording_store.as_ref()) {
-                Some(store) => {
-                    let uploader = open_uploader(config, store, &metrics)?;
-                    let (changes, receiver) = mpsc::unbounded_channel();
-                    let metrics = Arc::clone(&metrics);
-                    let recording_loop = RecordingLoop::new(
-                        &config.id,
-                        media,
-                        directory,
-                        recording_clock,
-                        metrics,
-                        uploader,
-                    );
-                    (Some(changes), Some(RecordingThread::spawn(recording_loop, receiver)?))
-                }
-                None => (None, None),
-            };
+        let (changes, thread) = match config.chunk_store() {
+            Some(store) => {
+                let uploader = open_uploader(config, store, &metrics)?;
+                let (changes, receiver) = mpsc::unbounded_channel();
+                let metrics = Arc::clone(&metrics);
+                let recording_loop = RecordingLoop::new(
+                    &config.id,
+                    media,
+                    directory,
+                    recording_clock,
+                    metrics,
+                    uploader,
+                );
+                (Some(changes), Some(RecordingThread::spawn(recording_loop, receiver)?))
+            }
+            None => (None, None),
+        };
         let missing_store_log = LogThrottle::default();
         Ok((Arc::new(Self { changes, clock, metrics, missing_store_log }), thread))
     }

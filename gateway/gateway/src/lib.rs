@@ -30,7 +30,8 @@
 //!    - Audio: `caller_name_tts`, `prompt_resolver`, `prompt_loader`, `voicemail`, `voice_bots`,
 //!      `speech_recognition`, `call_recording`.
 //! 6. Call control: `reconciler`, `sip_worker`.
-//! 7. The process, which connects everything: `readiness`, `health_endpoints`, `process_lifecycle`.
+//! 7. The process, which connects everything: `readiness`, `health_endpoints`, `doctor_checks`,
+//!    `process_lifecycle`.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -47,6 +48,7 @@ mod cluster_config_sync;
 mod crash_report;
 mod did_matching;
 mod dns;
+mod doctor_checks;
 mod egress_policy;
 mod grpc_channels;
 mod health_endpoints;

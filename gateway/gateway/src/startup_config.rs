@@ -211,6 +211,11 @@ pub struct GatewayConfig {
 }
 
 impl GatewayConfig {
+    /// Returns the store to which the gateway writes the chunks of recorded calls.
+    pub(crate) fn chunk_store(&self) -> Option<&String> {
+        self.recording_chunk_store.as_ref().or(self.recording_store.as_ref())
+    }
+
     /// Creates a configuration for a gateway that runs inside another process, such as a test. All
     /// other settings take their defaults regardless of environment variables, and gRPC uses a free
     /// port.

@@ -11,6 +11,7 @@ mod srv_ordering;
 mod tests;
 mod trunk_call_limits;
 mod trunk_health;
+mod trunk_probes;
 mod trunk_registrations;
 
 use std::{

@@ -26,6 +26,7 @@ use crate::{
     cluster_config::SharedDirectory,
     cluster_config_sync::sync_directory,
     dns::{DnsResolver, SipHost, refresh_hosts},
+    doctor_checks::DoctorChecks,
     egress_policy::ClusterOwnAddresses,
     grpc_channels, health_endpoints,
     listening_sockets::{ListeningAddresses, ListeningSockets, probe_targets},
@@ -166,6 +167,7 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
     startup.spawn_directory_sync(connector, services.prompts);
     startup.spawn_certificate_reload(listeners.tls);
     startup.spawn_diagnostics();
+    startup.spawn_doctor_checks();
     startup.spawn_health_checks(listeners.http, listeners.grpc, &services.bots);
     let spool_reporter = startup.spawn_spool_reports();
 
@@ -403,6 +405,19 @@ impl GatewayStartupContext {
             self.directory(),
             self.status.clock,
         ));
+    }
+
+    /// Starts the task that runs the checks of `cordctl doctor`.
+    fn spawn_doctor_checks(&mut self) {
+        let checks = DoctorChecks {
+            gateway: self.config.id.clone(),
+            channels: self.directory_channels.clone(),
+            nodes: self.config.nodes.clone(),
+            status: Arc::clone(&self.status),
+            router: self.router.clone(),
+            chunk_store: self.config.chunk_store().cloned(),
+        };
+        self.tasks.spawn(checks.serve());
     }
 
     /// Starts reporting the size of the recording spool, if the gateway has one.

@@ -488,3 +488,56 @@ fn next_due_time_follows_the_options_interval() {
     assert_eq!(trunks.next_due_ms(), Some(60_500));
     assert_eq!(self::trunks(vec![]).next_due_ms(), None);
 }
+
+#[test]
+fn probe_counts_only_fresh_responses_and_respects_retry_after() {
+    use v1::CheckStatus::{Failed, Ok, Skipped, Warning};
+
+    let hosts = vec![host("192.0.2.1", 5060, 0, 0), host("192.0.2.2", 5060, 0, 0)];
+    let mut table = trunks(vec![trunk("carrier", hosts), trunk("inbound", Vec::new())]);
+    let ids: Vec<u64> = options_requests(table.poll_requests(0)).into_values().collect();
+    ids.iter().for_each(|id| table.on_options_response(1, *id, 200, 0));
+
+    let mut probe = |now_ms: u64, responses: &[(u16, u32)]| {
+        table.probe_now(now_ms);
+        let sent = options_requests(table.poll_requests(now_ms));
+        assert!(!table.probe_results(now_ms).1, "an earlier response was counted");
+        assert_eq!(sent.len(), responses.len());
+        for (id, (status, retry_after_seconds)) in sent.into_values().zip(responses) {
+            table.on_options_response(now_ms + 1, id, *status, *retry_after_seconds);
+        }
+
+        let (results, is_complete) = table.probe_results(now_ms);
+        assert!(is_complete);
+        assert_eq!((results[1].target.as_str(), results[1].status()), ("inbound", Skipped));
+        results[0].status()
+    };
+    assert_eq!(probe(1_000, &[(200, 0), (405, 0)]), Ok);
+    assert_eq!(probe(2_000, &[(200, 0), (503, 60)]), Warning);
+    assert_eq!(probe(3_000, &[(0, 0)]), Failed);
+}
+
+#[test]
+fn probe_reports_a_refused_registration_and_an_unknown_host() {
+    let registration =
+        v1::TrunkRegistration { aor: "sip:a@example.com".into(), ..Default::default() };
+    let registering = v1::Trunk {
+        registration: Some(registration),
+        ..trunk("a", vec![host("192.0.2.1", 5060, 0, 0)])
+    };
+    let mut table = trunks(vec![registering, trunk("b", vec![host("sip.example", 0, 0, 0)])]);
+    let requests = table.poll_requests(0);
+    let (id, _) = register_requests(requests.clone())[0];
+    options_requests(requests).values().for_each(|id| table.on_options_response(1, *id, 200, 0));
+
+    table.on_register_response(1, id, 403, 0);
+    let (results, is_complete) = table.probe_results(0);
+    assert!(!is_complete, "DNS may still answer");
+    assert_eq!(results[0].message, "REGISTER failed with the status 403");
+    assert!(results[0].remedy.contains("`login`"), "{results:?}");
+    assert!(results[1].message.ends_with("DNS has no address for sip.example"), "{results:?}");
+    assert!(results.iter().all(|result| result.status() == v1::CheckStatus::Failed));
+
+    table.on_register_response(2, id, 200, 300);
+    assert_eq!(table.probe_results(0).0[0].status(), v1::CheckStatus::Ok);
+}

@@ -23,6 +23,8 @@ pub(super) struct TrunkAddressHealth {
     retry_after_until_ms: u64,
     unresponsive_until_ms: u64,
     next_check_ms: u64,
+    /// The time and the status of the latest OPTIONS response.
+    last_response: Option<(u64, u16)>,
     pub(super) options_ms: u64,
 }
 
@@ -35,6 +37,7 @@ impl TrunkAddressHealth {
             retry_after_until_ms: 0,
             unresponsive_until_ms: 0,
             next_check_ms: now_ms,
+            last_response: None,
             options_ms,
         }
     }
@@ -65,6 +68,20 @@ impl TrunkAddressHealth {
         self.next_check_ms
     }
 
+    /// Makes an OPTIONS request due now, or when the Retry-After period ends.
+    pub(super) fn check_now(&mut self, now_ms: u64) {
+        self.next_check_ms = self.next_check_ms.min(now_ms).max(self.retry_after_until_ms);
+    }
+
+    /// Returns the status of an OPTIONS response that has arrived since `since_ms`. A Retry-After
+    /// period counts as a 503 response, because no request is sent during it.
+    pub(super) fn status_since(&self, since_ms: u64) -> Option<u16> {
+        if self.retry_after_until_ms > since_ms {
+            return Some(503);
+        }
+        self.last_response.filter(|(at_ms, _)| *at_ms >= since_ms).map(|(_, status)| status)
+    }
+
     /// Records an OPTIONS response. Status 0 means a timeout.
     pub(super) fn on_options_response(
         &mut self,
@@ -72,6 +89,7 @@ impl TrunkAddressHealth {
         status: u16,
         retry_after_seconds: u32,
     ) {
+        self.last_response = Some((now_ms, status));
         if is_failure(status) {
             self.count_failure(now_ms, status, retry_after_seconds);
             let period_ms =
@@ -94,7 +112,7 @@ impl TrunkAddressHealth {
     /// Records a failed call and schedules an immediate health check.
     pub(super) fn on_failure(&mut self, now_ms: u64, status: u16, retry_after_seconds: u32) {
         self.count_failure(now_ms, status, retry_after_seconds);
-        self.next_check_ms = self.next_check_ms.min(now_ms).max(self.retry_after_until_ms);
+        self.check_now(now_ms);
     }
 
     fn count_failure(&mut self, now_ms: u64, status: u16, retry_after_seconds: u32) {
@@ -111,6 +129,6 @@ impl TrunkAddressHealth {
 
 /// Returns true if this response status to an OPTIONS health check shows that the server is down.
 /// Other errors, such as 403 or 405, still prove that it is running.
-fn is_failure(status: u16) -> bool {
+pub(super) fn is_failure(status: u16) -> bool {
     matches!(status, 0 | 408 | 502 | 503 | 504)
 }

@@ -23,7 +23,9 @@ pub(super) struct TrunkRegistrationState {
     /// The address of the current SIP registrar, or `None` until DNS has resolved one of the
     /// trunk's servers.
     pub(super) registrar: Option<TransportFlow>,
-    registered: bool,
+    pub(super) registered: bool,
+    /// The status of the current registrar's latest response.
+    pub(super) last_status: Option<u16>,
 }
 
 impl TrunkRegistrations {
@@ -58,6 +60,7 @@ impl TrunkRegistrations {
                 login: trunk.login.clone(),
                 registrar: None,
                 registered: false,
+                last_status: None,
             };
             self.by_id.insert(*last_id, binding);
         }
@@ -94,6 +97,7 @@ impl TrunkRegistrations {
             self.by_id.get_mut(&id).filter(|binding| binding.registrar != Some(registrar))?;
         binding.registrar = Some(registrar);
         binding.registered = false;
+        binding.last_status = None;
         let TrunkRegistrationConfig { aor, expires_seconds } = binding.registration.clone();
         Some(OutboundRegistrationParams {
             aor,
@@ -113,6 +117,7 @@ impl TrunkRegistrations {
     ) -> Option<TransportFlow> {
         let binding = self.by_id.get_mut(&id)?;
         binding.registered = (200..300).contains(&status) && expires_seconds > 0;
+        binding.last_status = Some(status);
         binding.registrar.filter(|_| matches!(status, 0 | 408 | 500..=599))
     }
 
