@@ -24,6 +24,7 @@ mod config_validation_limiter;
 pub(crate) mod database_service;
 pub(crate) mod desk_service;
 mod display_names;
+pub(crate) mod doctor_service;
 pub(crate) mod erasure_service;
 pub(crate) mod flows_service;
 pub mod gateway_config_streams;

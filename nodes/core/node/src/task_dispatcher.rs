@@ -17,6 +17,7 @@
 //! the directory own the retries of e-mails.
 
 mod database_workers;
+mod doctor_tasks;
 mod errors;
 mod recording_workers;
 mod transcription_workers;

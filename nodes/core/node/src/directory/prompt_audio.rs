@@ -146,7 +146,7 @@ impl Directory {
         Some(language).filter(|language| !language.is_empty()).map_or_else(own, str::to_owned)
     }
 
-    fn tenant_language(&self, tenant: &str) -> String {
+    pub(crate) fn tenant_language(&self, tenant: &str) -> String {
         let centres = self.documents.of_kind_named("Centre");
         let language =
             centres.filter(|document| document.tenant == tenant).find_map(

@@ -8,7 +8,7 @@ use cluster::{PeerMessage, peer_transport::PeerService};
 use mtls::AuthorizationLayer;
 use proto::v1::{
     admin_server::AdminServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
-    campaigns_server::CampaignsServer, cluster_server::ClusterServer,
+    campaigns_server::CampaignsServer, cluster_server::ClusterServer, doctor_server::DoctorServer,
     erasure_server::ErasureServer, flows_server::FlowsServer,
     history_database_server::HistoryDatabaseServer, history_server::HistoryServer,
     live_server::LiveServer, messages_server::MessagesServer,
@@ -49,6 +49,7 @@ use crate::{
         cluster_service::ClusterService,
         database_service::DatabaseService,
         desk_service::DeskService,
+        doctor_service::DoctorService,
         erasure_service::ErasureService,
         flows_service::FlowsService,
         gateway_config_streams::GatewayConfigStreams,
@@ -273,6 +274,8 @@ fn add_worker_services(routes: &mut RoutesBuilder, config: &NodeConfig, context:
     routes.add_service(QualityServer::new(QualityService { history: history() }));
     let database = DatabaseService::new(shards.clone(), dispatcher.clone());
     routes.add_service(HistoryDatabaseServer::new(database));
+    let doctor = DoctorService::new(shards.clone(), dispatcher.clone(), config.trust.clone());
+    routes.add_service(DoctorServer::new(doctor));
 
     let recordings = RecordingTasks { shards: shards.clone(), dispatcher: dispatcher.clone() };
     routes.add_service(RetentionServer::new(RetentionService::new(recordings.clone())));

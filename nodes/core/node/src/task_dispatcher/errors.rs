@@ -94,7 +94,7 @@ pub(super) fn truncate(message: &str) -> String {
 
 const fn missing_configuration(capability: WorkerCapability) -> &'static str {
     match capability {
-        WorkerCapability::Basic => "no worker supports this task",
+        WorkerCapability::Basic | WorkerCapability::Doctor => "no worker supports this task",
         WorkerCapability::Smtp => {
             "no SMTP server is configured on the leader node; set --smtp-server"
         }

@@ -13,6 +13,8 @@ use super::{TaskDispatcher, TaskDispatcherState, worker_requests::enqueue};
 
 /// Maximum number of task streams that workers may attach to this node.
 const STREAMS_MAX: usize = 1_024;
+/// Maximum length of a worker's ID in characters.
+const NAME_CHARS_MAX: usize = 128;
 
 /// The node's end of a stream to the worker in the same process: the worker's first message, the
 /// channel for tasks and the channel for results.
@@ -22,6 +24,8 @@ pub type EmbeddedWorkerStream =
 /// One worker's task stream to this node. Dropping it ends the stream and fails its unfinished
 /// tasks.
 pub(super) struct WorkerStream {
+    /// The worker's ID.
+    pub(super) name: String,
     priority: TaskPriority,
     pub(super) capabilities: Vec<WorkerCapability>,
     pub(super) uses_default_tts: bool,
@@ -92,6 +96,7 @@ impl TaskDispatcher {
         state.last_id += 1;
         let id = state.last_id;
         let stream = WorkerStream {
+            name: hello.id.chars().take(NAME_CHARS_MAX).collect(),
             priority: hello.priority(),
             capabilities,
             uses_default_tts: hello.uses_default_tts,

@@ -177,7 +177,7 @@ const USER_ROLES: [AccessRole; 6] = [
 
 /// Maps each row of the permission table in docs/security.md to the gRPC methods that it covers. A
 /// row is identified by its first words.
-const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 47] = [
+const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 48] = [
     ("Use their own desk session", &["Desk/GetSession", "Desk/EndSession", "Desk/WatchDesk"]),
     (
         "View cluster status",
@@ -376,6 +376,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 47] = [
             "HistoryDatabase/GetContents",
         ],
     ),
+    ("[Check the installation]", &["Doctor/RunChecks"]),
     ("Recover a quarantined tenant", &["Cluster/RecoverTenant"]),
     ("Change their own [password]", &["Desk/ChangePassword", "Desk/GetPasswordStatus"]),
     ("Reset a user's password", &["Desk/SetPassword"]),
@@ -428,6 +429,7 @@ fn permission_table_matches_security_doc() {
         .filter(|(method, _)| !method.starts_with('/') && !documented.contains(method))
     {
         let gateways = method.starts_with("Shard/")
+            || method == "Doctor/ServeChecks"
             || ["Messages/Record", "Sounds/SpeakName", "SpeechRecognition/Recognize"]
                 .contains(&method);
         let others = user_roles
