@@ -13,7 +13,7 @@ use crate::{
     commands::{
         agent_command, apply_command, audio_prompt_command, audit_command, backup_command,
         call_command, campaign_command, config_history_command, contact_command, context_command,
-        database_command, delete_command, do_not_call_command, evaluation_command,
+        database_command, delete_command, do_not_call_command, doctor_command, evaluation_command,
         explain_config_field, forget_command, gateway_command, get_config_command, import_command,
         ivr_flow_command, legal_hold_command, man_pages, node_command, queue_command,
         recording_command, records_command, report_command, schedule_command, secret_command,
@@ -102,6 +102,7 @@ fn with_standard_names(mut error: clap::Error) -> clap::Error {
 #[derive(Debug, Subcommand)]
 pub(crate) enum CliCommand {
     Status(status_command::StatusArgs),
+    Doctor(doctor_command::DoctorArgs),
     #[command(subcommand)]
     Context(context_command::ContextCommand),
     #[command(subcommand)]
@@ -182,6 +183,7 @@ pub(crate) enum CliCommand {
 /// most useful examples first.
 const EXAMPLES: &[&str] = &[
     status_command::EXAMPLES,
+    doctor_command::EXAMPLES,
     context_command::EXAMPLES,
     node_command::EXAMPLES,
     shard_command::EXAMPLES,

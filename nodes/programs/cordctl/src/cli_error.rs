@@ -83,6 +83,14 @@ pub enum CliError {
         /// Description of what remains unfinished.
         left: String,
     },
+    /// A check of `cordctl doctor` has failed.
+    #[error("cordctl: doctor: {summary}")]
+    ChecksFailed {
+        /// The numbers of checks, failures and warnings.
+        summary: String,
+        /// The results in the requested output format, to be printed on stdout.
+        data: String,
+    },
     /// No node responded, or the cluster is temporarily unavailable.
     #[error("cordctl: {what}: {}\n{}\n{}", heading(*.answered), .tried.join("\n"), advice(*.answered))]
     Unreachable {
@@ -112,6 +120,7 @@ impl CliError {
         match self {
             Self::Refused { .. }
             | Self::Incomplete { .. }
+            | Self::ChecksFailed { .. }
             | Self::Invalid { .. }
             | Self::StillReferenced(_)
             | Self::InvalidSimulation { .. }

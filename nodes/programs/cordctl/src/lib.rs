@@ -57,9 +57,9 @@ pub fn run() -> ExitCode {
         .and_then(|runtime| runtime.block_on(Box::pin(command_dispatch::dispatch(args, &names))));
     let result = result.and_then(|text| write_stdout(&text));
     let Err(failure) = result else { return ExitCode::SUCCESS };
-    if let CliError::Invalid { data, .. } = &failure {
-        // When the server rejects a configuration, its structured reply still goes to stdout, so
-        // that scripts using `-o json` can read the errors.
+    if let CliError::Invalid { data, .. } | CliError::ChecksFailed { data, .. } = &failure {
+        // When the server rejects a configuration or a check fails, the structured reply still goes
+        // to stdout, so that scripts using `-o json` can read the errors.
         let _ = write_stdout(data);
     }
     eprintln!("{failure}");

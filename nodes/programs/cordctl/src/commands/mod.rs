@@ -20,6 +20,7 @@ pub(crate) mod context_command;
 pub(crate) mod database_command;
 pub(crate) mod delete_command;
 pub(crate) mod do_not_call_command;
+pub(crate) mod doctor_command;
 pub(crate) mod evaluation_command;
 mod explain_call;
 pub(crate) mod explain_config_field;
