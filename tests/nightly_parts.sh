@@ -102,7 +102,8 @@ part_history_tests() {
 
 part_other_slow_tests() {
     CORDBOARD_VERSION_13=$(earlier_release "$VERSION_13")
-    export CORDBOARD_VERSION_13
+    CORDBOARD_PREVIOUS=$(earlier_release "$PREVIOUS")
+    export CORDBOARD_VERSION_13 CORDBOARD_PREVIOUS
     slow_tests "binary(e2e) and not ($CAMPAIGN_TESTS or $HISTORY_TESTS or $RECORDING_TESTS or $SPEECH_ACCURACY)"
 }
 

@@ -93,6 +93,7 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     let mut cli = Cli::new(DevCluster::start_on(ports, options)?)?;
 
     use_contexts(&cli)?;
+    cli.wait("doctor", json!({ "ok": true }))?;
     change_configuration(&cli)?;
     manage_prompts_and_secrets(&cli)?;
     manage_tokens(&cli)?;

@@ -3,6 +3,7 @@
 mod backup_restore;
 mod cli_commands;
 mod disaster_recovery;
+mod doctor;
 mod documentation_checks;
 mod first_call_tutorial;
 mod operator_runbooks;
