@@ -8,6 +8,9 @@ mod smtp_config;
 mod smtp_rejections;
 mod voicemail_email;
 
+use std::time::Duration;
+
+use health::{DependencyKind, HealthTracker};
 use lettre::{Address, Message};
 use proto::v1::{ReportEmailTask, TaskFailure, VoicemailEmailTask, task_failure::Reason};
 use tokio::task::spawn_blocking;
@@ -16,16 +19,27 @@ use self::smtp_auth::SmtpTokenSource;
 pub use self::smtp_config::{SmtpConfig, SmtpOAuthConfig, SmtpTlsMode};
 use crate::outbound_http::OutboundHttpClient;
 
+/// The time after which a cancelled delivery shows that the SMTP server does not answer.
+const UNANSWERED_THRESHOLD: Duration = Duration::from_secs(10);
+
 /// Sends the e-mails of one worker.
 pub(crate) struct Mailer {
     config: SmtpConfig,
     tokens: SmtpTokenSource,
+    health: HealthTracker,
 }
 
 impl Mailer {
     /// Creates a mailer that requests its OAuth tokens with `http_client`.
-    pub(crate) fn new(config: SmtpConfig, http_client: OutboundHttpClient) -> Self {
-        Self { config, tokens: SmtpTokenSource::new(http_client) }
+    pub(crate) fn new(
+        config: SmtpConfig,
+        http_client: OutboundHttpClient,
+        health: HealthTracker,
+    ) -> Self {
+        if config.mail_server.is_some() {
+            health.declare(DependencyKind::Smtp.single());
+        }
+        Self { config, tokens: SmtpTokenSource::new(http_client), health }
     }
 
     pub(crate) const fn is_configured(&self) -> bool {
@@ -60,10 +74,27 @@ impl Mailer {
         &self,
         compose: impl FnOnce(&Address) -> Result<Message, Reason> + Send + 'static,
     ) -> Result<(), TaskFailure> {
-        let server = self.config.server().map_err(smtp_rejections::setup_failure)?;
+        let server = self.config.server().map_err(smtp_rejections::setup_failure);
+        let server = server.inspect_err(|failure| self.record_failure(failure))?;
         let from = server.from.clone();
         let email = spawn_blocking(move || compose(&from)).await;
         let email = email.map_err(|error| Reason::Temporary(error.to_string()))??;
-        Box::pin(server.deliver(&email, &self.tokens)).await
+
+        let timeout_guard =
+            self.health.watch_timeout(DependencyKind::Smtp.single(), UNANSWERED_THRESHOLD);
+        let delivered = Box::pin(server.deliver(&email, &self.tokens)).await;
+        timeout_guard.finish();
+
+        match &delivered {
+            Ok(()) => self.health.record_success(DependencyKind::Smtp.single()),
+            Err(failure) => self.record_failure(failure),
+        }
+        delivered
+    }
+
+    fn record_failure(&self, failure: &TaskFailure) {
+        if self.is_configured() && smtp_rejections::concerns_every_email(failure) {
+            self.health.record_failure(DependencyKind::Smtp.single(), &failure.detail);
+        }
     }
 }

@@ -8,6 +8,7 @@ use std::{
 
 use anyhow::Context as _;
 use api_types::worker_tasks::database::Request;
+use health::{DependencyKind, HealthTracker};
 use history_db::{Database, DatabaseUrl, Dialect};
 use proto::v1::{
     DatabaseResult, DatabaseStatus, DatabaseTask, TaskFailure, WorkerMessage, task_failure::Reason,
@@ -39,7 +40,11 @@ pub(crate) struct HistoryDatabase {
 
 impl HistoryDatabase {
     /// Opens the database and starts the health checks. A PostgreSQL server may be down.
-    pub(crate) fn open(url: &str, journal: Arc<JournalLink>) -> anyhow::Result<Self> {
+    pub(crate) fn open(
+        url: &str,
+        journal: Arc<JournalLink>,
+        tracker: HealthTracker,
+    ) -> anyhow::Result<Self> {
         let url = parse_url(url)?;
         let database = Database::open(&url)?.with_journal(journal);
         let started = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
@@ -51,7 +56,8 @@ impl HistoryDatabase {
             cluster_version_max: cluster_version::LATEST_VERSION,
         };
         let (sender, health) = watch::channel(DatabaseHealth { status, is_misconfigured: false });
-        tokio::spawn(check_health(database.clone(), url, sender));
+        tracker.declare(DependencyKind::Database.single());
+        tokio::spawn(check_health(database.clone(), url, sender, tracker));
         Ok(Self { database, health })
     }
 
@@ -140,7 +146,12 @@ pub(crate) fn database_failure(error: history_db::Error) -> TaskFailure {
     }
 }
 
-async fn check_health(database: Database, url: DatabaseUrl, sender: watch::Sender<DatabaseHealth>) {
+async fn check_health(
+    database: Database,
+    url: DatabaseUrl,
+    sender: watch::Sender<DatabaseHealth>,
+    tracker: HealthTracker,
+) {
     while !sender.is_closed() {
         let known = sender.borrow().clone();
         // The ID is kept during an outage, so that the nodes know whose error they are told.
@@ -148,6 +159,11 @@ async fn check_health(database: Database, url: DatabaseUrl, sender: watch::Sende
             Ok(id) => (id, String::new(), false),
             Err(error) => (known.status.id.clone(), error.to_string(), error.is_misconfiguration()),
         };
+        match error.as_str() {
+            "" => tracker.record_success(DependencyKind::Database.single()),
+            error => tracker.record_failure(DependencyKind::Database.single(), error),
+        }
+
         let status = DatabaseStatus { id, error, ..known.status };
         let health = DatabaseHealth { status, is_misconfigured };
         if health != known {

@@ -37,6 +37,7 @@ use std::{fmt, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use futures::future::LocalBoxFuture;
+use prometheus_client::registry::Registry;
 use proto::v1::{NodeMessage, WorkerHello, WorkerMessage};
 use tokio::{net::TcpListener, sync::mpsc, task::JoinSet, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
@@ -51,7 +52,7 @@ pub use crate::{
     worker_config::{TaskExecutorConfig, WorkerConfig},
 };
 use crate::{
-    metrics::WorkerMetrics,
+    metrics::{TaskMetrics, WorkerMetrics},
     node_connections::NodeConnections,
     task_executor::{PRIORITIES, STREAM_CAPACITY, TaskExecutor},
 };
@@ -68,9 +69,17 @@ pub type EmbeddedWorkerStream =
 pub struct EmbeddedWorker {
     executor: Arc<TaskExecutor>,
     jobs: JoinSet<()>,
+    registry: Arc<Registry>,
 }
 
 impl EmbeddedWorker {
+    /// Returns the metrics of the worker's tasks, which the node exports under the same names as a
+    /// separate worker does.
+    #[must_use]
+    pub fn metrics(&self) -> Arc<Registry> {
+        Arc::clone(&self.registry)
+    }
+
     /// Waits for the outcomes of the text messages that are being sent, and unbinds from SMSCs.
     pub async fn stop(self) {
         // Without its node, a round could neither reach the journal nor report its result.
@@ -145,7 +154,9 @@ pub fn embed(
         "a node's --database cannot be a SQLite file, because each node would write its own; use \
          PostgreSQL, or give the file to one `cordboard worker`"
     );
-    let executor = Arc::new(TaskExecutor::new(config, None, metrics::TaskMetrics::default())?);
+    let mut registry = Registry::with_prefix(metrics::PREFIX);
+    let metrics = TaskMetrics::register(&mut registry);
+    let executor = Arc::new(TaskExecutor::new(config, None, metrics)?);
     let open_stream = |priority| {
         let (task_sender, tasks) = mpsc::channel(STREAM_CAPACITY);
         let (results, result_receiver) = mpsc::channel(STREAM_CAPACITY);
@@ -154,7 +165,7 @@ pub fn embed(
     };
     let streams = PRIORITIES.map(open_stream).into();
     let jobs = JoinSet::from_iter([Arc::clone(&executor).run_jobs()]);
-    Ok((EmbeddedWorker { executor, jobs }, streams))
+    Ok((EmbeddedWorker { executor, jobs, registry: Arc::new(registry) }, streams))
 }
 
 /// Returns the worker's metrics with example values, for generating the documentation.

@@ -2,6 +2,7 @@
 //! are in the nodes' metrics instead.
 
 use api_types::worker_tasks;
+use health::HealthTracker;
 use prometheus_client::{
     encoding::text::encode,
     metrics::{counter::Counter, family::Family, gauge::Gauge},
@@ -12,6 +13,9 @@ use telemetry::CertificateMetrics;
 
 use crate::{recordings::RecordingMetrics, stt::SttMetrics, task_durations::TaskDurations};
 
+/// The prefix of the names of a worker's metrics.
+pub(crate) const PREFIX: &str = "cordboard_worker";
+
 /// All metrics of the worker process.
 pub(crate) struct WorkerMetrics {
     registry: Registry,
@@ -20,17 +24,28 @@ pub(crate) struct WorkerMetrics {
     pub(crate) certificates: CertificateMetrics,
 }
 
-/// The metrics that tasks update. Clones share the counters.
-#[derive(Clone, Default)]
+/// What tasks update, in separate and embedded workers alike. Clones share the counters.
+#[derive(Clone)]
 pub(crate) struct TaskMetrics {
     /// The number of started tasks by kind.
     started: Family<[(&'static str, &'static str); 1], Counter>,
     pub(crate) durations: TaskDurations,
     pub(crate) recordings: RecordingMetrics,
     pub(crate) stt: SttMetrics,
+    /// The outcomes of the uses of dependencies. The nodes export them as metrics.
+    pub(crate) health: HealthTracker,
 }
 
 impl TaskMetrics {
+    /// Adds the metrics to a registry that has the prefix [`PREFIX`].
+    pub(crate) fn register(worker: &mut Registry) -> Self {
+        let (started, health) = (Family::default(), HealthTracker::default());
+        worker.register("tasks", "Tasks that this worker has started", started.clone());
+        let recordings = RecordingMetrics::register(worker, health.clone());
+        let stt = SttMetrics::register(worker, health.clone());
+        Self { started, durations: TaskDurations::register(worker), recordings, stt, health }
+    }
+
     pub(crate) fn count(&self, label: &'static str) {
         self.started.get_or_create_owned(&[("kind", label)]).inc();
     }
@@ -41,23 +56,17 @@ impl WorkerMetrics {
         let mut registry = Registry::default();
         registry.register_collector(Box::new(telemetry::ProcessMetrics::start()));
         let certificates = CertificateMetrics::register(&mut registry);
-        let worker = registry.sub_registry_with_prefix("cordboard_worker");
+        let worker = registry.sub_registry_with_prefix(PREFIX);
         let build: Family<[(&'static str, String); 2], Gauge> = Family::default();
         let labels = [("id", id.to_owned()), ("version", env!("CARGO_PKG_VERSION").to_owned())];
         build.get_or_create_owned(&labels).set(1);
         let help = "Always 1. The labels give the worker's ID and release version";
         worker.register("build_info", help, build);
-        let (nodes_connected, started) = (Gauge::default(), Family::default());
+        let nodes_connected = Gauge::default();
         let help = "Number of nodes from which this worker accepts tasks";
         worker.register("nodes_connected", help, nodes_connected.clone());
-        worker.register("tasks", "Tasks that this worker has started", started.clone());
         fair_share::register_metrics(worker);
-        let tasks = TaskMetrics {
-            started,
-            durations: TaskDurations::register(worker),
-            recordings: RecordingMetrics::register(worker),
-            stt: SttMetrics::register(worker),
-        };
+        let tasks = TaskMetrics::register(worker);
         Self { registry, nodes_connected, tasks, certificates }
     }
 

@@ -100,6 +100,8 @@ impl RecordingArchive {
             let reason = "the worker does not support this recording task; upgrade the worker";
             return Err(RecordingError::Temporary(reason.to_owned()));
         };
+        self.resources.check_master_keys(&task);
+
         let context = Arc::new(TaskContext::new(Arc::clone(&self.resources), task));
         let database = &self.resources.database;
         let tenant = context.task.tenant.as_str();

@@ -27,6 +27,7 @@ use std::{
 
 use audio::{AudioClip, SAMPLE_RATE_HZ};
 use fair_share::{FairSemaphore, Limits, current_tenant};
+use health::DependencyKind;
 use tokio::{
     sync::watch,
     time::{Instant, sleep, timeout},
@@ -150,7 +151,11 @@ impl SttEngine {
         concurrency: Option<NonZeroU16>,
         metrics: SttMetrics,
     ) -> Self {
-        let backend = |name, transport| Backend::new(name, transport, concurrency);
+        let health = metrics.health.clone();
+        let backend = |name, transport| {
+            health.declare(DependencyKind::SpeechToText.named(name));
+            Backend::new(name, transport, concurrency)
+        };
         Self(Arc::new(SttEngineInner {
             primary: backend("primary", primary),
             fallback: fallback.map(|transport| backend("fallback", transport)),
@@ -248,12 +253,23 @@ impl SttEngine {
     }
 
     async fn send(&self, backend: &Backend, request: &EncodedRequest) -> Result<SttText, SttError> {
+        // A request that is cancelled early, for example by a hang-up, says nothing about the engine.
+        let threshold = match request.priority {
+            SttPriority::Live => self.0.live_timeout / 3,
+            SttPriority::Background => BACKGROUND_TIMEOUT / 3,
+        };
+        let dependency = DependencyKind::SpeechToText.named(backend.name);
+        let timeout_guard = self.0.metrics.health.watch_timeout(dependency, threshold);
+
         let measurement = self.0.metrics.start(backend.name, request.priority);
         let result = match &backend.transport {
             Transport::Http(engine) => engine.transcribe(request).await,
             Transport::Command(engine) => engine.transcribe(request).await,
         };
         measurement.finish(&result, request.duration_ms);
+        timeout_guard.finish();
+        self.0.metrics.record_health(backend.name, request.priority, &result);
+
         // A live request suspends background requests too, which leaves the quota to the callers.
         if let Err(SttError::RateLimited(delay)) = result {
             backend.suspend(delay);

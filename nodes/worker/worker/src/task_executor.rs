@@ -1,6 +1,7 @@
 //! Runs the tasks that arrive on one stream from a node, and sends back their results.
 
 mod doctor_checks;
+mod dependency_health;
 mod job_host;
 mod report_throttle;
 
@@ -15,6 +16,7 @@ use anyhow::Context as _;
 use api_types::worker_tasks::{self, Budget, Encoded, Request, TaskProperties, transcription};
 use fair_share::on_behalf_of;
 use mtls::ClusterTls;
+use health::DependencyKind;
 use proto::v1::{
     HistoryCursor, HttpContext, LookupValues, NodeMessage, Task, TaskFailure, TaskPriority,
     TaskResult, TranscriptionResult, TranscriptionTask, WorkerCapability, WorkerHello,
@@ -105,7 +107,7 @@ impl TaskExecutor {
         let store = config.voicemail_store.as_deref().map(open).transpose();
         let store = store.context("invalid --voicemail-store")?;
         let journal = Arc::new(JournalLink::default());
-        let open = |url| HistoryDatabase::open(url, Arc::clone(&journal));
+        let open = |url| HistoryDatabase::open(url, Arc::clone(&journal), metrics.health.clone());
         let history = config.database.as_deref().map(open).transpose()?;
         let recordings = RecordingArchive::open(
             &config.recording,
@@ -114,12 +116,25 @@ impl TaskExecutor {
             metrics.recordings.clone(),
         )?;
         let stt = config.stt.engine(&transport, metrics.stt.clone())?;
+        let tts = config.speech.engine(&transport);
+
+        if tts.is_some() {
+            metrics.health.declare(DependencyKind::TextToSpeech.single());
+        }
+        if store.is_some() {
+            metrics.health.declare(DependencyKind::VoicemailStore.single());
+        }
+
         Ok(Self {
             tokens: AccessTokenCache::default(),
             sms: SmsRunner::new(&transport, own_port),
-            mailer: Mailer::new(config.mail.clone(), OutboundHttpClient::new(&transport)),
-            tts: config.speech.engine(&transport),
             has_tts_flags: config.speech.selects_engine(),
+            mailer: Mailer::new(
+                config.mail.clone(),
+                OutboundHttpClient::new(&transport),
+                metrics.health.clone(),
+            ),
+            tts,
             transcriber: stt.clone().map(Transcriber::new),
             stt,
             transport,
@@ -188,6 +203,8 @@ impl TaskExecutor {
         if let Some(history) = &self.history {
             status_reports.spawn(history.report_status(results.clone()));
         }
+        let health = self.metrics.health.clone();
+        status_reports.spawn(dependency_health::send_reports(health, results.clone()));
         let journal = self.journal.add_stream();
         let follow_node = |cluster_version: u32| {
             // Only a node that knows the journal sends its cluster version.
@@ -302,8 +319,6 @@ impl TaskExecutor {
             OutboundRequestContext::new(context.unwrap_or_default(), self.own_port)
         };
         let store = || self.store.as_ref().ok_or_else(|| unsupported("an object store"));
-        let store_failure =
-            |error: object_store::Error| temporary(mtls::describe_transport_error(&error));
         let database = || {
             self.database().map(|database| match budget {
                 Budget::Report => database.for_reports(),
@@ -343,9 +358,7 @@ impl TaskExecutor {
 
             // Speech and audio.
             Request::SynthesizeSpeech(task, responder) => {
-                let engine = self.tts.as_ref().ok_or_else(|| unsupported("text-to-speech"))?;
-                let clip = engine.synthesize(&task.text, &task.language).await;
-                responder.reply(audio::encode_wav(&clip.map_err(temporary)?))
+                responder.reply(audio::encode_wav(&self.synthesize(&task).await?))
             }
             Request::Recognize(request, responder) => {
                 let stt = self.stt.as_ref().ok_or_else(|| unsupported("speech recognition"))?;
@@ -373,18 +386,18 @@ impl TaskExecutor {
 
             // The voicemail store.
             Request::GetObject(task, responder) => {
-                let found = store()?.read(&task.cluster, &task.name).await;
-                responder.reply(found.map_err(store_failure)?)
+                let found = store()?.read(&task.cluster, &task.name);
+                responder.reply(self.use_voicemail_store(found).await?)
             }
             Request::PutObject(task, responder) => {
-                let written = store()?.write(&task.cluster, &task.name, task.data.into()).await;
-                written.map(|()| responder.reply(())).map_err(store_failure)?
+                let written = store()?.write(&task.cluster, &task.name, task.data.into());
+                self.use_voicemail_store(written).await.map(|()| responder.reply(()))?
             }
             Request::ListObjects(task, responder) => {
-                responder.reply(store()?.list(&task.cluster).await.map_err(store_failure)?)
+                responder.reply(self.use_voicemail_store(store()?.list(&task.cluster)).await?)
             }
             Request::DeleteObject(task, responder) => {
-                store()?.remove(&task.cluster, &task.name).await.map_err(store_failure)?;
+                self.use_voicemail_store(store()?.remove(&task.cluster, &task.name)).await?;
                 responder.reply(())
             }
 

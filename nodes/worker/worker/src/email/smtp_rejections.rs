@@ -33,6 +33,14 @@ const SENDER_WORDS: [&str; 9] = [
 /// Words that show that a policy rejection (5.7.x) concerns the content of this one message.
 const CONTENT_WORDS: [&str; 4] = ["content", "attachment", "virus", "malware"];
 
+/// The start of the detail of a 4xx reply to the recipient or the message, as in greylisting.
+const DEFERRED: &str = "the SMTP server deferred an e-mail";
+
+/// Returns true unless a failure concerns only one recipient or one message.
+pub(super) fn concerns_every_email(failure: &TaskFailure) -> bool {
+    matches!(failure.reason, Some(Reason::Temporary(_))) && !failure.detail.starts_with(DEFERRED)
+}
+
 /// Returns the failure for an error before the recipient or the message was sent. Such an error
 /// contains no personal data.
 pub(super) fn setup_failure(why: String) -> TaskFailure {
@@ -52,7 +60,7 @@ pub(super) fn delivery_failure(error: &Error) -> TaskFailure {
         None => code.to_string(),
     };
     let (reason, detail): (fn(String) -> Reason, _) = if error.is_transient() {
-        (Reason::Temporary, format!("the SMTP server deferred an e-mail with {codes}"))
+        (Reason::Temporary, format!("{DEFERRED} with {codes}"))
     } else if concerns_sender(code, &text) {
         let detail = format!(
             "the SMTP server refused our sender or relaying with {codes}, so the e-mail will be \

@@ -2,6 +2,7 @@
 
 use std::sync::atomic::AtomicU64;
 
+use health::HealthTracker;
 use history_db::recordings::JobKind;
 use prometheus_client::{
     metrics::{counter::Counter, family::Family},
@@ -20,11 +21,13 @@ pub(crate) struct RecordingMetrics {
     pub(super) compute_seconds: Seconds,
     pub(super) damaged_objects: Counter,
     pub(super) objects_written: Counter,
+    /// Receives the outcomes of the uses of the recording store and the master keys.
+    pub(super) health: HealthTracker,
 }
 
 impl RecordingMetrics {
-    pub(crate) fn register(worker: &mut Registry) -> Self {
-        let metrics = Self::default();
+    pub(crate) fn register(worker: &mut Registry, health: HealthTracker) -> Self {
+        let metrics = Self { health, ..Self::default() };
         // A series that starts at zero lets an alert see its first increase.
         for kind in JobKind::ALL {
             metrics.jobs_of(kind, true);

@@ -5,6 +5,7 @@ mod location;
 mod probes;
 mod shared_objects;
 mod small_objects;
+mod store_health;
 
 use std::{ops::Range, time::Duration};
 
@@ -19,6 +20,7 @@ use self::location::Location;
 pub(super) use self::{
     chunks::{ChunkFolder, StoredChunk},
     shared_objects::{StoredSharedObject, StoredSlice},
+    store_health::StoreHealth,
 };
 use super::RecordingError;
 
@@ -38,6 +40,7 @@ pub(super) struct RecordingStore {
     /// The separate store for chunks, if there is one.
     chunk_store: Option<Location>,
     pub(super) objects_written: Counter,
+    pub(super) health: StoreHealth,
 }
 
 /// A file that is being written. It appears in the store only when it is finished.
@@ -61,7 +64,12 @@ impl RecordingStore {
         let main = open(location).context("invalid --recording-store")?;
         let chunk_store = chunk_location.map(open).transpose();
         let chunk_store = chunk_store.context("invalid --recording-chunk-store")?;
-        Ok(Self { main, chunk_store, objects_written: Counter::default() })
+        Ok(Self {
+            main,
+            chunk_store,
+            objects_written: Counter::default(),
+            health: StoreHealth::default(),
+        })
     }
 
     #[cfg(test)]
@@ -70,7 +78,12 @@ impl RecordingStore {
         folder: std::path::PathBuf,
     ) -> Self {
         let main = Location::in_folder(objects, folder);
-        Self { main, chunk_store: None, objects_written: Counter::default() }
+        Self {
+            main,
+            chunk_store: None,
+            objects_written: Counter::default(),
+            health: StoreHealth::default(),
+        }
     }
 
     /// Starts to write a file.
@@ -88,7 +101,7 @@ impl RecordingStore {
     ) -> Result<Option<Vec<u8>>, RecordingError> {
         let path = Path::from(name.to_string());
         let reading = self.main.read_range(&path, range);
-        request("read from", PLAYBACK_TIMEOUT, reading).await
+        self.read("read from", PLAYBACK_TIMEOUT, reading).await
     }
 
     /// Deletes a file if it exists, or returns the lock that prevents it.
@@ -114,6 +127,29 @@ impl RecordingStore {
     ) -> Result<Option<ObjectLock>, RecordingError> {
         Ok(self.main.delete_noncurrent_versions(name).await?.lock)
     }
+
+    /// Runs a request that reads or lists, and records its outcome.
+    async fn read<T>(
+        &self,
+        verb: &str,
+        limit: Duration,
+        reading: impl Future<Output = Result<T, Error>>,
+    ) -> Result<T, RecordingError> {
+        let result = request(verb, limit, reading).await;
+        self.health.record_read(result.as_ref().err());
+        result
+    }
+
+    /// Runs a request that writes, and records its outcome.
+    async fn write<T>(
+        &self,
+        limit: Duration,
+        writing: impl Future<Output = Result<T, Error>>,
+    ) -> Result<T, RecordingError> {
+        let result = request("write to", limit, writing).await;
+        self.health.record_write(result.as_ref().err());
+        result
+    }
 }
 
 impl FileUpload<'_> {
@@ -128,10 +164,10 @@ impl FileUpload<'_> {
                 Some(parts) => parts,
                 none @ None => {
                     let starting = self.store.main.objects.put_multipart(&self.path);
-                    none.insert(request("write to", BULK_TIMEOUT, starting).await?)
+                    none.insert(self.store.write(BULK_TIMEOUT, starting).await?)
                 }
             };
-            request("write to", BULK_TIMEOUT, parts.put_part(part.into())).await?;
+            self.store.write(BULK_TIMEOUT, parts.put_part(part.into())).await?;
         }
         Ok(())
     }
@@ -140,12 +176,13 @@ impl FileUpload<'_> {
         let rest = std::mem::take(&mut self.buffer).into();
         match &mut self.parts {
             None => {
-                request("write to", BULK_TIMEOUT, self.store.main.objects.put(&self.path, rest))
+                self.store
+                    .write(BULK_TIMEOUT, self.store.main.objects.put(&self.path, rest))
                     .await?
             }
             Some(parts) => {
-                request("write to", BULK_TIMEOUT, parts.put_part(rest)).await?;
-                request("write to", BULK_TIMEOUT, parts.complete()).await?
+                self.store.write(BULK_TIMEOUT, parts.put_part(rest)).await?;
+                self.store.write(BULK_TIMEOUT, parts.complete()).await?
             }
         };
         self.parts = None;

@@ -6,6 +6,7 @@ use std::{
 };
 
 use fair_share::{FairSemaphore, Limits, current_tenant};
+use health::DependencyKind;
 use history_db::Database;
 use proto::v1::RecordingTask;
 use recording::{MasterKeys, TenantKeys};
@@ -13,8 +14,11 @@ use tokio::task::spawn_blocking;
 
 use super::{
     RecordingError, RecordingMetrics, RecordingStore, conversion::Conversions,
-    shared_object_deletion::KeptObjects,
+    recording_store::StoreHealth, shared_object_deletion::KeptObjects,
 };
+
+const MASTER_KEY_MISSING: &str =
+    "recording keys are encrypted with this master key, which the worker does not have";
 
 /// What all of a worker's recording tasks share.
 pub(super) struct Resources {
@@ -45,6 +49,9 @@ impl Resources {
         metrics: RecordingMetrics,
     ) -> Self {
         store.objects_written = metrics.objects_written.clone();
+        store.health = StoreHealth::new(metrics.health.clone());
+        let master_key = DependencyKind::MasterKey.named(&master_keys.current().fingerprint());
+        metrics.health.record_success(master_key);
 
         // Each computation is short, so taking turns is enough and no thread stays idle as a reserve.
         let threads = FairSemaphore::new("recording_threads", Limits::new(threads, 0));
@@ -56,6 +63,17 @@ impl Resources {
             kept_objects: KeptObjects::default(),
             conversions: Conversions::default(),
             threads,
+        }
+    }
+
+    /// Records whether this worker has the master keys that a task's tenant keys need.
+    pub(super) fn check_master_keys(&self, task: &RecordingTask) {
+        for key in &task.keys {
+            let dependency = DependencyKind::MasterKey.named(&key.master_key_id);
+            match self.master_keys.find(&key.master_key_id) {
+                Some(_) => self.metrics.health.record_success(dependency),
+                None => self.metrics.health.record_failure(dependency, MASTER_KEY_MISSING),
+            }
         }
     }
 

@@ -1,7 +1,8 @@
-//! The worker's Prometheus metrics about speech-to-text (STT) requests.
+//! The worker's Prometheus metrics about speech-to-text (STT) requests, and the engines' health.
 
 use std::sync::atomic::AtomicU64;
 
+use health::{DependencyKind, HealthTracker};
 use prometheus_client::{
     metrics::{counter::Counter, family::Family},
     registry::Registry,
@@ -19,6 +20,7 @@ pub(crate) struct SttMetrics {
     requests: Family<Labels<3>, Counter>,
     audio_seconds: Seconds,
     request_seconds: Seconds,
+    pub(super) health: HealthTracker,
 }
 
 /// Counts one request when it is dropped, so that a request to a hung engine is counted too.
@@ -30,8 +32,8 @@ pub(super) struct RequestMeasurement<'a> {
 }
 
 impl SttMetrics {
-    pub(crate) fn register(worker: &mut Registry) -> Self {
-        let metrics = Self::default();
+    pub(crate) fn register(worker: &mut Registry, health: HealthTracker) -> Self {
+        let metrics = Self { health, ..Self::default() };
         // A series that starts at zero lets an alert see its first increase.
         for engine in ["primary", "fallback"] {
             for priority in [SttPriority::Live, SttPriority::Background] {
@@ -60,6 +62,24 @@ impl SttMetrics {
     ) -> RequestMeasurement<'_> {
         let labels = [("engine", engine), ("priority", priority.name())];
         RequestMeasurement { metrics: self, labels, started: Instant::now(), result: "unanswered" }
+    }
+
+    /// Records what the outcome of a request says about its engine.
+    pub(super) fn record_health(
+        &self,
+        engine: &str,
+        priority: SttPriority,
+        result: &Result<SttText, SttError>,
+    ) {
+        let dependency = DependencyKind::SpeechToText.named(engine);
+        match result {
+            Ok(_) => self.health.record_success(dependency),
+            // The engine has refused this audio or this language, and may accept the next.
+            Err(SttError::Status(status, _)) if matches!(status.as_u16(), 400 | 413 | 422) => {}
+            // A busy engine is expected to put background requests off.
+            Err(SttError::RateLimited(_)) if priority == SttPriority::Background => {}
+            Err(error) => self.health.record_failure(dependency, &error.to_string()),
+        }
     }
 
     pub(super) fn requests_of(&self, labels: Labels<2>, result: &'static str) -> Counter {

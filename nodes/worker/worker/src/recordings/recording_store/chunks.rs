@@ -10,7 +10,7 @@ use object_storage::{Deletion, ObjectLock};
 use object_store::{Error, ObjectMeta, ObjectStoreExt as _, path::Path};
 use recording::{CHUNK_BYTES_MAX, ChunkName, SharedObjectName, SliceKeyName};
 
-use super::{BULK_TIMEOUT, Location, RecordingError, RecordingStore, StoredSlice, request};
+use super::{BULK_TIMEOUT, Location, RecordingError, RecordingStore, StoredSlice};
 
 /// The time limit for reading a chunk.
 pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(25);
@@ -52,7 +52,7 @@ impl RecordingStore {
         let mut found = TenantFolders::default();
         for location in self.chunk_locations() {
             let listing = location.objects.list_with_delimiter(Some(&prefix));
-            let folders = request("list", BULK_TIMEOUT, listing).await?.common_prefixes;
+            let folders = self.read("list", BULK_TIMEOUT, listing).await?.common_prefixes;
             let ids =
                 folders.iter().filter_map(|it| ChunkName::parse_recording_prefix(it.as_ref()));
             found.recordings.extend(ids.map(|(_, recording)| recording));
@@ -75,7 +75,7 @@ impl RecordingStore {
         for location in self.chunk_locations() {
             let listing = location.objects.list(Some(&prefix)).take(CHUNKS_MAX);
             let objects: Vec<ObjectMeta> =
-                request("list", BULK_TIMEOUT, listing.try_collect()).await?;
+                self.read("list", BULK_TIMEOUT, listing.try_collect()).await?;
             for object in objects {
                 let (size_bytes, modified_ms) =
                     (object.size, object.last_modified.timestamp_millis());
@@ -122,7 +122,7 @@ impl RecordingStore {
                 false => Ok(found.bytes().await?.into()),
             }
         };
-        request("read from", READ_TIMEOUT, reading).await
+        self.read("read from", READ_TIMEOUT, reading).await
     }
 
     /// Deletes everything in a recording's folder of chunks. Without their keys, its slices in shared

@@ -82,7 +82,7 @@ impl RecordingStore {
         let mut keys = Vec::new();
         for location in self.chunk_locations() {
             let listing = location.objects.list(Some(&prefix)).try_filter_map(parse);
-            keys.extend(request("list", BULK_TIMEOUT, listing.try_collect::<Vec<_>>()).await?);
+            keys.extend(self.read("list", BULK_TIMEOUT, listing.try_collect::<Vec<_>>()).await?);
         }
         Ok(keys)
     }
@@ -147,7 +147,7 @@ impl RecordingStore {
                 })))
             };
             let listing = list(location).try_filter_map(parse).take(OBJECTS_MAX);
-            objects.extend(request("list", BULK_TIMEOUT, listing.try_collect::<Vec<_>>()).await?);
+            objects.extend(self.read("list", BULK_TIMEOUT, listing.try_collect::<Vec<_>>()).await?);
         }
         Ok(objects)
     }
@@ -162,7 +162,8 @@ impl RecordingStore {
             return Ok(Some(Vec::new()));
         }
         let path = Path::from(object.name.to_string());
-        request("read from", READ_TIMEOUT, self.location_of(object).read_range(&path, range)).await
+        self.read("read from", READ_TIMEOUT, self.location_of(object).read_range(&path, range))
+            .await
     }
 
     fn location_of(&self, object: &StoredSharedObject) -> &Location {

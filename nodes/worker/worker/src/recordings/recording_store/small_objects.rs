@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::{StreamExt as _, TryStreamExt as _};
 use object_store::{Error, ObjectStoreExt as _, path::Path};
 
-use super::{BULK_TIMEOUT, RecordingError, RecordingStore, request};
+use super::{BULK_TIMEOUT, RecordingError, RecordingStore};
 
 /// The time limit for one request. A user may be waiting, and should learn that the store is the cause.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -22,7 +22,7 @@ impl RecordingStore {
     ) -> Result<Vec<String>, RecordingError> {
         let listing = self.main.objects.list(Some(&Path::from(folder)));
         let names = listing.map_ok(|object| object.location.to_string()).take(OBJECTS_MAX);
-        request("list", TIMEOUT, names.try_collect()).await
+        self.read("list", TIMEOUT, names.try_collect()).await
     }
 
     /// Returns the names of a folder's subfolders, in order.
@@ -32,7 +32,7 @@ impl RecordingStore {
     ) -> Result<Vec<String>, RecordingError> {
         let prefix = Path::from(folder);
         let listing =
-            request("list", BULK_TIMEOUT, self.main.objects.list_with_delimiter(Some(&prefix)));
+            self.read("list", BULK_TIMEOUT, self.main.objects.list_with_delimiter(Some(&prefix)));
         let mut names: Vec<String> =
             listing.await?.common_prefixes.iter().map(Path::to_string).collect();
         names.sort_unstable();
@@ -53,7 +53,7 @@ impl RecordingStore {
                 Err(error) => Err(error),
             }
         };
-        request("read from", TIMEOUT, reading).await
+        self.read("read from", TIMEOUT, reading).await
     }
 
     /// Returns true if the store has an object.
@@ -68,7 +68,7 @@ impl RecordingStore {
                 Err(error) => Err(error),
             }
         };
-        request("read from", TIMEOUT, asking).await
+        self.read("read from", TIMEOUT, asking).await
     }
 
     /// Creates or replaces an object atomically.
@@ -78,7 +78,7 @@ impl RecordingStore {
         contents: Vec<u8>,
     ) -> Result<(), RecordingError> {
         let path = Path::from(name);
-        request("write to", TIMEOUT, self.main.objects.put(&path, contents.into())).await?;
+        self.write(TIMEOUT, self.main.objects.put(&path, contents.into())).await?;
         self.objects_written.inc();
         Ok(())
     }
