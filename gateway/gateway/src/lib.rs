@@ -31,7 +31,7 @@
 //!      `speech_recognition`, `call_recording`.
 //! 6. Call control: `reconciler`, `sip_worker`.
 //! 7. The process, which connects everything: `readiness`, `health_endpoints`, `doctor_checks`,
-//!    `process_lifecycle`.
+//!    `dependency_reports`, `process_lifecycle`.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -46,6 +46,7 @@ mod cidr;
 mod cluster_config;
 mod cluster_config_sync;
 mod crash_report;
+mod dependency_reports;
 mod did_matching;
 mod dns;
 mod doctor_checks;

@@ -126,7 +126,8 @@ pub struct GatewayConfig {
     /// gateway needs its own, and should keep it across restarts.
     #[arg(long, env = "CORDBOARD_RECORDING_SPOOL", value_name = "DIR")]
     pub recording_spool: Option<PathBuf>,
-    /// Size limit in MiB of --recording-spool. A G.711 call needs about 1.1 MiB per minute. While
+    /// Size limit in MiB of --recording-spool. Allow 1.1 MiB for each concurrent recorded call and
+    /// each minute of an outage of the store: the default lasts 9 minutes at 100 calls. While
     /// the spool is full, calls continue but their recordings get a gap.
     #[arg(
         long,

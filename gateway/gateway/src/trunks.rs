@@ -10,6 +10,7 @@ mod srv_ordering;
 #[cfg(test)]
 mod tests;
 mod trunk_call_limits;
+mod trunk_condition;
 mod trunk_health;
 mod trunk_probes;
 mod trunk_registrations;
@@ -36,6 +37,7 @@ use trunk_registrations::TrunkRegistrations;
 pub(crate) use outbound_route::OutboundRoute;
 pub(crate) use route_retry::{is_called_party_cause, is_definite_rejection, should_retry};
 pub(crate) use trunk_call_limits::{TrunkCallSlot, TrunkLimitError};
+pub(crate) use trunk_condition::TrunkCondition;
 
 /// Maximum number of routes tried per call.
 const ROUTES_MAX: usize = 8;

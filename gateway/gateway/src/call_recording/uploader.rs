@@ -16,6 +16,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::join_all;
+use health::DependencyKind;
 use media::RecordingId;
 use object_store::{ObjectStore, ObjectStoreExt as _, path::Path};
 use tokio::time::{sleep, timeout};
@@ -30,6 +31,8 @@ use crate::observability::metrics::GatewayMetrics;
 
 /// The time after which a chunk that is still being uploaded is also written to the spool.
 const SLOW_UPLOAD: Duration = Duration::from_secs(1);
+/// The time after which an upload counts against the store's health. The client retries for minutes.
+const STALLED_UPLOAD: Duration = Duration::from_secs(10);
 /// The maximum number of concurrent uploads of new chunks. Further chunks are spooled.
 const LIVE_UPLOADS_MAX: usize = 256;
 /// The same limit for shared objects.
@@ -60,6 +63,7 @@ impl Uploader {
         spool: Spool,
         metrics: Arc<GatewayMetrics>,
     ) -> Self {
+        metrics.health.declare(DependencyKind::RecordingStore.single());
         Self {
             store,
             root,
@@ -200,7 +204,7 @@ impl Uploader {
     pub(super) async fn upload(&self, name: &str, object: Bytes, chunks: usize) -> bool {
         let relative = Path::from(name);
         let path: Path = self.root.parts().chain(relative.parts()).collect();
-        let Err(error) = self.store.put(&path, object.into()).await else {
+        let Err(error) = self.put(&path, object).await else {
             self.metrics.recording.objects_written.inc();
             self.metrics.recording.chunks_uploaded.inc_by(chunks as u64);
             if self.consecutive_failures.swap(0, Relaxed) >= FAILURES_MAX {
@@ -218,6 +222,26 @@ impl Uploader {
             );
         }
         false
+    }
+
+    /// Writes an object, and records the outcome in the store's health.
+    async fn put(&self, path: &Path, object: Bytes) -> object_store::Result<()> {
+        let (health, store) = (&self.metrics.health, DependencyKind::RecordingStore.single());
+        let mut writing = pin!(self.store.put(path, object.into()));
+        let result = match timeout(STALLED_UPLOAD, &mut writing).await {
+            Ok(result) => result,
+            Err(_) => {
+                let error = format!("an upload has taken more than {} s", STALLED_UPLOAD.as_secs());
+                health.record_failure(store.clone(), &error);
+                writing.await
+            }
+        };
+
+        match &result {
+            Ok(_) => health.record_success(store),
+            Err(error) => health.record_failure(store, &mtls::describe_transport_error(error)),
+        }
+        result.map(drop)
     }
 
     pub(super) fn is_store_down(&self) -> bool {

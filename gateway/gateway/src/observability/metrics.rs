@@ -161,6 +161,8 @@ pub(crate) struct GatewayMetrics {
     pub(crate) speech: SpeechRecognitionMetrics,
     pub(crate) campaigns: CampaignMetrics,
     pub(crate) recording: RecordingMetrics,
+    /// The health of the trunks and the recording store. The nodes export it as metrics.
+    pub(crate) health: health::HealthTracker,
     admission: [Counter; AdmissionStats::NAMES.len()],
     media: MediaPlaneMetrics,
     pub(crate) certificates: CertificateMetrics,
@@ -325,6 +327,7 @@ impl GatewayMetrics {
             speech,
             campaigns,
             recording,
+            health: health::HealthTracker::default(),
             connections_refused,
             certificate_reloads,
             certificate_failures,

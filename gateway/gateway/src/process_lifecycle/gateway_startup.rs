@@ -25,6 +25,7 @@ use crate::{
     caller_name_tts::CallerNameTts,
     cluster_config::SharedDirectory,
     cluster_config_sync::sync_directory,
+    dependency_reports::DependencyReporter,
     dns::{DnsResolver, SipHost, refresh_hosts},
     doctor_checks::DoctorChecks,
     egress_policy::ClusterOwnAddresses,
@@ -169,6 +170,7 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
     startup.spawn_diagnostics();
     startup.spawn_doctor_checks();
     startup.spawn_health_checks(listeners.http, listeners.grpc, &services.bots);
+    startup.spawn_dependency_reports();
     let spool_reporter = startup.spawn_spool_reports();
 
     let GatewayStartupContext { config, bound, identity, status, router, mut tasks, .. } = startup;
@@ -418,6 +420,17 @@ impl GatewayStartupContext {
             chunk_store: self.config.chunk_store().cloned(),
         };
         self.tasks.spawn(checks.serve());
+    }
+
+    /// Starts reporting the health of the trunks and the recording store.
+    fn spawn_dependency_reports(&mut self) {
+        let reporter = DependencyReporter {
+            gateway: self.config.id.clone(),
+            channels: self.directory_channels.clone(),
+            nodes: self.config.nodes.clone(),
+            status: Arc::clone(&self.status),
+        };
+        self.tasks.spawn(reporter.run());
     }
 
     /// Starts reporting the size of the recording spool, if the gateway has one.

@@ -7,11 +7,11 @@ use sip::{InviteParams, LocalMedia, Transport};
 
 use super::*;
 
-fn host(host: &str, port: u32, priority: u32, weight: u32) -> v1::TrunkHost {
+pub(super) fn host(host: &str, port: u32, priority: u32, weight: u32) -> v1::TrunkHost {
     v1::TrunkHost { host: host.into(), port, priority, weight, ..Default::default() }
 }
 
-fn trunk(name: &str, hosts: Vec<v1::TrunkHost>) -> v1::Trunk {
+pub(super) fn trunk(name: &str, hosts: Vec<v1::TrunkHost>) -> v1::Trunk {
     v1::Trunk { name: name.into(), hosts, ..Default::default() }
 }
 
@@ -22,11 +22,11 @@ fn config_view(trunks: Vec<v1::Trunk>) -> Arc<ClusterConfigView> {
     Arc::new(ClusterConfigView::updated(None, view).unwrap().unwrap())
 }
 
-fn trunks(trunks: Vec<v1::Trunk>) -> TrunkTable {
+pub(super) fn trunks(trunks: Vec<v1::Trunk>) -> TrunkTable {
     TrunkTable::new(0, &config_view(trunks))
 }
 
-fn udp(address: &str) -> TransportFlow {
+pub(super) fn udp(address: &str) -> TransportFlow {
     TransportFlow { transport: Transport::Udp, remote: address.parse().unwrap(), connection: 0 }
 }
 
@@ -39,7 +39,9 @@ fn route_addresses(trunks: &TrunkTable, now_ms: u64, number: &str, seed: u64) ->
         .collect()
 }
 
-fn options_requests(requests: Vec<TrunkMaintenanceRequest>) -> BTreeMap<TransportFlow, u64> {
+pub(super) fn options_requests(
+    requests: Vec<TrunkMaintenanceRequest>,
+) -> BTreeMap<TransportFlow, u64> {
     requests
         .into_iter()
         .filter_map(|requests| match requests {
@@ -50,7 +52,9 @@ fn options_requests(requests: Vec<TrunkMaintenanceRequest>) -> BTreeMap<Transpor
         .collect()
 }
 
-fn register_requests(requests: Vec<TrunkMaintenanceRequest>) -> Vec<(u64, TransportFlow)> {
+pub(super) fn register_requests(
+    requests: Vec<TrunkMaintenanceRequest>,
+) -> Vec<(u64, TransportFlow)> {
     requests
         .into_iter()
         .filter_map(|requests| match requests {

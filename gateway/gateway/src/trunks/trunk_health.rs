@@ -18,6 +18,10 @@ const UNRESPONSIVE_MS: u64 = 60_000;
 pub(super) struct TrunkAddressHealth {
     failures: u8,
     down: bool,
+    /// The SIP status of the latest failure, where 0 means a timeout.
+    failure_status: u16,
+    /// True once the address has answered a health check or a call.
+    has_responded: bool,
     /// The time at which the Retry-After period of this address's last 503 response ends. No
     /// requests are sent to the address before then.
     retry_after_until_ms: u64,
@@ -34,6 +38,8 @@ impl TrunkAddressHealth {
         Self {
             failures: 0,
             down: false,
+            failure_status: 0,
+            has_responded: false,
             retry_after_until_ms: 0,
             unresponsive_until_ms: 0,
             next_check_ms: now_ms,
@@ -44,6 +50,15 @@ impl TrunkAddressHealth {
 
     pub(super) fn is_up(&self, now_ms: u64) -> bool {
         !self.down && self.retry_after_until_ms <= now_ms
+    }
+
+    /// Returns the SIP status of the latest health check or call, if it failed.
+    pub(super) fn last_failure(&self) -> Option<u16> {
+        (self.failures > 0).then_some(self.failure_status)
+    }
+
+    pub(super) const fn has_responded(&self) -> bool {
+        self.has_responded
     }
 
     /// Returns true if the address is down and a recent call got no response from it.
@@ -105,6 +120,7 @@ impl TrunkAddressHealth {
     pub(super) fn mark_up(&mut self) {
         self.failures = 0;
         self.down = false;
+        self.has_responded = true;
         self.retry_after_until_ms = 0;
         self.unresponsive_until_ms = 0;
     }
@@ -117,6 +133,7 @@ impl TrunkAddressHealth {
 
     fn count_failure(&mut self, now_ms: u64, status: u16, retry_after_seconds: u32) {
         self.failures = self.failures.saturating_add(1);
+        self.failure_status = status;
         self.down |= self.failures >= FAILURES_MAX;
         // Send no requests during the Retry-After period (RFC 3261 section 21.5.4).
         if status == 503 && retry_after_seconds > 0 {
