@@ -11,10 +11,12 @@ use std::{
 use anyhow::Context as _;
 use cluster::DiskSpace;
 use mtls::ClusterTls;
+use prometheus_client::registry::Registry;
 use telemetry::{HealthEndpointSource, serve_health};
 use tokio::{net::TcpListener, sync::Mutex, task::JoinSet, time::sleep};
 
 use crate::{
+    dependency_health::DependencyHealth,
     directory::Directory,
     local_queries::{LocalReplicaQueries, TenantSummary},
     metrics::{
@@ -35,6 +37,8 @@ const STARTING: &str =
 /// The parts of a running node that the HTTP handlers read.
 pub(crate) struct MonitoredNode {
     pub(crate) metrics: Arc<NodeMetrics>,
+    pub(crate) worker_metrics: Option<Arc<Registry>>,
+    pub(crate) dependencies: DependencyHealth,
     pub(crate) queries: LocalReplicaQueries,
     pub(crate) readiness: ReadinessCheck,
     /// The data directory, whose free space is reported.
@@ -135,6 +139,7 @@ async fn scrape(node: &MonitoredNode) -> String {
         description.replicas.iter().filter(|replica| replica.asleep).count() as u64,
     ));
     metrics.record_gaps.set(gauge_value(node.queries.record_gaps() as u64));
+    metrics.dependencies.set(&node.dependencies.statuses(None).await);
     metrics.certificates.set(node.tls.expiry_times());
     if let Some(at_ms) = node.queries.read_local_directory(Directory::last_backup_ms).await {
         metrics.last_backup.set(gauge_value(at_ms / 1_000));
@@ -175,5 +180,5 @@ async fn scrape(node: &MonitoredNode) -> String {
         set(&node.metrics.applied_index, gauge_value(shard.applied));
         set(&node.metrics.term, gauge_value(shard.term));
     }
-    node.metrics.text()
+    node.metrics.text_with(node.worker_metrics.as_deref())
 }

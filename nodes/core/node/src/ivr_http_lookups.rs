@@ -9,6 +9,7 @@ use std::{
 };
 
 use api_types::worker_tasks::{HttpLookup, TaskRequest};
+use health::DependencyKind;
 use proto::v1::{
     CallVariable, ExternalServiceRequest, HttpLookupOrder, HttpLookupStep, HttpLookupTask,
     LookupError, ReportHttpLookup, command,
@@ -16,6 +17,7 @@ use proto::v1::{
 use tokio::{task::JoinSet, time::timeout};
 
 use crate::{
+    dependency_health::server_name,
     metrics::http_lookup_metrics::HttpLookupMetrics,
     outbound_http_context::OutboundHttpContextBuilder,
     resource_limits::{self, ResourceLimit},
@@ -28,6 +30,9 @@ const SUBMIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum size in bytes of one call variable (name plus value) in the result of an HTTP lookup.
 /// Only a faulty worker exceeds it.
 const VALUE_BYTES_MAX: usize = 2_048;
+/// How a worker's description of a failure starts if the server has refused the values of one request.
+const INVALID_INPUT_DETAILS: [&str; 2] =
+    ["the server returned HTTP status 400", "the server returned HTTP status 422"];
 
 /// Runs the HTTP lookups of IVR flows as concurrent tasks.
 pub(crate) struct HttpLookupRunner {
@@ -83,6 +88,7 @@ impl HttpLookupClient {
         let (call, ask, started) = (request.call, request.ask, Instant::now());
         let time_limit = Duration::from_millis(request.deadline_ms.into());
         let host = lookup.look_up.as_ref().map(host_of).unwrap_or_default();
+        let server = lookup.look_up.as_ref().map(|it| server_name(&it.url)).unwrap_or_default();
         let found = timeout(time_limit, self.look_up(tenant, request, lookup, time_limit))
             .await
             .unwrap_or(Err(WorkerTaskError::TimedOut));
@@ -115,6 +121,7 @@ impl HttpLookupClient {
                 }
             });
         }
+        self.record_health(tenant, &server, found.as_ref().err()).await;
         if failure == Some(LookupError::TimedOut) {
             return;
         }
@@ -136,6 +143,17 @@ impl HttpLookupClient {
                     "cannot pass the result of an HTTP lookup to the IVR flow: the request to the shard leader failed"
                 );
             }
+        }
+    }
+
+    async fn record_health(&self, tenant: u32, server: &str, error: Option<&WorkerTaskError>) {
+        let Some(outcome) = error.map_or(Some(Ok(())), server_outcome) else { return };
+        let Some(tenant_name) = self.contexts.tenant_name(tenant).await else { return };
+
+        let dependency = DependencyKind::Lookup.of_tenant(&tenant_name, server);
+        match outcome {
+            Ok(()) => self.dispatcher.health().record_success(dependency),
+            Err(error) => self.dispatcher.health().record_failure(dependency, &error),
         }
     }
 
@@ -169,6 +187,31 @@ impl HttpLookupClient {
         // The values enter the Raft log, so the node does not rely on the worker's limits.
         let is_within_limits = values.len() <= values_max && values.iter().all(is_small);
         is_within_limits.then_some(values).ok_or(WorkerTaskError::InvalidResult)
+    }
+}
+
+/// Returns whether a failed lookup shows that its server works or fails, or `None` if it shows neither.
+fn server_outcome(error: &WorkerTaskError) -> Option<Result<(), String>> {
+    match error {
+        // A healthy server does not know every caller, and may refuse what a caller has entered.
+        WorkerTaskError::Http(LookupError::NotFound, _) => Some(Ok(())),
+        WorkerTaskError::Http(LookupError::BadStatus, detail)
+            if INVALID_INPUT_DETAILS.iter().any(|start| detail.starts_with(start)) =>
+        {
+            None
+        }
+        // A missing secret fails every lookup, but a missing variable only this call's.
+        WorkerTaskError::Http(LookupError::Incomplete, detail)
+            if !detail.starts_with("the secret ") =>
+        {
+            None
+        }
+        WorkerTaskError::Http(_, detail) => Some(Err(detail.clone())),
+        WorkerTaskError::TimedOut => {
+            Some(Err("the server did not answer within the lookup's time limit".to_owned()))
+        }
+        // The request has not reached the server for want of a worker or of a share.
+        _ => None,
     }
 }
 

@@ -137,6 +137,11 @@ impl LocalReplicaQueries {
         self.history_status.send_replace(status);
     }
 
+    /// Returns why records cannot be written to the history database, or an empty string.
+    pub(crate) fn history_export_error(&self) -> String {
+        self.history_status.borrow().as_ref().map(|it| it.error.clone()).unwrap_or_default()
+    }
+
     /// Returns the Raft status of each local replica by shard, or `None` if the node is overloaded.
     pub(crate) async fn replica_statuses(&self) -> Option<BTreeMap<u32, cluster::RaftGroupStatus>> {
         let statuses = self.read_all_cores(|core| {

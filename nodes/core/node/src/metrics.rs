@@ -3,7 +3,10 @@
 use std::sync::atomic::{AtomicI64, AtomicU64};
 
 use prometheus_client::{
-    encoding::{EncodeLabelSet, text::encode},
+    encoding::{
+        EncodeLabelSet,
+        text::{encode_eof, encode_registry},
+    },
     metrics::{counter::Counter, family::Family, gauge::Gauge},
     registry::{Metric, Registry, Unit},
 };
@@ -14,6 +17,7 @@ use crate::resource_limits;
 
 pub mod campaign_metrics;
 pub mod cluster_metrics;
+pub mod dependency_metrics;
 pub mod email_metrics;
 pub mod history_metrics;
 pub mod http_lookup_metrics;
@@ -24,6 +28,7 @@ pub mod webhook_metrics;
 
 use campaign_metrics::CampaignMetrics;
 use cluster_metrics::ClusterMetrics;
+use dependency_metrics::DependencyMetrics;
 use email_metrics::EmailMetrics;
 use history_metrics::HistoryMetrics;
 use http_lookup_metrics::HttpLookupMetrics;
@@ -293,6 +298,8 @@ pub struct NodeMetrics {
     pub emails: EmailMetrics,
     /// The metrics about the export to the history database.
     pub history: HistoryMetrics,
+    /// The health of the external systems.
+    pub dependencies: DependencyMetrics,
     /// Connections refused because of an untrusted certificate or a connection limit.
     pub connections_refused: CounterWithGaugeAlias,
 }
@@ -327,6 +334,8 @@ impl Default for NodeMetrics {
         emails.register(registry);
         let history = HistoryMetrics::default();
         history.register(registry);
+        let dependencies = DependencyMetrics::default();
+        dependencies.register(registry);
 
         Self {
             build: registry.add(
@@ -438,6 +447,7 @@ impl Default for NodeMetrics {
             transcripts,
             emails,
             history,
+            dependencies,
             registry: all,
         }
     }
@@ -453,9 +463,17 @@ impl NodeMetrics {
     /// Encodes all metrics in the OpenMetrics text format.
     #[must_use]
     pub fn text(&self) -> String {
+        self.text_with(None)
+    }
+
+    /// Encodes all metrics together with those of the embedded worker.
+    pub(crate) fn text_with(&self, worker: Option<&Registry>) -> String {
         let mut text = String::new();
         // Writing to a String cannot fail.
-        let _ = encode(&mut text, &self.registry);
+        for registry in std::iter::once(&self.registry).chain(worker) {
+            let _ = encode_registry(&mut text, registry);
+        }
+        let _ = encode_eof(&mut text);
         text
     }
 }
@@ -488,6 +506,12 @@ pub fn metrics_sample() -> String {
         queue.tenant,
         QueueInfo { name: queue.queue, ..QueueInfo::default() },
     );
+    let dependencies = health::DependencyKind::ALL.iter().map(|kind| proto::v1::DependencyStatus {
+        kind: kind.declaration().label.to_owned(),
+        state: proto::v1::DependencyState::Up.into(),
+        ..Default::default()
+    });
+    metrics.dependencies.set(&dependencies.collect::<Vec<_>>());
     let provider = proto::v1::SmsProviderStatus { name: "carrier".into(), ..Default::default() };
     metrics.sms.set_provider("", &provider);
     metrics

@@ -146,6 +146,9 @@ pub struct NodeConfig {
     /// URL of the object store for voicemail audio, which workers access on the node's behalf.
     #[arg(skip)]
     pub voicemail_store: Option<String>,
+    /// The metrics of the embedded worker, which the node exports with its own.
+    #[arg(skip)]
+    pub worker_metrics: Option<std::sync::Arc<prometheus_client::registry::Registry>>,
     /// Length of a Raft tick in milliseconds, from 10 to 100, which must be the same on all nodes.
     /// The election timeout is at least 15 ticks. Longer ticks tolerate slow test machines, but
     /// delay failover; keep the default in production.

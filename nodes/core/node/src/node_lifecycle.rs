@@ -28,6 +28,7 @@ use crate::{
     audio_store::AudioStore,
     call_traces::{CallTraceBuffer, CallTraceExporter},
     cluster_members::ClusterMembers,
+    dependency_health::DependencyHealth,
     directory::GatewayConfigRevision,
     email_delivery::EmailPermits,
     health_server::{HealthServer, MonitoredNode},
@@ -72,6 +73,7 @@ struct NodeContext {
     email_permits: EmailPermits,
     erasure: LocalErasure,
     dispatcher: TaskDispatcher,
+    dependencies: DependencyHealth,
     /// The runtime for work that copies, encodes or encrypts bulk data.
     io_runtime: Handle,
 }
@@ -212,6 +214,7 @@ impl NodeContext {
                 shards: shards.clone(),
                 object_store: VoicemailObjectStore(dispatcher.clone()),
             },
+            dependencies: DependencyHealth::new(shards.clone(), dispatcher.clone()),
             dispatcher,
             shards,
             email_permits: EmailPermits::default(),
@@ -236,6 +239,8 @@ impl NodeContext {
     fn monitored_node(&self, config: &NodeConfig, joined: JoinTime) -> MonitoredNode {
         MonitoredNode {
             metrics: Arc::clone(&self.metrics),
+            worker_metrics: config.worker_metrics.clone(),
+            dependencies: self.dependencies.clone(),
             queries: self.queries.clone(),
             readiness: ReadinessCheck::new(self.shards.clone(), joined),
             dir: config.dir.clone(),

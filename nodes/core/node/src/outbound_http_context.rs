@@ -87,6 +87,14 @@ impl OutboundHttpContextBuilder {
         })
     }
 
+    /// Returns the name of the tenant with this number, if this node knows it.
+    pub(crate) async fn tenant_name(&self, tenant: u32) -> Option<String> {
+        let read = move |directory: &Directory| {
+            directory.tenants().find(|row| row.number == tenant).map(|row| row.name.clone())
+        };
+        self.shards.queries().read_local_directory(read).await.flatten()
+    }
+
     /// Calls `log`, unless the same problem was logged recently.
     pub(crate) fn log_throttled(&self, problem: &str, log: impl FnOnce()) {
         let mut logged = self.logged.lock().unwrap_or_else(PoisonError::into_inner);

@@ -17,6 +17,10 @@ const CALLER_ID_READERS: AccessRoleSet = AccessRoleSet::of(&[
     AccessRole::Node,
 ]);
 
+/// The roles that may see why a dependency fails.
+const DEPENDENCY_ERROR_READERS: AccessRoleSet =
+    AccessRoleSet::of(&[AccessRole::Operator, AccessRole::Admin, AccessRole::Node]);
+
 /// The roles for the standard gRPC services, whose `.proto` files have no `policy` option.
 const STANDARD_METHODS: [(&str, AccessRoleSet); 4] = [
     ("/grpc.health.v1.Health/Check", AccessRoleSet::of(&AccessRole::ALL)),
@@ -161,11 +165,20 @@ pub fn is_from_node<T>(request: &tonic::Request<T>, claims_node: bool) -> bool {
 /// Returns whether the client may see caller IDs in SIP traces.
 #[must_use]
 pub fn may_see_caller_ids<T>(request: &tonic::Request<T>) -> bool {
+    has_role(request, CALLER_ID_READERS)
+}
+
+/// Returns whether the client may see the errors of dependencies.
+pub(crate) fn may_see_dependency_errors<T>(request: &tonic::Request<T>) -> bool {
+    has_role(request, DEPENDENCY_ERROR_READERS)
+}
+
+fn has_role<T>(request: &tonic::Request<T>, roles: AccessRoleSet) -> bool {
     // Without mTLS, every client has full access.
     request
         .extensions()
         .get::<GrpcCaller>()
-        .is_none_or(|caller| !caller.auth_required || CALLER_ID_READERS.contains(caller.role()))
+        .is_none_or(|caller| !caller.auth_required || roles.contains(caller.role()))
 }
 
 #[cfg(test)]

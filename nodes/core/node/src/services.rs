@@ -22,6 +22,7 @@ mod config_edit_permissions;
 mod config_history_api;
 mod config_validation_limiter;
 pub(crate) mod database_service;
+pub(crate) mod dependency_reports_service;
 pub(crate) mod desk_service;
 mod display_names;
 pub(crate) mod doctor_service;

@@ -13,6 +13,7 @@ use std::{
     time::Duration,
 };
 
+use health::DependencyKind;
 use proto::v1::{
     Country, HttpContext, RevokePermits, SmsPoll, SmsProvider, SmsProviderConfig, SmsStatus,
     SmsTask, SmsTemplate, WebhookSubscription, command, sms_operation::Kind as Operation,
@@ -114,6 +115,8 @@ impl SmsPolls {
         for (reached, count) in &status.counts {
             self.metrics.count(reached, *count);
         }
+        self.update(name, |state| self.record_health(name, state, &status));
+
         let mut numbers = std::mem::take(&mut status.opted_out);
         numbers.extend(
             self.update(name, |state| std::mem::replace(&mut state.status, status).opted_out),
@@ -131,6 +134,26 @@ impl SmsPolls {
             }
         }
         self.update(name, |state| state.status.opted_out.extend(numbers));
+    }
+
+    /// Records the state of each provider's session in the provider's health.
+    fn record_health(&self, tenant: &str, previous: &TenantState, status: &SmsStatus) {
+        let health = self.tasks.dispatcher.health();
+        for provider in &status.providers {
+            // An HTTP session keeps the outcome of its last request, which must be able to expire.
+            let Some((settings, _)) = previous.sessions.get(&provider.name) else { continue };
+            let is_idle = settings.provider.smpp.is_none() && provider.queued == 0;
+            if is_idle && previous.status.providers.contains(provider) {
+                continue;
+            }
+
+            let dependency = DependencyKind::SmsProvider.of_tenant(tenant, &provider.name);
+            match provider.state.as_str() {
+                "ready" => health.record_success(dependency),
+                "failing" => health.record_failure(dependency, &provider.error),
+                _ => {}
+            }
+        }
     }
 
     /// Notes that a poll has failed, so that the providers no longer count as ready.

@@ -34,6 +34,7 @@ use api_types::worker_tasks::{
 };
 use audio::AudioClip;
 use fair_share::{FairSemaphore, Limits};
+use health::HealthTracker;
 use prometheus_client::metrics::gauge::Gauge;
 use proto::v1::{DatabaseContents, Task, TaskPriority, TaskResult, WorkerCapability, node_message};
 use tokio::{
@@ -63,6 +64,7 @@ struct TaskDispatcherInner {
     store_hash: Option<String>,
     /// The permits of each `Budget`, by its discriminant.
     budgets: [FairSemaphore; Budget::ALL.len()],
+    health: HealthTracker,
 }
 
 #[derive(Default)]
@@ -96,7 +98,13 @@ impl TaskDispatcher {
                 let BudgetLimits { name, tenant_max, reserve, waiting_max } = budget.limits();
                 FairSemaphore::new(name, Limits { tenant_max, reserve, waiting_max })
             }),
+            health: HealthTracker::default(),
         }))
+    }
+
+    /// Returns the tracker in which callers record what their tasks' results say about a dependency.
+    pub(crate) fn health(&self) -> &HealthTracker {
+        &self.0.health
     }
 
     /// Returns whether the node is stopping.

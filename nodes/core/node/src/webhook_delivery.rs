@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use health::DependencyKind;
 use proto::v1::{WebhookEndpoint, WebhookSubscription};
 
 use crate::{
@@ -48,6 +49,7 @@ impl WebhookTasks {
         })?;
         let value = self.contexts.secret(tenant, name, access).await;
         if let Some(error) = secret_error(webhook, value.as_deref()) {
+            self.record_attempt(tenant, &webhook.subscription.name, &error);
             return Err(WorkerTaskError::Permanent(error));
         }
         let mut context = self.contexts.request_context(number, Vec::new()).await?;
@@ -55,6 +57,15 @@ impl WebhookTasks {
         let mut document = webhook.document.clone();
         api_types::fill_defaults(&mut document);
         Ok(WebhookEndpoint { document: Some(document), context: Some(context), sending_ms })
+    }
+
+    /// Records the outcome of an attempt in the webhook's health. The error is empty for a success.
+    pub(crate) fn record_attempt(&self, tenant: &str, webhook: &str, error: &str) {
+        let dependency = DependencyKind::Webhook.of_tenant(tenant, webhook);
+        match error {
+            "" => self.dispatcher.health().record_success(dependency),
+            error => self.dispatcher.health().record_failure(dependency, error),
+        }
     }
 }
 

@@ -139,12 +139,13 @@ fn run_node_with_io_thread(mut args: NodeArgs) -> anyhow::Result<()> {
 /// Runs a node, together with its embedded worker unless that is disabled.
 async fn run_node(args: NodeArgs, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
     let voicemail_store = args.executor.voicemail_store.clone();
-    let config = node::NodeConfig { voicemail_store, ..args.config };
+    let mut config = node::NodeConfig { voicemail_store, ..args.config };
     let embedded = args.embedded_worker.then(|| {
         let _entered = config.io_runtime.as_ref().map(Handle::enter);
         worker::embed(&args.executor)
     });
     let (worker, streams) = embedded.transpose()?.unzip();
+    config.worker_metrics = worker.as_ref().map(worker::EmbeddedWorker::metrics);
 
     let outcome = node::run(config, streams.unwrap_or_default(), Box::pin(stop)).await;
     if let Some(worker) = worker {

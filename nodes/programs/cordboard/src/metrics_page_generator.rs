@@ -22,8 +22,9 @@ See [monitoring](monitoring.md) for scraping and dashboards, [alerts](alerts.md)
 
 /// Metric labels whose values `docs/metrics.md` does not list, because they differ between
 /// deployments.
-const OPEN_LABELS: [&str; 10] = [
+const OPEN_LABELS: [&str; 11] = [
     "id",
+    "name",
     "version",
     "shard",
     "tenant",
@@ -127,8 +128,9 @@ fn page() -> String {
         ),
         (
             "Worker",
-            "Only separate workers (`cordboard worker`) report these metrics. The nodes report the outcomes of HTTP \
-             lookups and e-mails for all workers.",
+            "Each node reports these metrics for its embedded worker too, except `build_info`, `nodes_connected` and \
+             `fair_share_*`, for which it has its own. The nodes report the outcomes of HTTP lookups and e-mails for all \
+             workers.",
             &worker,
             "cordboard_worker_",
         ),

@@ -162,6 +162,10 @@ impl JobCoordinator {
                 self.metrics.webhooks.count(&attempts);
                 if !attempts.last_error.is_empty() {
                     self.record_failure(job, attempts.failed, &attempts.last_error);
+                    self.webhooks.record_attempt(&job.tenant, &job.name, &attempts.last_error);
+                }
+                if attempts.succeeded > 0 {
+                    self.webhooks.record_attempt(&job.tenant, &job.name, "");
                 }
             }
             // The outbox also lists deleted webhooks until their rows are cleaned up.

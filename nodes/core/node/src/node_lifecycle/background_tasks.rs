@@ -233,6 +233,8 @@ pub(super) fn spawn(
         &context.io_runtime,
     );
 
+    tasks.spawn_on(context.dependencies.clone().run(), &context.io_runtime);
+
     // Other threads only count, so these tasks copy their counters.
     let listener = config.trust.counters();
     tasks.spawn(export_counters(

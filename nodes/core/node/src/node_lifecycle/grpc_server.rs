@@ -8,7 +8,8 @@ use cluster::{PeerMessage, peer_transport::PeerService};
 use mtls::AuthorizationLayer;
 use proto::v1::{
     admin_server::AdminServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
-    campaigns_server::CampaignsServer, cluster_server::ClusterServer, doctor_server::DoctorServer,
+    campaigns_server::CampaignsServer, cluster_server::ClusterServer,
+    dependency_reports_server::DependencyReportsServer, doctor_server::DoctorServer,
     erasure_server::ErasureServer, flows_server::FlowsServer,
     history_database_server::HistoryDatabaseServer, history_server::HistoryServer,
     live_server::LiveServer, messages_server::MessagesServer,
@@ -48,6 +49,7 @@ use crate::{
         campaigns_service::CampaignsService,
         cluster_service::ClusterService,
         database_service::DatabaseService,
+        dependency_reports_service::DependencyReportsService,
         desk_service::DeskService,
         doctor_service::DoctorService,
         erasure_service::ErasureService,
@@ -186,6 +188,11 @@ fn add_gateway_services(routes: &mut RoutesBuilder, context: &NodeContext) {
     let shard = ShardServer::new(shard).max_decoding_message_size(MESSAGE_BYTES_MAX);
     routes.add_service(shard.max_encoding_message_size(MESSAGE_BYTES_MAX));
 
+    let reports = DependencyReportsService(context.dependencies.clone());
+    let reports =
+        DependencyReportsServer::new(reports).max_decoding_message_size(MESSAGE_BYTES_MAX);
+    routes.add_service(reports);
+
     let query = InternalQueryService {
         queries: queries.clone(),
         refused_calls: refused,
@@ -206,8 +213,13 @@ fn add_admin_services(
     let NodeContext { owners, records, shards, authenticator, audio_store, dispatcher, .. } =
         context;
 
-    let admin =
-        AdminService::new(audio_store.clone(), records.clone(), owners.clone(), dispatcher.clone());
+    let admin = AdminService::new(
+        audio_store.clone(),
+        records.clone(),
+        owners.clone(),
+        dispatcher.clone(),
+        context.dependencies.clone(),
+    );
     tasks.spawn(admin.clone().delete_emptied_queues());
     let admin = AdminServer::new(admin).max_decoding_message_size(MESSAGE_BYTES_MAX);
     routes.add_service(admin.max_encoding_message_size(MESSAGE_BYTES_MAX));

@@ -26,6 +26,7 @@ use super::{
     cluster_querier::{ClusterQuerier, validate_call_id},
     cluster_status_stream::{ClusterStatusStream, ClusterStatusStreams},
     config_validation_limiter::ConfigValidationLimiter,
+    dependency_reports_service::visible_dependencies,
     grpc_errors::not_found_status,
     remote_record_reader::RemoteRecordReader,
     scheduled_reports_api,
@@ -34,8 +35,9 @@ use super::{
 use crate::{
     acd_proto_conversion,
     audio_store::AudioStore,
+    dependency_health::DependencyHealth,
     local_queries::matches_filter,
-    rbac::{may_see_caller_ids, requester_name},
+    rbac::{may_see_caller_ids, may_see_dependency_errors, requester_name},
     shard_actor_map::ShardActorMap,
     task_dispatcher::TaskDispatcher,
 };
@@ -50,6 +52,7 @@ const CALLS_MAX: u32 = 100_000;
 pub struct AdminService {
     pub(super) querier: ClusterQuerier,
     pub(super) audio_store: AudioStore,
+    dependencies: DependencyHealth,
     pub(super) validation: ConfigValidationLimiter,
     pub(super) streams: CallRecordStreams,
     status_streams: ClusterStatusStreams,
@@ -63,6 +66,7 @@ impl AdminService {
         records: RecordStore,
         owners: ShardActorMap,
         dispatcher: TaskDispatcher,
+        dependencies: DependencyHealth,
     ) -> Self {
         let shards = audio_store.shards.clone();
         let remote =
@@ -73,6 +77,7 @@ impl AdminService {
         Self {
             querier,
             audio_store,
+            dependencies,
             validation: ConfigValidationLimiter::default(),
             streams,
             status_streams,
@@ -95,6 +100,9 @@ impl admin_server::Admin for AdminService {
             self.querier.add_tenant_overview(&scope, &mut overview).await?;
         }
         overview.status.has_no_worker = !self.dispatcher.has_worker();
+        let with_errors = may_see_dependency_errors(&request);
+        overview.status.dependencies =
+            visible_dependencies(&self.dependencies, &scope, with_errors).await;
         Ok(Response::new(overview.status))
     }
 

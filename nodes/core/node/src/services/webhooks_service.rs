@@ -119,7 +119,11 @@ impl webhooks_server::Webhooks for WebhooksService {
             WorkerTaskError::Permanent(why) => Status::failed_precondition(why),
             other => Status::unavailable(other.to_string()),
         })?;
-        self.run(&webhook, webhooks::Test(endpoint)).await.map(Response::new)
+        let result = self.run(&webhook, webhooks::Test(endpoint)).await?;
+
+        let subscription = &webhook.subscription;
+        self.tasks.record_attempt(&subscription.tenant, &subscription.name, &result.error);
+        Ok(Response::new(result))
     }
 
     async fn enable_webhook(

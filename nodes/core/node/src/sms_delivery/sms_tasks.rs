@@ -26,7 +26,7 @@ use crate::{
 pub(crate) struct SmsTasks {
     pub(crate) shards: ShardRouter,
     pub(crate) contexts: OutboundHttpContextBuilder,
-    dispatcher: TaskDispatcher,
+    pub(super) dispatcher: TaskDispatcher,
 }
 
 /// A tenant's SMS configuration at one moment.

@@ -1,15 +1,16 @@
 //! Attaches and detaches workers' task streams, and receives their messages.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use api_types::worker_tasks::Budget;
 use proto::v1::{
-    DatabaseStatus, NodeMessage, TaskPriority, TaskResult, WorkerCapability, WorkerHello,
-    WorkerMessage, node_message, worker_message,
+    DatabaseStatus, DependencyReport, NodeMessage, TaskPriority, TaskResult, WorkerCapability,
+    WorkerHello, WorkerMessage, node_message, worker_message,
 };
 use tokio::sync::{mpsc, oneshot};
 
 use super::{TaskDispatcher, TaskDispatcherState, worker_requests::enqueue};
+use crate::monotonic_clock::now_us;
 
 /// Maximum number of task streams that workers may attach to this node.
 const STREAMS_MAX: usize = 1_024;
@@ -31,6 +32,8 @@ pub(super) struct WorkerStream {
     pub(super) uses_default_tts: bool,
     /// The state of the worker's history database, if it has one.
     pub(super) database: Option<DatabaseStatus>,
+    /// What the worker has last reported about its dependencies, with the times of this node's clock.
+    dependencies: Arc<DependencyReport>,
     pub(super) is_embedded: bool,
     is_draining: bool,
     pub(super) sender: mpsc::Sender<NodeMessage>,
@@ -95,12 +98,15 @@ impl TaskDispatcher {
 
         state.last_id += 1;
         let id = state.last_id;
+        let name: String = hello.id.chars().take(NAME_CHARS_MAX).collect();
+        let process = format!("worker {name}");
         let stream = WorkerStream {
-            name: hello.id.chars().take(NAME_CHARS_MAX).collect(),
+            name,
             priority: hello.priority(),
             capabilities,
             uses_default_tts: hello.uses_default_tts,
             database: hello.database.clone(),
+            dependencies: Arc::new(DependencyReport { process, ..DependencyReport::default() }),
             is_embedded,
             is_draining: false,
             sender,
@@ -110,6 +116,15 @@ impl TaskDispatcher {
         state.streams.insert(id, stream);
         state.update_metric();
         Some(WorkerStreamHandle { dispatcher: self.clone(), id })
+    }
+
+    /// Returns the latest report of the embedded worker, or those of all separate workers.
+    pub(crate) fn dependency_reports(&self, is_embedded: bool) -> Vec<Arc<DependencyReport>> {
+        // A worker sends the same reports on each of its streams.
+        let state = self.state();
+        let live = state.streams.values().filter(|it| it.priority == TaskPriority::Live);
+        let wanted = live.filter(|stream| stream.is_embedded == is_embedded);
+        wanted.map(|stream| Arc::clone(&stream.dependencies)).collect()
     }
 
     /// Ends the streams of separate workers and refuses new ones, because the node is stopping.
@@ -193,8 +208,23 @@ impl WorkerStreamHandle {
             Some(worker_message::Kind::JobRequest(request)) => {
                 enqueue(&dispatcher.state().requests.jobs, *id, request);
             }
-            Some(worker_message::Kind::Hello(_) | worker_message::Kind::Dependencies(_)) | None => {
-            }
+            Some(worker_message::Kind::Dependencies(report)) => self.store_dependencies(report),
+            Some(worker_message::Kind::Hello(_)) | None => {}
+        }
+    }
+
+    fn store_dependencies(&self, mut report: DependencyReport) {
+        report.observations.truncate(health::DEPENDENCIES_MAX);
+        let mut report = health::to_local_clock(report, now_us() / 1_000);
+        let is_embedded = self.dispatcher.update_stream(self.id, |stream| {
+            report.process.clone_from(&stream.dependencies.process);
+            stream.dependencies = Arc::new(report);
+            stream.is_embedded
+        });
+
+        // The other nodes learn about an embedded worker from this node's report.
+        if is_embedded == Some(true) {
+            self.dispatcher.health().request_report();
         }
     }
 
