@@ -1,5 +1,7 @@
 //! Implements `cordctl status`, which summarises the state of the whole cluster.
 
+mod dependency_lines;
+
 use clap::Args;
 use proto::v1::{
     GetStatusRequest, HistoryExportStatus, QuarantinedTenant, Status, admin_client::AdminClient,
@@ -48,6 +50,11 @@ use crate::{
 ///
 /// - `quarantined_tenants`: Present only if a tenant is quarantined. Each entry has the `tenant`,
 ///   the `nodes` that have quarantined it and the `command` that panicked.
+///
+/// - `dependencies`: The health of the external systems, worst first. Each entry has its `kind`,
+///   `tenant` and `name`, the `state` (`up`, `degraded`, `down` or `unknown`), the latest `error`,
+///   the failing `processes`, `failing_since_ms` and `used_at_ms`. A failing dependency does not
+///   change the exit code.
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
     /// Wait until the cluster can take calls: every shard (Raft group) has a leader and at
@@ -75,7 +82,7 @@ impl_to_json! { Status as it =>
     cluster, config_version, nodes_up, nodes_total, shards_led, shards_total, gateways_up,
     gateways_total, calls_waiting, calls_in_line = it.calls_waiting, calls_talking, agents_ready,
     agents_total, at_ms, answered_by, has_no_worker: OmitEmpty, history: OmitEmpty,
-    quarantined_tenants: OmitEmpty,
+    quarantined_tenants: OmitEmpty, dependencies: OmitEmpty,
 }
 
 impl_to_json! { QuarantinedTenant => tenant, nodes, command }
@@ -175,6 +182,12 @@ pub(crate) async fn show(
         }
         if status.has_no_worker {
             page.pairs([("warning", text_cell(NO_WORKER_WARNING))]);
+        }
+
+        // These lines are aligned separately, so that their longer labels do not move the columns above.
+        let dependencies = dependency_lines::lines(&status.dependencies, status.at_ms);
+        if !dependencies.is_empty() {
+            page.pairs(dependencies.into_iter().map(|(label, text)| (label, text_cell(text))));
         }
     })
 }
