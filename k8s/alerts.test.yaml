@@ -475,3 +475,147 @@ tests:
         eval_time: 31m
         exp_alerts:
           - { exp_labels: { severity: critical }, exp_annotations: { summary: "A worker has found a damaged or altered object in the recording store", runbook_url: "docs/alerts.md#cordboardrecordingdamaged" } }
+  # The store fails after 60 seconds. Gateway g records 500 calls and fills its 1,024 MiB in 112 seconds, h records 10, and
+  # the spool of i is being emptied.
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_gateway_recording_spool_bytes{instance="g"}', values: '0+0x3 0+137x7' }
+      - { series: 'cordboard_gateway_recording_spool_bytes{instance="h"}', values: '0+0x3 0+3x7' }
+      - { series: 'cordboard_gateway_recording_spool_bytes{instance="i"}', values: '1000-50x11' }
+      - { series: 'cordboard_gateway_recording_spool_limit_bytes{instance="g"}', values: '1024+0x11' }
+      - { series: 'cordboard_gateway_recording_spool_limit_bytes{instance="h"}', values: '1024+0x11' }
+      - { series: 'cordboard_gateway_recording_spool_limit_bytes{instance="i"}', values: '1024+0x11' }
+      - { series: 'cordboard_node_campaign_paused_automatically{tenant_name="main",campaign="renewals"}', values: '0+0x4 1+0x6' }
+    alert_rule_test:
+      - { alertname: CordboardRecordingSpoolAlmostFull, eval_time: 1m }
+      - alertname: CordboardRecordingSpoolAlmostFull
+        eval_time: 2m
+        exp_alerts:
+          - { exp_labels: { severity: critical, instance: g }, exp_annotations: { summary: "The recording spool of gateway g will be full within ten minutes: repair the recording store", runbook_url: "docs/alerts.md#cordboardrecordingspoolalmostfull" } }
+      - { alertname: CordboardCampaignPaused, eval_time: 1m }
+      - alertname: CordboardCampaignPaused
+        eval_time: 2m
+        exp_alerts:
+          - { exp_labels: { severity: warning, tenant_name: main, campaign: renewals }, exp_annotations: { summary: "Campaign renewals of tenant main was paused automatically: run cordctl campaign get for the reason", runbook_url: "docs/alerts.md#cordboardcampaignpaused" } }
+  # Begin of the part that is generated from cluster/health/src/kinds.rs.
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="database",name="one"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardDatabaseFailing, eval_time: 2m }
+      - alertname: CordboardDatabaseFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one }, exp_annotations: { summary: "The database one is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboarddatabasefailing" } }
+      - { alertname: CordboardDatabaseFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="recording_store",name="one"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardRecordingStoreFailing, eval_time: 2m }
+      - alertname: CordboardRecordingStoreFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: critical, name: one }, exp_annotations: { summary: "The recording store one is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardrecordingstorefailing" } }
+      - { alertname: CordboardRecordingStoreFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="master_key",name="one"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardMasterKeyFailing, eval_time: 2m }
+      - alertname: CordboardMasterKeyFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one }, exp_annotations: { summary: "The master key one is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardmasterkeyfailing" } }
+      - { alertname: CordboardMasterKeyFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="voicemail_store",name="one"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardVoicemailStoreFailing, eval_time: 2m }
+      - alertname: CordboardVoicemailStoreFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one }, exp_annotations: { summary: "The voicemail store one is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardvoicemailstorefailing" } }
+      - { alertname: CordboardVoicemailStoreFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="speech_to_text",name="one"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardSpeechToTextFailing, eval_time: 2m }
+      - alertname: CordboardSpeechToTextFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one }, exp_annotations: { summary: "The speech-to-text engine one is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardspeechtotextfailing" } }
+      - { alertname: CordboardSpeechToTextFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="text_to_speech",name="one"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardTextToSpeechFailing, eval_time: 2m }
+      - alertname: CordboardTextToSpeechFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one }, exp_annotations: { summary: "The text-to-speech engine one is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardtexttospeechfailing" } }
+      - { alertname: CordboardTextToSpeechFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="smtp",name="one"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardSmtpFailing, eval_time: 2m }
+      - alertname: CordboardSmtpFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one }, exp_annotations: { summary: "The SMTP server one is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardsmtpfailing" } }
+      - { alertname: CordboardSmtpFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="trunk",name="one"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardTrunkFailing, eval_time: 2m }
+      - alertname: CordboardTrunkFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one }, exp_annotations: { summary: "The trunk one is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardtrunkfailing" } }
+      - { alertname: CordboardTrunkFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="sms_provider",name="one",tenant_name="acme"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardSmsProviderFailing, eval_time: 2m }
+      - alertname: CordboardSmsProviderFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one, tenant_name: acme }, exp_annotations: { summary: "The SMS provider one of tenant acme is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardsmsproviderfailing" } }
+      - { alertname: CordboardSmsProviderFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="lookup",name="one",tenant_name="acme"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardLookupFailing, eval_time: 2m }
+      - alertname: CordboardLookupFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one, tenant_name: acme }, exp_annotations: { summary: "The lookup server one of tenant acme is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardlookupfailing" } }
+      - { alertname: CordboardLookupFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="webhook",name="one",tenant_name="acme"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardWebhookFailing, eval_time: 2m }
+      - alertname: CordboardWebhookFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one, tenant_name: acme }, exp_annotations: { summary: "The webhook one of tenant acme is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardwebhookfailing" } }
+      - { alertname: CordboardWebhookFailing, eval_time: 6m }
+  - interval: 15s
+    input_series:
+      - { series: 'cordboard_node_dependency_up{kind="identity_provider",name="one",tenant_name="acme"}', values: '1+0x4 0+0x15 1+0x4' }
+    alert_rule_test:
+      - { alertname: CordboardIdentityProviderFailing, eval_time: 2m }
+      - alertname: CordboardIdentityProviderFailing
+        eval_time: 3m
+        exp_alerts:
+          - { exp_labels: { severity: warning, name: one, tenant_name: acme }, exp_annotations: { summary: "The identity provider one of tenant acme is failing: run cordctl status for the reason", runbook_url: "docs/alerts.md#cordboardidentityproviderfailing" } }
+      - { alertname: CordboardIdentityProviderFailing, eval_time: 6m }
+  # End of the generated part.

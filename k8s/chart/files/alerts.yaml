@@ -330,6 +330,16 @@ groups:
         annotations:
           summary: "The recording spool of gateway {{ $labels.instance }} is {{ $value | humanizePercentage }} full: check the recording store"
           runbook_url: docs/alerts.md#cordboardrecordingspoolfilling
+      - alert: CordboardRecordingSpoolAlmostFull
+        # A busy gateway fills its spool within minutes, so this alert looks at the rate instead of the level.
+        expr: >-
+          (cordboard_gateway_recording_spool_limit_bytes - cordboard_gateway_recording_spool_bytes)
+          / (deriv(cordboard_gateway_recording_spool_bytes[1m]) > 0) < 600
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "The recording spool of gateway {{ $labels.instance }} will be full within ten minutes: repair the recording store"
+          runbook_url: docs/alerts.md#cordboardrecordingspoolalmostfull
       - alert: CordboardRecordingSpoolAbandoned
         expr: max by (cordboard_cluster) (increase(cordboard_node_recording_spools_abandoned_total[1h])) > 0
         labels: { severity: critical }
@@ -382,6 +392,12 @@ groups:
         annotations:
           summary: "Expired recordings cannot be deleted, or a key rotation cannot finish"
           runbook_url: docs/alerts.md#cordboardrecordingmaintenancefailing
+      - alert: CordboardCampaignPaused
+        expr: max by (cordboard_cluster, tenant_name, campaign) (cordboard_node_campaign_paused_automatically) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Campaign {{ $labels.campaign }} of tenant {{ $labels.tenant_name }} was paused automatically: run cordctl campaign get for the reason"
+          runbook_url: docs/alerts.md#cordboardcampaignpaused
       - alert: CordboardQueueWaitLong
         expr: >-
           max by (cordboard_cluster, tenant, queue) (cordboard_node_queue_longest_wait_seconds)
@@ -406,3 +422,89 @@ groups:
         annotations:
           summary: "The service level of queue {{ $labels.queue }} of tenant {{ $labels.tenant_name }} is {{ $value | humanizePercentage }}"
           runbook_url: docs/alerts.md#cordboardservicelevellow
+      # Begin of the part that is generated from cluster/health/src/kinds.rs.
+      - alert: CordboardDatabaseFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="database"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The database{{ with $labels.name }} {{ . }}{{ end }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboarddatabasefailing
+      - alert: CordboardRecordingStoreFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="recording_store"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The recording store{{ with $labels.name }} {{ . }}{{ end }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardrecordingstorefailing
+      - alert: CordboardMasterKeyFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="master_key"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The master key{{ with $labels.name }} {{ . }}{{ end }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardmasterkeyfailing
+      - alert: CordboardVoicemailStoreFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="voicemail_store"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The voicemail store{{ with $labels.name }} {{ . }}{{ end }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardvoicemailstorefailing
+      - alert: CordboardSpeechToTextFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="speech_to_text"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The speech-to-text engine{{ with $labels.name }} {{ . }}{{ end }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardspeechtotextfailing
+      - alert: CordboardTextToSpeechFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="text_to_speech"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The text-to-speech engine{{ with $labels.name }} {{ . }}{{ end }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardtexttospeechfailing
+      - alert: CordboardSmtpFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="smtp"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The SMTP server{{ with $labels.name }} {{ . }}{{ end }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardsmtpfailing
+      - alert: CordboardTrunkFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="trunk"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The trunk{{ with $labels.name }} {{ . }}{{ end }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardtrunkfailing
+      - alert: CordboardSmsProviderFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="sms_provider"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The SMS provider{{ with $labels.name }} {{ . }}{{ end }} of tenant {{ $labels.tenant_name }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardsmsproviderfailing
+      - alert: CordboardLookupFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="lookup"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The lookup server{{ with $labels.name }} {{ . }}{{ end }} of tenant {{ $labels.tenant_name }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardlookupfailing
+      - alert: CordboardWebhookFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="webhook"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The webhook{{ with $labels.name }} {{ . }}{{ end }} of tenant {{ $labels.tenant_name }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardwebhookfailing
+      - alert: CordboardIdentityProviderFailing
+        expr: min by (cordboard_cluster, tenant_name, name) (cordboard_node_dependency_up{kind="identity_provider"}) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The identity provider{{ with $labels.name }} {{ . }}{{ end }} of tenant {{ $labels.tenant_name }} is failing: run cordctl status for the reason"
+          runbook_url: docs/alerts.md#cordboardidentityproviderfailing
+      # End of the generated part.
