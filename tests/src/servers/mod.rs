@@ -6,6 +6,7 @@ pub mod otlp_receiver;
 pub mod prometheus_server;
 pub mod s3_server;
 pub mod sms_carrier;
+pub mod stoppable_servers;
 pub mod stt_server;
 pub mod third_party_servers;
 pub mod turn_server;

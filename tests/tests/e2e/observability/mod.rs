@@ -1,6 +1,7 @@
 //! Tests metrics, health checks, traces, dashboards and alerts.
 
 mod call_tracing;
+mod dependency_health;
 mod grafana_dashboards;
 mod metrics_and_health;
 mod prometheus_alerts;
