@@ -17,7 +17,7 @@ await runScenario(async () => {
     anna: 'Desk, Wallboard, Quality',
     'aldo@acme': 'Contacts, Campaigns, Quality',
     vera: 'Supervisor, Wallboard, Contacts, Campaigns, Reports',
-    otto: 'Supervisor, Wallboard, Contacts, Campaigns, Reports, Users, IVR, Configuration',
+    otto: 'Supervisor, Wallboard, Contacts, Campaigns, Reports, Users, IVR, Configuration, System health',
   };
   for (const [user, sections] of Object.entries(sectionsByUser)) {
     await logIn(page, user, 'a-secret');

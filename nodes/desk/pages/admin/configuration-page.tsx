@@ -14,6 +14,7 @@ import { RetentionPage } from './retention-page.tsx';
 import { SmsProviderForm } from './sms-provider-form.tsx';
 import { groupTitles, pageSummaries, pageTitles } from './titles.ts';
 import { TokensPage } from './tokens-page.tsx';
+import { TrunkForm } from './trunk-form.tsx';
 import { VersionHistory } from './version-history.tsx';
 import { WebhookForm } from './webhook-form.tsx';
 
@@ -36,7 +37,7 @@ const GROUPS: [title: string, pages: Page[]][] = [
   ]],
   [groupTitles.sms, [{ id: 'sms-providers', kind: 'SmsProvider', Form: SmsProviderForm }, { id: 'sms-templates', kind: 'SmsTemplate' }]],
   [groupTitles.system, [
-    { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', isClusterWide: true }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
+    { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', Form: TrunkForm, isClusterWide: true }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
     { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory, isClusterWide: true },
   ]],
 ];

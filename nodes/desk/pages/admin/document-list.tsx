@@ -4,6 +4,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { LIST_PAGE_SIZE, loadDocuments, notifyDocumentsChanged, useDocumentPage, useShortList, type ConfigDocument, type DocumentPage } from '../config/documents.ts';
 import { fieldLabel, kindLabel } from '../config/labels.ts';
 import { fieldsOf, kindSchema } from '../config/schema.ts';
+import { useTrunkStateColumn } from '../health/trunk-state.tsx';
 import { labelOf } from '../i18n.ts';
 import { IMPORTABLE_KINDS, showImportDialog } from '../import/import-dialog.tsx';
 import { navigate, routeTo } from '../shell/router.ts';
@@ -58,6 +59,7 @@ const NO_SELECTION: Selection = { names: new Set(), search: '' };
 
 function useColumns(kind: string, listRoute: string): ListColumn[] {
   const teams = useQuery(async () => kind === 'Agent' ? (await loadDocuments('Team')).documents : undefined, [kind]).data;
+  const state = useTrunkStateColumn(kind);
   return useMemo((): ListColumn[] => [
     {
       key: 'name',
@@ -66,8 +68,10 @@ function useColumns(kind: string, listRoute: string): ListColumn[] {
       render: ({ name, going }) => <><a href={`${listRoute}/${encodeURIComponent(name)}`}>{name}</a> {going && <span class="badge warning">{t.beingDeleted}</span>}</>,
     },
     { key: 'title', title: fieldLabel({ section: '', key: 'title' }), value: ({ title }) => title ?? '' },
+    // The server knows no state, so it sorts a long list by name instead.
+    ...state ? [{ ...state, key: 'name' }] : [],
     ...listColumns(kind, teams),
-  ], [kind, listRoute, teams]);
+  ], [kind, listRoute, teams, state]);
 }
 
 /** `list` has either all documents or the first page. */

@@ -38,4 +38,5 @@ export const SECTIONS: Section[] = [
   { id: 'users', isAvailable: canConfigure, load: () => import('../admin/users-page.tsx') },
   { id: 'ivr', isAvailable: canConfigure, load: () => import('../ivr/ivr-page.tsx') },
   { id: 'configuration', isAvailable: canConfigure, load: () => import('../admin/configuration-page.tsx') },
+  { id: 'health', isAvailable: canConfigure, load: () => import('../health/health-page.tsx') },
 ];

@@ -6,6 +6,7 @@ mod agent;
 mod campaigns;
 mod codecs;
 mod contacts;
+mod health;
 mod ivr;
 mod large_tenant;
 mod monitoring;

@@ -1,0 +1,58 @@
+// The System health section: the state of each external system that the user's tenant depends on.
+import type { VNode } from 'preact';
+import { can } from '../api/client.ts';
+import type { DependencyStatus } from '../api/types.ts';
+import { labelOf } from '../i18n.ts';
+import { useApp } from '../shell/app-context.ts';
+import { sectionTitles } from '../shell/messages.ts';
+import { routeTo } from '../shell/router.ts';
+import { DataTable, type Column } from '../ui/data-table.tsx';
+import { QueryResult } from '../ui/errors.tsx';
+import { formatTimestamp } from '../ui/format.ts';
+import { common } from '../ui/messages.ts';
+import { StateBadge, StateDetails, isFailing, useDependencies } from './dependency-state.tsx';
+import { kindTitles, stateTitles, t } from './messages.ts';
+
+/** The configuration page of each kind whose dependencies are documents. */
+const CONFIGURATION_PAGES = new Map([['trunk', 'trunks'], ['webhook', 'webhooks'], ['sms_provider', 'sms-providers']]);
+
+const COLUMNS: Column<DependencyStatus>[] = [
+  { title: t.dependency, value: ({ kind }) => labelOf(kindTitles, kind) },
+  {
+    title: t.name,
+    value: ({ name }) => name,
+    render({ kind, name }) {
+      const page = CONFIGURATION_PAGES.get(kind);
+      return page ? <a href={routeTo(['configuration', page, name])}>{name}</a> : name;
+    },
+  },
+  { title: common.status, value: ({ state }) => stateTitles[state], render: ({ state }) => <StateBadge state={state} /> },
+  { title: t.details, render: (status) => <StateDetails status={status} /> },
+  { title: t.lastUsed, value: (status) => status.used_at_ms, render: ({ used_at_ms: ms }) => ms ? formatTimestamp(ms) : '' },
+];
+
+export default function HealthPage(): VNode {
+  const { session } = useApp();
+  const query = useDependencies();
+  return (
+    <div class="page">
+      <div class="page-header">
+        <h1>{sectionTitles.health}</h1>
+        {can(session, 'Admin/ListRejectedCalls') && <a href={routeTo(['contacts', 'rejected-calls'])}>{t.rejectedCalls}</a>}
+      </div>
+      <section class="card stack">
+        <QueryResult query={query}>
+          {(dependencies) => {
+            const failures = dependencies.filter(isFailing).length;
+            return (
+              <>
+                <p role="status">{failures ? t.failureCount(failures) : t.noFailures}</p>
+                <DataTable label={sectionTitles.health} rows={dependencies} rowKey={({ kind, name }) => `${kind}/${name}`} columns={COLUMNS} emptyText={t.noDependencies} />
+              </>
+            );
+          }}
+        </QueryResult>
+      </section>
+    </div>
+  );
+}
