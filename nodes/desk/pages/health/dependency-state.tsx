@@ -5,7 +5,6 @@ import type { DependencyState, DependencyStatus } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
 import { formatTimestamp } from '../ui/format.ts';
 import { useQuery, useRefresh, type Query } from '../ui/hooks.ts';
-import './health.css';
 import { kindImpacts, stateTitles, t } from './messages.ts';
 
 const REFRESH_INTERVAL_MS = 5000;

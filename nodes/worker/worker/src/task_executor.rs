@@ -1,7 +1,7 @@
 //! Runs the tasks that arrive on one stream from a node, and sends back their results.
 
-mod doctor_checks;
 mod dependency_health;
+mod doctor_checks;
 mod job_host;
 mod report_throttle;
 
@@ -15,8 +15,8 @@ use std::{
 use anyhow::Context as _;
 use api_types::worker_tasks::{self, Budget, Encoded, Request, TaskProperties, transcription};
 use fair_share::on_behalf_of;
-use mtls::ClusterTls;
 use health::DependencyKind;
+use mtls::ClusterTls;
 use proto::v1::{
     HistoryCursor, HttpContext, LookupValues, NodeMessage, Task, TaskFailure, TaskPriority,
     TaskResult, TranscriptionResult, TranscriptionTask, WorkerCapability, WorkerHello,

@@ -202,7 +202,7 @@ impl Installation {
                 self.cluster
                     .apply(&format!("{{ kind: Prompt, name: p{number}, text: Text {number} }}"))?;
             }
-            "sms_provider" => _ = self.cordctl(&["sms", "send", "+4915112340001", "--text", "Hello"])?,
+            "sms_provider" => _ = self.cordctl(&["sms", "send", "+4915112340001", "Hello"])?,
             "lookup" | "webhook" => self.call("5010", |_, _| {
                 self.cluster.query_until(&["queue", "list"], |it| it[0]["waiting"] == 1).map(drop)
             })?,
