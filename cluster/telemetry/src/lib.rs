@@ -3,21 +3,23 @@
 
 mod certificate_metrics;
 mod counter_totals;
+mod grpc_spans;
 mod health_server;
 mod log;
 mod otlp_client;
 mod process_metrics;
+mod span_export;
 mod trace_exporter;
-mod trace_sampling;
 
 pub use certificate_metrics::CertificateMetrics;
 pub use counter_totals::raise_counter;
+pub use grpc_spans::{set_rpc_response, set_rpc_result, start_rpc_client, start_rpc_server};
 pub use health_server::{HealthEndpointSource, serve_health};
 pub use log::{LogFormat, init_log};
 pub use process_metrics::ProcessMetrics;
-pub use trace_exporter::{
-    ServiceInstance, SpanAttributeValue, TraceExporter, TraceSpan, TraceSpanKind,
+pub use span_export::SpanExport;
+pub use spans::{
+    SLOW_MS, Span, SpanAttributeValue, SpanContext, TRACEPARENT, TraceSampler, TraceSpan,
+    TraceSpanKind, command_span_id, is_enabled as is_tracing, samples_call, trace_id, traceparent,
 };
-pub use trace_sampling::{
-    SLOW_MS, TraceSampler, command_span_id, is_sampled, trace_id, traceparent,
-};
+pub use trace_exporter::{ServiceInstance, TraceExporter};

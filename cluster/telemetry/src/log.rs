@@ -1,8 +1,20 @@
-//! Sets up logging to stderr, filtered by `CORDBOARD_LOG`.
+//! Sets up logging to stderr, filtered by `CORDBOARD_LOG`. While tracing is on, a line that belongs
+//! to a trace has the field `trace_id`.
+
+use std::fmt;
 
 use clap::ValueEnum;
-use tracing::Subscriber;
-use tracing_subscriber::{EnvFilter, fmt::MakeWriter, util::SubscriberInitExt as _};
+use spans::{Span, SpanContext};
+use tracing::{
+    Event, Subscriber,
+    field::{Field, Visit},
+};
+use tracing_subscriber::{
+    EnvFilter,
+    fmt::{FmtContext, FormatEvent, FormatFields, MakeWriter, format::Writer},
+    registry::LookupSpan,
+    util::SubscriberInitExt as _,
+};
 
 /// The format of log lines.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
@@ -13,6 +25,12 @@ pub enum LogFormat {
     /// One JSON object per line, for log collectors.
     Json,
 }
+
+/// Adds `trace_id` to the lines of another formatter.
+struct WithTraceId<F>(F, LogFormat);
+
+/// Finds the call ID in an event's field `call`.
+struct CallField(Option<u64>);
 
 /// Initializes logging. An existing subscriber is kept, for example when a test runs several nodes
 /// in one process.
@@ -36,11 +54,64 @@ where
     let log =
         tracing_subscriber::fmt().with_env_filter(filter).with_ansi(false).with_writer(writer);
     match format {
-        LogFormat::Text => Box::new(log.finish()),
-        LogFormat::Json => Box::new(
-            log.json().flatten_event(true).with_current_span(false).with_span_list(false).finish(),
-        ),
+        LogFormat::Text => Box::new(log.map_event_format(|it| WithTraceId(it, format)).finish()),
+        LogFormat::Json => {
+            let json =
+                log.json().flatten_event(true).with_current_span(false).with_span_list(false);
+            Box::new(json.map_event_format(|it| WithTraceId(it, format)).finish())
+        }
     }
+}
+
+impl<S, N, F> FormatEvent<S, N> for WithTraceId<F>
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    N: for<'a> FormatFields<'a> + 'static,
+    F: FormatEvent<S, N>,
+{
+    fn format_event(
+        &self,
+        context: &FmtContext<'_, S, N>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
+        let Some(trace_id) = trace_id_of(event) else {
+            return self.0.format_event(context, writer, event);
+        };
+
+        let mut line = String::new();
+        self.0.format_event(context, Writer::new(&mut line), event)?;
+        let line = line.trim_end();
+        match self.1 {
+            LogFormat::Text => writeln!(writer, "{line} trace_id={trace_id:032x}"),
+            LogFormat::Json => {
+                let fields = line.strip_suffix('}').unwrap_or(line);
+                writeln!(writer, r#"{fields},"trace_id":"{trace_id:032x}"}}"#)
+            }
+        }
+    }
+}
+
+/// Returns the trace ID of the call that an event names, or else that of the current span.
+fn trace_id_of(event: &Event<'_>) -> Option<u128> {
+    if !spans::is_enabled() {
+        return None;
+    }
+    let mut call = CallField(None);
+    event.record(&mut call);
+
+    let of_call = call.0.map(|call| SpanContext::of_call(call, true));
+    of_call.or_else(|| Span::current().context()).map(|context| context.trace_id)
+}
+
+impl Visit for CallField {
+    fn record_str(&mut self, field: &Field, value: &str) {
+        if field.name() == "call" {
+            self.0 = u64::from_str_radix(value, 16).ok();
+        }
+    }
+
+    fn record_debug(&mut self, _: &Field, _: &dyn fmt::Debug) {}
 }
 
 #[cfg(test)]
@@ -66,13 +137,17 @@ mod tests {
     }
 
     fn capture_log(format: LogFormat) -> String {
+        capture(format, || {
+            tracing::info!(node = "n1", "it \"serves\"\nnow");
+            tracing::debug!("of no interest");
+        })
+    }
+
+    fn capture(format: LogFormat, write: impl FnOnce()) -> String {
         let output = CapturedLog::default();
         let writer = output.clone();
         let log = build_subscriber(format, EnvFilter::new("info"), move || writer.clone());
-        tracing::subscriber::with_default(log, || {
-            tracing::info!(node = "n1", "it \"serves\"\nnow");
-            tracing::debug!("of no interest");
-        });
+        tracing::subscriber::with_default(log, write);
         let bytes = output.0.lock().expect("the mutex is not poisoned").clone();
         String::from_utf8(bytes).expect("the output is valid UTF-8")
     }
@@ -89,6 +164,24 @@ mod tests {
             (&"INFO".into(), &"telemetry::log::tests".into())
         );
         assert!(line["timestamp"].as_str().is_some_and(|time| time.ends_with('Z')), "{output}");
+    }
+
+    #[tokio::test]
+    async fn lines_about_a_call_have_its_trace_id() {
+        let sampler = spans::TraceSampler::from_env(&|_| None).expect("the sampler is enabled");
+        spans::enable(spans::TracerConfig { sampler, queue_max: 0, propagates_http: true });
+        let trace_id = spans::trace_id(0xab);
+
+        let named =
+            capture(LogFormat::Text, || tracing::warn!(call = "00000000000000ab", "failed"));
+        assert!(named.ends_with(&format!(" trace_id={trace_id}\n")), "{named}");
+        assert!(!named.contains('\u{1b}'), "{named}");
+
+        let span = Span::of_call(0xab, "lookup", spans::TraceSpanKind::Internal);
+        let scoped = span.scope(async { capture_log(LogFormat::Json) }).await;
+        let line: serde_json::Value = serde_json::from_str(&scoped).expect("the line is JSON");
+        assert_eq!(line["trace_id"], trace_id.as_str());
+        assert!(!capture_log(LogFormat::Json).contains("trace_id"));
     }
 
     #[test]

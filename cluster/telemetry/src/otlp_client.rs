@@ -12,7 +12,7 @@ use tonic::{
     Code, Request,
     codec::CompressionEncoding,
     metadata::{Ascii, MetadataKey, MetadataValue},
-    transport::{Certificate, Channel, ClientTlsConfig, Endpoint},
+    transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
 };
 
 use crate::trace_exporter::EnvLookup;
@@ -140,7 +140,14 @@ fn endpoint(otlp: Option<&str>, env: EnvLookup<'_>) -> Option<String> {
         let wanted = !is("OTEL_TRACES_EXPORTER", "none");
         otlp_variable("ENDPOINT", env).filter(|_| wanted)
     };
-    otlp.map(str::to_owned).or_else(from_env)
+    let endpoint = otlp.map(str::to_owned).or_else(from_env)?;
+    if endpoint.contains("://") {
+        return Some(endpoint);
+    }
+
+    let is_insecure =
+        otlp_variable("INSECURE", env).is_some_and(|it| it.trim().eq_ignore_ascii_case("true"));
+    Some(format!("{}://{endpoint}", if is_insecure { "http" } else { "https" }))
 }
 
 fn channel(endpoint: &str, env: EnvLookup<'_>) -> Result<Channel, tonic::transport::Error> {
@@ -156,15 +163,25 @@ fn channel(endpoint: &str, env: EnvLookup<'_>) -> Result<Channel, tonic::transpo
         return Ok(transport.connect_lazy());
     }
     let mut tls = ClientTlsConfig::new().with_enabled_roots();
-    if let Some(path) = otlp_variable("CERTIFICATE", env) {
-        match std::fs::read(&path) {
-            Ok(pem) => tls = tls.ca_certificate(Certificate::from_pem(pem)),
-            Err(error) => {
-                tracing::warn!(path, %error, "cannot read the CA certificate for the OTLP collector")
-            }
-        }
+    if let Some(ca) = read_pem("CERTIFICATE", env) {
+        tls = tls.ca_certificate(Certificate::from_pem(ca));
+    }
+    if let Some((certificate, key)) =
+        read_pem("CLIENT_CERTIFICATE", env).zip(read_pem("CLIENT_KEY", env))
+    {
+        tls = tls.identity(Identity::from_pem(certificate, key));
     }
     Ok(transport.tls_config(tls)?.connect_lazy())
+}
+
+/// Reads the file that an OTLP variable names.
+fn read_pem(name: &str, env: EnvLookup<'_>) -> Option<Vec<u8>> {
+    let path = otlp_variable(name, env)?;
+    let pem = std::fs::read(&path);
+    if let Err(error) = &pem {
+        tracing::warn!(path, %error, "cannot read a certificate or key for the OTLP collector");
+    }
+    pem.ok()
 }
 
 #[cfg(test)]
@@ -192,6 +209,15 @@ mod tests {
         );
         assert_eq!(chosen(None, &[(all, "http://c:4317"), ("OTEL_TRACES_EXPORTER", "none")]), None);
         assert_eq!(chosen(Some("http://f:4317"), &[("OTEL_SDK_DISABLED", "TRUE")]), None);
+    }
+
+    #[test]
+    fn endpoint_without_a_scheme_uses_tls_unless_it_is_insecure() {
+        assert_eq!(chosen(Some("c:4317"), &[]).as_deref(), Some("https://c:4317"));
+
+        let insecure = [("OTEL_EXPORTER_OTLP_INSECURE", "true")];
+        assert_eq!(chosen(Some("c:4317"), &insecure).as_deref(), Some("http://c:4317"));
+        assert_eq!(chosen(Some("https://c:4317"), &insecure).as_deref(), Some("https://c:4317"));
     }
 
     #[test]

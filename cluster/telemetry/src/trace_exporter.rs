@@ -8,18 +8,19 @@ use opentelemetry_proto::{
         common::v1::{AnyValue, InstrumentationScope, KeyValue as Pair, any_value::Value},
         resource::v1::Resource as OtlpResource,
         trace::v1::{
-            ResourceSpans, ScopeSpans, Span as OtlpSpan, SpanFlags, Status, span::SpanKind,
+            ResourceSpans, ScopeSpans, Span as OtlpSpan, SpanFlags, Status,
+            span::{Link, SpanKind},
             status::StatusCode,
         },
     },
     transform::common::tonic::ResourceAttributesWithSchema,
 };
 use opentelemetry_sdk::Resource;
-
-use crate::{
-    otlp_client::OtlpClient,
-    trace_sampling::{TraceSampler, full_trace_id, splitmix64},
+use spans::{
+    ERROR_TYPE, SpanAttributeValue, SpanContext, TraceSampler, TraceSpan, TraceSpanKind, splitmix64,
 };
+
+use crate::otlp_client::OtlpClient;
 
 const NAME: &str = "service.name";
 const INSTANCE: &str = "service.instance.id";
@@ -54,6 +55,18 @@ impl ServiceInstance {
         Self { service: "cordboard-gateway", id: id.into(), version: RELEASE.to_owned() }
     }
 
+    /// Returns the identity of the worker with this ID, running this release.
+    #[must_use]
+    pub fn worker(id: impl Into<String>) -> Self {
+        Self { service: "cordboard-worker", id: id.into(), version: RELEASE.to_owned() }
+    }
+
+    /// Returns the identity of the desk with this ID, running this release.
+    #[must_use]
+    pub fn desk(id: impl Into<String>) -> Self {
+        Self { service: "cordboard-desk", id: id.into(), version: RELEASE.to_owned() }
+    }
+
     /// Sets the release that another process has reported, which differs from this one during an
     /// upgrade. An empty string omits `service.version`.
     #[must_use]
@@ -66,49 +79,6 @@ impl ServiceInstance {
     pub fn is_same_process(&self, other: &Self) -> bool {
         self.service == other.service && self.id == other.id
     }
-}
-
-/// A timed operation within a trace. It must not contain personal data.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct TraceSpan {
-    /// The operation's name.
-    pub name: String,
-    /// Whether this is an internal, server or client span.
-    pub kind: TraceSpanKind,
-    /// The span ID. Leave it at 0 if no other span needs to refer to this one, and the exporter
-    /// will generate an ID.
-    pub id: u64,
-    /// The parent's span ID, or 0 for a root span.
-    pub parent: u64,
-    /// Start time in Unix microseconds.
-    pub start_us: u64,
-    /// End time in Unix microseconds.
-    pub end_us: u64,
-    /// The error message, or empty if the operation succeeded.
-    pub error: String,
-    /// The span's attributes.
-    pub attributes: Vec<(&'static str, SpanAttributeValue)>,
-}
-
-/// The value of a span attribute.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SpanAttributeValue {
-    /// A string value.
-    Text(String),
-    /// An integer value.
-    Number(u64),
-}
-
-/// The OpenTelemetry kind of a span.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum TraceSpanKind {
-    /// An operation within one process.
-    #[default]
-    Internal,
-    /// The handling of another process's request.
-    Server,
-    /// A request to another process.
-    Client,
 }
 
 /// Exports completed traces, including the spans that other processes have reported to this one.
@@ -129,9 +99,8 @@ impl TraceExporter {
     /// invalid configuration is logged and disables tracing.
     #[must_use]
     pub fn open(own: ServiceInstance, otlp: Option<&str>) -> Option<Self> {
-        let env = |name: &str| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
-        let sampler = TraceSampler::from_env(&env)?;
-        match OtlpClient::from_env(otlp, &env) {
+        let sampler = TraceSampler::from_env(&process_env)?;
+        match OtlpClient::from_env(otlp, &process_env) {
             Ok(collector) => Some(Self {
                 local_process: own,
                 env_resource: Resource::builder().build(),
@@ -164,38 +133,55 @@ impl TraceExporter {
         self.collector.export(Vec::new()).await
     }
 
-    /// Sends spans to the OTLP collector, grouped by the process that produced them. The `u64`
-    /// beside each span, such as a call ID, determines which trace the span belongs to.
+    /// Sends spans to the OTLP collector, grouped by the process that produced them. The call ID
+    /// beside each span determines which trace the span belongs to.
     pub async fn export(
         &mut self,
         spans_by_process: BTreeMap<ServiceInstance, Vec<(u64, TraceSpan)>>,
     ) {
         let mut all = Vec::with_capacity(spans_by_process.len());
         for (process, spans) in spans_by_process {
-            let spans =
-                spans.into_iter().map(|(trace, span)| self.build_otlp_span(trace, span)).collect();
-            let scope = InstrumentationScope {
-                name: "cordboard".to_owned(),
-                ..InstrumentationScope::default()
-            };
-            let scope_spans =
-                vec![ScopeSpans { scope: Some(scope), spans, ..ScopeSpans::default() }];
-            let resource = if process == self.local_process {
-                resource(&process, &self.env_resource)
-            } else {
-                resource(&process, &shared_resource(&self.env_resource))
-            };
-            let attributes = ResourceAttributesWithSchema::from(&resource).attributes.0;
-            let resource = Some(OtlpResource { attributes, ..OtlpResource::default() });
-            all.push(ResourceSpans { resource, scope_spans, ..ResourceSpans::default() });
+            let spans = spans.into_iter();
+            let spans = spans.map(|(call, span)| (SpanContext::of_call(call, true).trace_id, span));
+            all.push(self.build_resource_spans(&process, spans));
         }
         self.collector.export(all).await;
     }
 
-    fn build_otlp_span(&mut self, trace: u64, span: TraceSpan) -> OtlpSpan {
+    /// Sends spans of this process, each with its trace ID. Returns false if the collector is
+    /// temporarily unavailable.
+    pub(crate) async fn export_own(&mut self, spans: Vec<(u128, TraceSpan)>) -> bool {
+        let process = self.local_process.clone();
+        let own = self.build_resource_spans(&process, spans.into_iter());
+        self.collector.export(vec![own]).await
+    }
+
+    fn build_resource_spans(
+        &mut self,
+        process: &ServiceInstance,
+        spans: impl Iterator<Item = (u128, TraceSpan)>,
+    ) -> ResourceSpans {
+        let spans = spans.map(|(trace_id, span)| self.build_otlp_span(trace_id, span)).collect();
+        let scope = InstrumentationScope {
+            name: "cordboard".to_owned(),
+            ..InstrumentationScope::default()
+        };
+        let scope_spans = vec![ScopeSpans { scope: Some(scope), spans, ..ScopeSpans::default() }];
+
+        let resource = if *process == self.local_process {
+            resource(process, &self.env_resource)
+        } else {
+            resource(process, &shared_resource(&self.env_resource))
+        };
+        let attributes = ResourceAttributesWithSchema::from(&resource).attributes.0;
+        let resource = Some(OtlpResource { attributes, ..OtlpResource::default() });
+        ResourceSpans { resource, scope_spans, ..ResourceSpans::default() }
+    }
+
+    fn build_otlp_span(&mut self, trace_id: u128, mut span: TraceSpan) -> OtlpSpan {
         let id = if span.id == 0 {
             self.generated_ids = self.generated_ids.wrapping_add(1);
-            splitmix64(trace ^ splitmix64(self.generated_ids))
+            splitmix64(trace_id as u64 ^ splitmix64(self.generated_ids))
         } else {
             span.id
         };
@@ -206,10 +192,14 @@ impl TraceExporter {
             TraceSpanKind::Server => SpanKind::Server,
             TraceSpanKind::Client => SpanKind::Client,
         };
+        // The errors of signalling spans are fixed words, such as a SIP status.
+        if !span.error.is_empty() && span.attributes.iter().all(|(key, _)| *key != ERROR_TYPE) {
+            span.attributes.push((ERROR_TYPE, span.error.as_str().into()));
+        }
         let status = (!span.error.is_empty())
             .then(|| Status { message: span.error, code: StatusCode::Error.into() });
         OtlpSpan {
-            trace_id: full_trace_id(trace).to_be_bytes().to_vec(),
+            trace_id: trace_id.to_be_bytes().to_vec(),
             span_id: id.to_be_bytes().to_vec(),
             parent_span_id,
             flags: SAMPLED | SpanFlags::ContextHasIsRemoteMask as u32,
@@ -218,9 +208,24 @@ impl TraceExporter {
             start_time_unix_nano: span.start_us.saturating_mul(1_000),
             end_time_unix_nano: span.end_us.max(span.start_us).saturating_mul(1_000),
             attributes: span.attributes.into_iter().map(to_otlp_attribute).collect(),
+            links: span.links.into_iter().map(to_otlp_link).collect(),
             status,
             ..OtlpSpan::default()
         }
+    }
+}
+
+/// Reads an environment variable. An empty value counts as unset.
+pub(crate) fn process_env(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.trim().is_empty())
+}
+
+fn to_otlp_link(context: SpanContext) -> Link {
+    Link {
+        trace_id: context.trace_id.to_be_bytes().to_vec(),
+        span_id: context.span_id.to_be_bytes().to_vec(),
+        flags: u32::from(context.is_sampled),
+        ..Link::default()
     }
 }
 
