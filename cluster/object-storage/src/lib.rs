@@ -8,6 +8,7 @@ mod aws_settings;
 mod azure_settings;
 mod permanent_deletion;
 mod s3_versions;
+mod traced_http;
 
 use std::{collections::BTreeMap, fs, sync::Arc};
 
@@ -23,11 +24,11 @@ use object_store::{
 use tokio_rustls::rustls::crypto::ring;
 use url::Url;
 
-use self::s3_versions::S3Versions;
 pub use self::{
     permanent_deletion::{Deletion, Store},
     s3_versions::ObjectLock,
 };
+use self::{s3_versions::S3Versions, traced_http::TracedConnector};
 
 /// The cloud providers' credential services. They identify the machine that connects, so they must
 /// never be reached through a proxy.
@@ -101,8 +102,8 @@ fn open_url(
     // The three builders have the same methods but no common trait.
     macro_rules! builder {
         ($builder:ty, $prefix:literal, $options:expr) => {{
-            let mut builder =
-                <$builder>::new().with_url(url.as_str()).with_client_options($options);
+            let builder = <$builder>::new().with_url(url.as_str()).with_client_options($options);
+            let mut builder = builder.with_http_connector(TracedConnector);
             for (name, value) in environment.iter().filter(|(name, _)| name.starts_with($prefix)) {
                 if let Ok(key) = name.to_ascii_lowercase().parse() {
                     builder = builder.with_config(key, value);

@@ -7,10 +7,7 @@ use jiff::Timestamp;
 use object_store::{
     ClientOptions,
     aws::{AmazonS3, AwsAuthorizer},
-    client::{
-        HttpClient, HttpConnector as _, HttpRequest, HttpRequestBody, HttpResponse,
-        ReqwestConnector,
-    },
+    client::{HttpClient, HttpConnector as _, HttpRequest, HttpRequestBody, HttpResponse},
     path::Path,
     signer::{Method, Signer as _},
 };
@@ -87,7 +84,7 @@ impl S3Versions {
         region: String,
         is_requester_pays: bool,
     ) -> anyhow::Result<Self> {
-        let http = ReqwestConnector::default().connect(options)?;
+        let http = crate::TracedConnector.connect(options)?;
         Ok(Self { store, http, region, is_requester_pays })
     }
 

@@ -353,6 +353,8 @@ const fn call_and_leg(kind: &proto::v1::command::Kind) -> Option<(u64, u32)> {
         Kind::ReferLeg(refer) => Some((refer.call, refer.leg)),
         Kind::PressDigits(press) => Some((press.call, press.leg)),
         Kind::EndLeg(end) => Some((end.call, end.leg)),
+        Kind::EndSpeech(end) => Some((end.call, end.leg)),
+        Kind::ReportRecordingCode(report) => Some((report.call, report.leg)),
         Kind::EndRobot(end) => Some((end.call, end.leg)),
         Kind::ReportSpeech(report) => Some((report.call, report.leg)),
         Kind::ReportMachineDetection(report) => Some((report.call, report.leg)),

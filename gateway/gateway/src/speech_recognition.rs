@@ -25,13 +25,14 @@ use proto::v1::{
     RecognitionOutcome, RecognitionResult, RecognizeRequest, RecognizeSpeech, SpeechGrammar,
     speech_recognition_client::SpeechRecognitionClient,
 };
+use telemetry::{Span, TraceSpanKind};
 use tokio::{
     runtime::Handle,
     sync::mpsc,
     time::{Instant, sleep_until, timeout, timeout_at},
 };
 use tokio_util::sync::CancellationToken;
-use tonic::Code;
+use tonic::{Code, Request};
 
 pub(crate) use self::machine_detection_session::MachineDetectionSession;
 use self::utterance_listener::{wait_for_end, wait_for_speech};
@@ -55,6 +56,8 @@ const CONTINUATION_MS: u64 = 1_300;
 const DIGITS_END_SILENCE_MS: u64 = 1_500;
 /// Time limit for recognising an utterance, on all nodes together.
 const RECOGNITION_TIMEOUT: Duration = Duration::from_secs(7);
+/// The name of the RPC in traces.
+const METHOD: &str = "cordboard.v1.SpeechRecognition/Recognize";
 /// The concurrent requests to nodes. Utterances beyond their tenant's share fail at once.
 const REQUESTS: Limits = Limits { tenant_max: 256, reserve: 64, waiting_max: 0 };
 
@@ -147,7 +150,7 @@ impl SpeechRecognizer {
             let deadline = cut_off.min(speech_ended + pause_max);
             let more_speech = wait_for_speech(&mut audio, Endpointer::new(end_silence_ms));
             let final_result = async {
-                let result = self.recognize(&request).await;
+                let result = self.recognize(key.call, &request).await;
                 // The rest of the sentence must not be matched alone: "I don't want to ... cancel".
                 let outcome = result.as_ref().map(RecognitionResult::outcome);
                 if may_continue && outcome == Ok(RecognitionOutcome::NoMatch) {
@@ -178,11 +181,26 @@ impl SpeechRecognizer {
     }
 
     /// Returns the result for an utterance, or the reason why there is none.
-    async fn recognize(&self, request: &RecognizeRequest) -> Result<RecognitionResult, String> {
+    async fn recognize(
+        &self,
+        call: u64,
+        request: &RecognizeRequest,
+    ) -> Result<RecognitionResult, String> {
+        let span = Span::of_call(call, "speech recognition", TraceSpanKind::Internal);
         let tenant = request.tenant_number.to_string();
-        let _permit = self.permits.acquire(&tenant).await.map_err(|error| error.to_string())?;
-        let result = timeout(RECOGNITION_TIMEOUT, self.ask_nodes(request)).await;
-        result.unwrap_or_else(|_| Err("no node returned a result in time".to_owned()))
+        let result = match self.permits.acquire(&tenant).await {
+            Ok(_permit) => timeout(RECOGNITION_TIMEOUT, span.scope(self.ask_nodes(request)))
+                .await
+                .unwrap_or_else(|_| Err("no node returned a result in time".to_owned())),
+            Err(error) => Err(error.to_string()),
+        };
+
+        match result.as_ref().map(RecognitionResult::outcome) {
+            Ok(RecognitionOutcome::EngineFailed) => span.fail("engine-failed", ""),
+            Ok(outcome) => span.set("cordboard.outcome", outcome.word()),
+            Err(why) => span.fail("unavailable", why),
+        }
+        result
     }
 
     /// Sends the request to each node in turn and returns the first result. A node reports the
@@ -193,7 +211,13 @@ impl SpeechRecognizer {
         let mut why = "no node is known".to_owned();
         for slot in (first..first + endpoints.len()).map(|slot| slot % endpoints.len()) {
             let mut node = SpeechRecognitionClient::new(self.channels.channel(&endpoints[slot]));
-            match node.recognize(request.clone()).await {
+            let mut request = Request::new(request.clone());
+            let span =
+                telemetry::start_rpc_client(METHOD, &endpoints[slot], request.metadata_mut());
+            let response = node.recognize(request).await;
+            telemetry::set_rpc_result(&span, &response);
+
+            match response {
                 Ok(result) => {
                     self.preferred_node.store(slot, Ordering::Relaxed);
                     return Ok(result.into_inner());

@@ -65,4 +65,14 @@ impl VoiceBotEndReason {
             VoiceBotEndReason::CallerLeft => "left",
         }
     }
+
+    /// Returns whether the bot or the gateway is at fault. A silent caller is not a failure.
+    pub(crate) const fn is_failure(self) -> bool {
+        match self {
+            Self::Decided | Self::Closed | Self::Silent | Self::TimeLimit | Self::CallerLeft => {
+                false
+            }
+            Self::Slow | Self::Unreachable | Self::Refused | Self::TooMuchData | Self::Full => true,
+        }
+    }
 }

@@ -16,6 +16,7 @@ use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 use axum::Router;
 use media::{BotAudioHandle, MediaLegId};
 use proto::v1::hear_audio;
+use telemetry::{Span, TraceSpanKind};
 use tokio::{
     runtime::Handle,
     sync::{Semaphore, mpsc},
@@ -115,7 +116,8 @@ impl VoiceBotManager {
     /// Starts a voice bot session. Its result is sent to the SIP worker that owns the call leg.
     pub(crate) fn start_session(self: &Arc<Self>, call: VoiceBotRequest) {
         let manager = Arc::clone(self);
-        self.runtime.spawn(async move { manager.run_session(call).await });
+        let span = Span::of_call(call.key.call, "voice bot", TraceSpanKind::Internal);
+        self.runtime.spawn(span.scope(async move { manager.run_session(call).await }));
     }
 
     async fn run_session(&self, call: VoiceBotRequest) {
@@ -146,6 +148,12 @@ impl VoiceBotManager {
 
     fn report_result(&self, key: MediaLegId, number: u32, result: VoiceBotResult) {
         self.metrics.bots.ended(result.reason);
+        let span = Span::current();
+        span.set("cordboard.outcome", result.reason.as_str());
+        if result.reason.is_failure() {
+            span.fail(result.reason.as_str(), "");
+        }
+
         tracing::debug!(
             call = format!("{:016x}", key.call),
             number,

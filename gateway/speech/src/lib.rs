@@ -12,6 +12,7 @@ pub mod builtin_voice;
 pub mod clip_catalogue;
 pub mod external_program;
 pub mod spoken_values;
+pub mod traced_http;
 pub mod tts;
 pub mod voice_pack;
 

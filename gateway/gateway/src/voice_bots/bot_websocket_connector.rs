@@ -11,6 +11,7 @@ use std::{
 };
 
 use sip::Transport;
+use telemetry::Span;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::TcpStream,
@@ -21,7 +22,7 @@ use tokio_rustls::{
 };
 use tokio_tungstenite::{
     WebSocketStream, client_async_with_config,
-    tungstenite::{Error, http::Uri, protocol::WebSocketConfig},
+    tungstenite::{Error, client::IntoClientRequest as _, http::Uri, protocol::WebSocketConfig},
 };
 use tokio_util::io::InspectReader;
 
@@ -110,6 +111,11 @@ impl VoiceBotConnector {
 
     pub(super) async fn connect(&self, url: &str) -> Result<BotConnection, VoiceBotEndReason> {
         let target = VoiceBotUrl::parse(url).ok_or(VoiceBotEndReason::Refused)?;
+        let request = (&target.uri).into_client_request();
+        let mut request = request.map_err(|_| VoiceBotEndReason::Unreachable)?;
+        let span = Span::http_client(request.method(), request.uri());
+        span.inject(request.headers_mut());
+
         let stream = self.connect_tcp(&target).await?;
         let stream: Box<dyn DuplexStream> =
             if target.secure { self.connect_tls(&target, stream).await? } else { Box::new(stream) };
@@ -120,9 +126,15 @@ impl VoiceBotConnector {
             .write_buffer_size(BUFFER_BYTES)
             .max_message_size(Some(MESSAGE_BYTES_MAX))
             .max_frame_size(Some(MESSAGE_BYTES_MAX));
-        match client_async_with_config(target.uri, stream, Some(config)).await {
-            Ok((socket, _)) => Ok(BotConnection { socket, read_buffer }),
-            Err(Error::Http(_)) => Err(VoiceBotEndReason::Refused),
+        match client_async_with_config(request, stream, Some(config)).await {
+            Ok((socket, response)) => {
+                span.set_http_status(response.status(), &[]);
+                Ok(BotConnection { socket, read_buffer })
+            }
+            Err(Error::Http(response)) => {
+                span.set_http_status(response.status(), &[]);
+                Err(VoiceBotEndReason::Refused)
+            }
             Err(_) => Err(VoiceBotEndReason::Unreachable),
         }
     }

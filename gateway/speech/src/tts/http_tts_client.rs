@@ -4,6 +4,7 @@ use reqwest::{Client, Response};
 use serde_json::{Value, json};
 
 use super::{OUTPUT_BYTES_MAX, TtsError};
+use crate::traced_http;
 
 /// Maximum number of characters quoted from an error response.
 const ERROR_CHARS_MAX: usize = 200;
@@ -24,7 +25,7 @@ pub(super) async fn synthesize(
     if !key.is_empty() {
         request = request.bearer_auth(key);
     }
-    let response = request.send().await.map_err(|error| root_cause(&error))?;
+    let response = traced_http::send(request, &[]).await.map_err(|error| root_cause(&error))?;
     let status = response.status();
     let body = read_all(response).await?;
     if status.is_success() {
