@@ -1,8 +1,9 @@
 //! Exports an OpenTelemetry trace for each failed or slow call, and for a sample of the other calls
 //! (ADR 0060).
 //!
-//! Gateways and nodes keep a call's spans in memory until the call ends. The leader of the call's
-//! shard then collects the spans and exports them.
+//! Gateways and nodes keep a call's signalling spans in memory until the call ends. The leader of
+//! the call's shard then collects the spans and exports them. Each process exports its other spans
+//! itself (ADR 0114).
 
 mod call_phases;
 mod trace_spans;
@@ -15,7 +16,9 @@ use std::{
 
 use history::RecordStore;
 use mtls::GrpcChannelPool;
-use proto::v1::{CallOutcome, CallRecord, CallSpan, CallSpanKind, Record, SipTraceRequest, record};
+use proto::v1::{
+    AttemptStage, CallOutcome, CallRecord, CallSpan, CallSpanKind, Record, SipTraceRequest, record,
+};
 use telemetry::ServiceInstance;
 use tokio::{
     sync::Notify,
@@ -37,8 +40,9 @@ const EVENTS_MAX: usize = 400_000;
 const CALLS_MAX: usize = 200_000;
 /// Maximum ended calls that wait for their trace to be exported.
 const ENDED_MAX: usize = 20_000;
-/// Maximum number of calls in one request that collects trace spans from the gateways.
-const CALLS_PER_REQUEST_MAX: usize = 2_000;
+/// Maximum number of calls in one request that collects trace spans from the gateways. Their export
+/// stays below the 4 MiB that a collector accepts by default.
+const CALLS_PER_REQUEST_MAX: usize = 500;
 /// Interval at which the traces of ended calls are exported.
 const EXPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long after a call's end its trace is exported, in microseconds, so that its final SIP
@@ -68,7 +72,7 @@ struct TraceBufferState {
     /// The total number of buffered trace events of all calls, which is limited to `EVENTS_MAX`.
     event_count: usize,
     oldest: VecDeque<u64>,
-    /// Active calls whose `OfferCall` command this node committed.
+    /// Active calls whose `OfferCall` command or campaign attempt this node committed.
     calls: BTreeMap<u64, TracedCall>,
     ended: VecDeque<PendingCallTrace>,
     stopping: bool,
@@ -77,6 +81,8 @@ struct TraceBufferState {
 struct TracedCall {
     shard: u32,
     sampled: bool,
+    /// True for a campaign's attempt, where a busy or unanswered phone is an ordinary outcome.
+    is_attempt: bool,
 }
 
 /// A command or routing decision that this node processed for a call.
@@ -136,6 +142,12 @@ impl CallTraceBuffer {
         for (shard, record) in records {
             match &record.kind {
                 Some(record::Kind::Call(call)) => state.ended(now_us, shard, &record.tenant, call),
+                Some(record::Kind::CampaignAttempt(attempt))
+                    if attempt.stage() != AttemptStage::Ended =>
+                {
+                    let sampled = telemetry::samples_call(attempt.attempt);
+                    state.track(attempt.attempt, TracedCall { shard, sampled, is_attempt: true });
+                }
                 Some(record::Kind::Decision(decision)) => {
                     state.push_event(CallTraceEvent::Decision {
                         call: decision.call,
@@ -227,19 +239,23 @@ impl TraceBufferState {
         event
     }
 
-    fn record_command(&mut self, completed: CompletedCommand, finished_us: u64) {
-        let sampled = completed.sampled
-            || completed.until_us.saturating_sub(completed.from_us) >= telemetry::SLOW_MS * 1_000;
-        if completed.command == "offer_call"
-            && completed.rejection.is_none()
-            && self.calls.len() < CALLS_MAX
-        {
-            self.calls
-                .entry(completed.call)
-                .or_insert(TracedCall { shard: completed.shard, sampled });
+    fn track(&mut self, call: u64, traced: TracedCall) {
+        if self.calls.len() < CALLS_MAX {
+            self.calls.entry(call).or_insert(traced);
         }
+    }
+
+    fn record_command(&mut self, completed: CompletedCommand, finished_us: u64) {
+        if completed.command == "offer_call" && completed.rejection.is_none() {
+            let traced = TracedCall { shard: completed.shard, sampled: false, is_attempt: false };
+            self.track(completed.call, traced);
+        }
+
         if let Some(traced) = self.calls.get_mut(&completed.call) {
-            traced.sampled |= sampled;
+            let took_us = completed.until_us.saturating_sub(completed.from_us);
+            traced.sampled |= took_us >= telemetry::SLOW_MS * 1_000
+                || completed.is_failover
+                || (completed.sampled && !traced.is_attempt);
         }
         self.push_event(CallTraceEvent::Command(completed, finished_us));
     }
@@ -263,9 +279,15 @@ impl TraceBufferState {
     fn should_keep(&mut self, call: &CallRecord) -> bool {
         // Always export the trace of a call whose arrival this node did not see, because that call
         // went through a Raft leader change.
-        let sampled = self.calls.remove(&call.call).is_none_or(|traced| traced.sampled);
-        sampled || [CallOutcome::Refused, CallOutcome::Failed].contains(&call.outcome())
+        let traced = self.calls.remove(&call.call);
+        traced.is_none_or(|traced| traced.sampled || has_failed(call, traced.is_attempt))
     }
+}
+
+/// Returns whether a call counts as an error. A campaign's attempt that nobody answers has the
+/// outcome `refused` too, but is none.
+fn has_failed(call: &CallRecord, is_attempt: bool) -> bool {
+    call.outcome() == CallOutcome::Failed || (call.outcome() == CallOutcome::Refused && !is_attempt)
 }
 
 impl CallTraceEvent {
@@ -290,6 +312,8 @@ impl CallTraceEvent {
                     .map(|code| code.as_str_name().to_owned())
                     .unwrap_or_default(),
                 command: completed.command.to_owned(),
+                is_parent_exported: completed.is_parent_exported,
+                is_failover: completed.is_failover,
                 ..CallSpan::default()
             },
             Self::Decision { call, at_us, candidates } => CallSpan {

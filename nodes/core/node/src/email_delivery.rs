@@ -11,6 +11,7 @@ use proto::v1::{
     ExternalServiceRequest, MailState, ReportEmailResult, TaskPriority, VoicemailEmailOrder,
     VoicemailEmailTask, WorkerCapability, command,
 };
+use telemetry::{Span, TraceSpanKind};
 use tokio::{
     sync::{Semaphore, SemaphorePermit},
     task::JoinSet,
@@ -113,8 +114,9 @@ impl VoicemailMailer {
     ) {
         while self.tasks.try_join_next().is_some() {}
         let (sender, text) = (Arc::clone(&self.sender), self.texts.get(tenant, mail.message));
-        self.tasks
-            .spawn(async move { sender.send_and_report(tenant, &request, &mail, &text).await });
+        let span = Span::of_call(request.call, "voicemail e-mail", TraceSpanKind::Internal);
+        let sending = async move { sender.send_and_report(tenant, &request, &mail, &text).await };
+        self.tasks.spawn(span.scope(sending));
     }
 }
 
@@ -134,7 +136,12 @@ impl VoicemailSender {
             return;
         };
         let sent = timeout_at(until, Box::pin(self.attempt(request, mail, text, until))).await;
-        let (state, why) = delivery_state(sent.unwrap_or(Err(WorkerTaskError::TimedOut)));
+        let sent = sent.unwrap_or(Err(WorkerTaskError::TimedOut));
+        if let Err(error) = &sent {
+            error.record_in(&Span::current());
+        }
+
+        let (state, why) = delivery_state(sent);
         self.metrics.count(state);
         tracing::debug!(
             tenant,

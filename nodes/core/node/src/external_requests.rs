@@ -11,6 +11,7 @@ use proto::v1::{
     AuditTask, ChooseAgents, ExternalServiceRequest, HttpLookupOrder, Task, VoicemailEmailOrder,
     command,
 };
+use telemetry::{Span, TraceSpanKind};
 use tokio::{sync::mpsc, task::JoinSet};
 
 use crate::{
@@ -98,9 +99,10 @@ impl ExternalRequestDispatcher {
                 ExternalRequestKind::ExternalRouting => {
                     let (shards, workers) = (self.shards.clone(), self.workers.clone());
                     let contexts = Arc::clone(&self.contexts);
-                    tasks.spawn(async move {
+                    let span = Span::of_call(ask.call, "external routing", TraceSpanKind::Internal);
+                    tasks.spawn(span.scope(async move {
                         call_external_router(&shards, &workers, &contexts, shard, ask).await;
-                    });
+                    }));
                 }
             }
         }
@@ -119,7 +121,8 @@ async fn call_external_router(
     // The worker applies these egress rules if it uses an HTTP proxy.
     let routing_context = contexts.request_context(shard, Vec::new()).await.ok();
     let task = ExternalRouting(request).with_context(Task { routing_context, ..Task::default() });
-    let agents = match workers.run(task).await {
+    let choice = workers.run(task).await.inspect_err(|error| error.record_in(&Span::current()));
+    let agents = match choice {
         Ok(choice) => choice.agents,
         // No worker supplied a routing decision. Submit an empty list of agents, so that the queue
         // uses its fallback strategy at once instead of waiting for the timeout.

@@ -14,6 +14,7 @@ use proto::v1::{
     CallVariable, ExternalServiceRequest, HttpLookupOrder, HttpLookupStep, HttpLookupTask,
     LookupError, ReportHttpLookup, command,
 };
+use telemetry::{Span, TraceSpanKind};
 use tokio::{task::JoinSet, time::timeout};
 
 use crate::{
@@ -72,9 +73,10 @@ impl HttpLookupRunner {
     ) {
         while self.tasks.try_join_next().is_some() {}
         let client = Arc::clone(&self.client);
-        self.tasks.spawn(async move {
+        let span = Span::of_call(ask.call, "lookup", TraceSpanKind::Internal);
+        self.tasks.spawn(span.scope(async move {
             client.run_and_submit(tenant, ask, lookup).await;
-        });
+        }));
     }
 }
 
@@ -89,9 +91,17 @@ impl HttpLookupClient {
         let time_limit = Duration::from_millis(request.deadline_ms.into());
         let host = lookup.look_up.as_ref().map(host_of).unwrap_or_default();
         let server = lookup.look_up.as_ref().map(|it| server_name(&it.url)).unwrap_or_default();
+        let span = Span::current();
+        span.set("server.address", host.as_str());
+
         let found = timeout(time_limit, self.look_up(tenant, request, lookup, time_limit))
             .await
             .unwrap_or(Err(WorkerTaskError::TimedOut));
+        if let Err(error) = &found {
+            span.set("cordboard.outcome", outcome_of(error).label());
+            error.record_in(&span);
+        }
+
         if matches!(found, Err(WorkerTaskError::OverShare(_))) {
             resource_limits::reached(ResourceLimit::ConcurrentLookups);
         }

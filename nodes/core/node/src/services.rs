@@ -57,6 +57,7 @@ mod stats_breakdowns;
 pub mod tenant_move_service;
 pub mod tenant_scope;
 pub(crate) mod tokens_service;
+pub(crate) mod tracing_layer;
 pub(crate) mod transcripts_service;
 mod user_commands;
 pub mod voicemail_service;

@@ -3,6 +3,7 @@
 
 mod admin_request_routing;
 mod audit_log_routing;
+mod submit_spans;
 mod tenant_recovery;
 mod tenant_transfer;
 mod tenant_update_subscription;
@@ -17,7 +18,7 @@ use mtls::{ClusterTls, ExpectedServerIdentity, GrpcChannelPool};
 use prost::Message as _;
 use proto::v1::{
     Command, CommandId, NotLeader, PeerQueryRequest, Rejection, StatsReply, StatsRequest,
-    Submission, SubmitRequest, admin_client::AdminClient, command, outcome,
+    Submission, SubmitRequest, TraceContext, admin_client::AdminClient, command, outcome,
     peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery, query_client::QueryClient,
     shard_client::ShardClient,
 };
@@ -142,6 +143,10 @@ impl ShardRouter {
         kind: command::Kind,
         wait: Duration,
     ) -> Result<Result<(), Rejection>, ShardUnavailable> {
+        let span = submit_spans::start(&kind);
+        // The leader needs the context only as the parent of a call's `commit` span.
+        let traceparent = kind.call().and_then(|_| span.traceparent());
+
         let numbered = self.numbers.next();
         let (number, settled_below) = (numbered.number, numbered.settled_below);
         let submission = Submission {
@@ -149,7 +154,7 @@ impl ShardRouter {
             id: Some(CommandId { sender: self.sender, number }),
             settled_below,
             command: Some(Command { kind: Some(kind) }),
-            trace: None,
+            trace: traceparent.map(|traceparent| TraceContext { traceparent }),
         };
         let attempt_limit = attempt_timeout(submission.encoded_len());
         let attempt = |endpoint: Option<String>| {
@@ -169,7 +174,10 @@ impl ShardRouter {
                 }
             }
         };
-        self.retry_at_leader(shard, wait.max(attempt_limit), attempt_limit, attempt).await
+        let outcome =
+            self.retry_at_leader(shard, wait.max(attempt_limit), attempt_limit, attempt).await;
+        submit_spans::record_outcome(&span, &outcome);
+        outcome
     }
 
     /// Sends a query to a shard's leader. Returns `None` if this release does not know the reply.

@@ -37,6 +37,7 @@ use fair_share::{FairSemaphore, Limits};
 use health::HealthTracker;
 use prometheus_client::metrics::gauge::Gauge;
 use proto::v1::{DatabaseContents, Task, TaskPriority, TaskResult, WorkerCapability, node_message};
+use telemetry::{Span, TraceSpanKind};
 use tokio::{
     sync::oneshot,
     time::{Instant, timeout_at},
@@ -189,6 +190,23 @@ impl TaskDispatcher {
         task: &Task,
         properties: TaskProperties,
     ) -> Result<TaskResult, WorkerTaskError> {
+        let span =
+            Span::child(format_args!("dispatch {}", properties.label), TraceSpanKind::Client);
+        span.set("cordboard.task", properties.label);
+
+        let result = span.scope(self.run_in_time(tenant, task, properties)).await;
+        if let Err(error) = &result {
+            error.record_in(&span);
+        }
+        result
+    }
+
+    async fn run_in_time(
+        &self,
+        tenant: &str,
+        task: &Task,
+        properties: TaskProperties,
+    ) -> Result<TaskResult, WorkerTaskError> {
         self.check(properties.capability, properties.budget.priority())?;
 
         let deadline = Instant::now() + properties.timeout;
@@ -242,10 +260,11 @@ impl TaskDispatcher {
     ) -> Option<AssignedWorkerTask<'_>> {
         let remaining = deadline.saturating_duration_since(Instant::now());
         let timeout_ms = u64::try_from(remaining.as_millis()).unwrap_or(u64::MAX);
+        let traceparent = Span::current().traceparent().unwrap_or_default();
         let mut state = self.state();
         state.last_id += 1;
-        let id = state.last_id;
-        let task = Task { id, timeout_ms, cluster_version: state.cluster_version, ..task };
+        let (id, cluster_version) = (state.last_id, state.cluster_version);
+        let task = Task { id, timeout_ms, cluster_version, traceparent, ..task };
 
         let database_streams = match capability {
             WorkerCapability::Transcription => Some(state.transcription_streams()),

@@ -1,4 +1,5 @@
-//! Derives the spans `ivr`, `waiting`, `ringing` and `talking` from a call's CDR and events.
+//! Derives the spans `ivr`, `waiting`, `ringing`, `talking` and `recording` from a call's CDR and
+//! events.
 //!
 //! Every replica stores those records, so the spans are complete even if the call's gateway or the
 //! Raft leader failed during the call. They cost nothing while the call is in progress.
@@ -48,6 +49,7 @@ pub(super) fn phase_spans(call: &CallRecord, events: &[Record]) -> Vec<TraceSpan
     }));
     phases.extend(waiting(call, events));
     phases.extend(ivr_steps(call, &phases));
+    phases.extend(events.iter().filter_map(recording));
     phases.sort_by_key(|phase| (phase.from_ms, std::cmp::Reverse(phase.until_ms)));
     let span = |phase: CallPhase| TraceSpan {
         name: phase.name.to_owned(),
@@ -58,6 +60,15 @@ pub(super) fn phase_spans(call: &CallRecord, events: &[Record]) -> Vec<TraceSpan
         ..TraceSpan::default()
     };
     phases.into_iter().map(span).collect()
+}
+
+/// Returns the phase of the recording that an event ends, if it ends one.
+fn recording(event: &Record) -> Option<CallPhase> {
+    let Some(Kind::Recording(recording)) = &event.kind else { return None };
+    (recording.ended_at_ms != 0).then(|| {
+        CallPhase::new("recording", recording.started_at_ms, recording.ended_at_ms)
+            .with_text("cordboard.recording", &format!("{:016x}", recording.recording))
+    })
 }
 
 /// Returns one phase for each time that an agent's phone rang, answered or not, and one for each

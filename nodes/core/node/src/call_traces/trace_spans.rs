@@ -3,13 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::TenantName;
-use proto::v1::{CallOutcome, CallSpan, CallSpanKind};
+use proto::v1::{CallSpan, CallSpanKind, CampaignAttemptRecord, RejectionCode, record::Kind};
 use telemetry::{ServiceInstance, SpanAttributeValue, TraceSpan, TraceSpanKind};
 
-use super::{PendingCallTrace, call_phases::phase_spans};
+use super::{PendingCallTrace, call_phases::phase_spans, has_failed};
 
 /// The error text of a placeholder span whose data no gateway could supply.
 const MISSING: &str = "trace data from this gateway is not available";
+/// The rejections of a command that has lost a race, for example with the other party's hang-up.
+const LATE_COMMAND_CODES: [RejectionCode; 4] = [
+    RejectionCode::UnknownCall,
+    RejectionCode::UnknownLeg,
+    RejectionCode::WrongState,
+    RejectionCode::Stale,
+];
+/// The SIP statuses with which a campaign's contact is busy, absent or declines.
+const UNANSWERED_STATUSES: [u32; 5] = [408, 480, 486, 600, 603];
 /// The number of the caller's leg.
 const CALLER_LEG: u32 = 1;
 
@@ -18,6 +27,7 @@ struct ReportedCall {
     from_us: u64,
     until_us: u64,
     sip_call_id: String,
+    has_failed_over: bool,
 }
 
 /// Converts the spans that gateways and nodes reported into OpenTelemetry spans, and adds the root
@@ -31,6 +41,8 @@ pub(super) fn build_spans(
     let mut all: BTreeMap<ServiceInstance, Vec<(u64, TraceSpan)>> = BTreeMap::new();
     let mut known = BTreeSet::new();
     let mut calls: BTreeMap<u64, ReportedCall> = BTreeMap::new();
+    let attempts = ended.iter().filter_map(attempt_of);
+    let attempts: BTreeSet<u64> = attempts.map(|attempt| attempt.attempt).collect();
     for (process, mut process_spans) in reported {
         let spans = all.entry(process).or_default();
         // Skip a second report from the same gateway: if it has just reconnected to another node,
@@ -39,13 +51,22 @@ pub(super) fn build_spans(
             continue;
         }
         extend_orders(&mut process_spans);
-        for source in process_spans {
+        for mut source in process_spans {
             known.insert((source.call, source.id));
+            if source.is_parent_exported {
+                known.insert((source.call, source.parent));
+            }
+            if attempts.contains(&source.call) && UNANSWERED_STATUSES.contains(&source.sip_status) {
+                source.fault.clear();
+            }
+
             let call = calls.entry(source.call).or_insert(ReportedCall {
                 from_us: source.from_us,
                 until_us: source.until_us,
                 sip_call_id: String::new(),
+                has_failed_over: false,
             });
+            call.has_failed_over |= source.is_failover;
             call.from_us = call.from_us.min(source.from_us);
             call.until_us = call.until_us.max(source.until_us);
             if source.leg == CALLER_LEG && call.sip_call_id.is_empty() {
@@ -66,10 +87,15 @@ pub(super) fn build_spans(
         known.insert((id, id));
     }
     let mut missing = Vec::new();
-    for (call, span) in
-        all.values().flatten().filter(|(call, span)| !known.contains(&(*call, span.parent)))
-    {
-        if span.parent != 0 {
+    for (call, span) in all.values_mut().flatten() {
+        if span.parent == 0 || known.contains(&(*call, span.parent)) {
+            continue;
+        }
+        // Without a failover nothing went wrong: the gateway has evicted the span, or no gateway
+        // sent the command.
+        if !calls.get(&*call).is_some_and(|reported| reported.has_failed_over) {
+            span.parent = *call;
+        } else {
             let placeholder = TraceSpan {
                 name: span.name.replacen("commit", "submit", 1),
                 error: MISSING.to_owned(),
@@ -86,6 +112,14 @@ pub(super) fn build_spans(
         all.entry(process).or_default().extend(missing);
     }
     all
+}
+
+/// Returns the latest record of a campaign's attempt, or `None` for any other call.
+fn attempt_of(ended: &PendingCallTrace) -> Option<&CampaignAttemptRecord> {
+    ended.events.iter().rev().find_map(|event| match &event.kind {
+        Some(Kind::CampaignAttempt(attempt)) => Some(attempt),
+        _ => None,
+    })
 }
 
 /// Returns whether a span stands for a leg order that a gateway received.
@@ -107,7 +141,7 @@ fn extend_orders(spans: &mut [CallSpan]) {
     }
 }
 
-fn to_trace_span(source: CallSpan) -> TraceSpan {
+fn to_trace_span(mut source: CallSpan) -> TraceSpan {
     let name = if is_order(&source) {
         format!("order {}", source.what)
     } else if source.command.is_empty() {
@@ -134,6 +168,9 @@ fn to_trace_span(source: CallSpan) -> TraceSpan {
     if !source.sip_call_id.is_empty() {
         attributes.push(("sip.call_id", SpanAttributeValue::Text(source.sip_call_id)));
     }
+    if LATE_COMMAND_CODES.iter().any(|code| code.as_str_name() == source.fault) {
+        attributes.push(("cordboard.rejection", std::mem::take(&mut source.fault).into()));
+    }
     TraceSpan {
         name,
         kind,
@@ -143,6 +180,7 @@ fn to_trace_span(source: CallSpan) -> TraceSpan {
         end_us: source.until_us,
         error: source.fault,
         attributes,
+        links: Vec::new(),
     }
 }
 
@@ -157,6 +195,7 @@ fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> Trace
         call.outcome().as_str_name().trim_start_matches("CALL_OUTCOME_").to_ascii_lowercase();
     // `ended_by` can be `admin:NAME`. Leave out the name, so that traces contain no personal data.
     let by = call.ended_by.split(':').next().unwrap_or_default();
+    let attempt = attempt_of(ended);
     let texts = [
         ("cordboard.call", format!("{:016x}", call.call)),
         ("sip.call_id", reported.map(|reported| reported.sip_call_id.clone()).unwrap_or_default()),
@@ -164,6 +203,8 @@ fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> Trace
         ("cordboard.queue", call.queue.clone()),
         ("cordboard.outcome", outcome.clone()),
         ("cordboard.ended_by", by.to_owned()),
+        ("cordboard.campaign", attempt.map(|it| it.campaign.clone()).unwrap_or_default()),
+        ("cordboard.attempt.outcome", attempt.map_or("", |it| it.outcome().word()).to_owned()),
     ];
     let texts = texts
         .into_iter()
@@ -173,7 +214,7 @@ fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> Trace
         [("cordboard.waited_ms", call.waited_ms), ("cordboard.offers", call.offers.into())];
     let numbers =
         numbers.into_iter().map(|(key, number)| (key, SpanAttributeValue::Number(number)));
-    let failed = [CallOutcome::Refused, CallOutcome::Failed].contains(&call.outcome());
+    let failed = has_failed(call, attempt.is_some());
     TraceSpan {
         name: "call".to_owned(),
         kind: TraceSpanKind::Server,
@@ -183,12 +224,13 @@ fn root_span(ended: &PendingCallTrace, reported: Option<&ReportedCall>) -> Trace
         end_us: until_us,
         error: if failed { outcome } else { String::new() },
         attributes: texts.chain(numbers).collect(),
+        links: Vec::new(),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use proto::v1::CallRecord;
+    use proto::v1::{AttemptOutcome, CallOutcome, CallRecord, Record};
 
     use super::*;
 
@@ -262,7 +304,8 @@ mod tests {
 
     #[test]
     fn spans_of_lost_gateway_are_marked_missing() {
-        let commit = CallSpan { command: "end_leg".into(), ..reported_span("commit", 0, 3, 102) };
+        let commit = reported_span("commit", 0, 3, 102);
+        let commit = CallSpan { command: "end_leg".into(), is_failover: true, ..commit };
         let spans = build_spans(
             &ServiceInstance::node("n1"),
             &[ended()],
@@ -278,6 +321,44 @@ mod tests {
             ),
             (3, 7, "submit end_leg", MISSING)
         );
+    }
+
+    #[test]
+    fn commands_that_no_gateway_reported_are_not_errors() {
+        let node = ServiceInstance::node("n1");
+        let stale = RejectionCode::Stale.as_str_name().to_owned();
+        let commits = vec![
+            CallSpan { is_parent_exported: true, ..reported_span("commit", 0, 3, 102) },
+            CallSpan { fault: stale, ..reported_span("commit", 0, 4, 103) },
+        ];
+        let spans = build_spans(&node, &[ended()], vec![(node.clone(), commits)]);
+
+        let seen: Vec<_> = spans[&node].iter().map(|(_, it)| (it.parent, &*it.error)).collect();
+        assert_eq!(seen, [(3, ""), (7, "")]);
+        assert_eq!(spans.len(), 2, "only the node and the call's gateway have spans: {spans:?}");
+    }
+
+    #[test]
+    fn busy_campaign_contact_is_not_an_error() {
+        let attempt = CampaignAttemptRecord {
+            attempt: 7,
+            campaign: "renewals".to_owned(),
+            outcome: AttemptOutcome::Busy.into(),
+            ..CampaignAttemptRecord::default()
+        };
+        let mut ended = ended();
+        ended.call.set_outcome(CallOutcome::Refused);
+        ended
+            .events
+            .push(Record { kind: Some(Kind::CampaignAttempt(attempt)), ..Record::default() });
+        let invite = reported_span("INVITE", 0, 0, 90);
+        let invite = CallSpan { sip_status: 486, fault: "486".to_owned(), ..invite };
+
+        let gateway = ServiceInstance::gateway("g1");
+        let spans = build_spans(&gateway, &[ended], vec![(gateway.clone(), vec![invite])]);
+        assert!(spans[&gateway].iter().all(|(_, span)| span.error.is_empty()), "{spans:?}");
+        let (_, root) = &spans[&gateway][1];
+        assert!(root.attributes.contains(&("cordboard.attempt.outcome", "busy".into())));
     }
 
     #[test]

@@ -81,9 +81,13 @@ pub struct CompletedCommand {
     pub shard: u32,
     /// The name of the command.
     pub command: &'static str,
-    /// The ID of the gateway's trace span for this command, which becomes the parent of this node's
-    /// span.
+    /// The ID of the sender's trace span for this command, which becomes the parent of this node's
+    /// span. 0 stands for the call's root span.
     pub id: u64,
+    /// Whether the sender is a node that exports that span itself.
+    pub is_parent_exported: bool,
+    /// Whether the command shows that another gateway has taken the call over.
+    pub is_failover: bool,
     /// When this node received the command, in Unix microseconds.
     pub from_us: u64,
     /// When the command was applied, in Unix microseconds.

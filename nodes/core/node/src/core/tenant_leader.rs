@@ -114,20 +114,27 @@ struct CallTraceInfo {
     call: u64,
     command: &'static str,
     sampled: bool,
+    is_failover: bool,
+    /// The `submit` span of a node that sent the command.
+    node_span: Option<telemetry::SpanContext>,
 }
 
 impl CallTraceInfo {
     fn of(command: &command::Kind, trace: Option<&TraceContext>) -> Option<Self> {
-        let failed = match command {
-            // Always trace a call that has failed over to another gateway. `tenure` counts the
-            // gateways that have handled the call, so a value above 1 indicates a failover.
-            command::Kind::EndLeg(end) => end.tenure > 1 || FAILURE_CAUSES.contains(&end.cause()),
-            command::Kind::ConfirmLeg(confirm) => confirm.tenure > 1,
-            _ => false,
+        let call = command.call()?;
+        // `tenure` counts the gateways that have handled the call.
+        let (is_failover, failed) = match command {
+            command::Kind::EndLeg(end) => (end.tenure > 1, FAILURE_CAUSES.contains(&end.cause())),
+            command::Kind::ConfirmLeg(confirm) => (confirm.tenure > 1, false),
+            _ => (false, false),
         };
-        let sampled =
-            failed || trace.is_some_and(|trace| telemetry::is_sampled(&trace.traceparent));
-        Some(Self { call: command.call()?, command: command.field(), sampled })
+
+        // A gateway sends the context of the call's root span, and only it decides on sampling.
+        let context = trace.and_then(|trace| telemetry::SpanContext::parse(&trace.traceparent));
+        let is_offer = matches!(command, command::Kind::OfferCall(_));
+        let node_span = context.filter(|context| context.span_id != call && !is_offer);
+        let sampled = failed || (node_span.is_none() && context.is_some_and(|it| it.is_sampled));
+        Some(Self { call, command: command.field(), sampled, is_failover, node_span })
     }
 }
 
@@ -615,17 +622,23 @@ impl TenantLeaderState {
         let all_accepted = output.outcomes.iter().all(|(_, result)| result.is_ok());
         for (id, result) in output.outcomes {
             let Some(pending) = self.pending.remove(&id) else { continue };
-            if let Some(CallTraceInfo { call, command, sampled }) = pending.call_trace {
+            if let Some(trace) = pending.call_trace {
                 let refused = result.as_ref().err().map(proto::v1::Rejection::code);
+                let exported = trace.node_span.filter(|span| span.is_sampled);
+                let sender_span = telemetry::command_span_id(id.0, id.1);
                 effects.completed_commands.push(CompletedCommand {
-                    call,
+                    call: trace.call,
                     shard: self.shard,
-                    command,
-                    id: telemetry::command_span_id(id.0, id.1),
+                    command: trace.command,
+                    id: trace
+                        .node_span
+                        .map_or(sender_span, |_| exported.map_or(0, |it| it.span_id)),
+                    is_parent_exported: exported.is_some(),
+                    is_failover: trace.is_failover,
                     from_us: pending.since_us,
                     until_us: now_us,
                     rejection: refused,
-                    sampled,
+                    sampled: trace.sampled,
                 });
             }
 

@@ -1,5 +1,5 @@
-//! Assembles the node's gRPC server. All services sit behind the authorization layer and the audit
-//! layer.
+//! Assembles the node's gRPC server. All services sit behind the layers for tracing, authorization
+//! and auditing.
 
 use std::{sync::Arc, time::Duration};
 
@@ -70,6 +70,7 @@ use crate::{
         speech_recognition_service::SpeechRecognitionService,
         tenant_move_service::TenantMoveService,
         tokens_service::TokensService,
+        tracing_layer::TracedService,
         transcripts_service::TranscriptsService,
         voicemail_service::VoicemailService,
         webhooks_service::WebhooksService,
@@ -103,7 +104,7 @@ pub(super) async fn open(
         .with_denial_auditor(Arc::new(RefusalAudit::new(context.shards.clone())))
         .with_authenticator(Arc::new(SessionAuthLayer(context.authenticator.clone())));
     let audit = AuditLayer::new(context.shards.clone(), MESSAGE_BYTES_MAX);
-    let service = authorization.layer(audit.layer(routes.routes().prepare()));
+    let service = TracedService(authorization.layer(audit.layer(routes.routes().prepare())));
 
     Ok(GrpcServer::start(config.trust.accept(listener), service, context.io_runtime.clone()))
 }

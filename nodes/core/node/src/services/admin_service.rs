@@ -300,7 +300,11 @@ impl admin_server::Admin for AdminService {
         gateways.retain(|trace| {
             !trace.moments.is_empty() || !trace.fault.is_empty() || trace.since_ms == 0
         });
-        let CallDetail { info, traceparent, .. } = detail;
+        let CallDetail { info, mut traceparent, .. } = detail;
+        // Only a call that a gateway has offered stores its trace context.
+        if traceparent.is_empty() && telemetry::is_tracing() {
+            traceparent = telemetry::traceparent(call, telemetry::samples_call(call));
+        }
         Ok(Response::new(CallTrace { info, traceparent, records, gateways }))
     }
 

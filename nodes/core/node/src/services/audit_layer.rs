@@ -104,7 +104,8 @@ where
         let ready = std::mem::replace(&mut self.inner, next);
         let audit = self.audit.clone();
         // Run in a separate task, so that the outcome is recorded even if the client disconnects.
-        let work = tokio::spawn(async move { audit.call_audited(change, request, ready).await });
+        let work = async move { audit.call_audited(change, request, ready).await };
+        let work = tokio::spawn(telemetry::Span::current().scope(work));
         futures::future::Either::Right(Box::pin(async move {
             work.await.unwrap_or_else(|_| {
                 Ok(Status::internal(

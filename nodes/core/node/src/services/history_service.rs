@@ -64,7 +64,7 @@ impl history_server::History for HistoryService {
         let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
         let (planner, request) = (self.contact_planner(scope, access).await?, request.into_inner());
         let contact = self.run(planner.contact(&request)).await?;
-        contact.map(Response::new).ok_or_else(|| {
+        contact.map(with_trace_id).map(Response::new).ok_or_else(|| {
             Status::not_found(format!(
                 "the history of the tenant {} has no call {} that you may see; a call appears a \
                  few seconds after it ends",
@@ -213,4 +213,10 @@ pub(super) async fn visibility(
         teams: user.supervised_teams().to_vec(),
         user: if follows_call { user.name.clone() } else { String::new() },
     })
+}
+
+/// Adds the ID of a contact's trace, if tracing is on.
+fn with_trace_id(contact: ContactRecord) -> ContactRecord {
+    let call = u64::from_str_radix(&contact.call_id, 16).ok().filter(|_| telemetry::is_tracing());
+    ContactRecord { trace_id: call.map(telemetry::trace_id).unwrap_or_default(), ..contact }
 }

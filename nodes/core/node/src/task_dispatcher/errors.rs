@@ -4,6 +4,7 @@ use proto::v1::{
     LookupError, WorkerCapability, campaign_refusal, campaign_result, quality_refusal,
     quality_result, sms_result, task_failure::Reason, task_result::Output,
 };
+use telemetry::Span;
 use tonic::Code;
 
 /// Maximum length of a worker's error message in characters. It is limited because some of these
@@ -43,6 +44,22 @@ pub(crate) enum WorkerTaskError {
 }
 
 impl WorkerTaskError {
+    /// Marks a span as failed, unless the error is an ordinary answer.
+    pub(crate) fn record_in(&self, span: &Span) {
+        match self {
+            Self::Http(LookupError::NotFound | LookupError::Incomplete, _) | Self::Refused(..) => {}
+            Self::Http(kind, _) => span.fail(kind.label(), self),
+            Self::NoWorker | Self::NotConfigured(_) => span.fail("no-worker", self),
+            Self::WorkerLost => span.fail("worker-lost", self),
+            Self::OverShare(_) => span.fail("over-share", self),
+            Self::TimedOut => span.fail("timeout", self),
+            Self::InvalidResult => span.fail("invalid-result", self),
+            // These texts can quote an e-mail address or a name. The worker's span has the cause.
+            Self::Temporary(_) => span.fail("temporary", "the task failed on the worker"),
+            Self::Permanent(_) => span.fail("permanent", "the task failed on the worker"),
+        }
+    }
+
     /// Returns the failure or the refusal that a worker has sent instead of a task's output.
     pub(crate) fn reported_in(output: &Output) -> Option<Self> {
         match output {
