@@ -2,6 +2,7 @@
 
 mod postgres;
 mod sqlite;
+mod statement_spans;
 
 use std::{sync::Arc, time::Duration};
 
@@ -134,8 +135,9 @@ impl Connection {
                 ));
             }
             self.failed = true;
+            let span = statement_spans::start(self.dialect(), &request);
             let response = match &self.engine {
-                Engine::Sqlite(engine) => within(self.timeout, engine.run(request)).await?,
+                Engine::Sqlite(engine) => within(self.timeout, engine.run(request)).await,
                 Engine::Postgres(engine) => {
                     // An abandoned write gets no cancel request. Closing its connection ends it.
                     let cancel = (self.access == Access::Read).then(|| engine.cancel_on_drop());
@@ -145,9 +147,10 @@ impl Connection {
                         cancel.into_iter().for_each(CancelOnDrop::disarm);
                         result
                     };
-                    within(self.timeout, running).await?
+                    within(self.timeout, running).await
                 }
             };
+            let response = response.inspect_err(|error| statement_spans::fail(&span, error))?;
             self.failed = false;
             Ok(response)
         })

@@ -16,7 +16,7 @@ use proto::v1::{
     AgentChoice, ExternalServiceRequest, LookupError, agent_chooser_client::AgentChooserClient,
 };
 use tonic::{
-    Status,
+    Request, Status,
     transport::{Channel, Endpoint},
 };
 use tower::ServiceExt as _;
@@ -26,6 +26,8 @@ use crate::{
     outbound_http::{EgressConnector, EgressPolicy, HttpError},
 };
 
+/// The name of the RPC in traces.
+const METHOD: &str = "cordboard.v1.AgentChooser/Choose";
 /// Maximum number of external routing services to which connections are cached.
 const ENDPOINTS_MAX: usize = 64;
 /// Timeout for a direct, unencrypted connection to an external routing service.
@@ -62,8 +64,13 @@ impl ExternalRoutingClient {
         let channel = self.channel(&request.endpoint, policy)?;
         let mut client =
             AgentChooserClient::new(channel).max_decoding_message_size(CHOICE_BYTES_MAX);
-        let choice = client.choose(request).await.map_err(|status| describe_failure(&status))?;
-        Ok(choice.into_inner())
+
+        let endpoint = request.endpoint.clone();
+        let mut request = Request::new(request);
+        let span = telemetry::start_rpc_client(METHOD, &endpoint, request.metadata_mut());
+        let choice = client.choose(request).await;
+        telemetry::set_rpc_result(&span, &choice);
+        Ok(choice.map_err(|status| describe_failure(&status))?.into_inner())
     }
 
     fn channel(&self, endpoint: &str, policy: Option<EgressPolicy>) -> Result<Channel, HttpError> {

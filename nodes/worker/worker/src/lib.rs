@@ -25,6 +25,7 @@ mod sms;
 mod stt;
 mod task_durations;
 mod task_executor;
+mod task_spans;
 #[cfg(test)]
 mod test_servers;
 mod transcription;

@@ -121,7 +121,7 @@ impl OutboundHttpClient {
         request: &OutboundHttpRequest,
         context: &OutboundRequestContext,
     ) -> Result<Response<Incoming>, HttpError> {
-        request.send_once(&self.pool, context).await
+        request.send_once(&self.pool, context, &[]).await
     }
 
     /// Sends a request with an access token. If the server rejects the token, the request is

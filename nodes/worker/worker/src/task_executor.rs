@@ -44,6 +44,7 @@ use crate::{
     recordings::RecordingArchive,
     sms::SmsRunner,
     stt::SttEngine,
+    task_spans,
     transcription::Transcriber,
     voicemail_store::VoicemailObjectStore,
     webhooks::WebhookSender,
@@ -260,9 +261,9 @@ impl TaskExecutor {
     ) -> u64 {
         let id = task.id;
         let time_limit = Duration::from_millis(task.timeout_ms);
-        if let Ok(result) =
-            timeout(time_limit, Box::pin(self.execute_and_log(task, &clients))).await
-        {
+        let span = task_spans::start(&task);
+        let work = span.scope(Box::pin(self.execute_and_log(task, &clients)));
+        if let Ok(result) = timeout(time_limit, work).await {
             // Ignore a failure to send the result. It means that the stream has closed, so the node
             // no longer waits for this task.
             let _ = results.send(result_message(id, result)).await;
@@ -296,6 +297,10 @@ impl TaskExecutor {
             }
             None => Err(unsupported("this kind of task; upgrade the worker")),
         };
+
+        if let Err(failure) = &result {
+            task_spans::record_failure(failure);
+        }
 
         // The reason can quote an e-mail address or a caller's name, so only the node gets it. The
         // node logs failed HTTP requests itself.
@@ -403,7 +408,7 @@ impl TaskExecutor {
 
             // The history database.
             Request::StoreHistory(task, responder) => {
-                let cursor = self.database()?.store(&task).await.map_err(database_failure)?;
+                let cursor = sql(task_spans::store_history(self.database()?, &task)).await?;
                 responder.reply(HistoryCursor { cursor })
             }
             Request::ExpireHistory(task, responder) => {

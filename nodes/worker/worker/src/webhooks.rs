@@ -8,12 +8,14 @@ use std::{sync::Arc, time::Duration};
 use api_types::worker_tasks::webhooks::Request;
 use history_db::{
     Database,
-    webhook_outbox::{self, AttemptOutcome, ClaimLimits, ClaimedDelivery},
+    webhook_outbox::{self, AttemptOutcome, ClaimLimits, ClaimedDelivery, EndpointResponse},
 };
 use proto::v1::{
     TaskFailure, WebhookAttemptCounts, WebhookEndpoint, WebhookResult, WebhookSubscription,
     WebhookTask, WebhookTestResult, task_failure::Reason,
 };
+use serde_json::Value;
+use telemetry::{Span, TraceSpanKind};
 use tokio::{
     task::JoinSet,
     time::{Instant, sleep_until, timeout},
@@ -132,8 +134,36 @@ async fn deliver(
 }
 
 async fn attempt(endpoint: Arc<SigningEndpoint>, delivery: ClaimedDelivery) -> AttemptOutcome {
-    let response = endpoint.post(&delivery.message_id, delivery.body).await;
+    let response = post_traced(&endpoint, &delivery.message_id, delivery.body).await;
     AttemptOutcome { lease: delivery.lease, response }
+}
+
+/// Posts an event within the trace of its call, and adds `trace_id` to the body. The stored body
+/// lacks that field, so that an event's ID does not depend on whether a worker traces.
+async fn post_traced(endpoint: &SigningEndpoint, id: &str, mut body: String) -> EndpointResponse {
+    let span = start_span(&body);
+    span.set("cordboard.webhook", endpoint.name.as_str());
+    if let (Some(context), Some(fields)) = (span.context(), body.strip_suffix('}')) {
+        body = format!(r#"{fields},"trace_id":"{:032x}"}}"#, context.trace_id);
+    }
+
+    let response = span.scope(endpoint.post(id, body)).await;
+    if let Some(error) = &response.error {
+        span.fail(if response.status.is_some() { "bad-status" } else { "unreachable" }, error);
+    }
+    response
+}
+
+fn start_span(body: &str) -> Span {
+    if !telemetry::is_tracing() {
+        return Span::default();
+    }
+    let event: Value = serde_json::from_str(body).unwrap_or_default();
+    let call = event["data"]["call_id"].as_str().and_then(|id| u64::from_str_radix(id, 16).ok());
+
+    let span = Span::of_call(call.unwrap_or_default(), "webhook", TraceSpanKind::Internal);
+    span.set("cordboard.event", event["type"].as_str().unwrap_or_default());
+    span
 }
 
 async fn send_test_event(
@@ -141,7 +171,7 @@ async fn send_test_event(
     endpoint: &SigningEndpoint,
 ) -> WebhookTestResult {
     let ((id, body), started) = (webhook_outbox::test_event(webhook, now_ms()), Instant::now());
-    let response = endpoint.post(&id, body).await;
+    let response = post_traced(endpoint, &id, body).await;
     WebhookTestResult {
         id,
         http_status: response.status.unwrap_or_default().into(),

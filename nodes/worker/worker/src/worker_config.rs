@@ -30,6 +30,10 @@ pub struct WorkerConfig {
     /// Listen address for Prometheus metrics (/metrics) and health checks (/health, /ready).
     #[arg(long, env = "CORDBOARD_HTTP", value_name = "HOST:PORT")]
     pub http: Option<SocketAddr>,
+    /// OTLP endpoint for traces, such as http://127.0.0.1:4317. If unset, the worker uses
+    /// OTEL_EXPORTER_OTLP_ENDPOINT, or disables tracing if that variable is unset too.
+    #[arg(long, env = "CORDBOARD_OTLP", value_name = "URL")]
+    pub otlp: Option<String>,
     /// Log format: text or json.
     #[arg(long, env = "CORDBOARD_LOG_FORMAT", default_value = "text")]
     pub log_format: LogFormat,

@@ -135,6 +135,8 @@ sql_row! {
         pub(super) file: String,
     }
 
+    struct RecordedCall { call_id: u64 as OrDefault<Hex> }
+
     struct StrayChunks { recording: u64 as Hex = "$2", is_known: bool = COMPUTED }
 }
 
@@ -254,6 +256,14 @@ impl Database {
         }
         tx.commit().await?;
         Ok(jobs)
+    }
+
+    /// Returns the ID of the call whose recording a job concerns, or 0 if it is not known.
+    pub async fn call_of_recording_job(&self, job: &Job) -> Result<u64, Error> {
+        let sql = "SELECT @columns FROM stored_recordings WHERE tenant = $1 AND recording_id = $2";
+        let key = with_key(&job.tenant, job.recording, []);
+        let found: Vec<RecordedCall> = self.fetch_by_key(sql, &key).await?;
+        Ok(found.first().map_or(0, |recording| recording.call_id))
     }
 
     /// Extends a lease. Returns false if it has been lost, so that the work is no longer wanted.

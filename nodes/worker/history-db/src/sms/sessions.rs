@@ -48,6 +48,10 @@ sql_row! {
         pub text: String as OrDefault,
         /// The number of segments.
         pub segments: u32,
+        /// The ID of the call that the message was sent for, or 0.
+        pub call_id: u64 as OrDefault<Hex>,
+        /// The campaign that sends the message, if any.
+        pub campaign: String as OrDefault,
     }
 }
 

@@ -28,6 +28,8 @@ pub struct TranscriptJob {
     pub tenant: String,
     /// The ID of the recording or the voicemail.
     pub source_id: u64,
+    /// The ID of the call that the audio comes from.
+    pub call_id: u64,
     /// The language of the call. It is empty for the tenant's default language.
     pub language: String,
     /// The number of speaker turns that have been transcribed.
@@ -53,6 +55,7 @@ sql_row! {
     struct JobSource {
         recording_id: u64 as OrDefault<Hex>,
         voicemail_id: u64 as OrDefault<Wrapping>,
+        call_id: u64 as OrDefault<Hex>,
         language: String as OrDefault,
     }
 }
@@ -192,6 +195,7 @@ impl Database {
         Ok(source.map(|source| TranscriptJob {
             tenant: tenant.to_owned(),
             source_id: source.recording_id.max(source.voicemail_id),
+            call_id: source.call_id,
             language: source.language,
             transcript_id,
             lease,

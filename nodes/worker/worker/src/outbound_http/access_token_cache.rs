@@ -81,7 +81,9 @@ impl TokenSlot {
         context: &OutboundRequestContext,
     ) -> Result<String, HttpError> {
         if self.0.send_if_modified(|state| state.begin_request(Instant::now())) {
-            tokio::spawn(self.clone().request(grant.clone(), client.clone(), context.clone()));
+            let span = telemetry::Span::child("access token", telemetry::TraceSpanKind::Internal);
+            let request = self.clone().request(grant.clone(), client.clone(), context.clone());
+            tokio::spawn(span.scope(request));
         }
         let mut changes = self.0.subscribe();
         loop {

@@ -16,6 +16,7 @@ use hyper_util::{
     client::legacy::Client,
     rt::{TokioExecutor, TokioTimer},
 };
+use telemetry::Span;
 
 use super::{EgressConnector, EgressPolicy, HttpError};
 use crate::http_transport::HttpTransport;
@@ -46,22 +47,33 @@ impl HttpClientPool {
         Self { transport, idle_connections_max, clients: Mutex::default() }
     }
 
-    /// Sends a request on a connection that `policy` allows.
+    /// Sends a request on a connection that `policy` allows. The `expected` statuses do not fail its
+    /// span.
     pub(super) async fn send(
         &self,
         mut request: Request<Full<Bytes>>,
         policy: Option<Arc<EgressPolicy>>,
+        expected: &[u16],
     ) -> Result<Response<Incoming>, HttpError> {
+        let span = Span::http_client(request.method(), request.uri());
+        span.inject(request.headers_mut());
+
         let transport = Arc::clone(&self.transport);
         let connector = EgressConnector { transport, policy, is_grpc: false };
         if let Some(authorization) = connector.proxy_authorization(request.uri()) {
             request.headers_mut().insert(PROXY_AUTHORIZATION, authorization);
         }
         let client = self.client(request.uri(), connector);
-        client.request(request).await.map_err(|error| HttpError {
+        let result = client.request(request).await.map_err(|error| HttpError {
             is_unsent: error.is_connect(),
             ..HttpError::from_transport(&error)
-        })
+        });
+
+        match &result {
+            Ok(response) => span.set_http_status(response.status(), expected),
+            Err(error) => span.fail(error.kind.label(), error),
+        }
+        result
     }
 
     fn client(&self, uri: &Uri, connector: EgressConnector) -> HttpClient {

@@ -145,7 +145,8 @@ impl OutboundHttpRequest {
         context: &OutboundRequestContext,
     ) -> Result<Response<Incoming>, HttpError> {
         for _ in 0..=REDIRECTS_MAX {
-            let response = self.send_once(pool, context).await?;
+            // A lookup's own span fails unless the customer is just unknown or the token is renewed.
+            let response = self.send_once(pool, context, &[401, 404]).await?;
             if !response.status().is_redirection() || self.follow_redirect(&response).is_none() {
                 return Ok(response);
             }
@@ -158,6 +159,7 @@ impl OutboundHttpRequest {
         &self,
         pool: &HttpClientPool,
         context: &OutboundRequestContext,
+        expected_statuses: &[u16],
     ) -> Result<Response<Incoming>, HttpError> {
         // Leave out the credentials and the fragment that a redirect's URL may have.
         let rest = &self.url[Position::BeforeHost..Position::AfterQuery];
@@ -175,7 +177,7 @@ impl OutboundHttpRequest {
             .body(body)
             .map_err(|error| HttpError::unreachable(format!("the URL is invalid: {error}")))?;
         request.headers_mut().extend(self.headers.clone());
-        pool.send(request, context.policy.clone()).await
+        pool.send(request, context.policy.clone(), expected_statuses).await
     }
 
     /// Follows a redirect (RFC 9110, section 15.4). Headers may contain secrets, so they are

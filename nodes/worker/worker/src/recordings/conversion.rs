@@ -135,10 +135,11 @@ impl Conversions {
         drop(conversions);
 
         let (context, recording, all) = (Arc::clone(context), recording.clone(), self.clone());
+        let span = telemetry::Span::child("convert recording", telemetry::TraceSpanKind::Internal);
         tokio::spawn(async move {
-            let converting = Box::pin(convert(&context, &recording));
+            let converting = span.scope(Box::pin(convert(&context, &recording)));
             sender.send_replace(Some(on_behalf_of(&context.task.tenant, converting).await));
-            drop((sender, context, recording));
+            drop((sender, context, recording, span));
             sleep(LIFETIME).await;
             all.lock().retain(|it| it.is_running() || it.started.elapsed() < LIFETIME);
         });

@@ -12,6 +12,7 @@ use fair_share::{FairSemaphore, Limits, on_behalf_of};
 use history_db::recordings::{Job, JobKind, JobOutcome};
 use proto::v1::RecordingProgress;
 use recording::FileName;
+use telemetry::{Span, TraceSpanKind};
 use tokio::{
     sync::mpsc,
     task::JoinSet,
@@ -149,7 +150,7 @@ impl JobRunner {
             for (job, slot) in jobs.into_iter().zip(slots) {
                 let (context, reports) = (Arc::clone(context), reports.clone());
                 running.spawn(async move {
-                    let work = Box::pin(run(&context, &job));
+                    let work = run_traced(&context, &job);
                     if let Some(report) = on_behalf_of(&job.tenant, work).await {
                         // The task that started the job may have ended.
                         let _ = reports.send(report);
@@ -168,6 +169,24 @@ impl JobRunner {
 /// Returns the delay before a failed job runs again.
 pub(super) fn retry_delay_ms(job: &Job) -> u64 {
     (RETRY_DELAY_MIN_MS << job.attempts.saturating_sub(1).min(20)).min(RETRY_DELAY_MAX_MS)
+}
+
+/// Runs a job within the trace of its recording's call, or else in a trace of its own.
+async fn run_traced(context: &TaskContext, job: &Job) -> Option<RunReport> {
+    // A key rotation refreshes all manifests, long after their calls' traces have expired.
+    let call = match telemetry::is_tracing() && job.kind != JobKind::RefreshManifest {
+        true => context.resources.database.call_of_recording_job(job).await.unwrap_or_default(),
+        false => 0,
+    };
+    let span = Span::of_call(call, "recording job", TraceSpanKind::Internal);
+    span.set("cordboard.job", job.kind.name());
+    span.set("cordboard.recording", format!("{:016x}", job.recording));
+
+    let report = span.scope(Box::pin(run(context, job))).await;
+    if let Some(Err(error)) = &report {
+        span.fail("job-failed", error);
+    }
+    report
 }
 
 /// Runs a job and records its outcome. Returns `None` if the job was taken over or cancelled.

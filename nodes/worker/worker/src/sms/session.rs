@@ -8,6 +8,7 @@ use history_db::{
 };
 use proto::v1::{Country, SmsProvider};
 use smpp::BindType;
+use telemetry::{Span, TraceSpanKind};
 use tokio::{
     sync::{mpsc, watch},
     task::JoinSet,
@@ -130,7 +131,7 @@ async fn send_until_stopped(sender: &Arc<Sender>, session: &Session, stop: &watc
                     for message in claimed.unwrap_or_default() {
                         let sender = Arc::clone(sender);
                         running.spawn(async move {
-                            (message.position, Box::pin(sender.send(&message)).await)
+                            (message.position, Box::pin(sender.send_traced(&message)).await)
                         });
                     }
                     outcomes.clear();
@@ -192,6 +193,27 @@ impl Sender {
             (Protocol::Smpp(_), _) => 0,
         };
         limit.saturating_sub(running).min(self.pacer.capacity(IDLE_INTERVAL))
+    }
+
+    /// Sends a message within the trace of its call, or else in a trace of its own.
+    async fn send_traced(&self, message: &ClaimedSms) -> SubmitOutcome {
+        let span = Span::of_call(message.call_id, "sms", TraceSpanKind::Internal);
+        span.set("cordboard.provider", self.config.provider.name.as_str());
+        span.set("cordboard.message", message.id.as_str());
+        span.set("cordboard.campaign", message.campaign.as_str());
+
+        let outcome = span.scope(self.send(message)).await;
+        let (name, error) = match &outcome {
+            SubmitOutcome::Sent(_) => ("sent", None),
+            SubmitOutcome::Retry(error) => ("retry", Some(error)),
+            SubmitOutcome::Unknown(error) => ("unknown", Some(error)),
+            SubmitOutcome::Failed(error) => ("failed", Some(error)),
+        };
+        span.set("cordboard.outcome", name);
+        if let Some(error) = error {
+            span.fail(name, error);
+        }
+        outcome
     }
 
     async fn send(&self, message: &ClaimedSms) -> SubmitOutcome {

@@ -162,10 +162,13 @@ impl IntentEmbeddings {
         if let Some(key) = &self.key {
             post = post.bearer_auth(key);
         }
-        let response = post.send().await.map_err(|error| match root_cause(error) {
-            SttError::Unreachable(cause) => anyhow!("cannot reach the service: {cause}"),
-            other => other.into(),
-        })?;
+        let response =
+            speech::traced_http::send(post, &[]).await.map_err(|error| {
+                match root_cause(error) {
+                    SttError::Unreachable(cause) => anyhow!("cannot reach the service: {cause}"),
+                    other => other.into(),
+                }
+            })?;
         ensure!(response.status().is_success(), "the service answered {}", response.status());
         let body: Value = serde_json::from_slice(&read_body(response).await?).unwrap_or_default();
         let items = body["data"].as_array().into_iter().flatten();

@@ -7,6 +7,7 @@ use std::{
 
 use anyhow::Context as _;
 use reqwest::{Client, Response, StatusCode, header::CONTENT_TYPE};
+use speech::traced_http;
 use url::Url;
 
 use super::{EncodedRequest, RESPONSE_BYTES_MAX, SttError, SttPriority, SttText, response};
@@ -14,6 +15,8 @@ use crate::http_transport::retry_after;
 
 /// The delay after a 429 response that has no `Retry-After` header.
 const DEFAULT_RETRY_DELAY: Duration = Duration::from_secs(2);
+/// The statuses with which services refuse the format `verbose_json`.
+const FORMAT_REFUSALS: [u16; 3] = [400, 422, 501];
 
 pub(super) struct HttpEngine {
     client: Client,
@@ -39,7 +42,7 @@ impl HttpEngine {
     pub(super) async fn transcribe(&self, request: &EncodedRequest) -> Result<SttText, SttError> {
         if !self.refuses_verbose_json.load(Ordering::Relaxed) {
             match self.post(request, "verbose_json").await {
-                Err(SttError::Status(status, _)) if matches!(status.as_u16(), 400 | 422 | 501) => {}
+                Err(SttError::Status(status, _)) if FORMAT_REFUSALS.contains(&status.as_u16()) => {}
                 result => return result,
             }
         }
@@ -65,7 +68,8 @@ impl HttpEngine {
             // The lowest urgency, which is for background tasks (RFC 9218, section 4.1).
             post = post.header("priority", "u=7");
         }
-        let response = post.body(body).send().await.map_err(root_cause)?;
+        let expected: &[u16] = if format == "verbose_json" { &FORMAT_REFUSALS } else { &[] };
+        let response = traced_http::send(post.body(body), expected).await.map_err(root_cause)?;
         let status = response.status();
         match (status, retry_after(response.headers(), SystemTime::now())) {
             (StatusCode::TOO_MANY_REQUESTS, delay)

@@ -8,6 +8,7 @@ use std::{
 use history_db::{Database, transcripts::TranscriptJob};
 use proto::v1::{CallRecording, Transcript, TranscriptionResult, TranscriptionTask};
 use recording::conversation::conversation_metrics;
+use telemetry::{Span, TraceSpanKind};
 use tokio::time::sleep;
 
 use super::{Draft, SpeechAudio, Transcriber, categories::matching_categories};
@@ -167,7 +168,7 @@ impl JobRunner<'_> {
         if Box::pin(publishing).await? { Ok(()) } else { Err(JobError::LeaseLost) }
     }
 
-    /// Runs `work` while it renews the lease, and cancels it if the lease is lost.
+    /// Runs `work` in its call's trace while it renews the lease, and cancels it if the lease is lost.
     async fn with_lease(
         &self,
         job: &TranscriptJob,
@@ -182,10 +183,16 @@ impl JobRunner<'_> {
                 }
             }
         };
-        tokio::select! {
+
+        let span = Span::of_call(job.call_id, "transcription", TraceSpanKind::Internal);
+        let outcome = tokio::select! {
             biased;
-            outcome = work => outcome,
+            outcome = span.scope(work) => outcome,
             outcome = renewing => outcome,
+        };
+        if let Err(error @ (JobError::Temporary(_) | JobError::Database(_))) = &outcome {
+            span.fail("job-failed", error);
         }
+        outcome
     }
 }

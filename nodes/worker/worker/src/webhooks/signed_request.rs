@@ -24,6 +24,8 @@ const BODY_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// A webhook's URL with its signing keys, its egress rules and its limits.
 pub(super) struct SigningEndpoint {
+    /// The name of the Webhook document.
+    pub(super) name: String,
     client: OutboundHttpClient,
     context: OutboundRequestContext,
     url: Url,
@@ -44,6 +46,7 @@ impl SigningEndpoint {
         let keys = config::signing_keys(secret)
             .map_err(|problem| format!("the secret {} {problem}", document.secret))?;
         Ok(Self {
+            name: document.name.clone(),
             client,
             context,
             url: Url::parse(&document.url).map_err(|error| format!("invalid URL: {error}"))?,

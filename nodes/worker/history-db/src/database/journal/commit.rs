@@ -16,7 +16,8 @@ pub(crate) async fn commit(tx: Transaction, journal: Box<TransactionJournal>) ->
         return tx.end("COMMIT").await;
     }
     // A cancelled task must not stop between the append and the commit.
-    let committing = tokio::spawn(Box::pin(append_and_commit(tx, *journal)));
+    let committing = Box::pin(append_and_commit(tx, *journal));
+    let committing = tokio::spawn(spans::Span::current().scope(committing));
     committing.await.map_err(|_| Error::stopping())?
 }
 
