@@ -67,6 +67,10 @@ pub struct DeskConfig {
     /// can stop sending requests to this process.
     #[arg(long, env = "CORDBOARD_DRAIN_MS", default_value_t = 0)]
     pub drain_ms: u64,
+    /// OTLP endpoint for traces, such as http://127.0.0.1:4317. If unset, the desk uses
+    /// OTEL_EXPORTER_OTLP_ENDPOINT, or disables tracing if that variable is unset too.
+    #[arg(long, env = "CORDBOARD_OTLP", value_name = "URL")]
+    pub otlp: Option<String>,
     /// Log format: text or json.
     #[arg(long, env = "CORDBOARD_LOG_FORMAT", default_value = "text")]
     pub log_format: LogFormat,

@@ -108,7 +108,13 @@ async fn serve_http<S>(
 {
     let service = service_fn(move |request: Request<Incoming>| {
         let (desk, permit) = (Arc::clone(&desk), Arc::clone(&permit));
-        async move { Ok::<_, Infallible>(route(desk, request.map(Body::new), address, permit).await) }
+        let request = request.map(Body::new);
+        let span = crate::request_spans::start(&request, desk.https.is_some());
+        async move {
+            let response = span.scope(route(desk, request, address, permit)).await;
+            span.set_http_status(response.status(), &[]);
+            Ok::<_, Infallible>(response)
+        }
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())

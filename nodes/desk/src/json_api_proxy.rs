@@ -95,6 +95,7 @@ async fn proxy(
         )
     };
     let method = find_method(desk, name).ok_or_else(unknown)?;
+    telemetry::Span::current().set_http_route(&parts.method, PATH_PREFIX, name);
 
     let kind = parts
         .headers

@@ -15,6 +15,7 @@ mod login;
 mod metrics;
 mod node_client;
 mod protobuf_json;
+mod request_spans;
 mod rest_api;
 mod session_cookies;
 mod sms_callbacks;

@@ -325,8 +325,6 @@ async fn send(
     grpc_request: &GrpcRequest,
     messages: impl Stream<Item = Bytes> + Send + 'static,
 ) -> Result<GrpcResponse, Status> {
-    let mut client = Grpc::new(channel).max_decoding_message_size(RESPONSE_BYTES_MAX);
-    client.ready().await.map_err(|error| Status::unavailable(error.to_string()))?;
     let mut request = Request::new(messages);
     if let Some(session) = &grpc_request.session {
         request.metadata_mut().insert(SESSION_HEADER, session.clone());
@@ -335,9 +333,19 @@ async fn send(
     {
         request.metadata_mut().insert(BROWSER_ADDRESS_HEADER, address);
     }
-    let mut rest =
-        client.streaming(request, grpc_request.path.clone(), RawBytesCodec).await?.into_inner();
-    Ok(GrpcResponse { first: rest.message().await?, rest })
+    let method = grpc_request.path.path().trim_start_matches('/');
+    let span = telemetry::start_rpc_client(method, "", request.metadata_mut());
+
+    let sending = async {
+        let mut client = Grpc::new(channel).max_decoding_message_size(RESPONSE_BYTES_MAX);
+        client.ready().await.map_err(|error| Status::unavailable(error.to_string()))?;
+        let mut rest =
+            client.streaming(request, grpc_request.path.clone(), RawBytesCodec).await?.into_inner();
+        Ok::<_, Status>(GrpcResponse { first: rest.message().await?, rest })
+    };
+    let result = sending.await;
+    telemetry::set_rpc_result(&span, &result);
+    result
 }
 
 /// A gRPC codec that passes messages through as raw bytes.

@@ -117,6 +117,7 @@ async fn respond(
     }
     let route = routes::find(&api.routes, &method, path)?;
     *operation = route.id.as_str();
+    telemetry::Span::current().set_http_route(&parts.method, PATH_PREFIX, &route.template);
     let (mut caller, _permit) = RpcCaller::admit(desk, route, &parts.headers, address)?;
     let path = route.path_values(path)?;
     let is_head = parts.method == Method::HEAD;

@@ -98,6 +98,7 @@ function StoredContact({ contact, hit, onChanged }: { contact: ContactRecord, hi
             [t.language, contact.language],
             [t.callId, contact.call_id],
             ['SIP Call-ID', contact.sip_call_id],
+            [t.traceId, contact.trace_id],
           ]} />
         </section>
         <ConversationCard contact={contact} />

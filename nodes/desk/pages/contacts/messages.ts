@@ -53,6 +53,7 @@ export const t = defineMessages({
   language: ['Language', 'Sprache', 'Язык'],
   csat: ['CSAT', 'CSAT', 'CSAT'],
   callId: ['Call ID', 'Anruf-ID', 'ID звонка'],
+  traceId: ['Trace ID', 'Trace-ID', 'ID трассировки'],
   callDetails: ['Call details', 'Anrufdetails', 'Детали звонка'],
   variables: ['Call variables', 'Anrufvariablen', 'Переменные звонка'],
   dispositionsAndNotes: ['Dispositions and notes', 'Ergebniscodes und Notizen', 'Результаты и заметки'],

@@ -256,6 +256,7 @@ fn config(nodes: &[SocketAddr]) -> DeskConfig {
         visitor: None,
         http: None,
         drain_ms: 0,
+        otlp: None,
         log_format: LogFormat::default(),
         threads: 1,
         trust: ClusterTls::off(),

@@ -146,7 +146,7 @@ pub(crate) struct DevArgs {
     /// four weeks of generated calls. Cannot be combined with --config.
     #[arg(long, conflicts_with = "config")]
     pub(crate) demo: bool,
-    /// OTLP endpoint for traces from the nodes and gateways.
+    /// OTLP endpoint for the traces of all processes.
     #[arg(long, env = "CORDBOARD_OTLP", value_name = "URL")]
     pub(crate) otlp: Option<String>,
     /// Extra flag for every node, such as --node-flag=--smtp-server=127.0.0.1:25. Can be repeated.

@@ -25,6 +25,7 @@ use std::{process::ExitCode, time::Duration};
 
 use clap::error::ErrorKind;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use telemetry::{ServiceInstance, SpanExport};
 use tokio::{
     runtime::{Builder, Handle},
     task::LocalSet,
@@ -71,21 +72,30 @@ fn main() -> ExitCode {
             raise_open_files_limit();
             run_async(config.threads, || {
                 let stop = stop_signal();
-                async move {
+                let process = ServiceInstance::gateway(&config.id);
+                then_finish(SpanExport::start(process, config.otlp.as_deref()), async move {
                     gateway::run(kubernetes_client::with_external_address(*config).await?, stop)
                         .await
-                }
+                })
             })
         }
         CordboardCommand::Desk(config) => {
             telemetry::init_log(config.log_format);
             raise_open_files_limit();
-            run_async(config.threads, || desk::run(*config, stop_signal()))
+            run_async(config.threads, || {
+                let spans =
+                    SpanExport::start(ServiceInstance::desk(&config.id), config.otlp.as_deref());
+                then_finish(spans, desk::run(*config, stop_signal()))
+            })
         }
         CordboardCommand::Worker(config) => {
             telemetry::init_log(config.log_format);
             raise_open_files_limit();
-            run_async(WORKER_THREADS, || worker::run(*config, Box::pin(stop_signal())))
+            run_async(WORKER_THREADS, || {
+                let spans =
+                    SpanExport::start(ServiceInstance::worker(&config.id), config.otlp.as_deref());
+                then_finish(spans, worker::run(*config, Box::pin(stop_signal())))
+            })
         }
         CordboardCommand::ParseImport => run_import_parser(),
         CordboardCommand::Recover(args) => quorum_recovery::run(&args),
@@ -140,6 +150,10 @@ fn run_node_with_io_thread(mut args: NodeArgs) -> anyhow::Result<()> {
 async fn run_node(args: NodeArgs, stop: impl Future<Output = ()>) -> anyhow::Result<()> {
     let voicemail_store = args.executor.voicemail_store.clone();
     let mut config = node::NodeConfig { voicemail_store, ..args.config };
+    let spans = {
+        let _entered = config.io_runtime.as_ref().map(Handle::enter);
+        SpanExport::start(ServiceInstance::node(&config.id), config.otlp.as_deref())
+    };
     let embedded = args.embedded_worker.then(|| {
         let _entered = config.io_runtime.as_ref().map(Handle::enter);
         worker::embed(&args.executor)
@@ -151,6 +165,14 @@ async fn run_node(args: NodeArgs, stop: impl Future<Output = ()>) -> anyhow::Res
     if let Some(worker) = worker {
         worker.stop().await;
     }
+    spans.finish().await;
+    outcome
+}
+
+/// Runs a role, and then exports its last spans.
+async fn then_finish<T>(spans: SpanExport, role: impl Future<Output = T>) -> T {
+    let outcome = role.await;
+    spans.finish().await;
     outcome
 }
 

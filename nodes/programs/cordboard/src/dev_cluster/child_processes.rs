@@ -189,7 +189,7 @@ impl DevProcesses {
         // The desk comes after the gateways, because it lists their SIP WebSocket URLs.
         let mut desk = Self::desk(&all, &endpoints, certificates, &ports)?;
         desk.arguments.extend(args.desk_flag.iter().cloned());
-        all.push(desk);
+        all.push(DevProcess { environment: otlp_environment(args), ..desk });
 
         // The database URL may have a password, so it goes into the environment, not the command
         // line.
@@ -197,6 +197,7 @@ impl DevProcesses {
         let mut environment = dev_recording::worker_environment(dir, args);
         environment.extend(dev_database::url(dir, args).map(|url| ("CORDBOARD_DATABASE", url)));
         environment.extend(stt_environment(args));
+        environment.extend(otlp_environment(args));
         all.push(DevProcess { environment, ..worker });
 
         let mut demo = args.demo.then(|| DemoProcess::new(&all, ports.phones()));
@@ -470,6 +471,11 @@ fn worker_flags(node_flags: &[String]) -> Vec<String> {
 
 fn stt_environment(args: &DevArgs) -> Environment {
     args.stt_url.iter().map(|url| ("CORDBOARD_STT_URL", url.clone())).collect()
+}
+
+/// The previous release's desk and worker have no `--otlp`, but they ignore the variable.
+fn otlp_environment(args: &DevArgs) -> Environment {
+    args.otlp.iter().map(|url| ("CORDBOARD_OTLP", url.clone())).collect()
 }
 
 fn otlp_arguments(args: &DevArgs) -> Vec<String> {
