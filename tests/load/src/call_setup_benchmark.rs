@@ -12,7 +12,7 @@ use tests::benchmark_statistics::{percentile, round};
 
 use super::{
     LoadTestOptions,
-    load_test_cluster::{CallAnswerTiming, LoadTestCluster, QUEUE_DID},
+    load_test_cluster::{CallAnswerTiming, ClusterLayout, LoadTestCluster, QUEUE_DID},
     load_test_phones::{CallerLoadProfile, SimulatedCallerGroup},
     process_usage::{CpuTimes, by_process, cpu, cpu_delta},
     sipp_load_generator::SippLoadGenerator,
@@ -23,7 +23,7 @@ const TALK_TIME: Duration = Duration::from_millis(300);
 /// Percentage of calls that are placed by the load test's own SIP callers instead of SIPp. Those
 /// callers measure call setup time more precisely.
 const TIMED_CALLS_PERCENT: u32 = 20;
-const WARM_UP_CALLS: u32 = 200;
+pub(super) const WARM_UP_CALLS: u32 = 200;
 const IDLE: Duration = Duration::from_secs(10);
 
 pub(super) fn idle(options: &LoadTestOptions) -> anyhow::Result<Value> {
@@ -42,8 +42,15 @@ pub(super) fn idle(options: &LoadTestOptions) -> anyhow::Result<Value> {
 }
 
 pub(super) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
+    run_with_layout(options, &ClusterLayout::default())
+}
+
+pub(super) fn run_with_layout(
+    options: &LoadTestOptions,
+    layout: &ClusterLayout<'_>,
+) -> anyhow::Result<Value> {
     let (cluster, agents_port) =
-        LoadTestCluster::start(options, CallAnswerTiming::OnAgent, AGENTS)?;
+        LoadTestCluster::with_layout(options, CallAnswerTiming::OnAgent, AGENTS, layout)?;
     let dir = tempfile::Builder::new().prefix("cb-sipp-").tempdir_in("/tmp")?;
     let mut agents = SippLoadGenerator::agents(dir.path(), agents_port)?;
     std::thread::sleep(Duration::from_millis(300));

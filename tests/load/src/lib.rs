@@ -28,6 +28,7 @@ mod release_comparison;
 pub mod replication_benchmarks;
 mod role_usage;
 mod sipp_load_generator;
+mod tracing_benchmark;
 mod webrtc_cpu_benchmark;
 mod whole_centre_benchmark;
 
@@ -151,6 +152,7 @@ pub fn run(options: &LoadTestOptions, log: &mut dyn FnMut(&str)) -> anyhow::Resu
     if options.previous.is_some() || options.only.iter().any(|only| only == "previous") {
         scenario("previous", &release_comparison::run)?;
     }
+    scenario("tracing", &tracing_benchmark::run)?;
     scenario("media", &media_benchmark::run)?;
     scenario("history", &history_lag_benchmark::run)?;
     scenario("dialling", &campaign_benchmark::dial_rate)?;

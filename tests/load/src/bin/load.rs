@@ -16,7 +16,7 @@ Usage: load [OPTIONS]
 Options:
   --only NAME       Run only this scenario (repeatable) [default: all except centre]
   --calls N         Number of calls in setup, history and dialling; also scales direct, steps and answer [default: 6000]
-  --rate N          Calls per second in direct, setup, history and steps; dialling may reach twice this [default: 100]
+  --rate N          Calls per second in direct, setup, tracing, history and steps; dialling may reach twice this [default: 100]
   --waiting N       Queued callers in queue and music [default: 4000]
   --served N        Callers that agents serve in queue [default: 600]
   --talking N       Connected calls, and as many queued calls, in killed and drained [default: 1000]
@@ -25,7 +25,7 @@ Options:
   --double-talk     Both parties of a recorded call speak throughout, instead of taking turns
   --agents N        Agents and DIDs in centre, with one queue per ten agents [default: 99000]
   --step N          Configuration documents per `cordctl apply` in centre [default: 10000]
-  --pairs N         Rounds of each comparison in previous, media, recorded-call, crowd, steps and legs [default: 5]
+  --pairs N         Rounds of each comparison in previous, tracing, media, recorded-call, crowd, steps and legs [default: 5]
   --seats N         Agents in whole-centre; scales its queues, tabs and calls too [default: 10000]
   --centre-rate N   Calls per second in whole-centre, for a machine that carries its tabs but not all its calls
   --audio-calls N   Concurrent calls with audio and recording in whole-centre [default: one per 100 seats]
@@ -43,6 +43,7 @@ Scenarios:
   idle        CPU use of a cluster without calls
   setup       Call setup latency and CPU per call, with 500 agents
   previous    Idle CPU, and CPU and latency per call at 20 and 100 calls a second, compared with --previous
+  tracing     CPU per call when every call is traced, compared with tracing off
   media       CPU, loss and delay of connected calls, compared with rtpengine and a minimal relay
   history     Time from the end of a call until its row is in SQLite or PostgreSQL
   dialling    Calls per second and CPU per call of an outbound campaign

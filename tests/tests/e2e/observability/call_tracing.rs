@@ -57,8 +57,11 @@ fn phones(ports: &ReservedPortRange) -> anyhow::Result<(SipTestPhone, SipTestPho
     ))
 }
 
-fn attribute<'a>(span: &'a ReceivedTraceSpan, key: &str) -> Option<&'a str> {
-    span.attributes.iter().find(|(other, _)| other == key).map(|(_, value)| value.as_str())
+/// Returns the received spans, except the traces of the transactions that store calls' records.
+fn call_spans(receiver: &OtlpReceiver) -> Vec<ReceivedTraceSpan> {
+    let mut spans = receiver.spans();
+    spans.retain(|span| span.name != "history batch" && span.attribute("db.system.name").is_none());
+    spans
 }
 
 /// Checks that a call that one agent answered has the spans `waiting`, `ringing` and `talking`, and
@@ -114,7 +117,7 @@ fn one_call_is_one_trace_without_personal_data() -> anyhow::Result<()> {
         });
     waited.with_context(|| format!("{:#?}", receiver.spans()))?;
     cluster.stop()?;
-    let spans = receiver.spans();
+    let spans = call_spans(&receiver);
 
     let calls: Vec<&ReceivedTraceSpan> = spans.iter().filter(|span| span.name == "call").collect();
     ensure!(calls.len() == 1, "expected one root span for the call, found {}", calls.len());
@@ -135,10 +138,10 @@ fn one_call_is_one_trace_without_personal_data() -> anyhow::Result<()> {
     );
 
     check_phases(&spans, root)?;
-    ensure!(attribute(root, "cordboard.tenant") == Some("main"), "{root:#?}");
-    ensure!(attribute(root, "sip.call_id").is_some(), "{root:#?}");
+    ensure!(root.attribute("cordboard.tenant") == Some("main"), "{root:#?}");
+    ensure!(root.attribute("sip.call_id").is_some(), "{root:#?}");
     for span in &spans {
-        ensure!(attribute(span, "service.version") == Some(env!("CARGO_PKG_VERSION")), "{span:#?}");
+        ensure!(span.attribute("service.version") == Some(env!("CARGO_PKG_VERSION")), "{span:#?}");
     }
 
     let by_id = |id: &str| spans.iter().find(|span| span.span == id);
@@ -311,7 +314,7 @@ fn traces_are_exported_after_collector_outage() -> anyhow::Result<()> {
     )?;
 
     let receiver = OtlpReceiver::start(port)?;
-    let roots = || receiver.spans().iter().filter(|span| span.parent.is_empty()).count();
+    let roots = || call_spans(&receiver).iter().filter(|span| span.parent.is_empty()).count();
     wait_with_timeout("the traces of both calls are exported", DEFAULT_TIMEOUT, || {
         (roots() == 2).then_some(())
     })

@@ -5,3 +5,4 @@ mod dependency_health;
 mod grafana_dashboards;
 mod metrics_and_health;
 mod prometheus_alerts;
+mod traces_across_roles;
