@@ -181,6 +181,8 @@ fn message_config() -> prost_build::Config {
         .boxed(".cordboard.v1.Hear.recognize")
         // Only the legs of conversations have recording controls.
         .boxed(".cordboard.v1.Order.recording_control")
+        // Few leg orders turn a call away.
+        .boxed(".cordboard.v1.Order.refusal")
         // These messages have a hand-written `Debug` that hides their secrets.
         .skip_debug([
             ".cordboard.v1.SecretValue",

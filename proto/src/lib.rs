@@ -7,9 +7,9 @@
 //! such as [`v1::CallVariable`]. Both keep working. `cordboard/v1/standard-names.txt` lists them.
 
 pub use api_types::{
-    DESCRIPTORS, INTER_DIGIT_TIMEOUT_MS, MEDIA_CONNECT_TIMEOUT_MS, SOUND_FILE_BYTES_MAX,
-    TenantName, UNCOMMITTED_PAUSE_TONE_MS, caller_id_spellings, sms, with_plus_sign,
-    without_separators,
+    DESCRIPTORS, INTER_DIGIT_TIMEOUT_MS, MEDIA_CONNECT_TIMEOUT_MS, REFUSAL_RETENTION_MS,
+    RefusalCause, SOUND_FILE_BYTES_MAX, TenantName, UNCOMMITTED_PAUSE_TONE_MS, caller_id_spellings,
+    sms, with_plus_sign, without_separators,
 };
 
 /// Version 1 of every message and service.

@@ -18,6 +18,7 @@ mod phone_numbers;
 mod proto_reflection;
 mod raft_entry_encoding;
 mod recording_policy;
+mod refusal_cause;
 mod retention_policy;
 pub mod sms_recipient_error;
 mod spoken_caller_names;
@@ -34,6 +35,7 @@ pub use proto_reflection::{
     unsupported_fields,
 };
 pub use recording_policy::RecordingPolicy;
+pub use refusal_cause::{REFUSAL_RETENTION_MS, RefusalCause};
 pub use spoken_caller_names::is_speakable_name;
 pub use tenant_name::TenantName;
 
