@@ -5,6 +5,7 @@
 
 mod call_forwarding;
 mod call_hooks;
+mod call_refusals;
 mod connected_calls;
 mod consultations;
 mod dial_permissions;
@@ -14,6 +15,7 @@ mod transfers;
 
 pub(crate) use call_forwarding::{forward, forward_direct};
 pub(crate) use call_hooks::CallHooks;
+pub(crate) use call_refusals::{report_refusal, report_release};
 pub(crate) use connected_calls::{
     connect_party, end_call_part, has_queue_to_return_to, hold, requeue_after_agent_lost, resume,
     start_conversation,
@@ -72,6 +74,7 @@ pub(crate) fn reject_call(
     release: ReleaseReason,
     status: u16,
 ) {
+    report_release(cx, key, release);
     if let Some(queue) = queue {
         cx.router[queue].counts.refused += 1;
     }

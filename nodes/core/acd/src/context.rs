@@ -1,9 +1,11 @@
 //! Defines [`Context`], the state that the rules for calls share.
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cluster_version::Feature;
+use core_types::v1::CallRefusal;
 use router::{Counters, LegacyRules};
 
 use crate::business_hours::ScheduleStore;
@@ -19,7 +21,7 @@ use crate::state_machine_output::{Record, RecordKind, StateMachineOutput};
 use crate::statistics_store::StatisticsStore;
 use crate::tenant_limits::TenantLimits;
 use crate::timer_queue::TimerQueue;
-use crate::{Name, Timestamp, dtmf_rules};
+use crate::{CallId, Name, Timestamp, dtmf_rules};
 
 /// The state that the rules for calls share: the clock, the settings, calls, agents and queues.
 ///
@@ -63,6 +65,9 @@ pub(crate) struct Context<P: ?Sized = dyn Any> {
     pub(crate) empty_name: Name,
     /// The calls whose recording may need an update. It is empty between commands.
     pub(crate) recording_worklist: Vec<CallKey>,
+    /// Why the current command turns calls away, by call and the caller's leg. It is empty between
+    /// commands.
+    pub(crate) refusals: BTreeMap<(CallId, u32), CallRefusal>,
     /// The outputs of the current command. It is empty between commands.
     pub(crate) out: StateMachineOutput,
 
@@ -96,6 +101,7 @@ impl<P> Context<P> {
             timers: TimerQueue::default(),
             empty_name: "".into(),
             recording_worklist: Vec::new(),
+            refusals: BTreeMap::new(),
             out: StateMachineOutput::default(),
             parts,
         }

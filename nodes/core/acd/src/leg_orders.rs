@@ -23,13 +23,13 @@ use crate::{Name, campaigns};
 pub(crate) fn emit_orders(cx: &mut Context<Parts>) {
     debug_assert!(cx.recording_worklist.is_empty(), "the orders must include every pause");
 
+    let mut refusals = std::mem::take(&mut cx.refusals);
     for (call, leg, is_resend) in cx.calls.changed_legs() {
         let gateway = &cx.gateways[call.gateway()];
         if gateway.up {
-            cx.out.orders.push((
-                gateway.id().clone(),
-                build_order(cx, call, leg, is_resend || leg.previous_gateway.is_some()),
-            ));
+            let mut order = build_order(cx, call, leg, is_resend || leg.previous_gateway.is_some());
+            order.refusal = refusals.remove(&(call.id(), leg.number())).map(Box::new);
+            cx.out.orders.push((gateway.id().clone(), order));
         }
     }
     cx.calls.clear_changed_legs();
@@ -68,6 +68,7 @@ pub(crate) fn build_order(cx: &Context<Parts>, call: &Call, leg: &CallLeg, route
         want: Some(encode_leg_state(cx, call, leg, &leg.desired)),
         call_recording: call.recording_order(leg),
         recording_control: call.leg_control(leg.number()).cloned().map(Box::new),
+        refusal: None,
     }
 }
 

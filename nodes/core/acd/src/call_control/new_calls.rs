@@ -1,6 +1,7 @@
 //! Accepts a new call from a trunk or a phone, and routes it by its dialled number.
 
 use cluster_version::Feature;
+use core_types::RefusalCause;
 use core_types::v1::{CallDirection, CallEventKind, OfferCall};
 use router::AgentPreference;
 
@@ -255,7 +256,13 @@ fn route_to_flow(cx: &mut Context<Parts>, key: CallKey, number: &Name) {
         config_document::action(&rule.action).cloned()
     };
 
-    match own.or_else(rule) {
+    let cause = if own.is_some() { RefusalCause::BlockedCaller } else { RefusalCause::RoutingRule };
+    let action = own.or_else(rule);
+    if matches!(action, Some(Action::HangUp(_))) {
+        calls::report_refusal(cx, key, cause);
+    }
+
+    match action {
         Some(Action::HangUp(HangUp { prompt, sip_status })) if prompt.is_empty() => {
             calls::reject_call(cx, key, None, ReleaseReason::CallerBlocked, sip_status as u16);
         }

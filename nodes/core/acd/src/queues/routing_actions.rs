@@ -203,6 +203,7 @@ fn disconnect_caller(
         return waiting_calls::drop_queue_when_done(cx, queue);
     }
 
+    calls::report_release(cx, key, release);
     calls::add_caller_leg(cx, key, queue);
     cx.router[queue].counts.refused += 1;
     call_timeline::end_segments(cx, key, SegmentKind::Queue, SegmentResult::Refused);

@@ -480,7 +480,7 @@ impl RandomScenario {
                 );
                 // Remove harmless differences before comparing the sent instruction with the
                 // current one. Older cluster versions encode audio sources differently, and only
-                // some gateways receive the `ways` field (the routes to a phone).
+                // some gateways receive the `ways` field (the routes to a phone). A refusal is sent once.
                 let has_early_media =
                     cluster_version::Feature::EarlyMedia.is_enabled(self.tenant.cx.cluster_version);
                 let canonical = |want: &LegInstruction| {
@@ -496,7 +496,7 @@ impl RandomScenario {
                     {
                         dial.heard_by = 0;
                     }
-                    Order { takeover: None, ways: Vec::new(), want, ..order.clone() }
+                    Order { takeover: None, ways: Vec::new(), refusal: None, want, ..order.clone() }
                 };
                 assert_eq!(
                     comparable(sent),

@@ -73,6 +73,8 @@ pub(super) struct GoldenScriptRunner {
     secret_digits: SecretDtmfStore,
     /// The events and segments of each call, which only `show timeline` prints.
     timelines: BTreeMap<CallId, Vec<String>>,
+    /// The refusals in the orders since the script's last `show refusals` line.
+    refusals: Vec<String>,
     timeline_checker: TimelineChecker,
     recording_checker: RecordingChecker,
 }
@@ -101,6 +103,7 @@ impl GoldenScriptRunner {
             desk_updates: Vec::new(),
             secret_digits: SecretDtmfStore::default(),
             timelines: BTreeMap::new(),
+            refusals: Vec::new(),
             timeline_checker: TimelineChecker::default(),
             recording_checker: RecordingChecker::default(),
         }
@@ -581,6 +584,10 @@ impl GoldenScriptRunner {
         self.lines.extend(out.requests.iter().map(describe_request));
         for (gateway, mut order) in out.orders {
             self.secret_digits.unmask_order(&self.tenant, &mut order);
+            if let Some(refusal) = &order.refusal {
+                self.refusals
+                    .push(format!("c{} to {}: {}", order.call, refusal.number, refusal.cause));
+            }
             let trace = order
                 .trace
                 .as_ref()

@@ -82,6 +82,7 @@ impl GoldenScriptRunner {
         match what {
             ["speech", call] => self.show_speech(call),
             ["campaigns"] => self.show_campaigns(),
+            ["refusals"] => self.lines.append(&mut self.refusals),
             ["queue", name] => {
                 let Some(queue) = self.tenant.view_at(0).queue(name, 0) else {
                     return self.lines.push("no such queue".to_owned());
