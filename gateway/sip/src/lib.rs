@@ -48,7 +48,7 @@ mod worker_routing;
 
 pub use endpoint::{Endpoint, RECONNECT_TIMEOUT_MS, RegisteredPhone, VOICEMAIL_PREFIX};
 pub use endpoint_config::{EndpointConfig, SipLimits, SipTimers};
-pub use message_head::{MessageHead, StartLine, caller_of, user_of};
+pub use message_head::{MessageHead, StartLine, called_party_of, caller_of, user_of};
 pub use message_redaction::{TransactionInfo, is_call_related, redact, transaction_info};
 pub use message_writer::COMPLETED_ELSEWHERE;
 pub use public_types::{

@@ -207,9 +207,26 @@ pub fn caller_of(message: &[u8]) -> Option<&str> {
     let mut fields = raw_headers::fields(message).take(FIELDS_MAX);
     let (_, from) =
         fields.find(|(name, _)| raw_headers::known_header(name) == Some(RawHeaderName::From))?;
-    let uri = match from.iter().position(|byte| *byte == b'<') {
-        Some(begin) => from[begin + 1..].split(|byte| *byte == b'>').next(),
-        None => from.split(|byte| *byte == b';').next(),
+    user_of_address(from)
+}
+
+/// Returns the user part of the P-Called-Party-ID header, or else of the To header. On a trunk that
+/// registers, this is the dialled number.
+#[must_use]
+pub fn called_party_of(message: &[u8]) -> Option<&str> {
+    let fields = || raw_headers::fields(message).take(FIELDS_MAX);
+    let called_party = fields().find(|(name, _)| name.eq_ignore_ascii_case(b"P-Called-Party-ID"));
+    let (_, address) = called_party.or_else(|| {
+        fields().find(|(name, _)| raw_headers::known_header(name) == Some(RawHeaderName::To))
+    })?;
+    user_of_address(address)
+}
+
+/// Returns the user part of a header value such as `Anna <sip:anna@host>;tag=1`.
+fn user_of_address(address: &[u8]) -> Option<&str> {
+    let uri = match address.iter().position(|byte| *byte == b'<') {
+        Some(begin) => address[begin + 1..].split(|byte| *byte == b'>').next(),
+        None => address.split(|byte| *byte == b';').next(),
     };
     user_of(uri?.trim_ascii())
 }
@@ -252,6 +269,13 @@ mod tests {
         assert_eq!(from("f: Anna <sip:anna@h;x=1>;tag=2").as_deref(), Some("anna"));
         assert_eq!(from("FROM:sip:+4930@h;tag=2").as_deref(), Some("+4930"));
         assert_eq!(from("To: <sip:anna@h>"), None);
+    }
+
+    #[test]
+    fn called_party_header_takes_precedence_over_to() {
+        let called_party = INVITE.replace("X: ;tag=1", "p-called-party-id: <tel:+4930>");
+        assert_eq!(called_party_of(INVITE.as_bytes()), Some("5000"));
+        assert_eq!(called_party_of(called_party.as_bytes()), Some("+4930"));
     }
 
     #[test]
