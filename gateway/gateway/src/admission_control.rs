@@ -84,6 +84,8 @@ pub(crate) enum AdmissionVerdict {
     /// Reject the request with a stateless 503 and a Retry-After header.
     Refuse {
         retry_after_seconds: u32,
+        /// True if the cause is the configured rate limit of a trunk, and not an overload.
+        is_trunk_limit: bool,
     },
     /// Drop the message without a response.
     Drop,
@@ -164,6 +166,7 @@ pub(crate) struct AdmissionControl {
 /// The reason why a new request is refused.
 enum AdmissionRefusalReason {
     Source,
+    Trunk,
     Rate,
     Delay,
     Pending,
@@ -226,7 +229,7 @@ impl AdmissionControl {
             // A retransmission of a refused request is refused again (RFC 3261 section 17.2.3).
             PriorAdmissionDecision::Refused => {
                 self.stats.refused_retransmitted += 1;
-                return self.refuse(now_us, source, call);
+                return self.refuse(now_us, source, call, false);
             }
             PriorAdmissionDecision::Unknown => {}
         }
@@ -241,7 +244,7 @@ impl AdmissionControl {
         if method == b"INVITE" && self.is_media_overloaded {
             self.stats.refused_media += 1;
             self.recent.refuse(now_us, call);
-            return self.refuse(now_us, source, call);
+            return self.refuse(now_us, source, call, false);
         }
         let reason = match self.admit(now_us, source, method, pending, delay_us) {
             Ok(()) => {
@@ -253,14 +256,16 @@ impl AdmissionControl {
             Err(reason) => reason,
         };
         match reason {
-            AdmissionRefusalReason::Source => self.stats.refused_source += 1,
+            AdmissionRefusalReason::Source | AdmissionRefusalReason::Trunk => {
+                self.stats.refused_source += 1
+            }
             AdmissionRefusalReason::Rate => self.stats.refused_rate += 1,
             AdmissionRefusalReason::Delay => self.stats.refused_delay += 1,
             AdmissionRefusalReason::Pending => self.stats.refused_pending += 1,
         }
         self.rate_controller.refused();
         self.recent.refuse(now_us, call);
-        self.refuse(now_us, source, call)
+        self.refuse(now_us, source, call, matches!(reason, AdmissionRefusalReason::Trunk))
     }
 
     /// Adjusts the admission rate to the observed load. Calling it is optional, because `decide`
@@ -290,6 +295,7 @@ impl AdmissionControl {
         delay_us: u64,
     ) -> Result<(), AdmissionRefusalReason> {
         let (key, limit) = self.source_limit(source);
+        let is_trunk = matches!(key, TrafficSourceKey::Trunk(_));
         let limits = &self.limits;
         // Count SUBSCRIBE requests separately from a source's other requests. An office sends all
         // of its BLF subscriptions at once, and that burst must not block its calls.
@@ -298,7 +304,11 @@ impl AdmissionControl {
         if let Some((rate, burst)) = limit
             && !self.sources.allow_request(now_us, bucket, rate, burst)
         {
-            return Err(AdmissionRefusalReason::Source);
+            return Err(if is_trunk {
+                AdmissionRefusalReason::Trunk
+            } else {
+                AdmissionRefusalReason::Source
+            });
         }
         if delay_us >= limits.delay_us_max {
             return Err(AdmissionRefusalReason::Delay);
@@ -309,7 +319,7 @@ impl AdmissionControl {
         let rate = self.rate_controller.rate();
         // Half of the worker's burst capacity is reserved for trunks, so that other sources cannot
         // starve them.
-        let reserved = if matches!(key, TrafficSourceKey::Trunk(_)) { 0 } else { burst(rate) / 2 };
+        let reserved = if is_trunk { 0 } else { burst(rate) / 2 };
         if self.global.take_above(now_us, rate, burst(rate), reserved) {
             Ok(())
         } else {
@@ -342,7 +352,13 @@ impl AdmissionControl {
         }
     }
 
-    fn refuse(&mut self, now_us: u64, source: IpAddr, call: u64) -> AdmissionVerdict {
+    fn refuse(
+        &mut self,
+        now_us: u64,
+        source: IpAddr,
+        call: u64,
+        is_trunk_limit: bool,
+    ) -> AdmissionVerdict {
         if !self.sources.allow_refusal(
             now_us,
             TrafficSourceKey::of(source),
@@ -353,6 +369,7 @@ impl AdmissionControl {
         }
         AdmissionVerdict::Refuse {
             retry_after_seconds: 1 + u32::try_from(call % RETRY_AFTER_SECONDS_MAX).unwrap_or(0),
+            is_trunk_limit,
         }
     }
 

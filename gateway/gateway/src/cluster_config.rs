@@ -187,6 +187,18 @@ impl ClusterConfigView {
         is_foreign
     }
 
+    /// Returns the tenant of the agent whom a SIP user name or a browser phone's temporary user name
+    /// stands for.
+    pub(crate) fn tenant_of_sip_user(&self, user: &str) -> Option<u32> {
+        let temporary = || self.tenant_of_agent(mtls::phone_credentials::parse_user(user)?.0);
+        self.tenant_of_agent(user).or_else(temporary)
+    }
+
+    fn tenant_of_agent(&self, agent: &str) -> Option<u32> {
+        let tenant = self.credentials.get(agent).map(|ha1| ha1.tenant);
+        tenant.or_else(|| self.passwordless_agents.get(agent).copied())
+    }
+
     /// Returns true if both configuration versions share the same `ClusterSettings`, so that at
     /// most numbers, agents and prompts differ.
     pub(crate) fn has_same_settings(&self, other: &Self) -> bool {
@@ -345,8 +357,7 @@ impl sip::DidAndAuthLookup for ClusterConfigView {
 
     fn temporary_login(&self, user: &str) -> Option<sip::TemporarySipLogin> {
         let (agent, until_seconds) = mtls::phone_credentials::parse_user(user)?;
-        let tenant = self.credentials.get(agent).map(|ha1| ha1.tenant);
-        let tenant = tenant.or_else(|| self.passwordless_agents.get(agent).copied())?;
+        let tenant = self.tenant_of_agent(agent)?;
         let ha1 = sip::DigestHa1::from_password(
             user,
             &self.realm,

@@ -9,6 +9,7 @@
 //! orders, and `command_replies.rs` handles the replies to commands.
 
 mod call_leg;
+mod call_refusals;
 mod campaign_legs;
 mod command_replies;
 mod desired_leg_state;
@@ -153,7 +154,7 @@ pub(crate) struct ReconcilerConfig {
     /// Number of call legs on all SIP workers, including ended legs whose end the cluster has not
     /// acknowledged. A graceful shutdown waits for it to reach zero.
     pub(crate) legs_held: Arc<AtomicUsize>,
-    /// Log of the calls that were refused before the cluster created a call record for them.
+    /// Log of the calls that the gateway or a shard has turned away.
     pub(crate) refused_calls: Arc<RefusedCallLog>,
     pub(crate) phones: Arc<RegisteredPhones>,
     pub(crate) prompts: PromptResolver,

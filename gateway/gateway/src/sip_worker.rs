@@ -29,7 +29,7 @@ use crate::{
     monotonic_clock::{MonotonicClock, system_time_ms},
     observability::metrics::GatewayMetrics,
     reconciler::{LegReconciler, ReconcilerConfig, ReconcilerIo},
-    refused_calls::OVERLOAD,
+    refused_calls::{RefusalReason, RefusedInvite},
     shard_connection::ShardConnection,
     shard_connector::ShardConnections,
     shard_messages::{CallLocation, ShardCommand},
@@ -299,18 +299,13 @@ impl SipWorker {
         let draining = self.is_draining();
         self.check_leases(now_ms);
         let Some(reconciler) = self.reconciler.as_ref() else {
-            self.log_refusal(
-                now_ms,
-                flow,
-                bytes,
-                "the gateway has not loaded its configuration yet",
-            );
+            self.log_refusal(now_ms, flow, &head, RefusalReason::STARTING);
             return self.refuse(flow, &head, RETRY_AFTER_SECONDS);
         };
         let is_new =
             matches!(head.initial_request(), Some((b"INVITE" | b"OPTIONS" | b"SUBSCRIBE", _)));
         if draining && is_new && !reconciler.has_call_for(bytes) {
-            self.log_refusal(now_ms, flow, bytes, "the gateway is draining");
+            self.log_refusal(now_ms, flow, &head, RefusalReason::DRAINING);
             return self.refuse(flow, &head, RETRY_AFTER_SECONDS);
         }
         // Proxy messages that are meant for another gateway or a phone before applying admission
@@ -330,8 +325,13 @@ impl SipWorker {
                     reconciler.receive(now_ms, flow, &head);
                 }
             }
-            AdmissionVerdict::Refuse { retry_after_seconds } => {
-                self.log_refusal(now_ms, flow, bytes, OVERLOAD);
+            AdmissionVerdict::Refuse { retry_after_seconds, is_trunk_limit } => {
+                let reason = if is_trunk_limit {
+                    RefusalReason::TRUNK_RATE
+                } else {
+                    RefusalReason::OVERLOAD
+                };
+                self.log_refusal(now_ms, flow, &head, reason);
                 self.refuse(flow, &head, retry_after_seconds);
             }
             // A request over a connection is never retransmitted, and its source cannot be forged.
@@ -376,16 +376,18 @@ impl SipWorker {
 
     /// Records a rejected request in the log of refused calls. This is used for requests that get a
     /// 503 before they are fully parsed.
-    fn log_refusal(&self, now_ms: u64, flow: TransportFlow, bytes: &[u8], reason: &'static str) {
+    fn log_refusal(
+        &self,
+        now_ms: u64,
+        flow: TransportFlow,
+        head: &MessageHead<'_>,
+        reason: RefusalReason,
+    ) {
         let view = self.config.directory.load();
-        self.config.reconciler.refused_calls.record(
-            now_ms,
-            view.as_deref(),
-            flow.remote.ip(),
-            bytes,
-            503,
-            Some(reason),
-        );
+        let source = flow.remote.ip();
+        let refused =
+            RefusedInvite { source, head, status: 503, reason: Some(reason), tenant: None };
+        self.config.reconciler.refused_calls.record_invite(now_ms, view.as_deref(), &refused);
     }
 
     /// Sends a stateless 503 response.

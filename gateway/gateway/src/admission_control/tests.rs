@@ -118,7 +118,7 @@ fn retry_after_values_are_spread_evenly() {
     for call in 0..5_000_u64 {
         let source = ip(&format!("192.0.{}.{}", call / 250, call % 250));
         match admission.decide(0, source, &MessageHead::read(&invite(call)), 0, u64::MAX / 2) {
-            AdmissionVerdict::Refuse { retry_after_seconds } => {
+            AdmissionVerdict::Refuse { retry_after_seconds, .. } => {
                 seconds[retry_after_seconds as usize] += 1
             }
             other => panic!("{other:?}"),

@@ -401,8 +401,8 @@ impl GatewayStartupContext {
             self.directory(),
         ));
         self.tasks.spawn(report_refused_calls(
-            (self.config.id.clone(), self.directory_channels.clone()),
-            self.config.nodes.clone(),
+            (self.config.id.clone(), self.identity.incarnation),
+            (self.config.nodes.clone(), self.directory_channels.clone()),
             Arc::clone(&self.refused_calls),
             self.directory(),
             self.status.clock,

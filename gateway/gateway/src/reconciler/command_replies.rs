@@ -7,7 +7,10 @@ use proto::v1::{self, RejectionCode};
 use sip::{LegId, RegisterOutcome, RegisteredContact, TimestampMs, TransportFlow};
 
 use super::{CallLegPhase, LegAcceptanceStatus, LegReconciler, StraySipMessage};
-use crate::shard_messages::{CommandOutcome, CommandReplyTag};
+use crate::{
+    refused_calls::RefusalReason,
+    shard_messages::{CommandOutcome, CommandReplyTag},
+};
 
 impl LegReconciler {
     pub(crate) fn on_outcome(
@@ -108,16 +111,8 @@ impl LegReconciler {
                 leg.acceptance = LegAcceptanceStatus::Unknown;
                 self.config.metrics.calls_refused.inc();
                 if let Some((flow, invite)) = invite {
-                    let source = flow.remote.ip();
-                    let status = sip_status(*code);
-                    self.config.refused_calls.record(
-                        now_ms,
-                        Some(&*self.view),
-                        source,
-                        &invite,
-                        status,
-                        None,
-                    );
+                    let reason = RefusalReason::of_rejection(*code);
+                    self.log_unaccepted_offer(tenant, flow, &invite, sip_status(*code), reason);
                 }
                 self.end_leg(now_ms, key, v1::EndCause::Rejected, sip_status(*code), "");
             }

@@ -105,6 +105,7 @@ impl LegReconciler {
         }
 
         leg.owner_epoch = leg.owner_epoch.max(order.tenure);
+        self.log_routing_refusal(key, &order);
         self.update_call_recording(key, tenant, order.call_recording);
         self.update_recording_control(key, order.recording_control);
         self.set_phone_routes(now_ms, id, order.ways);
@@ -371,7 +372,7 @@ impl LegReconciler {
         }
         let id = LegId { tenant: leg.tenant, call: key.call, leg: key.leg };
         let Some(media) = self.open_rtp_port(key) else {
-            self.end_leg(now_ms, key, v1::EndCause::Media, 503, "");
+            self.refuse_without_rtp_port(now_ms, key);
             return false;
         };
         if self.endpoint.answer(TimestampMs(now_ms), id, media).is_err() {

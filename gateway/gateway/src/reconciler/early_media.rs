@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use media::{AudioSources, MediaLegId};
-use proto::v1;
 use sip::{LegId, RemoteMedia, TimestampMs};
 
 use super::{
@@ -125,7 +124,7 @@ impl LegReconciler {
             (LegId { tenant: leg.tenant, call: key.call, leg: key.leg }, leg.port.is_none());
         if needs_port {
             let Some(media) = self.open_rtp_port(key) else {
-                self.end_leg(now_ms, key, v1::EndCause::Media, 503, "");
+                self.refuse_without_rtp_port(now_ms, key);
                 return false;
             };
             if self.endpoint.alert_with_early_media(TimestampMs(now_ms), id, media).is_err() {

@@ -4,6 +4,8 @@
 use bytes::Bytes;
 use sip::{MessageHead, StartLine, TransportFlow};
 
+use crate::refused_calls::RefusalReason;
+
 /// The inbound SIP message that is being processed.
 pub(super) struct InboundSipMessage {
     pub(super) flow: TransportFlow,
@@ -18,7 +20,7 @@ pub(super) struct InboundSipMessage {
     /// True for a CANCEL of a call that was answered elsewhere.
     pub(super) is_completed_elsewhere: bool,
     /// The reason for refusing the request, if the SIP status does not explain it.
-    pub(super) refusal_reason: Option<&'static str>,
+    pub(super) refusal_reason: Option<RefusalReason>,
 }
 
 impl InboundSipMessage {

@@ -16,6 +16,7 @@ use super::{
 };
 use crate::{
     dns::SipHost,
+    refused_calls::RefusalReason,
     shard_messages::{CommandReplyTag, CommandUrgency},
 };
 
@@ -223,6 +224,10 @@ impl LegReconciler {
             cancelled.completed_elsewhere = true;
         }
 
+        if status == 503 {
+            self.log_offer_timeout(key);
+        }
+
         // Build the report first, because trying the next route consumes the current attempt.
         let (reported_cause, reported_status) =
             self.end_to_report(key, proto_end_cause(cause), status);
@@ -251,12 +256,13 @@ impl LegReconciler {
         // An agent's phone never counts against a trunk's limits, even if it calls from the trunk's
         // address.
         let slot = if agent.is_empty() { self.reserve_inbound_slot(now_ms) } else { Ok(None) };
-        let trunk_full = slot.is_err();
+        let trunk_error = slot.as_ref().err().copied();
 
         // An emergency call is admitted even while the gateway is full or draining.
         let emergency = !agent.is_empty() && self.view.is_emergency(&number);
+        let is_full = self.legs.len() >= self.config.legs_max;
         let has_capacity = self.drain_state == GatewayDrainState::Serving
-            && self.legs.len() < self.config.legs_max
+            && !is_full
             && self.io.has_capacity(id.tenant);
         let admitted = !media_blocked && slot.is_ok() && (has_capacity || emergency);
 
@@ -318,12 +324,15 @@ impl LegReconciler {
             leg.acceptance = LegAcceptanceStatus::Unknown;
         }
         self.config.metrics.calls_refused.inc();
+        let reason = match trunk_error {
+            _ if media_blocked => RefusalReason::MEDIA_ADDRESS,
+            Some(error) => RefusalReason::of_trunk_limit(error),
+            None if self.drain_state != GatewayDrainState::Serving => RefusalReason::DRAINING,
+            None if is_full => RefusalReason::GATEWAY_FULL,
+            None => RefusalReason::CLUSTER_UNAVAILABLE,
+        };
         if let Some(inbound) = &mut self.inbound {
-            inbound.refusal_reason = match (media_blocked, trunk_full) {
-                (true, _) => Some("the SDP media address is not an allowed destination"),
-                (_, true) => Some("the trunk has reached its call limit"),
-                _ => None,
-            };
+            inbound.refusal_reason = Some(reason);
         }
         let (cause, status) =
             if media_blocked { (v1::EndCause::Media, 488) } else { (v1::EndCause::Failed, 503) };
@@ -340,53 +349,11 @@ impl LegReconciler {
             return self.endpoint.flow_failed(TimestampMs(now_ms), flow);
         }
         self.config.metrics.sip_out(start);
-        // Add error responses to the refused call log. Skip a 401 or 407 challenge to an agent,
-        // which is normal authentication. A challenge to anyone else is logged, because it usually
-        // means that a carrier's address matches no trunk.
         if let Some(status) = start.status().filter(|status| *status >= 400) {
-            match matches!(status, 401 | 407) {
-                false => self.log_refusal(now_ms, status),
-                true if self.is_unknown_caller() => self.log_refusal(now_ms, 403),
-                true => {}
-            }
+            self.log_error_response(status);
         }
         self.on_message_sent(flow, &bytes);
         self.io.send(flow, bytes);
-    }
-
-    /// Returns true if the caller of the current INVITE is not a configured agent.
-    fn is_unknown_caller(&self) -> bool {
-        let Some(invite) = self.inbound.as_ref().and_then(|inbound| inbound.invite.as_ref()) else {
-            return false;
-        };
-        sip::caller_of(invite).is_some_and(|caller| self.view.credential(caller).is_none())
-    }
-
-    /// Adds the INVITE that is being processed to the refused call log, unless the call was
-    /// submitted to the cluster, which keeps its own record.
-    fn log_refusal(&self, now_ms: u64, status: u16) {
-        let Some((inbound, invite)) =
-            self.inbound.as_ref().and_then(|inbound| Some((inbound, inbound.invite.as_ref()?)))
-        else {
-            return;
-        };
-        let known = match sip::peek(&self.view.keys, invite) {
-            sip::WorkerThreadRoute::Call(call) => {
-                self.legs.get(&MediaLegId { call, leg: CALLER_LEG })
-            }
-            sip::WorkerThreadRoute::Unroutable => None,
-        };
-        if known.is_none_or(|leg| leg.acceptance == LegAcceptanceStatus::Unknown) {
-            let source = inbound.flow.remote.ip();
-            self.config.refused_calls.record(
-                now_ms,
-                Some(&self.view),
-                source,
-                invite,
-                status,
-                inbound.refusal_reason,
-            );
-        }
     }
 
     /// Returns true if the egress policy allows a call to a URI that a remote party supplied.
