@@ -302,6 +302,7 @@ async fn rejected_offer_rejects_the_invite_without_an_end_report() {
         2
     );
     assert!(cluster.find_commands(|kind| matches!(kind, Kind::EndLeg(_)).then_some(())).is_empty());
+    assert_eq!(cluster.wait_for_refusal("tenant-limit").await.tenant_number, 1);
     gateway.stop().await;
 }
 
@@ -320,6 +321,10 @@ async fn rtp_port_exhaustion_rejects_the_call_with_media_cause() {
     let refusal = caller.expect("SIP/2.0 503").await;
     assert!(!refusal.header("Retry-After").is_empty());
     assert_eq!(cluster.wait_for_end(offer.call, 1).await.cause(), EndCause::Media);
+    assert_eq!(
+        cluster.wait_for_refusal("overload").await.reason,
+        "the gateway has no free RTP port"
+    );
     gateway.stop().await;
 }
 

@@ -130,6 +130,8 @@ async fn unanswered_offer_is_rejected_after_the_setup_timeout() {
     // The caller got a 503, but the gateway's `OfferCall` command may still be committed later. The
     // gateway must therefore also report that the call has ended.
     cluster.wait_for_end(offer.call, 1).await;
+    let row = cluster.wait_for_refusal("unavailable").await;
+    assert_eq!((row.number.as_str(), row.sip_status, row.tenant_number), ("5000", 503, 1));
     gateway.stop().await;
 }
 

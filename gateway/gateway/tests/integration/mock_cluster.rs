@@ -304,6 +304,11 @@ impl MockCluster {
         self.lock().refused.clone()
     }
 
+    /// Waits until a gateway has reported a refused call with this cause, and returns its row.
+    pub async fn wait_for_refusal(&self, cause: &str) -> v1::RefusedCall {
+        crate::wait_until(cause, || self.refused().into_iter().find(|row| row.cause == cause)).await
+    }
+
     /// Instructs the gateway that took over a call to cancel a leg that the failed gateway was
     /// ringing.
     pub fn cancel_inherited_ring(

@@ -68,6 +68,8 @@ async fn overload_refuses_new_calls_but_not_established_or_emergency_calls() {
     ] {
         assert!(text.contains(line), "{line}: {text}");
     }
+    let row = cluster.wait_for_refusal("overload").await;
+    assert_eq!((row.number.as_str(), row.tenant_number), ("5000", 1));
     gateway.stop().await;
 }
 
