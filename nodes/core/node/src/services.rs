@@ -42,6 +42,7 @@ mod queue_deletion;
 mod recording_readiness;
 pub(crate) mod recordings_service;
 pub(crate) mod refusal_audit;
+mod refused_call_list;
 mod remote_record_reader;
 pub(crate) mod replica_placement_service;
 pub(crate) mod retention_service;

@@ -8,13 +8,14 @@ use proto::v1::{
     Document, DocumentList, DrainGatewayRequest, FollowAgentRequest, GatewayInfo, GatewayList,
     GatewaySipTrace, GetAgentRequest, GetCallRequest, GetDocumentsRequest, GetQueueRequest,
     GetStatusRequest, GetVersionChangesRequest, HangUpCallRequest, ListAgentsRequest,
-    ListCallsRequest, ListGatewaysRequest, ListNodesRequest, ListQueuesRequest, ListReportsRequest,
-    ListSchedulesRequest, ListShardsRequest, ListVersionsRequest, MonitorCallRequest, NodeList,
-    QueueDetail, QueueInfo, QueueList, ReportList, ResendReportRequest, RestoreVersionRequest,
-    ScheduleInfo, ScheduleList, ShardList, SipTraceRequest, StatsReply, StatsRequest,
-    Status as Overview, StopMonitoringRequest, StreamRecordsRequest, SwitchQueueRequest,
-    SwitchScheduleRequest, VersionList, WatchStatusRequest, admin_server, command,
-    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
+    ListCallsRequest, ListGatewaysRequest, ListNodesRequest, ListQueuesRequest,
+    ListRejectedCallsRequest, ListReportsRequest, ListSchedulesRequest, ListShardsRequest,
+    ListVersionsRequest, MonitorCallRequest, NodeList, QueueDetail, QueueInfo, QueueList,
+    RejectedCallList, ReportList, ResendReportRequest, RestoreVersionRequest, ScheduleInfo,
+    ScheduleList, ShardList, SipTraceRequest, StatsReply, StatsRequest, Status as Overview,
+    StopMonitoringRequest, StreamRecordsRequest, SwitchQueueRequest, SwitchScheduleRequest,
+    VersionList, WatchStatusRequest, admin_server, command, peer_query_reply::PeerQueryResult,
+    peer_query_request::PeerQuery,
 };
 use tonic::{Request, Response, Status, Streaming};
 
@@ -28,6 +29,7 @@ use super::{
     config_validation_limiter::ConfigValidationLimiter,
     dependency_reports_service::visible_dependencies,
     grpc_errors::not_found_status,
+    refused_call_list,
     remote_record_reader::RemoteRecordReader,
     scheduled_reports_api,
     tenant_scope::TenantScope,
@@ -210,16 +212,17 @@ impl admin_server::Admin for AdminService {
         let mut request = request.into_inner();
         request.limit =
             if request.limit == 0 { CALLS_DEFAULT } else { request.limit.min(CALLS_MAX) };
-        // Calls that a gateway rejected belong to no known tenant, so show them only to clients
-        // with access to all tenants.
-        let refused = if request.refused && scope.record_name().is_none() {
-            self.querier.refused_calls().await
+        let mut refused = if request.refused {
+            refused_call_list::list(&self.querier, &scope, &access, "").await?
         } else {
             Vec::new()
         };
         if request.refused && !request.ended {
             return Ok(Response::new(CallList { refused, ..CallList::default() }));
         }
+        // A rejected call that has a record is among the ended calls.
+        refused.retain(|row| !row.has_cdr);
+
         let tenants = self.querier.tenants(&scope).await?;
         if request.search.is_some() && tenants.len() > 1 {
             return Err(Status::invalid_argument(
@@ -235,6 +238,17 @@ impl admin_server::Admin for AdminService {
         }
         access.filter_calls(&mut calls);
         Ok(Response::new(CallList { calls, refused, since_ms, rest }))
+    }
+
+    async fn list_rejected_calls(
+        &self,
+        request: Request<ListRejectedCallsRequest>,
+    ) -> Result<Response<RejectedCallList>, Status> {
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let cause = request.into_inner().cause;
+        let rejected_calls =
+            refused_call_list::list(&self.querier, &scope, &access, &cause).await?;
+        Ok(Response::new(RejectedCallList { rejected_calls }))
     }
 
     async fn get_call(

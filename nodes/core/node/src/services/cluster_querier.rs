@@ -17,9 +17,13 @@ use super::{
     tenant_scope::{TenantScope, with_tenant_name},
 };
 use crate::{
-    acd_proto_conversion, config_distributor, directory::Directory,
-    gateway_spools::set_spool_sizes, grpc_metadata::call_with_timeout,
-    refused_calls::merge_reports, shard_router::ShardRouter, sip_trace_relay::query_all_nodes,
+    acd_proto_conversion, config_distributor,
+    directory::Directory,
+    gateway_spools::set_spool_sizes,
+    grpc_metadata::call_with_timeout,
+    refused_calls::{REPORTS_BYTES_MAX, merge_reports},
+    shard_router::ShardRouter,
+    sip_trace_relay::query_all_nodes,
 };
 
 /// Timeout for reaching a shard's leader.
@@ -149,7 +153,7 @@ impl ClusterQuerier {
         self.describe_each(DescribeRequest::default()).await
     }
 
-    /// Returns the calls that the SIP gateways rejected without consulting a shard, newest first.
+    /// Returns the rejected calls of all tenants, newest first.
     pub(super) async fn refused_calls(&self) -> Vec<RefusedCall> {
         let descriptions =
             self.describe_each(DescribeRequest { refusals: true, spools: false }).await;
@@ -160,7 +164,8 @@ impl ClusterQuerier {
 
     async fn describe_each(&self, request: DescribeRequest) -> Vec<(u64, Option<NodeDescription>)> {
         let descriptions = self.shards.members().all().into_iter().map(|(number, member)| {
-            let mut query = QueryClient::new(self.shards.channels().channel(&member.endpoint));
+            let mut query = QueryClient::new(self.shards.channels().channel(&member.endpoint))
+                .max_decoding_message_size(REPORTS_BYTES_MAX);
             async move {
                 (number, call_with_timeout(DESCRIBE_TIMEOUT, query.describe(request)).await.ok())
             }

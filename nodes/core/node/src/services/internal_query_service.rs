@@ -13,6 +13,7 @@ use crate::{
     gateway_spools::SpoolReports,
     grpc_metadata::not_leader_status,
     local_queries::{DeskUpdateStream, LocalReplicaQueries},
+    monotonic_clock::now_us,
     refused_calls::RefusedCallReports,
     sip_trace_relay::SipTraceRelay,
 };
@@ -49,7 +50,7 @@ impl query_server::Query for InternalQueryService {
             Status::unavailable("this node is overloaded or shutting down; try another node")
         })?;
         if request.get_ref().refusals {
-            description.refusals = self.refused_calls.all();
+            description.refusals = self.refused_calls.all(now_us() / 1_000);
         }
         if request.get_ref().spools {
             description.spools = self.spools.all();

@@ -208,6 +208,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 48] = [
             "Admin/GetQueue",
             "Admin/ListCalls",
             "Admin/ExplainCall",
+            "Admin/ListRejectedCalls",
             "Admin/ListSchedules",
             "Sounds/ListPrompts",
             "Admin/WatchStatus",
