@@ -53,7 +53,7 @@ pub(crate) enum CallCommand {
     /// and voicemail. While a caller is still in the IVR flow, the WAITED column shows 0. In a call
     /// detail record (CDR), `waited_ms` counts only time in queues.
     ///
-    /// With `--refused`, cordctl lists calls that SIP gateways rejected, and groups identical
+    /// With `--refused`, cordctl lists the calls that were turned away, and groups identical
     /// rejections into one row. In JSON output, each group of rejected calls has these fields:
     ///
     /// - `number`: The number that the rejected calls dialled.
@@ -61,8 +61,14 @@ pub(crate) enum CallCommand {
     /// - `source`, `trunk`: The network address and the SIP trunk that the rejected calls came
     ///   from.
     ///
-    /// - `gateway`, `reason`, `sip_status`: Which gateway rejected the calls, why, and with which
-    ///   SIP response code.
+    /// - `cause`, `reason`: Why the calls were rejected, as a value of `--cause` and as an
+    ///   explanation.
+    ///
+    /// - `gateway`, `sip_status`: The gateway that received the calls, and its SIP response code,
+    ///   which is 0 if the calls had been answered.
+    ///
+    /// - `tenant`, `has_cdr`: The tenant, and whether the calls are also among the ended calls, with
+    ///   their caller IDs.
     ///
     /// - `times`, `first_ms`, `last_ms`: The number of rejected calls, and the times of the first
     ///   and last rejection.
@@ -171,6 +177,7 @@ cordctl call list
 cordctl call list --state waiting --waited 2m           # calls waiting for two minutes or more
 cordctl call list --ended --outcome abandoned --limit 20
 cordctl call list --refused
+cordctl call list --refused --cause unknown-number
 cordctl call show 3c3c5d98088d03c8
 cordctl call explain 3c3c5d98088d03c8
 cordctl call trace 3c3c5d98088d03c8 --full

@@ -1,12 +1,13 @@
-//! Formats calls that gateways refused before they reached a queue, which typically reveal trunk
-//! configuration errors.
+//! Formats the calls that were turned away, which typically reveal configuration errors and limits.
 
+use api_types::TenantName;
 use proto::v1::RefusedCall;
 
 use crate::{json_output::impl_to_json, list_rendering::TableRow, table_columns::TableColumn};
 
 impl_to_json! { RefusedCall =>
     number, source, trunk: Nullable, reason, sip_status, times, first_ms, last_ms, gateway,
+    tenant: Tenant, cause: Nullable, has_cdr,
 }
 
 impl TableRow for RefusedCall {
@@ -20,4 +21,8 @@ impl TableRow for RefusedCall {
         TableColumn::<Self>::text("GATEWAY", |it| it.gateway.clone()).wide(),
         TableColumn::text("REASON", |it| it.reason.clone()),
     ];
+
+    fn tenant(&self) -> &str {
+        TenantName::new(&self.tenant).display_name()
+    }
 }

@@ -25,7 +25,10 @@ const STABLE_JSON_FIELDS: [(&str, &str); 9] = [
         "call list",
         "tenant call state number caller caller_normal queue agent age_ms waited_ms gateway outcome",
     ),
-    ("call list --refused", "number source trunk reason sip_status times first_ms last_ms gateway"),
+    (
+        "call list --refused",
+        "number source trunk reason sip_status times first_ms last_ms gateway tenant cause has_cdr",
+    ),
     ("get", "kind name route"),
     ("explain queue", "field value default since_rules meaning"),
 ];

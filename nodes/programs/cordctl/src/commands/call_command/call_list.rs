@@ -4,7 +4,10 @@ use clap::{
     Args,
     builder::{PossibleValue, PossibleValuesParser},
 };
-use proto::v1::{CallInfo, ListCallsRequest, admin_client::AdminClient};
+use proto::{
+    RefusalCause,
+    v1::{CallInfo, ListCallsRequest, admin_client::AdminClient},
+};
 
 use super::ended_call_search;
 use crate::{
@@ -29,10 +32,13 @@ pub(crate) struct CallFilter {
     /// a tenant with --tenant.
     #[arg(long)]
     ended: bool,
-    /// List only calls that a gateway rejected before routing, such as calls to unknown numbers or
-    /// from IP addresses that belong to no configured SIP trunk.
-    #[arg(long, conflicts_with_all = FILTERS)]
+    /// List only the calls that were turned away in the last seven days, for example because of an
+    /// unknown number, a limit, an overload or a block list.
+    #[arg(long, visible_alias = "rejected", conflicts_with_all = FILTERS)]
     refused: bool,
+    /// Show only rejected calls with this cause. Use with --refused.
+    #[arg(long, requires = "refused", conflicts_with_all = FILTERS, value_parser = refusal_causes())]
+    cause: Option<String>,
     /// Maximum number of calls to show.
     #[arg(long, value_name = "N", default_value_t = LIMIT_DEFAULT)]
     limit: u32,
@@ -60,8 +66,8 @@ pub(crate) struct CallFilter {
     waited: Option<u32>,
 }
 
-/// The `cordctl call list` options that conflict with `--refused`, because refused calls never
-/// reach a queue.
+/// The `cordctl call list` options that conflict with `--refused`, because its rows are groups
+/// of calls.
 const FILTERS: [&str; 9] =
     ["ended", "queue", "state", "agent", "number", "caller", "gateway", "outcome", "waited"];
 
@@ -121,8 +127,10 @@ pub(super) async fn run(
     } else {
         cluster.send(LIST_COMMAND, request, AdminClient::list_calls).await?
     };
-    let refusals = response.refused;
+    let mut refusals = response.refused;
     if refused {
+        // Unlike `ListRejectedCalls`, `ListCalls` also works with nodes of earlier releases.
+        refusals.retain(|row| matches_exactly(filter.cause.as_deref(), Some(&row.cause)));
         return output.list(cluster.tenant_scope(), refusals);
     }
     let calls = response.calls.into_iter().filter(|call| matches_filter(call, filter));
@@ -183,6 +191,10 @@ fn matches_filter(call: &CallInfo, filter: &CallFilter) -> bool {
 /// Returns true if the value equals the requested value, or if the filter is unset.
 fn matches_exactly(wanted: Option<&str>, value: Option<&str>) -> bool {
     wanted.is_none() || wanted == value
+}
+
+fn refusal_causes() -> PossibleValuesParser {
+    PossibleValuesParser::new(RefusalCause::ALL.map(RefusalCause::name))
 }
 
 fn call_states() -> PossibleValuesParser {

@@ -274,6 +274,12 @@ impl Admin for FakeNode {
         self.received.lock().await.changes.push(request);
         Ok(Response::new(reply))
     }
+    async fn list_rejected_calls(
+        &self,
+        _: Request<ListRejectedCallsRequest>,
+    ) -> RpcResult<RejectedCallList> {
+        Err(GrpcStatus::unimplemented("cordctl uses ListCalls"))
+    }
     async fn list_calls(&self, request: Request<ListCallsRequest>) -> RpcResult<CallList> {
         let request = request.into_inner();
         self.received.lock().await.calls.push(request.clone());
