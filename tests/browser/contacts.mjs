@@ -62,6 +62,24 @@ async function openMissedRecordings(maria, call) {
   await waitVisible(maria.getByText(/^Recording paused: 0:\d\d/));
 }
 
+/** @param {Page} maria @param {string} call */
+async function openRejectedCalls(maria, call) {
+  const row = { number: '4711', source: '192.0.2.1', trunk: 'carrier', reason: 'no such number', sip_status: 404, times: 3, first_ms: 1e12, last_ms: 1e12, gateway: 'g1', cause: 'unknown-number' };
+  const rows = [row, { ...row, number: '<b>4712', times: 4 }, { ...row, number: '5000', cause: 'blocked-caller', has_cdr: true }];
+  await maria.route('**/api/Admin/ListRejectedCalls', (route) => route.fulfill({ json: { rejected_calls: rows } }), { times: 1 });
+  await go(maria, '#contacts');
+  await maria.getByRole('link', { name: 'Rejected calls' }).click();
+  await waitVisible(maria.getByRole('table', { name: 'Calls by reason' }).getByRole('row', { name: /^Unknown number 7 / }));
+  await waitVisible(maria.getByText('<b>4712'));
+  assert.equal(await maria.getByRole('link', { name: '5000' }).getAttribute('href'), '#contacts?number=5000');
+  await assertAccessible(maria, 'rejected-calls');
+  // The cluster itself answers the next request, and has blocked nobody.
+  await maria.getByRole('link', { name: 'Blocked caller' }).click();
+  await waitVisible(maria.getByText('No matches.'));
+  await go(maria, call);
+  await waitVisible(maria.getByText(/^Recording paused: 0:\d\d/));
+}
+
 /** @param {Page} maria */
 async function playRecording(maria) {
   let audioRequests = 0;
@@ -231,6 +249,7 @@ await runScenario(async () => {
   await playRecording(maria);
   const evaluation = await evaluateCall(maria, ada);
   await openMissedRecordings(maria, call);
+  await openRejectedCalls(maria, call);
   await maria.close();
   await checkOtherRoles(call, evaluation);
   await searchWithoutDatabase();

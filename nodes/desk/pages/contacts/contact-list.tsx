@@ -26,6 +26,7 @@ import { directions, outcomes, t } from './messages.ts';
 import { t as missed } from './missed-messages.ts';
 import { OutcomeBadge } from './outcome-badge.tsx';
 import { PAGE_SIZE, Pager, type Paging } from './paging.tsx';
+import { RejectedCallsLink } from './rejected-calls.tsx';
 
 /** The browser builds the file in memory. `cordctl contact list --all` has no limit. */
 export const EXPORT_ROWS_MAX = 100_000;
@@ -63,6 +64,7 @@ export function ContactList({ filters, paging, onNoDatabase }: { filters: Filter
         <h1>{t.contacts}</h1>
         {can(session, 'Transcripts/SearchTranscripts') && <a class="button" href={routeTo(['contacts', 'transcripts'])}><Icon name="search" />{transcripts.searchTranscripts}</a>}
         {can(session, 'History/ListMissedRecordings') && <a class="button" href={routeTo(['contacts', 'missed-recordings'])}>{missed.missedRecordings}</a>}
+        <RejectedCallsLink />
         {Boolean(query.data?.contacts.length) && <ExportButtons name="contacts" sheet={() => exportContacts(filters, names, session.zone)} />}
       </div>
       <DemoNotice />

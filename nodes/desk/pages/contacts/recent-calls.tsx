@@ -19,6 +19,7 @@ import { formatDateTime, useNames } from './display-names.ts';
 import { FilterForm, type FilterField } from './filter-form.tsx';
 import { outcomes, t } from './messages.ts';
 import { OutcomeBadge } from './outcome-badge.tsx';
+import { RejectedCallsLink } from './rejected-calls.tsx';
 
 /** The maximum number of results, newest first. Users find older calls by choosing a period. */
 const CALLS_MAX = 1000;
@@ -54,7 +55,11 @@ export function RecentCalls({ filters }: { filters: Filters }): VNode {
   ];
   return (
     <>
-      <div class="page-header"><h1>{t.contacts}</h1>{Boolean(query.data?.calls.length) && <ExportButtons name="contacts" sheet={() => names.complete(sheet)} />}</div>
+      <div class="page-header">
+        <h1>{t.contacts}</h1>
+        <RejectedCallsLink />
+        {Boolean(query.data?.calls.length) && <ExportButtons name="contacts" sheet={() => names.complete(sheet)} />}
+      </div>
       <p class="info-box">{t.limitedSearch(formatNumber(CALLS_MAX))}</p>
       <FilterForm fields={fields} values={filters} errors={filterErrors(filters)} onSearch={query.reload} />
       <section class="card contacts-table">

@@ -278,7 +278,7 @@ fn leave_voicemail(Centre { cluster, api, caller, .. }: &Centre) -> anyhow::Resu
     api.expect(404, "POST /scheduled-reports/missing/resend").map(drop)
 }
 
-fn read_history(Centre { api, .. }: &Centre, call: &str) -> anyhow::Result<()> {
+fn read_history(Centre { api, caller, cluster, .. }: &Centre, call: &str) -> anyhow::Result<()> {
     let search = format!("GET /contacts?caller={CALLER_ID}&{SINCE}");
     api.wait(&format!("{search}&disposition=sold"), "/contacts/0/call_id", call)?;
     api.wait(&search, "/contacts/0/number", "5001")?;
@@ -292,6 +292,9 @@ fn read_history(Centre { api, .. }: &Centre, call: &str) -> anyhow::Result<()> {
     api.expect(400, "GET /contacts?from=whenever")?;
     api.check(&format!("GET /contacts/{call}"), "/segments/0/queue", "support")?;
     api.check("GET /recent-calls?agent=boris", "/calls/0/call_id", call)?;
+    caller.phone.call(cluster.sip(1), "4711", CALLER_ID);
+    api.wait("GET /rejected-calls?cause=unknown-number", "/rejected_calls/0/number", "4711")?;
+    api.expect(400, "GET /rejected-calls?cause=bad-luck")?;
     api.check("GET /reports/contacts?from=yesterday&group_by=day", "/total/contacts", 3)?;
     // The call that went straight to voicemail was in no queue.
     api.check("GET /reports/contacts?from=yesterday", "/total/contacts", 2)?;

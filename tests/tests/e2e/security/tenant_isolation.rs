@@ -239,6 +239,7 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         "Admin/ListAgents",
         "Admin/ListCalls",
         "Admin/GetDocuments",
+        "Admin/ListRejectedCalls",
         "Admin/ListSchedules",
         "Admin/ListVersions",
         "Admin/ListReports",

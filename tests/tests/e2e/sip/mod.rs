@@ -4,6 +4,7 @@ mod browser;
 mod dtmf_transports;
 mod nat_traversal;
 mod prack_and_session_timers;
+mod rejected_calls;
 mod sip_tcp_and_tls;
 mod sip_trunks;
 mod softphone;
