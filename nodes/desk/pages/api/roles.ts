@@ -12,6 +12,7 @@ export const METHOD_ROLES = {
   'Admin/GetAgent': 'agent viewer supervisor operator admin',
   'Admin/ChangeAgent': 'agent supervisor admin',
   'Admin/ListCalls': 'viewer supervisor operator admin',
+  'Admin/ListRejectedCalls': 'viewer supervisor operator admin',
   'Admin/GetCall': 'agent viewer supervisor operator admin',
   'Admin/ExplainCall': 'viewer supervisor operator admin',
   'Admin/TraceCall': 'viewer supervisor operator admin',

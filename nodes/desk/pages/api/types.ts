@@ -12,6 +12,7 @@ export interface Methods {
   'Admin/GetAgent': [GetAgentRequest, AgentInfo];
   'Admin/ChangeAgent': [ChangeAgentRequest, AgentInfo];
   'Admin/ListCalls': [ListCallsRequest, CallList];
+  'Admin/ListRejectedCalls': [ListRejectedCallsRequest, RejectedCallList];
   'Admin/GetCall': [GetCallRequest, CallDetail];
   'Admin/ExplainCall': [GetCallRequest, CallExplanation];
   'Admin/TraceCall': [GetCallRequest, CallTrace];
@@ -575,6 +576,8 @@ export interface CallSpan {
   sip_status: number;
   candidates: number;
   sip_call_id: string;
+  is_parent_exported: boolean;
+  is_failover: boolean;
 }
 
 export type CallSpanKind = 'DEED_KIND_OWN' | 'DEED_KIND_ASKED' | 'DEED_KIND_ASKING';
@@ -1115,6 +1118,7 @@ export interface ContactRecord {
   variables: { [key: string]: string };
   categories: string[];
   conversation?: ConversationMetrics;
+  trace_id: string;
   sms_messages: SmsMessage[];
 }
 
@@ -1364,6 +1368,19 @@ export interface DeleteRequest {
   tenant: string;
   move_to: string;
   note: string;
+}
+
+export type DependencyState = 'DEPENDENCY_STATE_UNSPECIFIED' | 'DEPENDENCY_STATE_UNKNOWN' | 'DEPENDENCY_STATE_UP' | 'DEPENDENCY_STATE_DEGRADED' | 'DEPENDENCY_STATE_DOWN';
+
+export interface DependencyStatus {
+  kind: string;
+  tenant_name: string;
+  name: string;
+  state: DependencyState;
+  error: string;
+  processes: string[];
+  failing_since_ms: number;
+  used_at_ms: number;
 }
 
 export interface DeskAgent {
@@ -2371,6 +2388,10 @@ export interface ListRecordingsResponse {
   next_page_token: string;
 }
 
+export interface ListRejectedCallsRequest {
+  cause: string;
+}
+
 export type ListReportsRequest = { [key: string]: never };
 
 export interface ListSchedulesRequest {
@@ -2977,6 +2998,10 @@ export interface RefusedCall {
   first_ms: number;
   last_ms: number;
   gateway: string;
+  cause: string;
+  tenant: string;
+  tenant_number: number;
+  has_cdr: boolean;
 }
 
 export interface Region {
@@ -3013,6 +3038,10 @@ export interface ReindexedRecordings {
   unchanged: number;
   failed: number;
   error: string;
+}
+
+export interface RejectedCallList {
+  rejected_calls: RefusedCall[];
 }
 
 export interface ReleaseLegalHoldRequest {
@@ -3755,6 +3784,7 @@ export interface Status {
   has_no_worker: boolean;
   history?: HistoryExportStatus;
   quarantined_tenants: QuarantinedTenant[];
+  dependencies: DependencyStatus[];
 }
 
 export interface StatusFrame {
