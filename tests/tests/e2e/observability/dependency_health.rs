@@ -9,6 +9,7 @@ use std::{
 };
 
 use anyhow::{Context as _, ensure};
+use history_db::testing::TestDatabase;
 use serde_json::Value;
 use tests::{
     condition_polling::{DEFAULT_TIMEOUT, wait_for_command, wait_for_command_with_timeout},
@@ -103,7 +104,7 @@ macro_rules! outage_tests {
             #[test]
             #[ignore = "waits for the alert's real delay"]
             fn $name() -> anyhow::Result<()> {
-                let mut installation = Installation::start(3)?;
+                let mut installation = Installation::start(3, TestDatabase::postgres())?;
                 let prometheus = PrometheusServer::start(&mut installation.cluster, RULES)?;
                 check_outage(&mut installation, &prometheus, $kind, $alert)
             }
@@ -137,7 +138,7 @@ fn every_alert_for_a_dependency_has_an_outage_test() {
 
 #[test]
 fn outages_alert_until_they_are_repaired_or_deleted() -> anyhow::Result<()> {
-    let mut installation = Installation::start(1)?;
+    let mut installation = Installation::start(1, TestDatabase::sqlite())?;
     let rules = RULES.replace("interval: 15s", "interval: 500ms").replace("for: 1m", "for: 0s");
     let prometheus = PrometheusServer::start(&mut installation.cluster, &rules)?;
     let store_alert = "CordboardRecordingStoreFailing";

@@ -3,6 +3,7 @@
 use std::{fs, path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Context as _, bail, ensure};
+use history_db::testing::TestDatabase;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tests::{
@@ -46,6 +47,7 @@ pub(super) struct Installation {
     pub(super) cluster: DevCluster,
     pub(super) crm: StoppableServer,
     carrier: StoppableServer,
+    database: TestDatabase,
     identity_provider: StoppableServer,
     receiver: StoppableServer,
     sms_provider: StoppableServer,
@@ -58,7 +60,7 @@ pub(super) struct Installation {
 }
 
 impl Installation {
-    pub(super) fn start(nodes: u64) -> anyhow::Result<Self> {
+    pub(super) fn start(nodes: u64, database: TestDatabase) -> anyhow::Result<Self> {
         let files = TempDir::new()?;
         let question = files.path().join("question.wav");
         test_tones::write_wav(&question, QUESTION_HZ, 20_000)?;
@@ -84,7 +86,10 @@ impl Installation {
         node_flags.push(format!("--voicemail-store=file://{}", voicemail.display()));
         node_flags.push(format!("--tts-url=http://{}", tts.address));
 
-        let dev_flags = vec![format!("--stt-url=http://{}", stt.address)];
+        let dev_flags = vec![
+            format!("--stt-url=http://{}", stt.address),
+            format!("--database={}", database.url()),
+        ];
         let options = DevClusterOptions {
             nodes,
             node_flags,
@@ -105,6 +110,7 @@ impl Installation {
             })?,
             receiver: json_server(json!({}))?,
             sms_provider: json_server(json!({}))?,
+            database,
             stt,
             tts,
             _smtp: smtp,
@@ -151,9 +157,8 @@ impl Installation {
     pub(super) fn set_working(&mut self, kind: &str, is_working: bool) -> anyhow::Result<()> {
         let status = if is_working { 200 } else { StoppableServer::STOPPED };
         match kind {
-            // The worker has the only connection to the SQLite file.
-            "database" if is_working => self.cluster.restart("w1")?,
-            "database" => self.cluster.kill("w1")?,
+            "database" if is_working => self.database.start(),
+            "database" => self.database.kill(),
             "recording_store" => swap(&self.cluster.dir().join("recordings"), "", is_working)?,
             "master_key" => {
                 self.cluster.kill("w1")?;
