@@ -34,12 +34,13 @@ pub(super) fn run(options: &LoadTestOptions) -> anyhow::Result<Value> {
     }
 
     let ratios: Vec<f64> = on.iter().zip(&off).map(|(on, off)| round(on / off)).collect();
+    let ratio = round(median(ratios.clone()));
     Ok(json!({
         "calls_per_s": options.rate,
         "cpu_ms_per_call": { "off": round(median(off)), "traced": round(median(on)) },
         "spans_per_call": round(median(spans)),
         "ratios": ratios,
-        "ratio": round(median(ratios.clone())),
+        "ratio": ratio,
         "ratio_max": RATIO_MAX,
     }))
 }
