@@ -43,7 +43,8 @@ impl TaskMetrics {
         worker.register("tasks", "Tasks that this worker has started", started.clone());
         let recordings = RecordingMetrics::register(worker, health.clone());
         let stt = SttMetrics::register(worker, health.clone());
-        Self { started, durations: TaskDurations::register(worker), recordings, stt, health }
+        let durations = TaskDurations::register(worker, &common_task_labels());
+        Self { started, durations, recordings, stt, health }
     }
 
     pub(crate) fn count(&self, label: &'static str) {
@@ -74,23 +75,8 @@ impl WorkerMetrics {
     pub(crate) fn sample() -> Self {
         let metrics = Self::new("w1");
         fair_share::add_sample_metrics();
-        for task in [
-            Kind::ExternalRouting(Default::default()),
-            Kind::HttpLookup(Default::default()),
-            Kind::SynthesizeSpeech(Default::default()),
-            Kind::DecodeAudio(Default::default()),
-            Kind::VoicemailEmail(Default::default()),
-            Kind::GetObject(Default::default()),
-            Kind::Recording(Default::default()),
-            Kind::Recognize(Default::default()),
-            Kind::Transcription(Default::default()),
-            Kind::BeginSso(Default::default()),
-            Kind::StoreHistory(Default::default()),
-            Kind::ExpireHistory(Default::default()),
-        ] {
-            let label = worker_tasks::properties(Some(&task)).label;
+        for label in common_task_labels() {
             metrics.tasks.count(label);
-            drop(metrics.tasks.durations.start(label));
         }
         metrics
     }
@@ -102,4 +88,23 @@ impl WorkerMetrics {
         let _ = encode(&mut text, &self.registry);
         text
     }
+}
+
+/// Returns the `kind` labels of the tasks that call outside services, and of some database tasks.
+fn common_task_labels() -> Vec<&'static str> {
+    let tasks = [
+        Kind::ExternalRouting(Default::default()),
+        Kind::HttpLookup(Default::default()),
+        Kind::SynthesizeSpeech(Default::default()),
+        Kind::DecodeAudio(Default::default()),
+        Kind::VoicemailEmail(Default::default()),
+        Kind::GetObject(Default::default()),
+        Kind::Recording(Default::default()),
+        Kind::Recognize(Default::default()),
+        Kind::Transcription(Default::default()),
+        Kind::BeginSso(Default::default()),
+        Kind::StoreHistory(Default::default()),
+        Kind::ExpireHistory(Default::default()),
+    ];
+    tasks.iter().map(|task| worker_tasks::properties(Some(task)).label).collect()
 }

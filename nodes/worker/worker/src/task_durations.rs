@@ -19,15 +19,15 @@ pub(crate) struct TaskTimer {
     started: Instant,
 }
 
-impl Default for TaskDurations {
-    fn default() -> Self {
-        Self(Family::new_with_constructor(|| Histogram::new(BUCKETS)))
-    }
-}
-
 impl TaskDurations {
-    pub(crate) fn register(worker: &mut Registry) -> Self {
-        let durations = Self::default();
+    /// Registers the histogram. The series of `kinds` start at zero, so that a query sees the first
+    /// task of a rare kind.
+    pub(crate) fn register(worker: &mut Registry, kinds: &[&'static str]) -> Self {
+        let durations = Self(Family::new_with_constructor(|| Histogram::new(BUCKETS)));
+        for kind in kinds {
+            durations.0.get_or_create_owned(&[("kind", *kind)]);
+        }
+
         let help = "Duration of tasks, including those that failed, timed out or were cancelled";
         worker.register_with_unit("task", help, Unit::Seconds, durations.0.clone());
         durations
@@ -56,7 +56,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn task_that_times_out_is_measured() {
         let mut registry = Registry::default();
-        let durations = TaskDurations::register(&mut registry);
+        let durations = TaskDurations::register(&mut registry, &[]);
         let hung_task = async {
             let _timer = durations.start("email");
             std::future::pending::<()>().await;
