@@ -12,7 +12,6 @@ use recording::{
 
 use super::{
     BULK_TIMEOUT, Location, RecordingError, RecordingStore, StoredChunk, chunks::READ_TIMEOUT,
-    request,
 };
 
 /// The most shared objects that one listing returns.
