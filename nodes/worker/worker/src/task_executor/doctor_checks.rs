@@ -119,7 +119,7 @@ impl TaskExecutor {
             let length_ms = clip.map_err(|error| error.to_string())?.length_ms();
             Ok(format!("synthesised {length_ms} ms of speech in the language {language}"))
         };
-        let result = try_dependency(kind, attempt).await;
+        let result = try_dependency(kind, Box::pin(attempt)).await;
 
         // Nobody has asked for espeak-ng, so the installation may not need it.
         Some(match self.has_tts_flags || result.remedy.is_empty() {
