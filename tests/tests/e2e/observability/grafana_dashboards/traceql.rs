@@ -99,11 +99,11 @@ impl Field {
 
     fn value<'a>(&self, span: &'a ReceivedTraceSpan) -> Option<&'a str> {
         let value = match self {
-            Self::Name => &span.name,
-            Self::StatusMessage => &span.message,
-            Self::Attribute(name) => &span.attributes.iter().find(|(key, _)| key == name)?.1,
+            Self::Name => span.name.as_str(),
+            Self::StatusMessage => span.message.as_str(),
+            Self::Attribute(name) => span.attribute(name)?,
         };
-        (!value.is_empty()).then_some(value.as_str())
+        (!value.is_empty()).then_some(value)
     }
 }
 
