@@ -125,6 +125,7 @@ impl Admin for FakeNode {
             has_no_worker: false,
             history: None,
             quarantined_tenants: Vec::new(),
+            dependencies: Vec::new(),
         }))
     }
     async fn list_nodes(&self, _: Request<ListNodesRequest>) -> RpcResult<NodeList> {
