@@ -430,6 +430,7 @@ fn permission_table_matches_security_doc() {
         .filter(|(method, _)| !method.starts_with('/') && !documented.contains(method))
     {
         let gateways = method.starts_with("Shard/")
+            || method == "DependencyReports/ReportDependencies"
             || method == "Doctor/ServeChecks"
             || ["Messages/Record", "Sounds/SpeakName", "SpeechRecognition/Recognize"]
                 .contains(&method);
