@@ -456,7 +456,7 @@ networkPolicy:
     # For workers, backups and the master key's Job. With backups in an object store, also for the nodes, which restore them.
     objectStore:
       - ports: [{ port: 443 }]
-    # For the pods that send traces.
+    # For nodes, workers and desks, if `traces` is set.
     traces:
       - ports: [{ port: 4317 }]
     # For workers: HTTP lookups, webhooks, SSO, SMTP, SMS providers and hosted speech engines. The default is every public address.

@@ -44,7 +44,7 @@ DEFAULTS = {
     "api": API_JOBS,
     "database": {"worker"},
     "private https": API_JOBS | {"worker", "backups", "node"},
-    "traces": {"node"},
+    "traces": {"node", "worker", "desk"},
     "public smtp": {"worker"},
     "public IPv6": {"worker"},
 }

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import yaml
 
-from .history_database import POSTGRES
+from .history_database import POSTGRES, variables
 from .rendering import CHART, Object, Values, arguments, merged, notes, of_kind, pods, refusal, render
 from .upgrades import PREVIOUS_VALUES
 
@@ -161,6 +161,16 @@ def whisper_problems(objects: list[Object]) -> Iterator[str]:
             yield "embedded workers must get Whisper and its fallback"
 
 
+def tracing_problems() -> Iterator[str]:
+    """Check that every role gets the collector's address."""
+    url = "http://tempo:4317"
+    rendered = pods(render(VALUES | {"traces": url}))
+    for name in ("node", "gateway", "worker", "desk"):
+        variable = variables(rendered[name]).get("CORDBOARD_OTLP", {})
+        if f"--otlp={url}" not in arguments(rendered[name]) and variable.get("value") != url:
+            yield f"{name}: the pod sends no traces"
+
+
 def reused_values_problems() -> Iterator[str]:
     """Check that a feature whose defaults `--reuse-values` omits is refused with the remedy."""
     features: list[Values] = [{"whisper": {"enabled": True}}, {"networkPolicy": {"egress": {"enabled": True}}}]
@@ -177,4 +187,5 @@ def problems() -> Iterator[str]:
     yield from master_key_problems(objects)
     yield from store_access_problems()
     yield from whisper_problems(objects)
+    yield from tracing_problems()
     yield from reused_values_problems()

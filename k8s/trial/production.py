@@ -35,6 +35,7 @@ def test_production_guide(workstation: Workstation, database: dict[str, str], st
     page.run_section("6. Read the transcript")
     if page.remaining_blocks:
         raise RuntimeError(f"these blocks of docs/production.md were not run:\n{page.remaining_blocks}")
+    workstation.cordctl("doctor")
     print("a call was recorded in the object store and transcribed", flush=True)
 
     test_master_key(workstation, page)

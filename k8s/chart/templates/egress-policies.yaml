@@ -27,7 +27,7 @@ denies everything else. Gateways have none: they exchange SIP and RTP with any a
   (dict "name" "whisper" "isUsed" (.Values.whisper).enabled "parts" $workers "rules" (list $whisper))
   (dict "name" "database" "isUsed" (((.Values.database).postgres).urlSecret).name "parts" $workers "rules" $rules.database)
   (dict "name" "object-store" "isUsed" true "parts" $storeClients "rules" $rules.objectStore)
-  (dict "name" "traces" "isUsed" .Values.traces "parts" (list "node") "rules" $rules.traces)
+  (dict "name" "traces" "isUsed" .Values.traces "parts" (list "node" "worker" "desk") "rules" $rules.traces)
   (dict "name" "external" "isUsed" true "parts" $workers "rules" $rules.external)
 }}
 {{- range $policies }}

@@ -76,6 +76,10 @@ spec:
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: CORDBOARD_LOG, value: {{ .Values.log.filter | quote }} }
+            {{- with .Values.traces }}
+            # The previous release's image would reject this setting as a flag.
+            - { name: CORDBOARD_OTLP, value: {{ quote . }} }
+            {{- end }}
             {{- with concat (include "cordboard.database.env" . | fromJsonArray) (include "cordboard.recording.workerEnv" . | fromJsonArray) }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
