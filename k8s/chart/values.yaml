@@ -423,7 +423,8 @@ log:
   # Log level, optionally per module, such as `debug` or `info,gateway=debug`.
   filter: info
 
-# OpenTelemetry (OTLP over gRPC) endpoint for traces, such as http://tempo.monitoring:4317. If empty, tracing is off.
+# OpenTelemetry (OTLP) endpoint for traces, such as http://tempo.monitoring:4317 for gRPC, or
+# http://tempo.monitoring:4318/v1/traces for HTTP. If empty, tracing is off.
 traces: ""
 
 monitoring:

@@ -1,110 +1,124 @@
 //! The OTLP client that exports traces. An endpoint given on the command line takes precedence over
 //! the standard OpenTelemetry environment variables.
 
+mod grpc_transport;
+mod http_transport;
+
 use std::time::Duration;
 
+use http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use opentelemetry_proto::tonic::{
-    collector::trace::v1::{ExportTraceServiceRequest, trace_service_client::TraceServiceClient},
-    trace::v1::ResourceSpans,
+    collector::trace::v1::ExportTraceServiceRequest, trace::v1::ResourceSpans,
 };
 use percent_encoding::percent_decode_str;
-use tonic::{
-    Code, Request,
-    codec::CompressionEncoding,
-    metadata::{Ascii, MetadataKey, MetadataValue},
-    transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
-};
 
+use self::{grpc_transport::GrpcTransport, http_transport::HttpTransport};
 use crate::trace_exporter::EnvLookup;
 
 /// Timeout for connecting to the collector.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Default timeout for an export request.
 const DEFAULT_EXPORT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The standard port of OTLP/gRPC.
+const GRPC_PORT: u16 = 4317;
+/// The path of OTLP/HTTP's trace service.
+const TRACES_PATH: &str = "/v1/traces";
 
 /// A client for an OTLP collector, which connects lazily.
 #[derive(Debug)]
 pub(crate) struct OtlpClient {
-    client: TraceServiceClient<Channel>,
-    headers: Vec<(MetadataKey<Ascii>, MetadataValue<Ascii>)>,
-    export_timeout: Duration,
+    transport: Transport,
     /// Whether the last export succeeded, so that an outage is logged only when it begins and when
     /// it ends.
     last_export_ok: bool,
+}
+
+#[derive(Debug)]
+enum Transport {
+    Grpc(Box<GrpcTransport>),
+    Http(Box<HttpTransport>),
+}
+
+/// The settings that both transports take.
+#[derive(Debug)]
+struct ExportSettings {
+    headers: HeaderMap,
+    timeout: Duration,
+    uses_gzip: bool,
+    /// A further CA for the collector's certificate, in PEM format.
+    ca: Option<Vec<u8>>,
+    /// This client's certificate and key, in PEM format.
+    identity: Option<(Vec<u8>, Vec<u8>)>,
+}
+
+/// Why an export has failed.
+#[derive(Debug)]
+struct ExportError {
+    message: String,
+    /// See <https://opentelemetry.io/docs/specs/otlp/#failures>.
+    is_retryable: bool,
 }
 
 impl OtlpClient {
     /// Creates the client, or returns `None` if tracing is not configured.
     ///
     /// # Errors
-    /// Fails if the endpoint is invalid.
-    pub(crate) fn from_env(
-        otlp: Option<&str>,
-        env: EnvLookup<'_>,
-    ) -> Result<Option<Self>, tonic::transport::Error> {
+    /// Fails if the endpoint or a certificate is invalid.
+    pub(crate) fn from_env(otlp: Option<&str>, env: EnvLookup<'_>) -> anyhow::Result<Option<Self>> {
         let Some(endpoint) = endpoint(otlp, env) else { return Ok(None) };
-        let mut client = TraceServiceClient::new(channel(&endpoint, env)?);
-        match otlp_variable("COMPRESSION", env).as_deref() {
-            None | Some("none") => {}
-            Some("gzip") => client = client.send_compressed(CompressionEncoding::Gzip),
-            Some(other) => tracing::warn!(
-                compression = other,
-                "unsupported OTLP compression; use gzip or none"
-            ),
-        }
-        let export_timeout = otlp_variable("TIMEOUT", env).and_then(|ms| ms.trim().parse().ok());
-        Ok(Some(Self {
-            client,
-            headers: otlp_variable("HEADERS", env)
-                .iter()
-                .flat_map(|headers| self::headers(headers))
-                .collect(),
-            export_timeout: export_timeout.map_or(DEFAULT_EXPORT_TIMEOUT, Duration::from_millis),
-            last_export_ok: true,
-        }))
+        let (endpoint, settings): (Uri, _) = (endpoint.parse()?, ExportSettings::from_env(env));
+
+        let transport = if uses_http(&endpoint, env) {
+            // Only the variable for traces is a complete URL. The others are base URLs.
+            let is_complete = otlp.is_none() && env("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT").is_some();
+            let url = if is_complete { endpoint } else { traces_url(&endpoint)? };
+            Transport::Http(Box::new(HttpTransport::new(url, settings)?))
+        } else {
+            Transport::Grpc(Box::new(GrpcTransport::new(endpoint, settings)?))
+        };
+        Ok(Some(Self { transport, last_export_ok: true }))
     }
 
     /// Exports spans without retrying. Returns false if the collector is temporarily unavailable.
     pub(crate) async fn export(&mut self, resource_spans: Vec<ResourceSpans>) -> bool {
-        let mut request = Request::new(ExportTraceServiceRequest { resource_spans });
-        request.set_timeout(self.export_timeout);
-        for (name, value) in &self.headers {
-            request.metadata_mut().insert(name.clone(), value.clone());
-        }
-        let result = self.client.export(request).await;
+        let request = ExportTraceServiceRequest { resource_spans };
+        let result = match &mut self.transport {
+            Transport::Grpc(transport) => transport.export(request).await,
+            Transport::Http(transport) => transport.export(&request).await,
+        };
+
         match &result {
-            Ok(_) if !self.last_export_ok => {
+            Ok(()) if !self.last_export_ok => {
                 tracing::info!("trace export to the OTLP collector has resumed")
             }
-            Err(status) if self.last_export_ok => {
-                tracing::warn!(%status, "cannot export traces to the OTLP collector")
-            }
+            Err(error) if self.last_export_ok => tracing::warn!(
+                error = error.message,
+                "cannot export traces to the OTLP collector; check its endpoint and \
+                 OTEL_EXPORTER_OTLP_PROTOCOL"
+            ),
             _ => {}
         }
         self.last_export_ok = result.is_ok();
-        result.err().is_none_or(|status| !is_retryable(status.code()))
+        result.err().is_none_or(|error| !error.is_retryable)
     }
 }
 
-/// Returns whether a gRPC error is retryable under
-/// <https://opentelemetry.io/docs/specs/otlp/#failures>. `Unknown` is included because tonic
-/// reports a broken connection with it.
-const fn is_retryable(code: Code) -> bool {
-    use Code::{
-        Aborted, Cancelled, DataLoss, DeadlineExceeded, OutOfRange, ResourceExhausted, Unavailable,
-        Unknown,
-    };
-    matches!(
-        code,
-        Aborted
-            | Cancelled
-            | DataLoss
-            | DeadlineExceeded
-            | OutOfRange
-            | ResourceExhausted
-            | Unavailable
-            | Unknown
-    )
+impl ExportSettings {
+    fn from_env(env: EnvLookup<'_>) -> Self {
+        let compression = otlp_variable("COMPRESSION", env);
+        if let Some(other) = compression.as_deref().filter(|it| !matches!(*it, "none" | "gzip")) {
+            tracing::warn!(compression = other, "unsupported OTLP compression; use gzip or none");
+        }
+
+        let timeout_ms = otlp_variable("TIMEOUT", env).and_then(|ms| ms.trim().parse().ok());
+        Self {
+            headers: otlp_variable("HEADERS", env).iter().flat_map(|text| headers(text)).collect(),
+            timeout: timeout_ms.map_or(DEFAULT_EXPORT_TIMEOUT, Duration::from_millis),
+            uses_gzip: compression.as_deref() == Some("gzip"),
+            ca: read_pem("CERTIFICATE", env),
+            identity: read_pem("CLIENT_CERTIFICATE", env).zip(read_pem("CLIENT_KEY", env)),
+        }
+    }
 }
 
 /// Reads the environment variable `OTEL_EXPORTER_OTLP_TRACES_<name>`, or
@@ -116,7 +130,7 @@ fn otlp_variable(name: &str, env: EnvLookup<'_>) -> Option<String> {
 }
 
 /// Parses `name=value,name=value`, in which values are percent-encoded.
-fn headers(text: &str) -> impl Iterator<Item = (MetadataKey<Ascii>, MetadataValue<Ascii>)> {
+fn headers(text: &str) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
     text.split(',').filter(|header| !header.trim().is_empty()).filter_map(|header| {
         let read = header.split_once('=').and_then(|(name, value)| {
             let value = percent_decode_str(value.trim()).decode_utf8().ok()?;
@@ -150,28 +164,31 @@ fn endpoint(otlp: Option<&str>, env: EnvLookup<'_>) -> Option<String> {
     Some(format!("{}://{endpoint}", if is_insecure { "http" } else { "https" }))
 }
 
-fn channel(endpoint: &str, env: EnvLookup<'_>) -> Result<Channel, tonic::transport::Error> {
-    if let Some(protocol) = otlp_variable("PROTOCOL", env).filter(|protocol| protocol != "grpc") {
-        tracing::warn!(
-            protocol,
-            endpoint,
-            "unsupported OTLP protocol: traces are always sent over gRPC, so use the collector's gRPC endpoint"
-        );
+/// Returns whether to use OTLP/HTTP instead of OTLP/gRPC.
+fn uses_http(endpoint: &Uri, env: EnvLookup<'_>) -> bool {
+    let Some(protocol) = otlp_variable("PROTOCOL", env) else {
+        return endpoint.path().ends_with(TRACES_PATH);
+    };
+    match protocol.trim() {
+        "grpc" => false,
+        // Platforms set the variable for all their pods, whatever endpoint `--otlp` names.
+        "http/protobuf" if endpoint.port_u16() == Some(GRPC_PORT) => {
+            tracing::warn!("sending traces over gRPC, because the OTLP endpoint has the gRPC port");
+            false
+        }
+        "http/protobuf" => true,
+        protocol => {
+            tracing::warn!(protocol, "unsupported OTLP protocol; use grpc or http/protobuf");
+            false
+        }
     }
-    let transport = Endpoint::from_shared(endpoint.to_owned())?.connect_timeout(CONNECT_TIMEOUT);
-    if !endpoint.starts_with("https:") {
-        return Ok(transport.connect_lazy());
-    }
-    let mut tls = ClientTlsConfig::new().with_enabled_roots();
-    if let Some(ca) = read_pem("CERTIFICATE", env) {
-        tls = tls.ca_certificate(Certificate::from_pem(ca));
-    }
-    if let Some((certificate, key)) =
-        read_pem("CLIENT_CERTIFICATE", env).zip(read_pem("CLIENT_KEY", env))
-    {
-        tls = tls.identity(Identity::from_pem(certificate, key));
-    }
-    Ok(transport.tls_config(tls)?.connect_lazy())
+}
+
+/// Appends the trace service's path to a base URL, unless the URL ends with it already.
+fn traces_url(base: &Uri) -> Result<Uri, http::uri::InvalidUri> {
+    let base = base.to_string();
+    let base = base.trim_end_matches('/').trim_end_matches(TRACES_PATH);
+    format!("{base}{TRACES_PATH}").parse()
 }
 
 /// Reads the file that an OTLP variable names.
@@ -218,6 +235,32 @@ mod tests {
         let insecure = [("OTEL_EXPORTER_OTLP_INSECURE", "true")];
         assert_eq!(chosen(Some("c:4317"), &insecure).as_deref(), Some("http://c:4317"));
         assert_eq!(chosen(Some("https://c:4317"), &insecure).as_deref(), Some("https://c:4317"));
+    }
+
+    #[test]
+    fn protocol_and_url_follow_the_standard_variables() {
+        let http_url = |otlp: Option<&str>, env: &[(&str, &str)]| {
+            let lookup = |name: &str| {
+                let name = name.strip_prefix("OTEL_EXPORTER_OTLP_")?;
+                env.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())
+            };
+            let client = OtlpClient::from_env(otlp, &lookup).expect("the settings are valid");
+            match client.expect("an endpoint is set").transport {
+                Transport::Http(transport) => transport.url.to_string(),
+                Transport::Grpc(_) => "gRPC".to_owned(),
+            }
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+        let _entered = runtime.enter();
+
+        let http = ("PROTOCOL", "http/protobuf");
+        let (base, complete) = (("ENDPOINT", "http://c/otlp/"), ("TRACES_ENDPOINT", "http://c/in"));
+        assert_eq!(http_url(None, &[http, base]), "http://c/otlp/v1/traces");
+        assert_eq!(http_url(None, &[http, base, complete]), "http://c/in");
+        assert_eq!(http_url(Some("http://f:4318"), &[http, complete]), "http://f:4318/v1/traces");
+        assert_eq!(http_url(Some("https://f/v1/traces"), &[]), "https://f/v1/traces");
+        assert_eq!(http_url(None, &[base]), "gRPC");
+        assert_eq!(http_url(Some("http://f:4317"), &[http]), "gRPC");
     }
 
     #[test]

@@ -109,7 +109,7 @@ impl TraceExporter {
                 generated_ids: 0,
             }),
             Err(error) => {
-                tracing::warn!(%error, "tracing disabled: invalid OTLP endpoint");
+                tracing::warn!(%error, "tracing disabled: invalid OTLP endpoint or certificate");
                 None
             }
         }
