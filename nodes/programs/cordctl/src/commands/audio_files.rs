@@ -1,7 +1,9 @@
 //! Uploads and downloads audio files, and replaces the file names in `kind: Prompt` YAML
 //! configuration with the IDs of the uploaded audio.
 
-use std::path::{Path, PathBuf};
+mod file_references;
+
+use std::path::Path;
 
 use futures::stream;
 use proto::v1::{
@@ -9,6 +11,7 @@ use proto::v1::{
 };
 use tonic::{Request, Response, Status, Streaming, transport::Channel};
 
+use self::file_references::FileReference;
 use super::config_files;
 use crate::{cli_error::CliError, cluster_connection::ClusterConnection, terminal_text::sanitize};
 
@@ -70,138 +73,20 @@ pub(super) async fn upload_referenced(
     cluster: &mut ClusterConnection,
 ) -> Result<(), CliError> {
     for file in files {
-        if !file.text.contains("file:") {
-            continue;
-        }
         let directory = Path::new(&file.name).parent().map(Path::to_path_buf).unwrap_or_default();
-        let mut text = String::with_capacity(file.text.len());
-        for part in split_segments(&file.text) {
-            match part {
-                YamlSegment::Text(literal) => text.push_str(literal),
-                YamlSegment::File(name) => text
-                    .push_str(&upload(what, &resolve_path(&directory, name), cluster).await?.sound),
-            }
+        let (mut text, mut copied) = (String::new(), 0);
+        for (range, reference) in file_references::find(&file.text) {
+            let replacement = match reference {
+                FileReference::Key => "sound".to_owned(),
+                FileReference::Name(name) => {
+                    upload(what, &directory.join(name), cluster).await?.sound
+                }
+            };
+            // JSON allows a value directly after the colon only if the key is quoted.
+            text.extend([&file.text[copied..range.start], "\"", &replacement, "\""]);
+            copied = range.end;
         }
-        file.text = text;
+        file.text.replace_range(..copied, &text);
     }
     Ok(())
-}
-
-fn resolve_path(directory: &Path, name: &str) -> PathBuf {
-    directory.join(name)
-}
-
-/// A segment of a configuration file: literal text or the name of an audio file.
-#[derive(Debug, PartialEq, Eq)]
-enum YamlSegment<'a> {
-    Text(&'a str),
-    File(&'a str),
-}
-
-/// Splits YAML into literal text and audio file names, so that the caller can replace each name
-/// with the ID of the uploaded audio.
-///
-/// The names come from the `file` field of each `kind: Prompt` document, which holds one name or
-/// one per language. That field is renamed to `sound` in the returned text.
-fn split_segments(text: &str) -> Vec<YamlSegment<'_>> {
-    let mut segments = Vec::new();
-    let (mut is_prompt, mut block_indent) = (false, None);
-    for line in text.split_inclusive('\n') {
-        let indent = line.len() - line.trim_start().len();
-        let trimmed = line.trim();
-        match trimmed {
-            "---" => (is_prompt, block_indent) = (false, None),
-            "kind: Prompt" => is_prompt = true,
-            _ => {}
-        }
-        if block_indent.is_some_and(|above| indent <= above && !trimmed.is_empty()) {
-            block_indent = None;
-        }
-        let value = line[indent..].strip_prefix("file:").filter(|_| is_prompt);
-        if let Some(value) = value {
-            segments.extend([YamlSegment::Text(&line[..indent]), YamlSegment::Text("sound:")]);
-            block_indent = value.trim().is_empty().then_some(indent);
-            split_value(value, &mut segments);
-        } else if block_indent.is_some()
-            && let Some(colon) = line.find(':')
-        {
-            segments.push(YamlSegment::Text(&line[..=colon]));
-            split_value(&line[colon + 1..], &mut segments);
-        } else {
-            segments.push(YamlSegment::Text(line));
-        }
-    }
-    segments
-}
-
-/// Splits a YAML value that is either a file name or a `{ language: name }` map.
-fn split_value<'a>(value: &'a str, segments: &mut Vec<YamlSegment<'a>>) {
-    let end = value.find(" #").unwrap_or(value.len());
-    let (value, comment) = value.split_at(end);
-    let core = value.trim();
-    if core.starts_with('{') && core.ends_with('}') {
-        for (place, entry) in value.split_inclusive([',', '}']).enumerate() {
-            let Some(colon) = entry.find(':').filter(|_| place < usize::MAX) else {
-                segments.push(YamlSegment::Text(entry));
-                continue;
-            };
-            segments.push(YamlSegment::Text(&entry[..=colon]));
-            split_file_name(&entry[colon + 1..], segments);
-        }
-    } else {
-        split_file_name(value, segments);
-    }
-    segments.push(YamlSegment::Text(comment));
-}
-
-fn split_file_name<'a>(value: &'a str, segments: &mut Vec<YamlSegment<'a>>) {
-    let bare = value.trim_end_matches([',', '}', '\n', '\r', ' ']);
-    let (core, rest) = value.split_at(bare.len());
-    let start = core.len() - core.trim_start().len();
-    segments.push(YamlSegment::Text(&core[..start]));
-    let name = core[start..].trim_matches(['"', '\'']);
-    segments.extend((!name.is_empty()).then_some(YamlSegment::File(name)));
-    segments.push(YamlSegment::Text(rest));
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn replaced(text: &str) -> String {
-        let part = |part: &YamlSegment<'_>| match part {
-            YamlSegment::Text(text) => (*text).to_owned(),
-            YamlSegment::File(name) => format!("<{name}>"),
-        };
-        split_segments(text).iter().map(part).collect()
-    }
-
-    #[test]
-    fn audio_files_are_found_in_every_yaml_style() {
-        for (text, expected) in [
-            (
-                "kind: Prompt\nname: a\nfile: hello.wav\n",
-                "kind: Prompt\nname: a\nsound: <hello.wav>\n",
-            ),
-            (
-                "kind: Prompt\nfile: \"my hello.wav\"  # ours\n",
-                "kind: Prompt\nsound: <my hello.wav>  # ours\n",
-            ),
-            (
-                "kind: Prompt\nfile: { en: a.wav, de: 'b.mp3' }\n",
-                "kind: Prompt\nsound: { en: <a.wav>, de: <b.mp3> }\n",
-            ),
-            (
-                "kind: Prompt\nfile:\n  en: a.wav\n  de: b.wav\nname: x",
-                "kind: Prompt\nsound:\n  en: <a.wav>\n  de: <b.wav>\nname: x",
-            ),
-            ("kind: Queue\nfile: a.wav\n", "kind: Queue\nfile: a.wav\n"),
-            (
-                "kind: Prompt\ntext: a\n---\nkind: Queue\nfile: a",
-                "kind: Prompt\ntext: a\n---\nkind: Queue\nfile: a",
-            ),
-        ] {
-            assert_eq!(replaced(text), expected);
-        }
-    }
 }
