@@ -13,9 +13,9 @@ STATS = [
     ),
     Stat(
         "Refused calls",
-        "Calls per minute that gateways refused.",
+        "Calls per minute that were turned away, without those from unknown sources such as SIP scanners.",
         "short",
-        "60 * sum(rate(cordboard_gateway_calls_refused_total[5m]))",
+        '60 * sum(rate(cordboard_gateway_calls_rejected_total{cause!="unknown-source"}[5m]))',
     ),
     Stat(
         "Call setup time", "99th percentile over the last 5 minutes.", "s", quantile(0.99, "gateway_call_setup_seconds")
@@ -38,6 +38,12 @@ PANELS = [
             "offered": "sum(rate(cordboard_gateway_calls_offered_total[5m]))",
             "refused": "sum(rate(cordboard_gateway_calls_refused_total[5m]))",
         },
+    ),
+    Panel(
+        "Rejected calls",
+        "Calls per minute that were turned away, by cause. `cordctl call list --refused` has the dialled numbers.",
+        "short",
+        {"{{cause}}": "60 * sum by (cause) (rate(cordboard_gateway_calls_rejected_total[5m]))"},
     ),
     Panel(
         "Call legs", "Current call legs by phase.", "short", {"{{phase}}": "sum by (phase) (cordboard_gateway_legs)"}

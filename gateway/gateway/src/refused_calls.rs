@@ -13,6 +13,7 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
+use prometheus_client::metrics::counter::Counter;
 use proto::{RefusalCause, v1::RefusedCall};
 use sip::{DidAndAuthLookup as _, MessageHead};
 use telemetry::{SpanAttributeValue, TraceSpan, TraceSpanKind};
@@ -38,6 +39,9 @@ const NUMBER_BYTES_MAX: usize = 64;
 /// The placeholder for dialled numbers that are not kept.
 pub(crate) const OTHER_NUMBERS: &str = "others";
 
+/// The metrics of the refused calls, in the order of [`RefusalCause::ALL`].
+type CauseCounters = [Counter; RefusalCause::ALL.len()];
+
 /// A request that was refused before a shard had accepted its call.
 pub(crate) struct RefusedInvite<'a> {
     pub(crate) source: IpAddr,
@@ -55,6 +59,7 @@ pub(crate) struct RefusedCallLog {
     of_trunks: Mutex<RefusalTable>,
     of_other_sources: Mutex<RefusalTable>,
     changed: Notify,
+    counters: CauseCounters,
     /// Queue to the OpenTelemetry exporter. The gateway exports the traces of refused INVITEs itself,
     /// because no node knows these calls.
     traces: Option<(MonotonicClock, mpsc::Sender<RefusalSpan>)>,
@@ -66,6 +71,7 @@ impl Default for RefusedCallLog {
             of_trunks: Mutex::new(RefusalTable::new(TRUNK_ENTRIES_MAX)),
             of_other_sources: Mutex::new(RefusalTable::new(OTHER_SOURCE_ENTRIES_MAX)),
             changed: Notify::new(),
+            counters: CauseCounters::default(),
             traces: None,
         }
     }
@@ -73,8 +79,12 @@ impl Default for RefusedCallLog {
 
 impl RefusedCallLog {
     /// Creates an empty log that also sends a span for each refused INVITE to `traces`.
-    pub(crate) fn new(clock: MonotonicClock, traces: Option<mpsc::Sender<RefusalSpan>>) -> Self {
-        Self { traces: traces.map(|traces| (clock, traces)), ..Self::default() }
+    pub(crate) fn new(
+        counters: CauseCounters,
+        clock: MonotonicClock,
+        traces: Option<mpsc::Sender<RefusalSpan>>,
+    ) -> Self {
+        Self { counters, traces: traces.map(|traces| (clock, traces)), ..Self::default() }
     }
 
     /// Records a refused request if it is an initial INVITE.
@@ -132,6 +142,7 @@ impl RefusedCallLog {
         let number = end.map_or(refusal.number, |(at, _)| &refusal.number[..at]);
         let source = refusal.source.to_canonical();
 
+        self.counters[refusal.reason.cause as usize].inc();
         let table = if refusal.trunk.is_empty() { &self.of_other_sources } else { &self.of_trunks };
         lock(table).add(now_ms, Refusal { number, source, ..refusal });
         self.changed.notify_one();

@@ -10,7 +10,7 @@ use prometheus_client::{
     registry::{Registry, Unit},
 };
 
-use proto::v1::command::Kind;
+use proto::{RefusalCause, v1::command::Kind};
 use sip::StartLine;
 use telemetry::CertificateMetrics;
 
@@ -127,6 +127,8 @@ pub(crate) struct GatewayMetrics {
     registry: Registry,
     pub(crate) calls_offered: Counter,
     pub(crate) calls_refused: Counter,
+    /// The rejected calls, in the order of [`RefusalCause::ALL`].
+    pub(crate) calls_rejected: [Counter; RefusalCause::ALL.len()],
     pub(crate) calls_out_refused: Counter,
     pub(crate) registrations: Counter,
     pub(crate) flows_lost: Counter,
@@ -332,6 +334,13 @@ impl GatewayMetrics {
             certificate_reloads,
             certificate_failures,
             // These have a fixed set of label values, so that every series exists from the start.
+            calls_rejected: counters(
+                registry,
+                "calls_rejected",
+                "Incoming calls that the gateway or a routing rule turned away, as in `cordctl call list --refused`",
+                "cause",
+                &RefusalCause::ALL.map(RefusalCause::name),
+            ),
             connections: gauges(
                 registry,
                 "sip_connections",

@@ -132,7 +132,11 @@ pub(super) async fn start(config: GatewayConfig) -> anyhow::Result<Gateway> {
         SipWorkerRouter::new(runtimes.len(), config.limits.datagrams_queued_max);
     let mut startup = GatewayStartupContext {
         sip_trace: start_sip_trace(&config, &identity, &status, &mut tasks),
-        refused_calls: Arc::new(RefusedCallLog::new(status.clock, refusal_spans)),
+        refused_calls: Arc::new(RefusedCallLog::new(
+            status.metrics.calls_rejected.clone(),
+            status.clock,
+            refusal_spans,
+        )),
         call_recorder,
         resolver: start_resolver(bound.sip.ip()),
         directory_channels: grpc_channels::node_channels(config.trust.clone()),
