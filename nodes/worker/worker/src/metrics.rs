@@ -40,6 +40,10 @@ impl TaskMetrics {
     /// Adds the metrics to a registry that has the prefix [`PREFIX`].
     pub(crate) fn register(worker: &mut Registry) -> Self {
         let (started, health) = (Family::default(), HealthTracker::default());
+        // A series that starts at zero lets a query see its first increase.
+        for label in common_task_labels() {
+            let _: Counter = started.get_or_create_owned(&[("kind", label)]);
+        }
         worker.register("tasks", "Tasks that this worker has started", started.clone());
         let recordings = RecordingMetrics::register(worker, health.clone());
         let stt = SttMetrics::register(worker, health.clone());
@@ -75,9 +79,6 @@ impl WorkerMetrics {
     pub(crate) fn sample() -> Self {
         let metrics = Self::new("w1");
         fair_share::add_sample_metrics();
-        for label in common_task_labels() {
-            metrics.tasks.count(label);
-        }
         metrics
     }
 
