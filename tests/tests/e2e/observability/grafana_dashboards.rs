@@ -228,6 +228,7 @@ fn check_failing_dependencies_are_named(dashboards: &Dashboards) -> anyhow::Resu
         dashboards.wait_for_series(health, dependency, |state| state == 1.0)?;
     }
 
+    dashboards.wait_for_series("calls/Rejected calls", "unknown-number", is_positive)?;
     dashboards.wait_for_series("dependencies/E-mails", "later", is_positive)?;
     dashboards.wait_for_series("recording/Uploads", "failed writes", is_positive)?;
     dashboards.wait_for_series("webhooks/Delay", "main/archive", is_positive)

@@ -547,7 +547,8 @@ mod tests {
             .map(|role| command.find_subcommand(role).expect("the subcommand exists"));
         for flag in node.get_arguments() {
             let name = flag.get_long().expect("every flag has a long name");
-            let is_per_process = ["id", "http"].contains(&name) || name.starts_with("cluster-");
+            let is_per_process =
+                ["id", "http", "otlp"].contains(&name) || name.starts_with("cluster-");
             let is_shared = worker.get_arguments().any(|other| other.get_long() == Some(name));
             for name in flag.get_all_aliases().unwrap_or_default().into_iter().chain([name]) {
                 let is_passed = !worker_flags(&[format!("--{name}=x")]).is_empty();

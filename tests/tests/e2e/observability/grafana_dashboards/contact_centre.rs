@@ -41,10 +41,7 @@ use tests::{
 const CONFIG: &str = "\
 --- { kind: Centre, name: main, country: DE, zone: Europe/Berlin, egress_allow: [127.0.0.1] }
 --- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CARRIER }] }
----
-kind: Prompt
-name: question
-file: question.wav
+--- { kind: Prompt, name: question, file: question.wav }
 --- { kind: Flow, name: front, steps: [{ http-lookup: 'http://CRM/', within: 10s, keep: { tier: tier } }, { ask: question, intents: { billing: { phrases: [invoice], queue: support } } }] }
 --- { kind: Number, name: '5010', recording: always, route: { flow: front } }
 --- { kind: Number, name: '5011', recording: always, route: { queue: support } }
