@@ -17,7 +17,7 @@ TABLES = [
     TraceTable(
         "Slow call setup",
         "Calls that waited for their routing decision. A slow `commit` span in the trace means slow node disks.",
-        slow_spans('name = "submit offer_call"', "span.cordboard.call"),
+        slow_spans('name = "submit offer_call"', "resource.service.instance.id"),
     ),
     TraceTable(
         "Slow lookups",

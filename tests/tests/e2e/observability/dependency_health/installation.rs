@@ -209,7 +209,9 @@ impl Installation {
             }
             "sms_provider" => _ = self.cordctl(&["sms", "send", "+4915112340001", "Hello"])?,
             "lookup" | "webhook" => self.call("5010", |_, _| {
-                self.cluster.query_until(&["queue", "list"], |it| it[0]["waiting"] == 1).map(drop)
+                self.cluster
+                    .query_until(&["queue", "list"], |it| it[0]["calls_waiting"] == 1)
+                    .map(drop)
             })?,
             "identity_provider" => {
                 http_client::post(self.cluster.desk()?, "/api/Desk/BeginLogIn", "", "{}")?;

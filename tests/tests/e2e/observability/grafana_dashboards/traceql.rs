@@ -93,6 +93,7 @@ impl Field {
         Ok(match text {
             "name" => Self::Name,
             "statusMessage" => Self::StatusMessage,
+            "resource.service.instance.id" => Self::Attribute("service.instance.id".to_owned()),
             _ => Self::Attribute(between(text, "span.", "")?.to_owned()),
         })
     }
