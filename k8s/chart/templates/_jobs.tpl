@@ -5,7 +5,8 @@
 {{ (.Values.jobs).resources | default (dict "requests" (dict "cpu" "50m" "memory" "32Mi") "limits" (dict "memory" "256Mi")) | toYaml }}
 {{- end }}
 
-{{/* A Job that runs again whenever its pod changes. Takes a dict with "root", "name" and "pod" (the text of the pod template). */}}
+{{/* A Job that runs again whenever its pod changes. Takes a dict with "root", "name" and "pod" (the text of the pod template).
+An optional "part" becomes its component label. */}}
 {{- define "cordboard.job" -}}
 {{- if gt (len .name) 52 }}
 {{- fail (printf "the name %s is longer than 52 characters, which is too long for a Job or CronJob. Set a shorter fullnameOverride." .name) }}
@@ -18,6 +19,9 @@ metadata:
   name: {{ .name }}-{{ ternary "once" (sha256sum .pod | trunc 8) $deleted }}
   namespace: {{ .root.Release.Namespace }}
   labels: {{- include "cordboard.labels" .root | nindent 4 }}
+    {{- with .part }}
+    app.kubernetes.io/component: {{ . }}
+    {{- end }}
   {{- if $deleted }}
   annotations:
     argocd.argoproj.io/hook: Sync

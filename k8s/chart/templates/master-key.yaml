@@ -41,7 +41,7 @@ roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ include "cordboard.serviceAccount.name" $pod }}, namespace: {{ .Release.Namespace }} }
 ---
-{{ include "cordboard.job" (dict "root" . "name" $name "pod" (include "cordboard.masterKey.pod" $pod)) }}
+{{ include "cordboard.job" (dict "root" . "name" $name "part" "master-key" "pod" (include "cordboard.masterKey.pod" $pod)) }}
 {{- end }}
 
 {{- define "cordboard.masterKey.pod" -}}
