@@ -13,15 +13,51 @@ pub fn describe_transport_error(error: &(dyn Error + 'static)) -> String {
             text = format!("{text}: {cause}");
         }
     }
-    text
+
+    // rustls follows "certificate expired" with the current Unix time, so no two errors would be equal.
+    if let Some(end) = text.find(": verification time ") {
+        text.truncate(end);
+    }
+    service_error(&text).unwrap_or(text)
+}
+
+/// Returns the code and the message of an S3 or Azure error document that `text` quotes. They name the
+/// cause, whereas the client library reports every status 403, even for a full bucket, as a lack of
+/// privileges.
+fn service_error(text: &str) -> Option<String> {
+    let element = |name: &str| {
+        let (_, rest) = text.split_once(&format!("<{name}>"))?;
+        rest.split(['<', '\n']).next()
+    };
+    let code = element("Code")?;
+    Some(match element("Message") {
+        Some(message) => format!("the service answered {code}: {message}"),
+        None => format!("the service answered {code}"),
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use tokio::net::TcpSocket;
+    use tokio_rustls::rustls::CertificateError;
     use tonic::transport::Endpoint;
 
     use super::*;
+
+    #[test]
+    fn cause_is_not_buried_in_details() {
+        let describe = |text: &str| describe_transport_error(&std::io::Error::other(text));
+        let full = "The operation lacked the necessary privileges: 403 Forbidden: <?xml?>\n<Error>\
+                    <Code>QuotaExceeded</Code><Message>The bucket is full.</Message></Error>";
+        assert_eq!(describe(full), "the service answered QuotaExceeded: The bucket is full.");
+
+        let at = |seconds| {
+            let since_epoch = std::time::Duration::from_secs(seconds);
+            tokio_rustls::rustls::pki_types::UnixTime::since_unix_epoch(since_epoch)
+        };
+        let expired = CertificateError::ExpiredContext { time: at(9), not_after: at(5) };
+        assert_eq!(describe(&expired.to_string()), "certificate expired");
+    }
 
     #[tokio::test]
     async fn each_cause_appears_once() -> Result<(), Box<dyn Error>> {

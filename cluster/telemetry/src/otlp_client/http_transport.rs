@@ -7,7 +7,7 @@ use bytes::Bytes;
 use flate2::{Compression, write::GzEncoder};
 use http::{
     Request, StatusCode, Uri,
-    header::{CONTENT_ENCODING, CONTENT_TYPE},
+    header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE},
     uri::Scheme,
 };
 use http_body_util::{BodyExt as _, Full, Limited};
@@ -73,7 +73,8 @@ impl HttpTransport {
             body = encoder.finish()?;
             request = request.header(CONTENT_ENCODING, "gzip");
         }
-        let mut request = request.body(Full::from(body))?;
+        // hyper omits the length of an empty body, which some servers require.
+        let mut request = request.header(CONTENT_LENGTH, body.len()).body(Full::from(body))?;
         request.headers_mut().extend(self.settings.headers.clone());
 
         let (head, body) = self.client.request(request).await?.into_parts();
