@@ -133,12 +133,19 @@ impl Database {
     pub async fn id(&self) -> Result<String, Error> {
         let mut connection = self.status_reader.get().await?;
         migrations::check_version(&mut connection).await?;
+        // A new connection checks this, but a provider also sets it on a running server whose disk is full.
+        let read_only = "SELECT 1 WHERE current_setting('transaction_read_only')::bool";
+        if self.dialect == Dialect::Postgres && !connection.query(read_only, &[]).await?.is_empty()
+        {
+            return Err(Error::read_only());
+        }
+
         let id = connection.fetch_all("SELECT id FROM database_identity", &[]).await?.pop();
         id.ok_or_else(|| Error::Misconfigured("its table database_identity is empty".into()))
     }
 
-    /// Commits a write that changes no value. Unlike [`Self::id`], it fails on a standby and without
-    /// the permission to write. It never migrates the schema.
+    /// Commits a write that changes no value. Unlike [`Self::id`], it fails without the permission to
+    /// write. It never migrates the schema.
     pub async fn check_write(&self) -> Result<(), Error> {
         let mut tx = Transaction::begin(self.writer().await?).await?;
         let sql = "UPDATE cordboard_migrations SET version = version WHERE version = 1";

@@ -51,6 +51,10 @@ pub enum Error {
 }
 
 impl Error {
+    pub(crate) fn read_only() -> Self {
+        Self::Unavailable("the server is a standby or read-only".into())
+    }
+
     /// Returns the error for a background task that was aborted.
     pub(crate) fn stopping() -> Self {
         Self::Unavailable("the worker is stopping".into())

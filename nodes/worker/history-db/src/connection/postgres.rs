@@ -207,7 +207,7 @@ impl PostgresConnection {
                 return Err(Error::Misconfigured(reason));
             }
             if server.is_read_only {
-                return Err(Error::Unavailable("the server is a standby or read-only".into()));
+                return Err(Error::read_only());
             }
         }
         // The server releases the locks of a worker that hangs or has gone. JIT compilation takes

@@ -244,3 +244,19 @@ async fn write_check_passes_on_both_engines_and_fails_on_a_standby() {
     let db = Database::open(&url(standby.url())).expect("the URL is valid");
     db.check_write().await.expect_err("a standby takes no write");
 }
+
+#[tokio::test]
+async fn health_check_notices_a_running_server_that_becomes_read_only() {
+    let postgres = TestDatabase::postgres();
+    let db = postgres.open();
+    db.id().await.expect("the database is writable");
+
+    for (setting, expected) in [("on", Err(Error::read_only())), ("off", Ok(()))] {
+        let change = format!("ALTER SYSTEM SET default_transaction_read_only = {setting}");
+        for sql in [change.as_str(), "SELECT pg_reload_conf()"] {
+            postgres.psql("postgres", sql).expect("the superuser may change settings");
+        }
+        let noticed = async { while db.id().await.map(drop) != expected {} };
+        tokio::time::timeout(Duration::from_secs(30), noticed).await.expect(setting);
+    }
+}
