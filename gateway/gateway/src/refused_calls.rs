@@ -117,7 +117,7 @@ impl RefusedCallLog {
             && let Ok(permit) = traces.try_reserve()
             && let sip::WorkerThreadRoute::Call(call) = sip::peek(&view.keys, invite)
         {
-            let mut span = refusal_span(clock.unix_us(), call, trunk, status, reason.text);
+            let mut span = refusal_span(clock.unix_us(), call, trunk, status, reason);
             if let Some(call_id) = sip::traceable_call_id(invite) {
                 span.attributes.push(("sip.call_id", SpanAttributeValue::Text(call_id.to_owned())));
             }
@@ -175,10 +175,17 @@ fn lock(table: &Mutex<RefusalTable>) -> MutexGuard<'_, RefusalTable> {
 }
 
 /// Builds the only span of a refused call's trace.
-fn refusal_span(at_us: u64, call: u64, trunk: &str, status: u16, reason: &str) -> TraceSpan {
+fn refusal_span(
+    at_us: u64,
+    call: u64,
+    trunk: &str,
+    status: u16,
+    reason: RefusalReason,
+) -> TraceSpan {
     let mut attributes = vec![
         ("cordboard.call", SpanAttributeValue::Text(format!("{call:016x}"))),
         ("sip.status", SpanAttributeValue::Number(status.into())),
+        ("error.type", reason.cause.name().into()),
     ];
     if !trunk.is_empty() {
         attributes.push(("cordboard.trunk", SpanAttributeValue::Text(trunk.to_owned())));
@@ -189,7 +196,7 @@ fn refusal_span(at_us: u64, call: u64, trunk: &str, status: u16, reason: &str) -
         id: call,
         start_us: at_us,
         end_us: at_us,
-        error: reason.to_owned(),
+        error: reason.text.to_owned(),
         attributes,
         ..TraceSpan::default()
     }

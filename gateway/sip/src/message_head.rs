@@ -223,7 +223,7 @@ pub fn called_party_of(message: &[u8]) -> Option<&str> {
 }
 
 /// Returns the user part of a header value such as `Anna <sip:anna@host>;tag=1`.
-fn user_of_address(address: &[u8]) -> Option<&str> {
+pub(crate) fn user_of_address(address: &[u8]) -> Option<&str> {
     let uri = match address.iter().position(|byte| *byte == b'<') {
         Some(begin) => address[begin + 1..].split(|byte| *byte == b'>').next(),
         None => address.split(|byte| *byte == b';').next(),

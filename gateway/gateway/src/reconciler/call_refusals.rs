@@ -3,7 +3,7 @@
 
 use media::MediaLegId;
 use proto::v1::{self, Order, order::LegInstruction};
-use sip::{LegId, MessageHead, TransportFlow, WorkerThreadRoute};
+use sip::{DidAndAuthLookup as _, LegId, MessageHead, TransportFlow, WorkerThreadRoute};
 
 use super::{LegAcceptanceStatus, LegReconciler, desired_leg_state::CALLER_LEG};
 use crate::refused_calls::{OTHER_NUMBERS, Refusal, RefusalReason, RefusedInvite};
@@ -81,22 +81,33 @@ impl LegReconciler {
 
         let status = u16::try_from(status).unwrap_or_default();
         let reason = RefusalReason::of_routing(&refusal.cause);
-        self.log_routed_call(key, &refusal.number, status, reason);
+        self.log_routed_call(key, Some(&refusal.number), status, reason);
     }
 
     /// Rejects an incoming call that the shard has accepted, because no RTP port is free.
     pub(super) fn refuse_without_rtp_port(&mut self, now_ms: u64, key: MediaLegId) {
-        self.log_routed_call(key, OTHER_NUMBERS, 503, RefusalReason::NO_RTP_PORT);
+        self.log_routed_call(key, None, 503, RefusalReason::NO_RTP_PORT);
         self.end_leg(now_ms, key, v1::EndCause::Media, 503, "");
     }
 
-    /// Logs a call for which the shard writes a call detail record.
-    fn log_routed_call(&self, key: MediaLegId, number: &str, status: u16, reason: RefusalReason) {
+    /// Logs a call for which the shard writes a call detail record. Without the shard's `number`, the
+    /// To header is used if it names a DID.
+    fn log_routed_call(
+        &self,
+        key: MediaLegId,
+        number: Option<&str>,
+        status: u16,
+        reason: RefusalReason,
+    ) {
         let Some(tenant) = self.legs.get(&key).map(|leg| leg.tenant) else { return };
         let id = LegId { tenant, call: key.call, leg: key.leg };
         let Some(flow) = self.endpoint.flow(id) else { return };
 
         let source = flow.remote.ip();
+        let is_did = |user: &&str| self.view.resolve_did(user, source).is_some();
+        let number = number.or_else(|| self.endpoint.called_user(id).filter(is_did));
+        let number = number.unwrap_or(OTHER_NUMBERS);
+
         let trunk = self.view.trunk_of(source).map_or("", |trunk| trunk.name.as_str());
         let refusal = Refusal { tenant, trunk, source, number, status, reason, has_cdr: true };
         self.config.refused_calls.record(self.now_ms, refusal);

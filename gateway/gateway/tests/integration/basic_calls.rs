@@ -321,10 +321,8 @@ async fn rtp_port_exhaustion_rejects_the_call_with_media_cause() {
     let refusal = caller.expect("SIP/2.0 503").await;
     assert!(!refusal.header("Retry-After").is_empty());
     assert_eq!(cluster.wait_for_end(offer.call, 1).await.cause(), EndCause::Media);
-    assert_eq!(
-        cluster.wait_for_refusal("overload").await.reason,
-        "the gateway has no free RTP port"
-    );
+    let listed = cluster.wait_for_refusal("overload").await;
+    assert_eq!((&*listed.number, &*listed.reason), ("5000", "the gateway has no free RTP port"));
     gateway.stop().await;
 }
 

@@ -160,6 +160,12 @@ impl Endpoint {
         self.legs.get(&leg).and_then(|leg| self.core.dialog_state(leg))
     }
 
+    /// Returns the user part of an incoming call's To header.
+    #[must_use]
+    pub fn called_user(&self, leg: LegId) -> Option<&str> {
+        crate::message_head::user_of_address(&self.legs.get(&leg)?.dialog.local)
+    }
+
     /// Returns the flow on which a leg's requests are sent.
     #[must_use]
     pub fn flow(&self, leg: LegId) -> Option<TransportFlow> {
