@@ -22,7 +22,7 @@ TABLES = [
     TraceTable(
         "Slow lookups",
         "Calls that waited for a CRM or another HTTP service in an IVR flow.",
-        slow_spans('name = "lookup"', "span.server.address, span.cordboard.call"),
+        slow_spans('name = "lookup"', "span.cordboard.tenant, span.server.address, span.cordboard.call"),
     ),
     TraceTable(
         "Slow speech recognition",

@@ -56,7 +56,7 @@ declare_dependencies! {
         alert: "CordboardDatabaseFailing",
         severity: "warning",
         impact: "Calls continue and the nodes buffer their records. Searches, reports, campaigns, SMS and webhooks wait.",
-        remedy: "Check that the database is running and has free space, and that the workers' `--database` is correct.",
+        remedy: "Check that the database is running, writable and not full, and that the workers' `--database` names the cluster's own database. If that is lost, restore it from a backup.",
     }
     /// The object store for call recordings, including a separate store for chunks.
     RecordingStore {
@@ -156,7 +156,7 @@ declare_dependencies! {
         alert: "CordboardWebhookFailing",
         severity: "warning",
         impact: "Events wait in the outbox, and are retried for three days.",
-        remedy: "Check the receiver, and the webhook's URL and secret. `cordctl webhook test NAME` tries it at once.",
+        remedy: "Check the receiver and its certificate, and the webhook's URL and secret. `cordctl webhook test NAME` tries it at once.",
     }
     /// The OpenID Connect provider for SSO, named by its issuer's host and port.
     IdentityProvider {

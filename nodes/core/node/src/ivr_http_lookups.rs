@@ -89,10 +89,11 @@ impl HttpLookupClient {
     ) {
         let (call, ask, started) = (request.call, request.ask, Instant::now());
         let time_limit = Duration::from_millis(request.deadline_ms.into());
-        let host = lookup.look_up.as_ref().map(host_of).unwrap_or_default();
+        let (host, port) = lookup.look_up.as_ref().and_then(address_of).unwrap_or_default();
         let server = lookup.look_up.as_ref().map(|it| server_name(&it.url)).unwrap_or_default();
         let span = Span::current();
         span.set("server.address", host.as_str());
+        span.set("server.port", u64::from(port));
 
         let found = timeout(time_limit, self.look_up(tenant, request, lookup, time_limit))
             .await
@@ -161,6 +162,7 @@ impl HttpLookupClient {
         let Some(tenant_name) = self.contexts.tenant_name(tenant).await else { return };
 
         let dependency = DependencyKind::Lookup.of_tenant(&tenant_name, server);
+        Span::current().set("cordboard.tenant", dependency.tenant_name.as_str());
         match outcome {
             Ok(()) => self.dispatcher.health().record_success(dependency),
             Err(error) => self.dispatcher.health().record_failure(dependency, &error),
@@ -241,8 +243,8 @@ const fn outcome_of(error: &WorkerTaskError) -> LookupError {
     }
 }
 
-/// Returns the host of the configured URL for logging, without any caller data.
-fn host_of(look_up: &HttpLookupStep) -> String {
-    let url = config::expand_url(&look_up.url, |_| Some("0".to_owned()));
-    url.ok().and_then(|url| url.host_str().map(str::to_owned)).unwrap_or_default()
+/// Returns the host and port of the configured URL for logs and spans, without any caller data.
+fn address_of(look_up: &HttpLookupStep) -> Option<(String, u16)> {
+    let url = config::expand_url(&look_up.url, |_| Some("0".to_owned())).ok()?;
+    Some((url.host_str()?.to_owned(), url.port_or_known_default()?))
 }

@@ -204,7 +204,8 @@ fn check_slow_call_leads_to_its_trace(
 
     let lookups = dashboards.rows("traces/Slow lookups", &[("$slow", "1000ms")])?;
     let [lookup] = &lookups[..] else { anyhow::bail!("expected one slow lookup: {lookups:?}") };
-    let expected = [Some(centre.crm.address.ip().to_string()), Some(call.to_owned())];
+    let expected =
+        ["main".to_owned(), centre.crm.address.ip().to_string(), call.to_owned()].map(Some);
     ensure!(lookup.columns == expected, "the row does not name the CRM and the call: {lookup:?}");
 
     let spans = dashboards.rows("one-call/Call trace", &[("$call", call)])?;

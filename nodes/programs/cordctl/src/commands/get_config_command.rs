@@ -173,6 +173,9 @@ fn parse_yaml(yaml: &str) -> Result<Vec<Value>, serde_saphyr::Error> {
 /// none.
 fn summarize_document_kind(document: &document::Kind) -> String {
     match document {
+        document::Kind::Number(Number { flow, .. }) if !flow.is_empty() => {
+            format!("to flow {flow}")
+        }
         document::Kind::Number(Number { queue, .. }) => format!("to queue {queue}"),
         document::Kind::Queue(queue) => summarize_queue(queue),
         document::Kind::Agent(Agent { contact, queues, .. }) => {

@@ -51,6 +51,9 @@ fn describe(status: &DependencyStatus, now_ms: u64) -> String {
 
     if status.state() == DependencyState::Unknown {
         let reason = match status.used_at_ms {
+            0 if status.kind == DependencyKind::Trunk.declaration().label => {
+                "not checked yet, or without hosts to check".to_owned()
+            }
             0 => "not used yet".to_owned(),
             used_at_ms => format!("not used since a failure {} ago", age(used_at_ms, now_ms)),
         };
