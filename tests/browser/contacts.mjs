@@ -69,7 +69,7 @@ async function openRejectedCalls(maria, call) {
   await maria.route('**/api/Admin/ListRejectedCalls', (route) => route.fulfill({ json: { rejected_calls: rows } }), { times: 1 });
   await go(maria, '#contacts');
   await maria.getByRole('link', { name: 'Rejected calls' }).click();
-  await waitVisible(maria.getByRole('table', { name: 'Calls by reason' }).getByRole('row', { name: /^Unknown number 7 / }));
+  await waitVisible(maria.getByRole('group', { name: 'Calls by reason' }).getByRole('row', { name: /^Unknown number 7 / }));
   await waitVisible(maria.getByText('<b>4712'));
   assert.equal(await maria.getByRole('link', { name: '5000' }).getAttribute('href'), '#contacts?number=5000');
   await assertAccessible(maria, 'rejected-calls');

@@ -105,6 +105,6 @@ function callColumns(rows: readonly RefusedCall[], zone: string): Column<Refused
     ...rows.some((row) => row.source) ? origin : [],
     { title: t.gateway, value: (row) => row.gateway },
     { title: t.sipStatus, value: (row) => String(row.sip_status || '') },
-    { title: t.details, value: (row) => row.reason, render: (row) => <span lang="en">{row.reason}</span> },
+    { title: t.details, value: (row) => row.reason, render: (row) => <div class="health-details" lang="en">{row.reason}</div> },
   ];
 }

@@ -52,7 +52,7 @@ export const sectionTitles = defineMessages({
   users: ['Users', 'Benutzer', 'Пользователи'],
   ivr: ['IVR', 'IVR', 'IVR'],
   configuration: ['Configuration', 'Konfiguration', 'Настройки'],
-  health: ['System health', 'Systemzustand', 'Состояние системы'],
+  health: ['System health', 'Systemzustand', 'Состояние'],
 });
 
 /** What each keyboard shortcut does. */
