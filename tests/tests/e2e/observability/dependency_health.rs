@@ -149,6 +149,12 @@ fn outages_alert_until_they_are_repaired_or_deleted() -> anyhow::Result<()> {
     installation.use_once("lookup")?;
     wait_for_state(&installation.cluster, "lookup", &["up"], DEFAULT_TIMEOUT)?;
 
+    // So is one that refuses what a caller has entered.
+    installation.crm.respond_with(422);
+    installation.use_once("lookup")?;
+    let lookups = dependencies(&installation.cluster, "lookup")?;
+    ensure!(lookups.first().is_some_and(|it| it["state"] == "up"), "{lookups:?}");
+
     installation.set_working("lookup", false)?;
     installation.use_once("lookup")?;
     wait_for_alert(&prometheus, "CordboardLookupFailing", true, DEFAULT_TIMEOUT)?;

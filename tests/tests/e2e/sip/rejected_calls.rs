@@ -16,6 +16,8 @@ const CONFIG: &str = "\
 --- { kind: Trunk, name: carrier, addresses: [127.0.0.0/8], calls_max: 2 }
 --- { kind: Queue, name: support, waiting_max: 1 }
 --- { kind: Number, name: '5000', route: { queue: support } }
+--- { kind: Team, name: north, queues: [support] }
+--- { kind: Agent, name: lead, password: lead-secret, role: supervisor, leads: [north] }
 --- { kind: Tenant, name: acme }
 --- { kind: Queue, name: sales, tenant: acme }
 --- { kind: Number, name: '6000', tenant: acme, route: { queue: sales } }
@@ -93,6 +95,14 @@ fn rejected_calls_are_listed_for_their_tenant_and_outlast_a_machine() -> anyhow:
     ensure!(summary(&main) == lines(&of_main) && main[0]["trunk"] == "carrier", "{main}");
     let acme = rest_list(&mut cluster, "acme")?;
     ensure!(summary(&acme) == lines(&of_acme) && !acme.to_string().contains("carrier"), "{acme}");
+
+    // Rejected calls belong to no team.
+    let (desk, login) = (cluster.desk()?, r#"{"name":"lead","password":"lead-secret"}"#);
+    let (head, body) = http_client::post(desk, "/api/Desk/LogIn", "", login)?;
+    let cookie = head.lines().find_map(|it| it.strip_prefix("set-cookie: ")?.split(';').next());
+    let cookie = cookie.context(body)?;
+    let (head, body) = http_client::post(desk, "/api/Admin/ListRejectedCalls", cookie, "{}")?;
+    ensure!(head.contains(" 200 ") && !body.contains("4711"), "{head} {body}");
 
     // The gateway has reported to n1 first, so these two are the worst pair to lose together.
     cluster.kill("g1")?;

@@ -224,6 +224,7 @@ mod tests {
             "Trace",
             "StreamRecords",
             "Check",
+            "RunChecks",
             "Watch",
             "Fetch",
             "Keep",
