@@ -21,6 +21,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "webhooks",
         "history",
         "tokens",
+        "staffing",
         "recording_api",
         "recording_retention",
         "speech",

@@ -226,6 +226,8 @@ features! {
     RetentionSafeguards = 15,
     /// A supervisor's access to a call follows the teams that its agents were in at the time.
     CallTeamAccess = 15,
+    /// Supervisors change their agents' queues and skills, permanently or for a limited time.
+    Staffing = 15,
     /// The history database has the stopped, paused and one-way time of recordings, and the reason
     /// for a missed recording.
     MissedRecordings = 15,

@@ -41,6 +41,12 @@ pub(super) fn summarise(request: &AuditedRequest) -> Option<AuditRequestSummary>
         }
         AuditedRequest::AdminApply(request) => apply(request),
         AuditedRequest::AdminDelete(request) => delete(request),
+        AuditedRequest::StaffingChangeAssignments(request) => change_assignments(request),
+        AuditedRequest::StaffingEndTemporaryAssignments(request) => {
+            let subject = [&request.queue[..], &request.skill[..]].concat();
+            let action = format!("end temporary assignments {subject}");
+            change_agents(&request.agents, action.trim_end(), &request.by)
+        }
         AuditedRequest::MessagesChange(request) => change_voicemail(request),
         AuditedRequest::ClusterChangeNode(request) => change_node(request),
         AuditedRequest::TokensCreateToken(request) => {
@@ -69,6 +75,30 @@ fn change_agent(change: &ChangeAgentRequest) -> AuditRequestSummary {
         (AgentChange::Unspecified, None) => "nothing".to_owned(),
     };
     summary(format!("agent {}: {action}", sanitise(&change.name)), "")
+}
+
+fn change_assignments(request: &proto::v1::ChangeAssignmentsRequest) -> AuditRequestSummary {
+    let added = request.add_queues.iter().map(|it| format!("add to queue {}", it.queue));
+    let removed = request.remove_queues.iter().map(|queue| format!("remove from queue {queue}"));
+    let set = request.set_skills.iter().map(|it| format!("set skill {} to {}", it.skill, it.level));
+    let unset = request.remove_skills.iter().map(|skill| format!("remove skill {skill}"));
+    let granted = request.grant_required_skills.then(|| "grant required skills".to_owned());
+    let actions: Vec<String> =
+        added.chain(granted).chain(removed).chain(set).chain(unset).collect();
+    let duration = match request.minutes {
+        0 => "permanently".to_owned(),
+        minutes => format!("for {minutes} min"),
+    };
+    change_agents(&request.agents, &format!("{}, {duration}", actions.join(", ")), &request.by)
+}
+
+/// Summarises a change to several agents. Many agents are only counted, so that the action is not
+/// cut off. The outcome in the audit record names them.
+fn change_agents(agents: &[String], action: &str, by: &str) -> AuditRequestSummary {
+    match agents {
+        [agent] => summary(format!("agent {}: {action}", sanitise(agent)), by),
+        _ => summary(format!("{} agents: {action}", agents.len()), by),
+    }
 }
 
 fn hang_up_call(request: &HangUpCallRequest) -> AuditRequestSummary {
