@@ -508,6 +508,11 @@ impl AuthenticatedUser {
         providers.any(|document| document.tenant == self.tenant.wire_name())
     }
 
+    /// Returns true if the user is an admin of a tenant in which nobody serves a queue yet.
+    pub fn needs_setup(&self) -> bool {
+        self.role == AccessRole::Admin && !self.documents.has_queue_members(self.tenant.wire_name())
+    }
+
     fn team_named(&self, name: &str) -> Option<&Team> {
         let document = self.documents.find("Team", self.tenant.wire_name(), name)?;
         if let Some(document::Kind::Team(team)) = &document.kind { Some(team) } else { None }

@@ -120,6 +120,13 @@ impl Desk for FakeNode {
         Err(Status::unimplemented("nobody calls"))
     }
 
+    async fn get_display_names(
+        &self,
+        _: Request<proto::v1::GetDisplayNamesRequest>,
+    ) -> Result<Response<proto::v1::DisplayNameList>, Status> {
+        Err(Status::unimplemented("the fake node has no documents"))
+    }
+
     async fn get_disposition(
         &self,
         _: Request<GetDispositionRequest>,

@@ -8,6 +8,7 @@
 mod agent_call_details;
 mod agent_call_history;
 mod browser_update_streams;
+mod display_name_lookup;
 mod live_state_feed;
 mod live_update_visibility;
 mod login_passwords;
@@ -151,6 +152,7 @@ impl DeskService {
             queues: user.queue_titles().collect(),
             queue_dispositions: agent_call_details::queue_dispositions(user),
             has_sms_provider: user.has_sms_provider(),
+            needs_setup: user.needs_setup(),
         })
     }
 
@@ -219,6 +221,7 @@ impl DeskService {
             "/cordboard.v1.Desk/AwaitPassword" => unary!(await_password),
             "/cordboard.v1.Desk/GetDisposition" => unary!(get_disposition),
             "/cordboard.v1.Desk/ListRecentCalls" => unary!(list_recent_calls),
+            "/cordboard.v1.Desk/GetDisplayNames" => unary!(get_display_names),
             "/cordboard.v1.Desk/GetCallCard" => unary!(get_call_card),
             "/cordboard.v1.Desk/SetNotice" => unary!(set_notice),
             "/cordboard.v1.Desk/ListScreens" => unary!(list_screens),

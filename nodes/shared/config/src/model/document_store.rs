@@ -227,6 +227,15 @@ impl DocumentStore {
         self.find(kind, tenant, name).map_or("", |document| document.title.as_str())
     }
 
+    /// Returns whether any agent or team of a tenant serves a queue.
+    #[must_use]
+    pub fn has_queue_members(&self, tenant: &str) -> bool {
+        let kinds = ["Team", "Agent"].into_iter().filter_map(DocumentKind::from_name);
+        kinds
+            .flat_map(|kind| self.of_tenant(kind, tenant))
+            .any(|(_, document)| memberships(document).next().is_some())
+    }
+
     /// Returns a tenant's document of this kind and name.
     #[must_use]
     pub fn find(&self, kind: &str, tenant: &str, name: &str) -> Option<&Document> {
