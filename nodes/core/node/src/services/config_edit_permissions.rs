@@ -1,7 +1,7 @@
-//! Authorizes configuration changes. A logged-in user may change only their own tenant, and an
-//! operator may not grant more than an operator's permissions.
+//! Authorizes configuration changes. A logged-in user may change only their own tenant and the
+//! tenants that the change creates. An operator may not grant more than an operator's permissions.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use api_types::TenantName;
 use auth::AuthenticatedUser;
@@ -53,6 +53,7 @@ impl ConfigEditPermissions {
         current: &DocumentStore,
         plan: ConfigChangePlan,
     ) -> Result<ConfigChangePlan, Vec<DocumentError>> {
+        let new_tenants = self.author.new_tenants(current, plan.upserts.iter());
         let upserts = plan
             .upserts
             .iter()
@@ -63,7 +64,7 @@ impl ConfigEditPermissions {
         let all = upserts.chain(removals).filter(|(key, _)| key.kind.is_user_kind());
         let violations = all.filter_map(|(key, after)| {
             let before = current.get(&key).map(|document| &**document);
-            self.violation(before, after).map(|(field, message, allowed)| DocumentError {
+            self.violation(&new_tenants, before, after).map(|(field, message, allowed)| DocumentError {
                 document: format!("{} {}", key.kind.name, key.name),
                 field: field.to_owned(),
                 message,
@@ -77,11 +78,15 @@ impl ConfigEditPermissions {
 
     fn violation(
         &self,
+        new_tenants: &BTreeSet<String>,
         before: Option<&Document>,
         after: Option<&Document>,
     ) -> Option<(&'static str, String, String)> {
+        let is_foreign = |document: &Document| {
+            !self.author.may_access(&document.tenant) && !new_tenants.contains(&document.tenant)
+        };
         if let ConfigSubmitter::Tenant(own) = &self.author
-            && before.into_iter().chain(after).any(|document| document.tenant != *own)
+            && before.into_iter().chain(after).any(is_foreign)
         {
             let message = "you cannot change the documents of another tenant".to_owned();
             return Some(("tenant", message, TenantName::new(own).display_name().to_owned()));
@@ -178,7 +183,7 @@ fn transcription(document: Option<&Document>) -> TranscriptionPolicy {
 
 #[cfg(test)]
 mod tests {
-    use proto::v1::{Centre, Queue};
+    use proto::v1::{Centre, Queue, Tenant};
 
     use super::*;
 
@@ -337,6 +342,29 @@ mod tests {
             let changed = Document { kind, ..Document::default() };
             assert_eq!(denied_fields(&operator, &[centre(0)], vec![changed]).len(), 1);
         }
+    }
+
+    #[test]
+    fn only_an_admin_of_main_gives_a_new_tenant_its_first_admin() {
+        let editor = |tenant: &str, is_operator| ConfigEditPermissions {
+            author: ConfigSubmitter::Tenant(tenant.into()),
+            is_operator,
+        };
+        let tenant = Tenant { name: "acme".into(), ..Tenant::default() };
+        let tenant =
+            Document { kind: Some(document::Kind::TenantItself(tenant)), ..Document::default() };
+        let change = vec![tenant, agent("boss", UserRole::Admin, 1, "acme")];
+
+        assert!(denied_fields(&editor("", false), &[], change.clone()).is_empty());
+        assert_eq!(denied_fields(&editor("", true), &[], change.clone()), ["Agent boss: role"]);
+        assert_eq!(
+            denied_fields(&editor("", false), &change[..1], change.clone()),
+            ["Agent boss: tenant"]
+        );
+        assert_eq!(
+            denied_fields(&editor("other", false), &[], change),
+            ["Tenant acme: tenant", "Agent boss: tenant"]
+        );
     }
 
     #[test]

@@ -1,8 +1,9 @@
 //! Identifies the client that submits configuration changes, and restricts a tenant's user to that
 //! tenant's configuration.
 
-use api_types::TenantName;
-use api_types::v1::DocumentError;
+use std::collections::BTreeSet;
+
+use api_types::v1::{Document, DocumentError, document};
 use cluster_version::Feature;
 
 use crate::model::{
@@ -19,7 +20,7 @@ pub enum ConfigSubmitter {
     #[default]
     Cluster,
     /// A user of the named tenant (empty for `main`), who may configure only that tenant. Error
-    /// messages reveal no other tenant's data to this user.
+    /// messages reveal no other tenant's data to this user. [`Self::new_tenants`] is the exception.
     Tenant(String),
 }
 
@@ -42,6 +43,24 @@ impl ConfigSubmitter {
         }
     }
 
+    /// Returns the tenants that this client creates with `documents`. The same change may contain
+    /// their first documents, such as an admin. That reveals nothing, because a tenant cannot be
+    /// deleted, so a new one has no data.
+    pub fn new_tenants<'a>(
+        &self,
+        stored_documents: &DocumentStore,
+        documents: impl Iterator<Item = &'a Document>,
+    ) -> BTreeSet<String> {
+        if !self.may_access("") {
+            return BTreeSet::new();
+        }
+        let names = documents.filter_map(|submitted| match &submitted.kind {
+            Some(document::Kind::TenantItself(tenant)) => Some(&tenant.name),
+            _ => None,
+        });
+        names.filter(|name| stored_documents.find("Tenant", "", name).is_none()).cloned().collect()
+    }
+
     /// Returns whether this client receives password digests when it reads documents. If not, the
     /// documents that it applies without a password keep the stored one.
     #[must_use]
@@ -58,8 +77,10 @@ impl ConfigSubmitter {
         documents: &mut Vec<ParsedDocument>,
         errors: &mut Vec<DocumentError>,
     ) {
+        let new_tenants =
+            self.new_tenants(stored_documents, documents.iter().map(|sourced| &*sourced.document));
         documents.retain(|sourced| {
-            let error = self.tenant_violation(stored_documents, sourced);
+            let error = self.tenant_violation(stored_documents, &new_tenants, sourced);
             let is_own = error.is_none();
             errors.extend(error);
             is_own
@@ -69,9 +90,11 @@ impl ConfigSubmitter {
     fn tenant_violation(
         &self,
         stored_documents: &DocumentStore,
+        new_tenants: &BTreeSet<String>,
         sourced: &ParsedDocument,
     ) -> Option<DocumentError> {
         let Self::Tenant(own) = self else { return None };
+        let tenant = &sourced.document.tenant;
         let (field, message, allowed) = if sourced.key.kind.scope == DocumentScope::Cluster
             && !own.is_empty()
         {
@@ -80,13 +103,13 @@ impl ConfigSubmitter {
                 "this kind of document applies to the whole cluster",
                 "only for users of tenant main",
             )
-        } else if sourced.document.tenant != *own {
-            (
-                "tenant",
-                "you cannot change the documents of another tenant",
-                TenantName::new(own).display_name(),
-            )
-        } else if stored_documents.get(&sourced.key).is_some_and(|stored| stored.tenant != *own) {
+        } else if tenant != own && !new_tenants.contains(tenant) {
+            let allowed = match own.as_str() {
+                "" => "main, or a tenant that the same change creates",
+                name => name,
+            };
+            ("tenant", "you cannot change the documents of another tenant", allowed)
+        } else if stored_documents.get(&sourced.key).is_some_and(|stored| stored.tenant != *tenant) {
             (
                 "name",
                 "the name is already used by another tenant",

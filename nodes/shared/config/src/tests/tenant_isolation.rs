@@ -189,6 +189,36 @@ fn errors_reveal_nothing_about_other_tenants() {
     }
 }
 
+#[test]
+fn user_of_main_fills_a_tenant_only_while_creating_it() {
+    let with_admin = |tenant: &str, admin: &str| {
+        let text = format!(
+            "kind: Tenant\nname: {tenant}\n---\n\
+             kind: Agent\nname: {admin}\ntenant: {tenant}\nrole: admin\npassword: a-secret\n"
+        );
+        check_as_tenant("", &two_tenants(), &text)
+    };
+    let plan = with_admin("globex", "boss").expect("the tenant is new");
+    assert!(plan.upserts.iter().any(|document| document.tenant == "globex"));
+
+    assert_eq!(
+        with_admin("acme", "boss").expect_err("the tenant exists"),
+        "centre.yaml:6: Agent boss: tenant: you cannot change the documents of another tenant \
+         (allowed: main, or a tenant that the same change creates)"
+    );
+    for taken in ["ann", "agent0001"] {
+        let error = with_admin("globex", taken).expect_err("another tenant has this user");
+        assert!(error.contains("the name is already used by another tenant"), "{error}");
+    }
+}
+
+#[test]
+fn queue_members_count_only_in_their_own_tenant() {
+    let store: DocumentStore = two_tenants().into_iter().collect();
+    assert!(store.has_queue_members("acme"));
+    assert!(!store.has_queue_members("globex"));
+}
+
 fn number(name: &str, tenant: &str) -> String {
     format!("kind: Number\nname: \"{name}\"\ntenant: {tenant}\nroute: {{ queue: support }}\n")
 }
