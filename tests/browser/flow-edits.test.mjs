@@ -11,7 +11,7 @@ import {
 } from '../../nodes/desk/pages/ivr/flow-edits.ts';
 import { PAGE_STEPS, layOut, pageOf } from '../../nodes/desk/pages/ivr/flow-layout.ts';
 import {
-  ALWAYS_CONFIRM, CONFIRM_PROMPT, branchesOf, continuesToNext, fieldsOf, intentOf, jumpLabels, nameFromTitle, promptsOf, stepKind, storedIndexes, textOf, valueOf,
+  ALWAYS_CONFIRM, CONFIRM_PROMPT, branchesOf, continuesToNext, fieldsOf, intentOf, jumpLabels, promptsOf, stepKind, storedIndexes, textOf, valueOf,
 } from '../../nodes/desk/pages/ivr/flow-model.ts';
 import { findProblems } from '../../nodes/desk/pages/ivr/flow-problems.ts';
 
@@ -86,10 +86,6 @@ test('counts stay with their step when the draft moves, edits or adds steps', ()
   const stored = [{ say: 'a' }, { say: 'b' }, { say: 'c' }];
   assert.deepEqual(storedIndexes(stored, replaceStep(swapWithNext(stored, 0), 2, { say: 'd' })), [1, 0, 2]);
   assert.deepEqual(storedIndexes(stored, insertStep(stored, 1, { say: 'new' })), [0, undefined, 1, 2]);
-});
-
-test('any title gives a valid and unused name', () => {
-  assert.deepEqual(['Main menu', 'Größe & Co', 'Меню'].map((title) => nameFromTitle(title, 'flow', (name) => name === 'flow')), ['main-menu', 'grosse-co', 'flow-1']);
 });
 
 /** Returns a step without the labels and jumps that edits may rewrite. @param {Step} step */

@@ -67,6 +67,7 @@ export const METHOD_ROLES = {
   'Desk/SetPassword': 'operator admin',
   'Desk/GetPasswordStatus': 'agent viewer supervisor operator auditor admin',
   'Desk/AwaitPassword': '',
+  'Desk/GetDisplayNames': 'agent viewer supervisor operator auditor admin',
   'Desk/GetCallCard': 'agent viewer supervisor operator admin',
   'Desk/GetDisposition': 'agent supervisor admin',
   'Desk/ListRecentCalls': 'agent supervisor admin',

@@ -3,13 +3,13 @@ import type { VNode } from 'preact';
 import { can, rpc } from '../api/client.ts';
 import type { CampaignInfo } from '../api/types.ts';
 import { valueLabel } from '../config/labels.ts';
-import { useNames } from '../contacts/display-names.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { routeTo } from '../shell/router.ts';
 import { DataTable, type Column } from '../ui/data-table.tsx';
 import { useQuery, useRefresh } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
 import { CampaignBadge, CampaignControls, CampaignProgress, CampaignResult, LIVE_REFRESH_MS } from './campaign-state.tsx';
 import { campaignStates, t } from './messages.ts';
 

@@ -1,6 +1,7 @@
 // Reads, applies and deletes configuration documents.
 import { useEffect, useRef } from 'preact/hooks';
 import { ApiError, rpc, send } from '../api/client.ts';
+import { documentTitles } from '../api/document-titles.ts';
 import type { ApplyReply } from '../api/types.ts';
 import { useQuery, type Query } from '../ui/hooks.ts';
 import { kindSchema } from './schema.ts';
@@ -156,6 +157,7 @@ function useSharedList<List>(key: string, load: () => Promise<List>): Query<List
 /** Refreshes every `useDocuments`. The functions of this module call it themselves. */
 export function notifyDocumentsChanged(): void {
   pendingLists.clear();
+  documentTitles.expire();
   changes.dispatchEvent(new Event('change'));
 }
 

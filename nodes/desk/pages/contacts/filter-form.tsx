@@ -8,7 +8,7 @@ import { AgentPicker } from '../supervisor/agent-picker.tsx';
 import { Button } from '../ui/button.tsx';
 import { Field, Options } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
-import type { Choices } from './display-names.ts';
+import type { Choices } from '../ui/names.ts';
 import { t } from './messages.ts';
 
 export interface FilterField {

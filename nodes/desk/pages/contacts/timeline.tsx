@@ -6,9 +6,10 @@ import { useApp } from '../shell/app-context.ts';
 import { formatDuration } from '../ui/format.ts';
 import { useChanges, useQuery } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
+import { useNames } from '../ui/names.ts';
 import { contactTimeline, type TimelineEntry } from './call-timeline.ts';
 import { isGenerated } from './demo-notice.tsx';
-import { formatTimeOfDay, useNames } from './display-names.ts';
+import { formatTimeOfDay } from './display-names.ts';
 import { t } from './messages.ts';
 import type { CallPlayback, Playback } from './playback.ts';
 

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useContext, useState } from 'preact/hooks';
 import { ErrorsContext, InputFrame } from '../config/editor-parts.tsx';
+import { nameFromTitle } from '../config/identifiers.ts';
 import { ReferencePicker } from '../config/reference-picker.tsx';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { validateDocument, type FieldErrors } from '../config/validation.ts';
@@ -11,7 +12,7 @@ import { Dialog } from '../ui/dialog.tsx';
 import { Options, SelectField } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
-import { fieldsOf, nameFromTitle, valueOf } from './flow-model.ts';
+import { fieldsOf, valueOf } from './flow-model.ts';
 import { stepPath } from './flow-problems.ts';
 import { conditionNames, t } from './messages.ts';
 

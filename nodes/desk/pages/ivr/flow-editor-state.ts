@@ -3,12 +3,13 @@ import { createContext } from 'preact';
 import { useContext, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { useDocumentEditor, type DocumentEditor } from '../config/document-editor.tsx';
 import { useDocuments } from '../config/documents.ts';
+import { unusedName } from '../config/identifiers.ts';
 import { asList, isEqual, type ConfigDocument } from '../config/values.ts';
 import { useDefaultLanguage } from '../prompts/prompt-audio.ts';
 import { replaceRoute, routeTo } from '../shell/router.ts';
 import type { Query } from '../ui/hooks.ts';
 import { layOut, type FlowLayout } from './flow-layout.ts';
-import { unusedName, type Step } from './flow-model.ts';
+import type { Step } from './flow-model.ts';
 import { findProblems } from './flow-problems.ts';
 import { documentKey, draftsToSave, rebaseDraft, type RelatedDraft, type RelatedDrafts } from './related-documents.ts';
 

@@ -1,8 +1,9 @@
 // Changes the steps of a flow without mutation. Labels are created and moved as needed, so that users never have to manage them.
+import { unusedName } from '../config/identifiers.ts';
 import { asMapping, withKey, type ConfigValue } from '../config/values.ts';
 import { layOut, type FlowLayout } from './flow-layout.ts';
 import {
-  actionKind, branchesOf, continuesToNext, fieldsOf, indexLabels, intentOf, isSpokenIntent, jumpLabels, keyOf, stepKind, textOf, unusedName, valueOf,
+  actionKind, branchesOf, continuesToNext, fieldsOf, indexLabels, intentOf, isSpokenIntent, jumpLabels, keyOf, stepKind, textOf, valueOf,
   type Action, type Branch, type Step,
 } from './flow-model.ts';
 

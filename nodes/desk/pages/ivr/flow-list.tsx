@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { deleteDocuments, useDocuments } from '../config/documents.ts';
+import { nameFromTitle } from '../config/identifiers.ts';
 import { describeError } from '../config/server-errors.ts';
 import { asList, asMapping, asText, type ConfigDocument } from '../config/values.ts';
 import { navigate, routeTo } from '../shell/router.ts';
@@ -11,7 +12,6 @@ import { confirmAction, showForm } from '../ui/dialog.tsx';
 import { QueryResult, showError, withErrorToast } from '../ui/errors.tsx';
 import { TextField } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
-import { nameFromTitle } from './flow-model.ts';
 import { t } from './messages.ts';
 
 export const TITLE_CHARS_MAX = 100;

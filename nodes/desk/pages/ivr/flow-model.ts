@@ -150,21 +150,6 @@ export function indexLabels(steps: readonly Step[]): Map<string, number> {
   return labels;
 }
 
-/** Returns `PREFIX-N` with the lowest N that is free. The prefix is shortened to keep the name valid. */
-export function unusedName(prefix: string, isTaken: (name: string) => boolean): string {
-  for (let number = 1; ; number++) {
-    const name = `${prefix.slice(0, 56)}-${number}`;
-    if (!isTaken(name)) return name;
-  }
-}
-
-/** Derives the name of a new document from the title that the user typed. */
-export function nameFromTitle(title: string, fallback: string, isTaken: (name: string) => boolean): string {
-  const words = title.toLowerCase().normalize('NFD').replace(/\p{M}/gu, '').replaceAll('ß', 'ss').match(/[a-z0-9]+/g);
-  const name = words?.join('-').slice(0, 48) ?? fallback;
-  return isTaken(name) ? unusedName(name, isTaken) : name;
-}
-
 /**
  * Returns the position that each step of a draft has in the stored flow, or undefined for a new step. An edited step is recognised only while the
  * number of steps is unchanged.

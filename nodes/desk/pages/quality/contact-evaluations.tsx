@@ -2,7 +2,6 @@
 import type { VNode } from 'preact';
 import { can, rpc } from '../api/client.ts';
 import type { ContactRecord } from '../api/types.ts';
-import { useNames } from '../contacts/display-names.ts';
 import { useApp } from '../shell/app-context.ts';
 import { navigate, routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
@@ -10,6 +9,7 @@ import { showForm } from '../ui/dialog.tsx';
 import { QueryResult, withErrorToast } from '../ui/errors.tsx';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
 import { useForms } from './evaluation-forms.ts';
 import { EvaluationTable } from './evaluation-table.tsx';
 import { t } from './messages.ts';

@@ -1,8 +1,8 @@
 import { can, rpc } from '../api/client.ts';
 import type { EvaluationForm } from '../api/types.ts';
-import type { Choices } from '../contacts/display-names.ts';
 import { useApp } from '../shell/app-context.ts';
 import { useQuery } from '../ui/hooks.ts';
+import type { Choices } from '../ui/names.ts';
 
 export interface Forms {
   /** Undefined until the forms are known. */

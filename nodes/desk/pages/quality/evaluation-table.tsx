@@ -1,11 +1,12 @@
 import type { VNode } from 'preact';
 import type { Evaluation } from '../api/types.ts';
-import { formatDateTime, useNames } from '../contacts/display-names.ts';
+import { formatDateTime } from '../contacts/display-names.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { routeTo } from '../shell/router.ts';
 import { DataTable, type Column } from '../ui/data-table.tsx';
 import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
 import type { Forms } from './evaluation-forms.ts';
 import { formatScore } from './evaluation-values.ts';
 import { states, t } from './messages.ts';

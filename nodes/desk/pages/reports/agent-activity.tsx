@@ -2,7 +2,6 @@
 import type { VNode } from 'preact';
 import { rpc } from '../api/client.ts';
 import type { AgentActivity, AgentReportRow } from '../api/types.ts';
-import { useNames } from '../contacts/display-names.ts';
 import { breakLabel } from '../dispositions.ts';
 import { useApp } from '../shell/app-context.ts';
 import { dateTimeOf, formatShortDate } from '../ui/days.ts';
@@ -11,6 +10,7 @@ import type { Sheet } from '../ui/export.ts';
 import { formatNumber } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
 import { toSheet, type NumberColumn, type ReportColumn, type TextColumn } from './columns.ts';
 import { NameField, ReportFrame, useFilters, type Filters } from './filters.tsx';
 import { HistoryResult, contactsHref, loadPages } from './history.tsx';

@@ -1,10 +1,10 @@
 // The categories that the search filters offer.
 import { can, rpc } from '../api/client.ts';
 import { serverTime } from '../api/server-clock.ts';
-import type { Choices } from '../contacts/display-names.ts';
 import { useApp } from '../shell/app-context.ts';
 import { addDays, dateOf } from '../ui/days.ts';
 import { useQuery } from '../ui/hooks.ts';
+import type { Choices } from '../ui/names.ts';
 
 const RECENT_DAYS = 31;
 

@@ -1,8 +1,8 @@
 // The speaker and the text of a transcript's segment.
 import type { VNode } from 'preact';
 import type { TranscriptSegment } from '../api/types.ts';
-import type { Names } from '../contacts/display-names.ts';
 import { labelOf } from '../i18n.ts';
+import type { Names } from '../ui/names.ts';
 import { speakers } from './messages.ts';
 import { splitAtMatches } from './transcript-text.ts';
 

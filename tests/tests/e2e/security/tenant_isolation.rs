@@ -118,8 +118,14 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Sms/ListSmsTemplates", json!({})),
         ("Sms/ListSmsProviders", json!({})),
         ("Desk/ListRecentCalls", json!({})),
-        ("Desk/GetDisplayNames", json!({ "documents": [{ "kind": "Agent", "name": "zebra-agent" }] })),
-        ("Desk/GetDisplayNames", json!({ "documents": [{ "kind": "Queue", "name": "zebra-queue" }] })),
+        (
+            "Desk/GetDisplayNames",
+            json!({ "documents": [{ "kind": "Agent", "name": "zebra-agent" }] }),
+        ),
+        (
+            "Desk/GetDisplayNames",
+            json!({ "documents": [{ "kind": "Queue", "name": "zebra-queue" }] }),
+        ),
         ("History/SearchContacts", json!({})),
         ("History/SearchContacts", json!({ "queue": "zebra-queue" })),
         ("History/ListAgentActivity", json!({})),

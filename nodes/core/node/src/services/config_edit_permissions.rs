@@ -64,12 +64,14 @@ impl ConfigEditPermissions {
         let all = upserts.chain(removals).filter(|(key, _)| key.kind.is_user_kind());
         let violations = all.filter_map(|(key, after)| {
             let before = current.get(&key).map(|document| &**document);
-            self.violation(&new_tenants, before, after).map(|(field, message, allowed)| DocumentError {
-                document: format!("{} {}", key.kind.name, key.name),
-                field: field.to_owned(),
-                message,
-                allowed,
-                ..DocumentError::default()
+            self.violation(&new_tenants, before, after).map(|(field, message, allowed)| {
+                DocumentError {
+                    document: format!("{} {}", key.kind.name, key.name),
+                    field: field.to_owned(),
+                    message,
+                    allowed,
+                    ..DocumentError::default()
+                }
             })
         });
         let violations: Vec<DocumentError> = violations.collect();

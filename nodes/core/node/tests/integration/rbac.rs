@@ -178,7 +178,10 @@ const USER_ROLES: [AccessRole; 6] = [
 /// Maps each row of the permission table in docs/security.md to the gRPC methods that it covers. A
 /// row is identified by its first words.
 const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 48] = [
-    ("Use their own desk session", &["Desk/GetSession", "Desk/GetDisplayNames", "Desk/EndSession", "Desk/WatchDesk"]),
+    (
+        "Use their own desk session",
+        &["Desk/GetSession", "Desk/GetDisplayNames", "Desk/EndSession", "Desk/WatchDesk"],
+    ),
     (
         "View cluster status",
         &[

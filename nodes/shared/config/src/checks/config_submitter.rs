@@ -109,7 +109,8 @@ impl ConfigSubmitter {
                 name => name,
             };
             ("tenant", "you cannot change the documents of another tenant", allowed)
-        } else if stored_documents.get(&sourced.key).is_some_and(|stored| stored.tenant != *tenant) {
+        } else if stored_documents.get(&sourced.key).is_some_and(|stored| stored.tenant != *tenant)
+        {
             (
                 "name",
                 "the name is already used by another tenant",
