@@ -4,6 +4,7 @@
 //! The crate re-exports `core-types`, and adds the messages of the workers and the SQL features.
 //! `policy.proto` declares who may call an RPC and how it is audited, which [`rpc_policies`] exposes.
 
+pub mod contact_filters;
 pub mod csv;
 pub mod history_csv;
 pub mod proto_docs;

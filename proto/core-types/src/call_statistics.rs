@@ -69,11 +69,11 @@ impl Counts {
         self.marks_sum = self.marks_sum.saturating_add(score.into());
     }
 
-    /// Returns the mean customer satisfaction (CSAT) score multiplied by 100. For example, 425
-    /// means 4.25.
+    /// Returns the mean customer satisfaction (CSAT) score multiplied by 100 and rounded. For
+    /// example, 425 means 4.25.
     #[must_use]
     pub fn mean_csat_hundredths(&self) -> Option<u64> {
-        self.marks_sum.saturating_mul(100).checked_div(self.marks)
+        self.marks_sum.saturating_mul(100).saturating_add(self.marks / 2).checked_div(self.marks)
     }
 
     /// Returns the total time spent in the given states of [`AGENT_STATES`].
@@ -90,12 +90,17 @@ impl Counts {
         self.state_ms.iter().skip(1).fold(0, |sum, ms| sum.saturating_add(*ms))
     }
 
-    /// Returns the denominator of the service level: the number of offered calls, with two
-    /// exceptions. Short abandons are excluded, and so are calls that are still waiting and have
-    /// not yet exceeded the threshold.
+    /// Returns the number of offered calls without short abandons and calls that ended in the IVR.
+    fn rated_calls(&self) -> u64 {
+        self.offered.saturating_sub(self.abandoned_short).saturating_sub(self.ended_in_ivr)
+    }
+
+    /// Returns the denominator of the service level: the number of offered calls, except short
+    /// abandons, calls that ended in the IVR, and calls that are still waiting and have not yet
+    /// exceeded the threshold.
     #[must_use]
     pub fn service_level_calls(&self) -> u64 {
-        self.offered.saturating_sub(self.abandoned_short).saturating_sub(self.undecided)
+        self.rated_calls().saturating_sub(self.undecided)
     }
 
     /// Returns the service level: the share of [`Self::service_level_calls`] answered within the
@@ -112,11 +117,11 @@ impl Counts {
     }
 
     /// Returns the abandonment rate: abandoned calls divided by offered calls, both excluding short
-    /// abandons.
+    /// abandons and calls that ended in the IVR.
     #[must_use]
     pub fn abandonment_permille(&self) -> Option<u64> {
         let long = self.abandoned.saturating_sub(self.abandoned_short);
-        permille(long, self.offered.saturating_sub(self.abandoned_short))
+        permille(long, self.rated_calls())
     }
 
     /// Returns the average speed of answer (ASA): the mean waiting time of answered calls.

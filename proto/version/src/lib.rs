@@ -228,6 +228,9 @@ features! {
     CallTeamAccess = 15,
     /// Supervisors change their agents' queues and skills, permanently or for a limited time.
     Staffing = 15,
+    /// A caller who hangs up in a queue after a transfer has abandoned it, and one who hangs up in
+    /// the IVR has not. The history database has each contact's result and the performance totals.
+    QueueVisits = 15,
     /// The history database has the stopped, paused and one-way time of recordings, and the reason
     /// for a missed recording.
     MissedRecordings = 15,

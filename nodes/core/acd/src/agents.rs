@@ -152,7 +152,7 @@ fn record_state_changes(cx: &mut Context, reason: &str, call: CallId) {
                 agent: agent.name().to_string(),
                 from: state_name(from).to_owned(),
                 to: state_name(to).to_owned(),
-                reason: match change.cause {
+                reason: match &change.cause {
                     StateChangeCause::Operation => reason.to_owned(),
                     StateChangeCause::RequestedBreak(reason) => reason.to_string(),
                     StateChangeCause::RequestedLogout => "logged-out".to_owned(),
@@ -161,13 +161,12 @@ fn record_state_changes(cx: &mut Context, reason: &str, call: CallId) {
                 call,
                 spent_ms,
                 team: statistics::team_of(cx, key),
+                wrap_up_queue: statistics::wrap_up_queue(cx, key, from),
             };
             cx.write_record(RecordKind::Agent(record));
         }
 
-        if change.ended_wrap_up {
-            statistics::count_wrap_up(cx, key, spent_ms);
-        }
+        statistics::count_wrap_up(cx, &change);
         set_agent_timer(cx, key);
     }
 }
@@ -201,6 +200,7 @@ pub(crate) fn write_agent_config_record(
         call,
         spent_ms,
         team,
+        wrap_up_queue: String::new(),
     };
     cx.write_record(RecordKind::Agent(record));
 }

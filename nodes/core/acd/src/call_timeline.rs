@@ -3,6 +3,7 @@
 //! A call that began before [`Feature::CallTimelines`] has no timeline, and these functions ignore
 //! it. Its CDR therefore lists no segments instead of only the later ones.
 
+use cluster_version::Feature;
 use core_types::v1::{CallDirection, CallEventKind, CallEventRecord, SegmentKind};
 
 use crate::Name;
@@ -14,7 +15,7 @@ use crate::context::Context;
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
 use crate::state_machine_output::{CallOutcome, RecordKind};
 
-/// The target of a transfer to voicemail, and of an IVR segment for voicemail outside a flow.
+/// The target of a transfer to voicemail, and of an IVR segment for voicemail.
 pub(crate) const VOICEMAIL: &str = "voicemail";
 
 /// Gives a campaign call its timeline and writes its `offered` event.
@@ -76,8 +77,12 @@ pub(crate) fn begin_ivr_segment(cx: &mut Context, key: CallKey) {
     begin_segment(cx, key, SegmentKind::Ivr, None, Some(flow));
 }
 
-/// Begins an IVR segment for voicemail, unless voicemail is a step of the current flow.
+/// Begins an IVR segment for voicemail. Before [`Feature::QueueVisits`], voicemail that is a step of
+/// a flow belongs to the flow's segment.
 pub(crate) fn begin_voicemail_segment(cx: &mut Context, key: CallKey) {
+    if Feature::QueueVisits.is_enabled(cx.cluster_version) {
+        end_segments(cx, key, SegmentKind::Ivr, SegmentResult::Completed);
+    }
     if cx.calls[key].timeline.is_some()
         && current_segment(&mut cx.calls, key, SegmentKind::Ivr).is_none()
     {

@@ -214,7 +214,7 @@ pub(crate) fn end_call(
 
     let queue = cx.calls[key].queue();
     if is_queued {
-        statistics::count_queued_end(cx, key, outcome);
+        statistics::count_queued_end(cx, key, outcome, release);
     } else {
         statistics::count_unqueued_end(cx, key, outcome);
     }

@@ -3,9 +3,11 @@
 
 use cluster_version::Feature;
 use core_types::v1::SegmentKind;
+use router::{AgentState, StateChange};
 
+use crate::Timestamp;
 use crate::call_statistics::Counts;
-use crate::call_store::{ConnectedParty, SegmentResult};
+use crate::call_store::{Call, CallState, ConnectedParty, ReleaseReason, SegmentResult};
 use crate::call_timeline;
 use crate::context::Context;
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
@@ -84,8 +86,27 @@ pub(crate) fn count_direct_answer(cx: &mut Context, key: CallKey, party: &Connec
 
 /// Counts a call that ended outside a queue.
 pub(crate) fn count_unqueued_end(cx: &mut Context, key: CallKey, outcome: CallOutcome) {
-    if Feature::SingleCountPerNumber.is_enabled(cx.cluster_version) {
+    let call = &cx.calls[key];
+    let ended_in_ivr = Feature::QueueVisits.is_enabled(cx.cluster_version)
+        && matches!(call.state, CallState::InFlow | CallState::FinalPrompt { .. })
+        && matches!(outcome, CallOutcome::Abandoned | CallOutcome::Completed);
+    let has_queued = call.timeline.as_ref().is_some_and(|it| it.queues().next().is_some());
+
+    if ended_in_ivr && has_queued {
+        count_caller(cx, key, |counts| counts.overflowed += 1);
+    } else if ended_in_ivr {
+        count_caller(cx, key, |counts| counts.ended_in_ivr += 1);
+    } else if Feature::SingleCountPerNumber.is_enabled(cx.cluster_version) {
         count_caller(cx, key, |counts| *outcome_counter(counts, outcome) += 1);
+    }
+}
+
+/// Returns the time from which a call's wait in a queue counts. A call keeps that time when it
+/// overflows to another queue, but a conversation is not part of any wait.
+pub(crate) fn waiting_since(cx: &Context, call: &Call, joined_at: Timestamp) -> Timestamp {
+    match call.parts.last().filter(|_| Feature::QueueVisits.is_enabled(cx.cluster_version)) {
+        Some(part) => joined_at.max(part.until_ms),
+        None => joined_at,
     }
 }
 
@@ -99,11 +120,7 @@ fn count_day(cx: &mut Context, key: QueueKey, count: impl FnOnce(&mut Counts)) {
 
 /// Counts a call that arrived at a queue, and begins the queue segment of its timeline.
 pub(crate) fn count_offered(cx: &mut Context, key: CallKey, queue: QueueKey) {
-    call_timeline::begin_queue_segment(cx, key, queue, false);
-    let row = &mut cx.router[queue];
-    row.totals.offered += 1;
-    row.counts.offered += 1;
-    count_day(cx, queue, |counts| counts.offered += 1);
+    begin_visit(cx, key, queue);
     if !cx.calls[key].parts.is_empty() {
         cx.router[queue].counts.transferred_in += 1;
     }
@@ -113,10 +130,29 @@ pub(crate) fn count_offered(cx: &mut Context, key: CallKey, queue: QueueKey) {
     }
 }
 
+/// Counts a call that returns to its queue after a failed transfer or the loss of the agent's phone.
+/// A conversation has ended the earlier visit, so that no visit is answered twice.
+pub(crate) fn count_return(cx: &mut Context, key: CallKey, queue: QueueKey) {
+    let has_talked = cx.calls[key].timeline.as_ref().is_some_and(|it| it.has_talked_since_queue());
+    if has_talked && Feature::QueueVisits.is_enabled(cx.cluster_version) {
+        begin_visit(cx, key, queue);
+    } else {
+        call_timeline::begin_queue_segment(cx, key, queue, true);
+    }
+}
+
+fn begin_visit(cx: &mut Context, key: CallKey, queue: QueueKey) {
+    call_timeline::begin_queue_segment(cx, key, queue, false);
+    let row = &mut cx.router[queue];
+    row.totals.offered += 1;
+    row.counts.offered += 1;
+    count_day(cx, queue, |counts| counts.offered += 1);
+}
+
 /// Counts a queued call that a member of `queue` answered, and ends its queue segment.
 pub(crate) fn count_answer(cx: &mut Context, key: CallKey, queue: QueueKey, agent: AgentKey) {
     let entry = cx.calls.queue_entry(key);
-    let waited = cx.now - entry.joined_at;
+    let waited = cx.now - waiting_since(cx, &cx.calls[key], entry.joined_at);
     let primary = entry.queue;
 
     // The call counts in its own queue, even if a member of an extra queue answered it.
@@ -138,7 +174,7 @@ pub(crate) fn count_answer(cx: &mut Context, key: CallKey, queue: QueueKey, agen
         segment.agent = Some(name);
         segment.within_threshold = within;
     }
-    call_timeline::end_segments(cx, key, SegmentKind::Queue, SegmentResult::Answered);
+    end_visit(cx, key, SegmentResult::Answered, waited);
 
     count_day(cx, primary, |counts| {
         counts.answered += 1;
@@ -154,12 +190,35 @@ pub(crate) fn count_answer(cx: &mut Context, key: CallKey, queue: QueueKey, agen
     });
 }
 
+/// Ends the call's queue segment, and adds the waiting time that the statistics have counted.
+fn end_visit(cx: &mut Context, key: CallKey, result: SegmentResult, waited: u64) {
+    if Feature::QueueVisits.is_enabled(cx.cluster_version)
+        && let Some(segment) =
+            call_timeline::current_segment(&mut cx.calls, key, SegmentKind::Queue)
+    {
+        segment.wait_ms = waited;
+    }
+    call_timeline::end_segments(cx, key, SegmentKind::Queue, result);
+}
+
 /// Counts a call that ended while it was queued.
-pub(crate) fn count_queued_end(cx: &mut Context, key: CallKey, outcome: CallOutcome) {
+pub(crate) fn count_queued_end(
+    cx: &mut Context,
+    key: CallKey,
+    outcome: CallOutcome,
+    release: ReleaseReason,
+) {
     let Some(entry) = cx.calls[key].queue_entry() else { return };
     let queue = entry.queue;
-    let waited = cx.now - entry.joined_at;
+    let waited = cx.now - waiting_since(cx, &cx.calls[key], entry.joined_at);
     cx.calls[key].waited_ms += waited;
+
+    // After a conversation, the outcome of the whole call is `Completed`. The visit is abandoned
+    // nevertheless.
+    let has_given_up = outcome == CallOutcome::Completed
+        && matches!(release, ReleaseReason::CallerLeft | ReleaseReason::Cleared)
+        && Feature::QueueVisits.is_enabled(cx.cluster_version);
+    let outcome = if has_given_up { CallOutcome::Abandoned } else { outcome };
 
     let row = &mut cx.router[queue];
     let short_ms = row.policy.short_abandon_ms();
@@ -183,6 +242,7 @@ pub(crate) fn count_queued_end(cx: &mut Context, key: CallKey, outcome: CallOutc
         {
             segment.short_abandon = waited <= short_ms;
         }
+        end_visit(cx, key, SegmentResult::Abandoned, waited);
         count_day(cx, queue, |counts| {
             counts.abandoned += 1;
             counts.abandoned_short += u64::from(waited <= short_ms);
@@ -211,7 +271,7 @@ pub(crate) fn count_transfer_out(cx: &mut Context, key: CallKey, agent: AgentKey
 pub(crate) fn count_overflow(cx: &mut Context, key: CallKey) {
     let entry = cx.calls.queue_entry(key);
     cx.router[entry.queue].counts.overflowed += 1;
-    let waited_ms = cx.now - entry.joined_at;
+    let waited_ms = cx.now - waiting_since(cx, &cx.calls[key], entry.joined_at);
     cx.calls[key].waited_ms += waited_ms;
 }
 
@@ -232,16 +292,37 @@ pub(crate) fn count_handle_time(cx: &mut Context, key: AgentKey) {
     }
 }
 
-/// Adds a finished wrap-up to the handle time of the preceding conversation.
-pub(crate) fn count_wrap_up(cx: &mut Context, key: AgentKey, spent_ms: u64) {
-    let agent = &mut cx.router[key];
-    let Some((queue, handle_ms)) = agent.last_conversation.as_mut() else { return };
-    *handle_ms += spent_ms;
-    let queue = *queue;
-    if let Some(row) = cx.router.queue_mut(queue) {
-        row.counts.wrap_up_ms += spent_ms;
+/// Returns the queue whose handle time includes the state that the agent is leaving, or an empty
+/// string.
+pub(crate) fn wrap_up_queue(cx: &Context, key: AgentKey, from: AgentState) -> String {
+    if from != AgentState::WrapUp || !Feature::QueueVisits.is_enabled(cx.cluster_version) {
+        return String::new();
     }
-    count_handle_time(cx, key);
+    let queue = cx.router[key].last_conversation.and_then(|(it, _)| cx.router.queues().get(it));
+    queue.map(|queue| queue.name().to_string()).unwrap_or_default()
+}
+
+/// Adds the wrap-up that a state change ends to the handle time of the preceding conversation.
+pub(crate) fn count_wrap_up(cx: &mut Context, change: &StateChange) {
+    // Another call can interrupt a wrap-up. Only the time in the state `wrap-up` counts.
+    let is_wrap_up_time = match Feature::QueueVisits.is_enabled(cx.cluster_version) {
+        true => {
+            change.from == AgentState::WrapUp
+                && (change.to != change.from || change.presence_changed)
+        }
+        false => change.ended_wrap_up,
+    };
+    let agent = &mut cx.router[change.agent];
+    if is_wrap_up_time && let Some((queue, handle_ms)) = agent.last_conversation.as_mut() {
+        *handle_ms += change.spent_ms;
+        let queue = *queue;
+        if let Some(row) = cx.router.queue_mut(queue) {
+            row.counts.wrap_up_ms += change.spent_ms;
+        }
+    }
+    if change.ended_wrap_up {
+        count_handle_time(cx, change.agent);
+    }
 }
 
 /// Schedules the end of the first statistics interval and the first day.

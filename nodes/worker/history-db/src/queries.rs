@@ -43,6 +43,9 @@ impl Database {
             Request::Report(query, responder) => {
                 responder.reply(contact_report::run(self, task, &query).await?)
             }
+            Request::Performance(..) => {
+                return Err(Error::InvalidRequest("upgrade the worker".into()));
+            }
             Request::MissedRecordings(query, responder) => {
                 responder.reply(missed_recordings::run(self, task, &query).await?)
             }

@@ -179,6 +179,7 @@ pub mod history {
         Contact(GetContactRequest) -> (reply.Contact: Option<ContactRecord>) => QUERY;
         Activity(ListAgentActivityRequest) -> (reply.Activity: ListAgentActivityResponse, next: NextPage) => QUERY;
         Report(ContactReportQuery) -> (reply.Report: ContactReport, next: NextPage) => REPORT;
+        Performance(PerformanceQuery) -> (reply.Performance: PerformanceReport, next: NextPage) => REPORT;
         MissedRecordings(ListMissedRecordingsRequest)
             -> (reply.MissedRecordings: ListMissedRecordingsResponse, next: NextPage) => QUERY;
         AgentReport(GetAgentReportRequest) -> (reply.AgentReport: crate::v1::AgentReport, next: NextPage) => REPORT;

@@ -44,6 +44,7 @@ pub(crate) struct Segment {
     pub(crate) within_threshold: bool,
     pub(crate) short_abandon: bool,
     pub(crate) requeued: bool,
+    pub(crate) wait_ms: u64,
 }
 
 /// How a segment ended. The discriminants are stored in snapshots.
@@ -101,6 +102,13 @@ impl CallTimeline {
     /// Returns true if an agent has been connected to the caller.
     pub(crate) fn has_agent_talked(&self) -> bool {
         self.segments.iter().any(|it| it.kind == SegmentKind::Talk && it.agent.is_some())
+    }
+
+    /// Returns true if the caller has been in a conversation since last waiting in a queue.
+    pub(crate) fn has_talked_since_queue(&self) -> bool {
+        let mut kinds = self.segments.iter().map(|segment| segment.kind);
+        kinds.rfind(|kind| matches!(kind, SegmentKind::Queue | SegmentKind::Talk))
+            == Some(SegmentKind::Talk)
     }
 
     pub(crate) fn in_progress(&self) -> impl Iterator<Item = &Segment> {
@@ -175,6 +183,7 @@ impl Segment {
             within_threshold: self.within_threshold,
             short_abandon: self.short_abandon,
             requeued: self.requeued,
+            wait_ms: self.wait_ms,
         }
     }
 }
@@ -275,6 +284,7 @@ stored! {
         within_threshold: bool = 8,
         short_abandon: bool = 9,
         requeued: bool = 10,
+        wait_ms: uint64 = 11,
     }
     save(row) {
         kind: int32 = 1 => row.kind.into(),

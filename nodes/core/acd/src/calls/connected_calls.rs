@@ -210,7 +210,7 @@ pub(crate) fn requeue_after_agent_lost(cx: &mut Context<impl AgentHooks>, key: C
 
     end_call_part(cx, key, SegmentResult::Failed);
     let queue = cx.calls.queue_entry(key).queue;
-    call_timeline::begin_queue_segment(cx, key, queue, true);
+    statistics::count_return(cx, key, queue);
     let wait_until = cx.router[queue].policy.wait_until(cx.now);
     let entry = cx.calls.dequeued_entry_mut(key, &cx.router);
     (entry.preferred_agent, entry.wait_until) = (None, wait_until);

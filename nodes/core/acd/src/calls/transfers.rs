@@ -179,7 +179,7 @@ pub(super) fn return_from_transfer(
         entry.announce_at = Box::default();
         let queue = entry.queue;
         cx.calls[key].state = CallState::Waiting;
-        call_timeline::begin_queue_segment(cx, key, queue, true);
+        statistics::count_return(cx, key, queue);
         waiting_calls::enqueue(cx, key);
         return CallHooks::begin_waiting_flow(cx, key);
     }

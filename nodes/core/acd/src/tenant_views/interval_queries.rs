@@ -119,9 +119,9 @@ pub(super) fn undecided_calls(
     let queue = &cx.router[key];
     queue.items().filter_map(move |(_, call)| {
         let call = &cx.calls[call];
-        let deadline =
-            call.active_queue_entry().filter(|enqueued| enqueued.queue == key)?.joined_at
-                + queue.policy.service_level_ms();
+        let entry = call.active_queue_entry().filter(|enqueued| enqueued.queue == key)?;
+        let since = statistics::waiting_since(cx, call, entry.joined_at);
+        let deadline = since + queue.policy.service_level_ms();
         (now <= deadline).then_some((call, deadline))
     })
 }

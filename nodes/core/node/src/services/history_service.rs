@@ -3,15 +3,16 @@
 //! The node decides what a user may see and validates the request. A worker runs the SQL.
 
 pub(super) mod page_tokens;
+mod performance_planning;
 pub(super) mod query_planning;
 
 use api_types::worker_tasks::WorkerTask;
 use cluster_version::Feature;
 use proto::v1::{
     AgentReport, ContactRecord, ContactReport, GetAgentReportRequest, GetContactReportRequest,
-    GetContactRequest, HistoryVisibility, ListAgentActivityRequest, ListAgentActivityResponse,
-    ListMissedRecordingsRequest, ListMissedRecordingsResponse, SearchContactsRequest,
-    SearchContactsResponse, history_server,
+    GetContactRequest, GetPerformanceReportRequest, HistoryVisibility, ListAgentActivityRequest,
+    ListAgentActivityResponse, ListMissedRecordingsRequest, ListMissedRecordingsResponse,
+    PerformanceReport, SearchContactsRequest, SearchContactsResponse, history_server,
 };
 use tonic::{Request, Response, Status};
 
@@ -25,6 +26,7 @@ use crate::{
     directory::Directory, local_queries::LocalReplicaQueries, monotonic_clock::now_us,
     task_dispatcher::TaskDispatcher,
 };
+use performance_planning::PERFORMANCE;
 use query_planning::{
     ACTIVITY, AGENTS, CONTACTS, HOUR_OF_WEEK, MISSED_RECORDINGS, Plan, QueryPlanner, REPORT,
 };
@@ -44,10 +46,16 @@ impl history_server::History for HistoryService {
         let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
         let mut request = request.into_inner();
         if let TenantAccessLevel::Own(user) = &access {
-            if request.agent.is_empty() {
+            // With a figure, `agent` says whose figure it is. The visibility still limits the calls.
+            if request.agent.is_empty() && request.figure.is_empty() {
                 request.agent.clone_from(&user.name);
             }
-            access.require_agent(&request.agent)?;
+            if !request.agent.is_empty() {
+                access.require_agent(&request.agent)?;
+            }
+        }
+        if [&request.result, &request.figure, &request.team].iter().any(|it| !it.is_empty()) {
+            self.require_queue_visits("a search by result, figure or team").await?;
         }
         let planner = self.contact_planner(scope, access).await?;
         let (page, next) = self.run(planner.search(request)).await?;
@@ -112,6 +120,29 @@ impl history_server::History for HistoryService {
         Ok(Response::new(ContactReport { group_by, time_zone, next_page_token, ..page }))
     }
 
+    async fn get_performance_report(
+        &self,
+        request: Request<GetPerformanceReportRequest>,
+    ) -> Result<Response<PerformanceReport>, Status> {
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let request = request.into_inner();
+        let (subject, name) =
+            performance_planning::subject(&request).map_err(Status::invalid_argument)?;
+        if !name.is_empty() {
+            access.require_statistics(subject, name)?;
+        }
+        let planner = self.planner(scope, access).await?;
+        self.require_queue_visits("the performance report").await?;
+        let (page, next) = self.run(planner.performance(&request)).await?;
+        Ok(Response::new(PerformanceReport {
+            group_by: request.group_by,
+            interval: request.interval,
+            time_zone: planner.time_zone,
+            next_page_token: page_tokens::next(PERFORMANCE, next),
+            ..page
+        }))
+    }
+
     async fn list_missed_recordings(
         &self,
         request: Request<ListMissedRecordingsRequest>,
@@ -173,6 +204,13 @@ impl HistoryService {
     pub(super) async fn require_missed_recordings(&self, what: &'static str) -> Result<(), Status> {
         let version = self.queries.read_local_directory(Directory::cluster_version).await;
         require_feature(version.unwrap_or(0), VersionedFeature(what, Feature::MissedRecordings))
+    }
+
+    /// Refuses a request that needs the contacts' results or the performance totals before the
+    /// database has them.
+    async fn require_queue_visits(&self, what: &'static str) -> Result<(), Status> {
+        let version = self.queries.read_local_directory(Directory::cluster_version).await;
+        require_feature(version.unwrap_or(0), VersionedFeature(what, Feature::QueueVisits))
     }
 
     /// Returns the planner for reading contacts. Unlike a supervisor, an agent does not see the

@@ -201,6 +201,7 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 48] = [
             "Admin/GetCall",
             "Admin/GetStats",
             "History/GetContactReport",
+            "History/GetPerformanceReport",
             "Messages/ListMessages",
             "Desk/GetCallCard",
         ],

@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
 use proto::v1::{
     AgentReport, ContactRecord, ContactReport, GetAgentReportRequest, GetContactReportRequest,
-    GetContactRequest, ListAgentActivityRequest, ListAgentActivityResponse,
-    ListMissedRecordingsRequest, ListMissedRecordingsResponse, SearchContactsRequest,
-    SearchContactsResponse,
+    GetContactRequest, GetPerformanceReportRequest, ListAgentActivityRequest,
+    ListAgentActivityResponse, ListMissedRecordingsRequest, ListMissedRecordingsResponse,
+    PerformanceReport, SearchContactsRequest, SearchContactsResponse,
     history_server::{History, HistoryServer},
 };
 use tokio_stream::wrappers::TcpListenerStream;
@@ -66,6 +66,13 @@ impl History for FakeHistory {
         &self,
         _: Request<GetContactReportRequest>,
     ) -> Result<Response<ContactReport>, Status> {
+        Err(Status::unavailable("the database is down"))
+    }
+
+    async fn get_performance_report(
+        &self,
+        _: Request<GetPerformanceReportRequest>,
+    ) -> Result<Response<PerformanceReport>, Status> {
         Err(Status::unavailable("the database is down"))
     }
 

@@ -85,6 +85,14 @@ impl TenantCalendar {
             .collect()
     }
 
+    /// Returns the times in a period at which the local clock shows a multiple of `minutes`, which is
+    /// 15, 30 or 60. The period must start on a quarter hour.
+    #[must_use]
+    pub fn clock_intervals(&self, minutes: i8, from_ms: u64, until_ms: u64) -> Vec<u64> {
+        let quarter_hours = (from_ms..until_ms).step_by(QUARTER_HOUR_MS);
+        quarter_hours.filter(|at_ms| self.local_time(*at_ms).minute() % minutes == 0).collect()
+    }
+
     /// Returns the first date and the start of each day, week or month that overlaps a period. Weeks
     /// start on Monday, and an unspecified unit means days.
     pub fn intervals(

@@ -63,6 +63,7 @@ impl Centre {
                 reason: if to == "not-ready" { "coffee" } else { "" }.to_owned(),
                 call: call.call,
                 spent_ms,
+                wrap_up_queue: if from == "wrap-up" { call.queue.clone() } else { String::new() },
             })
         };
         let ended_ms = call.ended_ms;

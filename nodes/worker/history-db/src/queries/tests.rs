@@ -429,7 +429,7 @@ async fn check_agent_activity(tenant: Tenant) {
             reason: reason.into(),
             spent_ms: (minute - since.insert(agent, minute).unwrap_or(0)) * MINUTE_MS,
             team: if agent == "anna" { "north" } else { "south" }.into(),
-            call: 0,
+            ..AgentRecord::default()
         };
         (START_MS + minute * MINUTE_MS, Kind::Agent(change))
     });

@@ -80,7 +80,7 @@ fn random_history(rng: &mut fastrand::Rng) -> Vec<Record> {
                 to: to.into(),
                 reason: ["", "lunch", "Coffee"][rng.usize(..3)].into(),
                 spent_ms: at_ms - std::mem::replace(&mut since_ms, at_ms),
-                call: 0,
+                ..AgentRecord::default()
             };
             if number + 1 != AGENTS {
                 records.push(record(tenant, at_ms, Kind::Agent(change)));

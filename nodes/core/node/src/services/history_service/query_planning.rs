@@ -2,6 +2,7 @@
 //! error is a message that begins with the name of the invalid field.
 
 use api_types::{
+    contact_filters::{ContactResult, Figure},
     number_spellings,
     worker_tasks::{TaskRequest, WorkerTask, history},
 };
@@ -23,7 +24,7 @@ pub(super) const MISSED_RECORDINGS: &str = "missed recordings";
 pub(super) const AGENTS: &str = "agents";
 
 /// The subject of a report by time that has no filter.
-const WHOLE_TENANT: &str = "tenant";
+pub(super) const WHOLE_TENANT: &str = "tenant";
 /// The value of `group_by` that adds up the same hour of all weeks.
 pub(super) const HOUR_OF_WEEK: &str = "hour-of-week";
 
@@ -32,7 +33,7 @@ const PAGE_SIZE_MAX: u32 = 1_000;
 /// A report is computed again for each page, so its pages are as large as a response allows.
 const REPORT_PAGE_SIZE_MAX: u32 = 10_000;
 /// The maximum number of days in a report by time.
-const REPORT_DAYS_MAX: usize = 400;
+pub(super) const REPORT_DAYS_MAX: usize = 400;
 /// The interval for which the database keeps totals.
 const REPORT_INTERVAL_MS: u64 = 15 * 60_000;
 const MISSED_RECORDING_REASONS: [&str; 6] =
@@ -61,7 +62,19 @@ impl QueryPlanner {
             ("queue", &filter.queue),
             ("disposition", &filter.disposition),
             ("category", &filter.category),
+            ("team", &filter.team),
         ])?;
+        check_choice("result", &filter.result, ContactResult::NAMES)?;
+        check_choice("figure", &filter.figure, Figure::NAMES)?;
+        if let Some(figure) = Figure::parse(&filter.figure) {
+            let subject = only_subject(&filter.queue, &filter.agent, &filter.team)?;
+            if figure.is_of_queues_only() && matches!(subject, Some(("agent" | "team", _))) {
+                return Err(format!(
+                    "figure: only queues have the figure {}; remove the agent or team",
+                    filter.figure
+                ));
+            }
+        }
         check_choice("direction", &filter.direction, &["inbound", "outbound", "internal"])?;
         check_choice("outcome", &filter.outcome, &["completed", "abandoned", "refused", "failed"])?;
         if filter.max_duration_ms != 0 && filter.min_duration_ms > filter.max_duration_ms {
@@ -127,11 +140,7 @@ impl QueryPlanner {
             (WHOLE_TENANT, _) if self.visibility.is_some() => ("queue", ""),
             subject => subject,
         };
-        let from = if from.is_empty() && date.is_empty() { "today" } else { from.as_str() };
-        let (from_ms, until_ms) = self.period(from, until, date)?;
-        let until_ms = if until_ms == 0 { self.now_ms.max(from_ms) + 1 } else { until_ms };
-        let from_ms = from_ms - from_ms % REPORT_INTERVAL_MS;
-        let until_ms = until_ms.next_multiple_of(REPORT_INTERVAL_MS);
+        let (from_ms, until_ms) = self.report_period(from, until, date)?;
         let mut days = Vec::new();
         if matches!(request.group_by.as_str(), "day" | HOUR_OF_WEEK) {
             days.extend(self.calendar().days(from_ms, until_ms).take(REPORT_DAYS_MAX + 1));
@@ -147,10 +156,7 @@ impl QueryPlanner {
         }
         let days =
             days.into_iter().map(|(date, from_ms)| ContactReportDay { date, from_ms }).collect();
-        let size = match request.page_size {
-            0 => REPORT_PAGE_SIZE_MAX,
-            size => size.min(REPORT_PAGE_SIZE_MAX),
-        };
+        let size = report_page_size(request.page_size);
         let query = ContactReportQuery { subject: subject.to_owned(), name: name.to_owned(), days };
         self.task(
             history::Report(query),
@@ -160,7 +166,20 @@ impl QueryPlanner {
         )
     }
 
-    fn calendar(&self) -> TenantCalendar {
+    /// Returns the period of a report, widened to the intervals for which the database has totals.
+    pub(super) fn report_period(
+        &self,
+        from: &str,
+        until: &str,
+        date: &str,
+    ) -> Result<(u64, u64), String> {
+        let from = if from.is_empty() && date.is_empty() { "today" } else { from };
+        let (from_ms, until_ms) = self.period(from, until, date)?;
+        let until_ms = if until_ms == 0 { self.now_ms.max(from_ms) + 1 } else { until_ms };
+        Ok((from_ms - from_ms % REPORT_INTERVAL_MS, until_ms.next_multiple_of(REPORT_INTERVAL_MS)))
+    }
+
+    pub(super) fn calendar(&self) -> TenantCalendar {
         TenantCalendar::new(&self.time_zone, self.now_ms)
     }
 
@@ -192,7 +211,7 @@ impl QueryPlanner {
         }
     }
 
-    fn task<T: WorkerTask<Context = HistoryQueryTask>>(
+    pub(super) fn task<T: WorkerTask<Context = HistoryQueryTask>>(
         &self,
         query: T,
         (from_ms, until_ms): (u64, u64),
@@ -216,24 +235,39 @@ impl QueryPlanner {
 /// which it is limited, if any.
 pub(super) fn subject(request: &GetContactReportRequest) -> Result<(&str, &str), String> {
     let GetContactReportRequest { group_by, queue, agent, team, .. } = request;
-    let filters = [("queue", queue.as_str()), ("agent", agent.as_str()), ("team", team.as_str())];
-    check_texts(&filters)?;
     check_choice("group_by", group_by, &["queue", "agent", "team", "day", HOUR_OF_WEEK])?;
-    let mut filters = filters.into_iter().filter(|(_, name)| !name.is_empty());
-    match (filters.next(), filters.next(), group_by.as_str()) {
-        (Some((first, _)), Some((second, _)), _) => {
-            Err(format!("{second}: it cannot be combined with {first}; set only one of them"))
-        }
-        (Some(filter), None, "" | "day" | HOUR_OF_WEEK) => Ok(filter),
-        (Some(filter), None, group_by) if filter.0 == group_by => Ok(filter),
-        (Some((subject, _)), None, group_by) => Err(format!(
+    match (only_subject(queue, agent, team)?, group_by.as_str()) {
+        (Some(filter), "" | "day" | HOUR_OF_WEEK) => Ok(filter),
+        (Some(filter), group_by) if filter.0 == group_by => Ok(filter),
+        (Some((subject, _)), group_by) => Err(format!(
             "group_by: the report of one {subject} cannot be grouped by {group_by}; group it by \
              day, or remove the filter"
         )),
-        (None, _, "") => Ok(("queue", "")),
-        (None, _, "day" | HOUR_OF_WEEK) => Ok((WHOLE_TENANT, "")),
-        (None, _, group_by) => Ok((group_by, "")),
+        (None, "") => Ok(("queue", "")),
+        (None, "day" | HOUR_OF_WEEK) => Ok((WHOLE_TENANT, "")),
+        (None, group_by) => Ok((group_by, "")),
     }
+}
+
+/// Returns the subject and the name of the filter that is set. At most one may be.
+pub(super) fn only_subject<'a>(
+    queue: &'a str,
+    agent: &'a str,
+    team: &'a str,
+) -> Result<Option<(&'a str, &'a str)>, String> {
+    let filters = [("queue", queue), ("agent", agent), ("team", team)];
+    check_texts(&filters)?;
+    let mut filters = filters.into_iter().filter(|(_, name)| !name.is_empty());
+    match (filters.next(), filters.next()) {
+        (Some((first, _)), Some((second, _))) => {
+            Err(format!("{second}: it cannot be combined with {first}; set only one of them"))
+        }
+        (filter, _) => Ok(filter),
+    }
+}
+
+pub(super) fn report_page_size(requested: u32) -> u32 {
+    if requested == 0 { REPORT_PAGE_SIZE_MAX } else { requested.min(REPORT_PAGE_SIZE_MAX) }
 }
 
 pub(in crate::services) fn list_page_size(requested: u32) -> u32 {
@@ -336,6 +370,9 @@ mod tests {
         for (field, result) in [
             ("direction", search(|it| it.direction = "in".into())),
             ("outcome", search(|it| it.outcome = "lost".into())),
+            ("result", search(|it| it.result = "lost".into())),
+            ("figure", search(|it| it.figure = "asa".into())),
+            ("figure", search(|it| (it.figure, it.agent) = ("offered".into(), "anna".into()))),
             ("agent", search(|it| it.agent = "a\0".into())),
             ("caller", search(|it| it.caller = "1".repeat(2_000))),
             ("min_duration_ms", search(|it| (it.min_duration_ms, it.max_duration_ms) = (2, 1))),

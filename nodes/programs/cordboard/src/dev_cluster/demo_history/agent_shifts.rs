@@ -109,6 +109,7 @@ impl Shift {
             reason: reason.into(),
             call,
             spent_ms: at_ms.saturating_sub(self.since_ms),
+            ..AgentRecord::default()
         };
         self.records.push(Record { at_ms, kind: Some(Kind::Agent(change)), ..Record::default() });
         (self.state, self.since_ms) = (state, at_ms);
