@@ -12,6 +12,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "cluster",
         "sounds",
         "flows",
+        "flow_drafts",
         "health",
         "messages",
         "desk",

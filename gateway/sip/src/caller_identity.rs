@@ -49,7 +49,7 @@ pub(crate) fn read_caller_id(request: &Request, trusted: bool, limits: &SipLimit
     let from = &request.from.uri;
     let is_anonymous =
         from.host.as_deref().is_some_and(|host| host.eq_ignore_ascii_case(ANONYMOUS_HOST))
-            || WITHHELD.iter().any(|word| from.user.eq_ignore_ascii_case(word.as_bytes()));
+            || is_withheld_user(&from.user);
     let withheld = is_anonymous || requests_privacy("id") || requests_privacy("user");
     let caller_id = |name: &str, uri: &Uri| CallerId {
         number: uri.user_text(limits.name_bytes_max),
@@ -65,6 +65,11 @@ pub(crate) fn read_caller_id(request: &Request, trusted: bool, limits: &SipLimit
         return CallerId { number, number_in_context: None, name, withheld };
     }
     caller_id(&request.from.name, from)
+}
+
+/// Returns whether the user part of a URI is a placeholder for a withheld number.
+pub(crate) fn is_withheld_user(user: &[u8]) -> bool {
+    WITHHELD.iter().any(|word| user.eq_ignore_ascii_case(word.as_bytes()))
 }
 
 /// Returns the first P-Asserted-Identity value that has a user part. The header has up to two

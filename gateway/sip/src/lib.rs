@@ -22,6 +22,7 @@ mod digest_client;
 mod endpoint;
 mod endpoint_config;
 mod flow_token;
+mod forwarding_party;
 pub mod leg_tag;
 mod media_session;
 mod message_head;
@@ -48,6 +49,7 @@ mod worker_routing;
 
 pub use endpoint::{Endpoint, RECONNECT_TIMEOUT_MS, RegisteredPhone, VOICEMAIL_PREFIX};
 pub use endpoint_config::{EndpointConfig, SipLimits, SipTimers};
+pub use forwarding_party::ForwardingParty;
 pub use message_head::{MessageHead, StartLine, called_party_of, caller_of, user_of};
 pub use message_redaction::{TransactionInfo, is_call_related, redact, transaction_info};
 pub use message_writer::COMPLETED_ELSEWHERE;

@@ -30,16 +30,17 @@ use crate::{
 
 /// Path prefix of all API requests.
 pub(crate) const PATH_PREFIX: &str = "/api/";
-/// The only method whose JSON body may be large, because imports and bulk edits have many documents.
-const APPLY: &str = "Admin/Apply";
+/// The only methods whose JSON bodies may be large, because they carry many documents.
+const LARGE_METHODS: [&str; 2] = ["Admin/Apply", "FlowDrafts/SaveFlowDraft"];
 /// Only `sms_callbacks` may call this method, because it limits the attempts to guess a key.
 const SMS_CALLBACK: &str = "Sms/ReceiveSmsCallback";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
-const PUBLIC_SERVICES: [&str; 15] = [
+const PUBLIC_SERVICES: [&str; 16] = [
     "Admin",
     "Campaigns",
     "Desk",
     "Erasure",
+    "FlowDrafts",
     "Flows",
     "History",
     "Messages",
@@ -161,7 +162,8 @@ async fn proxy(
     }
 
     // A large configuration waits for a slot, which limits the memory that such requests hold.
-    let is_large = name == APPLY && body.size_hint().lower() > REQUEST_BYTES_MAX as u64;
+    let is_large =
+        LARGE_METHODS.contains(&name) && body.size_hint().lower() > REQUEST_BYTES_MAX as u64;
     let _slot = if is_large { Some(desk.admit_large_request(&grpc_request).await?) } else { None };
     let (result, cleared_cookie) = if is_upload {
         (audio_upload::upload(&desk.nodes, &grpc_request, query, body).await, None)

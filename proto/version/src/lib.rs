@@ -219,6 +219,10 @@ features! {
     VoicemailLanguage = 14,
     /// The directory stores the journal of the history database, whose schema version becomes 2.
     DatabaseJournal = 15,
+    /// The directory stores the drafts of IVR flows.
+    FlowDrafts = 15,
+    /// A call stores the number that forwarded it in the variable `forwarded-from`.
+    ForwardedFrom = 15,
     /// Answering machine detection waits for the end of a long greeting.
     LongGreetings = 15,
     /// The directory stores the retention policies that are in their grace period, and audits the

@@ -6,8 +6,9 @@ use cluster_version::Feature;
 use media::{InfoDigit, MediaLegId, RtpEndpoint, SdesKeys, WebrtcParameters};
 use proto::v1::{self, command::Kind};
 use sip::{
-    DidAndAuthLookup as _, EndpointEffect, LegEndCause, LegId, LocalMedia, PendingRegisterId,
-    RegisterOutcome, RegisteredAgent, RemoteMedia, StartLine, TimestampMs, TransportFlow,
+    DidAndAuthLookup as _, EndpointEffect, ForwardingParty, LegEndCause, LegId, LocalMedia,
+    PendingRegisterId, RegisterOutcome, RegisteredAgent, RemoteMedia, StartLine, TimestampMs,
+    TransportFlow,
 };
 
 use super::{
@@ -31,6 +32,7 @@ struct IncomingInvite {
     /// The caller ID in E.164 form, if its `phone-context` determines it.
     caller_in_context: Option<String>,
     caller_name: String,
+    forwarded_by: Option<Box<ForwardingParty>>,
     dialog_state: Vec<u8>,
     /// The leg that the INVITE's Replaces header identifies, when a phone picks up a call.
     replaced_leg: Option<LegId>,
@@ -79,6 +81,7 @@ impl LegReconciler {
                     caller_in_context,
                     caller_name,
                     withheld,
+                    forwarded_by,
                     replaces_leg,
                     media,
                     dialog_state,
@@ -105,6 +108,7 @@ impl LegReconciler {
                         caller,
                         caller_in_context,
                         caller_name,
+                        forwarded_by,
                         dialog_state,
                         media_blocked,
                         replaced_leg: replaces_leg,
@@ -247,6 +251,7 @@ impl LegReconciler {
             caller,
             caller_in_context,
             caller_name,
+            forwarded_by,
             dialog_state,
             media_blocked,
             replaced_leg,
@@ -287,6 +292,16 @@ impl LegReconciler {
             (self.view.internal_number(&number, id.tenant).unwrap_or(number), None, dialled)
         };
 
+        let forwarded_from_withheld = forwarded_by.as_ref().is_some_and(|party| party.withheld);
+        let forwarded_from = forwarded_by.map(|party| {
+            let ForwardingParty { number, number_in_context, .. } = *party;
+            let trunk = trunk_flow.and_then(|flow| self.view.trunk_of(flow.remote.ip()));
+            number_in_context
+                .or_else(|| trunk?.caller_to_e164(&number))
+                .or_else(|| self.view.countries.of_tenant(id.tenant)?.to_e164(&number))
+                .unwrap_or(number)
+        });
+
         let command = Kind::OfferCall(v1::OfferCall {
             call: id.call,
             gateway: self.config.gateway.clone(),
@@ -303,6 +318,8 @@ impl LegReconciler {
             dialled_normal: dialled_e164.unwrap_or_default(),
             source_address: trunk_flow.map(source_address).unwrap_or_default(),
             sip_call_id,
+            forwarded_from: forwarded_from.unwrap_or_default(),
+            forwarded_from_withheld,
         });
 
         // Keep the INVITE until the reply arrives, which may say that another gateway owns the

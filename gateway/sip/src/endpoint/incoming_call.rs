@@ -22,7 +22,7 @@ use crate::sdp::{self, SdpError};
 use crate::timer_heap::{LegTimer, SipTimerId};
 use crate::transaction::ServerTransaction;
 use crate::uri::Uri;
-use crate::{caller_identity, leg_tag, message_writer};
+use crate::{caller_identity, forwarding_party, leg_tag, message_writer};
 
 /// The longest time for which 100 Trying is held back while a new call is committed to the Raft
 /// log. RFC 3261 17.2.1 allows 200 ms.
@@ -199,6 +199,8 @@ impl Endpoint {
             name: caller_name,
             withheld,
         } = caller_identity::read_caller_id(request, trusted, &limits);
+        let forwarded_by =
+            if agent.is_none() { forwarding_party::read(request, &limits) } else { None };
         self.core.emit(EndpointEffect::Offered {
             leg: id,
             sip_call_id: str::from_utf8(&request.call_id).unwrap_or_default().to_owned(),
@@ -208,6 +210,7 @@ impl Endpoint {
             caller_in_context,
             caller_name,
             withheld,
+            forwarded_by,
             replaces_leg,
             media,
             dialog_state,

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 
 use crate::endpoint::RegisteredPhone;
+use crate::forwarding_party::ForwardingParty;
 
 use super::{
     LegId, OptionsPingId, OutboundRegistrationId, PendingRegisterId, RemoteMedia, Transport,
@@ -70,6 +71,8 @@ pub enum EndpointEffect {
         /// True if the caller ID is withheld (`Privacy`, RFC 3323 and 3325), so that `caller` may
         /// be used only for routing.
         withheld: bool,
+        /// The party that forwarded a call from a trunk, if the INVITE names one.
+        forwarded_by: Option<Box<ForwardingParty>>,
         /// For a call pickup by an authenticated phone, the leg to take over, as named by the
         /// INVITE's Replaces header (RFC 3891).
         replaces_leg: Option<LegId>,

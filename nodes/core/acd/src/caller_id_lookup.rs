@@ -13,6 +13,8 @@ use crate::config_document::{self, Document};
 const WITHHELD: &str = "withheld";
 /// The IVR variable that holds the caller's display name.
 pub(crate) const CALLER_NAME: &str = "caller-name";
+/// The IVR variable that holds the number that forwarded the call.
+pub(crate) const FORWARDED_FROM: &str = "forwarded-from";
 
 /// An index from phone numbers and prefixes to the names of the configured callers or regions that
 /// list them.

@@ -11,6 +11,7 @@ mod config_version_cache;
 mod database_journal;
 mod directory_snapshot;
 mod directory_state_machine;
+mod flow_drafts;
 mod gateway_config_view;
 mod history_database;
 mod login_passwords;
@@ -39,6 +40,7 @@ pub(crate) use config_history::key_to_proto;
 pub use config_version_cache::{ChangedDocument, ConfigVersionRange};
 pub use directory_snapshot::DirectorySnapshotWriter;
 pub use directory_state_machine::DirectoryStateMachine;
+pub(crate) use flow_drafts::DRAFT_CHANGED;
 pub use gateway_config_view::GatewayConfigRevision;
 use gateway_config_view::{GatewayConfigChangeLog, GatewayConfigPart};
 pub(crate) use login_passwords::{OPERATOR_REFUSAL, is_privileged};
@@ -79,6 +81,7 @@ pub struct Directory {
     audit: audit_log::AuditLog,
     proposal_results: proposal_deduplication::ProposalResults,
     prompt_audio: prompt_audio::TtsResults,
+    flow_drafts: flow_drafts::FlowDrafts,
     revisions: GatewayConfigChangeLog,
     secrets: secret_store::SecretStore,
     revoked_sessions: RevokedSessions,
@@ -191,6 +194,7 @@ impl Directory {
             Some(Kind::CreateShard(create)) => self.create_shard(create),
             Some(Kind::MoveTenant(step)) => self.move_tenant(&step),
             Some(Kind::SetSecret(set)) => self.set_secret(set),
+            Some(Kind::ChangeFlowDraft(change)) => self.change_flow_draft(change),
             Some(Kind::EndSessions(end)) => self.end_sessions(end),
             Some(Kind::SetNotice(notice)) => self.set_notice(notice),
             Some(Kind::SetScreen(set)) => self.set_wallboard(set),

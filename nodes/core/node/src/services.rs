@@ -27,6 +27,7 @@ pub(crate) mod desk_service;
 mod display_names;
 pub(crate) mod doctor_service;
 pub(crate) mod erasure_service;
+pub(crate) mod flow_drafts_service;
 pub(crate) mod flows_service;
 pub mod gateway_config_streams;
 mod gateway_drain;

@@ -87,6 +87,7 @@ pub(crate) fn find_warnings(
     warnings.extend(ivr_checks::missing_prompt_warnings(change));
     warnings.extend(number_record_checks::find_warnings(change));
     warnings.extend(ivr_checks::callback_warnings(change));
+    warnings.extend(ivr_checks::missing_fallback_warnings(change));
     warnings.extend(early.regulations);
     warnings.extend(caller_id_ownership::find_warnings(change, author));
     warnings.extend(transfer_permissions::find_warnings(change));

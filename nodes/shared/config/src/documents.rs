@@ -9,6 +9,7 @@ pub(crate) mod document_parser;
 pub(crate) mod evaluation_forms;
 pub(crate) mod http_requests;
 pub(crate) mod ivr_flow_parser;
+mod number_patterns;
 pub(crate) mod oauth_client;
 pub(crate) mod phone_number_parser;
 pub(crate) mod queue_parser;

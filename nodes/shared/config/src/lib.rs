@@ -58,6 +58,7 @@ pub use plans::atomic_changeset::plan_rollback;
 pub use plans::config_diff::compare;
 pub use plans::config_pruning::{PrunableDocuments, prune};
 pub use plans::document_deletion::{draining_queues, plan_queue_drain, plan_removal};
+pub use plans::flow_drafts::{DraftSummary, check_draft, draft_bytes, plan_draft};
 pub use plans::shortened_retention::ShortenedRetention;
 pub use plans::submitted_files::format_error;
 pub use values::address_syntax::{REALM, hash_password, is_host_pattern};

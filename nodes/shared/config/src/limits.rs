@@ -54,6 +54,8 @@ pub const ROUTES_MAX: usize = 64;
 /// Maximum number of caller IDs in one `Caller` document, which sets routing rules for those
 /// callers.
 pub const CALLER_NUMBERS_MAX: usize = 1_000;
+/// Maximum number of phone numbers and prefixes in one `forwarded-from` condition.
+pub const FORWARDING_NUMBERS_MAX: usize = 100;
 /// Maximum number of phone numbers and prefixes in one `Region` document, which groups caller IDs
 /// for routing conditions.
 pub const REGION_NUMBERS_MAX: usize = 10_000;
@@ -151,6 +153,10 @@ pub const SPEECH_PARTS_MAX: usize = 16;
 pub const LANGUAGES_MAX: usize = 32;
 /// Maximum length of a prompt's TTS text, in characters.
 pub const PROMPT_CHARS_MAX: usize = 4_000;
+/// Maximum number of documents, and of recordings, in the draft of an IVR flow.
+pub const DRAFT_DOCUMENTS_MAX: usize = 1_000;
+/// Maximum size of the draft of an IVR flow, including the live documents on which it is based.
+pub const DRAFT_BYTES_MAX: usize = 1 << 20;
 /// Maximum number of star codes (feature codes that agents dial) per tenant.
 pub const STAR_CODES_MAX: usize = 64;
 /// Maximum number of keys in a star code, excluding the leading `*` or `#`.

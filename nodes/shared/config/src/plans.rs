@@ -5,6 +5,7 @@ pub(crate) mod atomic_changeset;
 pub(crate) mod config_diff;
 pub(crate) mod config_pruning;
 pub(crate) mod document_deletion;
+pub(crate) mod flow_drafts;
 pub(crate) mod shortened_retention;
 pub(crate) mod submitted_files;
 

@@ -49,11 +49,12 @@ const SMS: &str = "\
 ";
 
 /// The gRPC services that the desk web server exposes as an HTTP API. It must refuse all others.
-const SERVICES: [&str; 15] = [
+const SERVICES: [&str; 16] = [
     "Admin",
     "Campaigns",
     "Desk",
     "Erasure",
+    "FlowDrafts",
     "Flows",
     "History",
     "Messages",

@@ -31,6 +31,68 @@ fn received_caller_id(
     }
 }
 
+/// Returns the forwarding party of an INVITE with these headers, as its number and whether it is
+/// withheld.
+#[track_caller]
+fn forwarding_party(headers: &str) -> Option<(String, bool)> {
+    let mut harness = new_harness();
+    harness.receive(&invite_with(&format!("{headers}\n"), OFFER));
+    harness.expect_sent("SIP/2.0 100");
+    match harness.next_effect() {
+        EndpointEffect::Offered { forwarded_by, .. } => forwarded_by
+            .map(|party| (party.number_in_context.unwrap_or(party.number), party.withheld)),
+        other => panic!("expected an Offered effect, got {other:?}"),
+    }
+}
+
+#[test]
+fn last_forwarding_party_is_read_from_diversion_or_history_info() {
+    for (headers, number) in [
+        ("Diversion: <sip:111@a>;reason=user-busy, <sip:222@a>", "111"),
+        ("Diversion: \"A <b>\" <tel:+49-30-111>;privacy=off\nDiversion: <sip:222@a>", "+4930111"),
+        ("Diversion: sip:111@a;reason=unconditional", "111"),
+        ("Diversion: <tel:30111222;phone-context=+49>", "+4930111222"),
+        ("Diversion: <sip:111@a>\nHistory-Info: <sip:222@a>;index=1, <sip:5@a>;index=1.1", "111"),
+        ("Diversion: <sip:anonymous@a>\nHistory-Info: <sip:222@a>, <sip:5@a>", "222"),
+        // The call is forwarded twice, and the last target is then resolved to its contact.
+        (
+            "History-Info: <sip:111@a>;index=1, <sip:222@a>;index=1.1;mp=1\n\
+             History-Info: <sip:5@a>;index=1.1.1;mp=1.1, <sip:pbx@b>;index=1.1.1.1;rc=1.1.1",
+            "222",
+        ),
+        // The user's own phone is tried first.
+        (
+            "History-Info: <sip:111@a>;index=1, <sip:phone@b?Reason=SIP%3Bcause%3D408>;index=1.1;rc=1, \
+             <sip:5@a;cause=408>;index=1.2;mp=1",
+            "111",
+        ),
+        ("History-Info: <sip:111@a>;index=1, <sip:5@a;cause=302>;index=1.1", "111"),
+        ("History-Info: <sip:111@a?Reason=SIP;cause=302>;index=1", "111"),
+    ] {
+        assert_eq!(forwarding_party(headers), Some((number.to_owned(), false)), "{headers}");
+    }
+}
+
+#[test]
+fn forwarding_party_can_be_withheld_or_absent() {
+    for headers in [
+        "Diversion: <sip:111@a>;privacy=\"full\"",
+        "History-Info: <sip:111@a?Privacy=history>;index=1, <sip:5@a>;index=1.1;mp=1",
+        "History-Info: <sip:111@a>;index=1, <sip:5@a>;index=1.1;mp=1\nPrivacy: history",
+    ] {
+        assert_eq!(forwarding_party(headers), Some(("111".to_owned(), true)), "{headers}");
+    }
+    for headers in [
+        "Subject: not forwarded",
+        "Diversion: <<>;;=",
+        "Diversion: <sip:a>",
+        "History-Info: <sip:5@a>;index=1",
+        "History-Info: <sip:5@a>;index=1, <sip:pbx@b>;index=1.1;rc=1",
+    ] {
+        assert_eq!(forwarding_party(headers), None, "{headers}");
+    }
+}
+
 #[test]
 fn asserted_identity_is_used_only_from_trusted_trunk() {
     let extra_headers = "P-Asserted-Identity: \"Real\" <sip:4999@192.0.2.77>, <tel:+494999>\n";

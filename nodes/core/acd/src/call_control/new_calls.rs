@@ -11,6 +11,7 @@ use super::leg_events::check_dialog_state;
 use crate::call_store::{
     CALLER_LEG, Call, CallTimeline, DesiredLegState, NewCallDetails, ReleaseReason,
 };
+use crate::caller_id_lookup::FORWARDED_FROM;
 use crate::commands::{
     CommandAccepted, CommandRejection, CommandReply, limit_reached, wrong_state,
 };
@@ -54,6 +55,7 @@ pub(crate) fn offer_call(
     let key = cx.calls.insert(Call::new(request.call, gateway, identity, cx.now));
     cx.calls[key].is_test_call =
         is_test_call && Feature::TestCallMarker.is_enabled(cx.cluster_version);
+    store_forwarding_number(cx, key, &request);
     let event = begin_timeline(cx, key, agent, &mut request);
 
     if let Some(agent) = agent {
@@ -125,6 +127,18 @@ fn offered_identity(
         // Tracing is optional, so an oversized trace context is no reason to reject the call.
         trace: trace.filter(|trace| trace.len() <= cx.limits.name_bytes_max).map(Into::into),
     })
+}
+
+/// Stores the number that forwarded a call as a call variable, so that it reaches agents, lookups and
+/// the CDR, and is erased like any other variable. An oversized number is ignored.
+fn store_forwarding_number(cx: &mut Context, key: CallKey, request: &OfferCall) {
+    let number = &request.forwarded_from;
+    if (1..=cx.limits.name_bytes_max).contains(&number.len())
+        && Feature::ForwardedFrom.is_enabled(cx.cluster_version)
+    {
+        let attributes = cx.calls.attributes_mut(key);
+        attributes.set_variable(FORWARDED_FROM, number, request.forwarded_from_withheld);
+    }
 }
 
 /// Gives a new call its timeline and writes its `offered` event. Returns the event's index in

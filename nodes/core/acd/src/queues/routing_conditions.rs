@@ -1,10 +1,13 @@
 //! Evaluates the conditions of routing rules, overflow steps and IVR flow steps.
 
+use core_types::number_spellings;
 use core_types::v1::Condition;
 use router::AgentAvailability;
 
 use super::estimate_wait;
+use crate::call_store::Call;
 use crate::caller_details;
+use crate::caller_id_lookup::FORWARDED_FROM;
 use crate::config_document::AgentStateSet;
 use crate::context::Context;
 use crate::router_state::Queue;
@@ -75,7 +78,16 @@ fn call_condition_holds(cx: &Context, key: CallKey, when: &Condition) -> bool {
             || caller_details::caller_document(cx, call)
                 .is_some_and(|caller| caller.name == when.caller))
         && when.kept.iter().all(variable_matches)
+        && (when.forwarded_from.is_empty() || is_forwarded_from(call, &when.forwarded_from))
         && hours_condition_holds(cx, when)
+}
+
+/// Returns true if one of these numbers or prefixes forwarded the call. The gateway and the directory
+/// have added the E.164 forms if they know the country. Otherwise `+49…`, `49…` and `0049…` match.
+fn is_forwarded_from(call: &Call, patterns: &[String]) -> bool {
+    let number = call.attributes.as_deref().and_then(|attributes| attributes.value(FORWARDED_FROM));
+    let spellings = number.map(|number| number_spellings(number, None)).unwrap_or_default();
+    patterns.iter().any(|pattern| spellings.iter().any(|number| matches_pattern(number, pattern)))
 }
 
 /// Evaluates a condition without a call. Tests of the region, the caller or variables are false.
@@ -83,6 +95,7 @@ fn holds_without_call(cx: &Context, when: &Condition) -> bool {
     when.region.is_empty()
         && when.caller.is_empty()
         && when.kept.is_empty()
+        && when.forwarded_from.is_empty()
         && hours_condition_holds(cx, when)
 }
 

@@ -651,6 +651,8 @@ impl GoldenScriptRunner {
             source_address: settings.get("source").copied().unwrap_or_default().to_owned(),
             dialled_normal: settings.get("means").copied().unwrap_or_default().to_owned(),
             sip_call_id: settings.get("call-id").copied().unwrap_or_default().to_owned(),
+            forwarded_from: settings.get("forwarded-from").copied().unwrap_or_default().to_owned(),
+            forwarded_from_withheld: settings.contains_key("forwarder-withheld"),
         });
         self.send_traced(command, settings.get("trace").map(|trace| (*trace).to_owned()));
     }

@@ -8,13 +8,14 @@ use cluster_version::Feature;
 use config::{ConfigKey, DocumentStore, PrunableDocuments};
 use journal::{Journal, JournalParts};
 use prost::Message as _;
-use proto::v1::{DirectorySnapshot, PruneMark, Tombstone, Wallboard};
+use proto::v1::{DirectorySnapshot, FlowDraft, PruneMark, Tombstone, Wallboard};
 
 use super::{
     ClusterIdentity, Directory, Tombstones, audit_log,
     campaign_registry::CampaignRegistry,
     config_history::{ConfigHistory, key_from_proto, key_to_proto},
     config_version_cache::ConfigVersionCache,
+    flow_drafts::FlowDrafts,
     gateway_config_view::GatewayConfigChangeLog,
     node_registry,
     prompt_audio::TtsResults,
@@ -38,6 +39,8 @@ pub struct DirectorySnapshotWriter {
     documents: Arc<DocumentStore>,
     prune_marks: PrunableDocuments,
     versions: ConfigHistory,
+    /// The drafts of IVR flows that have not been written yet.
+    flow_drafts: Vec<Arc<FlowDraft>>,
     /// The tombstones that have not been written yet, newest first.
     tombstones: Vec<Arc<Tombstone>>,
     journal: JournalParts,
@@ -57,6 +60,7 @@ impl DirectorySnapshotWriter {
             .next_documents()
             .or_else(|| self.next_prune_marks())
             .or_else(|| self.next_history())
+            .or_else(|| self.next_flow_draft())
             .or_else(|| self.next_tombstones())
             .or_else(|| self.next_journal_part())
         else {
@@ -91,6 +95,11 @@ impl DirectorySnapshotWriter {
         self.progress.2 += replaced.len();
         (!replaced.is_empty())
             .then(|| DirectorySnapshot { replaced, ..DirectorySnapshot::default() })
+    }
+
+    fn next_flow_draft(&mut self) -> Option<DirectorySnapshot> {
+        let flow_drafts = vec![Arc::unwrap_or_clone(self.flow_drafts.pop()?)];
+        Some(DirectorySnapshot { flow_drafts, ..DirectorySnapshot::default() })
     }
 
     fn next_tombstones(&mut self) -> Option<DirectorySnapshot> {
@@ -202,6 +211,7 @@ impl Directory {
             documents: Arc::clone(&self.documents),
             prune_marks: self.prune_marks.clone(),
             versions: self.config_history.clone(),
+            flow_drafts: self.flow_drafts.all().cloned().collect(),
             tombstones: Vec::new(),
             journal,
             progress: Default::default(),
@@ -242,6 +252,7 @@ impl Directory {
             api_tokens: ApiTokenStore::restore(&mut snapshot),
             prune_marks: restore_prune_marks(&mut snapshot),
             config_history: ConfigHistory::restore(&mut snapshot),
+            flow_drafts: FlowDrafts::restore(&mut snapshot),
             proposal_results: proposal_deduplication::ProposalResults::restore(snapshot.decided),
             prompt_audio: TtsResults::restore(snapshot.sounds),
             identity: (!snapshot.cluster.is_empty()).then_some(ClusterIdentity {

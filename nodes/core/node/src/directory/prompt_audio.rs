@@ -45,7 +45,7 @@ pub struct PendingTtsSynthesis {
 /// The prompt audio that a node must store or synthesise.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RequiredPromptAudio {
-    /// The audio file names of all prompts.
+    /// The audio file names of all prompts, including those in the drafts of IVR flows.
     pub files: BTreeSet<String>,
     /// The texts that still need TTS synthesis.
     pub pending: Vec<PendingTtsSynthesis>,
@@ -175,6 +175,7 @@ impl Directory {
         if !Feature::PromptAudio.is_enabled(self.cluster_version) {
             return required;
         }
+        required.files.extend(self.flow_drafts.all().flat_map(|draft| &draft.audio_files).cloned());
         for (document, prompt) in self.prompts() {
             for row in self.rows_of(document, prompt) {
                 required.files.extend(Some(row.sound.clone()).filter(|sound| !sound.is_empty()));
@@ -203,9 +204,14 @@ impl Directory {
     #[must_use]
     pub fn describe_prompt_audio(&self) -> BTreeMap<String, String> {
         let rows = self.prompts().flat_map(|(document, prompt)| self.rows_of(document, prompt));
-        rows.filter(|row| !row.sound.is_empty())
-            .map(|row| (row.sound, format!("prompt {}", row.name)))
-            .collect()
+        let live = rows
+            .filter(|row| !row.sound.is_empty())
+            .map(|row| (row.sound, format!("prompt {}", row.name)));
+        let drafted = self.flow_drafts.all().flat_map(|draft| {
+            let description = format!("a prompt in the draft of flow {}", draft.flow);
+            draft.audio_files.iter().map(move |hash| (hash.clone(), description.clone()))
+        });
+        drafted.chain(live).collect()
     }
 
     /// Returns a tenant's prompts with their synthesis status.

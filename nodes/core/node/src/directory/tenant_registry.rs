@@ -337,6 +337,9 @@ impl Directory {
         if Feature::LoginPasswords.is_enabled(self.cluster_version) {
             self.login_passwords = LoginPasswords::restore(&mut saved);
         }
+        if Feature::FlowDrafts.is_enabled(self.cluster_version) {
+            self.flow_drafts = super::flow_drafts::FlowDrafts::restore(&mut saved);
+        }
         self.restore_tts_results(std::mem::take(&mut saved.sounds));
         self.retention_changes = super::retention_changes::RetentionChanges::restore(&mut saved);
 

@@ -10,7 +10,7 @@ use proto::v1::{
     admin_server::AdminServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
     campaigns_server::CampaignsServer, cluster_server::ClusterServer,
     dependency_reports_server::DependencyReportsServer, doctor_server::DoctorServer,
-    erasure_server::ErasureServer, flows_server::FlowsServer,
+    erasure_server::ErasureServer, flow_drafts_server::FlowDraftsServer, flows_server::FlowsServer,
     history_database_server::HistoryDatabaseServer, history_server::HistoryServer,
     live_server::LiveServer, messages_server::MessagesServer,
     node_erasure_server::NodeErasureServer, quality_server::QualityServer,
@@ -53,6 +53,7 @@ use crate::{
         desk_service::DeskService,
         doctor_service::DoctorService,
         erasure_service::ErasureService,
+        flow_drafts_service::FlowDraftsService,
         flows_service::FlowsService,
         gateway_config_streams::GatewayConfigStreams,
         history_service::HistoryService,
@@ -222,6 +223,7 @@ fn add_admin_services(
         context.dependencies.clone(),
     );
     tasks.spawn(admin.clone().delete_emptied_queues());
+    routes.add_service(FlowDraftsServer::new(FlowDraftsService(admin.clone())));
     let admin = AdminServer::new(admin).max_decoding_message_size(MESSAGE_BYTES_MAX);
     routes.add_service(admin.max_encoding_message_size(MESSAGE_BYTES_MAX));
 

@@ -19,6 +19,7 @@ use super::{
 use crate::{
     audio_store::AudioStore,
     audio_transfer::{AudioChunkStream, STORED_BYTES_MAX, audio_response, collect_chunks},
+    directory::Directory,
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
 
@@ -167,16 +168,17 @@ impl AudioService {
         }
     }
 
-    /// Returns whether the audio is one of the tenant's prompts or voicemails.
+    /// Returns whether the audio is one of the tenant's live or drafted prompts, or a voicemail.
     async fn belongs_to(&self, tenant: &str, sound: &str) -> Result<bool, Status> {
-        let own_tenant = tenant.to_owned();
-        let prompts = self
-            .audio_store
-            .shards
-            .queries()
-            .read_local_directory(move |directory| directory.prompt_rows(&own_tenant))
-            .await;
-        if prompts.into_iter().flatten().any(|row| row.sound == sound) {
+        let (own_tenant, hash) = (tenant.to_owned(), sound.to_owned());
+        let is_prompt = move |directory: &Directory| {
+            directory.prompt_rows(&own_tenant).iter().any(|row| row.sound == hash)
+                || directory
+                    .flow_drafts()
+                    .of_tenant(&own_tenant)
+                    .any(|it| it.audio_files.contains(&hash))
+        };
+        if self.audio_store.shards.queries().read_local_directory(is_prompt).await == Some(true) {
             return Ok(true);
         }
         let voicemails = VoicemailService::new(self.audio_store.clone())

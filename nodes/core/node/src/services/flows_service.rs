@@ -128,8 +128,13 @@ fn check_limits(request: &TestFlowRequest) -> Result<(), Status> {
         format!("a sentence can have at most {SENTENCE_CHARS_MAX} characters")
     } else if request.inputs.iter().any(|input| !input.say.is_empty() && !input.dtmf.is_empty()) {
         "an input cannot have both `dtmf` and `say`; send them as two inputs".to_owned()
-    } else if request.caller.len() > NAME_BYTES_MAX || request.at.len() > NAME_BYTES_MAX {
-        format!("the caller ID and the time can each have at most {NAME_BYTES_MAX} bytes")
+    } else if [&request.caller, &request.forwarded_from, &request.at]
+        .iter()
+        .any(|text| text.len() > NAME_BYTES_MAX)
+    {
+        format!(
+            "the caller ID, the forwarding number and the time can each have at most {NAME_BYTES_MAX} bytes"
+        )
     } else {
         return Ok(());
     };
@@ -144,7 +149,7 @@ fn simulate(
     tenant: &str,
     request: TestFlowRequest,
 ) -> Result<TestFlowReply, Status> {
-    let TestFlowRequest { flow, files, caller, at, inputs } = request;
+    let TestFlowRequest { flow, files, caller, at, inputs, forwarded_from } = request;
     let author = ConfigSubmitter::Tenant(tenant.to_owned());
     let plan = match config::check_as(&author, stored, cluster_version, &files) {
         Ok(plan) => plan,
@@ -166,7 +171,10 @@ fn simulate(
     };
     let caller_normal = config::e164_number(&store, tenant, &caller).unwrap_or_default();
     let caller = if caller.is_empty() { "anonymous".to_owned() } else { caller };
-    let walk = walk_flow(documents, IvrTestCall { number, caller, caller_normal, at }, inputs)
+    let forwarded_from =
+        config::e164_number(&store, tenant, &forwarded_from).unwrap_or(forwarded_from);
+    let call = IvrTestCall { number, caller, caller_normal, forwarded_from, at };
+    let walk = walk_flow(documents, call, inputs)
         .map_err(|rejection| Status::failed_precondition(rejection.to_string()))?;
     let (awaits, current_step) = walk.progress.waiting.map_or(("", None), |(wait, step)| {
         let awaits = match wait {
@@ -314,6 +322,22 @@ mod tests {
         assert_eq!(call("", "2027-01-04T09:00"), "queued sales");
         assert!(call("", "2027-01-04T08:59").starts_with("ended"));
         assert_eq!(call("0301234567", "2027-01-04T08:59"), "queued vip");
+    }
+
+    #[test]
+    fn forwarding_number_matches_in_any_format() {
+        for written in ["030 555123", "+49 30 555123", "0049-30-555123", "030555*"] {
+            let steps = format!(
+                "[{{ when: {{ forwarded-from: '{written}' }}, queue: vip }}, {{ queue: sales }}]"
+            );
+            let call = |number: &str| {
+                outcome(TestFlowRequest { forwarded_from: number.into(), ..draft(&steps, vec![]) })
+            };
+            for received in ["030555123", "+4930555123", "004930555123", "4930555123"] {
+                assert_eq!(call(received), "queued vip", "{written} and {received}");
+            }
+            assert_eq!([call(""), call("+4940555123")], ["queued sales"; 2], "{written}");
+        }
     }
 
     #[test]

@@ -32,14 +32,8 @@ impl AdminService {
         if recordings.is_empty() {
             return Ok(Vec::new());
         }
-        let voicemails =
-            VoicemailService::new(self.audio_store.clone()).in_scope(&TenantScope::CLUSTER).await?;
-        let foreign: BTreeSet<&String> = voicemails
-            .iter()
-            .filter(|(_, voicemail)| voicemail.tenant != *tenant)
-            .flat_map(|(_, voicemail)| &voicemail.sounds)
-            .collect();
-        let refused = recordings.into_iter().filter(|(_, hash)| foreign.contains(hash));
+        let foreign = self.foreign_voicemail_audio(tenant).await?;
+        let refused = recordings.into_iter().filter(|(_, hash)| foreign.contains(*hash));
         let errors = refused.map(|(prompt, _)| DocumentError {
             document: format!("Prompt {}", prompt.name),
             field: "sound".to_owned(),
@@ -48,5 +42,16 @@ impl AdminService {
             ..DocumentError::default()
         });
         Ok(errors.collect())
+    }
+
+    /// Returns the audio files of the voicemails of all tenants except this one.
+    pub(super) async fn foreign_voicemail_audio(
+        &self,
+        tenant: &str,
+    ) -> Result<BTreeSet<String>, Status> {
+        let voicemails =
+            VoicemailService::new(self.audio_store.clone()).in_scope(&TenantScope::CLUSTER).await?;
+        let foreign = voicemails.into_iter().filter(|(_, voicemail)| voicemail.tenant != tenant);
+        Ok(foreign.flat_map(|(_, voicemail)| voicemail.sounds).collect())
     }
 }

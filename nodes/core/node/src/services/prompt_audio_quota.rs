@@ -11,7 +11,8 @@ use tonic::Status;
 
 use super::admin_service::AdminService;
 
-const BUDGET_MS: u64 = PROMPT_SECONDS_PER_TENANT_MAX * 1_000;
+/// The maximum total duration of a tenant's prompts.
+pub(super) const BUDGET_MS: u64 = PROMPT_SECONDS_PER_TENANT_MAX * 1_000;
 
 impl AdminService {
     /// Checks the total duration of each tenant's prompts against the limit `BUDGET_MS`.
@@ -76,7 +77,8 @@ impl AdminService {
         Ok(errors)
     }
 
-    async fn total_ms(&self, audio_hashes: BTreeSet<&str>) -> u64 {
+    /// Returns the total duration of audio files. A missing file counts as empty.
+    pub(super) async fn total_ms(&self, audio_hashes: BTreeSet<&str>) -> u64 {
         let mut total = 0;
         for audio_hash in audio_hashes.into_iter().filter(|audio_hash| !audio_hash.is_empty()) {
             total += self.audio_store.length_ms(audio_hash).await.unwrap_or(0);

@@ -281,6 +281,11 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 48] = [
             "Sounds/Keep",
             "Flows/TestFlow",
             "Flows/PreviewSpeech",
+            "FlowDrafts/ListFlowDrafts",
+            "FlowDrafts/GetFlowDraft",
+            "FlowDrafts/SaveFlowDraft",
+            "FlowDrafts/PublishFlowDraft",
+            "FlowDrafts/DiscardFlowDraft",
         ],
     ),
     (

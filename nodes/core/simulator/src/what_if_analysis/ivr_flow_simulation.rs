@@ -41,6 +41,8 @@ pub struct IvrTestCall {
     pub caller: String,
     /// The caller ID in international format, if it is known.
     pub caller_normal: String,
+    /// The number that forwarded the call, in international format if that is known, or empty.
+    pub forwarded_from: String,
     /// Start of the call in Unix milliseconds.
     pub at: Timestamp,
 }
@@ -199,7 +201,7 @@ enum StepOutcome {
 
 impl IvrFlowSimulator {
     fn start(documents: Vec<Document>, test_call: IvrTestCall) -> Result<Self, CommandRejection> {
-        let IvrTestCall { number, caller, caller_normal, at } = test_call;
+        let IvrTestCall { number, caller, caller_normal, forwarded_from, at } = test_call;
         let direct = documents
         .iter()
         .any(|document| matches!(document, Document::Number(it) if it.name == number && !it.agent.is_empty()));
@@ -234,6 +236,7 @@ impl IvrFlowSimulator {
             number,
             caller,
             caller_normal,
+            forwarded_from,
             ..OfferCall::default()
         }))?;
         // Confirm the caller's leg, as a gateway would. The ACD rejects this if the IVR flow has

@@ -1,11 +1,13 @@
-//! Implements `cordctl flow`, which shows an IVR flow as a tree, reports its statistics, or
-//! simulates a call through it.
+//! Implements `cordctl flow`, which shows an IVR flow as a tree, reports its statistics,
+//! simulates a call through it, or manages its draft.
 
 mod caller_inputs;
+mod flow_drafts;
 
 use std::{collections::BTreeMap, path::PathBuf};
 
 use clap::Subcommand;
+use config::ConfigSubmitter;
 use proto::v1::{
     Action, CallOutcome, CallRecord, Document, Flow as Steps, FlowStep, Question,
     RecognitionResult, Speech, action, document, flow_step, record, target,
@@ -28,7 +30,7 @@ use crate::{
     time_formats::TimeArg,
 };
 
-/// Show and test IVR flows, and view their statistics.
+/// Show and test IVR flows, view their statistics, and publish their drafts.
 #[derive(Debug, Subcommand)]
 pub(crate) enum FlowCommand {
     /// Print an IVR flow as a tree of prompts, menu options and destinations.
@@ -86,6 +88,9 @@ pub(crate) enum FlowCommand {
         /// Caller ID of the simulated call.
         #[arg(long, value_name = "NUMBER", default_value = "anonymous")]
         caller: String,
+        /// Phone number that forwarded the simulated call, for `forwarded-from` conditions.
+        #[arg(long, value_name = "NUMBER")]
+        forwarded_from: Option<String>,
         /// Time of the simulated call in the contact centre's time zone, such as "friday 19:00".
         /// Without --at, the simulated call arrives at the current time.
         #[arg(long, value_name = "TIME")]
@@ -96,7 +101,12 @@ pub(crate) enum FlowCommand {
         /// them to the cluster.
         #[arg(short, long, value_name = "FILE")]
         file: Vec<PathBuf>,
+        /// Use the flow's unpublished draft instead of the live flow.
+        #[arg(long, conflicts_with = "file")]
+        draft: bool,
     },
+    #[command(subcommand)]
+    Draft(flow_drafts::DraftCommand),
 }
 
 pub(crate) const EXAMPLES: &str = "\
@@ -105,6 +115,8 @@ cordctl flow try front --at sunday --dtmf 1             # simulate a Sunday call
 cordctl flow try front -f menu.yaml --caller +493012345
 cordctl flow try front --say billing --say yes          # speak, then confirm
 cordctl flow stats front --from monday
+cordctl flow draft list
+cordctl flow draft publish front --dry-run              # review the unpublished changes
 ";
 
 struct FlowEventView {
@@ -131,16 +143,26 @@ pub(crate) async fn run(
         FlowCommand::Counts { name, from } => {
             show_statistics(&name, from.resolve(now_ms()), cluster, output).await
         }
-        FlowCommand::Try { name, caller, at, inputs, file } => {
+        FlowCommand::Draft(command) => flow_drafts::run(command, cluster, output).await,
+        FlowCommand::Try { name, caller, forwarded_from, at, inputs, file, draft } => {
             let mut documents = simulation_config::fetch_current(cluster).await?;
             if !file.is_empty() {
                 documents = simulation_config::apply_files(
                     "flow try",
+                    &ConfigSubmitter::Cluster,
                     &documents,
                     &config_files::read("flow try", &file)?,
                 )?;
             }
-            let (tenant, is_number) = find_tenant(&name, &documents)?;
+            let (tenant, is_number) = if draft {
+                let (tenant, files) = flow_drafts::files(name.clone(), cluster).await?;
+                let author = ConfigSubmitter::Tenant(tenant.clone());
+                documents =
+                    simulation_config::apply_files("flow try", &author, &documents, &files)?;
+                (tenant, false)
+            } else {
+                find_tenant(&name, &documents)?
+            };
             let store: config::DocumentStore = documents.into_iter().collect();
             let mut documents =
                 simulation_config::for_shard(&config::effective_documents(&store, &tenant));
@@ -151,10 +173,13 @@ pub(crate) async fn run(
                 })
                 .transpose()
                 .map_err(CliError::Usage)?;
+            let forwarded_from = forwarded_from.unwrap_or_default();
             let test_call = IvrTestCall {
                 number: number.unwrap_or(name),
                 caller_normal: config::e164_number(&store, &tenant, &caller).unwrap_or_default(),
                 caller,
+                forwarded_from: config::e164_number(&store, &tenant, &forwarded_from)
+                    .unwrap_or(forwarded_from),
                 at: at.unwrap_or_else(now_ms),
             };
             let events =

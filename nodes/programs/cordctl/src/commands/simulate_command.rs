@@ -167,6 +167,7 @@ pub(crate) async fn run(
     } else {
         simulation_config::apply_files(
             "simulate",
+            &config::ConfigSubmitter::Cluster,
             &[],
             &config_files::read("simulate", &args.base)?,
         )?

@@ -1,10 +1,10 @@
 //! Validates IVR flows against the rest of the configuration: prompts must exist in the selected
-//! languages, and queues must allow the callbacks that flows request.
+//! languages, queues must allow the callbacks that flows request, and menus need a fallback.
 
 use std::collections::BTreeSet;
 
 use api_types::v1::{
-    Document, DocumentError, Flow, FlowStep, document::Kind as Itself,
+    Document, DocumentError, Flow, FlowStep, action, document::Kind as Itself,
     flow_step::Kind as ActionKind,
 };
 
@@ -59,6 +59,38 @@ pub(crate) fn callback_warnings(change: &PendingConfigChange<'_>) -> Vec<Documen
                 {
                     warn("callback", queue, &flow.name);
                 }
+            }
+        }
+    }
+    warnings
+}
+
+/// Returns warnings for menus after which a caller who makes no choice is disconnected without a
+/// word. `otherwise: hang-up` says that this is intended.
+pub(crate) fn missing_fallback_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
+    let lacks_fallback = |step: &FlowStep| match &step.kind {
+        Some(ActionKind::Ask(ask)) => {
+            ask.keep.is_empty() && ask.marks == 0 && ask.otherwise.is_none()
+        }
+        _ => false,
+    };
+    let hangs_up_silently = |step: &FlowStep| match &step.kind {
+        Some(ActionKind::Act(act)) if step.when.is_none() => {
+            matches!(&act.kind, Some(action::Kind::HangUp(hang_up)) if hang_up.prompt.is_empty())
+        }
+        _ => false,
+    };
+    let mut warnings = Vec::new();
+    for sourced in change.incoming {
+        let Some(Itself::Flow(flow)) = &sourced.document.kind else { continue };
+        for (index, step) in flow.steps.iter().enumerate() {
+            if lacks_fallback(step) && flow.steps.get(index + 1).is_none_or(hangs_up_silently) {
+                let message =
+                    "the menu has no fallback, so a caller who presses no key is disconnected";
+                let allowed =
+                    "otherwise: { queue: NAME }, or otherwise: hang-up if that is intended";
+                let field = format!("steps[{index}]");
+                warnings.push(field_error(sourced, &field, message, allowed));
             }
         }
     }

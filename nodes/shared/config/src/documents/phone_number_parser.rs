@@ -2,18 +2,17 @@
 //! for specific caller IDs) and `Region` (a group of caller IDs). It also parses the skill
 //! requirements of calls.
 
-use std::collections::BTreeSet;
-
 use api_types::v1::{Caller, JoinRule, Number, Region, RequiredSkill, TimedRoute};
 
+use super::number_patterns::parse_number_patterns;
 use super::routing_rules::{self, parse_skill_levels};
 use crate::limits::{self, NUMBER_ALLOWED};
 use crate::values::country_dial_plans::find_country;
 use crate::yaml::{
     parse_diagnostics::ParseDiagnostics,
     yaml_field_reader::{YamlFieldReader, reject_ineffective},
-    yaml_tree::{YamlNode, YamlValue},
-    yaml_value_readers::{read_items, read_one_or_more, read_phone_number},
+    yaml_tree::YamlNode,
+    yaml_value_readers::read_items,
 };
 
 pub(crate) fn parse_number(
@@ -129,26 +128,7 @@ fn parse_caller_ids(
     let Some(node) = fields.require("numbers", NUMBER_ALLOWED, diagnostics) else {
         return Vec::new();
     };
-    let (line, is_invalid) = (node.line, matches!(node.value, YamlValue::Invalid));
-    let items = read_one_or_more(node, "numbers", max_count, diagnostics);
-    if items.is_empty() && !is_invalid {
-        diagnostics.report(
-            line,
-            "numbers",
-            "the list of numbers is empty",
-            format!("1 to {max_count} numbers"),
-        );
-    }
-    let (mut numbers, mut seen) = (Vec::new(), BTreeSet::new());
-    for (path, item) in items {
-        let line = item.line;
-        let Some(number) = read_phone_number(item, &path, diagnostics) else { continue };
-        if !seen.insert(number.clone()) {
-            diagnostics.report_input(line, &path, &number, "is listed twice", "each number once");
-        }
-        numbers.push(number);
-    }
-    numbers
+    parse_number_patterns(node, "numbers", max_count, diagnostics)
 }
 
 /// Parses skill requirements such as `skills: { english: 50 }`.

@@ -5,7 +5,7 @@ use api_types::v1::{
     VariableCondition, action, target,
 };
 
-use super::voicemail::parse_mailbox;
+use super::{number_patterns::parse_number_patterns, voicemail::parse_mailbox};
 use crate::values::address_syntax::CONTACT_ALLOWED;
 use crate::yaml::{
     parse_diagnostics::{ParseDiagnostics, QuotedInput},
@@ -388,8 +388,9 @@ pub(crate) fn parse_flow_condition(
 ) -> Option<Condition> {
     let line = node.line;
     let when = parse_condition(node, path, diagnostics)?;
-    let Condition { closed, open, region, caller, kept, .. } = when.clone();
-    let call_conditions = Condition { closed, open, region, caller, kept, ..Condition::default() };
+    let Condition { closed, open, region, caller, kept, forwarded_from, .. } = when.clone();
+    let call_conditions =
+        Condition { closed, open, region, caller, kept, forwarded_from, ..Condition::default() };
     if when.queue.is_empty() && when != call_conditions {
         diagnostics.report(
             line,
@@ -459,6 +460,11 @@ fn take_conditions(
     }
     condition.region = fields.name("region", diagnostics);
     condition.caller = fields.name("caller", diagnostics);
+    let path = fields.path_of("forwarded-from");
+    condition.forwarded_from = fields
+        .take("forwarded-from", diagnostics)
+        .map(|node| parse_number_patterns(node, &path, limits::FORWARDING_NUMBERS_MAX, diagnostics))
+        .unwrap_or_default();
     condition.queue = fields.name("of", diagnostics);
     let path = fields.path_of("kept");
     condition.kept = fields

@@ -8,7 +8,7 @@ use api_types::v1::{
 use super::voicemail;
 use crate::yaml::{
     scalar_fields::enum_name,
-    yaml_builder::{YamlMappingBuilder, YamlOutput, print_duration},
+    yaml_builder::{YamlMappingBuilder, YamlOutput, print_duration, print_texts},
     yaml_value_readers::BOOLEAN_VALUES,
 };
 
@@ -191,6 +191,7 @@ fn condition_fields(when: &Condition) -> YamlMappingBuilder {
         .text("open", &when.open)
         .text("region", &when.region)
         .text("caller", &when.caller)
+        .list("forwarded-from", print_texts(&when.forwarded_from))
         .text("of", &when.queue)
         .map(
             "kept",

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use api_types::TenantName;
-use api_types::v1::{Agent, Centre, Country, Document, Team, document::Kind as Of};
+use api_types::v1::{Agent, Centre, Condition, Country, Document, Team, document::Kind as Of};
 
 use super::{
     document_kinds::{ConfigKey, DocumentKind},
@@ -47,6 +47,13 @@ pub fn effective_document(store: &DocumentStore, document: &Arc<Document>) -> Ar
             let mut region = region.clone();
             region.numbers.extend(normal_forms(tenant_country(store, tenant), &region.numbers));
             Of::Region(region)
+        }
+        Some(kind) if tests_forwarding_number(kind) => {
+            let (mut kind, country) = (kind.clone(), tenant_country(store, tenant));
+            for when in conditions_mut(&mut kind) {
+                when.forwarded_from.extend(normal_forms(country, &when.forwarded_from));
+            }
+            kind
         }
         _ => return Arc::clone(document),
     };
@@ -148,7 +155,35 @@ fn depends_on(document: &Document, zone: bool, country: bool, team: &str) -> boo
         Some(Of::Schedule(schedule)) => zone && schedule.zone.is_empty(),
         Some(Of::Caller(_) | Of::Region(_)) => country,
         Some(Of::Agent(agent)) => !agent.team.is_empty() && agent.team == team || country,
+        Some(kind) => country && tests_forwarding_number(kind),
+        None => false,
+    }
+}
+
+/// Returns whether a document has a `forwarded-from` condition.
+fn tests_forwarding_number(kind: &Of) -> bool {
+    let tests = |when: &Condition| !when.forwarded_from.is_empty();
+    match kind {
+        Of::Number(number) => number.first.iter().flat_map(|rule| &rule.when).any(tests),
+        Of::Flow(flow) => flow.steps.iter().flat_map(|step| &step.when).any(tests),
+        Of::Queue(queue) => {
+            let overflow = queue.overflow.iter().flat_map(|step| &step.when);
+            queue.join.iter().flat_map(|rule| &rule.when).chain(overflow).any(tests)
+        }
         _ => false,
+    }
+}
+
+/// Returns the conditions that a document checks against a call.
+fn conditions_mut(kind: &mut Of) -> Vec<&mut Condition> {
+    match kind {
+        Of::Number(number) => number.first.iter_mut().flat_map(|rule| &mut rule.when).collect(),
+        Of::Flow(flow) => flow.steps.iter_mut().flat_map(|step| &mut step.when).collect(),
+        Of::Queue(queue) => {
+            let overflow = queue.overflow.iter_mut().flat_map(|step| &mut step.when);
+            queue.join.iter_mut().flat_map(|rule| &mut rule.when).chain(overflow).collect()
+        }
+        _ => Vec::new(),
     }
 }
 

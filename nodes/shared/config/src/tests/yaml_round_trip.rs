@@ -184,6 +184,7 @@ impl RandomConfigGenerator {
             region: self.maybe_name(),
             caller: self.maybe_name(),
             queue: self.maybe_name(),
+            forwarded_from: self.list_of(1, |_| "+4930*".to_owned()),
             kept: self.list_of(1, |random| VariableCondition {
                 name: random.name(),
                 values: vec!["77*".to_owned(), "null".to_owned()],

@@ -485,6 +485,8 @@ impl RandomScenario {
             caller_normal: self.text(&["+491", "+493", "+4930", ""]),
             dialled_normal: self.text(&["+493", ""]),
             sip_call_id: self.calls_created.to_string(),
+            forwarded_from: if self.calls_created.is_multiple_of(5) { "+4930" } else { "" }.into(),
+            forwarded_from_withheld: self.calls_created.is_multiple_of(10),
         })
     }
 }

@@ -250,6 +250,9 @@ fn condition(settings: &ScriptLineSettings<'_>) -> Condition {
         closed: text_setting(settings, "when-closed"),
         open: text_setting(settings, "when-open"),
         region: text_setting(settings, "region"),
+        forwarded_from: settings
+            .get("forwarded-from")
+            .map_or_else(Vec::new, |numbers| numbers.split(',').map(str::to_owned).collect()),
         ..Condition::default()
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use config::DocumentStore;
+use config::{ConfigSubmitter, DocumentStore};
 use proto::v1::{
     Document, DocumentError, GetDocumentsRequest, SourceFile, admin_client::AdminClient, document,
 };
@@ -36,12 +36,13 @@ pub(in crate::commands) async fn fetch_current(
 /// errors that `cordctl apply` would report. `command` is the command to name in the error.
 pub(in crate::commands) fn apply_files(
     command: &'static str,
+    author: &ConfigSubmitter,
     current: &[Document],
     files: &[SourceFile],
 ) -> Result<Vec<Document>, CliError> {
     // Validate against the highest possible cluster version (`u32::MAX`), so that a simulation can
     // try features that the real cluster has not enabled yet.
-    let plan = config::check(&document_store(current), u32::MAX, files)
+    let plan = config::check_as(author, &document_store(current), u32::MAX, files)
         .map_err(|errors| invalid_configuration(command, &errors))?;
     Ok(merge(current, plan.upserts))
 }
@@ -55,7 +56,7 @@ pub(super) fn baseline_and_proposed(
     staff: &[SourceFile],
 ) -> Result<SimulatedConfigurations, CliError> {
     let after = if staff.is_empty() {
-        apply_files("simulate", base, changes)?
+        apply_files("simulate", &ConfigSubmitter::Cluster, base, changes)?
     } else {
         let (changes, staff) = (config::parse(changes), config::parse(staff));
         let (mut incoming, staff) = match (changes, staff) {
@@ -123,7 +124,8 @@ mod tests {
     #[test]
     fn error_names_the_command_that_failed() {
         let file = SourceFile { name: "menu.yaml".to_owned(), text: "kind: Flow".to_owned() };
-        let error = apply_files("flow try", &[], &[file]).expect_err("the flow has no name");
+        let error = apply_files("flow try", &ConfigSubmitter::Cluster, &[], &[file])
+            .expect_err("the flow has no name");
         assert!(error.to_string().contains("cordctl: flow try: nothing was simulated"), "{error}");
     }
 }

@@ -239,6 +239,11 @@ pub(super) fn conditions(page: &mut ConfigReferencePage) {
             row("region", "Condition.region", Reference("Region")),
             row("caller", "Condition.caller", Reference("Caller")),
             row(
+                "forwarded-from",
+                "Condition.forwarded_from",
+                one_or_more(TextFormat::PhoneNumber.into(), limits::FORWARDING_NUMBERS_MAX),
+            ),
+            row(
                 "kept",
                 "Condition.kept",
                 mapping(
