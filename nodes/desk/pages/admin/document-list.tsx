@@ -7,7 +7,7 @@ import { fieldsOf, kindSchema } from '../config/schema.ts';
 import { useTrunkStateColumn } from '../health/trunk-state.tsx';
 import { labelOf } from '../i18n.ts';
 import { IMPORTABLE_KINDS, showImportDialog } from '../import/import-dialog.tsx';
-import { navigate, routeTo } from '../shell/router.ts';
+import { navigate, replaceQuery, routeTo, useRoute } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { DataTable, TablePage, useTablePosition, type Column } from '../ui/data-table.tsx';
 import { QueryResult, withErrorToast } from '../ui/errors.tsx';
@@ -77,7 +77,8 @@ function useColumns(kind: string, listRoute: string): ListColumn[] {
 /** `list` has either all documents or the first page. */
 function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: string, list: DocumentPage }): VNode {
   const columns = useColumns(kind, listRoute);
-  const [typed, setTyped] = useState('');
+  // The search is part of the address, so that Back returns to it.
+  const typed = useRoute().query.get('search') ?? '';
   const [selection, setSelection] = useState(NO_SELECTION);
   const search = typed.trim();
   const isLocal = list.total === list.documents.length;
@@ -132,7 +133,7 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
   return (
     <>
       <div class="buttons">
-        <input type="search" class="admin-search" aria-label={common.search} placeholder={common.search} maxLength={200} value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
+        <input type="search" class="admin-search" aria-label={common.search} placeholder={common.search} maxLength={200} value={typed} onInput={(event) => replaceQuery('search', event.currentTarget.value)} />
         <span class="muted" role="status">{ticked.isLoading ? common.loading : selected.length ? t.selectedCount(selected.length) : t.totalCount(total)}</span>
         {selected.length > 0 && kind !== 'Prompt' && fieldsOf(kind).length > 0 && (
           <Button icon="edit" onClick={() => showBulkEditDialog(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.editSelected}</Button>
