@@ -1,6 +1,5 @@
 // The header of every page: navigation, connection status, the user menu and banners.
 import type { VNode } from 'preact';
-import { useLayoutEffect, useRef } from 'preact/hooks';
 import { PreviewBanner } from '../agent/campaign-preview.tsx';
 import { PhoneBanner } from '../agent/phone-banner.tsx';
 import { showChangePasswordDialog } from '../passwords/password-dialogs.tsx';
@@ -12,27 +11,19 @@ import { Icon } from '../ui/icon.tsx';
 import { MenuButton } from '../ui/menu.tsx';
 import { useApp, useLiveState } from './app-context.ts';
 import { Broadcasts } from './broadcasts.tsx';
-import { sectionTitles, t } from './messages.ts';
+import { t } from './messages.ts';
+import { Navigation } from './navigation.tsx';
 import { chooseShortcuts, chooseTheme } from './preferences.ts';
-import { routeTo } from './router.ts';
 import { canMonitor, type Section } from './sections.ts';
 
 export function Header({ sections, current, onLogOut }: { sections: Section[], current: Section | undefined, onLogOut: () => void }): VNode {
   const [{ session }, live] = [useApp(), useLiveState()];
   const userName = session.title || session.name;
-  const navigation = useRef<HTMLElement>(null);
-  // On a narrow screen, the navigation scrolls sideways.
-  useLayoutEffect(() => {
-    const link = navigation.current?.querySelector<HTMLElement>('[aria-current]');
-    if (link) navigation.current?.scrollTo(link.offsetLeft + (link.offsetWidth - innerWidth) / 2, 0);
-  }, [current]);
   return (
     <header class="app-header">
       <Button class="skip-link" onClick={() => document.getElementById('main')?.focus()}>{t.skipToContent}</Button>
       <span class="brand">Cordboard</span>
-      <nav ref={navigation} aria-label={t.navigation}>
-        {sections.map((section) => <a key={section.id} href={routeTo([section.id])} aria-current={section === current ? 'page' : undefined}>{sectionTitles[section.id]}</a>)}
-      </nav>
+      <Navigation sections={sections} current={current} />
       <p class={live.isFresh ? 'connection fresh' : 'connection'} role="status">{live.isFresh ? t.live : t.connecting}</p>
       <MenuButton icon="people" variant="plain" class="user-menu" label={userName} items={() => [
         { label: t.changePassword, onSelect: () => showChangePasswordDialog(session) },

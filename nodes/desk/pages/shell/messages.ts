@@ -41,6 +41,14 @@ export const t = defineMessages({
   reload: ['Reload', 'Neu laden', 'Перезагрузить'],
 });
 
+/** The navigation's groups of sections, in their order. */
+export const groupTitles = defineMessages({
+  live: ['Operations', 'Betrieb', 'Работа'],
+  analytics: ['Analytics', 'Auswertung', 'Аналитика'],
+  administration: ['Administration', 'Verwaltung', 'Управление'],
+  system: ['System', 'System', 'Система'],
+});
+
 export const sectionTitles = defineMessages({
   desk: ['Desk', 'Arbeitsplatz', 'Рабочее место'],
   supervisor: ['Supervisor', 'Supervisor', 'Супервизор'],

@@ -3,10 +3,12 @@ import type { ComponentType } from 'preact';
 import { can } from '../api/client.ts';
 import type { DeskAgent, Session } from '../api/types.ts';
 import { WALLBOARD_ROLE } from './app-context.ts';
-import type { sectionTitles } from './messages.ts';
+import type { groupTitles, sectionTitles } from './messages.ts';
 
 export interface Section {
   id: keyof typeof sectionTitles;
+  /** The heading under which the navigation lists the section. */
+  group: keyof typeof groupTitles;
   /** The section's address in earlier releases, which bookmarks may still use. */
   formerId?: string;
   isAvailable: (session: Session, agent: DeskAgent | undefined) => boolean;
@@ -23,20 +25,20 @@ function takesCalls(session: Session, agent: DeskAgent | undefined): boolean {
   return session.role === 'agent' || (agent !== undefined && (can(session, 'Admin/ActOnCall') || agent.queues.length > 0));
 }
 
-const canConfigure = (session: Session): boolean => can(session, 'Admin/Apply');
+export const canConfigure = (session: Session): boolean => can(session, 'Admin/Apply');
 const canSearchContacts = (session: Session): boolean => canMonitor(session) || session.role === 'auditor';
 
 /** The first available section is the user's home page. */
 export const SECTIONS: Section[] = [
-  { id: 'supervisor', formerId: 'lead', isAvailable: canMonitor, load: () => import('../supervisor/supervisor-page.tsx') },
-  { id: 'desk', isAvailable: takesCalls, load: () => import('../agent/desk-page.tsx') },
-  { id: 'wallboard', formerId: 'wall', isAvailable: (session) => session.role !== 'auditor', load: () => import('../wallboard/wallboard-page.tsx') },
-  { id: 'contacts', isAvailable: canSearchContacts, load: () => import('../contacts/contacts-page.tsx') },
-  { id: 'campaigns', isAvailable: (session) => can(session, 'Campaigns/ListCampaigns'), load: () => import('../campaigns/campaigns-page.tsx') },
-  { id: 'reports', isAvailable: canMonitor, load: () => import('../reports/reports-page.tsx') },
-  { id: 'quality', isAvailable: (session) => can(session, 'Quality/ListEvaluations'), load: () => import('../quality/quality-page.tsx') },
-  { id: 'users', isAvailable: canConfigure, load: () => import('../admin/users-page.tsx') },
-  { id: 'ivr', isAvailable: canConfigure, load: () => import('../ivr/ivr-page.tsx') },
-  { id: 'configuration', isAvailable: canConfigure, load: () => import('../admin/configuration-page.tsx') },
-  { id: 'health', isAvailable: canConfigure, load: () => import('../health/health-page.tsx') },
+  { id: 'supervisor', group: 'live', formerId: 'lead', isAvailable: canMonitor, load: () => import('../supervisor/supervisor-page.tsx') },
+  { id: 'desk', group: 'live', isAvailable: takesCalls, load: () => import('../agent/desk-page.tsx') },
+  { id: 'wallboard', group: 'live', formerId: 'wall', isAvailable: (session) => session.role !== 'auditor', load: () => import('../wallboard/wallboard-page.tsx') },
+  { id: 'contacts', group: 'analytics', isAvailable: canSearchContacts, load: () => import('../contacts/contacts-page.tsx') },
+  { id: 'campaigns', group: 'live', isAvailable: (session) => can(session, 'Campaigns/ListCampaigns'), load: () => import('../campaigns/campaigns-page.tsx') },
+  { id: 'reports', group: 'analytics', isAvailable: canMonitor, load: () => import('../reports/reports-page.tsx') },
+  { id: 'quality', group: 'analytics', isAvailable: (session) => can(session, 'Quality/ListEvaluations'), load: () => import('../quality/quality-page.tsx') },
+  { id: 'users', group: 'administration', isAvailable: canConfigure, load: () => import('../admin/users-page.tsx') },
+  { id: 'ivr', group: 'administration', isAvailable: canConfigure, load: () => import('../ivr/ivr-page.tsx') },
+  { id: 'configuration', group: 'administration', isAvailable: canConfigure, load: () => import('../admin/configuration-page.tsx') },
+  { id: 'health', group: 'system', isAvailable: canConfigure, load: () => import('../health/health-page.tsx') },
 ];
