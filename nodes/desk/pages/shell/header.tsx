@@ -8,6 +8,7 @@ import { MonitoringBar } from '../supervisor/monitoring-bar.tsx';
 import { Button } from '../ui/button.tsx';
 import { formatTimeWithSeconds } from '../ui/format.ts';
 import { Icon } from '../ui/icon.tsx';
+import { lazy } from '../ui/lazy.tsx';
 import { MenuButton } from '../ui/menu.tsx';
 import { useApp, useLiveState } from './app-context.ts';
 import { Broadcasts } from './broadcasts.tsx';
@@ -15,6 +16,8 @@ import { t } from './messages.ts';
 import { Navigation } from './navigation.tsx';
 import { chooseShortcuts, chooseTheme } from './preferences.ts';
 import { canMonitor, type Section } from './sections.ts';
+
+const QuickFind = lazy(() => import('../quick-find/quick-find.tsx'));
 
 export function Header({ sections, current, onLogOut }: { sections: Section[], current: Section | undefined, onLogOut: () => void }): VNode {
   const [{ session }, live] = [useApp(), useLiveState()];
@@ -24,6 +27,7 @@ export function Header({ sections, current, onLogOut }: { sections: Section[], c
       <Button class="skip-link" onClick={() => document.getElementById('main')?.focus()}>{t.skipToContent}</Button>
       <span class="brand">Cordboard</span>
       <Navigation sections={sections} current={current} />
+      {session.role !== 'agent' && <QuickFind sections={sections} />}
       <p class={live.isFresh ? 'connection fresh' : 'connection'} role="status">{live.isFresh ? t.live : t.connecting}</p>
       <MenuButton icon="people" variant="plain" class="user-menu" label={userName} items={() => [
         { label: t.changePassword, onSelect: () => showChangePasswordDialog(session) },
