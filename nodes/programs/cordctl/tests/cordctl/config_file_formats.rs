@@ -8,13 +8,16 @@ use tempfile::TempDir;
 
 use super::{FakeNode, TestCluster, start_cluster_with, stderr, stdout};
 
+fn yaml_examples(page: &str) -> impl Iterator<Item = &str> {
+    page.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next())
+}
+
 /// Returns the configuration parsed from all YAML examples in `docs/configuration.md`.
 fn example_documents() -> Vec<Document> {
     let page = include_str!("../../../../../docs/configuration.md");
-    let blocks = page.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next());
     let file = SourceFile {
         name: "configuration.md".to_owned(),
-        text: blocks.collect::<Vec<_>>().join("---\n"),
+        text: yaml_examples(page).collect::<Vec<_>>().join("---\n"),
     };
     config::check(&DocumentStore::default(), u32::MAX, &[file])
         .expect("the examples are valid")
@@ -34,6 +37,21 @@ fn write_temporary_file(name: &str, bytes: &[u8]) -> (TempDir, String) {
 
 fn utf16_bytes(text: &str) -> Vec<u8> {
     text.encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
+#[test]
+fn each_example_of_connecting_a_carrier_or_phone_is_valid_on_its_own() {
+    let pages = [
+        include_str!("../../../../../docs/connect.md"),
+        include_str!("../../../../../docs/connect-phones.md"),
+    ];
+    for page in pages {
+        assert!(yaml_examples(page).next().is_some());
+        for example in yaml_examples(page) {
+            let file = SourceFile { name: "example.yaml".to_owned(), text: example.to_owned() };
+            config::check(&DocumentStore::default(), u32::MAX, &[file]).expect(example);
+        }
+    }
 }
 
 #[test]
