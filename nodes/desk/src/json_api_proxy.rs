@@ -35,7 +35,7 @@ const LARGE_METHODS: [&str; 2] = ["Admin/Apply", "FlowDrafts/SaveFlowDraft"];
 /// Only `sms_callbacks` may call this method, because it limits the attempts to guess a key.
 const SMS_CALLBACK: &str = "Sms/ReceiveSmsCallback";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
-const PUBLIC_SERVICES: [&str; 16] = [
+const PUBLIC_SERVICES: &[&str] = &[
     "Admin",
     "Campaigns",
     "Desk",
@@ -49,6 +49,7 @@ const PUBLIC_SERVICES: [&str; 16] = [
     "Retention",
     "Sms",
     "Sounds",
+    "Staffing",
     "Tokens",
     "Transcripts",
     "Webhooks",

@@ -107,7 +107,14 @@ pub struct AuthenticatedUser {
     api_token: Option<Arc<ApiToken>>,
     document: Arc<Document>,
     documents: Arc<DocumentStore>,
-    queues: OnceLock<BTreeSet<String>>,
+    queues: OnceLock<UserQueues>,
+}
+
+/// The queues that a user or the agents of the user's teams serve.
+struct UserQueues {
+    all: BTreeSet<String>,
+    /// The queues that remain when every temporary assignment has ended.
+    permanent: BTreeSet<String>,
 }
 
 impl fmt::Debug for Authenticator {
@@ -465,18 +472,42 @@ impl AuthenticatedUser {
         self.colleague(name).map(role_in)
     }
 
-    /// Returns the user's own queues and those of the teams that the user supervises.
+    /// Returns the user's own queues, and those of the teams that the user supervises and of their
+    /// agents.
     pub fn queues(&self) -> &BTreeSet<String> {
-        self.queues.get_or_init(|| {
-            let own = config::effective_document(&self.documents, &self.document);
-            let own = agent_in(&own).into_iter().flat_map(|agent| &agent.queues);
-            let supervised = self
-                .supervised_teams()
-                .iter()
-                .filter_map(|team| self.team_named(team))
-                .flat_map(|team| &team.queues);
-            own.chain(supervised).map(|member| member.queue.clone()).collect()
-        })
+        &self.queues.get_or_init(|| self.find_queues()).all
+    }
+
+    /// Returns the same queues as [`Self::queues`], but ignores temporary assignments.
+    pub fn permanent_queues(&self) -> &BTreeSet<String> {
+        &self.queues.get_or_init(|| self.find_queues()).permanent
+    }
+
+    fn find_queues(&self) -> UserQueues {
+        let (documents, tenant) = (&*self.documents, self.tenant.wire_name());
+        let (mut all, mut permanent) = (BTreeSet::new(), BTreeSet::new());
+        if let Some(agent) = self.agent() {
+            let names = |agent: Agent| agent.queues.into_iter().map(|member| member.queue);
+            all.extend(names(config::effective_agent(documents, tenant, agent)));
+            permanent.extend(names(config::permanent_agent(documents, tenant, agent)));
+        }
+
+        for team in self.supervised_teams() {
+            let shared = self.team_named(team).into_iter().flat_map(|team| &team.queues);
+            let shared = shared.map(|member| (member.queue.as_str(), false));
+            for (queue, is_temporary) in
+                shared.chain(documents.assignments().queues_of_team(tenant, team))
+            {
+                all.insert(queue.to_owned());
+                if !is_temporary {
+                    permanent.insert(queue.to_owned());
+                }
+            }
+        }
+        if !self.supervised_teams().is_empty() {
+            all.extend(permanent.iter().cloned());
+        }
+        UserQueues { all, permanent }
     }
 
     /// Returns the configuration of a queue in the user's tenant.

@@ -54,6 +54,7 @@ pub(crate) mod session_auth_layer;
 pub mod shard_service;
 pub(crate) mod sms_service;
 pub(crate) mod speech_recognition_service;
+pub(crate) mod staffing_service;
 mod statistics_api;
 mod stats_breakdowns;
 pub mod tenant_move_service;

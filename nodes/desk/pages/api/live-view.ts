@@ -43,8 +43,9 @@ export function searchTerms(search: string, ...stateLabels: Readonly<Record<stri
 
 /** Fills in the defaults, as the server does when it echoes a query. */
 export function completeQuery(id: string, query: LiveQuery): ViewQuery {
-  const { table, keys = [], queues = [], logged_in = false, search = [], thresholds, order_by = [], offset = 0, limit = 0, with_teams = false } = query;
-  return { id, table, keys, queues, logged_in, search, thresholds, order_by, offset, limit, with_teams };
+  const { table, keys = [], queues = [], not_in_queue, logged_in = false, search = [], thresholds, order_by = [], offset = 0, limit = 0, with_teams = false } = query;
+  // A desk server of the previous release refuses `not_in_queue`, so it is sent only if it is set.
+  return { id, table, keys, queues, ...not_in_queue && { not_in_queue }, logged_in, search, thresholds, order_by, offset, limit, with_teams } as ViewQuery;
 }
 
 /** Returns a text that is equal for equal queries, whatever the order of their fields. */

@@ -47,6 +47,7 @@ impl_grpc_client! {
     v1::secrets_client::SecretsClient<Channel> => 4 * MIB,
     v1::sms_client::SmsClient<Channel> => usize::MAX,
     v1::sounds_client::SoundsClient<Channel> => 4 * MIB,
+    v1::staffing_client::StaffingClient<Channel> => 16 * MIB,
     v1::tokens_client::TokensClient<Channel> => 4 * MIB,
     v1::transcripts_client::TranscriptsClient<Channel> => usize::MAX,
     v1::webhooks_client::WebhooksClient<Channel> => usize::MAX,

@@ -45,15 +45,21 @@ pub use documents::audio_prompt_yaml::BUILT_IN_PROMPTS;
 pub use documents::sms::sms_secrets;
 pub use documents::webhooks::signing_keys;
 pub use documents::yaml_printer::{to_json, to_yaml};
+pub use model::assignment_index::AssignmentIndex;
 pub use model::document_kinds::{
     ConfigKey, DocumentKind, DocumentKindInfo, DocumentScope, key, kind_noun, report_subject_kind,
 };
 pub use model::document_store::DocumentStore;
 pub use model::effective_config::{
-    dependent_documents, e164_number, effective_document, effective_documents, tenant_zone,
+    dependent_documents, e164_number, effective_agent, effective_document, effective_documents,
+    permanent_agent, tenant_zone,
 };
 pub use model::parsed_document::{ParsedDocument, SourceLocation};
+pub use model::temporary_assignments::is_temporary_change;
 pub use plans::ConfigChangePlan;
+pub use plans::assignment_changes::{
+    plan_assignments, plan_early_end, plan_expiry, required_skills,
+};
 pub use plans::atomic_changeset::plan_rollback;
 pub use plans::config_diff::compare;
 pub use plans::config_pruning::{PrunableDocuments, prune};

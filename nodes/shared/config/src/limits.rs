@@ -28,6 +28,12 @@ pub const CONTACT_CHARS_MAX: usize = 255;
 pub const PASSWORD_CHARS_MAX: usize = 128;
 /// Maximum number of queues per agent.
 pub const AGENT_QUEUES_MAX: usize = 64;
+/// The maximum number of temporary assignments of one agent.
+pub const ASSIGNMENTS_MAX: usize = 64;
+/// The longest duration of a temporary assignment, which is seven days.
+pub const ASSIGNMENT_MINUTES_MAX: u32 = 7 * 24 * 60;
+/// The maximum number of agents in one request that lists or changes assignments.
+pub const ASSIGNED_AGENTS_MAX: usize = 200;
 /// Maximum number of source addresses per trunk.
 pub const TRUNK_ADDRESSES_MAX: usize = 256;
 /// Maximum number of outbound hosts per trunk.

@@ -1,6 +1,7 @@
 //! Plans the writes and deletions of `cordctl apply`, a deletion or a rollback.
 
 pub(crate) mod apply_planner;
+pub(crate) mod assignment_changes;
 pub(crate) mod atomic_changeset;
 pub(crate) mod config_diff;
 pub(crate) mod config_pruning;

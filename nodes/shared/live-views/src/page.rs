@@ -290,6 +290,7 @@ fn is_selected(row: &Row, query: &ViewQuery, queues: &HashSet<&str>) -> bool {
     match row.data() {
         _ if row.is_done() => false,
         RowData::Agent(agent) if query.logged_in && agent.state == "logged-out" => false,
+        RowData::Agent(agent) if agent.queues.contains(&query.not_in_queue) => false,
         _ if queues.is_empty() => true,
         RowData::Agent(agent) => agent.queues.iter().any(is_chosen),
         RowData::Queue(queue) => is_chosen(&queue.name),

@@ -119,7 +119,10 @@ impl ConfigChangeResult {
         let document = Arc::new(document);
         let before = self.documents.put(&document);
         self.parts.extend(changed_part(before.as_deref(), &document));
-        if let Some(key) = config::key(&document) {
+        // Temporary assignments are frequent, and would push real versions out of the history.
+        let is_temporary =
+            before.as_ref().is_some_and(|before| config::is_temporary_change(before, &document));
+        if let Some(key) = config::key(&document).filter(|_| !is_temporary) {
             self.save_previous(key, before.as_ref());
         }
         self.queue_follow_up(document);

@@ -17,8 +17,8 @@ use proto::v1::{
     query_server::QueryServer, recordings_server::RecordingsServer,
     retention_server::RetentionServer, secrets_server::SecretsServer, shard_server::ShardServer,
     sms_server::SmsServer, sounds_server::SoundsServer,
-    speech_recognition_server::SpeechRecognitionServer, steward_server::StewardServer,
-    tenancy_server::TenancyServer, tokens_server::TokensServer,
+    speech_recognition_server::SpeechRecognitionServer, staffing_server::StaffingServer,
+    steward_server::StewardServer, tenancy_server::TenancyServer, tokens_server::TokensServer,
     transcripts_server::TranscriptsServer, webhooks_server::WebhooksServer,
     workers_server::WorkersServer,
 };
@@ -69,6 +69,7 @@ use crate::{
         shard_service::ShardService,
         sms_service::SmsService,
         speech_recognition_service::SpeechRecognitionService,
+        staffing_service::StaffingService,
         tenant_move_service::TenantMoveService,
         tokens_service::TokensService,
         tracing_layer::TracedService,
@@ -224,6 +225,9 @@ fn add_admin_services(
     );
     tasks.spawn(admin.clone().delete_emptied_queues());
     routes.add_service(FlowDraftsServer::new(FlowDraftsService(admin.clone())));
+    let staffing = StaffingService { admin: admin.clone() };
+    tasks.spawn(staffing.clone().end_expired_assignments());
+    routes.add_service(StaffingServer::new(staffing));
     let admin = AdminServer::new(admin).max_decoding_message_size(MESSAGE_BYTES_MAX);
     routes.add_service(admin.max_encoding_message_size(MESSAGE_BYTES_MAX));
 

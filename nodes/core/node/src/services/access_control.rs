@@ -55,6 +55,42 @@ impl TenantAccessLevel {
         }
     }
 
+    /// Returns whether the client may see the ended calls of this queue that no agent answered. A
+    /// supervisor can lend an agent to almost any queue, so that must not open its past calls.
+    fn has_past_calls(&self, queue: &str) -> bool {
+        match self {
+            Self::All => true,
+            Self::Teams(user) => user.permanent_queues().contains(queue),
+            Self::Own(_) => false,
+        }
+    }
+
+    /// Returns whether the client may add their agents to a queue (ADR 0119).
+    pub(super) fn may_staff(&self, queue: &str, is_permanent: bool) -> bool {
+        let Self::Teams(user) = self else { return matches!(self, Self::All) };
+        let teams = user.queue(queue).map_or(&[][..], |queue| queue.staffing_teams.as_slice());
+        user.permanent_queues().contains(queue)
+            || teams.iter().any(|team| user.supervised_teams().contains(team))
+            || teams.is_empty() && !is_permanent
+    }
+
+    /// Requires that the client may add their agents to a queue.
+    ///
+    /// # Errors
+    ///
+    /// Returns `PermissionDenied` otherwise.
+    pub(super) fn require_staffing(&self, queue: &str, is_permanent: bool) -> Result<(), Status> {
+        let remedy = match (self.may_staff(queue, is_permanent), self.may_staff(queue, false)) {
+            (true, _) => return Ok(()),
+            (false, true) => "add them for a limited time, or ask",
+            (false, false) => "ask",
+        };
+        Err(Status::permission_denied(format!(
+            "cannot add agents to the queue {queue:?}, because it is not a permanent queue of your \
+             teams; {remedy} an admin to add your team to the queue's staffing_teams"
+        )))
+    }
+
     /// Returns whether the client may access a call. Access to any of the call's agents
     /// (`handlers`) is sufficient. A call without an agent requires access to its `queue`, and is
     /// hidden from clients who are agents.
@@ -146,6 +182,9 @@ impl TenantAccessLevel {
             let is_allowed = self.has_ended_call(&info.agent, team)
                 || call.hands.iter().any(|agent| self.has_agent(agent));
             return self.require(is_allowed, "that call");
+        }
+        if info.state == "ended" && call.hands.is_empty() {
+            return self.require(self.has_past_calls(&info.queue), "that call");
         }
         let handlers = call.hands.iter().map(String::as_str);
         self.require(self.has_call(handlers, &info.queue), "that call")
@@ -243,6 +282,7 @@ impl TenantAccessLevel {
 
     pub(super) fn filter_calls(&self, calls: &mut Vec<CallInfo>) {
         calls.retain(|call| match call.agent.as_str() {
+            "" if call.state == "ended" => self.has_past_calls(&call.queue),
             "" => self.has_call(std::iter::empty(), &call.queue),
             agent if call.state == "ended" => self.has_ended_call(agent, call.team.as_deref()),
             agent => self.has_agent(agent),

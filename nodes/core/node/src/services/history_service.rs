@@ -245,9 +245,11 @@ pub(super) async fn visibility(
     };
     let version = queries.read_local_directory(Directory::cluster_version).await;
     let follows_call = version.is_none_or(|version| Feature::CallTeamAccess.is_enabled(version));
+    let is_supervisor = matches!(access, TenantAccessLevel::Teams(_));
+    let queues = if is_supervisor { user.permanent_queues() } else { user.queues() };
     Some(HistoryVisibility {
         agents: user.supervised_agents().chain([&*user.name]).map(str::to_owned).collect(),
-        queues: user.queues().iter().cloned().collect(),
+        queues: queues.iter().cloned().collect(),
         teams: user.supervised_teams().to_vec(),
         user: if follows_call { user.name.clone() } else { String::new() },
     })

@@ -298,6 +298,14 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 48] = [
             "Webhooks/EnableWebhook",
         ],
     ),
+    (
+        "View agents' [queues and skills]",
+        &["Staffing/ListAssignments", "Staffing/GetStaffingOptions"],
+    ),
+    (
+        "Change agents' queues and skills",
+        &["Staffing/ChangeAssignments", "Staffing/EndTemporaryAssignments"],
+    ),
     ("Send [text messages]", &["Sms/SendSms", "Sms/ListSmsTemplates"]),
     ("Read text messages", &["Sms/ListSms", "Sms/GetSms"]),
     ("Review [possible opt-outs]", &["Sms/ReviewSms"]),

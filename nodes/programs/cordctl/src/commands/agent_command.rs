@@ -10,7 +10,7 @@ use proto::v1::{
     command::Kind, desk_client::DeskClient,
 };
 
-use super::{agent_activity, login_password};
+use super::{agent_activity, agent_assignments, login_password};
 use crate::{
     call_statistics::times_by_state,
     cli_error::CliError,
@@ -62,6 +62,9 @@ pub(crate) enum AgentCommand {
         name: String,
     },
     Activity(Box<agent_activity::AgentActivityArgs>),
+    #[command(flatten)]
+    /// Subcommands for agents' queues and skills.
+    Assignment(agent_assignments::AssignmentCommand),
     /// Unlink an agent's single sign-on (SSO) account and log the agent out of the web application.
     ResetSso {
         /// Agent name.
@@ -156,6 +159,10 @@ cordctl agent login anna
 cordctl agent logout anna
 cordctl agent activity anna --from monday
 cordctl agent activity --kind session --date yesterday --all -o csv > logins.csv
+cordctl agent assignments --queue support
+cordctl agent assign anna --add-queue sales --remove-queue support --for 30m
+cordctl agent assign anna --set-skill english=5
+cordctl agent end-assignment anna --queue sales
 cordctl agent reset-sso anna
 cordctl agent set-password anna
 cordctl agent set-password anna --clear
@@ -179,6 +186,7 @@ pub(crate) async fn run(
         AgentCommand::List(filter) => list(&filter, cluster, output).await,
         AgentCommand::Show { name } => show(name, cluster, output).await,
         AgentCommand::Activity(args) => agent_activity::run(*args, cluster, output).await,
+        AgentCommand::Assignment(args) => agent_assignments::run(args, cluster, output).await,
         AgentCommand::SetPassword(args) => login_password::run(args, cluster, output).await,
         AgentCommand::ResetSso { name } => {
             let request = ResetSsoRequest { name: name.clone() };

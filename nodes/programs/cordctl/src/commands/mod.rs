@@ -1,6 +1,7 @@
 //! One module for each command, with its arguments, help text, examples and code.
 
 mod agent_activity;
+mod agent_assignments;
 pub(crate) mod agent_command;
 pub(crate) mod apply_command;
 mod apply_with_prune;

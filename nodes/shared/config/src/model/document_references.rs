@@ -44,6 +44,12 @@ pub(crate) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
             collector.queues_and_skills(&agent.queues, &agent.skills);
             collector.required("team".to_owned(), "Team", &agent.team);
             collector.list("leads", "Team", &agent.leads);
+            collector.list("excluded_queues", "Queue", &agent.excluded_queues);
+            collector.list("excluded_skills", "Skill", &agent.excluded_skills);
+            for assignment in &agent.temporary_assignments {
+                let (kind, name) = super::temporary_assignments::subject(assignment);
+                collector.required("temporary_assignments".to_owned(), kind, name);
+            }
         }
         Some(document::Kind::Team(team)) => collector.queues_and_skills(&team.queues, &team.skills),
         Some(document::Kind::Caller(caller)) => {
@@ -127,6 +133,7 @@ impl<'a> ReferenceCollector<'a> {
 
     fn queue(&mut self, queue: &'a Queue) {
         self.skill_requirements(&queue.skills);
+        self.list("staffing_teams", "Team", &queue.staffing_teams);
         for (index, step) in queue.overflow.iter().enumerate() {
             self.rule(&format!("overflow[{index}]"), step.when.as_ref(), step.action.as_ref());
         }

@@ -10,6 +10,7 @@ use api_types::TenantName;
 use api_types::v1::{Centre, Document, document};
 use imbl::{HashMap, OrdMap, OrdSet, ordmap::DiffItem};
 
+use super::assignment_index::AssignmentIndex;
 use super::document_kinds::{ConfigKey, DocumentKind, key};
 use crate::values::country_dial_plans::find_country;
 use crate::values::{country_dial_plans, time_zones};
@@ -23,6 +24,7 @@ pub struct DocumentStore {
     property_counts: OrdMap<CountedDocumentProperty, usize>,
     /// The number of agents and teams in each tier of each queue.
     tier_members: HashMap<QueueTier, usize>,
+    assignments: AssignmentIndex,
     unique_values: OrdMap<UniqueFieldValue, String>,
     /// The digits and the name of each Number document whose name has separators.
     separated_numbers: OrdSet<(String, String)>,
@@ -128,6 +130,12 @@ impl DocumentStore {
             .map(|(key, document)| (key, &**document))
     }
 
+    /// Returns the indexes of agents' queue memberships and temporary assignments.
+    #[must_use]
+    pub const fn assignments(&self) -> &AssignmentIndex {
+        &self.assignments
+    }
+
     /// Returns the number of documents.
     #[must_use]
     pub fn len(&self) -> usize {
@@ -164,6 +172,7 @@ impl DocumentStore {
             self.unique_values.insert(claim, owner.to_owned());
         }
         self.separated_numbers.extend(separated_number(document));
+        self.assignments.add(document);
         before
     }
 
@@ -175,6 +184,7 @@ impl DocumentStore {
     }
 
     fn remove_from_indexes(&mut self, document: &Document) {
+        self.assignments.remove(document);
         if let Some(number) = separated_number(document) {
             self.separated_numbers.remove(&number);
         }

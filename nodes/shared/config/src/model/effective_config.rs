@@ -10,6 +10,7 @@ use api_types::v1::{Agent, Centre, Condition, Country, Document, Team, document:
 use super::{
     document_kinds::{ConfigKey, DocumentKind},
     document_store::{DocumentStore, tenant_settings},
+    temporary_assignments,
 };
 
 /// The value of `calls_out` (an agent's outbound dialling permission) that allows all numbers in
@@ -28,8 +29,12 @@ pub fn effective_document(store: &DocumentStore, document: &Arc<Document>) -> Ar
             let zone = tenant_zone(store, tenant).to_owned();
             Of::Schedule(api_types::v1::Schedule { zone, ..schedule.clone() })
         }
-        Some(Of::Agent(agent)) if !agent.team.is_empty() || agent.calls_out == [NATIONAL] => {
-            Of::Agent(inherit_from_team(store, tenant, agent.clone()))
+        Some(Of::Agent(agent))
+            if !agent.team.is_empty()
+                || agent.calls_out == [NATIONAL]
+                || !agent.temporary_assignments.is_empty() =>
+        {
+            Of::Agent(effective_agent(store, tenant, agent))
         }
         // Only the default tenant lists the emergency numbers, but they apply to every tenant.
         Some(Of::Centre(centre)) if !tenant.is_empty() => {
@@ -198,16 +203,27 @@ pub(crate) fn tenant_country<'a>(store: &'a DocumentStore, tenant: &'a str) -> O
     }
 }
 
-/// Fills an agent's unset fields from the team, and adds the team's queues and skills.
-fn inherit_from_team(store: &DocumentStore, tenant: &str, mut agent: Agent) -> Agent {
+/// Returns an agent with the team's settings and with the temporary assignments in effect.
+#[must_use]
+pub fn effective_agent(store: &DocumentStore, tenant: &str, agent: &Agent) -> Agent {
+    temporary_assignments::merge(permanent_agent(store, tenant, agent))
+}
+
+/// Fills an agent's unset fields from the team, and adds the team's queues and skills that the
+/// agent does not exclude.
+#[must_use]
+pub fn permanent_agent(store: &DocumentStore, tenant: &str, agent: &Agent) -> Agent {
+    let mut agent = agent.clone();
     let team = store.find("Team", tenant, &agent.team);
     if let Some(Of::Team(Team { queues, skills, wrap_up_seconds, capacity, calls_out, .. })) =
         team.and_then(|team| team.kind.as_ref())
     {
-        let own: Vec<String> = agent.queues.iter().map(|member| member.queue.clone()).collect();
-        agent.queues.extend(queues.iter().filter(|member| !own.contains(&member.queue)).cloned());
-        let own: Vec<String> = agent.skills.iter().map(|level| level.skill.clone()).collect();
-        agent.skills.extend(skills.iter().filter(|level| !own.contains(&level.skill)).cloned());
+        let mut skipped = std::mem::take(&mut agent.excluded_queues);
+        skipped.extend(agent.queues.iter().map(|member| member.queue.clone()));
+        agent.queues.extend(queues.iter().filter(|it| !skipped.contains(&it.queue)).cloned());
+        let mut skipped = std::mem::take(&mut agent.excluded_skills);
+        skipped.extend(agent.skills.iter().map(|level| level.skill.clone()));
+        agent.skills.extend(skills.iter().filter(|it| !skipped.contains(&it.skill)).cloned());
         let fill = |own: &mut u32, team: u32| *own = if *own == 0 { team } else { *own };
         fill(&mut agent.wrap_up_seconds, *wrap_up_seconds);
         fill(&mut agent.capacity, *capacity);

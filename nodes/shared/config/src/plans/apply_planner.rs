@@ -9,7 +9,9 @@ use crate::checks::{
     self, config_submitter::ConfigSubmitter, pending_change::PendingConfigChange, secret_references,
 };
 use crate::limits;
-use crate::model::{document_store::DocumentStore, parsed_document::ParsedDocument};
+use crate::model::{
+    document_store::DocumentStore, parsed_document::ParsedDocument, temporary_assignments,
+};
 use crate::values::{
     country_dial_plans::find_country,
     time_zones::{compile_zone, tzdb_version},
@@ -21,10 +23,11 @@ use crate::values::{
 /// between documents, such as broken references.
 pub(crate) fn plan(
     before: &DocumentStore,
-    incoming: Vec<ParsedDocument>,
+    mut incoming: Vec<ParsedDocument>,
     mut errors: Vec<DocumentError>,
     author: &ConfigSubmitter,
 ) -> Result<ConfigChangePlan, Vec<DocumentError>> {
+    incoming.iter_mut().for_each(|document| temporary_assignments::keep(before, document));
     let (mut change, duplicates) = PendingConfigChange::new(before, &incoming);
     errors.extend(duplicates);
 

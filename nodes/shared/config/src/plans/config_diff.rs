@@ -7,6 +7,7 @@ use api_types::v1::{Document, DocumentChange, FieldChange};
 
 use crate::documents::yaml_printer::print_document;
 use crate::limits;
+use crate::model::temporary_assignments::is_temporary_change;
 use crate::model::{document_kinds::ConfigKey, document_store::DocumentStore};
 use crate::yaml::yaml_builder::YamlOutput;
 
@@ -20,6 +21,7 @@ pub fn compare(before: &DocumentStore, after: &DocumentStore) -> Vec<DocumentCha
     let differing = after.changes_since(before).filter(|(key, ..)| key.kind.is_user_kind());
     let changes =
         differing.enumerate().filter_map(|(index, (key, before, after))| match (before, after) {
+            (Some(before), Some(after)) if is_temporary_change(before, after) => None,
             (Some(before), Some(after)) => {
                 let fields = if index < limits::DIFFED_DOCUMENTS_MAX {
                     field_changes(before, after)

@@ -23,6 +23,7 @@ use crate::model::{
     document_kinds::{ConfigKey, DocumentScope},
     document_store::DocumentStore,
     parsed_document::ParsedDocument,
+    temporary_assignments,
 };
 
 /// The maximum number of document names that an error lists when `cordctl apply --prune` would
@@ -158,7 +159,7 @@ fn count_mismatch_error(removed: &[ConfigKey], count: usize) -> DocumentError {
 
 /// Returns a digest of a document's content. It does not need to resist deliberate collisions.
 fn digest(document: &Document) -> u64 {
-    let hash = Sha256::digest(document.encode_to_vec());
+    let hash = Sha256::digest(temporary_assignments::without(document).encode_to_vec());
     hash.first_chunk().map_or(0, |first| u64::from_le_bytes(*first))
 }
 

@@ -13,6 +13,7 @@ use crate::model::{
     document_kinds::{ConfigKey, DocumentKind, DocumentScope, kind_noun},
     document_references::{DocumentReference, references},
     document_store::{DocumentStore, UniqueFieldValue, is_draining, memberships},
+    temporary_assignments,
 };
 use crate::{checks::recording_retention, model::document_kinds};
 
@@ -210,6 +211,12 @@ impl<'a> DeletedReferenceTargets<'a> {
                     .chain([&agent.team])
                     .any(|team| self.is_removed("Team", tenant, team)) =>
             {
+                agent.excluded_queues.retain(|queue| !self.is_removed("Queue", tenant, queue));
+                agent.excluded_skills.retain(|skill| !self.is_removed("Skill", tenant, skill));
+                agent.temporary_assignments.retain(|assignment| {
+                    let (kind, name) = temporary_assignments::subject(assignment);
+                    !self.is_removed(kind, tenant, name)
+                });
                 (&mut agent.queues, &mut agent.skills)
             }
             Some(document::Kind::Team(team)) => (&mut team.queues, &mut team.skills),

@@ -1,0 +1,79 @@
+//! Handles the changes to an agent's queues and skills that end at a set time (ADR 0119).
+//!
+//! They are stored in the Agent document but are not part of its YAML, so everything that compares
+//! or replaces documents on behalf of a user ignores or keeps them.
+
+use std::{borrow::Cow, sync::Arc};
+
+use api_types::v1::{Agent, Document, Membership, SkillLevel, TemporaryAssignment, document::Kind};
+
+use super::{document_store::DocumentStore, parsed_document::ParsedDocument};
+
+/// Returns the temporary assignments of an Agent document, and none for other kinds.
+pub(crate) fn of(document: &Document) -> &[TemporaryAssignment] {
+    match &document.kind {
+        Some(Kind::Agent(agent)) => &agent.temporary_assignments,
+        _ => &[],
+    }
+}
+
+/// Returns the kind and the name of the document that an assignment concerns.
+pub(crate) fn subject(assignment: &TemporaryAssignment) -> (&'static str, &str) {
+    match assignment.queue.as_str() {
+        "" => ("Skill", &assignment.skill),
+        queue => ("Queue", queue),
+    }
+}
+
+/// Moves an agent's temporary assignments into the agent's queues and skills.
+pub(crate) fn merge(mut agent: Agent) -> Agent {
+    for assignment in std::mem::take(&mut agent.temporary_assignments) {
+        let TemporaryAssignment { queue, skill, removed, tier, weight, level, .. } = assignment;
+        if queue.is_empty() {
+            agent.skills.retain(|known| known.skill != skill);
+            agent.skills.extend((!removed).then_some(SkillLevel { skill, level }));
+        } else {
+            agent.queues.retain(|known| known.queue != queue);
+            agent.queues.extend((!removed).then_some(Membership { queue, tier, weight }));
+        }
+    }
+    agent
+}
+
+/// Returns a document without its temporary assignments.
+pub(crate) fn without(document: &Document) -> Cow<'_, Document> {
+    let mut document = Cow::Borrowed(document);
+    if !of(&document).is_empty() {
+        set(document.to_mut(), Vec::new());
+    }
+    document
+}
+
+/// Returns whether two versions of a document differ in their temporary assignments and in nothing
+/// else.
+#[must_use]
+pub fn is_temporary_change(before: &Document, after: &Document) -> bool {
+    of(before) != of(after) && without(before) == without(after)
+}
+
+/// Gives a submitted document the temporary assignments of the stored one, except those whose
+/// queue or skill is no longer in `stored`.
+pub(crate) fn keep(stored: &DocumentStore, submitted: &mut ParsedDocument) {
+    let tenant = &submitted.document.tenant;
+    let before = stored.get(&submitted.key).filter(|before| before.tenant == *tenant);
+    let exists = |assignment: &&TemporaryAssignment| {
+        let (kind, name) = subject(assignment);
+        stored.find(kind, tenant, name).is_some()
+    };
+    let kept = before.into_iter().flat_map(|before| of(before)).filter(exists);
+    let kept: Vec<TemporaryAssignment> = kept.cloned().collect();
+    if kept != of(&submitted.document) {
+        set(Arc::make_mut(&mut submitted.document), kept);
+    }
+}
+
+fn set(document: &mut Document, assignments: Vec<TemporaryAssignment>) {
+    if let Some(Kind::Agent(agent)) = &mut document.kind {
+        agent.temporary_assignments = assignments;
+    }
+}
