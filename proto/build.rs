@@ -8,6 +8,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "shard",
         "peer",
         "admin",
+        "agents",
         "quality",
         "cluster",
         "sounds",

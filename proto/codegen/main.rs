@@ -43,6 +43,7 @@ const CORE_FILES: &[&str] = &[
     "recording_retention.proto",
     "rest.proto",
     "says.proto",
+    "script_fields.proto",
     "shard.proto",
     "sms_documents.proto",
     "sms_records.proto",

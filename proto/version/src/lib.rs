@@ -241,6 +241,13 @@ features! {
     /// Every tenant's shard knows the emergency numbers, and always allows transfers to them. Other
     /// transfers are checked in E.164 form too.
     TransferPermissions = 15,
+    /// An agent can consult a queue (a warm transfer), and hold or drop each conference participant.
+    WarmTransfers = 15,
+    /// A call stores the answers to its queue's script fields, and concurrent changes of a
+    /// disposition are detected.
+    ScriptAnswers = 15,
+    /// Agents can forward their own calls to a mobile.
+    MobileForwarding = 15,
     /// A call stores whether a test caller placed it, so that its caller ID is checked.
     TestCallMarker = 15,
     /// A campaign call with a guaranteed agent runs no answering machine detection.

@@ -293,8 +293,8 @@ impl SimulatedGateway {
         let set = proto::v1::SetDisposition {
             agent,
             call_id: call,
-            result: String::new(),
             note: acd::tenant_views::id_to_hex(call),
+            ..Default::default()
         };
         self.connection.submit(Kind::SetDisposition(set), CommandOriginTag::Nothing);
     }

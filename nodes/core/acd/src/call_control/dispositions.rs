@@ -39,7 +39,7 @@ pub(crate) fn set_latest_disposition(
 }
 
 pub(crate) fn set_disposition(cx: &mut Context<Parts>, request: SetDisposition) -> CommandReply {
-    let SetDisposition { agent, call_id, result: disposition, note } = request;
+    let SetDisposition { agent, call_id, result: disposition, note, .. } = request;
     let key = cx.agent_key(&agent)?;
     // An empty disposition with an empty note clears the previous values, and needs no validation.
     if !disposition.is_empty() || !note.is_empty() {
@@ -92,7 +92,8 @@ fn write_disposition(
     keep_note(&mut cx.calls, cx.cluster_version, call, &agent, &note);
     let (agent, team) = (agent.to_string(), statistics::team_of(cx, key));
     campaigns::opt_out_by_disposition(cx, call, &agent, &disposition);
-    let record = DispositionRecord { call, agent, result: disposition, team, note };
+    let record =
+        DispositionRecord { call, agent, result: disposition, team, note, ..Default::default() };
     cx.write_record(RecordKind::Result(record));
 }
 

@@ -221,6 +221,7 @@ impl TenantView<'_> {
                 .collect(),
             monitors: monitoring::monitors_of(self.cx, call),
             callback: call.awaits_callback(),
+            steps: call.attributes.as_deref().map(|it| it.steps.clone()).unwrap_or_default(),
             recording_state: call.recording_state_name().to_owned(),
             recording_id: call.recording_id().map(id_to_hex).unwrap_or_default(),
             kept: call

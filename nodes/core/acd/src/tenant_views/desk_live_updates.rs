@@ -195,6 +195,7 @@ fn desk_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> DeskAgent {
         reachable: agent.reachable(),
         disposition_due: agents::disposition_due(cx, agent).map(id_to_hex).unwrap_or_default(),
         monitoring: monitoring::monitor_info(cx, agent.name()),
+        disposition_revision: 0,
     }
 }
 
@@ -286,6 +287,8 @@ fn desk_call(cx: &Context<Parts>, call: &Call) -> DeskCall {
         number: call.number.to_string(),
         number_title: caller_details::called_party_title(cx, call).unwrap_or_default().to_owned(),
         caller: call.caller().to_string(),
+        caller_name: call.caller_name.to_string(),
+        waiting_agent: String::new(),
         caller_title: known
             .and_then(|known| known.value(CALLER_NAME))
             .unwrap_or_default()

@@ -92,6 +92,7 @@ fn call_command(
         Action::Transfer(transfer) => ("transfer", Kind::TransferCall(transfer)),
         Action::Consult(consult) => ("consult", Kind::ConsultCall(consult)),
         Action::Control(control) => ("control", Kind::ControlCall(control)),
+        Action::Participant(control) => ("participant", Kind::ControlParticipant(control)),
         Action::Recording(recording) => ("recording", Kind::ControlRecording(recording)),
         Action::Callback(callback) => ("callback", Kind::RequestCallback(callback)),
         Action::CancelCallback(cancel) => ("cancel_callback", Kind::CancelCallback(cancel)),

@@ -239,6 +239,7 @@ impl AgentAction {
                     call_id,
                     result: result.clone(),
                     note: note.clone(),
+                    ..SetDisposition::default()
                 };
                 ("disposition", command(name, &|agent| Kind::SetDisposition(set(agent))))
             }

@@ -191,7 +191,7 @@ pub(crate) fn parse_forwarding(
     let agent = fields.required_name("agent", "the name of an agent", diagnostics);
     let mut rules: Vec<ForwardRule> = Vec::new();
     let Some(node) = fields.require("rules", "a list of { when, to }", diagnostics) else {
-        return Forwarding { name, agent, rules };
+        return Forwarding { name, agent, rules, ..Forwarding::default() };
     };
     let (line, is_invalid) = (node.line, matches!(node.value, YamlValue::Invalid));
     let items = read_items(node, "rules", limits::FORWARD_RULES_MAX, diagnostics);
@@ -215,7 +215,7 @@ pub(crate) fn parse_forwarding(
         }
         rules.push(rule);
     }
-    Forwarding { name, agent, rules }
+    Forwarding { name, agent, rules, ..Forwarding::default() }
 }
 
 fn parse_forward_rule(

@@ -475,7 +475,7 @@ impl RandomConfigGenerator {
                 ..ForwardRule::default()
             });
         }
-        Forwarding { name: self.name(), agent: self.name(), rules }
+        Forwarding { name: self.name(), agent: self.name(), rules, ..self.scalar_fields() }
     }
 
     fn provider(&mut self) -> Provider {

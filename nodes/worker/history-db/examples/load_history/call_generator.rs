@@ -81,7 +81,7 @@ impl Centre {
                     agent: agent.clone(),
                     team: team.clone(),
                     result: format!("code{}", rng.u8(..20)),
-                    note: String::new(),
+                    ..DispositionRecord::default()
                 };
                 add(ended_ms + 10_000, Kind::Result(result));
             }

@@ -51,7 +51,13 @@ fn note(call: u64, at_ms: u64, note: &str) -> Record {
     record(
         "",
         at_ms,
-        Kind::Result(DispositionRecord { call, agent, result, note, team: String::new() }),
+        Kind::Result(DispositionRecord {
+            call,
+            agent,
+            result,
+            note,
+            ..DispositionRecord::default()
+        }),
     )
 }
 

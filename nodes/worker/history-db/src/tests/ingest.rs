@@ -299,6 +299,7 @@ async fn hostile_records_are_stored(db: &Database) {
             result: text(),
             team: text(),
             note: text(),
+            ..DispositionRecord::default()
         };
         let kinds = [Kind::Call(older), Kind::Call(newer), Kind::Agent(change), Kind::Result(set)];
         let mut records =

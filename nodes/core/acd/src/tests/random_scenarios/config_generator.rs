@@ -115,6 +115,7 @@ impl RandomScenario {
                     name,
                     agent: agent.clone(),
                     rules,
+                    ..Forwarding::default()
                 }));
             }
         }

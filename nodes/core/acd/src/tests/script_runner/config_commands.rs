@@ -150,7 +150,11 @@ impl GoldenScriptRunner {
             group: settings.contains_key("group"),
         };
         let entry = self.documents.entry(name.clone()).or_insert_with(|| {
-            Document::Forwarding(Forwarding { name, agent: agent.to_owned(), rules: Vec::new() })
+            Document::Forwarding(Forwarding {
+                name,
+                agent: agent.to_owned(),
+                ..Forwarding::default()
+            })
         });
         if let Document::Forwarding(forwarding) = entry {
             forwarding.rules.push(rule);

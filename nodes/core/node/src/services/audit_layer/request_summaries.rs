@@ -135,6 +135,10 @@ fn act_on_call(request: &ActOnCallRequest) -> AuditRequestSummary {
                 control.control().as_str_name().trim_start_matches("CALL_CONTROL_").to_lowercase();
             summary(on(control.call, &control.agent, &action), "")
         }
+        Some(Action::Participant(control)) => {
+            let action = format!("{} {}", control.control().word(), control.participant().word());
+            summary(on(control.call, &control.agent, &action), "")
+        }
         Some(Action::Recording(recording)) => control_recording(recording),
         Some(Action::Command(Command { kind: Some(Kind::ControlRecording(recording)) })) => {
             control_recording(recording)

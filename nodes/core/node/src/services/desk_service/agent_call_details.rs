@@ -39,6 +39,7 @@ impl DeskService {
             script: queue.map(|queue| queue.script.clone()).unwrap_or_default(),
             screen_pop: screen_pop(template, &call, &info, &user.name),
             contacts: self.earlier_calls(tenant, &info, &user).await?,
+            ..CallCard::default()
         }))
     }
 
@@ -63,7 +64,14 @@ impl DeskService {
         let required = !choices.is_empty()
             && (queue.is_some_and(|queue| queue.require_disposition)
                 || centre.is_some_and(|centre| centre.require_disposition));
-        Ok(Response::new(Disposition { call, result, note, choices, required }))
+        Ok(Response::new(Disposition {
+            call,
+            result,
+            note,
+            choices,
+            required,
+            ..Disposition::default()
+        }))
     }
 }
 

@@ -71,7 +71,8 @@ impl Centre {
 
     async fn set_disposition(&self, user: &Session, call: u64, result: &str, note: &str) -> Code {
         let (agent, result, note) = (String::new(), result.into(), note.into());
-        let set = SetDisposition { agent, call_id: call, result, note };
+        let set =
+            SetDisposition { agent, call_id: call, result, note, ..SetDisposition::default() };
         let command = Some(Command { kind: Some(command::Kind::SetDisposition(set)) });
         self.change(user, ChangeAgentRequest { command, ..ChangeAgentRequest::default() }).await
     }

@@ -127,7 +127,14 @@ impl GeneratedCall {
             if rng.u8(..3) == 0 || !self.0.made_by.is_empty() { "agent" } else { "caller" };
         records.push(self.into_record(CallOutcome::Completed, ended_by));
         if !disposition.is_empty() {
-            let kind = Some(Kind::Result(DispositionRecord { call, agent, result, team, note }));
+            let kind = Some(Kind::Result(DispositionRecord {
+                call,
+                agent,
+                result,
+                team,
+                note,
+                ..Default::default()
+            }));
             records.push(Record { at_ms, kind, ..Record::default() });
         }
         disposition
