@@ -2,7 +2,7 @@
 //! intervals and the interval still in progress. An interval is included if it starts within the
 //! period.
 
-use std::{collections::BTreeMap, mem};
+use std::{collections::BTreeMap, mem, ops::Range};
 
 use api_types::call_statistics::INTERVAL_MS;
 use proto::v1::{IntervalRecord, StatsReply, StatsRequest};
@@ -106,7 +106,7 @@ impl<'a> StatsAggregator<'a> {
     }
 
     fn add(&mut self, mut interval: IntervalRecord) {
-        let StatsRequest { subject, name, from_ms, until_ms, intervals, together } = self.request;
+        let StatsRequest { subject, name, from_ms, until_ms, intervals, together, .. } = self.request;
         if subject == "team" && interval.subject == "agent" && !interval.team.is_empty() {
             (interval.subject, interval.name) = (subject.clone(), mem::take(&mut interval.team));
         }
@@ -148,6 +148,23 @@ impl<'a> StatsAggregator<'a> {
     }
 }
 
+/// Merges 15-minute rows, which must be sorted by name and time, into longer intervals.
+/// `interval_of` returns the longer interval that contains a time.
+pub fn merge_intervals(rows: &mut Vec<IntervalRecord>, interval_of: impl Fn(u64) -> Range<u64>) {
+    for row in rows.iter_mut() {
+        let interval = interval_of(row.from_ms);
+        (row.from_ms, row.until_ms) = (interval.start, interval.end.max(row.until_ms));
+    }
+    rows.dedup_by(|row, kept| {
+        let is_same = row.name == kept.name && row.from_ms == kept.from_ms;
+        if is_same {
+            kept.until_ms = kept.until_ms.max(row.until_ms);
+            kept.counts.get_or_insert_default().add(&row.counts.take().unwrap_or_default());
+        }
+        is_same
+    });
+}
+
 /// Fills in the defaults of a statistics request and validates it.
 ///
 /// # Errors
@@ -164,6 +181,10 @@ pub fn validate_stats_request(
             SUBJECTS.join(", ")
         ));
     }
+    if ![0, 15, 30, 60].contains(&request.interval_minutes) {
+        return Err("interval_minutes: an interval must last 15, 30 or 60 minutes".into());
+    }
+    request.intervals |= request.interval_minutes > 0;
     if request.from_ms == 0 {
         request.from_ms = now_ms - now_ms % DAY_MS;
     }
@@ -187,6 +208,21 @@ mod tests {
     use proto::v1::Counts;
 
     use super::*;
+
+    #[test]
+    fn quarter_hours_merge_by_name_into_half_hours() {
+        let row = |name: &str, from_ms: u64, until_ms: u64, offered: u64| IntervalRecord {
+            name: name.into(),
+            from_ms,
+            until_ms,
+            counts: Some(Counts { offered, ..Counts::default() }),
+            ..IntervalRecord::default()
+        };
+        let mut rows =
+            vec![row("a", 0, 15, 1), row("a", 15, 30, 2), row("a", 30, 45, 4), row("b", 45, 60, 8)];
+        merge_intervals(&mut rows, |at| at - at % 30..at - at % 30 + 30);
+        assert_eq!(rows, [row("a", 0, 30, 3), row("a", 30, 60, 4), row("b", 30, 60, 8)]);
+    }
 
     fn request(from_ms: u64, until_ms: u64, intervals: bool) -> StatsRequest {
         StatsRequest {

@@ -46,6 +46,7 @@ pub(crate) mod refusal_audit;
 mod refused_call_list;
 mod remote_record_reader;
 pub(crate) mod replica_placement_service;
+mod request_times;
 pub(crate) mod retention_service;
 mod retention_warnings;
 mod scheduled_reports_api;

@@ -22,8 +22,9 @@ use super::{
 use schemas::{Schemas, object, reference};
 
 const INTRODUCTION: &str = "The REST API of the Cordboard contact centre. Each token belongs to \
-    one tenant and has one role. Times are RFC 3339, and fields that end in `_ms` are durations in \
-    milliseconds. Later releases may add operations, fields and enum values.";
+    one tenant and has one role. Times are RFC 3339. Requests also accept days and local times in the \
+    tenant's time zone, such as `today` or `2026-05-04T09:00`, and relative times such as `-2h`. \
+    Fields that end in `_ms` are durations in milliseconds. Later releases may add operations, fields and enum values.";
 
 pub(super) fn document(api: &RestApi) -> Value {
     let mut schemas = Schemas::new(api);

@@ -1,6 +1,8 @@
 //! Converts the path, the query and the JSON body of a REST request into the RPC's request.
 
-use jiff::Timestamp;
+use std::time::SystemTime;
+
+use config::{TIME_FORMS, TenantCalendar, is_local_time};
 use prost_reflect::{DynamicMessage, Kind, MapKey, MessageDescriptor, Value};
 use serde_json::{Map, Value as Json};
 
@@ -35,7 +37,15 @@ pub(super) fn build(
             Some(Value::U64(0)) if input.location == Location::Path => {
                 return Err(ApiError::no_such_resource());
             }
-            Some(value) => input.target.set(&mut request, value),
+            Some(value) => {
+                input.target.set(&mut request, value);
+                // Only a node knows the tenant's time zone, so it also gets the text of a local time.
+                let text = body.get(name).and_then(Json::as_str).or(http.query_value(name)?);
+                let is_time = matches!(field.format, Format::Time);
+                if let Some(text) = text.filter(|text| is_time && is_local_time(text)) {
+                    input.target.set_time_text(&mut request, text);
+                }
+            }
             None if input.is_required => return Err(invalid(name, "is required")),
             None => {}
         }
@@ -60,8 +70,7 @@ fn scalar(field: &Field, text: &str) -> Option<Value> {
         }
         (Format::Time, _) => {
             // To an RPC, 0 means "unset", so earlier times become the first millisecond of 1970.
-            let ms = text.parse::<Timestamp>().ok()?.as_millisecond().max(1);
-            Value::U64(ms.unsigned_abs())
+            Value::U64(utc_calendar().parse_time(text).ok()?.max(1))
         }
         (Format::Enum(enumeration), _) => {
             let mut values = enumeration.values();
@@ -76,6 +85,13 @@ fn scalar(field: &Field, text: &str) -> Option<Value> {
     })
 }
 
+/// Returns the calendar that checks a request's times. Nodes of earlier releases ignore the text of
+/// a local time, and use this calendar's reading of it.
+fn utc_calendar() -> TenantCalendar {
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    TenantCalendar::new("UTC", u64::try_from(now.as_millis()).unwrap_or(u64::MAX))
+}
+
 fn expected(field: &Field) -> String {
     match (&field.format, field.descriptor.kind()) {
         (Format::Bool, _) => "true or false".to_owned(),
@@ -83,7 +99,7 @@ fn expected(field: &Field) -> String {
         (Format::Integer, _) => "a non-negative integer".to_owned(),
         (Format::Id, _) => "a string of decimal digits".to_owned(),
         (Format::Hex, _) => "16 hexadecimal digits".to_owned(),
-        (Format::Time, _) => "an RFC 3339 time, such as 2026-01-31T09:00:00Z".to_owned(),
+        (Format::Time, _) => TIME_FORMS.to_owned(),
         (Format::Enum(enumeration), _) => format!("one of {}", enum_names(enumeration).join(", ")),
         (Format::Object(_), _) => "an object".to_owned(),
         (Format::Float, _) => "a number".to_owned(),

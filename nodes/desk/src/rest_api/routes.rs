@@ -271,12 +271,23 @@ impl FieldPath {
 
     /// Sets the field to a value that `request_values` has made for it.
     pub(super) fn set(&self, request: &mut DynamicMessage, value: Value) {
-        let mut parents = self.parents.iter();
-        let message =
-            parents.try_fold(request, |outer, parent| outer.get_field_mut(parent).as_message_mut());
-        if let Some(message) = message {
+        if let Some(message) = self.parent_mut(request) {
             message.set_field(&self.field.descriptor, value);
         }
+    }
+
+    /// Sets the string that accompanies a time field, such as `from` for `from_ms`.
+    pub(super) fn set_time_text(&self, request: &mut DynamicMessage, text: &str) {
+        let name = self.field.descriptor.name().trim_end_matches("_ms");
+        if let Some(message) = self.parent_mut(request) {
+            // A test ensures that every time field of a request has such a string.
+            message.try_set_field_by_name(name, Value::String(text.to_owned())).ok();
+        }
+    }
+
+    fn parent_mut<'a>(&self, request: &'a mut DynamicMessage) -> Option<&'a mut DynamicMessage> {
+        let mut parents = self.parents.iter();
+        parents.try_fold(request, |outer, parent| outer.get_field_mut(parent).as_message_mut())
     }
 }
 

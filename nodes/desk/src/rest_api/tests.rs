@@ -151,6 +151,9 @@ async fn unescaped_plus_signs_survive_in_numbers_and_times() {
     let line = "GET /statistics/teams?from=1970-01-01T00:00:00Z&until=2026-01-31T10:00:00.5+01:00";
     let stats: StatsRequest = rpc_request(line, "").await;
     assert_eq!((&*stats.subject, stats.from_ms, stats.until_ms), ("team", 1, 1_769_850_000_500));
+    assert_eq!([stats.from, stats.until], ["", ""]);
+    let stats: StatsRequest = rpc_request("GET /statistics/teams?from=2026-01-31T09:00", "").await;
+    assert_eq!((&*stats.from, stats.from_ms), ("2026-01-31T09:00", 1_769_850_000_000));
 }
 
 #[tokio::test]
@@ -182,8 +185,7 @@ async fn bad_input_is_refused_with_its_cause() {
         ("GET /contacts?format=xml", "", "format must be json or csv"),
         ("GET /queues?page_size=many", "", "page_size must be an integer"),
         ("GET /queues?page_token=YWJj", "", "page_token must be the next_page_token"),
-        ("GET /statistics/queues?from=1769850000", "", "from must be an RFC 3339 time"),
-        ("GET /statistics/queues?from=2026-01-31T09:00:00", "", "from must be an RFC 3339 time"),
+        ("GET /statistics/queues?from=1769850000", "", "from must be a day (2026-05-04"),
         ("GET /statistics/queues?intervals=yes", "", "intervals must be true or false"),
         ("GET /calls/+0ab000000000001", "", "call_id must be 16 hexadecimal digits"),
         ("DELETE /config/queues/a", r#"{"dry_run": true}"#, "a DELETE request has no body"),

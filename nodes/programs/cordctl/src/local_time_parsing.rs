@@ -1,22 +1,59 @@
-//! Parses time arguments in the user's time zone: RFC 3339, a relative time, a weekday, or a date
-//! with an optional time.
+//! The values of the options that take a time or a day. `config::TenantCalendar` defines their
+//! syntax, and they are read in the tenant's time zone, which usually only the node knows.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use config::{TenantCalendar, is_local_time};
+
 use crate::{
-    time_formats::{DAY_SECONDS, MS_PER_SECOND, TimeArg, parse_date, parse_time_arg},
-    time_zone::{TimeZone, format_timestamp, local},
+    time_formats::format_utc,
+    time_zone::{self, format_timestamp},
 };
 
-const WEEKDAYS: [&str; 7] =
-    ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
+/// A valid time from the command line.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TimeArg(String);
 
-/// Parses a time such as `yesterday`, `monday`, `2026-12-18`, `2026-12-18T08:00`, `-2h` or
-/// RFC 3339. A day without a time means midnight.
+impl TimeArg {
+    /// Returns the text for a request. A relative time becomes a timestamp, so that it stays the
+    /// same for all pages of a list.
+    pub fn text(&self) -> String {
+        if self.0.starts_with(['-', '+']) { format_utc(self.past_ms("")) } else { self.0.clone() }
+    }
+
+    /// Returns whether the time depends on the time zone.
+    pub fn is_local(&self) -> bool {
+        is_local_time(&self.0)
+    }
+
+    /// Reads the bound of a period in a time zone, or in the user's if `zone` is empty. The result is
+    /// never 0, which means "unset" in the API.
+    pub fn past_ms(&self, zone: &str) -> u64 {
+        calendar(zone).parse_time(&self.0).unwrap_or_default().max(1)
+    }
+
+    /// Reads a deadline or an appointment, with `zone` as in [`Self::past_ms`].
+    pub fn future_ms(&self, zone: &str) -> u64 {
+        calendar(zone).parse_future_time(&self.0).unwrap_or_default().max(1)
+    }
+}
+
+/// Checks a time such as `yesterday`, `2026-12-18T08:00`, `tomorrow 9:00` or `-2h`.
 pub fn parse_time(text: &str) -> Result<TimeArg, String> {
-    let now = now_ms();
-    parse_time_arg(text)
-        .or_else(|error| parse_in_zone(text, local(), now).map(TimeArg::At).ok_or(error))
+    let calendar = calendar("");
+    calendar.parse_time(text).or_else(|_| calendar.parse_future_time(text))?;
+    Ok(TimeArg(text.trim().to_owned()))
+}
+
+/// Checks a day such as `yesterday` or `2026-12-18`.
+pub fn parse_day(text: &str) -> Result<String, String> {
+    calendar("").parse_day(text).map(|_| text.to_owned())
+}
+
+/// Returns the calendar of a time zone, or of the user's if `zone` is empty. Requests carry the
+/// user's reading of a time beside its text, because nodes of earlier releases ignore the text.
+pub fn calendar(zone: &str) -> TenantCalendar {
+    TenantCalendar::new(if zone.is_empty() { time_zone::name() } else { zone }, now_ms())
 }
 
 /// Returns the current system time in Unix milliseconds.
@@ -31,67 +68,18 @@ pub fn this_year() -> u32 {
     stamp.split('-').next().and_then(|year| year.parse().ok()).unwrap_or_default()
 }
 
-fn parse_in_zone(text: &str, zone: &TimeZone, now_ms: u64) -> Option<u64> {
-    let today = i64::try_from(zone.to_local_ms(now_ms) / MS_PER_SECOND).ok()? / DAY_SECONDS;
-    let clock = match text.to_lowercase().as_str() {
-        "now" => return Some(now_ms),
-        "today" => today * DAY_SECONDS,
-        "yesterday" => (today - 1) * DAY_SECONDS,
-        word => {
-            weekday(word, today).map_or_else(|| parse_date(text), |day| Some(day * DAY_SECONDS))?
-        }
-    };
-    u64::try_from(zone.to_unix_seconds(clock)).ok()?.checked_mul(MS_PER_SECOND)
-}
-
-/// Returns the most recent day with this weekday name, which may be today, in days since 1970.
-fn weekday(word: &str, today: i64) -> Option<i64> {
-    let wanted = WEEKDAYS.iter().position(|day| *day == word || day[..3] == *word)?;
-    // Day 0 (1970-01-01) was a Thursday, so adding 3 gives the weekday index with Monday as 0.
-    let current = (today + 3).rem_euclid(7);
-    Some(today - (current - i64::try_from(wanted).ok()?).rem_euclid(7))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Friday, 2026-12-18 at 00:30 in Berlin, which is still Thursday in UTC.
-    const NOW_MS: u64 = 1_797_550_200_000;
-    const MIDNIGHT_MS: u64 = NOW_MS - 1_800_000;
-    const DAY_MS: u64 = 86_400_000;
-
     #[test]
-    fn days_begin_at_local_midnight() {
-        let berlin = TimeZone::from_name("Europe/Berlin").expect("the time zone is known");
-        let at = |text: &str| parse_in_zone(text, &berlin, NOW_MS);
-        assert_eq!(at("today"), Some(MIDNIGHT_MS));
-        assert_eq!(at("yesterday"), Some(MIDNIGHT_MS - DAY_MS));
-        assert_eq!((at("friday"), at("Fri")), (Some(MIDNIGHT_MS), Some(MIDNIGHT_MS)));
-        assert_eq!(at("monday"), Some(MIDNIGHT_MS - 4 * DAY_MS));
-        assert_eq!(at("saturday"), Some(MIDNIGHT_MS - 6 * DAY_MS));
-        assert_eq!(at("2026-12-18"), Some(MIDNIGHT_MS));
-        assert_eq!(at("2026-12-18T08:00"), Some(MIDNIGHT_MS + 8 * 3_600_000));
-        assert_eq!(at("2026-12-18 08:00:05"), Some(MIDNIGHT_MS + 8 * 3_600_000 + 5_000));
-        assert_eq!(
-            parse_in_zone("today", &TimeZone::utc(), NOW_MS),
-            Some(MIDNIGHT_MS + 3_600_000 - DAY_MS)
-        );
-    }
-
-    #[test]
-    fn invalid_dates_are_rejected() {
-        for invalid in [
-            "",
-            "someday",
-            "2026-02-29",
-            "2026-1-1",
-            "2026-12-18T24:00",
-            "2026-12-18T8",
-            "18.12.2026",
-            "é",
-        ] {
-            assert!(parse_time(invalid).is_err(), "{invalid}");
-        }
+    fn only_relative_times_are_resolved_before_they_are_sent() {
+        let time = |text: &str| parse_time(text).expect(text);
+        assert_eq!(time("yesterday 9:00").text(), "yesterday 9:00");
+        let sent = time(&time("-2h").text());
+        assert!(!sent.is_local() && sent.text().ends_with('Z'), "{sent:?}");
+        assert!(sent.past_ms("").abs_diff(now_ms() - 2 * 3_600_000) < 60_000);
+        assert_eq!(time("2026-12-18").past_ms("Europe/Berlin"), 1_797_548_400_000);
+        assert_eq!(time("1970-01-01T00:00:00Z").past_ms(""), 1);
     }
 }

@@ -1,4 +1,4 @@
-//! The time zone in which cordctl displays and parses times: `TZ`, otherwise the system's zone,
+//! The time zone in which cordctl displays times: `TZ`, otherwise the system's zone,
 //! otherwise UTC. JSON output does not use it.
 //!
 //! UTC offsets come from the `config` crate, as they do for schedules. Only the zone's name is

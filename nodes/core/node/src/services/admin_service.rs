@@ -19,7 +19,7 @@ use proto::v1::{
 };
 use tonic::{Request, Response, Status, Streaming};
 
-use super::{
+use super::{request_times::RequestTimes, 
     access_control::TenantAccessLevel,
     api_token_guard::ApiTokenGuard,
     call_monitoring_api,
@@ -101,6 +101,8 @@ impl admin_server::Admin for AdminService {
         if overview.all_shards_have_leaders() {
             self.querier.add_tenant_overview(&scope, &mut overview).await?;
         }
+        let zone = RequestTimes::of(&self.querier.shards, &scope).zone().await;
+        overview.status.time_zone = zone.unwrap_or_default();
         overview.status.has_no_worker = !self.dispatcher.has_worker();
         let with_errors = may_see_dependency_errors(&request);
         overview.status.dependencies =
@@ -210,6 +212,7 @@ impl admin_server::Admin for AdminService {
     ) -> Result<Response<CallList>, Status> {
         let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
         let mut request = request.into_inner();
+        RequestTimes::of(&self.querier.shards, &scope).resolve_period(&mut request).await?;
         request.limit =
             if request.limit == 0 { CALLS_DEFAULT } else { request.limit.min(CALLS_MAX) };
         let mut refused = if request.refused {
@@ -497,9 +500,14 @@ impl admin_server::Admin for AdminService {
 
     async fn stream_records(
         &self,
-        request: Request<StreamRecordsRequest>,
+        mut request: Request<StreamRecordsRequest>,
     ) -> Result<Response<Self::StreamRecordsStream>, Status> {
         TenantAccessLevel::of(&request).require_whole_tenant("the tenant's record stream")?;
+        let scope = TenantScope::of(&request)?;
+        let wanted = request.get_mut();
+        let from = std::mem::take(&mut wanted.from);
+        let times = RequestTimes::of(&self.querier.shards, &scope);
+        wanted.from_ms = times.past("from", &from, wanted.from_ms).await?;
         let guard = ApiTokenGuard::of(&request);
         Ok(self.streams.open(request).await?.map(|batches| guard.apply(batches)))
     }

@@ -10,7 +10,7 @@ use proto::v1::{
 };
 use tonic::Status;
 
-use super::{
+use super::{request_times::RequestTimes, 
     admin_service::AdminService, grpc_errors::not_found_status, tenant_scope::TenantScope,
 };
 use crate::monotonic_clock::now_us;
@@ -26,8 +26,8 @@ impl AdminService {
         // tenants by Unix time, so that each group can be sent the same query.
         let mut tenants_by_time: BTreeMap<u64, Vec<TenantRow>> = BTreeMap::new();
         for row in self.querier.tenants(scope).await? {
-            let at_ms =
-                if at.is_empty() { at_ms } else { self.parse_local_time(&row, &at).await? };
+            let times = RequestTimes::new(&self.querier.shards, &row.name);
+            let at_ms = times.future("at", &at, at_ms).await?;
             tenants_by_time.entry(at_ms).or_default().push(row);
         }
         let mut schedules = Vec::new();
@@ -131,24 +131,14 @@ impl AdminService {
     /// end is given either as local time in `text` or, if `text` is empty, in `ms`. The value 0
     /// means to reopen immediately.
     async fn closure_end_ms(&self, row: &TenantRow, text: &str, ms: u64) -> Result<u64, Status> {
-        let until_ms = if text.is_empty() { ms } else { self.parse_local_time(row, text).await? };
+        let times = RequestTimes::new(&self.querier.shards, &row.name);
+        let until_ms = times.future("until", text, ms).await?;
         if until_ms != 0 && until_ms <= now_us() / 1_000 {
             return Err(Status::invalid_argument(
                 "until: the time is in the past; choose a future time for the closure to end",
             ));
         }
         Ok(until_ms)
-    }
-
-    /// Parses a time in the tenant's time zone into Unix milliseconds.
-    async fn parse_local_time(&self, row: &TenantRow, text: &str) -> Result<u64, Status> {
-        let tenant = row.name.clone();
-        let read = move |directory: &crate::directory::Directory| {
-            directory.document_store().zone_of(&tenant)
-        };
-        let zone =
-            self.querier.shards.queries().read_local_directory(read).await.unwrap_or_default();
-        config::parse_local_time(text, &zone, now_us() / 1_000).map_err(Status::invalid_argument)
     }
 }
 

@@ -22,11 +22,11 @@ use proto::v1::{
 };
 use tonic::{Request, Response, Status};
 
-use super::{
+use super::{request_times::RequestTimes, 
     access_control::TenantAccessLevel, cluster_querier::ClusterQuerier,
     grpc_errors::not_found_status,
 };
-use crate::{shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
+use crate::{monotonic_clock::now_us, shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
 use campaign_request::CampaignRequest;
 pub(super) use campaign_request::revoke_permits;
 
@@ -145,9 +145,16 @@ impl campaigns_server::Campaigns for CampaignsService {
         &self,
         request: Request<GetCampaignComplianceReportRequest>,
     ) -> RpcResult<CampaignComplianceReport> {
-        let (mut context, request) = CampaignRequest::open(self, request).await?;
+        let (mut context, mut request) = CampaignRequest::open(self, request).await?;
         context.select(&request.name)?;
         context.set_period(&request.from, &request.until, &request.date)?;
+        if !request.first_day.is_empty() {
+            let calendar = context.calendar();
+            let (from_ms, until_ms) = calendar
+                .parse_day(&request.first_day)
+                .map_err(|error| Status::invalid_argument(format!("first_day: {error}")))?;
+            request.first_day = calendar.days(from_ms, until_ms).next().unwrap_or_default().0;
+        }
         context.run(campaigns::ComplianceReport(request)).await.map(Response::new)
     }
 
@@ -155,8 +162,16 @@ impl campaigns_server::Campaigns for CampaignsService {
         &self,
         request: Request<ScheduleCampaignCallbackRequest>,
     ) -> RpcResult<CampaignContactInfo> {
-        let (mut context, request) = CampaignRequest::open(self, request).await?;
+        let (mut context, mut request) = CampaignRequest::open(self, request).await?;
         context.select(&request.name)?;
+        let now_ms = now_us() / 1_000;
+        let times = RequestTimes::new(&self.querier.shards, &context.config.name);
+        request.due_at_ms = times.future("due_at", &request.due_at, request.due_at_ms).await?;
+        if !request.due_at.is_empty() && request.due_at_ms < now_ms {
+            return Err(Status::invalid_argument(
+                "due_at: the time is in the past; use now, a delay such as +2h, or a future time",
+            ));
+        }
         if !request.agent.is_empty() {
             context.access.require_agent(&request.agent)?;
             if !context.config.has_agent(&request.agent) {

@@ -166,8 +166,9 @@ fn simulate(
     let now_ms = now_us() / 1_000;
     let at = match at.as_str() {
         "" => now_ms,
-        at => config::parse_local_time(at, config::tenant_zone(&store, tenant), now_ms)
-            .map_err(Status::invalid_argument)?,
+        at => config::TenantCalendar::new(config::tenant_zone(&store, tenant), now_ms)
+            .parse_future_time(at)
+            .map_err(|error| Status::invalid_argument(format!("at: {error}")))?,
     };
     let caller_normal = config::e164_number(&store, tenant, &caller).unwrap_or_default();
     let caller = if caller.is_empty() { "anonymous".to_owned() } else { caller };

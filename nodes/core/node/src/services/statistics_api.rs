@@ -3,12 +3,13 @@
 
 use std::time::Duration;
 
+use api_types::call_statistics::INTERVAL_MS;
 use history::StatsAggregationError;
-use history::{STATS_ROWS_MAX, validate_stats_request};
-use proto::v1::{StatsReply, StatsRequest};
+use history::{STATS_ROWS_MAX, merge_intervals, validate_stats_request};
+use proto::v1::{StatsReply, StatsRequest, TenantRow};
 use tonic::{Request, Response, Status};
 
-use super::{
+use super::{request_times::RequestTimes, 
     access_control::TenantAccessLevel, admin_service::AdminService,
     cluster_querier::LEADER_TIMEOUT, tenant_scope::TenantScope,
 };
@@ -32,13 +33,12 @@ impl AdminService {
             .metadata()
             .get(STATS_SHARD_HEADER)
             .map(|shard| shard.to_str().ok().and_then(|shard| shard.parse().ok()));
-        let mut request = validate_stats_request(request.into_inner(), now_us() / 1_000)
-            .map_err(Status::invalid_argument)?;
+        let mut request = request.into_inner();
         // Allow a combined total only for users who may see the whole tenant. For other users, keep
         // one row per queue or agent, so that forbidden rows can be filtered out.
         request.together &= matches!(access, TenantAccessLevel::All);
         match shard_header {
-            Some(Some(shard)) => self.stats_as_leader(shard, request).await,
+            Some(Some(shard)) => self.stats_as_leader(shard, validate(request)?).await,
             Some(None) => Err(Status::invalid_argument(format!(
                 "the {STATS_SHARD_HEADER} header must contain a shard number"
             ))),
@@ -67,15 +67,9 @@ impl AdminService {
         scope: &TenantScope,
         request: StatsRequest,
     ) -> Result<StatsReply, Status> {
-        let days = (request.until_ms - request.from_ms) / DAY_MS;
-        let read_time = READ_TIME_PER_DAY * u32::try_from(days).unwrap_or(u32::MAX);
         let mut sum = StatsReply { complete: true, ..StatsReply::default() };
         for row in self.querier.tenants(scope).await? {
-            let mut part = self
-                .querier
-                .shards
-                .stats(row.number, &request, LEADER_TIMEOUT, read_time)
-                .await??;
+            let mut part = self.stats_of_tenant(&row, request.clone()).await?;
             let name = row.tenant_name().wire_name().to_owned();
             part.rows.iter_mut().for_each(|part| part.tenant.clone_from(&name));
             sum.rows.extend(part.rows);
@@ -87,4 +81,38 @@ impl AdminService {
         }
         Ok(sum)
     }
+
+    /// Returns one tenant's statistics, with the period and the intervals in its time zone.
+    async fn stats_of_tenant(
+        &self,
+        tenant: &TenantRow,
+        mut request: StatsRequest,
+    ) -> Result<StatsReply, Status> {
+        if request.from_ms == 0 && request.from.is_empty() && request.date.is_empty() {
+            "today".clone_into(&mut request.from);
+        }
+        let shards = &self.querier.shards;
+        let times = RequestTimes::new(shards, &tenant.name);
+        times.resolve_period(&mut request).await?;
+        let request = validate(request)?;
+
+        let days = (request.until_ms - request.from_ms) / DAY_MS;
+        let read_time = READ_TIME_PER_DAY * u32::try_from(days).unwrap_or(u32::MAX);
+        let mut reply = shards.stats(tenant.number, &request, LEADER_TIMEOUT, read_time).await??;
+
+        let length_ms = u64::from(request.interval_minutes) * 60_000;
+        if length_ms > INTERVAL_MS {
+            let calendar = times.calendar().await?;
+            let end_ms = request.until_ms.min(reply.at_ms);
+            merge_intervals(&mut reply.rows, |at_ms| {
+                let start_ms = calendar.interval_start(at_ms, length_ms);
+                start_ms.max(request.from_ms)..(start_ms + length_ms).min(end_ms)
+            });
+        }
+        Ok(reply)
+    }
+}
+
+fn validate(request: StatsRequest) -> Result<StatsRequest, Status> {
+    validate_stats_request(request, now_us() / 1_000).map_err(Status::invalid_argument)
 }

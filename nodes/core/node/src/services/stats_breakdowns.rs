@@ -10,7 +10,7 @@ use proto::v1::{CountList, CountsRequest, StreamRecordsRequest, record::Kind};
 use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status, metadata::MetadataMap};
 
-use super::{access_control::TenantAccessLevel, admin_service::AdminService};
+use super::{request_times::RequestTimes, access_control::TenantAccessLevel, admin_service::AdminService, tenant_scope::TenantScope};
 
 /// Time limit for reading the CDRs and events of one `GetTallies` request.
 const READ_TIMEOUT: Duration = Duration::from_secs(8);
@@ -20,8 +20,10 @@ impl AdminService {
         &self,
         request: Request<CountsRequest>,
     ) -> Result<Response<CountList>, Status> {
-        let access = TenantAccessLevel::of(&request);
-        let (metadata, _, CountsRequest { of, from_ms, until_ms }) = request.into_parts();
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let (metadata, _, mut request) = request.into_parts();
+        RequestTimes::of(&self.querier.shards, &scope).resolve_period(&mut request).await?;
+        let CountsRequest { of, from_ms, until_ms, .. } = request;
         let (of, kind) = StatsBreakdownKind::parse(&of).map_err(Status::invalid_argument)?;
         let mut counter = BreakdownCounter::new(of, from_ms, until_ms);
         let deadline = Instant::now() + READ_TIMEOUT;

@@ -17,7 +17,7 @@ use proto::v1::{
 use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
 
-use super::{
+use super::{request_times::RequestTimes, 
     audit_layer::sanitise,
     config_change::{VersionedFeature, require_cluster_feature},
     grpc_errors::{not_found_status, rejection_status},
@@ -50,15 +50,21 @@ pub(crate) struct TokensService {
 impl tokens_server::Tokens for TokensService {
     async fn create_token(
         &self,
-        request: Request<CreateTokenRequest>,
+        mut request: Request<CreateTokenRequest>,
     ) -> Result<Response<CreatedToken>, Status> {
+        let tenant = tenant_of(&request)?;
+        let wanted = request.get_mut();
+        let times = RequestTimes::new(&self.shards, &tenant);
+        wanted.expires_at_ms =
+            times.future("expires_at", &wanted.expires_at, wanted.expires_at_ms).await?;
+
         // Without authentication, every client has full access.
         let caller = request.extensions().get::<GrpcCaller>().filter(|caller| caller.auth_required);
         let creator = caller.map_or(AccessRole::Admin, GrpcCaller::role);
         let settings = validate(request.get_ref(), creator, now_us() / 1_000)?;
         let (value, sha256) = generate_api_token()?;
         let token = ApiToken {
-            tenant: tenant_of(&request)?,
+            tenant,
             sha256,
             created_by: sanitise(&requester_name(&request, &request.get_ref().by)),
             ..settings

@@ -11,7 +11,7 @@ use proto::v1::{
 };
 use tonic::{Request, Response, Status};
 
-use super::{
+use super::{request_times::RequestTimes, 
     access_control::TenantAccessLevel,
     grpc_errors::{database_status, not_found_status, not_loaded_status},
     tenant_scope::TenantScope,
@@ -83,7 +83,9 @@ impl webhooks_server::Webhooks for WebhooksService {
         request: Request<ReplayWebhookRequest>,
     ) -> Result<Response<ReplayWebhookReply>, Status> {
         let webhook = self.find(&request, &request.get_ref().name).await?;
-        let request = request.into_inner();
+        let mut request = request.into_inner();
+        let times = RequestTimes::new(&self.tasks.shards, &webhook.subscription.tenant);
+        request.from_ms = times.past("from", &request.from, request.from_ms).await?;
         let has_id = !request.id.is_empty();
         if has_id == (request.failed || request.from_ms > 0) {
             return Err(Status::invalid_argument(

@@ -29,9 +29,8 @@ use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     json_output::ToJson as _,
-    local_time_parsing::{now_ms, parse_time},
+    local_time_parsing::{TimeArg, now_ms, parse_time},
     output_rendering::{OutputRenderer, TenantScope},
-    time_formats::parse_duration_ms,
     time_zone::format_timestamp,
 };
 
@@ -218,10 +217,10 @@ pub(crate) struct CallbackArgs {
     /// A call of the campaign, whose contact is to be called again.
     #[arg(long, value_name = "ID", group = "whom", value_parser = super::call_command::call_id)]
     call: Option<String>,
-    /// The earliest time of the callback: `now`, a delay such as `+2h`, a time in your time zone such
-    /// as `2027-05-04T09:00`, or an RFC 3339 timestamp.
-    #[arg(long, value_name = "TIME", value_parser = parse_due_time)]
-    at: u64,
+    /// The earliest time of the callback: `now`, a delay such as `+2h`, a time in the tenant's time
+    /// zone such as `2027-05-04T09:00` or "tomorrow 9:00", or an RFC 3339 timestamp.
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+    at: TimeArg,
     /// The agent who takes the callback. By default, any agent does.
     #[arg(long)]
     agent: Option<String>,
@@ -378,27 +377,28 @@ async fn schedule_callback(
     output: OutputRenderer,
 ) -> Result<String, CliError> {
     let what = format!("campaign callback {}", args.campaign.name);
+    let started_ms = now_ms();
+    let (is_local, due_at_ms) = (args.at.is_local(), args.at.future_ms(""));
+    if !is_local && due_at_ms < started_ms {
+        return Err(CliError::Usage(format!(
+            "{what}: --at is in the past; use now, a delay such as +2h, or a future time"
+        )));
+    }
     let request = ScheduleCampaignCallbackRequest {
         name: args.campaign.name,
         call_id: args.call.and_then(|id| u64::from_str_radix(&id, 16).ok()).unwrap_or(0),
         contact_id: args.contact.unwrap_or(0),
-        due_at_ms: args.at,
+        due_at_ms,
+        due_at: if is_local { args.at.text() } else { String::new() },
         agent: args.agent.unwrap_or_default(),
     };
     let contact = cluster.send(&what, request, CampaignsClient::schedule_campaign_callback).await?;
-    let line =
-        format!("scheduled a callback to contact {} for {}", contact.id, format_timestamp(args.at));
-    output.show(&contact.to_json(), |page| page.line(line))
-}
-
-/// Parses the time of a callback into Unix milliseconds.
-fn parse_due_time(text: &str) -> Result<u64, String> {
-    let now = now_ms();
-    let due = match text.strip_prefix('+') {
-        Some(delay) => parse_duration_ms(delay).map(|delay| now.saturating_add(delay)),
-        None => parse_time(text).ok().map(|time| time.resolve(now)),
+    let due = match (is_local, contact.next_attempt_at_ms) {
+        (false, _) => format_timestamp(due_at_ms),
+        // A contact who is in a call has no next attempt yet.
+        (true, 0) => args.at.text(),
+        (true, next_ms) => format_timestamp(next_ms),
     };
-    due.filter(|due| *due >= now).ok_or_else(|| {
-        "use now, a delay such as +2h, or a future time in the format YYYY-MM-DDTHH:MM".to_owned()
-    })
+    let line = format!("scheduled a callback to contact {} for {due}", contact.id);
+    output.show(&contact.to_json(), |page| page.line(line))
 }

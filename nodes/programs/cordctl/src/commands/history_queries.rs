@@ -7,9 +7,8 @@ use clap::Args;
 use crate::{
     cli_error::CliError,
     list_rendering::TableRow,
-    local_time_parsing::now_ms,
+    local_time_parsing::{TimeArg, parse_day, parse_time},
     output_rendering::{OutputFormat, OutputRenderer, TenantScope},
-    time_formats::{format_utc, parse_time_arg},
     write_stdout,
 };
 
@@ -21,13 +20,13 @@ pub(super) const DATABASE_TIMEOUT: Duration = Duration::from_secs(16);
 pub(crate) struct PeriodArgs {
     /// Start of the period, in the tenant's time zone: `today`, `yesterday`, `monday`, `2026-05-04`,
     /// `2026-05-04T09:00`, an RFC 3339 timestamp, or a relative time such as `-2h`.
-    #[arg(long, value_name = "TIME", value_parser = resolve_relative, allow_hyphen_values = true)]
-    from: Option<String>,
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+    from: Option<TimeArg>,
     /// End of the period, in the same formats as --from. A day means the start of that day.
-    #[arg(long, value_name = "TIME", value_parser = resolve_relative, allow_hyphen_values = true)]
-    until: Option<String>,
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+    until: Option<TimeArg>,
     /// One day in the tenant's time zone, such as `2026-05-04` or `yesterday`.
-    #[arg(long, value_name = "DAY", conflicts_with_all = ["from", "until"])]
+    #[arg(long, value_name = "DAY", value_parser = parse_day, conflicts_with_all = ["from", "until"])]
     date: Option<String>,
 }
 
@@ -45,7 +44,8 @@ pub(crate) struct LimitArgs {
 impl PeriodArgs {
     /// Returns the request fields `from`, `until` and `date`.
     pub(super) fn into_fields(self) -> [String; 3] {
-        [self.from, self.until, self.date].map(Option::unwrap_or_default)
+        let [from, until] = [self.from, self.until].map(|time| time.as_ref().map(TimeArg::text));
+        [from, until, self.date].map(Option::unwrap_or_default)
     }
 }
 
@@ -84,13 +84,4 @@ pub(super) async fn list<T: TableRow>(
         eprintln!("cordctl: {what}: more rows match; raise --limit or use --all to see them");
     }
     if is_streamed { Ok(String::new()) } else { output.list(TenantScope::One, all) }
-}
-
-/// Converts a relative time such as `-2h` to a timestamp, and leaves other text to the node.
-fn resolve_relative(text: &str) -> Result<String, String> {
-    if text.starts_with('-') {
-        parse_time_arg(text).map(|time| format_utc(time.resolve(now_ms())))
-    } else {
-        Ok(text.to_owned())
-    }
 }

@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 use clap::Subcommand;
 use config::ConfigSubmitter;
 use proto::v1::{
-    Action, CallOutcome, CallRecord, Document, Flow as Steps, FlowStep, Question,
+    Action, CallOutcome, CallRecord, Document, Flow as Steps, FlowStep, GetStatusRequest, Question, admin_client::AdminClient,
     RecognitionResult, Speech, action, document, flow_step, record, target,
 };
 use serde::Serialize;
@@ -23,11 +23,10 @@ use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     json_output::{ToJson as _, impl_to_json},
-    local_time_parsing::{now_ms, parse_time},
+    local_time_parsing::{TimeArg, now_ms, parse_time},
     output_rendering::{OutputRenderer, format_duration, non_empty, state_cell, text_cell},
     record_views::recognition_outcome_name,
     terminal_text::sanitize,
-    time_formats::TimeArg,
 };
 
 /// Show and test IVR flows, view their statistics, and publish their drafts.
@@ -93,8 +92,8 @@ pub(crate) enum FlowCommand {
         forwarded_from: Option<String>,
         /// Time of the simulated call in the contact centre's time zone, such as "friday 19:00".
         /// Without --at, the simulated call arrives at the current time.
-        #[arg(long, value_name = "TIME")]
-        at: Option<String>,
+        #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+        at: Option<TimeArg>,
         #[command(flatten)]
         inputs: CallerInputs,
         /// Include the configuration documents in this file in the simulation, without applying
@@ -141,7 +140,13 @@ pub(crate) async fn run(
     match request {
         FlowCommand::Show { name } => show(&name, cluster, output).await,
         FlowCommand::Counts { name, from } => {
-            show_statistics(&name, from.resolve(now_ms()), cluster, output).await
+            let zone = if from.is_local() {
+                let request = GetStatusRequest::default();
+                cluster.send("flow stats", request, AdminClient::get_status).await?.time_zone
+            } else {
+                String::new()
+            };
+            show_statistics(&name, from.past_ms(&zone), cluster, output).await
         }
         FlowCommand::Draft(command) => flow_drafts::run(command, cluster, output).await,
         FlowCommand::Try { name, caller, forwarded_from, at, inputs, file, draft } => {
@@ -167,13 +172,9 @@ pub(crate) async fn run(
             let mut documents =
                 simulation_config::for_shard(&config::effective_documents(&store, &tenant));
             let number = if is_number { None } else { add_test_number(&mut documents, &name) };
-            let at = at
-                .map(|at| {
-                    config::parse_local_time(&at, config::tenant_zone(&store, &tenant), now_ms())
-                })
-                .transpose()
-                .map_err(CliError::Usage)?;
             let forwarded_from = forwarded_from.unwrap_or_default();
+            let zone = Some(config::tenant_zone(&store, &tenant)).filter(|zone| !zone.is_empty());
+            let at = at.map(|at| at.future_ms(zone.unwrap_or("UTC")));
             let test_call = IvrTestCall {
                 number: number.unwrap_or(name),
                 caller_normal: config::e164_number(&store, &tenant, &caller).unwrap_or_default(),

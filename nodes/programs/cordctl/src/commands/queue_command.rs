@@ -12,6 +12,7 @@ use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     json_output::{ToJson as _, impl_to_json, json_object},
+    local_time_parsing::{TimeArg, parse_time},
     list_rendering::TableRow,
     output_rendering::{
         OutputRenderer, TenantScope, TextOutputBuffer, format_duration, format_percent, non_zero,
@@ -104,8 +105,8 @@ pub(crate) enum QueueCommand {
         name: String,
         /// Time at which the manual closure ends, in the contact centre's time zone, such as 18:00
         /// or "tomorrow 9:00".
-        #[arg(long, value_name = "TIME", default_value = "tomorrow 0:00")]
-        until: String,
+        #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true, default_value = "tomorrow 0:00")]
+        until: TimeArg,
     },
     /// Reopen a queue that was closed with `cordctl queue close`, so that the queue follows its
     /// opening hours again.
@@ -178,7 +179,7 @@ pub(crate) async fn run(
         QueueCommand::List(filter) => list(&filter, cluster, output).await,
         QueueCommand::Show { name, limit } => show(name, limit, cluster, output).await,
         QueueCommand::Close { name, until } => {
-            open_or_close("queue close", name, until, cluster, output).await
+            open_or_close("queue close", name, until.text(), cluster, output).await
         }
         QueueCommand::Open { name } => {
             open_or_close("queue open", name, String::new(), cluster, output).await

@@ -12,6 +12,7 @@ use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     json_output::{ToJson as _, impl_to_json},
+    local_time_parsing::{TimeArg, parse_time},
     list_rendering::TableRow,
     output_rendering::{OutputRenderer, non_empty, non_zero, text_cell},
     table_columns::TableColumn,
@@ -48,8 +49,8 @@ pub(crate) enum ScheduleCommand {
         name: String,
         /// Time to check, in the contact centre's time zone, such as "6 May 10:00" or "friday
         /// 9:00". Without --at, cordctl checks the schedule at the current time.
-        #[arg(long, value_name = "TIME")]
-        at: Option<String>,
+        #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+        at: Option<TimeArg>,
     },
     /// Mark a business-hours schedule as closed temporarily, so that calls are routed as out of
     /// hours.
@@ -58,8 +59,8 @@ pub(crate) enum ScheduleCommand {
         name: String,
         /// Time at which the manual closure ends, in the contact centre's time zone, such as 18:00
         /// or "tomorrow 9:00".
-        #[arg(long, value_name = "TIME", default_value = "tomorrow 0:00")]
-        until: String,
+        #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true, default_value = "tomorrow 0:00")]
+        until: TimeArg,
     },
     /// Reopen a schedule that was closed with `cordctl schedule close`, so that the regular opening
     /// hours apply again.
@@ -91,7 +92,7 @@ pub(crate) async fn run(
     let (name, until, what) = match command {
         ScheduleCommand::List => return list(cluster, output).await,
         ScheduleCommand::Show { name, at } => return show(name, at, cluster, output).await,
-        ScheduleCommand::Close { name, until } => (name, until, "schedule close"),
+        ScheduleCommand::Close { name, until } => (name, until.text(), "schedule close"),
         ScheduleCommand::Open { name } => (name, String::new(), "schedule open"),
     };
     let request = SwitchScheduleRequest { name, until, until_ms: 0 };
@@ -108,11 +109,12 @@ async fn list(cluster: &mut ClusterConnection, output: OutputRenderer) -> Result
 
 async fn show(
     name: String,
-    at: Option<String>,
+    at: Option<TimeArg>,
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
-    let request = ListSchedulesRequest { name, at: at.unwrap_or_default(), at_ms: 0 };
+    let at = at.as_ref().map(TimeArg::text).unwrap_or_default();
+    let request = ListSchedulesRequest { name, at, at_ms: 0 };
     let found = cluster.send("schedule show", request, AdminClient::list_schedules).await?;
     let schedules = found.schedules;
     output.show_rows(&schedules.to_json(), &schedules, |page| {

@@ -15,9 +15,9 @@ use super::config_files;
 use crate::{
     cli_error::{CliError, pluralize},
     cluster_connection::ClusterConnection,
-    local_time_parsing::{now_ms, parse_time},
+    local_time_parsing::{TimeArg, now_ms, parse_time},
     output_rendering::OutputRenderer,
-    time_formats::{TimeArg, format_utc},
+    time_formats::format_utc,
 };
 use simulation_config::SimulatedConfigurations;
 use simulation_input::SimulationInput;
@@ -149,7 +149,7 @@ cordctl simulate --policy new.yaml --base old.yaml --from records.jsonl
 /// have time to be answered or abandoned.
 const EXTRA_TIME_MS: u64 = 3_600_000;
 /// Default for `--since` with `--live`.
-const SINCE_DEFAULT: TimeArg = TimeArg::Ago(24 * 3_600_000);
+const LIVE_PERIOD_MS: u64 = 24 * 3_600_000;
 
 pub(crate) async fn run(
     args: SimulateArgs,
@@ -185,8 +185,13 @@ pub(crate) async fn run(
     let changes = config_files::read("simulate", &args.policy)?;
     let staff = config_files::read("simulate", &args.agents_from)?;
     let policies = simulation_config::baseline_and_proposed(&base, &changes, &staff)?;
-    let since =
-        args.since.or(args.live.then_some(SINCE_DEFAULT)).map(|since| since.resolve(now_ms()));
+    let zone = base.iter().find_map(|document| match &document.kind {
+        Some(proto::v1::document::Kind::Centre(centre)) => Some(centre.zone.as_str()),
+        _ => None,
+    });
+    let zone = zone.filter(|zone| !zone.is_empty()).unwrap_or("UTC");
+    let since = args.since.as_ref().map(|since| since.past_ms(zone));
+    let since = since.or_else(|| args.live.then(|| now_ms().saturating_sub(LIVE_PERIOD_MS)));
     let recorded = match &args.from {
         Some(path) => simulation_input::from_lines(path, since)?,
         None => simulation_input::from_cluster(&mut cluster()?, since).await?,

@@ -4,24 +4,27 @@ use std::time::Duration;
 
 use api_types::TenantName;
 use clap::{Args, ValueEnum};
+use config::is_local_time;
 use proto::v1::{Counts, IntervalRecord, StatsRequest, admin_client::AdminClient};
 
+use super::history_queries::PeriodArgs;
 use crate::{
     call_statistics::{DEFINITIONS, counts_or_zero, wait_quantile},
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     json_output::{impl_to_json, json_object},
     list_rendering::TableRow,
-    local_time_parsing::{now_ms, parse_time},
+    local_time_parsing::{calendar, now_ms},
     object_names::NamedObjectKind,
     output_rendering::OutputRenderer,
     table_columns::TableColumn,
-    time_formats::TimeArg,
+    time_formats::parse_seconds,
 };
 
 /// Show historical statistics, such as service level, abandonment and average handle time.
 ///
-/// The output has one row per queue, agent, number, team or region. Statistics are stored in
+/// The output has one row per queue, agent, number, team or region. Without --from or --date, it
+/// covers today in the tenant's time zone. Statistics are stored in
 /// 15-minute intervals for 400 days, regardless of call volume. A team's statistics include an
 /// agent's activity only for the time when the agent was a member of the team. In statistics
 /// grouped by the caller's region, each call is counted once, with the first outcome that the
@@ -72,18 +75,14 @@ pub(crate) struct StatsArgs {
     subject: StatsSubject,
     /// Show only the queue, agent, number, team or region with this name.
     name: Option<String>,
-    /// Start of the reporting period, in your local time zone: `yesterday`, `monday`, `2026-05-04`,
-    /// `2026-05-04T09:00`, an RFC 3339 timestamp, or a relative time such as `-2h`. Without --from,
-    /// the period starts at the beginning of today.
-    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
-    from: Option<TimeArg>,
-    /// End of the reporting period, in the same formats as --from. Without --until, the reporting
-    /// period ends now.
-    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
-    until: Option<TimeArg>,
+    #[command(flatten)]
+    period: PeriodArgs,
     /// Show one row per 15-minute interval instead of totals for the period.
     #[arg(long)]
     intervals: bool,
+    /// Show one row per interval of this length: `15m`, `30m` or `1h`.
+    #[arg(long, value_name = "DURATION", value_parser = parse_interval_minutes)]
+    interval: Option<u32>,
 }
 
 /// The type of object by which statistics are grouped.
@@ -108,7 +107,7 @@ pub(crate) enum StatsSubject {
 
 pub(crate) const EXAMPLES: &str = "\
 cordctl stats queue --from today
-cordctl stats queue support --from yesterday --until today --intervals
+cordctl stats queue support --date yesterday --interval 30m
 cordctl stats agent --from monday --sort-by=-occupancy
 cordctl stats team --from 2026-01-01
 ";
@@ -125,16 +124,19 @@ pub(crate) async fn run(
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
-    let StatsArgs { subject, name, from, until, intervals } = asked;
-    let now_ms = now_ms();
-    let from = from.or_else(|| parse_time("today").ok());
-    let (from_ms, until_ms) =
-        (from.map(|from| from.resolve(now_ms)), until.map(|until| until.resolve(now_ms)));
-    if from_ms.is_some_and(|from_ms| from_ms >= until_ms.unwrap_or(now_ms)) {
-        return Err(CliError::Usage(
-            "stats: --from must be earlier than --until, which defaults to now".to_owned(),
-        ));
+    let StatsArgs { subject, name, period, intervals, interval } = asked;
+    let [mut from, until, date] = period.into_fields();
+    if from.is_empty() && date.is_empty() {
+        "today".clone_into(&mut from);
     }
+    let (from_ms, until_ms) = match calendar("").parse_period(&from, &until, &date) {
+        Ok(period) => period,
+        // The order of a local time and a timestamp depends on the tenant's time zone.
+        Err(_) if is_local_time(&from) != is_local_time(&until) => (now_ms(), now_ms()),
+        Err(_) => {
+            return Err(CliError::Usage("stats: --from must be earlier than --until".to_owned()));
+        }
+    };
     let (subject_name, object_kind) = match subject {
         StatsSubject::Queue => ("queue", NamedObjectKind::Queue),
         StatsSubject::Agent => ("agent", NamedObjectKind::Agent),
@@ -146,13 +148,18 @@ pub(crate) async fn run(
         together: false,
         subject: subject_name.to_owned(),
         name: name.clone().unwrap_or_default(),
-        from_ms: from_ms.unwrap_or(0),
-        until_ms: until_ms.unwrap_or(0),
-        intervals,
+        from,
+        until,
+        date,
+        from_ms: from_ms.max(1),
+        until_ms,
+        intervals: intervals || interval.is_some(),
+        interval_minutes: interval.unwrap_or(0),
     };
     // Extend the timeout by 100 ms per day of the requested period. A large contact centre can need
     // that long to aggregate one day's statistics.
-    let days = until_ms.unwrap_or(now_ms).saturating_sub(from_ms.unwrap_or(now_ms)) / DAY_MS;
+    let end_ms = if until_ms == 0 { now_ms() } else { until_ms };
+    let days = end_ms.saturating_sub(from_ms) / DAY_MS;
     cluster.extend_timeout(Duration::from_millis(100 * days));
     let what = format!("stats {subject_name} {}", request.name).trim_end().to_owned();
     let response = cluster.send(&what, request, AdminClient::get_stats).await?;
@@ -170,6 +177,13 @@ pub(crate) async fn run(
     let json = json_object! { response => subject = subject_name, at_ms, complete, rows = rows };
     let asked = cluster.tenant_scope();
     output.show_rows(&json, &rows, |page| page.row_table(asked, &rows))
+}
+
+fn parse_interval_minutes(text: &str) -> Result<u32, String> {
+    match parse_seconds(text) {
+        Ok(seconds @ (900 | 1_800 | 3_600)) => Ok(seconds / 60),
+        _ => Err(format!("invalid interval {text:?}; use 15m, 30m or 1h")),
+    }
 }
 
 impl StatsRow {

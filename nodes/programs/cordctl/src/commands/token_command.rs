@@ -101,6 +101,7 @@ pub(crate) async fn run(
                 expires_at_ms: expires_in.map_or(0, |ms| now_ms().saturating_add(ms)),
                 requests_per_minute: rate_limit.unwrap_or_default(),
                 by: current_user(),
+                ..CreateTokenRequest::default()
             };
             cluster.extend_timeout(CONFIRMATION_TIMEOUT);
             let created = cluster.send("token create", request, TokensClient::create_token).await?;

@@ -16,9 +16,8 @@ use super::call_command::call_id;
 use crate::{
     cli_error::{CliError, pluralize},
     cluster_connection::ClusterConnection,
-    local_time_parsing::{now_ms, parse_time},
+    local_time_parsing::{TimeArg, parse_time},
     output_rendering::OutputRenderer,
-    time_formats::TimeArg,
 };
 
 /// The extra time for a request that reads the history database or waits for an endpoint.
@@ -154,9 +153,9 @@ pub(crate) async fn run(
             output.list(cluster.tenant_scope(), rows)
         }
         WebhookCommand::Replay { name, id, failed, from } => {
-            let from_ms = from.map_or(0, |from| from.resolve(now_ms()));
+            let (from_ms, from) = from.map(|from| (from.past_ms(""), from.text())).unwrap_or_default();
             let (id, what) = (id.unwrap_or_default(), format!("webhook replay {name}"));
-            let request = ReplayWebhookRequest { name: name.clone(), id, failed, from_ms };
+            let request = ReplayWebhookRequest { name: name.clone(), id, failed, from_ms, from };
             let replayed = cluster
                 .send_long_running(&what, request, WebhooksClient::replay_webhook)
                 .await?

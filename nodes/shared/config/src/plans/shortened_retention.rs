@@ -14,7 +14,7 @@ use crate::checks::recording_retention::{
 };
 use crate::model::document_kinds;
 use crate::model::document_store::{DocumentStore, tenant_settings};
-use crate::values::local_time_parser::format_local_minute;
+use crate::values::tenant_calendar::format_local_minute;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 /// The most periods that a warning names.

@@ -2,9 +2,9 @@
 
 use std::{sync::Arc, time::Duration};
 
-use api_types::TenantName;
 use api_types::worker_tasks::{TaskRequest, WorkerTask, campaigns::ListCampaigns};
 use auth::AuthenticatedUser;
+use config::TenantCalendar;
 use proto::v1::{
     Campaign, CampaignActivity, CampaignInfo, CampaignLiveStatus, CampaignStatusRequest,
     CampaignTask, RevokePermits, TrunkCoverage, command, peer_query_reply::PeerQueryResult,
@@ -22,7 +22,6 @@ use crate::{
         access_control::TenantAccessLevel,
         cluster_querier::ClusterQuerier,
         grpc_errors::{database_status, not_found_status, not_loaded_status},
-        history_service::query_planning::QueryPlanner,
         tenant_scope::TenantScope,
     },
 };
@@ -90,15 +89,13 @@ impl<'a> CampaignRequest<'a> {
         Ok(())
     }
 
+    pub(super) fn calendar(&self) -> TenantCalendar {
+        TenantCalendar::new(&self.config.time_zone(), now_us() / 1_000)
+    }
+
     pub(super) fn set_period(&mut self, from: &str, until: &str, date: &str) -> Result<(), Status> {
-        let planner = QueryPlanner {
-            tenant: TenantName::new(&self.config.name).display_name().to_owned(),
-            time_zone: self.config.time_zone(),
-            country: None,
-            visibility: None,
-            now_ms: now_us() / 1_000,
-        };
-        self.period_ms = planner.period(from, until, date).map_err(Status::invalid_argument)?;
+        let period = self.calendar().parse_period(from, until, date);
+        self.period_ms = period.map_err(Status::invalid_argument)?;
         Ok(())
     }
 

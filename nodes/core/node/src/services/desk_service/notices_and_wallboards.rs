@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
 
 use super::{
-    super::access_control::TenantAccessLevel, DeskService, LOCAL_APPLY_TIMEOUT, POLL_INTERVAL,
+    super::{access_control::TenantAccessLevel, request_times::RequestTimes}, DeskService, LOCAL_APPLY_TIMEOUT, POLL_INTERVAL,
     logged_in, now_ms,
 };
 
@@ -27,7 +27,9 @@ impl DeskService {
         request: Request<SetNoticeRequest>,
     ) -> Result<Response<SetNoticeReply>, Status> {
         let user = logged_in(&request)?;
-        let SetNoticeRequest { text, until_ms } = request.into_inner();
+        let SetNoticeRequest { text, until, until_ms } = request.into_inner();
+        let times = RequestTimes::new(&self.querier.shards, user.tenant.wire_name());
+        let until_ms = times.future("until", &until, until_ms).await?;
         let text = single_line(&text, NOTICE_CHARS_MAX)?;
         if !text.is_empty() && !(now_ms()..=now_ms() + NOTICE_MS_MAX).contains(&until_ms) {
             return Err(Status::invalid_argument(

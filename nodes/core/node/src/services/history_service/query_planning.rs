@@ -191,24 +191,7 @@ impl QueryPlanner {
         date: &str,
     ) -> Result<(u64, u64), String> {
         check_texts(&[("from", from), ("until", until), ("date", date)])?;
-        let calendar = self.calendar();
-        let time = |field: &str, text: &str| match text {
-            "" => Ok(0),
-            text => calendar.parse_time(text).map_err(|error| format!("{field}: {error}")),
-        };
-        let (from_ms, until_ms) = match (from, until, date) {
-            (_, "", "") => return Ok((time("from", from)?, 0)),
-            (_, _, "") => (time("from", from)?, time("until", until)?),
-            ("", "", _) => calendar.parse_day(date).map_err(|error| format!("date: {error}"))?,
-            _ => return Err("date: it cannot be combined with from or until".to_owned()),
-        };
-        match (from_ms < until_ms, date) {
-            (true, _) => Ok((from_ms, until_ms)),
-            (false, "") => Err("until: the end of the period must be later than its start; the \
-                                end is exclusive, so use date to select a single day"
-                .to_owned()),
-            (false, _) => Err("date: the day must be in 1970 or later".to_owned()),
-        }
+        self.calendar().parse_period(from, until, date)
     }
 
     pub(super) fn task<T: WorkerTask<Context = HistoryQueryTask>>(

@@ -41,7 +41,7 @@ pub(crate) struct ComplianceArgs {
     period: PeriodArgs,
     /// The day from which the 30-day periods are counted, such as `2027-05-04`. By default, it is the
     /// day of the oldest stored call.
-    #[arg(long, value_name = "DATE")]
+    #[arg(long, value_name = "DAY", value_parser = crate::local_time_parsing::parse_day)]
     first_day: Option<String>,
 }
 

@@ -126,6 +126,7 @@ impl Admin for FakeNode {
             history: None,
             quarantined_tenants: Vec::new(),
             dependencies: Vec::new(),
+            time_zone: "Asia/Tokyo".to_owned(),
         }))
     }
     async fn list_nodes(&self, _: Request<ListNodesRequest>) -> RpcResult<NodeList> {
