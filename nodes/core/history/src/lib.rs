@@ -29,7 +29,7 @@ pub use record_store::{
     pack_chunk, source_shard, statistics_shard, unpack,
 };
 pub use stats_aggregation::{
-    CurrentStatsInterval, STATS_ROWS_MAX, StatsAggregationError, aggregate_stats, merge_intervals, stored_subject,
-    validate_stats_request,
+    CurrentStatsInterval, STATS_ROWS_MAX, StatsAggregationError, aggregate_stats, merge_intervals,
+    stored_subject, validate_stats_request,
 };
 pub use stats_breakdowns::{BreakdownCounter, StatsBreakdownKind};

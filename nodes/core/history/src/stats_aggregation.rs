@@ -106,7 +106,8 @@ impl<'a> StatsAggregator<'a> {
     }
 
     fn add(&mut self, mut interval: IntervalRecord) {
-        let StatsRequest { subject, name, from_ms, until_ms, intervals, together, .. } = self.request;
+        let StatsRequest { subject, name, from_ms, until_ms, intervals, together, .. } =
+            self.request;
         if subject == "team" && interval.subject == "agent" && !interval.team.is_empty() {
             (interval.subject, interval.name) = (subject.clone(), mem::take(&mut interval.team));
         }

@@ -3,19 +3,18 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { can, rpc } from '../api/client.ts';
 import type { RetentionPeriod, RetentionRule, ScopedLegalHold } from '../api/types.ts';
-import { locale } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { DataTable } from '../ui/data-table.tsx';
 import { confirmAction, showForm } from '../ui/dialog.tsx';
 import { QueryResult, withErrorToast } from '../ui/errors.tsx';
-import { formatNumber } from '../ui/format.ts';
+import { formatDateTime, formatNumber } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { t } from './retention-messages.ts';
 import { pageTitles } from './titles.ts';
 
 const REASON_LENGTH_MAX = 200;
-const formatTime = (ms: number): string => (ms ? new Date(ms).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' }) : '');
+const formatTime = (ms: number): string => (ms ? formatDateTime(ms) : '');
 
 /** Shows a rule's value, followed by the pending one if that differs. */
 function withPending({ current, pending }: RetentionRule, format: (period: RetentionPeriod) => string): string {
@@ -61,10 +60,8 @@ function LegalHolds(): VNode {
       { name: 'until', label: t.until, type: 'datetime-local', optional: true },
     ] });
     if (!form) return;
-    // The list shows times in the browser's time zone, so the form uses that zone too.
-    const [from, until] = [form.from, form.until].map((time) => time && new Date(time).toISOString());
     await withErrorToast(async () => {
-      const created = await rpc('Retention/CreateLegalHold', { reason: form.reason, customer: form.customer, agent: form.agent, from, until });
+      const created = await rpc('Retention/CreateLegalHold', { reason: form.reason, customer: form.customer, agent: form.agent, from: form.from, until: form.until });
       setCovered(created.is_counted ? created.recordings : undefined);
     });
     query.reload();

@@ -6,14 +6,13 @@ import { serverTime } from '../api/server-clock.ts';
 import { fieldLabel, valueLabel } from '../config/labels.ts';
 import { t as editorText } from '../config/messages.ts';
 import { scalarProblem } from '../config/validation.ts';
-import { locale } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { DataTable } from '../ui/data-table.tsx';
 import { Dialog, confirmAction } from '../ui/dialog.tsx';
 import { QueryResult, errorMessage, withErrorToast } from '../ui/errors.tsx';
 import { Field, Options } from '../ui/field.tsx';
-import { formatNumber } from '../ui/format.ts';
+import { formatDay, formatNumber, parseLocalInput } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { t } from './messages.ts';
@@ -21,7 +20,6 @@ import { pageTitles } from './titles.ts';
 
 const REQUESTS_PER_MINUTE = { type: 'integer', min: 1, max: 1_000_000 } as const;
 const [nameLabel = '', roleLabel = ''] = ['name', 'role'].map((key) => fieldLabel({ section: '', key }));
-const formatDate = (ms: number): string => new Date(ms).toLocaleDateString(locale, { dateStyle: 'medium' });
 
 function CreatedToken({ token, onClose }: { token: string, onClose: () => void }): VNode {
   const [isCopied, setCopied] = useState(false);
@@ -43,7 +41,7 @@ function NewTokenDialog({ onClose }: { onClose: () => void }): VNode {
   const [state, setState] = useState<{ isBusy?: boolean, token?: string, errors?: Partial<Record<'name' | 'lastDay' | 'rate' | 'form', string>> }>({});
   async function create(form: HTMLFormElement): Promise<void> {
     const { name = '', role, lastDay, rate = '' } = Object.fromEntries(new FormData(form)) as Record<string, string>;
-    const expiresAtMs = lastDay ? new Date(`${lastDay}T23:59:59`).getTime() : 0;
+    const expiresAtMs = parseLocalInput(lastDay && `${lastDay}T23:59:59`);
     const errors = {
       name: scalarProblem({ type: 'text', format: 'name' }, name),
       lastDay: lastDay && !(expiresAtMs > serverTime()) ? t.futureDate : undefined,
@@ -97,11 +95,11 @@ export function TokensPage(): VNode {
             <DataTable label={pageTitles.tokens} rows={tokens} rowKey={({ name }) => name} columns={[
               { title: nameLabel, value: ({ name }) => name },
               { title: roleLabel, value: ({ role }) => valueLabel('role', role) },
-              { title: t.created, value: (token) => token.created_at_ms, render: (token) => [formatDate(token.created_at_ms), token.created_by].filter(Boolean).join(', ') },
+              { title: t.created, value: (token) => token.created_at_ms, render: (token) => [formatDay(token.created_at_ms), token.created_by].filter(Boolean).join(', ') },
               {
                 title: t.expires,
                 value: (token) => token.expires_at_ms || Number.MAX_SAFE_INTEGER,
-                render: ({ expires_at_ms: ms }) => !ms ? t.never : ms < serverTime() ? <span class="badge warning">{t.expired}</span> : formatDate(ms),
+                render: ({ expires_at_ms: ms }) => !ms ? t.never : ms < serverTime() ? <span class="badge warning">{t.expired}</span> : formatDay(ms),
               },
               { title: t.requestsPerMinute, value: (token) => token.requests_per_minute, render: (token) => formatNumber(token.requests_per_minute), numeric: true },
             ]} actions={({ name }) => <Button variant="danger" label={`${t.revoke}: ${name}`} onClick={() => revoke(name)}>{t.revoke}</Button>} />

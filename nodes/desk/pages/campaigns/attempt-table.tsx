@@ -3,12 +3,11 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { rpc } from '../api/client.ts';
 import type { CampaignAttemptInfo } from '../api/types.ts';
-import { formatDateTime } from '../contacts/display-names.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { routeTo } from '../shell/router.ts';
 import { SelectField } from '../ui/field.tsx';
-import { formatRoundedDuration } from '../ui/format.ts';
+import { formatDateTime, formatRoundedDuration } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
 import { attemptOutcomes, attemptReasons, t } from './messages.ts';
@@ -20,7 +19,7 @@ export function AttemptTable({ name }: { name: string }): VNode {
   const [{ session }, names, period] = [useApp(), useNames(), usePeriod()];
   const [outcome, setOutcome] = useState('');
   const started = (attempt: CampaignAttemptInfo): ComponentChildren => {
-    const text = formatDateTime(attempt.started_at_ms, session.zone);
+    const text = formatDateTime(attempt.started_at_ms);
     return attempt.answered_at_ms ? <a href={routeTo(['contacts', hexCallId(attempt.call_id)])}>{text}</a> : text;
   };
   return (

@@ -4,11 +4,11 @@ import { useState } from 'preact/hooks';
 import { campaignTexts } from '../agent/campaign-messages.ts';
 import { can, rpc } from '../api/client.ts';
 import type { CampaignContactInfo } from '../api/types.ts';
-import { formatDateTime } from '../contacts/display-names.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { showConversationDialog } from '../sms/conversation.tsx';
 import { SelectField } from '../ui/field.tsx';
+import { formatDateTime } from '../ui/format.ts';
 import { MenuButton } from '../ui/menu.tsx';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
@@ -22,7 +22,7 @@ export function ContactTable({ name }: { name: string }): VNode {
   const [{ session, live }, names] = [useApp(), useNames()];
   const [state, setState] = useState('');
   const [number, setNumber] = useState('');
-  const time = (ms: number): string => ms ? formatDateTime(ms, session.zone) : '';
+  const time = (ms: number): string => ms ? formatDateTime(ms) : '';
   const actions = (contact: CampaignContactInfo, reload: () => void): VNode | null => {
     const party = contact.name || contact.numbers.join(', ');
     const canCallBack = can(session, 'Campaigns/ScheduleCampaignCallback') && contact.state !== 'do-not-call';

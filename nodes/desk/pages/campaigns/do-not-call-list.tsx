@@ -3,13 +3,13 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { ApiError, can, rpc } from '../api/client.ts';
 import type { DoNotCallEntry } from '../api/types.ts';
-import { formatDateTime } from '../contacts/display-names.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { confirmAction, showForm } from '../ui/dialog.tsx';
 import { showToast, withErrorToast } from '../ui/errors.tsx';
 import { useNames } from '../ui/names.ts';
+import { formatDateTime } from '../ui/format.ts';
 import { showListImportDialog } from './list-import-dialog.tsx';
 import { DO_NOT_CALL_IMPORT } from './list-import.ts';
 import { doNotCallSources, t } from './messages.ts';
@@ -60,10 +60,10 @@ export function DoNotCallList(): VNode {
             { title: t.reason, render: (entry) => entry.reason },
             { title: t.source, render: (entry) => labelOf(doNotCallSources, entry.source) },
             { title: t.addedBy, render: (entry) => names.agent(entry.added_by) },
-            { title: t.addedAt, render: (entry) => formatDateTime(entry.added_at_ms, session.zone) },
+            { title: t.addedAt, render: (entry) => formatDateTime(entry.added_at_ms) },
           ]}>
           <NumberFilter onSearch={setNumber} />
-          <Button onClick={() => withErrorToast(() => lookUpNumber(session.zone))}>{t.lookUpNumber}</Button>
+          <Button onClick={() => withErrorToast(lookUpNumber)}>{t.lookUpNumber}</Button>
         </PagedTable>
       )}
     </>

@@ -2,13 +2,13 @@
 import type { VNode } from 'preact';
 import { rpc } from '../api/client.ts';
 import type { NumberRecord } from '../api/types.ts';
-import { formatDateTime } from '../contacts/display-names.ts';
 import { labelOf } from '../i18n.ts';
 import { Dialog, showDialog, showForm } from '../ui/dialog.tsx';
+import { formatDateTime } from '../ui/format.ts';
 import { attemptOutcomes, doNotCallSources, numberLimits, t } from './messages.ts';
 
-function NumberDetails({ record, zone }: { record: NumberRecord; zone: string }): VNode {
-  const time = (ms: number): string => ms ? formatDateTime(ms, zone) : '';
+function NumberDetails({ record }: { record: NumberRecord }): VNode {
+  const time = (ms: number): string => ms ? formatDateTime(ms) : '';
   const join = (...parts: string[]): string => parts.filter(Boolean).join(' · ');
   const entry = record.do_not_call;
   const rows: [title: string, value: string][] = [
@@ -30,10 +30,10 @@ function NumberDetails({ record, zone }: { record: NumberRecord; zone: string })
   );
 }
 
-/** Asks for a phone number, and shows its record with times in the time zone `zone`. */
-export async function lookUpNumber(zone: string): Promise<void> {
+/** Asks for a phone number, and shows its record. */
+export async function lookUpNumber(): Promise<void> {
   const request = await showForm({ title: t.lookUpNumber, action: t.lookUp, fields: [{ name: 'number', label: t.number, type: 'tel' }] });
   if (!request) return;
   const record = await rpc('Campaigns/GetNumberRecord', request);
-  await showDialog((close) => <Dialog title={record.number} onClose={() => close()}><NumberDetails record={record} zone={zone} /></Dialog>);
+  await showDialog((close) => <Dialog title={record.number} onClose={() => close()}><NumberDetails record={record} /></Dialog>);
 }

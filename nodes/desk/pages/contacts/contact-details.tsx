@@ -12,7 +12,7 @@ import { ConversationCard } from '../transcripts/conversation-card.tsx';
 import type { SearchHit } from '../transcripts/search-filters.ts';
 import { TranscriptCards } from '../transcripts/transcript-card.tsx';
 import { QueryResult } from '../ui/errors.tsx';
-import { formatRoundedDuration } from '../ui/format.ts';
+import { formatDateTime, formatRoundedDuration } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { common } from '../ui/messages.ts';
@@ -20,7 +20,6 @@ import { useNames } from '../ui/names.ts';
 import { callTimeline } from './call-timeline.ts';
 import { callerName } from './contact-list.tsx';
 import { isGenerated } from './demo-notice.tsx';
-import { formatDateTime } from './display-names.ts';
 import { directions, t } from './messages.ts';
 import { OutcomeBadge } from './outcome-badge.tsx';
 import { useCallPlayback } from './playback.ts';
@@ -81,7 +80,7 @@ function StoredContact({ contact, hit, onChanged }: { contact: ContactRecord, hi
         <section class="card" aria-label={t.callDetails}>
           <h2>{t.callDetails}</h2>
           <Details rows={[
-            [t.started, formatDateTime(contact.started_at_ms, session.zone)],
+            [t.started, formatDateTime(contact.started_at_ms)],
             [t.direction, labelOf(directions, contact.direction)],
             [t.outcome, <OutcomeBadge key="outcome" outcome={contact.outcome} />],
             [common.caller, callerName(contact, names)],
@@ -110,7 +109,7 @@ function StoredContact({ contact, hit, onChanged }: { contact: ContactRecord, hi
             <div key={`${set_at_ms} ${agent}`} class="contacts-note">
               <b>{disposition}</b>
               <p>{note}</p>
-              <p class="muted">{names.agent(agent)} · {formatDateTime(set_at_ms, session.zone)}</p>
+              <p class="muted">{names.agent(agent)} · {formatDateTime(set_at_ms)}</p>
             </div>
           ))}
         </section>

@@ -14,14 +14,13 @@ import { dateTimeOf } from '../ui/days.ts';
 import { QueryResult, showError } from '../ui/errors.tsx';
 import { ExportButtons } from '../ui/export-buttons.tsx';
 import type { Cell, Sheet } from '../ui/export.ts';
-import { formatNumber, formatRoundedDuration } from '../ui/format.ts';
+import { formatDateTime, formatNumber, formatRoundedDuration } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { common } from '../ui/messages.ts';
 import { useNames, type Names } from '../ui/names.ts';
 import { filterErrors, searchRequest, type Filters } from './contact-filters.ts';
 import { DemoNotice, isGenerated } from './demo-notice.tsx';
-import { formatDateTime } from './display-names.ts';
 import { FilterForm, type FilterField } from './filter-form.tsx';
 import { directions, outcomes, t } from './messages.ts';
 import { t as missed } from './missed-messages.ts';
@@ -73,7 +72,7 @@ export function ContactList({ filters, paging, onNoDatabase }: { filters: Filter
       <section class="card contacts-table">
         <QueryResult query={query}>
           {({ contacts }) => (
-            <DataTable label={t.contacts} rows={contacts} rowKey={(contact) => String(contact.contact_id)} columns={columns(names, session.zone)} pageSize={PAGE_SIZE}
+            <DataTable label={t.contacts} rows={contacts} rowKey={(contact) => String(contact.contact_id)} columns={columns(names)} pageSize={PAGE_SIZE}
               emptyText={Object.values(filters).some(Boolean) ? noMatches : t.noContacts} />
           )}
         </QueryResult>
@@ -84,9 +83,9 @@ export function ContactList({ filters, paging, onNoDatabase }: { filters: Filter
 }
 
 /** The columns have no `value`, because sorting would affect only the current page. */
-function columns(names: Names, zone: string): Column<ContactRecord>[] {
+function columns(names: Names): Column<ContactRecord>[] {
   const link = (contact: ContactRecord): VNode => (
-    <a href={routeTo(['contacts', contact.call_id], { contact: String(contact.contact_id) })}>{formatDateTime(contact.started_at_ms, zone)}</a>
+    <a href={routeTo(['contacts', contact.call_id], { contact: String(contact.contact_id) })}>{formatDateTime(contact.started_at_ms)}</a>
   );
   return [
     { title: t.started, render: link },

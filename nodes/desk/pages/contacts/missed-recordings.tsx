@@ -10,14 +10,13 @@ import { addDays, dateTimeOf } from '../ui/days.ts';
 import { QueryResult, showError } from '../ui/errors.tsx';
 import { ExportButtons } from '../ui/export-buttons.tsx';
 import type { Cell, Sheet } from '../ui/export.ts';
-import { formatNumber, formatRoundedDuration } from '../ui/format.ts';
+import { formatDateTime, formatNumber, formatRoundedDuration } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { common } from '../ui/messages.ts';
 import { useNames, type Names } from '../ui/names.ts';
 import { filterErrors, readDate } from './contact-filters.ts';
 import { EXPORT_PAGE_SIZE, EXPORT_ROWS_MAX } from './contact-list.tsx';
-import { formatDateTime } from './display-names.ts';
 import { FilterForm, type FilterField } from './filter-form.tsx';
 import { directions, player, t as contacts } from './messages.ts';
 import { reasons, t } from './missed-messages.ts';
@@ -62,7 +61,7 @@ export function MissedRecordings({ filters, paging, backRoute }: { filters: Miss
       <section class="card contacts-table">
         <QueryResult query={query}>
           {({ calls }) => (
-            <DataTable label={t.missedRecordings} rows={calls} rowKey={(call) => `${call.call_id} ${call.started_at_ms}`} columns={columns(names, session.zone)}
+            <DataTable label={t.missedRecordings} rows={calls} rowKey={(call) => `${call.call_id} ${call.started_at_ms}`} columns={columns(names)}
               pageSize={PAGE_SIZE} emptyText={Object.values(filters).some(Boolean) ? common.noMatches : t.none} />
           )}
         </QueryResult>
@@ -80,10 +79,10 @@ function reasonsOf(call: MissedRecording): string {
   return call.reasons.map((reason) => labelOf(reasons, reason)).join(', ');
 }
 
-function columns(names: Names, zone: string): Column<MissedRecording>[] {
+function columns(names: Names): Column<MissedRecording>[] {
   // A recording can outlive its contact, and then there is no page to link to.
   const start = (call: MissedRecording): VNode | string => {
-    const time = formatDateTime(call.started_at_ms, zone);
+    const time = formatDateTime(call.started_at_ms);
     return call.contact_id ? <a href={routeTo(['contacts', call.call_id], { contact: String(call.contact_id) })}>{time}</a> : time;
   };
   return [

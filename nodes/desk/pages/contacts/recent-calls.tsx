@@ -11,12 +11,11 @@ import { addDays, dateTimeOf, startOfDay } from '../ui/days.ts';
 import { QueryResult } from '../ui/errors.tsx';
 import { ExportButtons } from '../ui/export-buttons.tsx';
 import type { Sheet } from '../ui/export.ts';
-import { formatNumber, formatRoundedDuration } from '../ui/format.ts';
+import { formatDateTime, formatNumber, formatRoundedDuration } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
 import { filterErrors, type Filters } from './contact-filters.ts';
-import { formatDateTime } from './display-names.ts';
 import { FilterForm, type FilterField } from './filter-form.tsx';
 import { outcomes, t } from './messages.ts';
 import { OutcomeBadge } from './outcome-badge.tsx';
@@ -42,7 +41,7 @@ export function RecentCalls({ filters }: { filters: Filters }): VNode {
     { name: 'to', label: t.to, type: 'date' },
   ];
   const columns: Column<CallInfo>[] = [
-    { title: t.ended, value: (call) => dateTimeOf(call.ended_ms, zone), render: (call) => <a href={routeTo(['contacts', call.call])}>{formatDateTime(call.ended_ms, zone)}</a> },
+    { title: t.ended, value: (call) => dateTimeOf(call.ended_ms, zone), render: (call) => <a href={routeTo(['contacts', call.call])}>{formatDateTime(call.ended_ms)}</a> },
     { title: common.caller, value: (call) => call.caller || t.unknownCaller },
     { title: t.dialledNumber, value: (call) => call.number },
     { title: common.queue, value: (call) => names.queue(call.queue) },
@@ -68,7 +67,7 @@ export function RecentCalls({ filters }: { filters: Filters }): VNode {
           {({ calls, sinceMs }) => (
             <>
               <DataTable label={t.contacts} rows={calls} rowKey={(call) => `${call.call} ${call.ended_ms}`} columns={columns} emptyText={common.noMatches} />
-              {sinceMs > 0 && <p class="muted">{t.availableFrom} {formatDateTime(sinceMs, zone)}</p>}
+              {sinceMs > 0 && <p class="muted">{t.availableFrom} {formatDateTime(sinceMs)}</p>}
             </>
           )}
         </QueryResult>

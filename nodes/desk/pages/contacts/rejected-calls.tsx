@@ -10,11 +10,10 @@ import { dateTimeOf } from '../ui/days.ts';
 import { QueryResult } from '../ui/errors.tsx';
 import { ExportButtons } from '../ui/export-buttons.tsx';
 import type { Sheet } from '../ui/export.ts';
-import { formatNumber } from '../ui/format.ts';
+import { formatDateTime, formatNumber } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { common } from '../ui/messages.ts';
-import { formatDateTime } from './display-names.ts';
 import { FilterForm } from './filter-form.tsx';
 import { t as contacts } from './messages.ts';
 import { causes, t } from './rejected-messages.ts';
@@ -51,7 +50,7 @@ export function RejectedCalls({ filters, backRoute }: { filters: { cause: string
       <FilterForm fields={[{ name: 'cause', label: t.reason, choices: Object.entries(causes) }]} values={filters} errors={{}} onSearch={query.reload} />
       {!filters.cause && rows.length > 0 && (
         <section class="card contacts-table">
-          <DataTable label={t.summary} rows={totalsByCause(rows)} rowKey={(total) => total.cause} columns={totalColumns(zone)} />
+          <DataTable label={t.summary} rows={totalsByCause(rows)} rowKey={(total) => total.cause} columns={totalColumns()} />
         </section>
       )}
       <section class="card contacts-table">
@@ -76,18 +75,18 @@ function totalsByCause(rows: readonly RefusedCall[]): CauseTotal[] {
   return [...totals.values()];
 }
 
-function totalColumns(zone: string): Column<CauseTotal>[] {
+function totalColumns(): Column<CauseTotal>[] {
   const link = ({ cause }: CauseTotal): VNode => <a href={routeTo(['contacts', 'rejected-calls'], { cause })}>{labelOf(causes, cause)}</a>;
   return [
     { title: t.reason, value: (total) => labelOf(causes, total.cause), render: link },
     { title: t.calls, value: (total) => total.times, render: (total) => formatNumber(total.times), numeric: true },
-    { title: t.latest, value: (total) => total.last_ms, render: (total) => formatDateTime(total.last_ms, zone) },
+    { title: t.latest, value: (total) => total.last_ms, render: (total) => formatDateTime(total.last_ms) },
   ];
 }
 
 function callColumns(rows: readonly RefusedCall[], zone: string): Column<RefusedCall>[] {
   const time = (title: string, field: 'first_ms' | 'last_ms'): Column<RefusedCall> => (
-    { title, value: (row) => dateTimeOf(row[field], zone), render: (row) => formatDateTime(row[field], zone) }
+    { title, value: (row) => dateTimeOf(row[field], zone), render: (row) => formatDateTime(row[field]) }
   );
   // The caller IDs of calls that have a record are in the contact search.
   const number = (row: RefusedCall): VNode | string => {

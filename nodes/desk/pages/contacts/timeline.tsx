@@ -3,13 +3,12 @@ import type { VNode } from 'preact';
 import { can, rpc } from '../api/client.ts';
 import type { ContactRecord } from '../api/types.ts';
 import { useApp } from '../shell/app-context.ts';
-import { formatDuration } from '../ui/format.ts';
+import { formatDuration, formatTimeWithSeconds } from '../ui/format.ts';
 import { useChanges, useQuery } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { useNames } from '../ui/names.ts';
 import { contactTimeline, type TimelineEntry } from './call-timeline.ts';
 import { isGenerated } from './demo-notice.tsx';
-import { formatTimeOfDay } from './display-names.ts';
 import { t } from './messages.ts';
 import type { CallPlayback, Playback } from './playback.ts';
 
@@ -22,7 +21,6 @@ export function ContactTimeline({ contact, call }: { contact: ContactRecord, cal
 }
 
 export function Timeline({ entries, playback }: { entries: TimelineEntry[], playback?: Playback }): VNode {
-  const { session: { zone } } = useApp();
   useChanges(playback);
   const startMs = entries[0]?.[0] ?? 0;
   const current = playback?.hasStarted ? entries.findLastIndex(([atMs]) => atMs <= playback.positionMs + 1) : -1;
@@ -32,7 +30,7 @@ export function Timeline({ entries, playback }: { entries: TimelineEntry[], play
       <ol class="contacts-timeline">
         {entries.map(([atMs, text], index) => (
           <li key={index} aria-current={index === current || undefined}>
-            <time class="muted">{formatTimeOfDay(atMs, zone)}</time>
+            <time class="muted">{formatTimeWithSeconds(atMs)}</time>
             <span class="muted">{formatDuration(atMs - startMs)}</span>
             {playback?.canPlayAt(atMs)
               ? <button type="button" class="plain" title={t.playFromHere} onClick={() => playback.playAt(atMs)}>{text}<Icon name="play" /></button>

@@ -3,12 +3,12 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { ApiError, rpc } from '../api/client.ts';
 import type { PasswordStatus, Session } from '../api/types.ts';
-import { locale } from '../i18n.ts';
 import { loginName } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { Dialog, FormDialog, confirmAction, showDialog } from '../ui/dialog.tsx';
 import { errorMessage, showToast } from '../ui/errors.tsx';
 import { Field } from '../ui/field.tsx';
+import { formatDateTime } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { generatePassword, PASSWORD_LENGTH_MIN, passwordProblem, setLoginPassword } from './login-passwords.ts';
@@ -87,7 +87,7 @@ function ResetPasswordDialog({ userName, onClose }: { userName: string, onClose:
 }
 
 function describeStatus({ login_password_set_at_ms: setAtMs, has_sip_password: hasSipPassword }: PasswordStatus): string {
-  if (setAtMs) return t.lastSet(new Date(setAtMs).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' }));
+  if (setAtMs) return t.lastSet(formatDateTime(setAtMs));
   return hasSipPassword ? t.usesSipPassword : t.hasNoPassword;
 }
 

@@ -3,7 +3,6 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { can, rpc } from '../api/client.ts';
 import type { Evaluation } from '../api/types.ts';
-import { formatDateTime } from '../contacts/display-names.ts';
 import { t as contacts } from '../contacts/messages.ts';
 import { useCallPlayback, type CallPlayback } from '../contacts/playback.ts';
 import { RecordingCard } from '../contacts/recording-card.tsx';
@@ -15,6 +14,7 @@ import { TranscriptCards } from '../transcripts/transcript-card.tsx';
 import { Button } from '../ui/button.tsx';
 import { confirmAction, showForm } from '../ui/dialog.tsx';
 import { errorMessage, showToast } from '../ui/errors.tsx';
+import { formatDateTime } from '../ui/format.ts';
 import { useChanges, useQuery } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { MenuButton } from '../ui/menu.tsx';
@@ -111,14 +111,14 @@ function Workspace({ loaded, backRoute }: { loaded: Evaluation, backRoute: strin
 }
 
 function Summary({ evaluation }: { evaluation: Evaluation }): VNode {
-  const [{ session: { zone } }, names] = [useApp(), useNames()];
+  const names = useNames();
   const [isSubmitted, passPercent] = [evaluation.state === 'submitted', evaluation.details?.form?.pass_percent];
   return (
     <div class="quality-heading">
       <dl class="details">
-        <dt>{t.call}</dt><dd>{[formatDateTime(evaluation.call_started_at_ms, zone), names.queue(evaluation.queue)].filter(Boolean).join(' · ')}</dd>
+        <dt>{t.call}</dt><dd>{[formatDateTime(evaluation.call_started_at_ms), names.queue(evaluation.queue)].filter(Boolean).join(' · ')}</dd>
         <dt>{t.evaluator}</dt><dd>{names.agent(evaluation.evaluator) || states.unassigned}</dd>
-        {!isSubmitted && evaluation.due_at_ms > 0 && <><dt>{t.due}</dt><dd>{formatDateTime(evaluation.due_at_ms, zone)}</dd></>}
+        {!isSubmitted && evaluation.due_at_ms > 0 && <><dt>{t.due}</dt><dd>{formatDateTime(evaluation.due_at_ms)}</dd></>}
         {Boolean(passPercent) && <><dt>{t.passMark}</dt><dd>{formatScore(passPercent)}</dd></>}
       </dl>
       <p class="quality-score" role="status"><span class="muted">{isSubmitted ? t.score : t.scoreSoFar}</span> <b>{formatScore(evaluation.score)}</b></p>

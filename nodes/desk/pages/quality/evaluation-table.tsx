@@ -1,10 +1,9 @@
 import type { VNode } from 'preact';
 import type { Evaluation } from '../api/types.ts';
-import { formatDateTime } from '../contacts/display-names.ts';
 import { labelOf } from '../i18n.ts';
-import { useApp } from '../shell/app-context.ts';
 import { routeTo } from '../shell/router.ts';
 import { DataTable, type Column } from '../ui/data-table.tsx';
+import { formatDateTime } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
 import type { Forms } from './evaluation-forms.ts';
@@ -25,17 +24,17 @@ interface EvaluationTableProps {
 }
 
 export function EvaluationTable({ evaluations, forms, emptyText, isOneCall }: EvaluationTableProps): VNode {
-  const [{ session: { zone } }, names] = [useApp(), useNames()];
+  const names = useNames();
   if (!evaluations.length) return <p class="muted">{emptyText}</p>;
   const link = (evaluation: Evaluation, text: string): VNode => <a href={routeTo(['quality', String(evaluation.id)])}>{text}</a>;
   const columns: (Column<Evaluation> | false)[] = [
-    !isOneCall && { title: t.call, render: (row) => link(row, formatDateTime(row.call_started_at_ms, zone)) },
+    !isOneCall && { title: t.call, render: (row) => link(row, formatDateTime(row.call_started_at_ms)) },
     { title: t.form, render: (row) => (isOneCall ? link(row, forms.title(row.form)) : forms.title(row.form)) },
     { title: common.agent, render: (row) => names.agent(row.agent) },
     !isOneCall && { title: common.team, render: (row) => row.team },
     !isOneCall && { title: common.queue, render: (row) => names.queue(row.queue) },
     { title: t.evaluator, render: (row) => names.agent(row.evaluator) || states.unassigned },
-    evaluations.some((row) => row.state !== 'submitted' && row.due_at_ms) && { title: t.due, render: (row) => (row.due_at_ms ? formatDateTime(row.due_at_ms, zone) : '') },
+    evaluations.some((row) => row.state !== 'submitted' && row.due_at_ms) && { title: t.due, render: (row) => (row.due_at_ms ? formatDateTime(row.due_at_ms) : '') },
     evaluations.some((row) => row.score !== undefined) && { title: t.score, render: (row) => formatScore(row.score), numeric: true },
     { title: common.status, render: (row) => <EvaluationStatus evaluation={row} /> },
   ];

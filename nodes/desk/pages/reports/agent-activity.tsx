@@ -142,7 +142,7 @@ function Log({ filters, rows, hasMore }: { filters: Filters, rows: AgentActivity
   return (
     <ReportTable title={t.activityLog} fileName={`agent-activity-${periodFileName(period)}`} columns={columns} rows={rows} sheet={sheet} pageSize={VISIBLE_ROWS}
       rowKey={(row) => `${row.agent} ${row.kind} ${row.started_at_ms}`}>
-      <p class="field-help">{t.timeZoneNote(zone)} {hasMore && t.latestRows(formatNumber(rows.length))}</p>
+      <p class="field-help">{common.timeZoneNote(zone)} {hasMore && t.latestRows(formatNumber(rows.length))}</p>
     </ReportTable>
   );
 }

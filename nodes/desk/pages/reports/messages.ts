@@ -109,7 +109,6 @@ export const t = defineMessages({
     'Jede Anmeldung und jede Pause zählt vollständig für den Zeitraum, in dem sie begonnen hat.',
     'Каждый сеанс и перерыв целиком относится к периоду, в котором он начался.',
   ],
-  timeZoneNote: [(zone: string) => `Time zone: ${zone}.`, (zone: string) => `Zeitzone: ${zone}.`, (zone: string) => `Часовой пояс: ${zone}.`],
   latestRows: [
     (rows: string) => `The table shows the latest ${rows} rows. Export it to get the earlier ones too.`,
     (rows: string) => `Die Tabelle zeigt die neuesten ${rows} Zeilen. Der Export enthält auch die früheren.`,

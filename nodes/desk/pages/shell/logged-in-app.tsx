@@ -5,6 +5,7 @@ import { startSoftphone } from '../agent/softphone.ts';
 import { ApiError, rpc } from '../api/client.ts';
 import { LiveState } from '../api/live-state.ts';
 import type { Session } from '../api/types.ts';
+import { setTimeZone } from '../ui/format.ts';
 import { AppContext, loginName } from './app-context.ts';
 import { canMonitor } from './sections.ts';
 import { SessionEndedDialog } from './session-ended-dialog.tsx';
@@ -20,6 +21,7 @@ interface LoggedInAppProps {
 }
 
 export function LoggedInApp({ session, onSession, onEnded }: LoggedInAppProps): VNode {
+  setTimeZone(session.zone);
   const [live] = useState(() => new LiveState(canMonitor(session)));
   const [phone] = useState(() => startSoftphone(session));
   // If the session ends during a call or while there is unsaved work, the page stays, and the user logs in again on top of it.

@@ -20,7 +20,7 @@ export function ContactMessages({ contact, onChanged }: { contact: ContactRecord
   return (
     <section class="card" aria-label={t.messages}>
       <h2>{t.messages}</h2>
-      {messages.length ? <MessageList messages={messages} zone={session.zone} /> : <p class="muted">{common.none}</p>}
+      {messages.length ? <MessageList messages={messages} /> : <p class="muted">{common.none}</p>}
       {canOpen && <p><Button icon="talk" class="sms-open" onClick={open}>{t.openConversation}</Button></p>}
     </section>
   );

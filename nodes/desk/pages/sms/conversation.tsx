@@ -32,7 +32,7 @@ function ConversationDialog({ session, recipient, onClose }: { session: Session,
               {({ messages, next_page_token: hasOlder }) => (
                 <>
                   {hasOlder && <p class="muted">{t.olderHidden}</p>}
-                  {messages.length ? <MessageList messages={messages.toReversed()} zone={session.zone} /> : <p class="muted">{t.noMessages}</p>}
+                  {messages.length ? <MessageList messages={messages.toReversed()} /> : <p class="muted">{t.noMessages}</p>}
                 </>
               )}
             </QueryResult>

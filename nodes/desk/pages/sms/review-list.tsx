@@ -5,12 +5,12 @@ import { can, rpc } from '../api/client.ts';
 import type { SmsMessage } from '../api/types.ts';
 import { t as campaigns } from '../campaigns/messages.ts';
 import { NumberFilter, PagedTable } from '../campaigns/paged-table.tsx';
-import { formatDateTime } from '../contacts/display-names.ts';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { dateTimeOf } from '../ui/days.ts';
 import { showToast, withErrorToast } from '../ui/errors.tsx';
 import type { Sheet } from '../ui/export.ts';
+import { formatDateTime } from '../ui/format.ts';
 import { showConversationDialog } from './conversation.tsx';
 import { t } from './messages.ts';
 
@@ -44,7 +44,7 @@ export function ReviewList(): VNode {
         fileName="possible-opt-outs" toSheet={(rows) => toSheet(rows, session.zone)} actions={actions}
         loadPage={(page) => rpc('Sms/ListSms', { review: 'pending', number, ...page }).then((list) => [list.messages, list.next_page_token])}
         columns={[
-          { title: t.receivedAt, render: (reply) => formatDateTime(reply.created_at_ms, session.zone) },
+          { title: t.receivedAt, render: (reply) => formatDateTime(reply.created_at_ms) },
           { title: campaigns.number, render: (reply) => reply.number },
           { title: t.text, render: (reply) => <span class="sms-text" dir="auto">{reply.text}</span> },
         ]}>

@@ -8,7 +8,7 @@ import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { showForm, type PromptField } from '../ui/dialog.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
-import { formatLocalInput, formatTimestamp } from '../ui/format.ts';
+import { formatLocalInput, formatTimestamp, parseLocalInput } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { titleOf } from './live-table.tsx';
@@ -27,7 +27,7 @@ export function untilField(): PromptField {
 /** Asks for the end of a temporary closure. Resolves to undefined if the user cancels. */
 export async function askClosedUntil(title: string): Promise<number | undefined> {
   const values = await showForm({ title: `${common.close}: ${title}`, action: common.close, fields: [untilField()] });
-  return values?.until ? new Date(values.until).getTime() : undefined;
+  return values?.until ? parseLocalInput(values.until) : undefined;
 }
 
 export function BusinessHours(): VNode | null {

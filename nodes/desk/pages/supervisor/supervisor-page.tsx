@@ -8,6 +8,7 @@ import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { showDialog, showForm } from '../ui/dialog.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
+import { parseLocalInput } from '../ui/format.ts';
 import { useDebounced } from '../ui/hooks.ts';
 import { AgentTable } from './agent-table.tsx';
 import { AlertDialog } from './alert-dialog.tsx';
@@ -58,5 +59,5 @@ export default function SupervisorPage(): VNode {
 
 async function sendBroadcast(): Promise<void> {
   const values = await showForm({ title: t.broadcast, action: t.send, fields: [{ name: 'text', label: t.message, max: BROADCAST_LENGTH_MAX }, untilField()] });
-  if (values) await withErrorToast(() => rpc('Desk/SetNotice', { text: values.text, until_ms: new Date(values.until ?? '').getTime() || 0 }));
+  if (values) await withErrorToast(() => rpc('Desk/SetNotice', { text: values.text, until_ms: parseLocalInput(values.until) }));
 }

@@ -4,7 +4,6 @@ import { VoicemailPlayer } from '../agent/voicemail-player.tsx';
 import { can, rpc } from '../api/client.ts';
 import type { Transcript } from '../api/types.ts';
 import { filterErrors } from '../contacts/contact-filters.ts';
-import { formatDateTime, formatTimeOfDay } from '../contacts/display-names.ts';
 import { FilterForm, type FilterField } from '../contacts/filter-form.tsx';
 import { t as contacts } from '../contacts/messages.ts';
 import { PAGE_SIZE, Pager, type Paging } from '../contacts/paging.tsx';
@@ -12,7 +11,7 @@ import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { routeTo } from '../shell/router.ts';
 import { QueryResult } from '../ui/errors.tsx';
-import { formatDuration } from '../ui/format.ts';
+import { formatDateTime, formatDuration, formatTimeWithSeconds } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { common } from '../ui/messages.ts';
@@ -75,7 +74,7 @@ function Result({ transcript, names }: { transcript: Transcript, names: Names })
   return (
     <li>
       <div class="buttons">
-        <h2><a href={routeTo(...hitRoute(transcript, segments[0]))}>{formatDateTime(transcript.started_at_ms, session.zone)}</a></h2>
+        <h2><a href={routeTo(...hitRoute(transcript, segments[0]))}>{formatDateTime(transcript.started_at_ms)}</a></h2>
         <span class="muted">{details.filter(Boolean).join(' · ')}</span>
         {transcript.categories.map((category) => <span key={category} class="badge info transcripts-category">{category}</span>)}
         {source === 'voicemail' && can(session, 'Messages/ListenTo') && <VoicemailPlayer voicemail={{ id: transcript.voicemail_id, caller }} />}
@@ -85,7 +84,7 @@ function Result({ transcript, names }: { transcript: Transcript, names: Names })
           const text = <HighlightedText text={segment.text} words={segment.highlights} />;
           return (
             <li key={index}>
-              <span class="muted">{formatTimeOfDay(transcript.started_at_ms + segment.offset_ms, session.zone)}</span>
+              <span class="muted">{formatTimeWithSeconds(transcript.started_at_ms + segment.offset_ms)}</span>
               <SpeakerName segment={segment} names={names} />
               <p>{source === 'recording' ? <a href={routeTo(...hitRoute(transcript, segment))}>{text}</a> : text}</p>
             </li>

@@ -2,6 +2,7 @@ import { render, type ComponentChildren, type VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { Button } from './button.tsx';
 import { Field, Options } from './field.tsx';
+import { timeZone } from './format.ts';
 import { useUniqueId } from './hooks.ts';
 import { common } from './messages.ts';
 
@@ -108,7 +109,7 @@ export function showForm({ text, fields = [], signal, ...dialog }: FormOptions):
     <FormDialog {...dialog} onClose={() => close()} onSubmit={(form) => close(valuesOf(form))}>
       {text && <p>{text}</p>}
       {fields.map(({ name, label, type = 'text', options, value, optional, min, max }) => (
-        <Field key={name} label={label}>
+        <Field key={name} label={label} help={type === 'datetime-local' ? common.timeZoneNote(timeZone()) : undefined}>
           {(attributes) => options
             ? <select {...attributes} name={name} value={value ?? options[0]?.[0]} required={!optional}><Options options={options} /></select>
             : <input {...attributes} name={name} type={type as 'text'} defaultValue={value} required={!optional} min={min} max={max} maxLength={max} autocomplete="off" />}

@@ -1,11 +1,35 @@
-// Formats times and numbers for the user's locale.
+// Formats times and numbers for the user's locale. Times are in the tenant's time zone, regardless of the browser's.
 import { locale } from '../i18n.ts';
+import { dateOf, timestampOf, wallClockMs } from './days.ts';
 
-const time = new Intl.DateTimeFormat(locale, { hour: '2-digit', minute: '2-digit' });
-const timeWithSeconds = new Intl.DateTimeFormat(locale, { hour: '2-digit', minute: '2-digit', second: '2-digit' });
-const dayAndTime = new Intl.DateTimeFormat(locale, { weekday: 'short', day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' });
+// The formats are applied to the result of `wallClockMs`, so they need not change with the time zone.
+const TIME = { timeZone: 'UTC', hour: '2-digit', minute: '2-digit' } as const;
+const time = new Intl.DateTimeFormat(locale, TIME);
+const timeWithSeconds = new Intl.DateTimeFormat(locale, { ...TIME, second: '2-digit' });
+const dayAndTime = new Intl.DateTimeFormat(locale, { ...TIME, weekday: 'short', day: 'numeric', month: 'short' });
+const dateAndTime = new Intl.DateTimeFormat(locale, { ...TIME, day: 'numeric', month: 'short', year: 'numeric' });
+const day = new Intl.DateTimeFormat(locale, { timeZone: 'UTC', dateStyle: 'medium' });
 const number = new Intl.NumberFormat(locale);
 const percent = new Intl.NumberFormat(locale, { style: 'percent', maximumFractionDigits: 0 });
+
+let zone = 'UTC';
+
+/** Sets the time zone of all pages. An empty zone means UTC, and so does one that the browser does not know. */
+export function setTimeZone(name: string): void {
+  try {
+    wallClockMs(0, name);
+    zone = name || 'UTC';
+  } catch {
+    zone = 'UTC';
+  }
+}
+
+/** Returns the name of the tenant's time zone, such as `Europe/Berlin`. */
+export function timeZone(): string {
+  return zone;
+}
+
+const local = (ms: number): number => wallClockMs(Math.round(ms), zone);
 
 /** Formats the whole seconds of a duration as `m:ss` or `h:mm:ss`. */
 export function formatDuration(ms: number): string {
@@ -22,17 +46,35 @@ export function formatRoundedDuration(ms: number): string {
 
 /** Formats a timestamp as a time of day, with the date unless it is today. */
 export function formatTimestamp(ms: number): string {
-  const date = new Date(ms);
-  return date.toDateString() === new Date().toDateString() ? time.format(date) : dayAndTime.format(date);
+  return (dateOf(ms, zone) === dateOf(Date.now(), zone) ? time : dayAndTime).format(local(ms));
+}
+
+/** Formats a timestamp with its full date, such as "1 May 2026, 14:03". */
+export function formatDateTime(ms: number): string {
+  return dateAndTime.format(local(ms));
+}
+
+/** Formats the date of a timestamp, such as "1 May 2026". */
+export function formatDay(ms: number): string {
+  return day.format(local(ms));
+}
+
+export function formatTime(ms: number): string {
+  return time.format(local(ms));
 }
 
 export function formatTimeWithSeconds(ms: number): string {
-  return timeWithSeconds.format(new Date(ms));
+  return timeWithSeconds.format(local(ms));
 }
 
 /** Formats a timestamp for a `datetime-local` input. */
 export function formatLocalInput(ms: number): string {
-  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+  return new Date(local(ms)).toISOString().slice(0, 16);
+}
+
+/** Returns the timestamp for the value of a `datetime-local` input, or 0 if the input is empty. */
+export function parseLocalInput(value: string | undefined): number {
+  return value && !Number.isNaN(Date.parse(`${value}Z`)) ? timestampOf(value, zone) : 0;
 }
 
 export function formatNumber(count: number): string {

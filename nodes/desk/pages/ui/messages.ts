@@ -33,6 +33,7 @@ export const common = defineMessages({
   caller: ['Caller', 'Anrufer', 'Абонент'],
   status: ['Status', 'Status', 'Статус'],
   time: ['Time', 'Zeit', 'Время'],
+  timeZoneNote: [(zone: string) => `Time zone: ${zone}.`, (zone: string) => `Zeitzone: ${zone}.`, (zone: string) => `Часовой пояс: ${zone}.`],
   disposition: ['Disposition', 'Ergebniscode', 'Результат'],
   note: ['Note', 'Notiz', 'Заметка'],
 });

@@ -19,7 +19,7 @@ use proto::v1::{
 };
 use tonic::{Request, Response, Status, Streaming};
 
-use super::{request_times::RequestTimes, 
+use super::{
     access_control::TenantAccessLevel,
     api_token_guard::ApiTokenGuard,
     call_monitoring_api,
@@ -31,6 +31,7 @@ use super::{request_times::RequestTimes,
     grpc_errors::not_found_status,
     refused_call_list,
     remote_record_reader::RemoteRecordReader,
+    request_times::RequestTimes,
     scheduled_reports_api,
     tenant_scope::TenantScope,
 };

@@ -10,8 +10,9 @@ use proto::v1::{
 };
 use tonic::Status;
 
-use super::{request_times::RequestTimes, 
-    admin_service::AdminService, grpc_errors::not_found_status, tenant_scope::TenantScope,
+use super::{
+    admin_service::AdminService, grpc_errors::not_found_status, request_times::RequestTimes,
+    tenant_scope::TenantScope,
 };
 use crate::monotonic_clock::now_us;
 

@@ -22,9 +22,9 @@ use proto::v1::{
 };
 use tonic::{Request, Response, Status};
 
-use super::{request_times::RequestTimes, 
+use super::{
     access_control::TenantAccessLevel, cluster_querier::ClusterQuerier,
-    grpc_errors::not_found_status,
+    grpc_errors::not_found_status, request_times::RequestTimes,
 };
 use crate::{monotonic_clock::now_us, shard_router::ShardRouter, task_dispatcher::TaskDispatcher};
 use campaign_request::CampaignRequest;

@@ -94,5 +94,7 @@ impl<'a> RequestTimes<'a> {
 
 /// Names the field in an error. A time is never 0, which means "unset" in a request.
 fn field_value(field: &str, parsed: Result<u64, String>) -> Result<u64, Status> {
-    parsed.map(|ms| ms.max(1)).map_err(|error| Status::invalid_argument(format!("{field}: {error}")))
+    parsed
+        .map(|ms| ms.max(1))
+        .map_err(|error| Status::invalid_argument(format!("{field}: {error}")))
 }

@@ -9,9 +9,9 @@ use history::{STATS_ROWS_MAX, merge_intervals, validate_stats_request};
 use proto::v1::{StatsReply, StatsRequest, TenantRow};
 use tonic::{Request, Response, Status};
 
-use super::{request_times::RequestTimes, 
+use super::{
     access_control::TenantAccessLevel, admin_service::AdminService,
-    cluster_querier::LEADER_TIMEOUT, tenant_scope::TenantScope,
+    cluster_querier::LEADER_TIMEOUT, request_times::RequestTimes, tenant_scope::TenantScope,
 };
 use crate::{
     grpc_metadata::{STATS_SHARD_HEADER, not_leader_status},

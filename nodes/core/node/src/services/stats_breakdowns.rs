@@ -10,7 +10,10 @@ use proto::v1::{CountList, CountsRequest, StreamRecordsRequest, record::Kind};
 use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status, metadata::MetadataMap};
 
-use super::{request_times::RequestTimes, access_control::TenantAccessLevel, admin_service::AdminService, tenant_scope::TenantScope};
+use super::{
+    access_control::TenantAccessLevel, admin_service::AdminService, request_times::RequestTimes,
+    tenant_scope::TenantScope,
+};
 
 /// Time limit for reading the CDRs and events of one `GetTallies` request.
 const READ_TIMEOUT: Duration = Duration::from_secs(8);

@@ -17,10 +17,11 @@ use proto::v1::{
 use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
 
-use super::{request_times::RequestTimes, 
+use super::{
     audit_layer::sanitise,
     config_change::{VersionedFeature, require_cluster_feature},
     grpc_errors::{not_found_status, rejection_status},
+    request_times::RequestTimes,
     tenant_scope::TenantScope,
 };
 use crate::{

@@ -11,9 +11,10 @@ use proto::v1::{
 };
 use tonic::{Request, Response, Status};
 
-use super::{request_times::RequestTimes, 
+use super::{
     access_control::TenantAccessLevel,
     grpc_errors::{database_status, not_found_status, not_loaded_status},
+    request_times::RequestTimes,
     tenant_scope::TenantScope,
 };
 use crate::{

@@ -99,7 +99,9 @@ impl<'a> Schemas<'a> {
                 let fields = self.api.fields.of(message).iter().map(|field| (field, false));
                 self.input_object(&fields.collect::<Vec<_>>())
             }
-            Format::Time => json!({ "type": "string", "examples": ["today", "-2h", "2026-05-04T09:00:00Z"] }),
+            Format::Time => {
+                json!({ "type": "string", "examples": ["today", "-2h", "2026-05-04T09:00:00Z"] })
+            }
             _ => scalar(field),
         };
         if field.descriptor.is_list() {

@@ -9,8 +9,9 @@ use std::{collections::BTreeMap, path::PathBuf};
 use clap::Subcommand;
 use config::ConfigSubmitter;
 use proto::v1::{
-    Action, CallOutcome, CallRecord, Document, Flow as Steps, FlowStep, GetStatusRequest, Question, admin_client::AdminClient,
-    RecognitionResult, Speech, action, document, flow_step, record, target,
+    Action, CallOutcome, CallRecord, Document, Flow as Steps, FlowStep, GetStatusRequest, Question,
+    RecognitionResult, Speech, action, admin_client::AdminClient, document, flow_step, record,
+    target,
 };
 use serde::Serialize;
 use simulator::what_if_analysis::{

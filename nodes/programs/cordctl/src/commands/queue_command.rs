@@ -12,8 +12,8 @@ use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     json_output::{ToJson as _, impl_to_json, json_object},
-    local_time_parsing::{TimeArg, parse_time},
     list_rendering::TableRow,
+    local_time_parsing::{TimeArg, parse_time},
     output_rendering::{
         OutputRenderer, TenantScope, TextOutputBuffer, format_duration, format_percent, non_zero,
         or_dash, text_cell,

@@ -153,7 +153,8 @@ pub(crate) async fn run(
             output.list(cluster.tenant_scope(), rows)
         }
         WebhookCommand::Replay { name, id, failed, from } => {
-            let (from_ms, from) = from.map(|from| (from.past_ms(""), from.text())).unwrap_or_default();
+            let (from_ms, from) =
+                from.map(|from| (from.past_ms(""), from.text())).unwrap_or_default();
             let (id, what) = (id.unwrap_or_default(), format!("webhook replay {name}"));
             let request = ReplayWebhookRequest { name: name.clone(), id, failed, from_ms, from };
             let replayed = cluster

@@ -10,8 +10,8 @@ use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
 
 use super::{
-    super::{access_control::TenantAccessLevel, request_times::RequestTimes}, DeskService, LOCAL_APPLY_TIMEOUT, POLL_INTERVAL,
-    logged_in, now_ms,
+    super::{access_control::TenantAccessLevel, request_times::RequestTimes},
+    DeskService, LOCAL_APPLY_TIMEOUT, POLL_INTERVAL, logged_in, now_ms,
 };
 
 /// Maximum length of a supervisor's notice to agents, in characters.

@@ -446,7 +446,11 @@ async fn notices_reach_teams_and_wallboard_hides_callers() {
     let mut agent_page = MockAgentDesktop::open(&cluster, 0, &anna, false).await;
     let mut other_page = MockAgentDesktop::open(&cluster, 1, &ben, false).await;
     let set_notice = async |by: &Session, text: &str| {
-        let message = SetNoticeRequest { text: text.into(), until_ms: now_ms() + 60_000, until: String::new() };
+        let message = SetNoticeRequest {
+            text: text.into(),
+            until_ms: now_ms() + 60_000,
+            until: String::new(),
+        };
         desk(&cluster, 2).await.set_notice(with_session(by, message)).await
     };
     set_notice(&kim, "The day shift\nstays").await.expect("the notice is set");
