@@ -21,12 +21,12 @@ use demo_phones::DemoPhones;
 
 /// Names of the simulated agents.
 pub(crate) const AGENTS: [&str; 4] = ["demo1", "demo2", "demo3", "demo4"];
-/// Display names and teams of the simulated agents, in the order of `AGENTS`.
-const AGENT_PROFILES: [(&str, &str); 4] = [
-    ("Clara Weiss", "north"),
-    ("David Okafor", "south"),
-    ("Elena Rossi", "south"),
-    ("Farid Haddad", "south"),
+/// Display names, teams and queues of the simulated agents, in the order of `AGENTS`.
+const AGENT_PROFILES: [(&str, &str, &str); 4] = [
+    ("Clara Weiss", "north", "support, sales, billing"),
+    ("David Okafor", "south", "support, sales"),
+    ("Elena Rossi", "south", "support, sales"),
+    ("Farid Haddad", "south", "support"),
 ];
 /// The numbers that simulated callers dial. The demo configuration defines both.
 const NUMBERS: [&str; 2] = ["5000", "5001"];
@@ -38,13 +38,10 @@ pub(crate) fn contact(name: &str, port: u16) -> String {
 
 /// Returns the YAML configuration that defines the demo agents, whose phones listen on `port`.
 pub(crate) fn agent_documents(port: u16) -> SourceFile {
-    let text = AGENTS.into_iter().zip(AGENT_PROFILES).map(|(name, (title, team))| {
+    let text = AGENTS.into_iter().zip(AGENT_PROFILES).map(|(name, (title, team, queues))| {
         let contact = contact(name, port);
-        let queues = "queues: [{ name: support }, { name: sales }, { name: billing }]";
-        let profile = format!("title: {title}\nteam: {team}");
-        format!(
-            "kind: Agent\nname: {name}\ncontact: {contact}\n{profile}\n{queues}\nstart: ready\n"
-        )
+        let profile = format!("title: {title}\nteam: {team}\nqueues: [{queues}]");
+        format!("kind: Agent\nname: {name}\ncontact: {contact}\n{profile}\nstart: ready\n")
     });
     SourceFile { name: "demo-agents.yaml".into(), text: text.collect::<Vec<_>>().join("---\n") }
 }

@@ -14,4 +14,5 @@ attempts_max: 1
 ---
 kind: Prompt
 name: who-called
+title: Who called you
 text: "This was a call from the Cordboard demo, on 0 2 0, 7 9 4 6, 0 0 0 1. To stop these calls, press 9."

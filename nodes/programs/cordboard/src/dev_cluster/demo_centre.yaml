@@ -1,27 +1,33 @@
 # The demo centre of `cordboard dev`: five phone numbers, three queues, two IVR menus, two teams and a few users.
 kind: Number
 name: "5000"
+title: Support hotline
 route: { queue: support }
 ---
 kind: Number
 name: "5001"
+title: Sales hotline
 route: { queue: sales }
 ---
 kind: Prompt
 name: hello
+title: Welcome
 text: Welcome to the Cordboard demo.
 ---
 kind: Prompt
 name: choose
+title: Main menu options
 text: "For sales, press 1. For support, press 2. To leave a message, press 3. To tell us why you are calling, press 4. To hear this menu again, press the hash key."
 ---
 kind: Schedule
 name: office
+title: Around the clock
 # Always open, so that the IVR menu works at any hour. `cordctl schedule close office` sends calls to voicemail.
 hours: [Mon-Sun 0:00-24:00]
 ---
 kind: Flow
 name: front
+title: Main menu
 steps:
   - say: hello
   - when: { closed: office }
@@ -40,10 +46,12 @@ steps:
 ---
 kind: Prompt
 name: how-can-we-help
+title: How can we help?
 text: "How can we help you? Tell us in a few words, or press 1 for sales, 2 for support or 3 for billing."
 ---
 kind: Flow
 name: speak
+title: Speech menu
 steps:
   # Speech needs an engine: `make dev STT=whisper`. Without one, the keys still work.
   - ask: how-can-we-help
@@ -59,19 +67,23 @@ steps:
 ---
 kind: Number
 name: "5002"
+title: Main line
 route: { flow: front }
 ---
 # Anna's direct number (DID).
 kind: Number
 name: "5003"
+title: Anna Lindqvist, direct line
 route: { agent: anna, queue: support }
 ---
 kind: Number
 name: "5004"
+title: Speech line
 route: { flow: speak }
 ---
 kind: Queue
 name: support
+title: Support
 recording: always
 strategy: longest-idle
 answer: on-entry
@@ -80,6 +92,7 @@ wrap_up_seconds: 5
 ---
 kind: Queue
 name: sales
+title: Sales
 recording: always
 strategy: longest-idle
 answer: on-agent
@@ -88,10 +101,13 @@ wrap_up_seconds: 0
 ---
 kind: Queue
 name: billing
+title: Billing
 recording: mandatory
 ---
 kind: Centre
 name: main
+country: GB
+zone: Europe/London
 # The simulated callers never stop, so their recordings would fill the disk.
 recording_retention_days: 7
 restrict_transfers: true
@@ -138,6 +154,7 @@ title: Team South
 ---
 kind: Skill
 name: german
+title: German
 ---
 kind: Calendar
 name: holidays
@@ -146,6 +163,7 @@ dates: { 1 Jan: closed, good-friday: closed, easter-monday: closed, 24 Dec: 9:00
 ---
 kind: Schedule
 name: weekdays
+title: Office hours
 # An example of business hours. No route uses it.
 hours: [Mon-Fri 8:00-18:00]
 calendars: [holidays]
@@ -158,16 +176,19 @@ priority: 1
 ---
 kind: Region
 name: london
+title: London
 numbers: ["+4420*"]
 ---
 # The test page /call places its calls with this account.
 kind: Agent
 name: visitor
+title: Test caller
 password: visitor-secret
 test_caller: true
 number: "+442079460000"
 ---
 kind: Trunk
 name: loopback
+title: This machine
 # Any source address is allowed, because the gateways of `cordboard dev` listen only on loopback.
 addresses: [0.0.0.0/0, "::/0"]

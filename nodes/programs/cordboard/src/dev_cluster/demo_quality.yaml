@@ -31,6 +31,7 @@ sections:
 ---
 kind: SamplingRule
 name: daily-review
+title: Daily review
 form: customer-call
 evaluators: [petra]
 calls_per_agent: 1
@@ -39,9 +40,11 @@ recording: present
 ---
 kind: Category
 name: cancellation
+title: Cancellation
 phrases: [cancel, terminate, "close my account"]
 speaker: customer
 ---
 kind: Category
 name: invoice
+title: Invoice
 phrases: [invoice, bill, refund]

@@ -1,5 +1,5 @@
 //! Simulates the demo centre's past: when customers call, who answers, and who calls again.
-//! Times are UTC, which is the demo centre's time zone.
+//! Times are UTC, which is within an hour of the demo centre's time zone.
 
 use std::collections::BTreeMap;
 
