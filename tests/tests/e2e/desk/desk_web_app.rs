@@ -13,6 +13,7 @@ mod monitoring;
 mod passwords;
 mod reports;
 mod session_end;
+mod setup;
 mod shell;
 
 use std::{

@@ -13,7 +13,9 @@ const RING_MS_MAX: u64 = 150_000;
 /// Returns the Trunk document of a carrier that listens on `port`. Any other trunk takes precedence.
 pub(crate) fn trunk_document(port: u16) -> String {
     let hosts = format!("hosts: [{{ host: 127.0.0.1, port: {port} }}]");
-    format!("kind: Trunk\nname: {TRUNK}\ntitle: Simulated carrier\n{hosts}\nprefixes: [\"+\"]\npriority: 1000\n")
+    format!(
+        "kind: Trunk\nname: {TRUNK}\ntitle: Simulated carrier\n{hosts}\nprefixes: [\"+\"]\npriority: 1000\n"
+    )
 }
 
 /// Returns true if a dialled number is in E.164 format, and so belongs to the carrier.
