@@ -184,8 +184,13 @@ impl SipTestPhone {
 
     /// Calls a number and returns the Call-ID.
     pub fn call(&self, gateway: SocketAddr, number: &str, caller: &str) -> String {
+        self.call_with_headers(gateway, number, caller, "")
+    }
+
+    /// Calls a number with more header lines, each of which ends in CRLF, and returns the Call-ID.
+    pub fn call_with_headers(&self, gateway: SocketAddr, number: &str, caller: &str, headers: &str) -> String {
         let mut agent = self.agent();
-        let id = agent.call(gateway, number, caller, "");
+        let id = agent.call(gateway, number, caller, headers);
         agent.outbox.flush(&self.socket);
         id
     }

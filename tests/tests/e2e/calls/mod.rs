@@ -6,5 +6,6 @@ mod call_forwarding;
 mod call_monitoring;
 mod call_signalling;
 mod call_transfers;
+mod forwarded_calls;
 mod phone_number_formats;
 mod voicemail;

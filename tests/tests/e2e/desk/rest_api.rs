@@ -114,6 +114,7 @@ fn text(value: &Value) -> anyhow::Result<&str> {
 fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()> {
     let mut centre = Centre::start()?;
     change_configuration(&centre.api)?;
+    manage_flow_drafts(&centre.api)?;
     open_and_close(&centre.api)?;
     let call = control_calls(&centre)?;
     leave_voicemail(&centre)?;
@@ -138,6 +139,31 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
         http_client::get(centre.cluster.http_address("d1")?, "/metrics", DEFAULT_TIMEOUT)?;
     ensure!(metrics.lines().any(|line| line == created), "{metrics}");
     Ok(())
+}
+
+fn manage_flow_drafts(api: &CheckedClient) -> anyhow::Result<()> {
+    let save = |queue: &str, etag: &Value| {
+        let flow = json!({ "kind": "Flow", "name": "night", "steps": [{ "queue": queue }] });
+        let body = json!({ "documents": [{ "json": flow.to_string() }], "etag": etag });
+        format!("PUT /flow-drafts/night {body}")
+    };
+    let first = api.check(&save("nowhere", &json!("")), "/is_new", true)?;
+    api.expect(409, &save("sales", &json!("")))?;
+    api.expect(400, r#"PUT /flow-drafts/night {"documents": [{"json": "kind: Flow"}]}"#)?;
+    api.check("GET /flow-drafts", "/drafts/0/flow", "night")?;
+    api.check("GET /flow-drafts/night", "/etag", first["etag"].clone())?;
+    let publish = "POST /flow-drafts/night/publish";
+    api.check(&format!(r#"{publish} {{"dry_run": true}}"#), "/errors/0/field", "steps[0].queue")?;
+    api.expect(409, &format!("{publish} {{}}"))?;
+
+    api.expect(200, &save("sales", &first["etag"]))?;
+    api.expect(409, &format!("{publish} {}", json!({ "etag": first["etag"] })))?;
+    api.expect(404, "GET /config/flows/night")?;
+    api.check(&format!("{publish} {{}}"), "/changes/0/action", "created")?;
+    api.expect(200, &save("support", &json!("")))?;
+    api.expect(200, "DELETE /flow-drafts/night")?;
+    api.expect(404, "GET /flow-drafts/night")?;
+    api.check("GET /config/flows/night", "/steps/0/queue", "sales").map(drop)
 }
 
 fn change_configuration(api: &CheckedClient) -> anyhow::Result<()> {
@@ -515,6 +541,7 @@ fn read_as_another_tenant(
         let url = path.replace("{name}", name).replace("{kind}", "queues");
         let url = url.replace("/number-records/{number}", "/number-records/+49305551002");
         let url = url.replace("/sms/messages/{id}", sms);
+        let url = url.replace("{flow}", "night");
         let url = url.replace("/recordings/{id}", &format!("/recordings/{recording}"));
         let reply =
             api.send(&format!("GET {}", url.replace("{call_id}", call).replace("{id}", "1")))?;

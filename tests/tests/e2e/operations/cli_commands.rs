@@ -35,6 +35,8 @@ use tests::{
     },
 };
 
+use crate::ivr::flow_drafts::save_draft;
+
 /// The test's SMTP server refuses the recipient `gone`. `ANNA`, `BORIS` and `CALLER` stand for the
 /// ports of the phones.
 const CONFIG: &str = "\
@@ -97,6 +99,7 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     change_configuration(&cli)?;
     manage_prompts_and_secrets(&cli)?;
     manage_tokens(&cli)?;
+    manage_flow_drafts(&mut cli)?;
     open_and_close(&cli)?;
     sample_calls(&cli)?;
     let call = handle_waiting_calls(&cli, &phones)?;
@@ -164,6 +167,21 @@ fn manage_prompts_and_secrets(cli: &Cli) -> anyhow::Result<()> {
     cli.expect("secret list", json!([{ "name": "crm" }]))?;
     cli.expect("secret remove crm", json!({ "done": "removed" }))?;
     ensure!(cli.run("secret list")? == json!([]));
+    Ok(())
+}
+
+fn manage_flow_drafts(cli: &mut Cli) -> anyhow::Result<()> {
+    let flow = |name: &str| json!({ "kind": "Flow", "name": name, "steps": [{ "queue": "support" }] });
+    save_draft(&mut cli.cluster, &[flow("first")], &Value::Null)?;
+    save_draft(&mut cli.cluster, &[flow("second")], &Value::Null)?;
+    cli.expect("flow draft list", json!([{ "flow": "first", "is_new": true }, { "flow": "second" }]))?;
+    ensure!(cli.text("flow draft show first")?.contains("queue: support"));
+    ensure!(cli.text("flow try first --draft")?.contains("in queue support"));
+    let created = json!({ "changes": [{ "name": "first", "action": "created" }] });
+    cli.expect("flow draft publish first --dry-run", created.clone())?;
+    cli.expect("flow draft publish first --note reviewed", created)?;
+    cli.expect("flow draft discard second --yes", json!({ "flow": "second" }))?;
+    ensure!(cli.run("flow draft list")? == json!([]));
     Ok(())
 }
 

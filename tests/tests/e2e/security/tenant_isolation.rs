@@ -193,6 +193,18 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Flows/TestFlow", apply("kind: Flow\nname: own\nsteps: [{ queue: nowhere }]")),
         ("Flows/TestFlow", apply("kind: Flow\nname: own\ntenant: main\nsteps: [{ flow: no }]")),
         ("Flows/PreviewSpeech", json!({})),
+        ("FlowDrafts/ListFlowDrafts", json!({})),
+        ("FlowDrafts/GetFlowDraft", json!({ "flow": "zebra-flow" })),
+        ("FlowDrafts/PublishFlowDraft", json!({ "flow": "zebra-flow" })),
+        ("FlowDrafts/PublishFlowDraft", json!({ "flow": "mine" })),
+        ("FlowDrafts/DiscardFlowDraft", json!({ "flow": "zebra-flow" })),
+        (
+            "FlowDrafts/SaveFlowDraft",
+            json!({ "flow": "mine", "documents": [
+                { "json": r#"{"kind":"Flow","name":"mine","steps":["hang-up"]}"# },
+                { "json": r#"{"kind":"Number","name":"5000","route":{"flow":"mine"}}"# },
+            ] }),
+        ),
         ("Sounds/ListPrompts", json!({ "tenant": "main" })),
         ("Tokens/CreateToken", json!({ "name": "own", "role": "viewer" })),
         ("Tokens/ListTokens", json!({})),
@@ -322,6 +334,8 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
     let sms = u64::from_str_radix(sms["id"].as_str().unwrap_or_default(), 16)?;
     cases.push(("Sms/GetSms", json!({ "id": sms.to_string() })));
     cases.push(("Sms/ReviewSms", json!({ "id": sms.to_string(), "decision": "opt-out" })));
+    let draft = json!({ "kind": "Flow", "name": "zebra-flow", "title": "zebra", "steps": [] });
+    crate::ivr::flow_drafts::save_draft(&mut cluster, &[draft], &Value::Null)?;
     create_token(&cluster, "main", "zebra-token")?;
     let token = create_token(&cluster, "acme", "crm")?;
     let (desk, main_token) = (cluster.desk()?, create_token(&cluster, "main", "zebra-campaigns")?);
@@ -344,6 +358,7 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
             config.stdout,
             agent,
             tokens,
+            cluster.query(&["--tenant", "main", "flow", "draft", "list"])?,
             recordings,
             ask_as_main("ListDoNotCall", json!({}))?,
             cluster.queued_callers("zebra-queue")?,

@@ -14,6 +14,27 @@ fn flow_errors(steps: &str) -> String {
 }
 
 #[test]
+fn menu_that_disconnects_a_silent_caller_gets_a_warning() {
+    let warnings = |steps: &str| -> Vec<String> {
+        let text = format!("--- {{ kind: Queue, name: q }}\n--- {{ kind: Flow, name: f, steps: [{steps}] }}");
+        let files = [api_types::v1::SourceFile { name: "f.yaml".to_owned(), text }];
+        let plan = crate::check(&crate::DocumentStore::default(), u32::MAX, &files);
+        plan.expect("the flow is valid").warnings.into_iter().map(|it| it.field).collect()
+    };
+    let menu = "ask: welcome, keys: { 1: { queue: q } }";
+    assert_eq!(warnings(&format!("{{ {menu} }}")), ["steps[0]"]);
+    assert_eq!(warnings(&format!("{{ say: welcome }}, {{ {menu} }}, hang-up")), ["steps[1]"]);
+    for steps in [
+        format!("{{ {menu}, otherwise: hang-up }}"),
+        format!("{{ {menu} }}, {{ queue: q }}"),
+        format!("{{ {menu} }}, {{ hang-up: goodbye }}"),
+        "{ ask: welcome, csat: 5 }".to_owned(),
+    ] {
+        assert_eq!(warnings(&steps), [""; 0], "{steps}");
+    }
+}
+
+#[test]
 fn infinite_loops_and_invalid_steps_are_rejected() {
     for (steps, message) in [
         (

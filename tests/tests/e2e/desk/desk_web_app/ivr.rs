@@ -1,6 +1,6 @@
 //! Tests the IVR editor. The browser builds a flow, and SIP callers then go through it.
 
-use std::{fs, sync::Arc};
+use std::{fs, path::Path, sync::Arc};
 
 use anyhow::{bail, ensure};
 use tests::{
@@ -14,11 +14,12 @@ use super::run_browser_script;
 
 const CONFIG: &str = "\
 --- { kind: Centre, name: main, zone: Europe/Berlin }
---- { kind: Queue, name: sales }
---- { kind: Queue, name: support }
+--- { kind: Queue, name: sales, title: Sales }
+--- { kind: Queue, name: support, title: Customer Service }
 --- { kind: Prompt, name: hello, text: { en: Hello., de: Hallo. } }
 --- { kind: Flow, name: old, steps: [{ say: hello }, { message: { queue: support } }] }
 --- { kind: Agent, name: otto, password: otto-secret, role: operator }
+--- { kind: Agent, name: olga, title: Olga Berg, password: olga-secret, role: operator }
 --- { kind: Agent, name: petra, password: petra-secret, role: supervisor }
 --- { kind: Tenant, name: acme }
 --- { kind: Agent, name: ada, tenant: acme, password: ada-secret, role: admin }
@@ -51,7 +52,7 @@ fn call_twice(cluster: &DevCluster, caller: &TestCaller) -> anyhow::Result<()> {
 }
 
 #[test]
-fn manager_builds_tests_and_saves_a_two_level_menu() -> anyhow::Result<()> {
+fn manager_builds_tests_and_publishes_a_two_level_menu() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let caller = TestCaller::open(&ports)?;
     let options = DevClusterOptions::one_node(CONFIG);
@@ -81,4 +82,28 @@ fn manager_builds_tests_and_saves_a_two_level_menu() -> anyhow::Result<()> {
     let step = r#"{"voicemail":{"queue":"support"}}"#;
     ensure!(flow.contains(step), "saving must keep a step that had a former key name: {flow}");
     Ok(())
+}
+
+/// Runs `ivr-drafts.mjs`, which asks for changes to the live configuration as `apply YAML`.
+fn run_drafts_script(cluster: &mut DevCluster, scenario: &str) -> anyhow::Result<()> {
+    run_browser_script(cluster, "ivr-drafts", scenario, |cluster, request| {
+        match request.strip_prefix("apply ") {
+            Some(yaml) => cluster.apply(yaml),
+            None => bail!("unknown request from the browser script: {request}"),
+        }
+    })
+}
+
+#[test]
+fn two_managers_share_a_draft_and_start_flows_from_templates() -> anyhow::Result<()> {
+    run_drafts_script(&mut DevCluster::start(DevClusterOptions::one_node(CONFIG))?, "drafts")
+}
+
+#[test]
+fn editor_publishes_before_the_upgrade_is_finished() -> anyhow::Result<()> {
+    let disks = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/version-14/disks.tar.gz");
+    let options = DevClusterOptions::with_config("kind: Queue\nname: support\n");
+    let mut cluster = DevCluster::start_with_disks(&disks, options)?;
+    ensure!(cluster.query(&["upgrade", "status"])?["rules"] == 14);
+    run_drafts_script(&mut cluster, "before the upgrade")
 }
