@@ -188,7 +188,13 @@ impl SipTestPhone {
     }
 
     /// Calls a number with more header lines, each of which ends in CRLF, and returns the Call-ID.
-    pub fn call_with_headers(&self, gateway: SocketAddr, number: &str, caller: &str, headers: &str) -> String {
+    pub fn call_with_headers(
+        &self,
+        gateway: SocketAddr,
+        number: &str,
+        caller: &str,
+        headers: &str,
+    ) -> String {
         let mut agent = self.agent();
         let id = agent.call(gateway, number, caller, headers);
         agent.outbox.flush(&self.socket);

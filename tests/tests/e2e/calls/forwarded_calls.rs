@@ -42,9 +42,10 @@ fn recorded_numbers(cluster: &DevCluster) -> anyhow::Result<Vec<String>> {
     let contacts = cluster.query_until(&["contact", "list"], has_all)?;
     let mut numbers = Vec::new();
     for contact in contacts.as_array().into_iter().flatten() {
-        let id = contact["call_id"].as_str().or(contact["call"].as_str()).unwrap_or_default();
+        let id = contact["call_id"].as_str().unwrap_or_default();
         let contact = cluster.query(&["contact", "get", id])?;
-        numbers.push(contact["variables"]["forwarded-from"].as_str().unwrap_or_default().to_owned());
+        numbers
+            .push(contact["variables"]["forwarded-from"].as_str().unwrap_or_default().to_owned());
     }
     numbers.sort();
     Ok(numbers)

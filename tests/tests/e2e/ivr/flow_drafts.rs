@@ -32,7 +32,8 @@ pub(crate) fn save_draft(
     base: &Value,
 ) -> anyhow::Result<()> {
     let main = ["--tenant", "main", "token"];
-    let created = cluster.query(&[&main[..], &["create", "editor", "--role", "operator"]].concat())?;
+    let created =
+        cluster.query(&[&main[..], &["create", "editor", "--role", "operator"]].concat())?;
     let token = created["token"].as_str().context("cordctl printed no token")?;
     let flow = documents[0]["name"].as_str().context("the flow has no name")?;
     let mut documents: Vec<Value> =
@@ -78,7 +79,8 @@ fn draft_survives_a_killed_leader_and_a_restore_and_goes_live_only_when_publishe
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let caller = TestCaller::open(&ports)?;
     let mut cluster = DevCluster::start_on(ports, DevClusterOptions::with_config(CONFIG))?;
-    let notice = json!({ "kind": "Prompt", "name": "notice", "sound": upload_recording(&cluster)? });
+    let notice =
+        json!({ "kind": "Prompt", "name": "notice", "sound": upload_recording(&cluster)? });
     let draft = [front(&json!([{ "say": "notice" }, { "queue": "sales" }])), notice];
     save_draft(&mut cluster, &draft, &front(&json!([{ "queue": "support" }])))?;
     let backup = cluster.dir().join("backup.cordboard");

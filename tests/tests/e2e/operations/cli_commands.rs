@@ -171,10 +171,14 @@ fn manage_prompts_and_secrets(cli: &Cli) -> anyhow::Result<()> {
 }
 
 fn manage_flow_drafts(cli: &mut Cli) -> anyhow::Result<()> {
-    let flow = |name: &str| json!({ "kind": "Flow", "name": name, "steps": [{ "queue": "support" }] });
+    let flow =
+        |name: &str| json!({ "kind": "Flow", "name": name, "steps": [{ "queue": "support" }] });
     save_draft(&mut cli.cluster, &[flow("first")], &Value::Null)?;
     save_draft(&mut cli.cluster, &[flow("second")], &Value::Null)?;
-    cli.expect("flow draft list", json!([{ "flow": "first", "is_new": true }, { "flow": "second" }]))?;
+    cli.expect(
+        "flow draft list",
+        json!([{ "flow": "first", "is_new": true }, { "flow": "second" }]),
+    )?;
     ensure!(cli.text("flow draft show first")?.contains("queue: support"));
     ensure!(cli.text("flow try first --draft")?.contains("in queue support"));
     let created = json!({ "changes": [{ "name": "first", "action": "created" }] });

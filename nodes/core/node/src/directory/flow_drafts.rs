@@ -56,7 +56,7 @@ impl Directory {
         let key = (draft.tenant.clone(), draft.flow.clone());
         let stored_etag = self.flow_drafts.0.get(&key).map_or("", |stored| stored.etag.as_str());
         if stored_etag != change.previous_etag {
-            return Err(reject(RejectionCode::Stale, DRAFT_CHANGED));
+            return Err(reject(RejectionCode::WrongState, DRAFT_CHANGED));
         }
 
         if draft.documents.is_empty() {
@@ -116,13 +116,19 @@ mod tests {
         let mut directory = at_cluster_version(15);
         let versions = (directory.version(), directory.view_version());
         assert_eq!(save(&mut directory, draft("front", "a", 1), ""), Ok(()));
-        assert_eq!(save(&mut directory, draft("front", "b", 1), ""), Err(RejectionCode::Stale));
+        assert_eq!(
+            save(&mut directory, draft("front", "b", 1), ""),
+            Err(RejectionCode::WrongState)
+        );
         assert_eq!(save(&mut directory, draft("front", "b", 1), "a"), Ok(()));
 
         let removal = || FlowDraft { flow: "front".to_owned(), ..FlowDraft::default() };
-        assert_eq!(save(&mut directory, removal(), "a"), Err(RejectionCode::Stale));
+        assert_eq!(save(&mut directory, removal(), "a"), Err(RejectionCode::WrongState));
         assert_eq!(save(&mut directory, removal(), "b"), Ok(()));
-        assert_eq!(save(&mut directory, draft("front", "c", 1), "b"), Err(RejectionCode::Stale));
+        assert_eq!(
+            save(&mut directory, draft("front", "c", 1), "b"),
+            Err(RejectionCode::WrongState)
+        );
         assert_eq!(directory.flow_drafts, FlowDrafts::default());
         assert_eq!((directory.version(), directory.view_version()), versions);
     }

@@ -166,7 +166,7 @@ impl FlowDraftsService {
         match self.read(read).await? {
             Some(draft) if etag.is_empty() || draft.etag == etag => Ok(draft),
             None if etag.is_empty() => Err(missing),
-            Some(_) | None => Err(Status::aborted(DRAFT_CHANGED)),
+            Some(_) | None => Err(Status::failed_precondition(DRAFT_CHANGED)),
         }
     }
 
@@ -211,7 +211,7 @@ impl FlowDraftsService {
         // The changes are live, so the request has succeeded even if the draft stays. That is what
         // must happen if somebody has just saved more work in it.
         if let Err(status) = self.remove(&draft).await
-            && status.code() != Code::Aborted
+            && status.code() != Code::FailedPrecondition
         {
             tracing::warn!(error = status.message(), "cannot remove a published IVR flow draft");
         }

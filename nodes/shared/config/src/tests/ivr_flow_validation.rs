@@ -16,7 +16,9 @@ fn flow_errors(steps: &str) -> String {
 #[test]
 fn menu_that_disconnects_a_silent_caller_gets_a_warning() {
     let warnings = |steps: &str| -> Vec<String> {
-        let text = format!("--- {{ kind: Queue, name: q }}\n--- {{ kind: Flow, name: f, steps: [{steps}] }}");
+        let text = format!(
+            "--- {{ kind: Queue, name: q }}\n--- {{ kind: Flow, name: f, steps: [{steps}] }}"
+        );
         let files = [api_types::v1::SourceFile { name: "f.yaml".to_owned(), text }];
         let plan = crate::check(&crate::DocumentStore::default(), u32::MAX, &files);
         plan.expect("the flow is valid").warnings.into_iter().map(|it| it.field).collect()
