@@ -23,6 +23,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         "webhooks",
         "history",
         "tokens",
+        "users",
+        "audit_log",
         "staffing",
         "recording_api",
         "recording_retention",

@@ -33,6 +33,9 @@ const BEGIN_SSO: &str = "Desk/BeginLogIn";
 const END_SSO: &str = "Desk/EndLogIn";
 const LIST_PROVIDERS: &str = "Desk/ListLogIns";
 const LOG_OUT: &str = "Desk/EndSession";
+const REQUEST_RESET: &str = "Users/RequestPasswordReset";
+const GET_LINK: &str = "Users/GetPasswordLink";
+const USE_LINK: &str = "Users/UsePasswordLink";
 
 /// One tenant's password logins in flight per node, which are enough to keep its two hashing threads
 /// busy.
@@ -72,7 +75,10 @@ impl LoginQueues {
 
 /// Returns true if the method can be called without a session.
 pub(crate) fn allows_anonymous(method: &str) -> bool {
-    matches!(method, LOG_IN | LIST_PROVIDERS | BEGIN_SSO | END_SSO)
+    matches!(
+        method,
+        LOG_IN | LIST_PROVIDERS | BEGIN_SSO | END_SSO | REQUEST_RESET | GET_LINK | USE_LINK
+    )
 }
 
 /// Returns true if the API method submits login credentials. If such a request is rejected, the
@@ -101,6 +107,8 @@ pub(crate) fn prepare_request(
             check_rate_limit(desk, &decode::<LogInRequest>(&message)?.name, address)?;
             Ok((message, None))
         }
+        // Every account counts towards the same limit, which is therefore one per address.
+        REQUEST_RESET => check_rate_limit(desk, REQUEST_RESET, address).map(|()| (message, None)),
         BEGIN_SSO => {
             let request = BeginLogInRequest {
                 back: session_cookies::redirect_uri(headers),
@@ -151,6 +159,8 @@ pub(crate) async fn send_anonymous(
             let tenant = state.split(':').nth(2).unwrap_or_default().to_owned();
             (&queues.sso_logins, tenant, state)
         }
+        // The name is no valid tenant name, so these requests have their own share of the queue.
+        REQUEST_RESET | GET_LINK | USE_LINK => (&queues.passwords, "#links".into(), String::new()),
         _ => (&queues.provider_lists, decode::<ListLogInsRequest>(message)?.tenant, String::new()),
     };
 

@@ -230,6 +230,9 @@ features! {
     RetentionSafeguards = 15,
     /// A supervisor's access to a call follows the teams that its agents were in at the time.
     CallTeamAccess = 15,
+    /// Users can be invited and deactivated, and can reset their passwords. The audit log is searched
+    /// in the history database, and a new tenant stores when it was created.
+    UserAccounts = 15,
     /// Supervisors change their agents' queues and skills, permanently or for a limited time.
     Staffing = 15,
     /// A caller who hangs up in a queue after a transfer has abandoned it, and one who hangs up in

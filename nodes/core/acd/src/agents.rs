@@ -44,7 +44,7 @@ use wrap_up::{postpone_wrap_up_end, wrap_up_ms_max};
 pub(crate) const ABSENT_STATE: &str = "absent";
 
 pub(crate) fn log_in_agent(cx: &mut Context, name: &str) -> CommandReply {
-    let key = cx.agent_key(name)?;
+    let key = cx.active_agent_key(name)?;
     if cx.router[key].is_logged_out() {
         cx.router[key].logout_at = None;
         set_contacts_timer(cx, key);
@@ -61,6 +61,15 @@ pub(crate) fn log_out_agent(cx: &mut Context<impl AgentHooks>, name: &str) -> Co
         stop_taking_calls(cx, key, NextPresence::LoggedOut, "logged-out");
     }
     Ok(CommandAccepted)
+}
+
+/// Logs a deactivated agent out and removes their SIP registrations. A connected call finishes first.
+pub(crate) fn deactivate_agent(cx: &mut Context<impl AgentHooks>, name: &str) {
+    let Ok(key) = cx.agent_key(name) else { return };
+    if !cx.router[key].is_logged_out() {
+        stop_taking_calls(cx, key, NextPresence::LoggedOut, "logged-out");
+    }
+    sip_registrations::update_contacts(cx, key, Vec::clear);
 }
 
 pub(crate) fn make_agent_ready(cx: &mut Context, name: &str) -> CommandReply {

@@ -158,6 +158,10 @@ fn apply_config_change(cx: &mut Context<Parts>, change: &ConfigChange) {
     reconcile_calls(cx, &previous);
     reconcile_legs(cx, &previous);
 
+    for document in change.upserted(config_document::agent).filter(|agent| agent.deactivated) {
+        crate::agents::deactivate_agent(cx, &document.name);
+    }
+
     // Removals come last, so that calls and agents have already moved to what replaces them.
     remove_agents(cx, change, &agents);
     remove_queues(cx, change);

@@ -137,6 +137,16 @@ impl<P: ?Sized> Context<P> {
         })
     }
 
+    /// Returns the key of an agent who is in the configuration and is not deactivated.
+    pub(crate) fn active_agent_key(&self, name: &str) -> Result<AgentKey, CommandRejection> {
+        let key = self.agent_key(name)?;
+        if self.router[key].policy.is_deactivated {
+            let detail = "the user is deactivated; reactivate the user first";
+            return Err(CommandRejection::new(RejectionCode::WrongState, detail));
+        }
+        Ok(key)
+    }
+
     /// Returns the key of a queue that is in the configuration.
     pub(crate) fn queue_key(&self, name: &str) -> Result<QueueKey, CommandRejection> {
         let key = self.router.queues().find(name).filter(|key| !self.router[*key].removed);

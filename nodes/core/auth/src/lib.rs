@@ -241,7 +241,7 @@ impl Authenticator {
         let claims = SessionClaims::parse(token)
             .filter(|claims| claims.is_valid_at(now_ms))
             .ok_or_else(session_ended)?;
-        let found = snapshot.find(&claims.name).ok_or_else(session_ended)?;
+        let found = snapshot.find_active(&claims.name).ok_or_else(session_ended)?;
         // A token from before the user had a login password is signed for the whole document.
         let is_signed_by_us = snapshot.keys.verify(token, &claims, &snapshot.signed_part(&found))
             || snapshot.keys.verify(token, &claims, &found);
@@ -301,7 +301,7 @@ impl Authenticator {
             return snapshot.wallboard_user(user.session.id).ok_or_else(session_ended);
         }
         let claims = user.session.clone();
-        let found = snapshot.find(&claims.name).filter(|found| {
+        let found = snapshot.find_active(&claims.name).filter(|found| {
             let digests = |document: &Document| {
                 agent_in(document).map(|it| (it.ha1_md5.clone(), it.ha1_sha256.clone()))
             };
@@ -349,12 +349,19 @@ impl AuthConfigSnapshot {
         find(&self.documents, name).cloned()
     }
 
+    fn find_active(&self, name: &str) -> Option<Arc<Document>> {
+        self.find(name).filter(|document| !config::is_deactivated(document))
+    }
+
     fn begin_session(
         &self,
         found: Arc<Document>,
         name: &str,
         now_ms: u64,
     ) -> Result<(AuthenticatedUser, String), Status> {
+        if config::is_deactivated(&found) {
+            return Err(Status::unauthenticated("this account is deactivated; ask an admin"));
+        }
         let claims = SessionClaims::new(name, self.revoked_sessions.epoch(name), now_ms)?;
         let token = self.keys.sign(&claims, &self.signed_part(&found));
         Ok((self.user(claims, found), token))

@@ -31,6 +31,11 @@ impl LoginPasswords {
         self.0.get(agent).filter(|row| row.tenant == tenant)
     }
 
+    /// Returns whether an agent's login password is locked, because an agent of that name was deleted.
+    pub fn is_locked(&self, agent: &str) -> bool {
+        self.0.get(agent).is_some_and(|row| row.hash == LOCKED)
+    }
+
     /// Adds a login password, which replaces the agent's previous one.
     pub fn insert(&mut self, row: LoginPassword) {
         self.0.insert(row.agent.clone(), row);

@@ -82,6 +82,7 @@ impl Authenticator {
             by_operator: false,
             session: user.session.id,
             session_epoch: user.session.epoch,
+            link_sha256: Vec::new(),
         })
     }
 
@@ -132,7 +133,7 @@ impl Authenticator {
         let attempt = self.rate_limiter.charge_attempt(name, from, now_ms);
         let attempt = attempt.map_err(|error| self.login_error(error))?;
         let found = snapshot
-            .find(name)
+            .find_active(name)
             .filter(|document| TenantName::new(&document.tenant).display_name() == tenant);
         let stored = found.as_deref().and_then(|document| snapshot.login_password(document));
         let hash = stored.map(|stored| stored.hash.clone());
@@ -161,6 +162,7 @@ impl AuthConfigSnapshot {
             login_password_set_at_ms: self.login_password(document).map_or(0, |it| it.set_at_ms),
             has_sip_password: agent_in(document)
                 .is_some_and(|agent| !agent.ha1_md5.is_empty() || !agent.ha1_sha256.is_empty()),
+            ..PasswordStatus::default()
         }
     }
 }

@@ -17,6 +17,7 @@ mod history_database;
 mod login_passwords;
 mod node_registry;
 mod notices_and_wallboards;
+mod password_links;
 mod prompt_audio;
 mod proposal_deduplication;
 mod recording_keys;
@@ -36,7 +37,7 @@ use auth::{ApiTokenStore, LoginPasswords, NoticesAndWallboards, RevokedSessions,
 use cluster_version::Feature;
 use config::{DocumentStore, PrunableDocuments};
 pub use config_history::ConfigHistory;
-pub(crate) use config_history::key_to_proto;
+pub(crate) use config_history::{VersionFilter, key_to_proto};
 pub use config_version_cache::{ChangedDocument, ConfigVersionRange};
 pub use directory_snapshot::DirectorySnapshotWriter;
 pub use directory_state_machine::DirectoryStateMachine;
@@ -45,6 +46,7 @@ pub use gateway_config_view::GatewayConfigRevision;
 use gateway_config_view::{GatewayConfigChangeLog, GatewayConfigPart};
 pub(crate) use login_passwords::{OPERATOR_REFUSAL, is_privileged};
 pub use node_registry::{disk_rejection_reason, removed_node_message};
+pub(crate) use password_links::{INVALID_LINK, link_lifetime_ms};
 pub(crate) use prompt_audio::DEFAULT_LANGUAGE;
 pub use prompt_audio::{PendingTtsSynthesis, RequiredPromptAudio};
 use proto::v1::{
@@ -92,6 +94,7 @@ pub struct Directory {
     recording_keys: recording_keys::RecordingKeyStore,
     retention_changes: retention_changes::RetentionChanges,
     login_passwords: LoginPasswords,
+    password_links: password_links::PasswordLinks,
     sso: SsoBindings,
     api_tokens: ApiTokenStore,
     /// The periods whose call statistics are missing because a restore from a backup could not
@@ -201,6 +204,7 @@ impl Directory {
             Some(Kind::NoteReport(note)) => self.record_report_attempt(&note),
             Some(Kind::ResendReport(resend)) => self.resend_report(&resend),
             Some(Kind::SetLoginPassword(set)) => self.set_login_password(set),
+            Some(Kind::CreatePasswordLink(create)) => self.create_password_link(create),
             Some(Kind::BindSso(binding)) => self.bind_sso(binding),
             Some(Kind::CreateApiToken(token)) => self.create_api_token(token),
             Some(Kind::RevokeApiToken(revoke)) => self.revoke_api_token(&revoke),
@@ -282,6 +286,7 @@ impl Directory {
             follow_up_documents: touching,
             removed,
             count,
+            changed_accounts,
             prune_marks: managed,
             history_entry,
             replaced,
@@ -309,6 +314,7 @@ impl Directory {
             self.prune_tts_results();
         }
         self.lock_login_passwords(&removed);
+        self.revoke_changed_accounts(changed_accounts);
         if touching.iter().any(|document| report_deliveries::is_report(document)) {
             self.sync_report_deliveries();
         }

@@ -61,12 +61,13 @@ pub use plans::assignment_changes::{
     plan_assignments, plan_early_end, plan_expiry, required_skills,
 };
 pub use plans::atomic_changeset::plan_rollback;
-pub use plans::config_diff::compare;
+pub use plans::config_diff::{compare, compare_visible};
 pub use plans::config_pruning::{PrunableDocuments, prune};
 pub use plans::document_deletion::{draining_queues, plan_queue_drain, plan_removal};
 pub use plans::flow_drafts::{DraftSummary, check_draft, draft_bytes, plan_draft};
 pub use plans::shortened_retention::ShortenedRetention;
 pub use plans::submitted_files::format_error;
+pub use plans::user_status::{is_deactivated, plan_user_status, with_user_status};
 pub use values::address_syntax::{REALM, hash_password, is_host_pattern};
 pub use values::country_dial_plans::{country_of_number, find_country};
 pub use values::json_templates::expand_json;

@@ -9,6 +9,7 @@ pub(crate) mod document_deletion;
 pub(crate) mod flow_drafts;
 pub(crate) mod shortened_retention;
 pub(crate) mod submitted_files;
+pub(crate) mod user_status;
 
 use api_types::v1::{Document, DocumentChange, DocumentError};
 

@@ -289,6 +289,11 @@ fn is_selected(row: &Row, query: &ViewQuery, queues: &HashSet<&str>) -> bool {
     let is_chosen = |queue: &String| queues.contains(queue.as_str());
     match row.data() {
         _ if row.is_done() => false,
+        // A deactivated user can be looked up, and is listed until their last call ends.
+        RowData::Agent(agent) if agent.deactivated && agent.state == "logged-out" => {
+            let is_looked_up = !query.keys.is_empty() || !query.search.is_empty();
+            is_looked_up && !query.logged_in && queues.is_empty() && query.not_in_queue.is_empty()
+        }
         RowData::Agent(agent) if query.logged_in && agent.state == "logged-out" => false,
         RowData::Agent(agent) if agent.queues.contains(&query.not_in_queue) => false,
         _ if queues.is_empty() => true,

@@ -6,6 +6,7 @@
 
 mod agent_activity;
 mod agent_report;
+mod audit_entries;
 mod contact_details;
 mod contact_report;
 mod contact_search;
@@ -39,6 +40,9 @@ impl Database {
             }
             Request::Activity(query, responder) => {
                 responder.reply(agent_activity::run(self, task, &query).await?)
+            }
+            Request::AuditEntries(query, responder) => {
+                responder.reply(audit_entries::run(self, task, &query).await?)
             }
             Request::Report(query, responder) => {
                 responder.reply(contact_report::run(self, task, &query).await?)

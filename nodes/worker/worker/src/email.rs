@@ -1,6 +1,7 @@
 //! Renders voicemail and report e-mails and delivers them over SMTP. Each task is one attempt; the
 //! cluster schedules the retries.
 
+mod password_email;
 mod report_email;
 mod smtp;
 mod smtp_auth;
@@ -12,7 +13,7 @@ use std::time::Duration;
 
 use health::{DependencyKind, HealthTracker};
 use lettre::{Address, Message};
-use proto::v1::{ReportEmailTask, TaskFailure, VoicemailEmailTask, task_failure::Reason};
+use proto::v1::{PasswordEmailTask, ReportEmailTask, TaskFailure, VoicemailEmailTask, task_failure::Reason};
 use tokio::task::spawn_blocking;
 
 use self::smtp_auth::SmtpTokenSource;
@@ -49,6 +50,14 @@ impl Mailer {
     /// Sends a voicemail with its recording attached.
     pub(crate) async fn send_voicemail(&self, task: VoicemailEmailTask) -> Result<(), TaskFailure> {
         self.send(move |from| voicemail_email::compose(from, task).map_err(Reason::Permanent)).await
+    }
+
+    /// Sends an invitation or a password reset link.
+    pub(crate) async fn send_password_link(
+        &self,
+        task: PasswordEmailTask,
+    ) -> Result<(), TaskFailure> {
+        self.send(move |from| password_email::compose(from, &task).map_err(Reason::Permanent)).await
     }
 
     /// Sends a scheduled report.

@@ -357,6 +357,9 @@ impl TaskExecutor {
             Request::VoicemailEmail(task, responder) => {
                 self.mailer.send_voicemail(task).await.map(|()| responder.reply(()))?
             }
+            Request::PasswordEmail(task, responder) => {
+                self.mailer.send_password_link(task).await.map(|()| responder.reply(()))?
+            }
             Request::ReportEmail(task, responder) => {
                 self.mailer.send_report(task).await.map(|()| responder.reply(()))?
             }

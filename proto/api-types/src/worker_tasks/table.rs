@@ -53,6 +53,8 @@ declare_tasks! {
 
     VoicemailEmail(VoicemailEmailTask) -> () => EMAIL;
     ReportEmail(ReportEmailTask) -> () => EMAIL;
+    // A user is waiting for the result, and nothing repeats the attempt.
+    PasswordEmail(PasswordEmailTask) -> () => EMAIL.timeout_s(20);
 
     // A user is waiting to hear the voicemail.
     GetObject(ObjectTask) -> (output.Audio: Option<Vec<u8>>) => OBJECT_STORE.timeout_s(10);
@@ -178,6 +180,7 @@ pub mod history {
         Search(ContactSearchQuery) -> (reply.Contacts: SearchContactsResponse, next: NextPage) => QUERY;
         Contact(GetContactRequest) -> (reply.Contact: Option<ContactRecord>) => QUERY;
         Activity(ListAgentActivityRequest) -> (reply.Activity: ListAgentActivityResponse, next: NextPage) => QUERY;
+        AuditEntries(ListAuditEntriesRequest) -> (reply.AuditEntries: AuditEntryList, next: NextPage) => QUERY;
         Report(ContactReportQuery) -> (reply.Report: ContactReport, next: NextPage) => REPORT;
         Performance(PerformanceQuery) -> (reply.Performance: PerformanceReport, next: NextPage) => REPORT;
         MissedRecordings(ListMissedRecordingsRequest)

@@ -30,7 +30,7 @@ pub(crate) fn register_contact(
     let reg_id = if Feature::PhoneRecovery.is_enabled(cx.cluster_version) { reg_id } else { 0 };
     let keeps_verbatim_uri = Feature::VerbatimContacts.is_enabled(cx.cluster_version);
 
-    let key = cx.agent_key(&agent)?;
+    let key = cx.active_agent_key(&agent)?;
     cx.check_name("gateway", &gateway)?;
     if uri.is_empty() || uri.len().max(path.len()) > cx.limits.contact_bytes_max {
         return invalid("the SIP contact is empty or too long");
@@ -134,7 +134,7 @@ pub(crate) fn expire_contacts(cx: &mut Context<impl AgentHooks>, key: AgentKey) 
 
 /// Applies `change` to the agent's registered SIP contacts, and tells the router whether the agent
 /// is still reachable.
-fn update_contacts(
+pub(super) fn update_contacts(
     cx: &mut Context<impl AgentHooks>,
     key: AgentKey,
     change: impl FnOnce(&mut Vec<SipContact>),

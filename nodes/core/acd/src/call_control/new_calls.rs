@@ -36,7 +36,7 @@ pub(crate) fn offer_call(
     // An authenticated phone calls as its agent, except that a test caller counts as a customer.
     let is_from_phone =
         !request.agent.is_empty() && Feature::AgentCalls.is_enabled(cx.cluster_version);
-    let user = is_from_phone.then(|| cx.agent_key(&request.agent)).transpose()?;
+    let user = is_from_phone.then(|| cx.active_agent_key(&request.agent)).transpose()?;
     let is_test_call =
         user.and_then(|user| cx.agent_document(user)).is_some_and(|it| it.test_caller);
     let agent = user.filter(|_| !is_test_call);

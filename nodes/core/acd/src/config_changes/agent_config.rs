@@ -30,6 +30,7 @@ pub(super) fn agent_policy(cx: &Context, document: &config_document::Agent) -> A
         supervised_teams: crate::monitoring::supervised_teams(document),
         recording: core_types::RecordingPolicy::parse(&document.recording),
         forwarding_rules: forwarding_rules_of(cx, &document.name),
+        is_deactivated: document.deactivated,
     }
 }
 
@@ -56,6 +57,12 @@ pub(super) fn routing_config(
 }
 
 fn forwarding_rules_of(cx: &Context, agent: &str) -> Vec<ForwardingRule> {
+    // A rule could lead to the deactivated user's own mobile.
+    let document = cx.document("Agent", agent).and_then(config_document::agent);
+    if document.is_some_and(|document| document.deactivated) {
+        return Vec::new();
+    }
+
     let names = cx.agent_directory.forwarding_documents(agent);
     let documents_of_agent =
         names.filter_map(|name| config_document::forwarding(cx.document("Forwarding", name)?));

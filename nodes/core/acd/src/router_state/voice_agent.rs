@@ -53,6 +53,8 @@ pub(crate) struct AgentSettings {
     pub(crate) supervised_teams: Option<Box<[String]>>,
     pub(crate) recording: Option<core_types::RecordingPolicy>,
     pub(crate) forwarding_rules: Vec<ForwardingRule>,
+    /// A deactivated agent stays logged out, and can neither register a phone nor place a call.
+    pub(crate) is_deactivated: bool,
 }
 
 /// A call forwarding rule. Each target has a ring time in milliseconds.

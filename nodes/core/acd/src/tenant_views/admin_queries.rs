@@ -340,6 +340,7 @@ impl TenantView<'_> {
                 .collect(),
             contacts,
             calls_answered: agent.answered,
+            deactivated: agent.policy.is_deactivated,
             skills: agent.config().skills.iter().map(skill).collect(),
             state_ms: agent.state_times(self.now).to_vec(),
             capacity: u32::from(agent.config().capacity[VOICE.index()]),

@@ -165,6 +165,7 @@ fn hash_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> u64 {
         .hash(&mut fingerprint);
     (&agent.policy.team, not_ready_reason(agent), answered_today(&cx.calls, key, agent))
         .hash(&mut fingerprint);
+    agent.policy.is_deactivated.hash(&mut fingerprint);
     assigned.for_each(|call| call.hash(&mut fingerprint));
     monitoring::monitor_info(cx, agent.name()).hash(&mut fingerprint);
     agents::disposition_due(cx, agent).hash(&mut fingerprint);
@@ -193,6 +194,7 @@ fn desk_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> DeskAgent {
             .collect(),
         answered: answered_today(&cx.calls, key, agent),
         reachable: agent.reachable(),
+        deactivated: agent.policy.is_deactivated,
         disposition_due: agents::disposition_due(cx, agent).map(id_to_hex).unwrap_or_default(),
         monitoring: monitoring::monitor_info(cx, agent.name()),
         disposition_revision: 0,

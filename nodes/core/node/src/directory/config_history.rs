@@ -1,6 +1,8 @@
 //! Keeps recent configuration versions for comparison and rollback. To save space, each version
 //! stores only the previous contents of the documents that it changed.
 
+mod version_changes;
+
 use std::{
     collections::{BTreeSet, VecDeque},
     sync::Arc,
@@ -9,6 +11,8 @@ use std::{
 use config::{ConfigKey, DocumentKind, DocumentStore, ShortenedRetention, retention_settings};
 use prost::Message as _;
 use proto::v1::{ConfigVersion, DirectorySnapshot, Document, DocumentKey, ReplacedDocument};
+
+pub(crate) use self::version_changes::VersionFilter;
 
 /// Maximum number of configuration versions in the history.
 const VERSIONS_MAX: usize = 1_000;

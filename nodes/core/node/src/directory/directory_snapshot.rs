@@ -18,6 +18,7 @@ use super::{
     flow_drafts::FlowDrafts,
     gateway_config_view::GatewayConfigChangeLog,
     node_registry,
+    password_links::PasswordLinks,
     prompt_audio::TtsResults,
     proposal_deduplication,
     recording_keys::RecordingKeyStore,
@@ -140,6 +141,7 @@ impl Directory {
         for section in [
             self.secrets.save(),
             self.revoked_sessions.save(),
+            self.password_links.save(),
             self.desk_displays.save(),
             self.report_deliveries.save(),
             DirectorySnapshot {
@@ -248,6 +250,7 @@ impl Directory {
             recording_keys: RecordingKeyStore::restore(&mut snapshot),
             retention_changes: RetentionChanges::restore(&mut snapshot),
             login_passwords: LoginPasswords::restore(&mut snapshot),
+            password_links: PasswordLinks::restore(&mut snapshot),
             sso: SsoBindings::restore(&mut snapshot),
             api_tokens: ApiTokenStore::restore(&mut snapshot),
             prune_marks: restore_prune_marks(&mut snapshot),

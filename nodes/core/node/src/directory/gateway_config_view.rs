@@ -327,6 +327,8 @@ fn add_to_view(view: &mut DirectoryView, document: &Document, tenants: &BTreeMap
             }
         }
         Some(document::Kind::Country(country)) => view.countries.push(country.clone()),
+        // Gateways refuse the phones of a user whom they do not know.
+        Some(document::Kind::Agent(agent)) if agent.deactivated => {}
         Some(document::Kind::Agent(agent)) if !agent.ha1_md5.is_empty() => {
             view.credentials.push(Credential {
                 agent: agent.name.clone(),

@@ -3,10 +3,10 @@
 use cluster_version::Feature;
 use config::{ConfigKey, DocumentKind};
 use proto::v1::{
-    DocumentKey, LoginPassword, Rejection, RejectionCode, SetLoginPassword, UserRole, document,
+    Agent, DocumentKey, LoginPassword, Rejection, RejectionCode, SetLoginPassword, UserRole, document,
 };
 
-use super::{Directory, reject};
+use super::{Directory, INVALID_LINK, reject};
 
 /// The reason for refusing an operator's change of a privileged user's login password.
 pub(crate) const OPERATOR_REFUSAL: &str =
@@ -24,14 +24,18 @@ impl Directory {
     pub(super) fn set_login_password(&mut self, set: SetLoginPassword) -> Result<(), Rejection> {
         let why = "login passwords require cluster version 14; run `cordctl upgrade finish`";
         self.require(Feature::LoginPasswords, why)?;
-        let SetLoginPassword { tenant, agent, hash, by_operator, session, session_epoch } = set;
-        let found = agent_key(&agent).and_then(|key| self.documents.get(&key));
-        let found = found.filter(|it| it.tenant == tenant);
-        let Some(document::Kind::Agent(user)) = found.and_then(|it| it.kind.as_ref()) else {
-            return Err(reject(RejectionCode::UnknownAgent, "there is no such agent"));
-        };
-        if by_operator && is_privileged(user.role()) {
-            return Err(reject(RejectionCode::Invalid, OPERATOR_REFUSAL));
+        let SetLoginPassword {
+            tenant,
+            agent,
+            hash,
+            by_operator,
+            session,
+            session_epoch,
+            link_sha256,
+        } = set;
+        self.password_owner(&tenant, &agent, by_operator)?;
+        if !link_sha256.is_empty() && self.link_owner(&agent, &link_sha256, self.at_ms).is_none() {
+            return Err(reject(RejectionCode::WrongState, INVALID_LINK));
         }
         if session == 0 {
             self.revoked_sessions.revoke(agent.clone(), 0, self.at_ms);
@@ -40,6 +44,7 @@ impl Directory {
         } else {
             self.revoked_sessions.revoke_with_grace(&agent, session, self.at_ms);
         }
+        self.password_links.remove(&agent);
         if hash.is_empty() {
             self.login_passwords.remove(&agent);
         } else {
@@ -51,6 +56,23 @@ impl Directory {
             });
         }
         Ok(())
+    }
+
+    /// Returns the user whose password a client wants to set, if the client may set it.
+    pub(super) fn password_owner(
+        &self,
+        tenant: &str,
+        agent: &str,
+        by_operator: bool,
+    ) -> Result<&Agent, Rejection> {
+        let found = self.documents.find("Agent", tenant, agent);
+        let Some(document::Kind::Agent(user)) = found.and_then(|it| it.kind.as_ref()) else {
+            return Err(reject(RejectionCode::UnknownAgent, "there is no such agent"));
+        };
+        if by_operator && is_privileged(user.role()) {
+            return Err(reject(RejectionCode::Invalid, OPERATOR_REFUSAL));
+        }
+        Ok(user)
     }
 
     /// Locks the login passwords of deleted agents and ends their sessions. An agent who is created
@@ -72,14 +94,14 @@ impl Directory {
     }
 }
 
-fn agent_key(agent: &str) -> Option<ConfigKey> {
+pub(super) fn agent_key(agent: &str) -> Option<ConfigKey> {
     DocumentKind::from_name("Agent").map(|kind| ConfigKey::new(kind, "", agent.to_owned()))
 }
 
 #[cfg(test)]
 mod tests {
     use proto::v1::{
-        Agent, DirectoryEntry, Document, PutDocuments, RestoreDirectory, directory_entry::Kind,
+        DirectoryEntry, Document, PutDocuments, RestoreDirectory, directory_entry::Kind,
     };
 
     use super::*;

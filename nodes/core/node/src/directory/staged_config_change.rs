@@ -12,6 +12,7 @@ use super::{
     config_history::{ReplacedDocuments, key_from_proto},
     document_tenant,
     gateway_config_view::{GatewayConfigPart, changed_part, view_part},
+    password_links::ChangedAccount,
 };
 
 /// Number of configuration documents that are processed in one batch, which takes a few
@@ -40,6 +41,8 @@ pub(super) struct ConfigChangeResult {
     changed_tenants: BTreeSet<String>,
     /// The keys of the removed documents.
     pub(super) removed: Vec<DocumentKey>,
+    /// The users whose password links the change invalidates.
+    pub(super) changed_accounts: Vec<ChangedAccount>,
     /// The number of documents that are written or removed.
     pub(super) count: usize,
     /// The configuration documents that are managed by `cordctl apply --prune`.
@@ -67,6 +70,7 @@ impl StagedConfigChange {
             follow_up_documents: Vec::new(),
             changed_tenants: BTreeSet::new(),
             removed: removals.clone(),
+            changed_accounts: Vec::new(),
             count: removals.len() + upserts.len(),
             prune_marks: directory.prune_marks.clone(),
             history_entry: ConfigVersion { by, note, ..ConfigVersion::default() },
@@ -110,6 +114,7 @@ impl ConfigChangeResult {
         let Some(key) = key_from_proto(proto_key) else { return };
         self.prune_marks.unmark(&key);
         if let Some(removed) = self.documents.remove(&key) {
+            self.changed_accounts.extend(ChangedAccount::between(&removed, None));
             self.save_previous(key, Some(&removed));
             self.queue_follow_up(removed);
         }
@@ -119,6 +124,8 @@ impl ConfigChangeResult {
         let document = Arc::new(document);
         let before = self.documents.put(&document);
         self.parts.extend(changed_part(before.as_deref(), &document));
+        let account = before.as_deref().and_then(|it| ChangedAccount::between(it, Some(&document)));
+        self.changed_accounts.extend(account);
         // Temporary assignments are frequent, and would push real versions out of the history.
         let is_temporary =
             before.as_ref().is_some_and(|before| config::is_temporary_change(before, &document));

@@ -104,6 +104,13 @@ impl Directory {
         self.tenants.rows.values()
     }
 
+    /// Returns when a tenant was created, or 0 if that is unknown. Audit records and configuration
+    /// versions from before that time are not the tenant's, even if they have its name.
+    pub(crate) fn tenant_created_at_ms(&self, tenant: &str) -> u64 {
+        let name = TenantName::new(tenant).display_name();
+        self.tenants().find(|row| row.name == name).map_or(0, |row| row.created_at_ms)
+    }
+
     /// Returns the shard of each tenant.
     #[must_use]
     pub fn tenant_shards(&self) -> BTreeMap<u32, u32> {
@@ -168,11 +175,13 @@ impl Directory {
         }
         let shard = self.least_loaded(wants_dedicated);
         let number = self.free_number(shard);
+        let stores_creation = Feature::UserAccounts.is_enabled(self.cluster_version);
         let row = TenantRow {
             number,
             name: name.to_owned(),
             shard,
             own: wants_dedicated,
+            created_at_ms: if stores_creation { self.at_ms } else { 0 },
             ..TenantRow::default()
         };
         self.tenants.rows.insert(number, row);
@@ -309,7 +318,7 @@ impl Directory {
             let by = restore.by.clone();
             let documents = u32::try_from(saved.documents.len()).unwrap_or(u32::MAX);
             let history_entry =
-                ConfigVersion { number, at_ms: self.at_ms, by, documents, note: String::new() };
+                ConfigVersion { number, at_ms: self.at_ms, by, documents, ..Default::default() };
             self.config_history = match Feature::FullRestore.is_enabled(self.cluster_version) {
                 true => ConfigHistory::restore(&mut saved).continued(ConfigVersion {
                     note: "restored from a backup".into(),
@@ -376,6 +385,7 @@ impl Directory {
             name: saved.name,
             shard,
             own: saved.own,
+            created_at_ms: saved.created_at_ms,
             r#move: saved.r#move + RESTORE_MOVE_INCREMENT,
             documents: self.version,
             ..TenantRow::default()

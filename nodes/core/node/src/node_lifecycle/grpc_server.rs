@@ -7,7 +7,7 @@ use actix::Addr;
 use cluster::{PeerMessage, peer_transport::PeerService};
 use mtls::AuthorizationLayer;
 use proto::v1::{
-    admin_server::AdminServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
+    admin_server::AdminServer, audit_log_server::AuditLogServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
     campaigns_server::CampaignsServer, cluster_server::ClusterServer,
     dependency_reports_server::DependencyReportsServer, doctor_server::DoctorServer,
     erasure_server::ErasureServer, flow_drafts_server::FlowDraftsServer, flows_server::FlowsServer,
@@ -19,7 +19,7 @@ use proto::v1::{
     sms_server::SmsServer, sounds_server::SoundsServer,
     speech_recognition_server::SpeechRecognitionServer, staffing_server::StaffingServer,
     steward_server::StewardServer, tenancy_server::TenancyServer, tokens_server::TokensServer,
-    transcripts_server::TranscriptsServer, webhooks_server::WebhooksServer,
+    transcripts_server::TranscriptsServer, users_server::UsersServer, webhooks_server::WebhooksServer,
     workers_server::WorkersServer,
 };
 use tokio::{net::TcpListener, task::JoinSet};
@@ -45,6 +45,7 @@ use crate::{
         admin_service::AdminService,
         audio_service::AudioService,
         audit_layer::{AuditLayer, AuditTrailService},
+        audit_log_service::AuditLogService,
         backup_service::BackupService,
         campaigns_service::CampaignsService,
         cluster_service::ClusterService,
@@ -74,6 +75,7 @@ use crate::{
         tokens_service::TokensService,
         tracing_layer::TracedService,
         transcripts_service::TranscriptsService,
+        users_service::UsersService,
         voicemail_service::VoicemailService,
         webhooks_service::WebhooksService,
         workers_service::WorkersService,
@@ -228,8 +230,8 @@ fn add_admin_services(
     let staffing = StaffingService { admin: admin.clone() };
     tasks.spawn(staffing.clone().end_expired_assignments());
     routes.add_service(StaffingServer::new(staffing));
-    let admin = AdminServer::new(admin).max_decoding_message_size(MESSAGE_BYTES_MAX);
-    routes.add_service(admin.max_encoding_message_size(MESSAGE_BYTES_MAX));
+    let server = AdminServer::new(admin.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX);
+    routes.add_service(server.max_encoding_message_size(MESSAGE_BYTES_MAX));
 
     let cluster = ClusterService {
         shards: shards.clone(),
@@ -243,7 +245,8 @@ fn add_admin_services(
     let sso = SsoClient::new(dispatcher.clone(), contexts);
     let desk = DeskService::new(authenticator.clone(), shards.clone(), sso, records.stopping());
     routes.add_service(LiveServer::new(desk.live_service()));
-    routes.add_service(desk);
+    routes.add_service(desk.clone());
+    routes.add_service(UsersServer::new(UsersService::new(admin, desk, authenticator.clone())));
 
     let tokens = TokensService { shards: shards.clone(), authenticator: authenticator.clone() };
     routes.add_service(TokensServer::new(tokens));
@@ -290,6 +293,8 @@ fn add_worker_services(routes: &mut RoutesBuilder, config: &NodeConfig, context:
 
     let history = || HistoryService { queries: queries.clone(), dispatcher: dispatcher.clone() };
     routes.add_service(HistoryServer::new(history()));
+    let audit_log = AuditLogService { history: history(), shards: shards.clone() };
+    routes.add_service(AuditLogServer::new(audit_log));
     routes.add_service(QualityServer::new(QualityService { history: history() }));
     let database = DatabaseService::new(shards.clone(), dispatcher.clone());
     routes.add_service(HistoryDatabaseServer::new(database));

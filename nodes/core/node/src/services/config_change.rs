@@ -70,7 +70,7 @@ pub(super) struct CurrentConfig {
     pub(super) documents: Arc<DocumentStore>,
     pub(super) prune_marks: PrunableDocuments,
     version: u64,
-    versions: ConfigHistory,
+    pub(super) versions: ConfigHistory,
 }
 
 /// The plan for a configuration change, or all of its errors.

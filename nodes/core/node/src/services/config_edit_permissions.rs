@@ -101,6 +101,10 @@ impl ConfigEditPermissions {
                     .to_owned();
             return Some(("sso", message, "a change made by an admin".to_owned()));
         }
+        if self.is_operator && public_url(before) != public_url(after) {
+            let message = "only an admin may change the public URL, because password reset links lead to it";
+            return Some(("public_url", message.to_owned(), "a change made by an admin".to_owned()));
+        }
         let mut settings = retention_settings(before).into_iter().zip(retention_settings(after));
         if self.is_operator
             && let Some(((field, _), _)) = settings.rfind(|(old, new)| old != new)
@@ -130,10 +134,15 @@ impl ConfigEditPermissions {
             && before != after
             && (is_privileged(&before) || is_privileged(&after));
         escalates.then(|| {
-            let message =
-                "only an admin may change the role or password of a supervisor, auditor or admin"
-                    .to_owned();
-            ("role", message, "a change made by an admin".to_owned())
+            let (field, what) = match before.zip(after) {
+                Some((old, new)) if old.6 != new.6 => ("deactivated", "deactivate or reactivate"),
+                Some((old, new)) if old.0 == new.0 && old.5 != new.5 => {
+                    ("email", "change the e-mail address of")
+                }
+                _ => ("role", "change the role or password of"),
+            };
+            let message = format!("only an admin may {what} a supervisor, auditor or admin");
+            (field, message, "a change made by an admin".to_owned())
         })
     }
 }
@@ -146,13 +155,21 @@ pub(super) fn submitter_of<T>(request: &Request<T>) -> ConfigSubmitter {
     })
 }
 
-/// The fields that grant a user access: role, supervised teams, password digests and SSO name.
-type UserAccessFields<'a> = (UserRole, &'a [String], &'a [u8], &'a [u8], &'a str);
+/// The fields that grant a user access: role, supervised teams, password digests, SSO name, the e-mail
+/// address for password resets, and whether the user is deactivated.
+type UserAccessFields<'a> = (UserRole, &'a [String], &'a [u8], &'a [u8], &'a str, &'a str, bool);
 
 fn access_fields(document: &Document) -> Option<UserAccessFields<'_>> {
     let Some(document::Kind::Agent(agent)) = &document.kind else { return None };
-    let Agent { leads, ha1_md5, ha1_sha256, sso_name, .. } = agent;
-    Some((agent.role(), leads, ha1_md5, ha1_sha256, sso_name))
+    let Agent { leads, ha1_md5, ha1_sha256, sso_name, email, deactivated, .. } = agent;
+    Some((agent.role(), leads, ha1_md5, ha1_sha256, sso_name, email, *deactivated))
+}
+
+fn public_url(document: Option<&Document>) -> &str {
+    match document.and_then(|document| document.kind.as_ref()) {
+        Some(document::Kind::Centre(centre)) => &centre.public_url,
+        _ => "",
+    }
 }
 
 fn sso_provider(document: &Document) -> Option<&Provider> {

@@ -1,7 +1,9 @@
 //! Implements the configuration history methods: listing, comparing and restoring versions.
 
+use std::sync::Arc;
+
 use cluster_version::Feature;
-use config::ConfigChangePlan;
+use config::{ConfigChangePlan, ConfigSubmitter, DocumentStore};
 use proto::v1::{
     ApplyReply, GetVersionChangesRequest, ListVersionsRequest, RestoreVersionRequest, VersionList,
 };
@@ -13,9 +15,9 @@ use super::{
         ConfigChangeOptions, CurrentConfig, VersionedFeature, leader_client, require_feature,
         with_audit_outcome,
     },
-    config_edit_permissions::ConfigEditPermissions,
+    config_edit_permissions::{ConfigEditPermissions, submitter_of},
 };
-use crate::{directory::Directory, shard_router::ELECTION_WAIT};
+use crate::{directory::{Directory, VersionFilter}, shard_router::ELECTION_WAIT};
 
 const HISTORY_FEATURE: VersionedFeature =
     VersionedFeature("the configuration history", Feature::ConfigHistory);
@@ -25,18 +27,19 @@ impl AdminService {
         &self,
         request: Request<ListVersionsRequest>,
     ) -> Result<Response<VersionList>, Status> {
-        let local = |_| async {
+        let tenant = own_tenant(&request);
+        let local = |request| async move {
+            let permit = self.validation.acquire().await?;
+            let filter = self.version_filter(tenant, request).await?;
             let read = |directory: &Directory| {
-                (
-                    directory.cluster_version(),
-                    directory.config_history().list().cloned().collect::<Vec<_>>(),
-                )
+                let history = directory.config_history().clone();
+                (directory.cluster_version(), history, Arc::clone(directory.document_store()))
             };
             let result = self.querier.shards.queries().read_directory_as_leader(read).await;
-            let (cluster_version, versions) = result
-                .map_err(|_| Status::unavailable("a leader election is in progress; try again"))?;
-            require_feature(cluster_version, HISTORY_FEATURE)
-                .map(|()| Response::new(VersionList { versions }))
+            let (cluster_version, history, current) = result.map_err(|_| election_status())?;
+            require_feature(cluster_version, HISTORY_FEATURE)?;
+            let versions = permit.run(move || history.list_with_changes(&current, &filter)).await?;
+            Ok(Response::new(VersionList { versions }))
         };
         let remote =
             |channel, request| async move { leader_client(channel).list_versions(request).await };
@@ -47,15 +50,17 @@ impl AdminService {
         &self,
         request: Request<GetVersionChangesRequest>,
     ) -> Result<Response<ApplyReply>, Status> {
+        let tenant = own_tenant(&request);
         let local = |GetVersionChangesRequest { from, to }| async move {
+            let filter = self.version_filter(tenant, ListVersionsRequest::default()).await?;
             let options = ConfigChangeOptions {
                 dry_run: true,
                 feature: Some(HISTORY_FEATURE),
                 ..ConfigChangeOptions::default()
             };
             let compare = move |current: &CurrentConfig| {
-                let changes =
-                    config::compare(&current.documents_at(from)?, &current.documents_at(to)?);
+                let (before, after) = (current.documents_at(from)?, current.documents_at(to)?);
+                let changes = config::compare_visible(&before, &after, |it| filter.is_visible(it));
                 Ok(ConfigChangePlan { changes, ..ConfigChangePlan::default() })
             };
             self.change_as_leader(options, compare).await.map(Response::new)
@@ -84,7 +89,9 @@ impl AdminService {
                 ..ConfigChangeOptions::default()
             };
             let plan = move |current: &CurrentConfig| {
-                config::plan_rollback(&current.documents, &current.documents_at(number)?, number)
+                let mut then = current.documents_at(number)?;
+                deactivate_deleted_users(current, &mut then);
+                config::plan_rollback(&current.documents, &then, number)
             };
             self.change_as_leader(options, plan).await.map(Response::new)
         };
@@ -96,4 +103,41 @@ impl AdminService {
             .await
             .map(with_audit_outcome)
     }
+
+    async fn version_filter(
+        &self,
+        tenant: Option<String>,
+        request: ListVersionsRequest,
+    ) -> Result<VersionFilter, Status> {
+        let read = move |directory: &Directory| {
+            let since_ms = tenant.as_ref().map_or(0, |name| directory.tenant_created_at_ms(name));
+            VersionFilter { tenant, since_ms, request }
+        };
+        let filter = self.querier.shards.queries().read_directory_as_leader(read).await;
+        filter.map_err(|_| election_status())
+    }
+}
+
+/// Returns the tenant to which a client is limited. Certificates and the users of the default tenant
+/// manage the whole cluster.
+fn own_tenant<T>(request: &Request<T>) -> Option<String> {
+    match submitter_of(request) {
+        ConfigSubmitter::Tenant(tenant) if !tenant.is_empty() => Some(tenant),
+        _ => None,
+    }
+}
+
+/// Makes a rollback to `then` restore users as deactivated if they were deactivated when they were
+/// deleted.
+fn deactivate_deleted_users(current: &CurrentConfig, then: &mut DocumentStore) {
+    for (key, deleted) in current.versions.deleted_documents(&current.documents) {
+        if let Some(user) = then.get(key).filter(|_| config::is_deactivated(deleted)) {
+            let user = Arc::new(config::with_user_status(user, true));
+            then.put(&user);
+        }
+    }
+}
+
+fn election_status() -> Status {
+    Status::unavailable("a leader election is in progress; try again")
 }

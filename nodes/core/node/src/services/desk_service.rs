@@ -11,7 +11,7 @@ mod browser_update_streams;
 mod display_name_lookup;
 mod live_state_feed;
 mod live_update_visibility;
-mod login_passwords;
+pub(super) mod login_passwords;
 mod notices_and_wallboards;
 mod sso_login;
 mod stream_limits;
@@ -286,7 +286,7 @@ impl Encoder for PreEncodedCodec {
     }
 }
 
-fn now_ms() -> u64 {
+pub(super) fn now_ms() -> u64 {
     now_us() / 1_000
 }
 
@@ -300,7 +300,7 @@ fn logged_in<T>(request: &Request<T>) -> Result<Arc<AuthenticatedUser>, Status> 
 
 /// Returns the IP address of a login attempt: the browser's address, which the desk web server
 /// passes in a header, or else the address of the gRPC connection.
-fn browser_address<T>(request: &Request<T>) -> Option<IpAddr> {
+pub(super) fn browser_address<T>(request: &Request<T>) -> Option<IpAddr> {
     let header = request
         .metadata()
         .get(BROWSER_ADDRESS_HEADER)

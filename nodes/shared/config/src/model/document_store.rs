@@ -224,6 +224,16 @@ impl DocumentStore {
         tenant_settings(self, tenant).map_or_else(String::new, |centre| centre.language.clone())
     }
 
+    /// Returns the address of the web application for a tenant's users, if the tenant or the default
+    /// tenant has one.
+    #[must_use]
+    pub fn public_url_of(&self, tenant: &str) -> Option<String> {
+        [TenantName::new(tenant).wire_name(), ""]
+            .into_iter()
+            .filter_map(|tenant| Some(tenant_settings(self, tenant)?.public_url.clone()))
+            .find(|url| !url.is_empty())
+    }
+
     /// Returns the dialling rules of the country in a tenant's general settings, if it is set.
     #[must_use]
     pub fn country_of(&self, tenant: &str) -> Option<api_types::v1::Country> {

@@ -29,6 +29,16 @@ pub fn effective_document(store: &DocumentStore, document: &Arc<Document>) -> Ar
             let zone = tenant_zone(store, tenant).to_owned();
             Of::Schedule(api_types::v1::Schedule { zone, ..schedule.clone() })
         }
+        // A deactivated user has no queues, phones or permissions. The rest applies to a call in progress.
+        Some(Of::Agent(agent)) if agent.deactivated => Of::Agent(Agent {
+            name: agent.name.clone(),
+            team: agent.team.clone(),
+            extension: agent.extension.clone(),
+            recording: agent.recording.clone(),
+            srtp: agent.srtp,
+            deactivated: true,
+            ..Agent::default()
+        }),
         Some(Of::Agent(agent))
             if !agent.team.is_empty()
                 || agent.calls_out == [NATIONAL]

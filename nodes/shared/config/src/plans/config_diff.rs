@@ -18,7 +18,22 @@ const DIGEST_PREFIX: &str = "ha1_";
 /// Generated documents, such as time zone rules, are left out.
 #[must_use]
 pub fn compare(before: &DocumentStore, after: &DocumentStore) -> Vec<DocumentChange> {
-    let differing = after.changes_since(before).filter(|(key, ..)| key.kind.is_user_kind());
+    compare_visible(before, after, |_| true)
+}
+
+/// Runs [`compare`] as if both configurations had only the documents for which `is_visible` holds.
+#[must_use]
+pub fn compare_visible(
+    before: &DocumentStore,
+    after: &DocumentStore,
+    is_visible: impl Fn(&Document) -> bool,
+) -> Vec<DocumentChange> {
+    let differing = after
+        .changes_since(before)
+        .map(|(key, before, after)| {
+            (key, before.filter(|it| is_visible(it)), after.filter(|it| is_visible(it)))
+        })
+        .filter(|(key, before, after)| key.kind.is_user_kind() && before.or(*after).is_some());
     let changes =
         differing.enumerate().filter_map(|(index, (key, before, after))| match (before, after) {
             (Some(before), Some(after)) if is_temporary_change(before, after) => None,
@@ -46,7 +61,8 @@ pub(crate) fn document_change(
 ) -> DocumentChange {
     let (kind, name, tenant) =
         (key.kind.name.to_owned(), key.name.clone(), document.tenant.clone());
-    DocumentChange { action: action.to_owned(), kind, name, fields, tenant }
+    let title = document.title.clone();
+    DocumentChange { action: action.to_owned(), kind, name, fields, tenant, title }
 }
 
 /// Returns the fields that differ between two versions of a document, sorted by YAML path. An empty

@@ -42,6 +42,7 @@ pub(crate) async fn measure(db: &Database, centre: &Centre) -> Vec<Timing> {
             rows = rows.max(match result.reply {
                 Some(Reply::Contacts(page)) => page.contacts.len(),
                 Some(Reply::Activity(page)) => page.activities.len(),
+                Some(Reply::AuditEntries(page)) => page.entries.len(),
                 Some(Reply::Report(page)) => page.rows.len(),
                 Some(Reply::AgentReport(page)) => page.rows.len(),
                 Some(Reply::Contact(_) | Reply::MissedRecordings(_)) | None => 0,

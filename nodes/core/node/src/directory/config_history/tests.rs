@@ -90,6 +90,7 @@ fn version_records_author_time_size_and_note() {
         by: "anna".into(),
         note: note.into(),
         documents,
+        changes: Vec::new(),
     };
     let first = ConfigVersion { number: 1, ..ConfigVersion::default() };
     assert_eq!(listed, [entry(3, 2_000, 1, ""), entry(2, 1_000, 2, "to 5000 5001"), first]);

@@ -7,8 +7,8 @@ use cluster_version::Feature;
 use futures::future::join_all;
 use mtls::{AccessRole, GrpcCaller};
 use proto::v1::{
-    AwaitPasswordReply, AwaitPasswordRequest, ChangePasswordRequest, GetDocumentsRequest,
-    GetPasswordStatusRequest, PasswordStatus, Session, SetLoginPassword, SetPasswordReply,
+    AwaitPasswordReply, AwaitPasswordRequest, ChangePasswordRequest, Document, GetDocumentsRequest,
+    GetPasswordStatusRequest, PasswordStatus, Rejection, Session, SetLoginPassword, SetPasswordReply,
     SetPasswordRequest, desk_client::DeskClient, directory_entry::Kind,
 };
 use tokio::time::{Instant, sleep};
@@ -16,7 +16,7 @@ use tonic::{Request, Response, Status};
 
 use super::{COMMIT_TIMEOUT, DeskService, POLL_INTERVAL, browser_address, logged_in, now_ms};
 use crate::{
-    directory::OPERATOR_REFUSAL,
+    directory::{Directory, OPERATOR_REFUSAL},
     grpc_metadata::call_with_timeout,
     services::{
         config_change::{VersionedFeature, require_cluster_feature},
@@ -84,7 +84,10 @@ impl DeskService {
             }
         };
         let status = self.authenticator.password_status(&name)?;
-        status.map(Response::new).ok_or_else(|| not_found_status("agent", &name, "agent list"))
+        let status = status.ok_or_else(|| not_found_status("agent", &name, "agent list"))?;
+        let read = move |directory: &Directory| directory.link_expiry_ms(&name);
+        let expiry = self.querier.shards.queries().read_local_directory(read).await;
+        Ok(Response::new(PasswordStatus { link_expires_at_ms: expiry.unwrap_or(0), ..status }))
     }
 
     pub(super) async fn await_password(
@@ -111,9 +114,17 @@ impl DeskService {
         Ok(AwaitPasswordReply {})
     }
 
-    /// Returns the tenant of an agent whom the client may see. It asks the leader, because the
-    /// client may have created the agent a moment ago.
     async fn tenant_in_scope(&self, scope: &TenantScope, name: &str) -> Result<String, Status> {
+        Ok(self.user_in_scope(scope, name).await?.tenant)
+    }
+
+    /// Returns the document of an agent whom the client may see. It asks the leader, because the
+    /// client may have created the agent a moment ago.
+    pub(in crate::services) async fn user_in_scope(
+        &self,
+        scope: &TenantScope,
+        name: &str,
+    ) -> Result<Document, Status> {
         let not_found = || not_found_status("agent", name, "agent list");
         if name.is_empty() {
             return Err(not_found());
@@ -123,23 +134,20 @@ impl DeskService {
         let mut agents = documents.filter(|document| {
             config::key(document).is_some_and(|key| key.kind.name == "Agent" && key.name == name)
         });
-        let tenant = agents.next().ok_or_else(not_found)?.tenant;
-        scope.record_name().is_none_or(|own| own == tenant).then_some(tenant).ok_or_else(not_found)
+        let is_in_scope = |user: &Document| scope.record_name().is_none_or(|own| own == user.tenant);
+        agents.next().filter(is_in_scope).ok_or_else(not_found)
     }
 
     /// Commits a password change and waits until every node has applied it, because each node
     /// checks logins against its own replica. Returns the nodes that did not confirm in time.
-    async fn commit_password(&self, set: SetLoginPassword) -> Result<Vec<String>, Status> {
+    pub(in crate::services) async fn commit_password(&self, set: SetLoginPassword) -> Result<Vec<String>, Status> {
         let shards = &self.querier.shards;
         let feature = VersionedFeature("a login password", Feature::LoginPasswords);
         require_cluster_feature(shards, feature).await?;
         let fingerprint = password_fingerprint(&set.hash);
         let applied = AwaitPasswordRequest { name: set.agent.clone(), fingerprint };
         let outcome = shards.propose(Kind::SetLoginPassword(set), COMMIT_TIMEOUT).await?;
-        outcome.map_err(|rejection| match rejection.detail.as_str() {
-            OPERATOR_REFUSAL => Status::permission_denied(OPERATOR_REFUSAL),
-            _ => rejection_status(&rejection),
-        })?;
+        outcome.map_err(|rejection| password_rejection_status(&rejection))?;
         let replies = self.querier.shards.members().all().into_iter().map(|(_, member)| {
             let mut client = DeskClient::new(shards.channels().channel(&member.endpoint));
             let applied = applied.clone();
@@ -153,8 +161,16 @@ impl DeskService {
     }
 }
 
+/// Converts the reason why the directory refused to set a password or to create a link.
+pub(in crate::services) fn password_rejection_status(rejection: &Rejection) -> Status {
+    match rejection.detail.as_str() {
+        OPERATOR_REFUSAL => Status::permission_denied(OPERATOR_REFUSAL),
+        _ => rejection_status(rejection),
+    }
+}
+
 /// Returns the role of a client. Without mTLS, a client that has no session has full access.
-fn caller_role<T>(request: &Request<T>) -> AccessRole {
+pub(in crate::services) fn caller_role<T>(request: &Request<T>) -> AccessRole {
     let caller = request.extensions().get::<GrpcCaller>().filter(|caller| caller.auth_required);
     caller.map_or(AccessRole::Admin, GrpcCaller::role)
 }

@@ -29,7 +29,7 @@ async fn membership_changes_require_finished_upgrade() {
     let pruning = ApplyRequest { prune: true, ..ApplyRequest::default() };
     let unknown = [
         admin.apply(pruning).await.map(drop),
-        admin.list_versions(ListVersionsRequest {}).await.map(drop),
+        admin.list_versions(ListVersionsRequest::default()).await.map(drop),
         admin.restore_version(RestoreVersionRequest::default()).await.map(drop),
     ];
     for refused in unknown.map(|answer| {

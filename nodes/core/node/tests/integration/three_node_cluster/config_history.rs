@@ -94,7 +94,7 @@ async fn prune_removes_empty_queue_and_restore_recreates_it() {
     );
 
     let versions = admin
-        .list_versions(ListVersionsRequest {})
+        .list_versions(ListVersionsRequest::default())
         .await
         .expect("the list request succeeds")
         .into_inner()

@@ -473,6 +473,7 @@ impl Admin for FakeNode {
             by: "anna".to_owned(),
             note: "night shift\x1b[2J".to_owned(),
             documents: 3,
+            ..ConfigVersion::default()
         };
         let first = ConfigVersion { number: 7, ..ConfigVersion::default() };
         Ok(Response::new(VersionList { versions: vec![latest, first] }))
@@ -493,6 +494,7 @@ impl Admin for FakeNode {
             name: "support".to_owned(),
             fields: vec![field],
             tenant: "acme".to_owned(),
+            ..DocumentChange::default()
         };
         Ok(Response::new(ApplyReply { version: 8, changes: vec![change], ..ApplyReply::default() }))
     }
