@@ -37,6 +37,7 @@ const SMS_CALLBACK: &str = "Sms/ReceiveSmsCallback";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
 const PUBLIC_SERVICES: &[&str] = &[
     "Admin",
+    "AuditLog",
     "Campaigns",
     "Desk",
     "Erasure",
@@ -52,6 +53,7 @@ const PUBLIC_SERVICES: &[&str] = &[
     "Staffing",
     "Tokens",
     "Transcripts",
+    "Users",
     "Webhooks",
 ];
 
