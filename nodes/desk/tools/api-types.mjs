@@ -11,7 +11,7 @@ const SOCKET_MESSAGES = ['ViewList', 'ViewUpdate'];
 
 /** Returns the services that the desk server lets browsers call. */
 function publicServices() {
-  const list = /PUBLIC_SERVICES[^=]*= \[([^\]]*)\]/.exec(readFileSync(PROXY_SOURCE, 'utf8'))?.[1];
+  const list = /PUBLIC_SERVICES[^=]*= &?\[([^\]]*)\]/.exec(readFileSync(PROXY_SOURCE, 'utf8'))?.[1];
   if (!list) throw new Error(`${PROXY_SOURCE} does not define PUBLIC_SERVICES`);
   return [...list.matchAll(/"(\w+)"/g)].map((match) => String(match[1]));
 }

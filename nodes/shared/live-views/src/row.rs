@@ -128,8 +128,17 @@ impl Row {
     pub(crate) fn as_colleague(&self) -> Option<&Arc<Self>> {
         let RowData::Agent(agent) = &self.data else { return None };
         Some(self.colleague.get_or_init(|| {
-            let DeskAgent { name, title, team, state, reachable, deactivated, .. } = (**agent).clone();
-            let agent = DeskAgent { name, title, team, state, reachable, deactivated, ..DeskAgent::default() };
+            let DeskAgent { name, title, team, state, reachable, deactivated, .. } =
+                (**agent).clone();
+            let agent = DeskAgent {
+                name,
+                title,
+                team,
+                state,
+                reachable,
+                deactivated,
+                ..DeskAgent::default()
+            };
             Self::new(RowData::Agent(Box::new(agent)))
         }))
     }

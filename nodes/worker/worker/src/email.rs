@@ -13,7 +13,9 @@ use std::time::Duration;
 
 use health::{DependencyKind, HealthTracker};
 use lettre::{Address, Message};
-use proto::v1::{PasswordEmailTask, ReportEmailTask, TaskFailure, VoicemailEmailTask, task_failure::Reason};
+use proto::v1::{
+    PasswordEmailTask, ReportEmailTask, TaskFailure, VoicemailEmailTask, task_failure::Reason,
+};
 use tokio::task::spawn_blocking;
 
 use self::smtp_auth::SmtpTokenSource;

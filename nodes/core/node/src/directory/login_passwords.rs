@@ -3,7 +3,8 @@
 use cluster_version::Feature;
 use config::{ConfigKey, DocumentKind};
 use proto::v1::{
-    Agent, DocumentKey, LoginPassword, Rejection, RejectionCode, SetLoginPassword, UserRole, document,
+    Agent, DocumentKey, LoginPassword, Rejection, RejectionCode, SetLoginPassword, UserRole,
+    document,
 };
 
 use super::{Directory, INVALID_LINK, reject};

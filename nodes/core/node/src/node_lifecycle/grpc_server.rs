@@ -7,7 +7,8 @@ use actix::Addr;
 use cluster::{PeerMessage, peer_transport::PeerService};
 use mtls::AuthorizationLayer;
 use proto::v1::{
-    admin_server::AdminServer, audit_log_server::AuditLogServer, audit_trail_server::AuditTrailServer, backup_server::BackupServer,
+    admin_server::AdminServer, audit_log_server::AuditLogServer,
+    audit_trail_server::AuditTrailServer, backup_server::BackupServer,
     campaigns_server::CampaignsServer, cluster_server::ClusterServer,
     dependency_reports_server::DependencyReportsServer, doctor_server::DoctorServer,
     erasure_server::ErasureServer, flow_drafts_server::FlowDraftsServer, flows_server::FlowsServer,
@@ -19,8 +20,8 @@ use proto::v1::{
     sms_server::SmsServer, sounds_server::SoundsServer,
     speech_recognition_server::SpeechRecognitionServer, staffing_server::StaffingServer,
     steward_server::StewardServer, tenancy_server::TenancyServer, tokens_server::TokensServer,
-    transcripts_server::TranscriptsServer, users_server::UsersServer, webhooks_server::WebhooksServer,
-    workers_server::WorkersServer,
+    transcripts_server::TranscriptsServer, users_server::UsersServer,
+    webhooks_server::WebhooksServer, workers_server::WorkersServer,
 };
 use tokio::{net::TcpListener, task::JoinSet};
 use tonic::service::{Routes, RoutesBuilder};

@@ -102,8 +102,13 @@ impl ConfigEditPermissions {
             return Some(("sso", message, "a change made by an admin".to_owned()));
         }
         if self.is_operator && public_url(before) != public_url(after) {
-            let message = "only an admin may change the public URL, because password reset links lead to it";
-            return Some(("public_url", message.to_owned(), "a change made by an admin".to_owned()));
+            let message =
+                "only an admin may change the public URL, because password reset links lead to it";
+            return Some((
+                "public_url",
+                message.to_owned(),
+                "a change made by an admin".to_owned(),
+            ));
         }
         let mut settings = retention_settings(before).into_iter().zip(retention_settings(after));
         if self.is_operator

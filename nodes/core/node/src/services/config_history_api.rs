@@ -17,7 +17,10 @@ use super::{
     },
     config_edit_permissions::{ConfigEditPermissions, submitter_of},
 };
-use crate::{directory::{Directory, VersionFilter}, shard_router::ELECTION_WAIT};
+use crate::{
+    directory::{Directory, VersionFilter},
+    shard_router::ELECTION_WAIT,
+};
 
 const HISTORY_FEATURE: VersionedFeature =
     VersionedFeature("the configuration history", Feature::ConfigHistory);

@@ -101,7 +101,11 @@ impl users_server::Users for UsersService {
 }
 
 impl UsersService {
-    pub(crate) fn new(admin: AdminService, desk: DeskService, authenticator: Authenticator) -> Self {
+    pub(crate) fn new(
+        admin: AdminService,
+        desk: DeskService,
+        authenticator: Authenticator,
+    ) -> Self {
         Self { admin, desk, authenticator, resets: Arc::new(Semaphore::new(CONCURRENT_RESETS_MAX)) }
     }
 
@@ -143,12 +147,14 @@ impl UsersService {
         scope: TenantScope,
         editor: ConfigEditPermissions,
     ) -> Result<ApplyReply, Status> {
-        let key = DocumentKind::from_name("Agent").map(|kind| ConfigKey::new(kind, "", name.clone()));
+        let key =
+            DocumentKind::from_name("Agent").map(|kind| ConfigKey::new(kind, "", name.clone()));
         let plan = move |current: &CurrentConfig| {
             let user = key.and_then(|key| current.documents.get(&key));
             let user = user.filter(|user| scope.record_name().is_none_or(|own| own == user.tenant));
             let unknown = DocumentError { field: "name".to_owned(), ..DocumentError::default() };
-            user.map(|user| config::plan_user_status(user, deactivated)).ok_or_else(|| vec![unknown])
+            user.map(|user| config::plan_user_status(user, deactivated))
+                .ok_or_else(|| vec![unknown])
         };
         let options = ConfigChangeOptions { by, editor, note, ..ConfigChangeOptions::default() };
         let reply = Box::pin(self.admin.change_as_leader(options, plan)).await?;

@@ -49,7 +49,11 @@ pub(super) async fn run(
         // Older nodes silently ignore `--prune` and `--note`. They also lack the `ListVersions`
         // RPC, so call it first to fail early on such a node.
         cluster
-            .send("apply --prune or --note", ListVersionsRequest::default(), AdminClient::list_versions)
+            .send(
+                "apply --prune or --note",
+                ListVersionsRequest::default(),
+                AdminClient::list_versions,
+            )
             .await?;
     }
     let mut request = ApplyRequest {

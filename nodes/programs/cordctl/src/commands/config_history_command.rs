@@ -138,8 +138,10 @@ fn reject_errors(subcommand: &str, reply: ApplyReply) -> Result<ApplyReply, CliE
 }
 
 async fn list(cluster: &mut ClusterConnection, output: OutputRenderer) -> Result<String, CliError> {
-    let versions =
-        cluster.send("history", ListVersionsRequest::default(), AdminClient::list_versions).await?.versions;
+    let versions = cluster
+        .send("history", ListVersionsRequest::default(), AdminClient::list_versions)
+        .await?
+        .versions;
 
     output.show(&versions.to_json(), |page| {
         page.table(

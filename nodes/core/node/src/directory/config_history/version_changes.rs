@@ -54,7 +54,8 @@ impl ConfigHistory {
             for (key, before) in entry.replaced.documents.iter().rev() {
                 let before = before.as_ref();
                 let after = written.insert(key, before).unwrap_or_else(|| current.get(key));
-                let [before, after] = [before, after].map(|it| it.filter(|it| filter.is_visible(it)));
+                let [before, after] =
+                    [before, after].map(|it| it.filter(|it| filter.is_visible(it)));
                 let (action, document) = match (before, after) {
                     (None, None) => continue,
                     (None, Some(after)) => ("created", after),

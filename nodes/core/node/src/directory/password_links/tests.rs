@@ -112,7 +112,10 @@ fn reactivation_does_not_revive_sessions() {
 fn link_is_refused_for_the_wrong_tenant_role_address_or_cluster_version() {
     let mut directory = with_user(Agent { role: UserRole::Supervisor.into(), ..anna() });
     for (link, code) in [
-        (CreatePasswordLink { tenant: "acme".into(), ..invitation(1) }, RejectionCode::UnknownAgent),
+        (
+            CreatePasswordLink { tenant: "acme".into(), ..invitation(1) },
+            RejectionCode::UnknownAgent,
+        ),
         (CreatePasswordLink { by_operator: true, ..invitation(1) }, RejectionCode::Invalid),
         (CreatePasswordLink { email: "x@example.com".into(), ..reset(1) }, RejectionCode::Stale),
         // The user has no password that could be reset.

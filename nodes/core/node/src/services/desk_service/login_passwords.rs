@@ -8,8 +8,8 @@ use futures::future::join_all;
 use mtls::{AccessRole, GrpcCaller};
 use proto::v1::{
     AwaitPasswordReply, AwaitPasswordRequest, ChangePasswordRequest, Document, GetDocumentsRequest,
-    GetPasswordStatusRequest, PasswordStatus, Rejection, Session, SetLoginPassword, SetPasswordReply,
-    SetPasswordRequest, desk_client::DeskClient, directory_entry::Kind,
+    GetPasswordStatusRequest, PasswordStatus, Rejection, Session, SetLoginPassword,
+    SetPasswordReply, SetPasswordRequest, desk_client::DeskClient, directory_entry::Kind,
 };
 use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
@@ -134,13 +134,17 @@ impl DeskService {
         let mut agents = documents.filter(|document| {
             config::key(document).is_some_and(|key| key.kind.name == "Agent" && key.name == name)
         });
-        let is_in_scope = |user: &Document| scope.record_name().is_none_or(|own| own == user.tenant);
+        let is_in_scope =
+            |user: &Document| scope.record_name().is_none_or(|own| own == user.tenant);
         agents.next().filter(is_in_scope).ok_or_else(not_found)
     }
 
     /// Commits a password change and waits until every node has applied it, because each node
     /// checks logins against its own replica. Returns the nodes that did not confirm in time.
-    pub(in crate::services) async fn commit_password(&self, set: SetLoginPassword) -> Result<Vec<String>, Status> {
+    pub(in crate::services) async fn commit_password(
+        &self,
+        set: SetLoginPassword,
+    ) -> Result<Vec<String>, Status> {
         let shards = &self.querier.shards;
         let feature = VersionedFeature("a login password", Feature::LoginPasswords);
         require_cluster_feature(shards, feature).await?;

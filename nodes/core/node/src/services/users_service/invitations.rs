@@ -71,7 +71,8 @@ impl UsersService {
         let expires_at_ms = now_ms() + link_lifetime_ms(false);
         let link = self.create_link(&user, create).await?.link(public_url.as_deref());
         if sends_email && let Err(why) = self.send_link(&documents, &user, &link, false).await {
-            (delivery, error) = (InvitationDelivery::Failed, format!("the e-mail was not sent: {why}"));
+            (delivery, error) =
+                (InvitationDelivery::Failed, format!("the e-mail was not sent: {why}"));
             if is_api_token {
                 return Err(Status::failed_precondition(error));
             }
