@@ -238,6 +238,19 @@ fn a_tab_and_a_change_cost_the_same_in_a_tenant_of_any_size() {
 }
 
 #[test]
+fn a_view_can_omit_the_members_of_a_queue() {
+    let mut centre = Centre::with_agents(0);
+    let member =
+        |name, queue: &str| DeskAgent { queues: vec![queue.into()], ..agent(name, "ready") };
+    centre
+        .apply(DeskUpdate { agents: vec![member("b1", "q1"), member("b2", "q2")], ..no_change() });
+    centre.open(0, "wallboard", &[], Scope::Wallboard);
+
+    let query = ViewQuery { not_in_queue: "q1".into(), ..first_page(ViewTable::Agents) };
+    assert_eq!(centre.view(0, query).keys, ["b2"]);
+}
+
+#[test]
 fn a_view_of_some_queues_examines_only_their_agents() {
     let checks = |others: usize| {
         let mut centre = Centre::with_agents(others);

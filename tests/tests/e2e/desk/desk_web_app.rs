@@ -15,6 +15,7 @@ mod reports;
 mod session_end;
 mod setup;
 mod shell;
+mod staffing;
 
 use std::{
     fs,

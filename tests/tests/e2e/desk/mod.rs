@@ -3,3 +3,4 @@
 mod desk_web_app;
 mod office_logins;
 mod rest_api;
+mod staffing;

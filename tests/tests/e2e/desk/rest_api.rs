@@ -116,6 +116,7 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     change_configuration(&centre.api)?;
     manage_flow_drafts(&centre.api)?;
     open_and_close(&centre.api)?;
+    change_assignments(&centre.api)?;
     let call = control_calls(&centre)?;
     leave_voicemail(&centre)?;
     read_history(&centre, &call)?;
@@ -198,6 +199,18 @@ fn change_configuration(api: &CheckedClient) -> anyhow::Result<()> {
     api.check(&format!("DELETE {path}?dry_run=true"), "/changes/0/action", "removed")?;
     api.check(&format!("DELETE {path}"), "/changes/0/action", "removed")?;
     api.expect(404, &format!("DELETE {path}")).map(drop)
+}
+
+fn change_assignments(api: &CheckedClient) -> anyhow::Result<()> {
+    let lend = r#"{"agents": ["boris"], "add_queues": [{"queue": "sales"}], "minutes": 30}"#;
+    api.check(&format!("POST /assignments {lend}"), "/agents/0/queues/0/queue", "sales")?;
+    api.check("GET /assignments?queue=sales", "/agents/0/temporary_assignments/0/queue", "sales")?;
+    let page = api.check("GET /assignments?page_size=1", "/agents/0/name", "anna")?;
+    let next = format!("GET /assignments?page_token={}", text(&page["next_page_token"])?);
+    api.check(&next, "/agents/0/name", "boris")?;
+    api.expect(400, r#"POST /assignments {"agents": ["boris"], "remove_queues": ["missing"]}"#)?;
+    let end = r#"POST /assignments/end {"agents": ["boris"]}"#;
+    api.check(end, "/agents/0/queues", json!([])).map(drop)
 }
 
 fn open_and_close(api: &CheckedClient) -> anyhow::Result<()> {

@@ -101,6 +101,7 @@ fn every_command_succeeds_against_a_cluster() -> anyhow::Result<()> {
     manage_tokens(&cli)?;
     manage_flow_drafts(&mut cli)?;
     open_and_close(&cli)?;
+    change_assignments(&cli)?;
     sample_calls(&cli)?;
     let call = handle_waiting_calls(&cli, &phones)?;
     control_calls(&cli, &phones, &call)?;
@@ -394,6 +395,15 @@ fn evaluate_call(cli: &Cli, call: &str) -> anyhow::Result<()> {
     act("delete", "--yes", json!({ "id": id }))?;
     ensure!(cli.run("evaluation list --agent boris")? == json!([]));
     cli.run("delete agent maria --yes").map(drop)
+}
+
+fn change_assignments(cli: &Cli) -> anyhow::Result<()> {
+    let lent = json!([{ "name": "boris", "queues": [{ "queue": "sales", "tier": 2 }] }]);
+    cli.expect("agent assign boris --add-queue sales --tier 2 --for 30m", lent.clone())?;
+    cli.expect("agent assignments --queue sales --temporary", lent)?;
+    cli.expect("agent show boris", json!({ "queues": ["sales"] }))?;
+    ensure!(cli.run("agent end-assignment boris --queue sales")?[0]["queues"] == json!([]));
+    Ok(())
 }
 
 fn open_and_close(cli: &Cli) -> anyhow::Result<()> {
