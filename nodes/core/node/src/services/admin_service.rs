@@ -3,19 +3,19 @@
 
 use history::RecordStore;
 use proto::v1::{
-    ActOnCallRequest, AgentInfo, AgentList, ApplyReply, ApplyRequest, CallDetail, CallExplanation,
-    CallList, CallTrace, ChangeAgentRequest, ClearCall, CountList, CountsRequest, DeleteRequest,
-    Document, DocumentList, DrainGatewayRequest, FollowAgentRequest, GatewayInfo, GatewayList,
-    GatewaySipTrace, GetAgentRequest, GetCallRequest, GetDocumentsRequest, GetQueueRequest,
-    GetStatusRequest, GetVersionChangesRequest, HangUpCallRequest, ListAgentsRequest,
-    ListCallsRequest, ListGatewaysRequest, ListNodesRequest, ListQueuesRequest,
-    ListRejectedCallsRequest, ListReportsRequest, ListSchedulesRequest, ListShardsRequest,
-    ListVersionsRequest, MonitorCallRequest, NodeList, QueueDetail, QueueInfo, QueueList,
-    RejectedCallList, ReportList, ResendReportRequest, RestoreVersionRequest, ScheduleInfo,
-    ScheduleList, ShardList, SipTraceRequest, StatsReply, StatsRequest, Status as Overview,
-    StopMonitoringRequest, StreamRecordsRequest, SwitchQueueRequest, SwitchScheduleRequest,
-    VersionList, WatchStatusRequest, admin_server, command, peer_query_reply::PeerQueryResult,
-    peer_query_request::PeerQuery,
+    ActOnCallRequest, AddStatisticsReply, AddStatisticsRequest, AgentInfo, AgentList, ApplyReply,
+    ApplyRequest, CallDetail, CallExplanation, CallList, CallTrace, ChangeAgentRequest, ClearCall,
+    CountList, CountsRequest, DeleteRequest, Document, DocumentList, DrainGatewayRequest,
+    FollowAgentRequest, GatewayInfo, GatewayList, GatewaySipTrace, GetAgentRequest, GetCallRequest,
+    GetDocumentsRequest, GetQueueRequest, GetStatusRequest, GetVersionChangesRequest,
+    HangUpCallRequest, ListAgentsRequest, ListCallsRequest, ListGatewaysRequest, ListNodesRequest,
+    ListQueuesRequest, ListRejectedCallsRequest, ListReportsRequest, ListSchedulesRequest,
+    ListShardsRequest, ListVersionsRequest, MonitorCallRequest, NodeList, QueueDetail, QueueInfo,
+    QueueList, RejectedCallList, ReportList, ResendReportRequest, RestoreVersionRequest,
+    ScheduleInfo, ScheduleList, ShardList, SipTraceRequest, StatsReply, StatsRequest,
+    Status as Overview, StopMonitoringRequest, StreamRecordsRequest, SwitchQueueRequest,
+    SwitchScheduleRequest, VersionList, WatchStatusRequest, admin_server, command,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery,
 };
 use tonic::{Request, Response, Status, Streaming};
 
@@ -474,6 +474,15 @@ impl admin_server::Admin for AdminService {
         request: Request<StatsRequest>,
     ) -> Result<Response<StatsReply>, Status> {
         self.stats(request).await
+    }
+
+    async fn add_statistics(
+        &self,
+        request: Request<AddStatisticsRequest>,
+    ) -> Result<Response<AddStatisticsReply>, Status> {
+        let scope = TenantScope::of(&request)?;
+        self.add_intervals(&scope, request.into_inner()).await?;
+        Ok(Response::new(AddStatisticsReply {}))
     }
 
     async fn get_tallies(

@@ -1,12 +1,15 @@
 //! Implements `GetStats` on any node by collecting each tenant's statistics from its shard's
-//! leader.
+//! leader, and `AddStatistics`, which imports past intervals.
 
 use std::time::Duration;
 
 use api_types::call_statistics::INTERVAL_MS;
 use history::StatsAggregationError;
-use history::{STATS_ROWS_MAX, merge_intervals, validate_stats_request};
-use proto::v1::{StatsReply, StatsRequest, TenantRow};
+use history::{STATS_ROWS_MAX, merge_intervals, pack_chunk, validate_stats_request};
+use proto::v1::{
+    AddStatisticsRequest, ImportStatistics, IntervalRecord, Record, StatsReply, StatsRequest,
+    TenantRow, command, record,
+};
 use tonic::{Request, Response, Status};
 
 use super::{
@@ -22,6 +25,8 @@ use crate::{
 /// Additional timeout for a statistics query, per day of the requested period. It is enough to read
 /// one day of a large tenant's statistics.
 const READ_TIME_PER_DAY: Duration = Duration::from_millis(100);
+/// The maximum number of rows in an `AddStatistics` request, which becomes one Raft log entry.
+const ADDED_ROWS_MAX: usize = 2_000;
 
 impl AdminService {
     pub(super) async fn stats(
@@ -48,6 +53,44 @@ impl AdminService {
             }),
         }
         .map(Response::new)
+    }
+
+    /// Adds one chunk of past intervals to the statistics of the scope's tenant.
+    pub(super) async fn add_intervals(
+        &self,
+        scope: &TenantScope,
+        request: AddStatisticsRequest,
+    ) -> Result<(), Status> {
+        let AddStatisticsRequest { import_id, chunk, intervals } = request;
+        let now_ms = now_us() / 1_000;
+        let is_past_interval = |row: &IntervalRecord| {
+            row.from_ms.is_multiple_of(INTERVAL_MS)
+                && row.until_ms.checked_sub(row.from_ms) == Some(INTERVAL_MS)
+                && row.until_ms <= now_ms
+        };
+        if !(1..=ADDED_ROWS_MAX).contains(&intervals.len())
+            || !intervals.iter().all(is_past_interval)
+        {
+            return Err(Status::invalid_argument(format!(
+                "intervals: send 1 to {ADDED_ROWS_MAX} rows, each for a 15-minute interval that has \
+                 ended"
+            )));
+        }
+
+        let tenant = scope.tenant_or_default();
+        let to_record = |row: IntervalRecord| Record {
+            at_ms: row.until_ms,
+            tenant: tenant.wire_name().to_owned(),
+            kind: Some(record::Kind::Interval(row)),
+            ..Record::default()
+        };
+        let records = pack_chunk(&intervals.into_iter().map(to_record).collect::<Vec<_>>());
+        let import = ImportStatistics { backup_ms: import_id, chunk, records, until_ms: now_ms };
+        let scope = TenantScope::for_tenant(tenant.display_name());
+        if let Some(row) = self.querier.tenants(&scope).await?.pop() {
+            self.querier.submit(row.number, command::Kind::ImportStatistics(import)).await?;
+        }
+        Ok(())
     }
 
     /// Answers another node's statistics request as the tenant's leader.

@@ -383,7 +383,10 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 48] = [
         "Create, list and revoke [API tokens]",
         &["Tokens/CreateToken", "Tokens/ListTokens", "Tokens/RevokeToken"],
     ),
-    ("Back up and restore", &["Backup/Save", "Backup/Confirm", "Backup/Restore"]),
+    (
+        "Back up and restore",
+        &["Backup/Save", "Backup/Confirm", "Backup/Restore", "Admin/AddStatistics"],
+    ),
     (
         "Copy, detach or resume the history database",
         &[

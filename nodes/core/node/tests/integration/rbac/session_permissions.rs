@@ -84,7 +84,9 @@ async fn session_roles_match_permission_table() {
     }
     while let Some(answer) = asked.join_next().await {
         let (role, refused, path) = answer.expect("the request task does not panic");
-        let by_certificate = path.contains("Backup/") || path.ends_with("Admin/WatchStatus");
+        let by_certificate = path.contains("Backup/")
+            || path.ends_with("Admin/WatchStatus")
+            || path.ends_with("Admin/AddStatistics");
         // Compute the expected result. A logged-in user may call any method that the web server
         // (`Desk`) may call. They may also call their own role's methods, unless those require a
         // client certificate.

@@ -566,6 +566,12 @@ impl Admin for FakeNode {
         Ok(Response::new(CountList::default()))
     }
 
+    async fn add_statistics(
+        &self,
+        _: Request<proto::v1::AddStatisticsRequest>,
+    ) -> RpcResult<proto::v1::AddStatisticsReply> {
+        Err(GrpcStatus::unimplemented("cordctl imports no statistics"))
+    }
     async fn get_stats(&self, request: Request<StatsRequest>) -> RpcResult<StatsReply> {
         let request = request.into_inner();
         let row = |name: &str, counts| IntervalRecord {
