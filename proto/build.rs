@@ -9,6 +9,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         "peer",
         "admin",
         "agents",
+        "alerts",
+        "preferences",
         "quality",
         "cluster",
         "sounds",

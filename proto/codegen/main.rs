@@ -22,6 +22,7 @@ const PACKAGE_FOLDER: &str = "cordboard/v1";
 /// shard's queries. A change to one of them rebuilds the state machine.
 const CORE_FILES: &[&str] = &[
     "admin.proto",
+    "alerts.proto",
     "campaign_calls.proto",
     "campaign_documents.proto",
     "cluster.proto",
@@ -38,6 +39,7 @@ const CORE_FILES: &[&str] = &[
     "monitoring.proto",
     "peer.proto",
     "policy.proto",
+    "preferences.proto",
     "quality_documents.proto",
     "recording.proto",
     "recording_retention.proto",
@@ -182,6 +184,8 @@ fn message_config() -> prost_build::Config {
         .boxed(".cordboard.v1.Hear.recognize")
         // Only the legs of conversations have recording controls.
         .boxed(".cordboard.v1.Order.recording_control")
+        // Few external requests are alert emails.
+        .boxed(".cordboard.v1.Ask.alert_email")
         // Few leg orders turn a call away.
         .boxed(".cordboard.v1.Order.refusal")
         // These messages have a hand-written `Debug` that hides their secrets.

@@ -37,6 +37,7 @@ const SMS_CALLBACK: &str = "Sms/ReceiveSmsCallback";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
 const PUBLIC_SERVICES: &[&str] = &[
     "Admin",
+    "Alerts",
     "AuditLog",
     "Campaigns",
     "Desk",
@@ -45,6 +46,7 @@ const PUBLIC_SERVICES: &[&str] = &[
     "Flows",
     "History",
     "Messages",
+    "Preferences",
     "Quality",
     "Recordings",
     "Retention",

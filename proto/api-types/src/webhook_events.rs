@@ -32,11 +32,17 @@ pub enum WebhookEventType {
     CampaignStateChanged,
     /// A campaign's attempt to reach a contact ended.
     CampaignAttemptEnded,
+    /// A value of a queue or an agent reached its alert threshold.
+    AlertRaised,
+    /// A warning became critical.
+    AlertEscalated,
+    /// The value of an alert has returned to normal and stayed there.
+    AlertResolved,
 }
 
 impl WebhookEventType {
     /// All event types, in the order in which the manual lists them.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 17] = [
         Self::CallOffered,
         Self::CallRinging,
         Self::CallAnswered,
@@ -51,6 +57,9 @@ impl WebhookEventType {
         Self::SmsUpdated,
         Self::CampaignStateChanged,
         Self::CampaignAttemptEnded,
+        Self::AlertRaised,
+        Self::AlertEscalated,
+        Self::AlertResolved,
     ];
 
     /// Returns the name that Webhook documents and request bodies use.
@@ -71,6 +80,9 @@ impl WebhookEventType {
             Self::SmsUpdated => "sms.updated",
             Self::CampaignStateChanged => "campaign.state_changed",
             Self::CampaignAttemptEnded => "campaign.attempt_ended",
+            Self::AlertRaised => "alert.raised",
+            Self::AlertEscalated => "alert.escalated",
+            Self::AlertResolved => "alert.resolved",
         }
     }
 }

@@ -7,6 +7,7 @@
 //! The `.proto` files document the messages. `says.proto` also declares the range, default and
 //! description of a configuration field, which [`Fields`] exposes.
 
+mod alert_thresholds;
 pub mod call_statistics;
 mod caller_id_spellings;
 mod campaign_settings;

@@ -258,6 +258,10 @@ features! {
     /// The directory buffers SMS opt-outs while the history database is unavailable, and users
     /// review possible opt-outs.
     SmsOptOuts = 15,
+    /// Shards store the alerts about queues and agents.
+    Alerts = 15,
+    /// The directory stores saved reports and wallboard settings.
+    Preferences = 15,
     /// Gateways pause recordings by themselves, and agents hear confirmation tones. A recording can
     /// be mandatory or announced, and ends when the customer is transferred to an external party.
     RecordingSafeguards = 15,

@@ -197,6 +197,7 @@ impl ReferenceModel {
             | record::Kind::CampaignAttempt(_)
             | record::Kind::PermitWatermark(_)
             | record::Kind::DoNotCall(_)
+            | record::Kind::Alert(_)
             | record::Kind::CallEvent(_)
             | record::Kind::Recording(_)
             | record::Kind::Result(_) => {}

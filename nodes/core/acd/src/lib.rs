@@ -15,7 +15,7 @@
 //! | Dispatch | `tenant_state_machine` |
 //! | Across parts | `caller_erasure`, `config_changes`, `leg_orders`, `call_control`, `gateways` |
 //! | Wiring | `parts` |
-//! | Parts | `call_recording`, `monitoring`, `campaigns`, `voicemail`, `gateway_handover`, `ivr` |
+//! | Parts | `alerts`, `call_recording`, `monitoring`, `campaigns`, `voicemail`, `gateway_handover`, `ivr` |
 //! | Calls and routing | `queues`, `calls`, `waiting_calls`, `agents`, `statistics` |
 //! | One call | `call_timeline`, `announcements`, `call_legs`, `call_timers`, `caller_details` |
 //! | Shared state | `context`, `caller_id_lookup`, `gateway_store`, `call_store`, `router_state` |
@@ -50,6 +50,7 @@
 mod snapshot_encoding;
 
 mod agents;
+mod alerts;
 mod announcements;
 mod business_hours;
 mod call_control;
@@ -120,10 +121,10 @@ pub use state_machine_output::{
     AgentRecord, CallOutcome, CallRecord, DecisionRecord, ExternalServiceRequest, LegInstruction,
     MediaQualityRecord, Order, Record, RecordKind, SpeechError, StateMachineOutput,
 };
-pub use tenant_limits::TenantLimits;
+pub use tenant_limits::{TenantLimits, email_backoff_ms};
 pub use tenant_state_machine::Tenant;
 pub use tenant_views::flow_progress::{FlowProgress, FlowWait};
-pub use voicemail::voicemail_emails::{email_backoff_ms, sanitise_email_error};
+pub use voicemail::voicemail_emails::sanitise_email_error;
 
 /// Call statistics are stored directly in these protobuf counter types, so reporting them needs no
 /// conversion.

@@ -1,9 +1,10 @@
-//! Holds the stores of the IVR, voicemail, campaigns and monitoring, and connects the hooks of the
-//! lower layers to them.
+//! Holds the stores of the IVR, voicemail, campaigns, monitoring and alerts, and connects the
+//! hooks of the lower layers to them.
 
 use core_types::v1::{Mailbox, RecordingAction, SegmentKind};
 
 use crate::agents::AgentHooks;
+use crate::alerts::{AlertStore, HasAlerts};
 use crate::call_store::{Call, CallState, ConnectedParty, ReleaseReason};
 use crate::calls::{self, CallHooks};
 use crate::campaigns::{self, CampaignStore, HasCampaigns};
@@ -21,6 +22,7 @@ pub(crate) struct Parts {
     pub(crate) voicemail: VoicemailStore,
     pub(crate) campaigns: CampaignStore,
     pub(crate) monitoring: MonitorStore,
+    pub(crate) alerts: AlertStore,
 }
 
 impl HasIvr for Parts {
@@ -60,6 +62,12 @@ impl HasMonitoring for Parts {
 
     fn monitoring_mut(&mut self) -> &mut MonitorStore {
         &mut self.monitoring
+    }
+}
+
+impl HasAlerts for Parts {
+    fn alerts_mut(&mut self) -> &mut AlertStore {
+        &mut self.alerts
     }
 }
 

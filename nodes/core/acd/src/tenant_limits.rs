@@ -59,6 +59,17 @@ pub const MONITOR_SESSIONS_MAX: usize = 256;
 pub const PENDING_AUDITS_MAX: usize = 512;
 /// The time in milliseconds after which an unconfirmed audit record is sent again.
 pub const AUDIT_RETRY_MS: u64 = 15_000;
+/// The maximum number of unresolved alerts about agents. Further ones are raised when there is room.
+pub const AGENT_ALERTS_MAX: usize = 2_000;
+/// The maximum number of measurements in one `UpdateAlerts` command.
+pub const ALERT_MEASUREMENTS_MAX: usize = 200;
+/// The maximum number of addresses that have alert e-mails pending.
+pub const ALERT_RECIPIENTS_MAX: usize = 1_000;
+/// The maximum number of events that one alert e-mail lists. It counts the others.
+pub const ALERT_EMAIL_LINES_MAX: usize = 25;
+/// The number of attempts to send an alert e-mail. Their delays add up to about 40 minutes, after
+/// which the e-mail would be out of date.
+pub const ALERT_EMAIL_ATTEMPTS_MAX: u32 = 9;
 /// The timeout of one e-mail delivery attempt in milliseconds.
 pub const EMAIL_ATTEMPT_MS: u64 = 180_000;
 /// The delay in milliseconds after the first failed e-mail attempt. It doubles with each attempt.
@@ -154,4 +165,11 @@ impl Default for TenantLimits {
             orphan_timeout_ms: 60_000,
         }
     }
+}
+
+/// Returns the delay in milliseconds before the next delivery attempt, given the number of attempts
+/// so far.
+#[must_use]
+pub fn email_backoff_ms(tries: u32) -> u64 {
+    EMAIL_BACKOFF_MS.saturating_mul(1 << tries.saturating_sub(1).min(30)).min(EMAIL_BACKOFF_MS_MAX)
 }

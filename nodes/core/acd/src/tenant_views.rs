@@ -1,6 +1,7 @@
 //! Read-only views of a tenant, in the form of the messages in `admin.proto`.
 
 mod admin_queries;
+mod alert_evaluation;
 mod blf_presence;
 mod call_parties;
 mod desk_live_updates;

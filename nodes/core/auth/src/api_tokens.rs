@@ -17,7 +17,7 @@ use super::{
 
 /// The prefix of the user name under which a token acts. The names of agents and certificates
 /// cannot contain a colon, so they never collide with it.
-const USER_NAME_PREFIX: &str = "token:";
+pub const API_TOKEN_USER_PREFIX: &str = "token:";
 const RANDOM_BYTES: usize = 32;
 /// The gRPC metadata key that tells a rate-limited client how many seconds to wait.
 const RETRY_AFTER_HEADER: &str = "retry-after";
@@ -78,7 +78,7 @@ impl AuthConfigSnapshot {
             ..Document::default()
         };
         Ok(AuthenticatedUser {
-            name: format!("{USER_NAME_PREFIX}{}", token.name),
+            name: format!("{API_TOKEN_USER_PREFIX}{}", token.name),
             tenant: TenantName::new(&token.tenant).into_owned(),
             role: AccessRole::parse_user_role(&token.role).ok_or_else(invalid_token)?,
             session: SessionClaims {

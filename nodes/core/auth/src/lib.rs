@@ -42,7 +42,7 @@ use tonic::Status;
 
 use api_token_rate_limit::ApiTokenRateLimiter;
 pub use api_token_store::ApiTokenStore;
-pub use api_tokens::{generate_api_token, is_api_token_name};
+pub use api_tokens::{API_TOKEN_USER_PREFIX, generate_api_token, is_api_token_name};
 pub use login_passwords::LoginPasswords;
 use login_rate_limit::{LoginError, LoginRateLimiter};
 pub use notices_and_wallboards::NoticesAndWallboards;
@@ -163,6 +163,11 @@ impl Authenticator {
             )));
         }
         Ok(snapshot)
+    }
+
+    /// Returns the cluster version in this node's replica of the configuration.
+    pub fn cluster_version(&self) -> Result<u32, Status> {
+        Ok(self.current()?.cluster_version)
     }
 
     /// Returns the tenant's OIDC provider, or `None` if its users log in only with passwords.

@@ -29,6 +29,7 @@ mod sso_bindings;
 mod staged_config_change;
 mod tenant_registry;
 mod tombstones;
+mod user_preferences;
 mod webhook_registry;
 
 use std::sync::Arc;
@@ -88,6 +89,7 @@ pub struct Directory {
     secrets: secret_store::SecretStore,
     revoked_sessions: RevokedSessions,
     desk_displays: NoticesAndWallboards,
+    preferences: user_preferences::PreferenceStore,
     report_deliveries: ReportDeliveries,
     webhooks: webhook_registry::WebhookRegistry,
     campaigns: campaign_registry::CampaignRegistry,
@@ -201,6 +203,7 @@ impl Directory {
             Some(Kind::EndSessions(end)) => self.end_sessions(end),
             Some(Kind::SetNotice(notice)) => self.set_notice(notice),
             Some(Kind::SetScreen(set)) => self.set_wallboard(set),
+            Some(Kind::ChangePreferences(change)) => self.change_preferences(change),
             Some(Kind::NoteReport(note)) => self.record_report_attempt(&note),
             Some(Kind::ResendReport(resend)) => self.resend_report(&resend),
             Some(Kind::SetLoginPassword(set)) => self.set_login_password(set),
@@ -315,6 +318,7 @@ impl Directory {
         }
         self.lock_login_passwords(&removed);
         self.revoke_changed_accounts(changed_accounts);
+        self.remove_preferences_of(&removed);
         if touching.iter().any(|document| report_deliveries::is_report(document)) {
             self.sync_report_deliveries();
         }

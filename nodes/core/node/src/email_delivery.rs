@@ -1,6 +1,7 @@
 //! Sends voicemails by e-mail, through workers, for the shards that this node leads. Each result is
 //! reported to the tenant's state machine, which schedules the retries.
 
+mod alert_emails;
 mod scheduled_reports;
 
 use std::{sync::Arc, time::Duration};
@@ -18,6 +19,7 @@ use tokio::{
     time::{Instant, timeout, timeout_at},
 };
 
+pub(crate) use self::alert_emails::AlertMailer;
 pub(crate) use self::scheduled_reports::ReportMailer;
 use crate::{
     audio_store::AudioStore,

@@ -1,5 +1,5 @@
 //! Performs the requests that tenants' state machines make to external services: routing decisions,
-//! HTTP lookups and voicemail e-mails. Their audit records take the same route.
+//! HTTP lookups and e-mails. Their audit records take the same route.
 //!
 //! The shard's leader hands each request to a worker. A request may safely be lost, because the
 //! state machine has a timeout and a fallback for it.
@@ -8,14 +8,14 @@ use std::{sync::Arc, time::Duration};
 
 use api_types::worker_tasks::{ExternalRouting, WorkerTask as _};
 use proto::v1::{
-    AuditTask, ChooseAgents, ExternalServiceRequest, HttpLookupOrder, Task, VoicemailEmailOrder,
-    command,
+    AlertDigest, AuditTask, ChooseAgents, ExternalServiceRequest, HttpLookupOrder, Task,
+    VoicemailEmailOrder, command,
 };
 use telemetry::{Span, TraceSpanKind};
 use tokio::{sync::mpsc, task::JoinSet};
 
 use crate::{
-    email_delivery::VoicemailMailer,
+    email_delivery::{AlertMailer, VoicemailMailer},
     ivr_http_lookups::HttpLookupRunner,
     outbound_http_context::OutboundHttpContextBuilder,
     shard_router::ShardRouter,
@@ -40,14 +40,18 @@ const SUBMIT_TIMEOUT: Duration = Duration::from_secs(2);
 enum ExternalRequestKind {
     HttpLookup(Box<HttpLookupOrder>),
     VoicemailEmail(VoicemailEmailOrder),
+    AlertEmail(Box<AlertDigest>),
     Audit(AuditTask),
     ExternalRouting,
 }
 
 impl ExternalRequestKind {
-    /// Determines whether `ask` is an HTTP lookup, a voicemail e-mail, an audit record or a routing
+    /// Determines whether `ask` is an HTTP lookup, an e-mail, an audit record or a routing
     /// request. Its details are moved out of `ask` into the result.
     fn take_from(ask: &mut ExternalServiceRequest) -> Self {
+        if let Some(digest) = ask.alert_email.take() {
+            return Self::AlertEmail(digest);
+        }
         match (ask.look_up.take(), ask.mail.take()) {
             (Some(lookup), _) => Self::HttpLookup(Box::new(lookup)),
             (None, Some(mail)) => Self::VoicemailEmail(mail),
@@ -65,6 +69,7 @@ pub struct ExternalRequestDispatcher {
     contexts: Arc<OutboundHttpContextBuilder>,
     lookups: HttpLookupRunner,
     mailer: VoicemailMailer,
+    alerts: AlertMailer,
 }
 
 impl ExternalRequestDispatcher {
@@ -77,8 +82,9 @@ impl ExternalRequestDispatcher {
         contexts: OutboundHttpContextBuilder,
         lookups: HttpLookupRunner,
         mailer: VoicemailMailer,
+        alerts: AlertMailer,
     ) -> Self {
-        Self { shards, requests, workers, contexts: Arc::new(contexts), lookups, mailer }
+        Self { shards, requests, workers, contexts: Arc::new(contexts), lookups, mailer, alerts }
     }
 
     /// Dispatches requests until the node stops.
@@ -90,6 +96,9 @@ impl ExternalRequestDispatcher {
             match ExternalRequestKind::take_from(&mut ask) {
                 ExternalRequestKind::HttpLookup(lookup) => self.lookups.start(shard, ask, *lookup),
                 ExternalRequestKind::VoicemailEmail(mail) => self.mailer.send(shard, ask, mail),
+                ExternalRequestKind::AlertEmail(digest) => {
+                    tasks.spawn(Box::pin(self.alerts.clone().send(shard, ask, *digest)));
+                }
                 ExternalRequestKind::Audit(task) => {
                     let shards = self.shards.clone();
                     tasks.spawn(async move {

@@ -36,6 +36,7 @@
 
 pub mod acd_proto_conversion;
 pub mod actor;
+mod alert_evaluator;
 mod audio_store;
 mod audio_sync;
 mod audio_transfer;

@@ -4,6 +4,7 @@
 //! Despite its name, the `shard` field of a query holds a tenant number. The value 0 selects the
 //! cluster directory.
 
+mod alert_queries;
 mod audio_sync_status;
 mod campaign_queries;
 mod ended_calls;
@@ -629,6 +630,9 @@ fn query_tenant(tenant: &acd::Tenant, about: PeerQuery, now_ms: u64) -> PeerQuer
         PeerQuery::Schedules(params) => PeerQueryResult::Schedules(ScheduleList {
             schedules: result.schedules(&params.name, params.at_ms),
         }),
+        PeerQuery::Alerts(_) => {
+            PeerQueryResult::Alerts(proto::v1::AlertList { alerts: result.alerts() })
+        }
         PeerQuery::Messages(params) => PeerQueryResult::Messages(VoicemailList {
             messages: tenant.list_voicemails(params.message),
         }),

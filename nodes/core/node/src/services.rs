@@ -3,6 +3,7 @@
 
 pub(crate) mod access_control;
 pub mod admin_service;
+pub(crate) mod alerts_service;
 mod api_token_guard;
 pub(crate) mod audio_service;
 pub mod audit_layer;
@@ -36,6 +37,7 @@ mod grpc_errors;
 pub(crate) mod history_service;
 pub mod internal_query_service;
 pub(crate) mod join_identity_guard;
+pub(crate) mod preferences_service;
 mod presence_stream;
 mod prompt_audio_ownership;
 mod prompt_audio_quota;

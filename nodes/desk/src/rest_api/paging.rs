@@ -45,6 +45,7 @@ pub(super) fn sort_key(item: &DynamicMessage, order: &[SortField]) -> String {
         let number = match &*item.get_field(&sort.field) {
             Value::U64(number) => *number,
             Value::U32(number) => u64::from(*number),
+            Value::EnumNumber(number) => u64::from(number.unsigned_abs()),
             other => return other.as_str().unwrap_or_default().to_owned(),
         };
         format!("{:016x}", if sort.is_descending { !number } else { number })

@@ -11,15 +11,15 @@ use clap::{ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, Subcomm
 use crate::{
     cli_error::EXIT_CODES,
     commands::{
-        agent_command, apply_command, audio_prompt_command, audit_command, backup_command,
-        call_command, campaign_command, config_history_command, contact_command, context_command,
-        database_command, delete_command, do_not_call_command, doctor_command, evaluation_command,
-        explain_config_field, forget_command, gateway_command, get_config_command, import_command,
-        ivr_flow_command, legal_hold_command, man_pages, node_command, queue_command,
-        recording_command, records_command, report_command, schedule_command, secret_command,
-        shard_command, shell_completion, simulate_command, sms_command, stats_command,
-        status_command, tenant_command, token_command, top_dashboard, transcript_command,
-        upgrade_command, voicemail_command, webhook_command,
+        agent_command, alert_command, apply_command, audio_prompt_command, audit_command,
+        backup_command, call_command, campaign_command, config_history_command, contact_command,
+        context_command, database_command, delete_command, do_not_call_command, doctor_command,
+        evaluation_command, explain_config_field, forget_command, gateway_command,
+        get_config_command, import_command, ivr_flow_command, legal_hold_command, man_pages,
+        node_command, queue_command, recording_command, records_command, report_command,
+        schedule_command, secret_command, shard_command, shell_completion, simulate_command,
+        sms_command, stats_command, status_command, tenant_command, token_command, top_dashboard,
+        transcript_command, upgrade_command, voicemail_command, webhook_command,
     },
     connection_options::ConnectionOptions,
     object_name_args,
@@ -124,6 +124,8 @@ pub(crate) enum CliCommand {
     #[command(subcommand)]
     Agent(agent_command::AgentCommand),
     #[command(subcommand)]
+    Alert(alert_command::AlertCommand),
+    #[command(subcommand)]
     Call(call_command::CallCommand),
     #[command(subcommand)]
     Contact(contact_command::ContactCommand),
@@ -194,6 +196,7 @@ const EXAMPLES: &[&str] = &[
     gateway_command::EXAMPLES,
     queue_command::EXAMPLES,
     agent_command::EXAMPLES,
+    alert_command::EXAMPLES,
     call_command::EXAMPLES,
     call_command::call_control::EXAMPLES,
     call_command::call_monitoring::EXAMPLES,

@@ -11,10 +11,10 @@ use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     commands::{
-        agent_command, apply_command, audio_prompt_command, audit_command, backup_command,
-        call_command, campaign_command, cluster_readiness, config_history_command, contact_command,
-        context_command, database_command, delete_command, do_not_call_command, doctor_command,
-        evaluation_command, explain_config_field, forget_command, gateway_command,
+        agent_command, alert_command, apply_command, audio_prompt_command, audit_command,
+        backup_command, call_command, campaign_command, cluster_readiness, config_history_command,
+        contact_command, context_command, database_command, delete_command, do_not_call_command,
+        doctor_command, evaluation_command, explain_config_field, forget_command, gateway_command,
         get_config_command, import_command, ivr_flow_command, legal_hold_command, man_pages,
         node_command, queue_command, recording_command, records_command, report_command,
         schedule_command, secret_command, shard_command, shell_completion, simulate_command,
@@ -135,6 +135,7 @@ async fn run(
         // Live queues, agents and calls.
         CliCommand::Queue(args) => queue_command::run(args, &mut cluster()?, output).await,
         CliCommand::Agent(args) => agent_command::run(args, &mut cluster()?, output).await,
+        CliCommand::Alert(args) => alert_command::run(args, &mut cluster()?, output).await,
         CliCommand::Call(args) => call_command::run(args, &mut cluster()?, output).await,
         CliCommand::Schedule(args) => schedule_command::run(args, &mut cluster()?, output).await,
         CliCommand::Flow(args) => ivr_flow_command::run(args, &mut cluster()?, output).await,

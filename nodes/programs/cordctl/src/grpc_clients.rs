@@ -31,6 +31,7 @@ macro_rules! impl_grpc_client {
 
 impl_grpc_client! {
     v1::admin_client::AdminClient<Channel> => 256 * MIB,
+    v1::alerts_client::AlertsClient<Channel> => 64 * MIB,
     v1::audit_trail_client::AuditTrailClient<Channel> => 64 * MIB,
     v1::campaigns_client::CampaignsClient<Channel> => usize::MAX,
     v1::cluster_client::ClusterClient<Channel> => 4 * MIB,

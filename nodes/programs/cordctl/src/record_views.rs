@@ -6,11 +6,11 @@ mod record_descriptions;
 use std::collections::BTreeMap;
 
 use proto::v1::{
-    AgentRecord, AttemptStage, AuditRecord, CallEventRecord, CallOutcome, CallPart, CallRecord,
-    CallSegment, CallVariable, CampaignAttemptRecord, Candidate, DecisionRecord, DispositionRecord,
-    DoNotCallRecord, Exclusion, IntervalRecord, MailRecord, MediaQualityRecord, RecognitionOutcome,
-    Record, RecordingRecord, RecordingSpan, RtpStatistics, SmsRequestRecord, StepRecord,
-    SurveyAnswer, TransferRecord, Utterance, VoicemailRecord, record::Kind,
+    AgentRecord, AlertRecord, AttemptStage, AuditRecord, CallEventRecord, CallOutcome, CallPart,
+    CallRecord, CallSegment, CallVariable, CampaignAttemptRecord, Candidate, DecisionRecord,
+    DispositionRecord, DoNotCallRecord, Exclusion, IntervalRecord, MailRecord, MediaQualityRecord,
+    RecognitionOutcome, Record, RecordingRecord, RecordingSpan, RtpStatistics, SmsRequestRecord,
+    StepRecord, SurveyAnswer, TransferRecord, Utterance, VoicemailRecord, record::Kind,
 };
 
 use crate::{
@@ -108,6 +108,11 @@ impl_to_json! { CampaignAttemptRecord as it =>
 
 impl_to_json! { DoNotCallRecord => call: Hex, number, source, campaign: Nullable, agent: Nullable }
 
+impl_to_json! { AlertRecord as it =>
+    event = it.event().word(), metric = it.metric().word(), severity = it.severity().word(),
+    queue: Nullable, agent: Nullable, value, threshold, raised_at_ms,
+}
+
 impl_to_json! { RtpStatistics as it =>
     packets, lost = it.told.then_some(it.lost), jitter_ms = it.told.then_some(it.jitter_ms),
 }
@@ -154,6 +159,7 @@ pub(crate) fn record_body(record: &Record) -> Json {
         Some(Kind::SmsRequest(it)) => ("sms_request", it),
         Some(Kind::CampaignAttempt(it)) => ("campaign_attempt", it),
         Some(Kind::DoNotCall(it)) => ("do_not_call", it),
+        Some(Kind::Alert(it)) => ("alert", it),
         Some(Kind::Interval(it)) => ("interval", it),
         Some(Kind::Audit(it)) => ("audit", it),
         Some(Kind::PermitWatermark(_)) => ("permit_watermark", &no_fields),
@@ -180,7 +186,7 @@ pub(crate) fn record_call_id(record: &Record) -> Option<u64> {
         | Kind::SmsRequest(SmsRequestRecord { call, .. })
         | Kind::CampaignAttempt(CampaignAttemptRecord { attempt: call, .. })
         | Kind::DoNotCall(DoNotCallRecord { call, .. }) => Some(*call),
-        Kind::PermitWatermark(_) | Kind::Interval(_) | Kind::Audit(_) => None,
+        Kind::PermitWatermark(_) | Kind::Interval(_) | Kind::Audit(_) | Kind::Alert(_) => None,
     }
 }
 

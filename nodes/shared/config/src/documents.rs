@@ -1,6 +1,7 @@
 //! The parser and the printer of each kind of document. They see one document at a time.
 
 pub(crate) mod agent_parser;
+pub(crate) mod alert_settings;
 pub(crate) mod audio_prompt_yaml;
 pub(crate) mod business_hours;
 pub(crate) mod campaigns;

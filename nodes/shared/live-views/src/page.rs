@@ -10,8 +10,8 @@ use std::{
 };
 
 use api_types::v1::{
-    DeskAgent, DeskCall, ViewColumn, ViewQuery, ViewStateCount, ViewTable, ViewThresholds,
-    ViewTitle, ViewUpdate,
+    ActiveAlert, AlertSeverity, DeskAgent, DeskCall, ViewColumn, ViewQuery, ViewStateCount,
+    ViewTable, ViewThresholds, ViewTitle, ViewUpdate,
 };
 
 use crate::{
@@ -74,6 +74,9 @@ impl<'a, A: Access> VisibleRows<'a, A> {
         }
         if let Some(thresholds) = &query.thresholds {
             rows.retain(|row| self.has_reached(row, thresholds));
+        }
+        if query.alert_severity() != AlertSeverity::Unspecified {
+            rows.retain(|row| self.alert_severity(row) >= query.alert_severity());
         }
         summary.total = rows.len() as u32;
 
@@ -204,6 +207,23 @@ impl<'a, A: Access> VisibleRows<'a, A> {
             _ => None,
         };
         threshold.is_some_and(|ms| self.state.at_ms().saturating_sub(self.since_ms(row)) >= ms)
+    }
+
+    /// Returns the severity of the row's most serious alert.
+    fn alert_severity(&self, row: &Row) -> AlertSeverity {
+        let highest = |alerts: &[ActiveAlert]| alerts.iter().map(ActiveAlert::severity).max();
+        let has_passed = |at_ms: u64| (1..=self.state.at_ms()).contains(&at_ms);
+        let severity = match row.data() {
+            RowData::Agent(agent) => highest(&agent.alerts),
+            RowData::Queue(queue) => highest(&queue.alerts),
+            RowData::Call(call) => match call.alert_times {
+                Some(times) if has_passed(times.critical_at_ms) => Some(AlertSeverity::Critical),
+                Some(times) if has_passed(times.warning_at_ms) => Some(AlertSeverity::Warning),
+                _ => None,
+            },
+            RowData::Voicemail(_) => None,
+        };
+        severity.unwrap_or_default()
     }
 
     fn sort_value(&self, row: &'a Row, column: ViewColumn) -> SortValue<'a> {

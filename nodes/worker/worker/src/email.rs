@@ -1,6 +1,7 @@
-//! Renders voicemail and report e-mails and delivers them over SMTP. Each task is one attempt; the
-//! cluster schedules the retries.
+//! Renders e-mails and delivers them over SMTP. Each task is one attempt; the cluster schedules the
+//! retries.
 
+mod alert_email;
 mod password_email;
 mod report_email;
 mod smtp;
@@ -14,7 +15,8 @@ use std::time::Duration;
 use health::{DependencyKind, HealthTracker};
 use lettre::{Address, Message};
 use proto::v1::{
-    PasswordEmailTask, ReportEmailTask, TaskFailure, VoicemailEmailTask, task_failure::Reason,
+    AlertEmailTask, PasswordEmailTask, ReportEmailTask, TaskFailure, VoicemailEmailTask,
+    task_failure::Reason,
 };
 use tokio::task::spawn_blocking;
 
@@ -60,6 +62,11 @@ impl Mailer {
         task: PasswordEmailTask,
     ) -> Result<(), TaskFailure> {
         self.send(move |from| password_email::compose(from, &task).map_err(Reason::Permanent)).await
+    }
+
+    /// Sends the latest events of alerts.
+    pub(crate) async fn send_alerts(&self, task: AlertEmailTask) -> Result<(), TaskFailure> {
+        self.send(move |from| alert_email::compose(from, &task).map_err(Reason::Permanent)).await
     }
 
     /// Sends a scheduled report.

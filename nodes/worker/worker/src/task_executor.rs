@@ -360,6 +360,9 @@ impl TaskExecutor {
             Request::PasswordEmail(task, responder) => {
                 self.mailer.send_password_link(task).await.map(|()| responder.reply(()))?
             }
+            Request::AlertEmail(task, responder) => {
+                self.mailer.send_alerts(task).await.map(|()| responder.reply(()))?
+            }
             Request::ReportEmail(task, responder) => {
                 self.mailer.send_report(task).await.map(|()| responder.reply(()))?
             }

@@ -53,6 +53,7 @@ declare_tasks! {
 
     VoicemailEmail(VoicemailEmailTask) -> () => EMAIL;
     ReportEmail(ReportEmailTask) -> () => EMAIL;
+    AlertEmail(AlertEmailTask) -> () => EMAIL;
     // A user is waiting for the result, and nothing repeats the attempt.
     PasswordEmail(PasswordEmailTask) -> () => EMAIL.timeout_s(20);
 

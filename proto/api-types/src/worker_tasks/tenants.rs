@@ -26,6 +26,7 @@ fn name_in<'a>(kind: &'a Kind, routing_context: Option<&'a HttpContext>) -> Opti
         Kind::BeginSso(task) | Kind::FinishSso(task) => &task.context.as_ref()?.tenant,
         Kind::ReportEmail(task) => &task.tenant,
         Kind::PasswordEmail(task) => &task.tenant,
+        Kind::AlertEmail(task) => &task.tenant,
         Kind::Campaign(task) => &task.tenant,
         Kind::QueryHistory(task) => &task.tenant,
         Kind::QueryTranscripts(task) => &task.tenant,

@@ -91,7 +91,7 @@ impl ErasedCall {
                     attempt.answers.clear();
                 }
             }
-            Kind::DoNotCall(_) | Kind::PermitWatermark(_) => {}
+            Kind::DoNotCall(_) | Kind::PermitWatermark(_) | Kind::Alert(_) => {}
             Kind::Agent(_) | Kind::Decision(_) | Kind::Interval(_) | Kind::Audit(_) => {}
         }
     }

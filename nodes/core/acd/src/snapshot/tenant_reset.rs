@@ -5,6 +5,7 @@ use prost::Message as _;
 use router::Counters;
 
 use super::tenant_snapshot_format::SavedTenant;
+use crate::alerts::AlertStore;
 use crate::call_store::CallStore;
 use crate::campaigns::CampaignStore;
 use crate::commands::{CommandEntry, CommandId, configuration};
@@ -30,6 +31,8 @@ impl Tenant {
         tenant.cx.router = Router::new(Counters { sequence: saved.sequence, rng: saved.rng });
         tenant.cx.set_cluster_version(saved.cluster_version);
         tenant.cx.last_request_id = saved.last_request_id;
+        // The alerts stay, so that those who were told about one also learn that it is resolved.
+        tenant.cx.parts.alerts = AlertStore::restore(saved.alerts.unwrap_or_default());
         tenant.cx.calls = CallStore::restore(SlabTable::default(), saved.revision);
         tenant.cx.parts.campaigns =
             CampaignStore::restore(saved.campaigns.unwrap_or_default(), &tenant.cx.calls)?;

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use core_types::v1::Flow;
+use core_types::v1::{AlertSnapshot, Flow};
 use router::{Counters, Skills};
 
 use super::reply_cache_format::{SavedClientSession, restore_sender};
 use super::{index_rebuild, v1_snapshot_upgrade};
+use crate::alerts::AlertStore;
 use crate::business_hours::ScheduleStore;
 use crate::call_store::CallStore;
 use crate::call_store::call_snapshot_format::{SavedCall, restore_call};
@@ -75,6 +76,8 @@ stored! {
         voicemail: optional message<SavedVoicemailStore> = 30 => save_store(&tenant.cx.parts.voicemail),
         // Snapshots contain monitoring sessions from cluster version 14 on.
         monitoring: optional message<SavedMonitorStore> = 110 => tenant.cx.parts.monitoring.save(),
+        // Snapshots contain alerts from cluster version 15 on.
+        alerts: optional message<AlertSnapshot> = 430 => tenant.cx.parts.alerts.save(),
         // Snapshots contain campaigns from cluster version 14 on.
         campaigns: optional message<SavedCampaignStore> = 200 => tenant.cx.parts.campaigns.save(),
         // Save the old versions of IVR flows that active calls are still running. This field exists
@@ -158,6 +161,7 @@ pub(super) fn restore_tenant(mut saved: SavedTenant, limits: TenantLimits) -> Re
     let regions = regions.collect::<Result<_>>()?;
     cx.parts.voicemail = restore_store(saved.voicemail.unwrap_or_default())?;
     cx.parts.monitoring = MonitorStore::restore(saved.monitoring.unwrap_or_default())?;
+    cx.parts.alerts = AlertStore::restore(saved.alerts.unwrap_or_default());
     cx.parts.campaigns = CampaignStore::restore(saved.campaigns.unwrap_or_default(), &cx.calls)?;
     let closures = saved.closed_schedules.into_iter().map(|row| (row.schedule, row.until));
     cx.schedules = ScheduleStore::restore(closures.collect());

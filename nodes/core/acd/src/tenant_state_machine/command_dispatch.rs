@@ -6,8 +6,8 @@ use crate::agents::{self, check_reason};
 use crate::commands::{CommandAccepted, CommandReply};
 use crate::tenant_state_machine::Tenant;
 use crate::{
-    call_control, call_recording, caller_erasure, calls, campaigns, config_changes, gateways, ivr,
-    monitoring, queues, voicemail,
+    alerts, call_control, call_recording, caller_erasure, calls, campaigns, config_changes,
+    gateways, ivr, monitoring, queues, voicemail,
 };
 
 impl Tenant {
@@ -95,6 +95,10 @@ impl Tenant {
                 queues::request_callback(cx, request.call, &request.number)
             }
             Kind::CancelCallback(request) => queues::cancel_callback(cx, request.call, &request.by),
+
+            // Alerts.
+            Kind::UpdateAlerts(update) => alerts::update_alerts(cx, update),
+            Kind::ReportAlertEmail(report) => alerts::report_alert_email(cx, &report),
 
             // IVR flows.
             Kind::ReportSpeech(report) => ivr::report_speech(cx, &report),

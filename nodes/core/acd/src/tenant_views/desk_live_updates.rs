@@ -4,10 +4,13 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use core_types::v1::{DeskAgent, DeskCall, DeskNote, DeskQueue, DeskUpdate, VoicemailInfo};
+use core_types::v1::{
+    AlertMetric, DeskAgent, DeskCall, DeskNote, DeskQueue, DeskUpdate, VoicemailInfo,
+};
 use router::{AgentAvailability, AssignmentStage};
 
 use super::admin_queries::{call_state_name, current_party_name, not_ready_reason, queue_name_of};
+use super::alert_evaluation::alert_times;
 use super::call_parties::{desk_parties, visit_parties};
 use super::direction_name;
 use super::interval_queries::undecided_calls;
@@ -169,6 +172,7 @@ fn hash_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> u64 {
     assigned.for_each(|call| call.hash(&mut fingerprint));
     monitoring::monitor_info(cx, agent.name()).hash(&mut fingerprint);
     agents::disposition_due(cx, agent).hash(&mut fingerprint);
+    cx.parts.alerts.active_of(&AlertMetric::OF_AGENT, agent.name()).hash(&mut fingerprint);
     agent.memberships().iter().for_each(|member| member.queue.slot().hash(&mut fingerprint));
     fingerprint.finish()
 }
@@ -195,6 +199,7 @@ fn desk_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> DeskAgent {
         answered: answered_today(&cx.calls, key, agent),
         reachable: agent.reachable(),
         deactivated: agent.policy.is_deactivated,
+        alerts: cx.parts.alerts.active_of(&AlertMetric::OF_AGENT, agent.name()),
         disposition_due: agents::disposition_due(cx, agent).map(id_to_hex).unwrap_or_default(),
         monitoring: monitoring::monitor_info(cx, agent.name()),
         disposition_revision: 0,
@@ -203,19 +208,20 @@ fn desk_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> DeskAgent {
 
 /// Hashes a queue's live statistics to detect changes. The wait estimate is left out, because
 /// activity in other queues changes it constantly.
-fn hash_queue(cx: &Context, key: QueueKey, queue: &Queue) -> u64 {
+fn hash_queue(cx: &Context<Parts>, key: QueueKey, queue: &Queue) -> u64 {
     let live = live_queue_statistics(queue);
     let mut fingerprint = DefaultHasher::new();
     (live.waiting, live.offered, live.talking, live.longest_since_ms).hash(&mut fingerprint);
     (live.agents_ready, live.agents_logged_in, live.open).hash(&mut fingerprint);
     (queue.callbacks.len() as u32, queue.closed_until).hash(&mut fingerprint);
+    cx.parts.alerts.active_of(&AlertMetric::OF_QUEUE, queue.name()).hash(&mut fingerprint);
     let Counts { offered, answered, abandoned, within_threshold, .. } = *queue.today;
     (offered, answered, abandoned, within_threshold).hash(&mut fingerprint);
     undecided_calls(cx, key, cx.now).for_each(|(_, deadline)| deadline.hash(&mut fingerprint));
     fingerprint.finish()
 }
 
-fn desk_queue(cx: &Context, key: QueueKey, queue: &Queue) -> DeskQueue {
+fn desk_queue(cx: &Context<Parts>, key: QueueKey, queue: &Queue) -> DeskQueue {
     let today = |count: u64| u32::try_from(count).unwrap_or(u32::MAX);
     let estimate = queues::estimate_wait(cx, key, queue.queued_count());
     let overdue_at_ms: Vec<Timestamp> =
@@ -224,6 +230,7 @@ fn desk_queue(cx: &Context, key: QueueKey, queue: &Queue) -> DeskQueue {
     DeskQueue {
         name: queue.name().to_string(),
         callbacks: queue.callbacks.len() as u32,
+        alerts: cx.parts.alerts.active_of(&AlertMetric::OF_QUEUE, queue.name()),
         came: today(queue.today.offered),
         answered: today(queue.today.answered),
         abandoned: today(queue.today.abandoned),
@@ -253,6 +260,7 @@ fn hash_call(cx: &Context<Parts>, call: &Call) -> u64 {
     )
         .hash(&mut fingerprint);
     (call.awaits_callback(), call.calling_agent.is_some()).hash(&mut fingerprint);
+    alert_times(cx, call).hash(&mut fingerprint);
     (call.recording_state_name(), call_recording::can_start_recording(cx, call))
         .hash(&mut fingerprint);
     (call.campaign_card_stage(), queue_name_of(cx, call)).hash(&mut fingerprint);
@@ -306,6 +314,7 @@ fn desk_call(cx: &Context<Parts>, call: &Call) -> DeskCall {
         agent: agent.to_string(),
         since_ms: call.arrived_at,
         waits_since_ms: joined_at.unwrap_or_default(),
+        alert_times: alert_times(cx, call),
         talks_since_ms: conversation.map_or(0, |conversation| conversation.since),
         priority: call.queue_entry().map_or(0, |enqueued| u32::from(enqueued.sort_key.priority)),
         kept: known

@@ -20,8 +20,7 @@ use crate::context::Context;
 use crate::slab_table::CallKey;
 use crate::state_machine_output::RecordKind;
 use crate::tenant_limits::{
-    EMAIL_ATTEMPT_MS, EMAIL_BACKOFF_MS, EMAIL_BACKOFF_MS_MAX, EMAIL_ERROR_CHARS_MAX,
-    EMAIL_RETRY_PERIOD_MS,
+    EMAIL_ATTEMPT_MS, EMAIL_ERROR_CHARS_MAX, EMAIL_RETRY_PERIOD_MS, email_backoff_ms,
 };
 
 /// Returns one pending e-mail for each recipient of the mailbox.
@@ -203,13 +202,6 @@ fn finish_email(
 pub(crate) fn extend_email_deadlines(cx: &mut Context<impl HasVoicemail>, ms: u64) {
     cx.parts.voicemail_mut().extend_email_attempts(ms);
     set_voicemail_timer(cx);
-}
-
-/// Returns the delay in milliseconds before the next delivery attempt, given the number of attempts
-/// so far.
-#[must_use]
-pub fn email_backoff_ms(tries: u32) -> u64 {
-    EMAIL_BACKOFF_MS.saturating_mul(1 << tries.saturating_sub(1).min(30)).min(EMAIL_BACKOFF_MS_MAX)
 }
 
 /// Truncates a delivery error and removes its control characters, because the text comes from

@@ -32,7 +32,7 @@ pub struct RecordFilter {
 
 impl RecordFilter {
     /// The names of all record kinds.
-    pub const KINDS: [&str; 16] = [
+    pub const KINDS: [&str; 17] = [
         "call",
         "agent",
         "decision",
@@ -49,6 +49,7 @@ impl RecordFilter {
         "campaign_attempt",
         "permit_watermark",
         "do_not_call",
+        "alert",
     ];
 
     /// Parses a list of record kinds. An empty list selects all kinds.
@@ -90,6 +91,7 @@ impl RecordFilter {
             Some(Kind::CampaignAttempt(_)) => "campaign_attempt",
             Some(Kind::PermitWatermark(_)) => "permit_watermark",
             Some(Kind::DoNotCall(_)) => "do_not_call",
+            Some(Kind::Alert(_)) => "alert",
             // A kind from a later release matches only a filter that selects all kinds.
             None => "",
         };

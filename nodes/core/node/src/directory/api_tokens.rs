@@ -40,6 +40,7 @@ impl Directory {
     pub(super) fn revoke_api_token(&mut self, revoke: &RevokeApiToken) -> Result<(), Rejection> {
         self.require_api_tokens()?;
         if self.api_tokens.remove(&revoke.tenant, &revoke.name) {
+            self.remove_orphaned_preferences();
             return Ok(());
         }
         Err(reject(RejectionCode::Invalid, "there is no such API token"))

@@ -8,7 +8,7 @@ use cluster_version::Feature;
 use config::{ConfigKey, DocumentStore, PrunableDocuments};
 use journal::{Journal, JournalParts};
 use prost::Message as _;
-use proto::v1::{DirectorySnapshot, FlowDraft, PruneMark, Tombstone, Wallboard};
+use proto::v1::{DirectorySnapshot, FlowDraft, PruneMark, Tombstone, UserPreferences, Wallboard};
 
 use super::{
     ClusterIdentity, Directory, Tombstones, audit_log,
@@ -27,6 +27,7 @@ use super::{
     secret_store::SecretStore,
     staged_config_change::DOCUMENTS_PER_SLICE,
     tenant_registry,
+    user_preferences::PreferenceStore,
     webhook_registry::WebhookRegistry,
 };
 
@@ -44,6 +45,8 @@ pub struct DirectorySnapshotWriter {
     flow_drafts: Vec<Arc<FlowDraft>>,
     /// The tombstones that have not been written yet, newest first.
     tombstones: Vec<Arc<Tombstone>>,
+    /// The preferences that have not been written yet.
+    preferences: Vec<Arc<UserPreferences>>,
     journal: JournalParts,
     /// Where the next batch resumes. The tuple holds:
     ///
@@ -63,6 +66,7 @@ impl DirectorySnapshotWriter {
             .or_else(|| self.next_history())
             .or_else(|| self.next_flow_draft())
             .or_else(|| self.next_tombstones())
+            .or_else(|| self.next_preferences())
             .or_else(|| self.next_journal_part())
         else {
             return Some(std::mem::take(&mut self.bytes));
@@ -112,6 +116,17 @@ impl DirectorySnapshotWriter {
             tombstones.push(Tombstone::clone(&tombstone));
         }
         (size > 0).then(|| DirectorySnapshot { tombstones, ..DirectorySnapshot::default() })
+    }
+
+    fn next_preferences(&mut self) -> Option<DirectorySnapshot> {
+        let (mut preferences, mut size) = (Vec::new(), 0);
+        while size < DOCUMENTS_PER_SLICE
+            && let Some(row) = self.preferences.pop()
+        {
+            size += 1 + row.reports.len();
+            preferences.push(UserPreferences::clone(&row));
+        }
+        (size > 0).then(|| DirectorySnapshot { preferences, ..DirectorySnapshot::default() })
     }
 
     fn next_journal_part(&mut self) -> Option<DirectorySnapshot> {
@@ -215,6 +230,7 @@ impl Directory {
             versions: self.config_history.clone(),
             flow_drafts: self.flow_drafts.all().cloned().collect(),
             tombstones: Vec::new(),
+            preferences: self.preferences.rows(),
             journal,
             progress: Default::default(),
         }
@@ -244,6 +260,7 @@ impl Directory {
             secrets: SecretStore::restore(&mut snapshot),
             revoked_sessions: RevokedSessions::restore(&mut snapshot),
             desk_displays: NoticesAndWallboards::restore(&mut snapshot),
+            preferences: PreferenceStore::restore(&mut snapshot),
             report_deliveries: ReportDeliveries::restore(&mut snapshot),
             webhooks: WebhookRegistry::restore(&mut snapshot),
             campaigns: CampaignRegistry::restore(&mut snapshot),

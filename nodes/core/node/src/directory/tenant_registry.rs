@@ -349,6 +349,9 @@ impl Directory {
         if Feature::FlowDrafts.is_enabled(self.cluster_version) {
             self.flow_drafts = super::flow_drafts::FlowDrafts::restore(&mut saved);
         }
+        if Feature::Preferences.is_enabled(self.cluster_version) {
+            self.preferences = super::user_preferences::PreferenceStore::restore(&mut saved);
+        }
         self.restore_tts_results(std::mem::take(&mut saved.sounds));
         self.retention_changes = super::retention_changes::RetentionChanges::restore(&mut saved);
 

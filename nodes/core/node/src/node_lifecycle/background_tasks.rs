@@ -18,13 +18,14 @@ use tokio::{sync::mpsc, task::JoinSet};
 
 use super::{NodeContext, shard_threads::ShardActorEvents};
 use crate::{
+    alert_evaluator,
     audio_sync::AudioSync,
     audio_uploader::AudioUploader,
     campaign_dialler::CampaignDialler,
     cluster_join::{JoinClient, NodeRejected},
     config_distributor::ConfigDistributor,
     database_journal,
-    email_delivery::{ReportMailer, VoicemailMailer, VoicemailSender},
+    email_delivery::{AlertMailer, ReportMailer, VoicemailMailer, VoicemailSender},
     erasure_replay::ErasureReplay,
     external_requests::ExternalRequestDispatcher,
     history_export::HistoryExport,
@@ -200,7 +201,7 @@ pub(super) fn spawn(
     };
     tasks.spawn_on(coordinator.run(), &context.io_runtime);
 
-    // Calls and scheduled reports need lookups and e-mails, which work without a database.
+    // Calls, alerts and scheduled reports need lookups and e-mails, which work without a database.
     let lookups = HttpLookupRunner::new(
         shards.clone(),
         context.dispatcher.clone(),
@@ -220,6 +221,13 @@ pub(super) fn spawn(
         metrics: metrics.emails.clone(),
     };
     tasks.spawn(reports.run());
+    tasks.spawn(alert_evaluator::run(shards.clone()));
+    let alerts = AlertMailer {
+        dispatcher: context.dispatcher.clone(),
+        shards: shards.clone(),
+        permits: context.email_permits.clone(),
+        metrics: metrics.emails.clone(),
+    };
     tasks.spawn_on(
         ExternalRequestDispatcher::new(
             shards.clone(),
@@ -228,6 +236,7 @@ pub(super) fn spawn(
             OutboundHttpContextBuilder::new(config, shards.clone()),
             lookups,
             mailer,
+            alerts,
         )
         .run(),
         &context.io_runtime,

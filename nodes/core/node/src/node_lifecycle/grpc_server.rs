@@ -7,15 +7,15 @@ use actix::Addr;
 use cluster::{PeerMessage, peer_transport::PeerService};
 use mtls::AuthorizationLayer;
 use proto::v1::{
-    admin_server::AdminServer, audit_log_server::AuditLogServer,
+    admin_server::AdminServer, alerts_server::AlertsServer, audit_log_server::AuditLogServer,
     audit_trail_server::AuditTrailServer, backup_server::BackupServer,
     campaigns_server::CampaignsServer, cluster_server::ClusterServer,
     dependency_reports_server::DependencyReportsServer, doctor_server::DoctorServer,
     erasure_server::ErasureServer, flow_drafts_server::FlowDraftsServer, flows_server::FlowsServer,
     history_database_server::HistoryDatabaseServer, history_server::HistoryServer,
     live_server::LiveServer, messages_server::MessagesServer,
-    node_erasure_server::NodeErasureServer, quality_server::QualityServer,
-    query_server::QueryServer, recordings_server::RecordingsServer,
+    node_erasure_server::NodeErasureServer, preferences_server::PreferencesServer,
+    quality_server::QualityServer, query_server::QueryServer, recordings_server::RecordingsServer,
     retention_server::RetentionServer, secrets_server::SecretsServer, shard_server::ShardServer,
     sms_server::SmsServer, sounds_server::SoundsServer,
     speech_recognition_server::SpeechRecognitionServer, staffing_server::StaffingServer,
@@ -44,6 +44,7 @@ use crate::{
     resource_limits::{self, ResourceLimit},
     services::{
         admin_service::AdminService,
+        alerts_service::AlertsService,
         audio_service::AudioService,
         audit_layer::{AuditLayer, AuditTrailService},
         audit_log_service::AuditLogService,
@@ -61,6 +62,7 @@ use crate::{
         history_service::HistoryService,
         internal_query_service::InternalQueryService,
         join_identity_guard::JoinIdentityGuard,
+        preferences_service::PreferencesService,
         quality_service::QualityService,
         recordings_service::RecordingsService,
         refusal_audit::RefusalAudit,
@@ -227,6 +229,7 @@ fn add_admin_services(
         context.dependencies.clone(),
     );
     tasks.spawn(admin.clone().delete_emptied_queues());
+    routes.add_service(AlertsServer::new(AlertsService(admin.clone())));
     routes.add_service(FlowDraftsServer::new(FlowDraftsService(admin.clone())));
     let staffing = StaffingService { admin: admin.clone() };
     tasks.spawn(staffing.clone().end_expired_assignments());
@@ -251,6 +254,7 @@ fn add_admin_services(
 
     let tokens = TokensService { shards: shards.clone(), authenticator: authenticator.clone() };
     routes.add_service(TokensServer::new(tokens));
+    routes.add_service(PreferencesServer::new(PreferencesService { shards: shards.clone() }));
     routes.add_service(SecretsServer::new(SecretsService { shards: shards.clone() }));
     routes.add_service(AuditTrailServer::new(AuditTrailService::new(shards.clone())));
     routes.add_service(FlowsServer::new(FlowsService::new(shards.clone(), dispatcher.clone())));

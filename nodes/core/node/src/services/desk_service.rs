@@ -149,6 +149,7 @@ impl DeskService {
             breaks: centre.map(|centre| centre.breaks.clone()).unwrap_or_default(),
             results: centre.map(|centre| centre.results.clone()).unwrap_or_default(),
             zone: user.zone(),
+            cluster_version: self.authenticator.cluster_version()?,
             queues: user.queue_titles().collect(),
             queue_dispositions: agent_call_details::queue_dispositions(user),
             has_sms_provider: user.has_sms_provider(),
@@ -291,7 +292,7 @@ pub(super) fn now_ms() -> u64 {
 }
 
 /// Returns the logged-in user of a request.
-fn logged_in<T>(request: &Request<T>) -> Result<Arc<AuthenticatedUser>, Status> {
+pub(super) fn logged_in<T>(request: &Request<T>) -> Result<Arc<AuthenticatedUser>, Status> {
     let user = request.extensions().get::<Arc<AuthenticatedUser>>().cloned();
     user.ok_or_else(|| {
         Status::unauthenticated("this request requires a login session; log in first")

@@ -110,6 +110,8 @@ pub(crate) enum RecordKind {
     CampaignAttempt,
     /// Customer's request not to be called again.
     DoNotCall,
+    /// Alert about a queue or an agent that was raised, escalated or resolved.
+    Alert,
     /// Call disposition set by an agent. In JSON output, disposition records have the `type` value
     /// `result`.
     #[value(name = "disposition", alias = "result")]
@@ -142,6 +144,7 @@ impl RecordKind {
             Self::SmsRequest => "sms_request",
             Self::CampaignAttempt => "campaign_attempt",
             Self::DoNotCall => "do_not_call",
+            Self::Alert => "alert",
         }
     }
 }

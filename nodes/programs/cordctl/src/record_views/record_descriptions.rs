@@ -43,6 +43,14 @@ pub(crate) fn describe_record(record: &Record) -> Vec<String> {
         Kind::DoNotCall(DoNotCallRecord { number, source, .. }) => {
             format!("{number} was added to the do-not-call list by a {source}")
         }
+        Kind::Alert(alert) => format!(
+            "alert {} for {}{}: {}, {}",
+            alert.event().word(),
+            alert.queue,
+            alert.agent,
+            alert.metric().word(),
+            alert.severity().word()
+        ),
         Kind::PermitWatermark(_) => "unused dial permits expired".to_owned(),
         Kind::Interval(interval) => describe_interval(interval),
         Kind::Audit(entry) => describe_audit_entry(entry),

@@ -9,6 +9,7 @@ use api_types::v1::{
 use cluster_version::Feature;
 
 use super::{
+    alert_settings::parse_alerts,
     phone_number_parser::parse_skill_requirements,
     routing_rules::{self, EXIT_ACTIONS, JOIN_ACTIONS, OVERFLOW_ACTIONS},
 };
@@ -56,6 +57,7 @@ pub(crate) fn parse_queue(
         .take("announcements", diagnostics)
         .map(|node| parse_announcements(node, diagnostics))
         .unwrap_or_default();
+    queue.alerts = parse_alerts(fields, false, diagnostics);
     queue
 }
 

@@ -54,6 +54,7 @@ pub(crate) fn print_queue(queue: &Queue) -> YamlMappingBuilder {
     if let Some(callback) = &queue.callback {
         mapping = mapping.with("callback", print_optional_feature(callback.on, callback));
     }
+    mapping = mapping.alerts(queue.alerts.as_ref());
     print_routing_rules(mapping, queue).list("announcements", print_announcements(queue))
 }
 

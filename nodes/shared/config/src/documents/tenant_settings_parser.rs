@@ -5,8 +5,8 @@ use api_types::v1::{Centre, Document, Presentation, StarCode, StarCodeAction, do
 use cluster_version::Feature;
 
 use super::{
-    business_hours::parse_zone, phone_number_parser::parse_country, recording_settings,
-    routing_rules, sso::parse_sso,
+    alert_settings::parse_alerts, business_hours::parse_zone, phone_number_parser::parse_country,
+    recording_settings, routing_rules, sso::parse_sso,
 };
 use crate::values::address_syntax::STAR_CODE_ALLOWED;
 use crate::yaml::{
@@ -76,6 +76,7 @@ pub(crate) fn parse_centre(
     centre.codes = parse_star_codes(&centre.results, fields, diagnostics);
     centre.log_in = parse_sso(fields, diagnostics);
     centre.recording = recording_settings::parse_defaults(fields, diagnostics);
+    centre.alerts = parse_alerts(fields, true, diagnostics);
     centre
 }
 

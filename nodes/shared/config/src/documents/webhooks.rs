@@ -1,8 +1,9 @@
 //! Parses and prints Webhook documents, and decodes their signing secrets.
 
 use api_types::WebhookEventType;
-use api_types::v1::Webhook;
+use api_types::v1::{Document, Webhook, document::Kind};
 use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
+use cluster_version::Feature;
 use url::Url;
 
 use crate::limits::{self, SIGNING_KEY_BYTES, SIGNING_KEYS_MAX, URL_CHARS_MAX};
@@ -114,6 +115,18 @@ fn parse_events(
         diagnostics.report(list_line, "events", "the webhook needs at least one event", &allowed);
     }
     events
+}
+
+/// Returns the path and the required cluster version of the first alert event, if `cluster_version`
+/// does not support alerts yet.
+pub(crate) fn unsupported_event(
+    document: &Document,
+    cluster_version: u32,
+) -> Option<(String, u32)> {
+    let Some(Kind::Webhook(webhook)) = &document.kind else { return None };
+    let at = webhook.events.iter().position(|event| event.starts_with("alert."))?;
+    let feature = Feature::Alerts;
+    (!feature.is_enabled(cluster_version)).then(|| (format!("events[{at}]"), feature.since()))
 }
 
 pub(crate) fn print_webhook(webhook: &Webhook) -> YamlMappingBuilder {

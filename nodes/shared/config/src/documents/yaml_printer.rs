@@ -146,6 +146,7 @@ fn print_centre(centre: &Centre) -> YamlMappingBuilder {
         .list("callback_allow", print_texts(&centre.callback_allow))
         .list("callback_allow_premium", print_texts(&centre.callback_allow_premium))
         .field_group(2, centre)
+        .alerts(centre.alerts.as_ref())
         .map("codes", centre.codes.iter().map(|code| (code.code.clone(), print_star_code(code))));
     match &centre.log_in {
         Some(provider) => mapping.with("sso", sso::print_sso(provider)),

@@ -217,6 +217,13 @@ impl DocumentStore {
         tenant_settings(self, tenant).map_or_else(String::new, |centre| centre.zone.clone())
     }
 
+    /// Returns the document that has a tenant's general settings, if there is one.
+    #[must_use]
+    pub fn centre_of(&self, tenant: &str) -> Option<&Document> {
+        let centres = self.of_tenant(DocumentKind::from_name("Centre")?, tenant);
+        centres.map(|(_, document)| document).next()
+    }
+
     /// Returns the language in a tenant's general settings, or an empty string if it is unset.
     #[must_use]
     pub fn language_of(&self, tenant: &str) -> String {

@@ -16,7 +16,7 @@ use crate::{
     checks::{mandatory_recording, stored_passwords},
     documents::{
         audio_prompt_yaml, business_hours, ivr_flow_parser, queue_parser, tenant_settings_parser,
-        trunks,
+        trunks, webhooks,
     },
     limits,
     yaml::{parse_diagnostics::ParseDiagnostics, yaml_tree},
@@ -116,6 +116,7 @@ fn version_errors(
         .chain(tenant_settings_parser::unsupported_host_name(&sourced.document, cluster_version))
         .chain(tenant_settings_parser::unsupported_label(&sourced.document, cluster_version))
         .chain(trunks::unsupported_field(&sourced.document, cluster_version))
+        .chain(webhooks::unsupported_event(&sourced.document, cluster_version))
         .chain(mandatory_recording::unsupported_field(&sourced.document, cluster_version))
         .chain(tenant_settings_parser::unsupported_field(&sourced.document, cluster_version))
         .chain(ivr_flow_parser::unsupported_csat_scale(&sourced.document, cluster_version))

@@ -5,8 +5,8 @@ use api_types::TenantName;
 use api_types::{
     WebhookEventType,
     v1::{
-        CallDirection, CallEventKind, CallEventRecord, CallRecord, Record, VoicemailState,
-        WebhookSubscription, record::Kind,
+        AlertEvent, CallDirection, CallEventKind, CallEventRecord, CallRecord, Record,
+        VoicemailState, WebhookSubscription, record::Kind,
     },
 };
 use serde_json::{Value as Json, json};
@@ -70,6 +70,19 @@ impl Event {
                 });
                 (call_id(voicemail.call), data)
             }
+            Kind::Alert(alert) => {
+                let data = json!({
+                    "call_id": null,
+                    "queue": alert.queue,
+                    "agent": alert.agent,
+                    "metric": alert.metric().word(),
+                    "severity": alert.severity().word(),
+                    "value": alert.value,
+                    "threshold": alert.threshold,
+                    "raised_at": time_text(alert.raised_at_ms),
+                });
+                (short_hash(&format!("alert/{}/{}", alert.queue, alert.agent)), data)
+            }
             _ => return None,
         };
         let body = body(event_type.name(), record.at_ms, &record.tenant, data);
@@ -88,10 +101,15 @@ impl Event {
         Self { event_type, subject: call_id.to_owned(), occurred_ms: at_ms, body }
     }
 
-    /// Returns the ID of the event's call, unless it concerns an agent or a whole campaign.
+    /// Returns the ID of the event's call, unless it concerns an agent, an alert or a whole campaign.
     pub(super) fn call_id(&self) -> Option<&str> {
-        let without_call =
-            [WebhookEventType::AgentStateChanged, WebhookEventType::CampaignStateChanged];
+        let without_call = [
+            WebhookEventType::AgentStateChanged,
+            WebhookEventType::CampaignStateChanged,
+            WebhookEventType::AlertRaised,
+            WebhookEventType::AlertEscalated,
+            WebhookEventType::AlertResolved,
+        ];
         (!without_call.contains(&self.event_type)).then_some(self.subject.as_str())
     }
 }
@@ -124,6 +142,12 @@ fn type_of(record: &Record) -> Option<WebhookEventType> {
             WebhookEventType::VoicemailCreated
         }
         Kind::Message(_) => WebhookEventType::VoicemailUpdated,
+        Kind::Alert(alert) => match alert.event() {
+            AlertEvent::Raised => WebhookEventType::AlertRaised,
+            AlertEvent::Escalated => WebhookEventType::AlertEscalated,
+            AlertEvent::Resolved => WebhookEventType::AlertResolved,
+            AlertEvent::Unspecified => return None,
+        },
         _ => return None,
     })
 }

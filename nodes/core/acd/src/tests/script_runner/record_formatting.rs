@@ -223,6 +223,17 @@ impl GoldenScriptRunner {
             RecordKind::PermitWatermark(watermark) => {
                 format!("permits until {} are settled", seconds(watermark.at_ms - START))
             }
+            RecordKind::Alert(alert) => format!(
+                "{}: alert {}: {}{} {} {}, value {}, threshold {}",
+                seconds(record.at_ms - START),
+                alert.event().word(),
+                alert.queue,
+                alert.agent,
+                alert.metric().word(),
+                alert.severity().word(),
+                alert.value,
+                alert.threshold
+            ),
             RecordKind::DoNotCall(opt_out) => join_words(&[
                 &format!("c{} do not call {}: {}", opt_out.call, opt_out.number, opt_out.source),
                 &labelled("in", &opt_out.campaign),

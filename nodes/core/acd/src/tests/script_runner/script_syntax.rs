@@ -35,6 +35,12 @@ pub(super) fn describe_failover(takeover: &LegFailover) -> String {
 /// lookup.
 pub(super) fn describe_request(request: &ExternalServiceRequest) -> String {
     let (number, call) = (request.ask, request.call);
+    if let Some(digest) = &request.alert_email {
+        let records = digest.lines.iter().filter_map(|line| line.record.as_ref());
+        let events: Vec<_> =
+            records.map(|it| format!("{}{} {}", it.queue, it.agent, it.event().word())).collect();
+        return format!("alert e-mail {number} to {}: {}", digest.to, events.join(", "));
+    }
     if let Some(AuditTask { method, subject, outcome, .. }) = &request.audit {
         return format!("audit {number}: {method}, {subject}, {outcome}");
     }

@@ -38,7 +38,7 @@ reported by the `pruned` field of the `RecordBatch` message. |
 ";
 
 /// The section title in `docs/records.md` for each record type.
-const TITLES: [(&str, &str); 16] = [
+const TITLES: [(&str, &str); 17] = [
     ("call", "Call detail record"),
     ("agent", "Agent state change"),
     ("decision", "Routing decision"),
@@ -55,6 +55,7 @@ const TITLES: [(&str, &str); 16] = [
     ("campaign_attempt", "Campaign attempt"),
     ("permit_watermark", "Dial permit watermark"),
     ("do_not_call", "Do-not-call request"),
+    ("alert", "Alert"),
 ];
 
 /// The record fields whose name in JSON output differs from their protobuf name. Each entry pairs

@@ -193,6 +193,7 @@ pub(super) fn queue(page: &mut ConfigReferencePage, kind: DocumentKind) {
             "Queue.announcements",
             list(section("announcement", "announcement"), limits::ANNOUNCEMENTS_MAX),
         ),
+        row("alerts", "Queue.alerts", section("alert-settings", "alert settings")),
     ];
     page.kind(kind, &[scalar_rows("Queue"), rest].concat());
     page.form_section(
@@ -214,6 +215,13 @@ pub(super) fn queue(page: &mut ConfigReferencePage, kind: DocumentKind) {
     page.nested("External routing", "Chooser", &[vec![endpoint], scalar_rows("Chooser")].concat());
     page.nested("Sticky routing", "Sticky", &scalar_rows("Sticky"));
     page.nested("Callbacks", "Callback", &scalar_rows("Callback"));
+    let thresholds = api_types::v1::AlertMetric::all().map(|metric| {
+        let key = metric.setting_name();
+        row(key, &format!("AlertSettings.{key}"), section("alert-threshold", "threshold"))
+    });
+    let alerts: Vec<_> = thresholds.chain(scalar_rows("AlertSettings")).collect();
+    page.nested("Alert settings", "AlertSettings", &alerts);
+    page.nested("Alert threshold", "AlertThreshold", &scalar_rows("AlertThreshold"));
     page.nested(
         "Entry rule",
         "JoinRule",
@@ -404,6 +412,7 @@ pub(super) fn centre(page: &mut ConfigReferencePage, kind: DocumentKind) {
             "Centre.callback_allow_premium",
             prefixes(limits::CALLBACK_PREFIXES_MAX),
         ),
+        row("alerts", "Centre.alerts", section("alert-settings", "alert settings")),
         row("sso", "Centre.log_in", section("single-sign-on", "SSO settings")),
     ];
     page.kind(kind, &[first, scalar_rows("Centre"), rest].concat());
