@@ -8,7 +8,7 @@ use crate::{
     csv,
     v1::{
         AgentActivity, ContactRecord, ContactReport, ContactReportRow, ContactSegment,
-        ListAgentActivityResponse, SearchContactsResponse,
+        ListAgentActivityResponse, PerformanceReport, PerformanceRow, SearchContactsResponse,
     },
 };
 
@@ -51,6 +51,7 @@ const CONTACT_COLUMNS: &[Column<ContactRecord>] = &[
     ("language", |it| it.language.clone()),
     ("sip_call_id", |it| it.sip_call_id.clone()),
     ("disposition", |it| it.disposition.clone()),
+    ("result", |it| it.result.clone()),
 ];
 
 const SEGMENT_COLUMNS: &[Column<ContactSegment>] = &[
@@ -94,6 +95,30 @@ const REPORT_COLUMNS: &[Column<ContactReportRow>] = &[
     ("mean_wait_ms", |it| or_empty(it.mean_wait_ms)),
 ];
 
+const PERFORMANCE_COLUMNS: &[Column<PerformanceRow>] = &[
+    ("name", |it| it.name.clone()),
+    ("from", |it| timestamp(it.from_ms)),
+    ("until", |it| timestamp(it.until_ms)),
+    ("offered", |it| it.offered.to_string()),
+    ("answered", |it| it.answered.to_string()),
+    ("abandoned", |it| it.abandoned.to_string()),
+    ("abandoned_short", |it| it.abandoned_short.to_string()),
+    ("within_threshold", |it| it.within_threshold.to_string()),
+    ("service_level", |it| or_empty(it.service_level)),
+    ("abandonment_rate", |it| or_empty(it.abandonment_rate)),
+    ("asa_ms", |it| or_empty(it.asa_ms)),
+    ("aht_ms", |it| or_empty(it.aht_ms)),
+    ("wait_ms", |it| it.wait_ms.to_string()),
+    ("talk_ms", |it| it.talk_ms.to_string()),
+    ("hold_ms", |it| it.hold_ms.to_string()),
+    ("wrap_up_ms", |it| it.wrap_up_ms.to_string()),
+    ("first_contacts", |it| it.first_contacts.to_string()),
+    ("resolved", |it| it.resolved.to_string()),
+    ("first_contact_resolution", |it| or_empty(it.first_contact_resolution)),
+    ("csat_responses", |it| it.csat_responses.to_string()),
+    ("csat", |it| or_empty(it.csat)),
+];
+
 impl CsvPage {
     /// Converts the encoded response of a method such as `SearchContacts`. Returns `None` if the
     /// method has no CSV form or the response cannot be decoded.
@@ -106,6 +131,10 @@ impl CsvPage {
                 Self::activity(&ListAgentActivityResponse::decode(response).ok()?)
             }
             "GetContactReport" => Self::report(&ContactReport::decode(response).ok()?),
+            "GetPerformanceReport" => {
+                let page = PerformanceReport::decode(response).ok()?;
+                Self::new(PERFORMANCE_COLUMNS, &page.rows, &page.next_page_token)
+            }
             _ => return None,
         })
     }

@@ -23,6 +23,7 @@ Definitions:
   RONA            Ring no answer: the number of times that an agent did not answer an offered call.
   CSAT            Average customer satisfaction score from post-call surveys.
   p50, p95 wait   Range that contains the median or the 95th percentile wait time of answered calls.
+A number or a region leaves the calls that ended in the IVR out of the service level and the abandonment rate.
 A ratio with no calls to calculate it from is shown as `-` (null in JSON).";
 
 /// A percentile of call wait times, such as the median. It is a range rather than an exact time,

@@ -1,4 +1,4 @@
--- The views of 0001_views.sql that get more columns. Replacing a view keeps its grants in PostgreSQL.
+-- The new views, and those of 0001_views.sql that get more columns. Replacing a view keeps its grants in PostgreSQL.
 -- The comments below generate the tables in docs/history-schema.md.
 
 -- One row per ended call.
@@ -28,8 +28,52 @@ CREATE OR REPLACE VIEW contacts WITH (security_invoker) AS SELECT
     sip_call_id, -- The SIP Call-ID of the customer's call leg.
     variables, -- The IVR variables as a JSON object in text form. Secret values are masked.
     disposition, -- The latest disposition.
-    recording_missed_reason -- `never-policy`, `consent-refused` or `stopped` if an `always` or `mandatory` policy was not met. Added in cluster version 15.
+    recording_missed_reason, -- `never-policy`, `consent-refused` or `stopped` if an `always` or `mandatory` policy was not met. Added in cluster version 15.
+    result -- Where the call ended up, such as `answered`, `abandoned`, `voicemail` or `ended-in-ivr`. See [the results](statistics.md#the-result-of-a-call). Added in cluster version 15.
 FROM stored_contacts;
+
+-- One row per visit of a call to a queue, which is the unit of the [queue figures](statistics.md). Added in cluster version 15.
+CREATE VIEW queue_visits WITH (security_invoker) AS SELECT
+    contact_id, -- The contact.
+    call_id, -- The call ID.
+    tenant, -- The tenant.
+    position, -- The `position` of the visit in `contact_segments`.
+    queue, -- The queue.
+    started_at, -- When the call entered the queue.
+    ended_at, -- When it was answered, was abandoned or left the queue.
+    NOT COALESCE(requeued, FALSE) AS
+    offered, -- False if the row continues the previous visit, because an overflow target did not answer.
+    result, -- `answered`, `abandoned`, `overflowed`, `forwarded`, `refused`, `failed` or `completed` (merged into another call).
+    COALESCE(wait_ms, duration_ms) AS
+    wait_ms, -- The waiting time. For an answered or abandoned call, it includes the wait in queues from which the call overflowed.
+    agent, -- The agent who answered.
+    within_threshold, -- True if the call was answered within the service level threshold.
+    short_abandon -- True if the call was a short abandon.
+FROM stored_segments WHERE kind = 'queue';
+
+-- One row per inbound call that is a first contact or a repeat call, from which [FCR](statistics.md#first-contact-resolution-fcr) is computed. Added in cluster version 15.
+CREATE VIEW contact_series WITH (security_invoker) AS SELECT
+    contact_id, -- The contact.
+    tenant, -- The tenant.
+    queue, -- The queue that the call counts for: that of its last conversation, or else its last queue.
+    is_first_contact, -- True for the first answered call of a series.
+    is_resolved, -- True for a first contact that no further call has followed so far.
+    is_repeat -- True if the same number called at most seven days earlier.
+FROM stored_contact_series;
+
+-- One row per period of at least a millisecond that an agent spent in one state.
+CREATE OR REPLACE VIEW agent_states WITH (security_invoker) AS SELECT
+    tenant, -- The tenant.
+    agent, -- The agent.
+    team, -- The agent's team.
+    state, -- The agent's state, such as `logged-out`, `not-ready`, `ready`, `talking` or `wrap-up`.
+    reason, -- Why the agent entered the state, such as a not-ready reason code.
+    started_at, -- The start.
+    ended_at, -- The end. NULL for the current state.
+    duration_ms, -- The duration. NULL for the current state.
+    call_id, -- The call that caused the change of state.
+    queue -- For a finished `wrap-up`, the queue whose handle time includes it. Added in cluster version 15, and NULL for earlier rows.
+FROM stored_agent_states WHERE state <> 'absent';
 
 -- One row per call recording. A recording can outlive its contact.
 CREATE OR REPLACE VIEW recordings WITH (security_invoker) AS SELECT

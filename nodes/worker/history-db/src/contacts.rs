@@ -1,6 +1,8 @@
 //! Stores each call detail record (CDR) as a contact with its segments and surveys.
 
 pub(crate) mod agent_teams;
+pub(crate) mod call_result;
+pub(crate) mod conversations;
 pub(crate) mod dispositions;
 pub(crate) mod handling_agents;
 mod reconstructed_timeline;
@@ -17,8 +19,8 @@ use api_types::{
 };
 
 use self::{
-    agent_teams::AgentTeams, dispositions::Dispositions, handling_agents::last_agent,
-    team_members::TeamMember,
+    agent_teams::AgentTeams, call_result::call_result, dispositions::Dispositions,
+    handling_agents::last_agent, team_members::TeamMember,
 };
 use crate::{
     Error, Transaction, Value,
@@ -32,7 +34,7 @@ pub(crate) struct NewContact<'a> {
     pub(crate) tenant: String,
     pub(crate) call_id: String,
     pub(crate) call: &'a CallRecord,
-    /// The CDR's segments, or reconstructed ones if it is from before cluster version 14.
+    /// The call's [`timeline`].
     pub(crate) segments: Cow<'a, [CallSegment]>,
     /// The teams of the call's agents, except the one in the contact's own row.
     pub(crate) earlier_teams: BTreeSet<String>,
@@ -65,6 +67,7 @@ pub(crate) async fn insert<'a>(
         let mut contact = contact_row(&tenant, call, team, disposition);
         if tx.has_journal_tables() {
             contact.push(("recording_missed_reason", name(&call.recording_missed_reason)));
+            contact.push(("result", call_result(call, &timeline(call)).name().into()));
         }
         contacts.push(contact);
 
@@ -82,10 +85,7 @@ pub(crate) async fn insert<'a>(
         let Some(((tenant, call_id, _), call)) = calls.remove_entry(&key) else {
             return Err(Error::Statement("a contact's key changed when it was stored".into()));
         };
-        let segments = match has_timeline(call) {
-            true => Cow::Borrowed(&call.segments[..]),
-            false => Cow::Owned(reconstructed_timeline::segments(call)),
-        };
+        let segments = timeline(call);
         let contact_id = row.contact_id;
         let earlier_teams = teams.of_earlier_agents(&tenant, call);
         new_contacts.push(NewContact {
@@ -109,7 +109,18 @@ pub(crate) async fn insert_details(
     let mut surveys = Vec::new();
     for contact in contacts {
         for (position, segment) in (1..).zip(contact.segments.iter()) {
-            segments.push(segment_row(contact, position, segment));
+            let mut row = segment_row(contact, position, segment);
+            if tx.has_journal_tables() {
+                let has_earlier_wait =
+                    segment.wait_ms > segment.until_ms.saturating_sub(segment.from_ms);
+                let team = conversations::part_of(contact.call, segment).map(|it| name(&it.team));
+                row.extend([
+                    ("wait_ms", has_earlier_wait.then(|| duration(segment.wait_ms)).into()),
+                    ("team", team.into()),
+                    ("is_dialled", conversations::is_dialled(contact.call, segment).into()),
+                ]);
+            }
+            segments.push(row);
         }
         for (position, survey) in (1..).zip(&contact.call.surveys) {
             surveys.push(vec![
@@ -138,6 +149,24 @@ pub(crate) fn direction_name(call: &CallRecord) -> &'static str {
         CallDirection::Unspecified if reconstructed_timeline::is_outbound(call) => "outbound",
         CallDirection::Unspecified => "internal",
     }
+}
+
+/// Returns the CDR's segments, or reconstructed ones if it is from before cluster version 14.
+pub(crate) fn timeline(call: &CallRecord) -> Cow<'_, [CallSegment]> {
+    if !has_timeline(call) {
+        return Cow::Owned(reconstructed_timeline::segments(call));
+    }
+
+    // Before cluster version 15, a caller who gave up after a transfer `completed` the visit.
+    let mut segments = Cow::Borrowed(&call.segments[..]);
+    let is_completed =
+        |it: &CallSegment| it.kind() == SegmentKind::Queue && it.result == "completed";
+    if (call.ended_by == "caller" || call.ended_by.starts_with("admin"))
+        && let Some(at) = call.segments.iter().position(is_completed)
+    {
+        segments.to_mut()[at].result = "abandoned".to_owned();
+    }
+    segments
 }
 
 /// Returns false for a call that began before cluster version 14.

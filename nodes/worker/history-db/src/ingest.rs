@@ -37,7 +37,7 @@ impl Database {
         tx.execute(advance, &[cluster, shard, task.cursor.as_str().into()]).await?;
         let task = &*crate::erasure::without_erased_data(&mut tx, task).await?;
 
-        agent_states::merge(&mut tx, &task.records).await?;
+        let wrap_ups = agent_states::merge(&mut tx, &task.records).await?;
         let teams = AgentTeams::read(&mut tx, &task.records).await?;
         crate::recordings::store(&mut tx, &task.records, &teams).await?;
         crate::recordings::store_callbacks(&mut tx, &task.records).await?;
@@ -45,7 +45,7 @@ impl Database {
         let dispositions = Dispositions::of(&task.records);
         let new_contacts = contacts::insert(&mut tx, &task.records, &teams, &dispositions).await?;
         contacts::insert_details(&mut tx, &new_contacts).await?;
-        crate::queries::index(&mut tx, &new_contacts).await?;
+        crate::queries::index(&mut tx, &new_contacts, &wrap_ups).await?;
         crate::transcript_queries::unmatched_speech::insert(&mut tx, &new_contacts).await?;
         dispositions.insert(&mut tx, &new_contacts).await?;
         crate::sms::store_requests(&mut tx, &task.records).await?;

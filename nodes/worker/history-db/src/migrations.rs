@@ -61,8 +61,12 @@ pub(crate) const MIGRATIONS: &[Migration] = &[
         Script::Portable(include_str!("../migrations/0002_missed_recordings.sql")),
         Script::Postgres(include_str!("../migrations/0002_missed_recordings_postgres.sql")),
         Script::Sqlite(include_str!("../migrations/0002_missed_recordings_sqlite.sql")),
+        Script::Portable(include_str!("../migrations/0002_queue_visits.sql")),
+        Script::Portable(include_str!("../migrations/0002_queue_visits_backfill.sql")),
+        Script::Sqlite("DROP VIEW agent_states"),
         Script::Sqlite("DROP VIEW contacts; DROP VIEW recordings"),
         Script::Portable(include_str!("../migrations/0002_views.sql")),
+        Script::Postgres(include_str!("../migrations/0002_queue_visits_postgres.sql")),
         Script::Portable(include_str!("../migrations/0002_sms_opt_outs.sql")),
         Script::Portable(include_str!("../migrations/0002_jobs.sql")),
         Script::Portable(include_str!("../migrations/0002_agent_report.sql")),
@@ -80,12 +84,14 @@ pub(crate) const BASE_SCHEMA: i64 = 1;
 /// The first schema version that has the tables of the journal.
 pub(crate) const JOURNAL_SCHEMA: i64 = 2;
 
-const SQLITE_TRANSLATIONS: [(&str, &str); 5] = [
+const SQLITE_TRANSLATIONS: [(&str, &str); 6] = [
     ("BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY", "INTEGER PRIMARY KEY AUTOINCREMENT"),
     ("TIMESTAMPTZ", "TEXT"),
     (" COLLATE \"C\"", ""),
     (" WITH (security_invoker)", ""),
     ("CREATE OR REPLACE VIEW", "CREATE VIEW"),
+    // Both give a time in Unix milliseconds.
+    ("1000 * EXTRACT(EPOCH FROM ", "-210866760000000 + 86400000 * julianday("),
 ];
 
 /// The key of the PostgreSQL advisory lock that a migrating worker holds: "cordbord" in ASCII.

@@ -10,11 +10,14 @@ mod audit_entries;
 mod contact_details;
 mod contact_report;
 mod contact_search;
+mod figure_calls;
 mod missed_recordings;
 mod participants;
+mod performance_report;
 mod report_totals;
 #[cfg(test)]
 mod tests;
+mod totals_reader;
 
 use api_types::{
     v1::{HistoryQueryResult, HistoryQueryTask},
@@ -22,7 +25,7 @@ use api_types::{
 };
 
 use crate::{Database, Error, Transaction, contacts::NewContact};
-pub(crate) use report_totals::expire;
+pub(crate) use report_totals::{WrapUp, expire};
 
 impl Database {
     /// Runs a query that a node has validated.
@@ -47,8 +50,8 @@ impl Database {
             Request::Report(query, responder) => {
                 responder.reply(contact_report::run(self, task, &query).await?)
             }
-            Request::Performance(..) => {
-                return Err(Error::InvalidRequest("upgrade the worker".into()));
+            Request::Performance(query, responder) => {
+                responder.reply(performance_report::run(self, task, &query).await?)
             }
             Request::MissedRecordings(query, responder) => {
                 responder.reply(missed_recordings::run(self, task, &query).await?)
@@ -61,10 +64,21 @@ impl Database {
     }
 }
 
-/// Makes new contacts known to searches and reports. Their tenants must be locked.
-pub(crate) async fn index(tx: &mut Transaction, contacts: &[NewContact<'_>]) -> Result<(), Error> {
+/// Makes new contacts and wrap-ups known to searches and reports. Their tenants must be locked.
+pub(crate) async fn index(
+    tx: &mut Transaction,
+    contacts: &[NewContact<'_>],
+    wrap_ups: &[WrapUp],
+) -> Result<(), Error> {
     participants::insert(tx, contacts).await?;
-    report_totals::add(tx, contacts).await
+    report_totals::add(tx, contacts, wrap_ups).await
+}
+
+/// Returns the error for a query that needs schema version 2 before the database has it.
+fn not_migrated(what: &str) -> Error {
+    Error::InvalidRequest(format!(
+        "{what} needs the new schema of the history database; run `cordctl upgrade finish`"
+    ))
 }
 
 /// Cuts sorted rows to the page size, and returns the page's last row if more rows follow.

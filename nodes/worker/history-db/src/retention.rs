@@ -96,6 +96,9 @@ pub(crate) async fn delete_contacts(tx: &mut Transaction, ids: &[i64]) -> Result
     tx.execute(&delete("stored_segments"), &[]).await?;
     tx.execute(&delete("contact_participants"), &[]).await?;
     tx.execute(&delete("stored_surveys"), &[]).await?;
+    if tx.has_journal_tables() {
+        tx.execute(&delete("stored_contact_series"), &[]).await?;
+    }
     tx.execute(&delete("stored_unmatched_utterances"), &[]).await?;
     tx.execute(&delete("stored_contacts"), &[]).await
 }

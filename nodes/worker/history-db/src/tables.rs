@@ -33,6 +33,7 @@ pub(crate) const TABLES: &[(&str, TableClass)] = &[
     ("stored_agent_states", Rebuilt),
     ("stored_audit_log", Rebuilt),
     ("stored_campaign_attempts", Rebuilt),
+    ("stored_contact_series", Rebuilt),
     ("stored_contacts", Rebuilt),
     ("stored_dispositions", Rebuilt),
     ("stored_segments", Rebuilt),

@@ -332,7 +332,10 @@ pub(super) fn end_consultation(cx: &mut Context, key: CallKey, result: &'static 
         if matches!(consultation.stage, ConsultationStage::Ringing { .. }) {
             agents::unassign_call(cx, other, key, result);
         } else {
-            cx.router[other].counts.talk_ms += now - consultation.since;
+            // A consultation is not an answered call, so it must not raise the handle time.
+            if !Feature::QueueVisits.is_enabled(cx.cluster_version) {
+                cx.router[other].counts.talk_ms += now - consultation.since;
+            }
             cx.router[other].count_consultation(now - consultation.since);
             agents::finish_agent_conversation(cx, other, key, 0);
         }

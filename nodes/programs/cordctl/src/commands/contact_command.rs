@@ -2,8 +2,10 @@
 
 mod contact_report;
 mod contact_views;
+mod performance_report;
 
-use clap::{Args, Subcommand};
+use api_types::contact_filters::{ContactResult, Figure};
+use clap::{Args, Subcommand, builder::PossibleValuesParser};
 use proto::v1::{GetContactRequest, SearchContactsRequest, history_client::HistoryClient};
 
 use super::history_queries::{self, DATABASE_TIMEOUT, LimitArgs, PeriodArgs};
@@ -12,7 +14,7 @@ use crate::{
     time_formats::parse_seconds,
 };
 
-/// Search the contact history, and report first-contact resolution and CSAT.
+/// Search the contact history, and report performance, first-contact resolution and CSAT.
 ///
 /// A contact is an ended call. These commands need a history database (`cordboard worker
 /// --database`). They cover one tenant, which is `main` unless you pass --tenant.
@@ -41,6 +43,7 @@ pub(crate) enum ContactCommand {
         contact_id: Option<u64>,
     },
     Report(Box<contact_report::ContactReportArgs>),
+    Performance(Box<performance_report::PerformanceArgs>),
 }
 
 /// The filters of `cordctl contact list`.
@@ -55,6 +58,9 @@ pub(crate) struct ContactFilter {
     /// Show only calls that this agent placed or talked in.
     #[arg(long)]
     agent: Option<String>,
+    /// Show only calls of an agent who was in this team at the time.
+    #[arg(long)]
+    team: Option<String>,
     /// Show only calls that were in this queue.
     #[arg(long)]
     queue: Option<String>,
@@ -70,6 +76,13 @@ pub(crate) struct ContactFilter {
     /// Show only calls that ended with this outcome.
     #[arg(long, value_parser = ["completed", "abandoned", "refused", "failed"])]
     outcome: Option<String>,
+    /// Show only calls with this result, which says where a call ended up.
+    #[arg(long, value_parser = PossibleValuesParser::new(ContactResult::NAMES.iter().copied()))]
+    result: Option<String>,
+    /// Show the calls behind this figure of `cordctl contact performance`. Pass the same period, and
+    /// the row's --queue, --agent or --team.
+    #[arg(long, value_parser = PossibleValuesParser::new(Figure::NAMES.iter().copied()))]
+    figure: Option<String>,
     /// Show only calls that lasted at least this long, such as 10m.
     #[arg(long, value_name = "DURATION", value_parser = parse_seconds)]
     min_duration: Option<u32>,
@@ -90,6 +103,8 @@ cordctl contact list --agent anna --date yesterday --min-duration 10m
 cordctl contact list --from 2026-05-01 --all -o csv > contacts.csv
 cordctl contact report --group-by agent --from monday --sort-by=-fcr
 cordctl contact report --group-by day --queue support --from=-4w
+cordctl contact performance --queue support --interval 30m --date yesterday
+cordctl contact list --figure abandoned --queue support --date yesterday
 ";
 
 pub(crate) async fn run(
@@ -107,6 +122,7 @@ pub(crate) async fn run(
             contact_views::show(&contact, output)
         }
         ContactCommand::Report(args) => contact_report::run(*args, cluster, output).await,
+        ContactCommand::Performance(args) => performance_report::run(*args, cluster, output).await,
     }
 }
 
@@ -127,6 +143,9 @@ async fn list(
         category: filter.category.unwrap_or_default(),
         direction: filter.direction.unwrap_or_default(),
         outcome: filter.outcome.unwrap_or_default(),
+        result: filter.result.unwrap_or_default(),
+        figure: filter.figure.unwrap_or_default(),
+        team: filter.team.unwrap_or_default(),
         min_duration_ms: ms(filter.min_duration),
         max_duration_ms: ms(filter.max_duration),
         from,

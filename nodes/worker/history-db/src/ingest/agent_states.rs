@@ -12,12 +12,14 @@ use crate::{
     Error, Transaction, Value,
     columns::{self, stored_ms, stored_name},
     contacts::team_members::{self, TeamMember},
+    queries::WrapUp,
     row,
     statement::key_equals,
 };
 
 /// The state of an agent who does not exist.
 const ABSENT: &str = "absent";
+const WRAP_UP: &str = "wrap-up";
 
 /// Selects an agent's latest interval.
 const LATEST: &str = "ORDER BY agent DESC, started_at DESC LIMIT 1";
@@ -58,8 +60,9 @@ struct AgentBatch<'a> {
     stored: Timeline,
 }
 
-/// Merges the batch's state changes into the stored intervals. The tenants must be locked.
-pub(super) async fn merge(tx: &mut Transaction, records: &[Record]) -> Result<(), Error> {
+/// Merges the batch's state changes into the stored intervals, and returns the wrap-ups that have
+/// ended. The tenants must be locked.
+pub(super) async fn merge(tx: &mut Transaction, records: &[Record]) -> Result<Vec<WrapUp>, Error> {
     let mut agents = Agents::new();
     for record in records {
         let Some(Kind::Agent(change)) = &record.kind else { continue };
@@ -79,6 +82,7 @@ pub(super) async fn merge(tx: &mut Transaction, records: &[Record]) -> Result<()
     }
 
     let (mut new_rows, mut changed_rows, mut members) = (Vec::new(), Vec::new(), BTreeSet::new());
+    let mut wrap_ups = Vec::new();
     for ((tenant, agent), batch) in &agents {
         for (started_ms, interval) in batch.merged() {
             let rows = match batch.stored.get(&started_ms) {
@@ -94,14 +98,21 @@ pub(super) async fn merge(tx: &mut Transaction, records: &[Record]) -> Result<()
             let duration =
                 interval.ended_ms.map(|ms| columns::duration(ms.saturating_sub(started_ms)));
             let row = IntervalRow { tenant, agent, started_ms, interval };
-            rows.push(row::encode(&row, [("duration_ms", duration.into())]));
+            let mut values = row::encode(&row, [("duration_ms", duration.into())]);
+            if tx.has_journal_tables() {
+                let wrap_up = batch.ended_wrap_up(row);
+                values.push(("queue", wrap_up.as_ref().map(|it| columns::name(&it.queue)).into()));
+                wrap_ups.extend(wrap_up);
+            }
+            rows.push(values);
         }
     }
 
     // A plain insert is faster, and the tenant's lock ensures that these rows are still missing.
     tx.insert("stored_agent_states", new_rows, "").await?;
     tx.upsert("stored_agent_states", &["tenant", "agent", "started_at"], &[], changed_rows).await?;
-    team_members::insert(tx, members).await
+    team_members::insert(tx, members).await?;
+    Ok(wrap_ups)
 }
 
 /// Adds the intervals that `clauses` select for each list of parameters to their agents' batches.
@@ -133,6 +144,17 @@ impl AgentBatch<'_> {
     fn is_late(&self) -> bool {
         let first_ms = self.changes.first().map(|(at_ms, _)| at_ms);
         self.stored.keys().next_back() > first_ms
+    }
+
+    /// Returns an interval as a wrap-up, if it is one and this batch has ended it.
+    fn ended_wrap_up(&self, row: IntervalRow) -> Option<WrapUp> {
+        let IntervalRow { tenant, agent, started_ms, interval } = row;
+        let had_ended = self.stored.get(&started_ms).is_some_and(|it| it.ended_ms.is_some());
+        let ended_ms = interval.ended_ms.filter(|_| interval.state == WRAP_UP && !had_ended)?;
+        let first = self.changes.partition_point(|(at_ms, _)| *at_ms < ended_ms);
+        let end = self.changes.get(first).filter(|(at_ms, _)| *at_ms == ended_ms);
+        let queue = end.map(|(_, change)| change.wrap_up_queue.clone()).unwrap_or_default();
+        Some(WrapUp { tenant, agent, team: interval.team, queue, period: started_ms..ended_ms })
     }
 
     /// Returns the stored intervals with the changes applied.

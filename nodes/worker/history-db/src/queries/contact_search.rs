@@ -5,12 +5,17 @@
 
 use std::cmp::Reverse;
 
+use api_types::contact_filters::Figure;
 use api_types::v1::{
     ContactRecord, ContactSearchQuery, HistoryPagePosition, HistoryQueryTask,
     SearchContactsRequest, SearchContactsResponse,
 };
 
-use super::cut_page;
+use super::{
+    cut_page,
+    figure_calls::{self, LONG_CALL_MS},
+    not_migrated,
+};
 use crate::{
     Database, Error, Value,
     columns::signed,
@@ -32,6 +37,7 @@ sql_row! {
         agent: String as OrDefault,
         team: String as OrDefault,
         outcome: String,
+        result: String = COMPUTED,
         ended_by: String as OrDefault,
         started_at_ms: u64 as Time = "started_at",
         answered_at_ms: u64 as OrDefault<Time> = "answered_at",
@@ -59,6 +65,8 @@ enum IndexRange<'a> {
     Participant { kind: &'static str, name: &'a str },
     /// The contacts that have a transcript in a category.
     Category(&'a str),
+    /// The long calls that began before the period, and may have events in it. They are sorted anew.
+    LongCalls,
 }
 
 pub(super) async fn run(
@@ -67,10 +75,20 @@ pub(super) async fn run(
     query: &ContactSearchQuery,
 ) -> Result<(SearchContactsResponse, Option<HistoryPagePosition>), Error> {
     let filter = query.filter.clone().unwrap_or_default();
+    let has_results = db.has_journal_tables().await?;
+    if !has_results && (!filter.result.is_empty() || !filter.figure.is_empty()) {
+        return Err(not_migrated("a search by result or figure"));
+    }
+    let mut ranges = index_ranges(query, &filter);
+    if !filter.figure.is_empty() {
+        ranges.push(IndexRange::LongCalls);
+    }
+
     let mut contacts = Vec::new();
-    for range in index_ranges(query, &filter) {
+    for range in ranges {
         let mut statement = Statement::new(db, &task.tenant);
-        let sql = select(&mut statement, task, query, &filter, &range);
+        let rows = page_of_range(&mut statement, task, query, &filter, &range);
+        let sql = format!("SELECT c.@columns, {} FROM {rows}", result_column(has_results));
         contacts.extend(statement.fetch_all::<ContactRecord>(&sql).await?);
     }
     contacts.sort_unstable_by_key(|contact| Reverse((contact.started_at_ms, contact.contact_id)));
@@ -85,7 +103,12 @@ pub(super) async fn run(
     Ok((page, next))
 }
 
-/// Returns the condition that an `agent` or a `queue`, whose name is a placeholder, took part in the
+/// Returns the column `result` of the contact `c`, which is empty on schema version 1.
+pub(super) const fn result_column(has_results: bool) -> &'static str {
+    if has_results { "c.result AS result" } else { "'' AS result" }
+}
+
+/// Returns the condition that an `agent`, a `team` or a `queue`, whose name is a placeholder, took part in the
 /// contact `c`.
 pub(super) fn has_contact_participant(kind: &str, name: &str) -> String {
     format!(
@@ -124,8 +147,8 @@ fn index_ranges<'a>(
     }
 }
 
-/// Returns the statement that selects a page and one more contact from a range.
-fn select(
+/// Returns the clauses after FROM that select a page and one more contact from a range.
+fn page_of_range(
     statement: &mut Statement<'_>,
     task: &HistoryQueryTask,
     query: &ContactSearchQuery,
@@ -150,6 +173,7 @@ fn select(
             let index = statement.indexed_by("participants_by_name");
             (format!("contact_participants p {index} CROSS JOIN stored_contacts c"), "p", kind)
         }
+        IndexRange::LongCalls => (figure_calls::long_calls(statement, task.from_ms), "c", ""),
         IndexRange::Category(name) => {
             // A call with several recordings counts only through the first that is in the category.
             conditions.push(format!(
@@ -165,21 +189,27 @@ fn select(
     };
     // The index of categories has no contact IDs.
     let id_table = match range {
-        IndexRange::Category(_) => "c",
+        IndexRange::Category(_) | IndexRange::LongCalls => "c",
         IndexRange::Time | IndexRange::Column { .. } | IndexRange::Participant { .. } => sorted,
     };
     conditions.extend(filter_conditions(statement, query, filter, matched));
     conditions.extend(is_contact_visible(statement, task.visibility.as_ref()));
+    let mut from_ms = task.from_ms;
+    if let Some(figure) = Figure::parse(&filter.figure) {
+        conditions.push(figure_calls::counts_for(statement, task, filter, figure));
+        let is_long = matches!(range, IndexRange::LongCalls);
+        from_ms = if is_long { 0 } else { from_ms.saturating_sub(LONG_CALL_MS) };
+    }
     let time = format!("{sorted}.started_at");
     let id = format!("{id_table}.contact_id");
     let after = task.after.as_ref().map(|it| (it.started_ms, signed(it.contact_id).into()));
-    conditions.push(statement.page_bounds((&time, &id), task.from_ms, task.until_ms, after));
+    conditions.push(statement.page_bounds((&time, &id), from_ms, task.until_ms, after));
     // A comparison across two tables does not limit the index range, so the time is repeated.
     if let Some(after) = task.after.as_ref().filter(|_| id_table != sorted) {
         conditions.push(format!("{time} <= {}", statement.bind(Value::Time(after.started_ms))));
     }
     format!(
-        "SELECT c.@columns FROM {source} WHERE {}
+        "{source} WHERE {}
          ORDER BY {sorted}.started_at DESC, {id_table}.contact_id DESC LIMIT {}",
         conditions.join(" AND "),
         u64::from(task.page_size) + 1
@@ -200,7 +230,8 @@ fn filter_conditions(
             conditions.push(format!("c.{column} IN ({})", keys.join(", ")));
         }
     }
-    for (kind, name) in [("agent", &filter.agent), ("queue", &filter.queue)] {
+    for (kind, name) in [("agent", &filter.agent), ("queue", &filter.queue), ("team", &filter.team)]
+    {
         if !name.is_empty() && kind != matched {
             conditions.push(has_contact_participant(kind, &statement.bind(name.as_str())));
         }
@@ -216,6 +247,7 @@ fn filter_conditions(
         ("disposition", &filter.disposition),
         ("direction", &filter.direction),
         ("outcome", &filter.outcome),
+        ("result", &filter.result),
     ] {
         if !value.is_empty() && column != matched {
             conditions.push(format!("c.{column} = {}", statement.bind(value.as_str())));

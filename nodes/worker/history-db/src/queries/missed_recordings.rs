@@ -92,9 +92,7 @@ pub(super) async fn run(
     filter: &ListMissedRecordingsRequest,
 ) -> Result<(ListMissedRecordingsResponse, Option<HistoryPagePosition>), Error> {
     if !db.has_journal_tables().await? {
-        let why = "the report of missed recordings needs the new schema of the history database; \
-                   run `cordctl upgrade finish`";
-        return Err(Error::InvalidRequest(why.into()));
+        return Err(super::not_migrated("the report of missed recordings"));
     }
     let mut keys = find_calls(db, task, filter).await?;
     let next =

@@ -1,6 +1,7 @@
 //! Maintains the totals from which reports are computed, so that a report reads no contacts.
 //!
-//! Each inbound call counts at its start, for its tenant and for its last queue, agent and team.
+//! Each inbound call counts at its start, for its tenant and for a queue, an agent and a team. The
+//! module `events` adds what happened during calls.
 //! Totals are kept for each 15 minutes, which fit the days of every time zone, and for each UTC day,
 //! which makes long periods cheap. They contain nothing about callers.
 //!
@@ -8,14 +9,19 @@
 //! number's calls are added to its series in the order in which they end. Only the last call of each
 //! number is remembered, so a frequent caller costs no more than any other.
 
+mod events;
+mod series_rows;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::{
     call_statistics::INTERVAL_MS,
     number_key,
-    v1::{CallOutcome, CallRecord},
+    v1::{CallOutcome, CallPart, CallRecord},
 };
 
+pub(crate) use self::events::WrapUp;
+use self::series_rows::SeriesRows;
 use crate::{
     Error, Transaction, Value,
     columns::{signed, stored_ms, stored_name},
@@ -29,7 +35,7 @@ use crate::{
 const REPEAT_WINDOW_MS: u64 = 7 * DAY_MS;
 
 sql_row! {
-    /// The counters of a row of `contact_totals`.
+    /// The counters that `contact_totals` has in every schema version.
     #[derive(Default)]
     pub(super) struct Counters: Encode {
         pub(super) contacts: u64,
@@ -48,6 +54,28 @@ sql_row! {
         pub(super) abandoned: u64,
         /// The sum of the times that the answered calls waited in queues.
         pub(super) wait_ms: u64,
+    }
+
+    /// The counters that schema version 2 adds. Only queues and the tenant count visits.
+    #[derive(Default)]
+    pub(super) struct VisitCounters: Encode {
+        pub(super) offered: u64,
+        /// The answered visits of a queue, or the conversations of an agent or a team.
+        pub(super) answers: u64,
+        pub(super) abandoned_short: u64,
+        pub(super) within_threshold: u64,
+        /// The sum of the waiting times of the answered visits.
+        pub(super) answer_wait_ms: u64,
+        pub(super) talk_ms: u64,
+        pub(super) hold_ms: u64,
+        pub(super) wrap_up_ms: u64,
+    }
+
+    /// All counters of a row of `contact_totals`.
+    #[derive(Default)]
+    pub(super) struct Totals: Encode {
+        pub(super) calls: Counters,
+        pub(super) visits: VisitCounters,
     }
 
     /// The time and the names for which a call counts. An empty name has no totals.
@@ -77,13 +105,20 @@ type TotalsKey<'a> = (&'a str, &'static str, u64, u64, String);
 /// The changes that one batch makes.
 #[derive(Default)]
 struct Batch<'a> {
-    totals: BTreeMap<TotalsKey<'a>, Counters>,
+    /// False on schema version 1, where a call counts only for its last queue and agent.
+    has_visits: bool,
+    totals: BTreeMap<TotalsKey<'a>, Totals>,
+    series: SeriesRows,
     /// The last calls of the batch's callers, by tenant and phone number.
     last_calls: BTreeMap<(String, String), LastCall>,
 }
 
-/// Counts the inbound calls among new contacts. Their tenants must be locked.
-pub(super) async fn add(tx: &mut Transaction, contacts: &[NewContact<'_>]) -> Result<(), Error> {
+/// Counts new contacts and wrap-ups. Their tenants must be locked.
+pub(super) async fn add(
+    tx: &mut Transaction,
+    contacts: &[NewContact<'_>],
+    wrap_ups: &[WrapUp],
+) -> Result<(), Error> {
     let mut inbound = Vec::new();
     let mut callers = BTreeSet::new();
     for contact in contacts.iter().filter(|contact| direction_name(contact.call) == "inbound") {
@@ -97,12 +132,18 @@ pub(super) async fn add(tx: &mut Transaction, contacts: &[NewContact<'_>]) -> Re
     let keys: Vec<Vec<Value>> = keys.collect();
     let select = "SELECT @columns FROM last_calls
         WHERE tenant = $1 AND caller_key BETWEEN $2 AND $2 ORDER BY caller_key";
-    let mut batch = Batch::default();
+    let mut batch = Batch { has_visits: tx.has_journal_tables(), ..Batch::default() };
     for LastCallRow { tenant, caller_key, call } in tx.fetch_each(select, keys).await? {
         batch.last_calls.insert((tenant, caller_key), call);
     }
     for (contact, caller) in inbound {
         batch.add_contact(contact, caller);
+    }
+    for contact in contacts {
+        batch.add_events(contact);
+    }
+    for wrap_up in wrap_ups {
+        batch.add_wrap_up(wrap_up);
     }
     batch.write(tx).await
 }
@@ -127,7 +168,7 @@ pub(crate) async fn expire(
 }
 
 impl Counters {
-    pub(super) const fn add(&mut self, other: &Self) {
+    const fn add(&mut self, other: &Self) {
         self.contacts += other.contacts;
         self.answered += other.answered;
         self.response_ms += other.response_ms;
@@ -143,39 +184,55 @@ impl Counters {
     }
 }
 
+impl Totals {
+    pub(super) const fn add(&mut self, other: &Self) {
+        self.calls.add(&other.calls);
+        self.visits.offered += other.visits.offered;
+        self.visits.answers += other.visits.answers;
+        self.visits.abandoned_short += other.visits.abandoned_short;
+        self.visits.within_threshold += other.visits.within_threshold;
+        self.visits.answer_wait_ms += other.visits.answer_wait_ms;
+        self.visits.talk_ms += other.visits.talk_ms;
+        self.visits.hold_ms += other.visits.hold_ms;
+        self.visits.wrap_up_ms += other.visits.wrap_up_ms;
+    }
+}
+
 impl<'a> Batch<'a> {
     fn add_contact(&mut self, contact: &'a NewContact<'_>, caller: Option<(String, String)>) {
         let (tenant, call, parts) =
             (contact.tenant.as_str(), contact.call, agent_parts(contact.call));
-        let attribution_for = |queue: &str, agent: &str| {
-            let part = parts.iter().rfind(|part| part.agent == agent);
-            Attribution {
-                started_ms: stored_ms(call.offered_ms),
-                queue: stored_name(queue),
-                agent: part.map(|part| stored_name(&part.agent)).unwrap_or_default(),
-                team: part.map(|part| stored_name(&part.team)).unwrap_or_default(),
-            }
+        let has_visits = self.has_visits;
+        let attribution_for = |part: Option<&&CallPart>| Attribution {
+            started_ms: stored_ms(call.offered_ms),
+            queue: stored_name(part.filter(|_| has_visits).map_or(&call.queue, |it| &it.queue)),
+            agent: part.map(|part| stored_name(&part.agent)).unwrap_or_default(),
+            team: part.map(|part| stored_name(&part.team)).unwrap_or_default(),
         };
-        let last_agent = parts.last().map_or("", |part| part.agent.as_str());
-        let attribution = attribution_for(&call.queue, last_agent);
-        let mut counts = Counters { contacts: 1, ..Counters::default() };
+
+        // The first agent responds to a call, and the last one resolves it.
         if let Some(first) = parts.first() {
-            // The limit keeps a record with an absurd time from overflowing the sum.
-            counts.response_ms = first.from_ms.saturating_sub(call.offered_ms).min(u32::MAX.into());
-            counts.wait_ms = call.waited_ms.min(u32::MAX.into());
-            counts.answered = 1;
-        } else if call.outcome() == CallOutcome::Abandoned {
+            let response = Counters {
+                answered: 1,
+                response_ms: limited(first.from_ms.saturating_sub(call.offered_ms)),
+                wait_ms: limited(call.waited_ms),
+                ..Counters::default()
+            };
+            let responder = if has_visits { parts.first() } else { parts.last() };
+            self.count_call(tenant, &attribution_for(responder), response);
+        }
+
+        let attribution = attribution_for(parts.last());
+        let mut counts = Counters { contacts: 1, ..Counters::default() };
+        if !has_visits && parts.is_empty() && call.outcome() == CallOutcome::Abandoned {
             counts.abandoned = 1;
         }
         if let Some(caller) = caller {
-            counts.add(&self.add_to_series(tenant, caller, &attribution, !parts.is_empty()));
+            let series = self.add_to_series(tenant, caller, &attribution, !parts.is_empty());
+            self.series.add(contact, &attribution.queue, &series);
+            counts.add(&series);
         }
-        self.count(tenant, &attribution, &counts);
-        for survey in &call.surveys {
-            let csat_sum = u64::from(survey.score);
-            let counts = Counters { csat_responses: 1, csat_sum, ..Counters::default() };
-            self.count(tenant, &attribution_for(&survey.queue, &survey.agent), &counts);
-        }
+        self.count_call(tenant, &attribution, counts);
     }
 
     /// Makes a call its caller's last one, and returns what the call counts as.
@@ -192,7 +249,8 @@ impl<'a> Batch<'a> {
         });
         if let Some(first) = previous.filter(|previous| previous.is_first_contact) {
             let counts = Counters { unresolved: 1, ..Counters::default() };
-            self.count(tenant, &first.attribution, &counts);
+            self.count_call(tenant, &first.attribution, counts);
+            self.series.mark_unresolved(&caller, first.attribution.started_ms);
         }
         let was_answered = previous.is_some_and(|previous| previous.is_series_answered);
         let is_second = previous.is_some_and(|previous| !previous.is_repeat);
@@ -217,7 +275,7 @@ impl<'a> Batch<'a> {
         counts
     }
 
-    fn count(&mut self, tenant: &'a str, attribution: &Attribution, counts: &Counters) {
+    fn count_call(&mut self, tenant: &'a str, attribution: &Attribution, calls: Counters) {
         let Attribution { started_ms, queue, agent, team } = attribution;
         let names = [
             ("tenant", tenant),
@@ -225,10 +283,21 @@ impl<'a> Batch<'a> {
             ("agent", agent.as_str()),
             ("team", team.as_str()),
         ];
-        for (subject, name) in names.into_iter().filter(|(_, name)| !name.is_empty()) {
+        self.count(tenant, &names, *started_ms, &Totals { calls, ..Totals::default() });
+    }
+
+    /// Adds counters to the totals of each subject that has a name.
+    fn count(
+        &mut self,
+        tenant: &'a str,
+        names: &[(&'static str, &str)],
+        at_ms: u64,
+        counts: &Totals,
+    ) {
+        let at_ms = stored_ms(at_ms);
+        for &(subject, name) in names.iter().filter(|(_, name)| !name.is_empty()) {
             for span_ms in [INTERVAL_MS, DAY_MS] {
-                let start_ms = started_ms - started_ms % span_ms;
-                let key = (tenant, subject, span_ms, start_ms, name.to_owned());
+                let key = (tenant, subject, span_ms, at_ms - at_ms % span_ms, stored_name(name));
                 self.totals.entry(key).or_default().add(counts);
             }
         }
@@ -236,7 +305,7 @@ impl<'a> Batch<'a> {
 
     async fn write(self, tx: &mut Transaction) -> Result<(), Error> {
         let mut rows = Vec::with_capacity(self.totals.len());
-        for ((tenant, subject, span_ms, start_ms, name), counters) in self.totals {
+        for ((tenant, subject, span_ms, start_ms, name), totals) in self.totals {
             let key = [
                 ("tenant", tenant.into()),
                 ("subject", subject.into()),
@@ -244,10 +313,18 @@ impl<'a> Batch<'a> {
                 ("start_ms", signed(start_ms).into()),
                 ("name", name.into()),
             ];
-            rows.push(row::encode(&counters, key));
+            rows.push(match self.has_visits {
+                true => row::encode(&totals, key),
+                false => row::encode(&totals.calls, key),
+            });
+        }
+        let mut columns: Vec<&str> = row::column_names::<Counters>().collect();
+        if self.has_visits {
+            columns.extend(row::column_names::<VisitCounters>());
+            self.series.write(tx).await?;
         }
         let sum = |it| format!("{it} = contact_totals.{it} + excluded.{it}");
-        let sums: Vec<String> = row::column_names::<Counters>().map(sum).collect();
+        let sums: Vec<String> = columns.into_iter().map(sum).collect();
         let add = format!(
             "ON CONFLICT (tenant, subject, span_ms, start_ms, name) DO UPDATE SET {}",
             sums.join(", ")
@@ -259,6 +336,11 @@ impl<'a> Batch<'a> {
         });
         tx.upsert("last_calls", &["tenant", "caller_key"], &[], rows.collect()).await
     }
+}
+
+/// Limits a duration, so that a record with an absurd time cannot overflow a sum.
+fn limited(ms: u64) -> u64 {
+    ms.min(u32::MAX.into())
 }
 
 /// Returns the contact's `caller_key` if it is a phone number. Carriers send text such as

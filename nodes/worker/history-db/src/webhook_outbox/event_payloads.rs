@@ -12,7 +12,12 @@ use api_types::{
 use serde_json::{Value as Json, json};
 
 use super::message_id::short_hash;
-use crate::{Value, columns::call_id, contacts::contact_row, value::time_text};
+use crate::{
+    Value,
+    columns::call_id,
+    contacts::{call_result::call_result, contact_row, timeline},
+    value::time_text,
+};
 
 /// The columns of a contact that `call.ended` leaves out.
 const OMITTED_COLUMNS: [&str; 5] =
@@ -167,7 +172,8 @@ fn call_event_data(event: &CallEventRecord) -> Json {
 
 /// Returns a CDR's fields with the same values as its row in the view `contacts`.
 fn contact_data(call: &CallRecord) -> Json {
-    let columns = contact_row("", call, &call.team, "").into_iter();
+    let result = ("result", Value::from(call_result(call, &timeline(call)).name()));
+    let columns = contact_row("", call, &call.team, "").into_iter().chain([result]);
     let fields =
         columns.filter(|(name, _)| !OMITTED_COLUMNS.contains(name)).map(|(name, value)| {
             let value = match value {

@@ -80,7 +80,10 @@ impl QueryPlanner {
         if filter.max_duration_ms != 0 && filter.min_duration_ms > filter.max_duration_ms {
             return Err("min_duration_ms: the minimum duration exceeds the maximum".to_owned());
         }
-        let period = self.period(&filter.from, &filter.until, &filter.date)?;
+        let period = match filter.figure.is_empty() {
+            true => self.period(&filter.from, &filter.until, &filter.date)?,
+            false => self.report_period(&filter.from, &filter.until, &filter.date)?,
+        };
         let size = list_page_size(filter.page_size);
         let after = page_tokens::decode(CONTACTS, &filter.page_token)?;
         let spellings = |number: &str| match number {

@@ -17,8 +17,9 @@ use crate::{
 /// Report first-contact resolution (FCR), first response time, repeat callers and CSAT.
 ///
 /// The report counts the inbound calls that started in the period, which is today unless you choose
-/// another. A call counts for its last queue and its last agent, so only the report by day includes
-/// the calls that reached neither. A series is a sequence of calls from one phone number, each at
+/// another. Queues and agents count as in `cordctl stats`, so a transferred call counts for both. The
+/// report by day counts each call once, and includes those that reached no queue.
+/// A series is a sequence of calls from one phone number, each at
 /// most seven days after the one before.
 ///
 /// JSON output is an object with the period in `from_ms` and `until_ms`, an array of `rows`, and
@@ -40,7 +41,7 @@ use crate::{
 ///
 /// - `csat_responses`, `csat`: The number of survey answers, and their mean score.
 ///
-/// - `abandoned`, `mean_wait_ms`: The number of calls whose caller hung up before an agent answered,
+/// - `abandoned`, `mean_wait_ms`: The number of calls that were abandoned in a queue,
 ///   and the mean time that an answered call waited in queues.
 #[derive(Debug, Args)]
 pub(crate) struct ContactReportArgs {

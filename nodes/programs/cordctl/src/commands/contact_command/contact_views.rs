@@ -22,7 +22,7 @@ impl_to_json! { ContactRecord =>
     number: Nullable, queue: Nullable, agent: Nullable, team: Nullable, outcome, ended_by: Nullable,
     started_at_ms, answered_at_ms: Nullable, ended_at_ms, duration_ms, wait_ms, talk_ms, hold_ms,
     transfers, callback, language: Nullable, sip_call_id: Nullable, disposition: Nullable,
-    categories,
+    categories, result: Nullable,
 }
 
 impl_to_json! { ContactSegment =>
@@ -62,6 +62,9 @@ fn draw(contact: &ContactRecord, page: &mut TextOutputBuffer) {
         ("Ended by", text_cell(&contact.ended_by)),
         ("SIP Call-ID", text_cell(&contact.sip_call_id)),
     ];
+    if !contact.result.is_empty() {
+        pairs.push(("Result", state_cell(&contact.result)));
+    }
     if !contact.categories.is_empty() {
         pairs.push(("Categories", text_cell(contact.categories.join(", "))));
     }
@@ -117,6 +120,7 @@ impl TableRow for ContactRecord {
         TableColumn::<Self>::text("SIP CALL-ID", |it| it.sip_call_id.clone()).wide(),
         TableColumn::<Self>::count("CONTACT ID", |it| Some(it.contact_id)).wide(),
         TableColumn::<Self>::text("CATEGORIES", |it| it.categories.join(", ")).wide(),
+        TableColumn::state("RESULT", |it| it.result.clone()),
     ];
     const HAS_TENANT: bool = true;
 

@@ -1,0 +1,136 @@
+//! Implements `cordctl contact performance`.
+
+use clap::Args;
+use proto::v1::{GetPerformanceReportRequest, PerformanceRow, history_client::HistoryClient};
+
+use crate::{
+    cli_error::CliError,
+    cluster_connection::ClusterConnection,
+    commands::history_queries::PeriodArgs,
+    json_output::{impl_to_json, json_object},
+    list_rendering::TableRow,
+    output_rendering::{OutputRenderer, TenantScope},
+    table_columns::{TableColumn, scaled},
+    time_zone,
+};
+
+/// Report service level, ASA, AHT, abandonment, FCR and CSAT, by queue, agent or team and by interval.
+///
+/// The period is today unless you choose another. The figures are those of `cordctl stats`, and a
+/// call appears in them when it has ended. `cordctl contact list --figure` lists the calls behind a
+/// figure. Requires cluster version 15.
+///
+/// JSON output is an object with the period in `from_ms` and `until_ms`, an array of `rows`, and
+/// their `total`. Each row has a `name`, its interval in `from_ms` and `until_ms`, and these fields.
+/// A rate is from 0 to 1, and a rate or mean is `null` if it has no data.
+///
+/// - `offered`, `answered`, `abandoned`, `abandoned_short`, `within_threshold`: The number of calls
+///   that entered the queue, and what happened to them. Agents and teams have only `answered`.
+///
+/// - `service_level`, `abandonment_rate`, `asa_ms`, `aht_ms`: The service level, the abandonment
+///   rate, the average speed of answer and the average handle time.
+///
+/// - `wait_ms`, `talk_ms`, `hold_ms`, `wrap_up_ms`: The sums from which the averages are computed.
+///
+/// - `first_contacts`, `resolved`, `first_contact_resolution`, `csat_responses`, `csat`: As in
+///   `cordctl contact report`.
+#[derive(Debug, Args)]
+pub(crate) struct PerformanceArgs {
+    /// Show separate rows for each queue, agent or team. Without --group-by, --interval and a
+    /// filter, there is one row for each queue.
+    #[arg(long, value_name = "SUBJECT", value_parser = ["queue", "agent", "team"])]
+    group_by: Option<String>,
+    /// Show separate rows for each interval in the tenant's time zone. Weeks start on Monday.
+    #[arg(long, value_parser = ["15m", "30m", "hour", "day", "week", "month"])]
+    interval: Option<String>,
+    /// Count only this queue.
+    #[arg(long, conflicts_with_all = ["agent", "team"])]
+    queue: Option<String>,
+    /// Count only this agent.
+    #[arg(long, conflicts_with = "team")]
+    agent: Option<String>,
+    /// Count only the work that agents did in this team.
+    #[arg(long)]
+    team: Option<String>,
+    #[command(flatten)]
+    period: PeriodArgs,
+}
+
+impl_to_json! { PerformanceRow =>
+    name, from_ms, until_ms, offered, answered, abandoned, abandoned_short, within_threshold,
+    service_level, abandonment_rate, asa_ms, aht_ms, wait_ms, talk_ms, hold_ms, wrap_up_ms,
+    first_contacts, resolved, first_contact_resolution, csat_responses, csat,
+}
+
+pub(super) async fn run(
+    args: PerformanceArgs,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    // The rows of a filter carry its name.
+    let default_group = match (&args.agent, &args.team) {
+        (Some(_), _) => "agent",
+        (_, Some(_)) => "team",
+        _ if args.queue.is_some() || args.interval.is_none() => "queue",
+        _ => "",
+    };
+    let [from, until, date] = args.period.into_fields();
+    let mut request = GetPerformanceReportRequest {
+        group_by: args.group_by.unwrap_or_else(|| default_group.to_owned()),
+        interval: args.interval.unwrap_or_default(),
+        queue: args.queue.unwrap_or_default(),
+        agent: args.agent.unwrap_or_default(),
+        team: args.team.unwrap_or_default(),
+        from,
+        until,
+        date,
+        ..GetPerformanceReportRequest::default()
+    };
+    let mut rows = Vec::new();
+    let report = loop {
+        let mut page = cluster
+            .send("contact performance", request.clone(), HistoryClient::get_performance_report)
+            .await?;
+        rows.extend(std::mem::take(&mut page.rows));
+        if page.next_page_token.is_empty() {
+            break page;
+        }
+        request.page_token = page.next_page_token;
+    };
+
+    let rows = output.sorted(rows)?;
+    let total = report.total.unwrap_or_default();
+    let json = json_object! { report =>
+        tenant, group_by, interval, from_ms, until_ms, time_zone, rows = rows, total = total,
+    };
+    output.show_rows(&json, &rows, |page| {
+        let mut rows = rows.clone();
+        if rows.len() > 1 {
+            rows.push(PerformanceRow { name: "(total)".to_owned(), ..total });
+        }
+        let [from, until] = [report.from_ms, report.until_ms].map(time_zone::format_timestamp);
+        page.line(format!("From {from} until {until} ({})", time_zone::name()));
+        page.row_table(TenantScope::One, &rows);
+    })
+}
+
+impl TableRow for PerformanceRow {
+    const COLUMNS: &'static [TableColumn<Self>] = &[
+        TableColumn::text("NAME", |it| it.name.clone()),
+        TableColumn::timestamp("FROM", |it| Some(it.from_ms)),
+        TableColumn::count("OFFERED", |it| Some(it.offered)),
+        TableColumn::count("ANSWERED", |it| Some(it.answered)),
+        TableColumn::count("ABANDONED", |it| Some(it.abandoned)),
+        TableColumn::percentage("SL", |it| scaled(it.service_level, 1_000.0)),
+        TableColumn::percentage("ABANDONMENT", |it| scaled(it.abandonment_rate, 1_000.0)),
+        TableColumn::duration("ASA", |it| it.asa_ms),
+        TableColumn::duration("AHT", |it| it.aht_ms),
+        TableColumn::percentage("FCR", |it| scaled(it.first_contact_resolution, 1_000.0)),
+        TableColumn::mean("CSAT", |it| scaled(it.csat, 100.0)),
+        TableColumn::<Self>::count("SHORT ABANDONS", |it| Some(it.abandoned_short)).wide(),
+        TableColumn::<Self>::count("WITHIN THRESHOLD", |it| Some(it.within_threshold)).wide(),
+        TableColumn::<Self>::count("FIRST CONTACTS", |it| Some(it.first_contacts)).wide(),
+        TableColumn::<Self>::count("RESOLVED", |it| Some(it.resolved)).wide(),
+        TableColumn::<Self>::count("CSAT RESPONSES", |it| Some(it.csat_responses)).wide(),
+    ];
+}

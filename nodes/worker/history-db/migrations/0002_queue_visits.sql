@@ -1,0 +1,34 @@
+-- What the performance report reads (ADR 0120). 0002_views.sql describes the columns, and 0002_queue_visits_backfill.sql
+-- fills them for the calls that are already stored. The defaults are the usual values, so that few rows are rewritten.
+
+ALTER TABLE stored_contacts ADD COLUMN result TEXT COLLATE "C" NOT NULL DEFAULT 'answered';
+-- A search for a figure finds here the calls that began long before its period. The duration is `LONG_CALL_MS`.
+CREATE INDEX long_contacts ON stored_contacts (tenant, ended_at, started_at) WHERE duration_ms > 3600000;
+
+-- The waiting time that a queue segment counts, if it is longer than the segment.
+ALTER TABLE stored_segments ADD COLUMN wait_ms BIGINT;
+-- The team of a talk segment's agent. For the last agent of a call from schema version 1, only the contact has it.
+ALTER TABLE stored_segments ADD COLUMN team TEXT COLLATE "C";
+-- True for a talk segment whose agent did not take a customer's call, but dialled out or talked to a colleague.
+ALTER TABLE stored_segments ADD COLUMN is_dialled BOOLEAN NOT NULL DEFAULT FALSE;
+
+ALTER TABLE stored_agent_states ADD COLUMN queue TEXT COLLATE "C";
+
+CREATE TABLE stored_contact_series (
+    contact_id BIGINT PRIMARY KEY,
+    is_first_contact BOOLEAN NOT NULL,
+    is_resolved BOOLEAN NOT NULL,
+    is_repeat BOOLEAN NOT NULL,
+    tenant TEXT COLLATE "C" NOT NULL,
+    queue TEXT COLLATE "C"
+);
+
+-- `VisitCounters` in src/queries/report_totals.rs describes these columns.
+ALTER TABLE contact_totals ADD COLUMN offered BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE contact_totals ADD COLUMN answers BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE contact_totals ADD COLUMN abandoned_short BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE contact_totals ADD COLUMN within_threshold BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE contact_totals ADD COLUMN answer_wait_ms BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE contact_totals ADD COLUMN talk_ms BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE contact_totals ADD COLUMN hold_ms BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE contact_totals ADD COLUMN wrap_up_ms BIGINT NOT NULL DEFAULT 0;

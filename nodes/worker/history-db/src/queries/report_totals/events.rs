@@ -1,0 +1,124 @@
+//! Counts what happens during calls: visits to queues, conversations, wrap-ups and survey answers.
+//!
+//! Each event counts at the time at which the tenant's state machine counts it, so that the totals of
+//! every interval equal the statistics. `figure_calls` finds the same events in SQL.
+
+use std::ops::Range;
+
+use api_types::{
+    call_statistics::INTERVAL_MS,
+    v1::{CallRecord, CallSegment, SegmentKind},
+};
+
+use super::{Batch, Counters, Totals, VisitCounters, limited};
+use crate::{
+    contacts::{NewContact, conversations, handling_agents::agent_parts},
+    value::DAY_MS,
+};
+
+/// A period that an agent spent in wrap-up.
+pub(crate) struct WrapUp {
+    pub(crate) tenant: String,
+    pub(crate) agent: String,
+    pub(crate) team: String,
+    /// The queue of the preceding conversation, if it had one.
+    pub(crate) queue: String,
+    pub(crate) period: Range<u64>,
+}
+
+impl<'a> Batch<'a> {
+    pub(super) fn add_events(&mut self, contact: &'a NewContact<'_>) {
+        let (tenant, call) = (contact.tenant.as_str(), contact.call);
+        if self.has_visits {
+            for segment in contact.segments.iter() {
+                match segment.kind() {
+                    SegmentKind::Queue => self.add_visit(tenant, segment),
+                    SegmentKind::Talk => self.add_conversation(tenant, call, segment),
+                    _ => {}
+                }
+            }
+        }
+
+        for survey in &call.surveys {
+            let part = agent_parts(call).into_iter().rfind(|part| part.agent == survey.agent);
+            let (agent, team) = part.map_or(("", ""), |it| (it.agent.as_str(), it.team.as_str()));
+            let names = [
+                ("tenant", tenant),
+                ("queue", survey.queue.as_str()),
+                ("agent", agent),
+                ("team", team),
+            ];
+            let csat_sum = u64::from(survey.score);
+            let calls = Counters { csat_responses: 1, csat_sum, ..Counters::default() };
+            self.count(tenant, &names, survey.at_ms, &Totals { calls, ..Totals::default() });
+        }
+    }
+
+    pub(super) fn add_wrap_up(&mut self, wrap_up: &'a WrapUp) {
+        let WrapUp { tenant, agent, team, queue, period } = wrap_up;
+        let time = |ms| totals(VisitCounters { wrap_up_ms: limited(ms), ..Default::default() });
+        self.count_for_queue(tenant, queue, period.end, &time(period.end - period.start));
+
+        // An agent's time in a state is divided among the intervals that it spans.
+        let names = [("agent", agent.as_str()), ("team", team.as_str())];
+        let mut from_ms = period.start.max(period.end.saturating_sub(DAY_MS));
+        while from_ms < period.end {
+            let until_ms = (from_ms + 1).next_multiple_of(INTERVAL_MS).min(period.end);
+            self.count(tenant, &names, from_ms, &time(until_ms - from_ms));
+            from_ms = until_ms;
+        }
+    }
+
+    fn add_visit(&mut self, tenant: &'a str, visit: &CallSegment) {
+        if !visit.requeued {
+            let offer = totals(VisitCounters { offered: 1, ..Default::default() });
+            self.count_for_queue(tenant, &visit.queue, visit.from_ms, &offer);
+        }
+
+        let mut end = Totals::default();
+        match visit.result.as_str() {
+            "answered" => {
+                end.visits.answers = 1;
+                end.visits.within_threshold = u64::from(visit.within_threshold);
+                end.visits.answer_wait_ms = limited(visit.wait_ms.max(duration_ms(visit)));
+            }
+            "abandoned" => {
+                end.calls.abandoned = 1;
+                end.visits.abandoned_short = u64::from(visit.short_abandon);
+            }
+            _ => return,
+        }
+        self.count_for_queue(tenant, &visit.queue, visit.until_ms, &end);
+    }
+
+    fn add_conversation(&mut self, tenant: &'a str, call: &CallRecord, talk: &CallSegment) {
+        let part = conversations::part_of(call, talk);
+        let hold_ms = limited(part.map_or(0, |part| part.hold_ms));
+        let talk_ms = limited(duration_ms(talk)).saturating_sub(hold_ms);
+        let time = totals(VisitCounters { talk_ms, hold_ms, ..Default::default() });
+        self.count_for_queue(tenant, &talk.queue, talk.until_ms, &time);
+
+        if !conversations::is_dialled(call, talk) {
+            let team = part.map_or("", |part| part.team.as_str());
+            let names = [("agent", talk.agent.as_str()), ("team", team)];
+            let answer = totals(VisitCounters { answers: 1, ..Default::default() });
+            self.count(tenant, &names, talk.from_ms, &answer);
+            self.count(tenant, &names, talk.until_ms, &time);
+        }
+    }
+
+    /// Adds counters to a queue, and to the tenant, whose figures are the sum of its queues.
+    fn count_for_queue(&mut self, tenant: &'a str, queue: &str, at_ms: u64, counts: &Totals) {
+        if !queue.is_empty() {
+            self.count(tenant, &[("tenant", tenant), ("queue", queue)], at_ms, counts);
+        }
+    }
+}
+
+fn totals(visits: VisitCounters) -> Totals {
+    Totals { visits, ..Totals::default() }
+}
+
+const fn duration_ms(segment: &CallSegment) -> u64 {
+    segment.until_ms.saturating_sub(segment.from_ms)
+}
