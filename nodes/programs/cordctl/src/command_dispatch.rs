@@ -169,7 +169,7 @@ async fn run(
         CliCommand::Records(args) => {
             records_command::run(args, &mut cluster()?, output.format).await
         }
-        CliCommand::Audit(args) => audit_command::run(&args, &mut cluster()?, output).await,
+        CliCommand::Audit(args) => audit_command::run(args, &mut cluster()?, output).await,
         CliCommand::Forget(args) => forget_command::run(args, &mut cluster()?, output).await,
 
         // Configuration and credentials. Commands that read files connect only afterwards, so that

@@ -32,6 +32,7 @@ macro_rules! impl_grpc_client {
 impl_grpc_client! {
     v1::admin_client::AdminClient<Channel> => 256 * MIB,
     v1::alerts_client::AlertsClient<Channel> => 64 * MIB,
+    v1::audit_log_client::AuditLogClient<Channel> => 16 * MIB,
     v1::audit_trail_client::AuditTrailClient<Channel> => 64 * MIB,
     v1::campaigns_client::CampaignsClient<Channel> => usize::MAX,
     v1::cluster_client::ClusterClient<Channel> => 4 * MIB,
@@ -51,5 +52,6 @@ impl_grpc_client! {
     v1::staffing_client::StaffingClient<Channel> => 16 * MIB,
     v1::tokens_client::TokensClient<Channel> => 4 * MIB,
     v1::transcripts_client::TranscriptsClient<Channel> => usize::MAX,
+    v1::users_client::UsersClient<Channel> => 4 * MIB,
     v1::webhooks_client::WebhooksClient<Channel> => usize::MAX,
 }

@@ -19,6 +19,16 @@ const GOOGLE_SEPARATOR: &str = ":::";
 /// The fewest digits that a phone number with an area code has.
 pub(super) const COMPLETE_DIGITS_MIN: usize = 7;
 
+/// The roles, with their other names in lowercase.
+const ROLES: [(&str, &[&str]); 6] = [
+    ("agent", &["agentin", "агент", "оператор"]),
+    ("supervisor", &["supervisorin", "супервизор"]),
+    ("viewer", &["betrachter", "наблюдатель"]),
+    ("operator", &["betreiber", "инженер эксплуатации"]),
+    ("auditor", &["prüfer", "аудитор"]),
+    ("admin", &["administrator", "administratorin", "администратор"]),
+];
+
 /// The caller ID that stands for anonymous calls.
 pub(super) const WITHHELD: &str = "withheld";
 
@@ -112,6 +122,7 @@ pub(super) fn value(
     Ok(match column {
         ImportColumnKind::Queues => membership(text, resolve),
         ImportColumnKind::Skills => skill(text, resolve)?,
+        ImportColumnKind::Role => role(text)?.into(),
         _ if column.holds_caller_ids() && text.eq_ignore_ascii_case(WITHHELD) => WITHHELD.into(),
         ImportColumnKind::Numbers | ImportColumnKind::MobileNumbers => {
             match text.strip_suffix('*') {
@@ -145,6 +156,20 @@ fn has_several_numbers(text: &str, is_complete: bool) -> bool {
         }
     };
     text.contains('/') && text.split('/').all(is_number)
+}
+
+/// Parses a role, which may be written as the web application shows it in any of its languages.
+fn role(text: &str) -> Result<&'static str, CellError> {
+    let text_in_lowercase = text.to_lowercase();
+    let found = ROLES.iter().find(|(role, translations)| {
+        *role == text_in_lowercase || translations.contains(&text_in_lowercase.as_str())
+    });
+    found.map(|(role, _)| *role).ok_or_else(|| {
+        CellError::new(
+            format!("\"{text}\" is not a role"),
+            "agent, supervisor, viewer, operator, auditor or admin",
+        )
+    })
 }
 
 /// Parses a queue membership such as `sales`, or `sales:2` with a tier.

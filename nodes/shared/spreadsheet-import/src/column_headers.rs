@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use any_ascii::any_ascii;
 
-use super::ImportKind;
+use super::{ImportKind, UserImportOptions};
 use ImportColumnKind::*;
 
 /// The meaning of a spreadsheet column.
@@ -23,6 +23,10 @@ pub(super) enum ImportColumnKind {
     Company,
     Password,
     Extension,
+    /// A user's role, such as `supervisor`.
+    Role,
+    /// The e-mail address that receives a user's invitation.
+    Email,
     Queues,
     Queue,
     Skills,
@@ -182,6 +186,13 @@ static AGENTS: &[ImportColumnDefinition] = &[
          внутренний номер, extensión, anexo, número interno",
     ),
     ambiguous(Extension, "extension", "poste"),
+    define(Role, "role", "role, user role, rolle, benutzerrolle, роль, rol"),
+    define(
+        Email,
+        "email",
+        "email, email address, mail, e-mail-adresse, courriel, adresse e-mail, эл. почта, электронная почта, \
+         адрес эл. почты, correo, correo electrónico",
+    ),
     define(Queues, "queues", QUEUE),
     define(
         Skills,
@@ -297,6 +308,16 @@ impl ColumnHeaderIndex {
         Self(headers.collect())
     }
 
+    /// Stops recognising the columns that grant access, unless the options ask for them.
+    pub(super) fn limited_to(mut self, options: UserImportOptions) -> Self {
+        self.0.retain(|_, definition| match definition.column {
+            Role => options.reads_roles,
+            Email => options.reads_emails,
+            _ => true,
+        });
+        self
+    }
+
     /// Returns the definition of the column with this normalised header.
     pub(super) fn column(&self, header: &str) -> Option<&'static ImportColumnDefinition> {
         self.0.get(header).copied()
@@ -311,10 +332,11 @@ pub(super) fn selectable_columns(import_kind: ImportKind) -> Vec<&'static Import
 }
 
 /// Lists the main English header of each column that an import recognises, for error messages.
-pub(super) fn primary_headers(import_kind: ImportKind) -> String {
+pub(super) fn primary_headers(import_kind: ImportKind, index: &ColumnHeaderIndex) -> String {
     let definitions = selectable_columns(import_kind);
     let headers = definitions.iter().filter_map(|definition| definition.headers.split(", ").next());
-    headers.collect::<Vec<_>>().join(", ")
+    let recognised = headers.filter(|header| index.column(&normalize_header(header)).is_some());
+    recognised.collect::<Vec<_>>().join(", ")
 }
 
 /// Normalises a column header so that different spellings compare equal. For example, `Phone`,

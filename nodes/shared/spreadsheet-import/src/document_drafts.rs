@@ -120,6 +120,10 @@ impl DocumentDraft {
                 // be combined with a new one, so they are removed.
                 document.retain(|field, _| !field.starts_with("ha1_"));
             }
+            if column == ImportColumnKind::Role && value != "supervisor" {
+                // Only a supervisor can be limited to teams.
+                document.remove("leads");
+            }
             let Some((outer, inner)) = path.split_once('.') else {
                 document.insert(path.to_owned(), value);
                 continue;

@@ -9,7 +9,7 @@ use config::DocumentScope;
 use serde_json::{Map, Value};
 
 use super::{
-    ImportKind,
+    ImportKind, UserImportOptions,
     document_names::{comparable, document_name},
 };
 use config::TimeZone;
@@ -22,7 +22,8 @@ pub struct ExistingDocuments {
     /// The resources of the other kinds, by tenant and kind.
     references: HashMap<String, HashMap<&'static str, ReferenceIndex>>,
     /// The tenant in which the import creates new resources. It is empty for the default tenant.
-    tenant: String,
+    pub(super) tenant: String,
+    pub(super) options: UserImportOptions,
     pub(super) country: Option<Country>,
     zone: String,
     /// The value of `--name`, which names the holiday calendar that all rows are imported into.
@@ -71,6 +72,11 @@ impl ExistingDocuments {
     /// Sets the calendar name from `--name`, and the file name to use if no name is given.
     pub fn with_names(self, explicit_name: Option<String>, file: String) -> Self {
         Self { explicit_name: explicit_name.filter(|name| !name.is_empty()), file, ..self }
+    }
+
+    /// Sets the options of an import of agents.
+    pub fn with_options(self, options: UserImportOptions) -> Self {
+        Self { options, ..self }
     }
 
     /// Returns the contact centre's time zone.

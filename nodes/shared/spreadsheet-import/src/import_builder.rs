@@ -2,7 +2,10 @@
 //! imported spreadsheet rows. A row that updates an existing resource changes only the fields that
 //! it sets.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet, HashMap},
+};
 
 use config::DocumentKind;
 use serde_json::Value;
@@ -221,11 +224,20 @@ impl DocumentBuilder<'_> {
     ) -> Vec<Value> {
         let (column, existing) = (cell.column, self.existing);
         let find = |kind: &str, text: &str| existing.find_reference(at.name, kind, text);
+        let unknown = RefCell::new(Vec::new());
         let resolve = |kind: &'static str, text: &str| {
-            find(kind, text).map_or_else(|| document_name(text), str::to_owned)
+            let Some(name) = find(kind, text) else {
+                unknown.borrow_mut().push((kind, text.to_owned()));
+                return document_name(text);
+            };
+            name.to_owned()
         };
-        if column == ImportColumnKind::OptionalTeam && find("Team", &cell.text).is_none() {
+        if column == ImportColumnKind::OptionalTeam
+            && !existing.options.creates_missing
+            && find("Team", &cell.text).is_none()
+        {
             self.sheet.unknown_teams.insert(format!("\"{}\"", cell.text));
+            self.note_missing("Team", cell.text.clone());
             return Vec::new();
         }
         let items = cell_parsing::items(column, &cell.text).unwrap_or_else(|error| {
@@ -246,7 +258,19 @@ impl DocumentBuilder<'_> {
                 Err(error) => self.result.add_error(at, error),
             }
         }
+        for (kind, text) in unknown.take() {
+            self.note_missing(kind, text);
+        }
         values
+    }
+
+    /// Remembers a team or skill that does not exist. A queue needs more than a name, so an import
+    /// does not create one.
+    fn note_missing(&mut self, kind: &'static str, text: String) {
+        let name = document_name(&text);
+        if matches!(kind, "Team" | "Skill") && !name.is_empty() {
+            self.result.missing.entry((kind, name)).or_insert(text);
+        }
     }
 
     /// Completes a text value that was parsed from `written`, and warns if it is doubtful.

@@ -1,12 +1,12 @@
 //! Collects the drafts of an import, which are configuration resources that have not been applied
 //! yet, with the errors and warnings about their rows.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use api_types::v1::{DocumentError, SourceFile};
 use config::limits::{ERRORS_MAX, TEXT_BYTES_MAX};
 use serde::{Serialize, Serializer};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::{
     CellError, ImportKind,
@@ -30,6 +30,9 @@ pub struct ImportDrafts {
     warnings: RowMessages,
     /// Warnings about ignored sheets, columns and rows.
     pub notes: Vec<String>,
+    /// The teams and skills that the file names and that do not exist: the text in the file, by kind
+    /// and name.
+    pub(super) missing: BTreeMap<(&'static str, String), String>,
 }
 
 /// The configuration resources imported from one worksheet or CSV file.
@@ -78,11 +81,11 @@ pub(super) fn drafts_with_choices(
     existing: &ExistingDocuments,
     choices: &[ColumnChoice],
 ) -> Result<ImportDrafts, Vec<String>> {
-    let headers = ColumnHeaderIndex::new(import_kind);
+    let headers = ColumnHeaderIndex::new(import_kind).limited_to(existing.options);
     let (mut sheets, mut errors, mut skipped) = (Vec::new(), Vec::new(), Vec::new());
     for (index, table) in tables.iter().enumerate() {
         let describe = |fault: &str| {
-            let headers = primary_headers(import_kind);
+            let headers = primary_headers(import_kind, &headers);
             format!("{}: {fault}; recognised column headers: {headers}", table.location)
         };
         // A holiday calendar can be named after the file.
@@ -110,6 +113,9 @@ pub(super) fn drafts_with_choices(
     }
     let mut drafts = ImportDrafts { notes: skipped, ..ImportDrafts::default() };
     import_builder::build(import_kind, existing, &sheets, &mut drafts).map_err(|why| vec![why])?;
+    if existing.options.creates_missing {
+        drafts.add_missing(&existing.tenant).map_err(|why| vec![why])?;
+    }
     Ok(drafts)
 }
 
@@ -179,6 +185,23 @@ impl ImportDrafts {
         }
         *line += breaks;
         file.text.extend(["\n".repeat(breaks as usize).as_str(), DOCUMENT_START, &json]);
+        Ok(())
+    }
+
+    /// Adds a file that creates the missing teams and skills.
+    fn add_missing(&mut self, tenant: &str) -> Result<(), String> {
+        if self.missing.is_empty() {
+            return Ok(());
+        }
+        let file = SourceFile { name: "new teams and skills".to_owned(), text: String::new() };
+        self.sheets.push(WorksheetDrafts { file, line: 1, headers: Vec::new() });
+        for ((kind, name), title) in self.missing.clone() {
+            let mut document = Map::new();
+            document.extend((title != name).then(|| ("title".to_owned(), json!(title))));
+            document.extend((!tenant.is_empty()).then(|| ("tenant".to_owned(), json!(tenant))));
+            document.extend([("kind".to_owned(), json!(kind)), ("name".to_owned(), json!(name))]);
+            self.add_document(0, document)?;
+        }
         Ok(())
     }
 

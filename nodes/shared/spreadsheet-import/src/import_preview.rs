@@ -5,7 +5,7 @@ use api_types::v1::{Document, DocumentError};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    ExistingDocuments, FileContent, ImportFile, ImportKind,
+    ExistingDocuments, FileContent, ImportFile, ImportKind, UserImportOptions,
     column_headers::{ColumnHeaderIndex, selectable_columns},
     column_mapping::{ColumnChoice, ColumnDescription, MappedWorksheet},
     import_drafts::drafts_with_choices,
@@ -21,6 +21,8 @@ pub struct ImportOptions {
     pub calendar_name: String,
     /// The corrections of the detected column mapping.
     pub columns: Vec<ColumnChoice>,
+    /// Whether the teams and skills that do not exist are created.
+    pub create_missing: bool,
 }
 
 /// The result of reading a file. Its JSON form is the reply of the web application's import route.
@@ -37,6 +39,14 @@ pub struct ImportPreview {
     warnings: Vec<ImportMessage>,
     /// Lines that name the imported events of an iCalendar file.
     summary: Vec<String>,
+    /// The teams and skills that the file names and that do not exist yet.
+    missing: Vec<MissingDocument>,
+}
+
+#[derive(Debug, Serialize)]
+struct MissingDocument {
+    kind: &'static str,
+    title: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -80,8 +90,11 @@ pub fn preview(
         options.file_name.rsplit_once('.').map_or(&*options.file_name, |(stem, _)| stem);
     let calendar_name =
         Some(options.calendar_name.clone()).filter(|_| import_kind == ImportKind::Calendars);
+    // The user sees what each column will set, and can ignore it.
+    let creates_missing = options.create_missing;
     let existing = ExistingDocuments::new(import_kind, documents, tenant)
-        .with_names(calendar_name, file_stem.to_owned());
+        .with_names(calendar_name, file_stem.to_owned())
+        .with_options(UserImportOptions { reads_roles: true, reads_emails: true, creates_missing });
     if let Err(errors) = preview.read(import_kind, bytes, options, &existing, year) {
         preview.errors.extend(errors.into_iter().map(ImportMessage::about_file));
     }
@@ -116,6 +129,10 @@ impl ImportPreview {
         self.errors.extend(errors.map(ImportMessage::about_cell));
         self.warnings.extend(drafts.notes.iter().cloned().map(ImportMessage::about_file));
         self.warnings.extend(warnings.map(ImportMessage::about_cell));
+        let missing = drafts.missing.iter();
+        self.missing = missing
+            .map(|(&(kind, _), title)| MissingDocument { kind, title: title.clone() })
+            .collect();
         let files = drafts.files().into_iter();
         self.files =
             files.map(|file| SheetDocuments { name: file.name, text: file.text }).collect();
@@ -167,6 +184,48 @@ mod tests {
             Some(
                 json!({ "kind": "Agent", "name": "anna", "extension": "101", "password": "hunter2" })
             )
+        );
+    }
+
+    #[test]
+    fn roles_and_emails_are_read_and_missing_teams_and_skills_are_created_on_request() {
+        let csv = "Login,Rolle,E-Mail,Team,Skills\nanna,Administrator,anna@example.com,Früh Schicht,german:80\n";
+        let documents_of = |create_missing: bool| {
+            let options = ImportOptions { create_missing, ..ImportOptions::default() };
+            let read = preview(ImportKind::Agents, csv.as_bytes(), &options, Vec::new(), 2026);
+            let missing: Vec<_> = read.missing.iter().map(|it| (it.kind, &*it.title)).collect();
+            assert_eq!(missing, [("Skill", "german"), ("Team", "Früh Schicht")]);
+            let lines = read.files.iter().flat_map(|file| file.text.lines());
+            let documents = lines.filter_map(|line| line.strip_prefix("--- "));
+            documents.filter_map(|it| serde_json::from_str(it).ok()).collect::<Vec<Value>>()
+        };
+        assert_eq!(documents_of(false).len(), 1);
+        let all = documents_of(true);
+        assert_eq!(
+            (&all[0]["role"], &all[0]["email"]),
+            (&json!("admin"), &json!("anna@example.com"))
+        );
+        assert_eq!(all[1], json!({ "kind": "Skill", "name": "german" }));
+        assert_eq!(
+            all[2],
+            json!({ "kind": "Team", "name": all[0]["team"], "title": "Früh Schicht" })
+        );
+
+        let job_title = preview_of("Login,Role\nanna,Sales clerk\n", &json!([]));
+        assert_eq!(job_title["errors"][0]["message"], "\"Sales clerk\" is not a role");
+    }
+
+    #[test]
+    fn command_line_import_ignores_roles_and_emails_by_default() {
+        let file =
+            ImportFile::read("staff.csv", b"Login,Role,Email\nanna,admin,a@example.com\n", None);
+        let existing = ExistingDocuments::default();
+        let tables = file.and_then(|it| it.into_tables(existing.zone(), 2026)).expect("it is read");
+        let drafts =
+            crate::drafts(ImportKind::Agents, &tables.tables, &existing).expect("it is valid");
+        assert_eq!(
+            json!(drafts.documents().collect::<Vec<_>>()),
+            json!([{ "kind": "Agent", "name": "anna" }])
         );
     }
 

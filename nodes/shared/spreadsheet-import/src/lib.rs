@@ -73,6 +73,17 @@ pub enum ImportKind {
     Calendars,
 }
 
+/// What an import of agents may do beyond the columns that every import reads.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct UserImportOptions {
+    /// Reads the role column. In some files it holds job titles, which must not become permissions.
+    pub reads_roles: bool,
+    /// Reads the e-mail column. Whoever receives a user's e-mail can reset their password.
+    pub reads_emails: bool,
+    /// Creates the teams and skills that the file names and that do not exist.
+    pub creates_missing: bool,
+}
+
 /// Maximum size of an import file, enough for 100,000 rows of 50 columns.
 pub const BYTES_MAX: u64 = 128 * 1024 * 1024;
 /// Maximum number of items that one warning names.

@@ -10,7 +10,7 @@ use proto::v1::{
     command::Kind, desk_client::DeskClient,
 };
 
-use super::{agent_activity, agent_assignments, login_password};
+use super::{agent_activity, agent_assignments, login_password, user_accounts};
 use crate::{
     call_statistics::times_by_state,
     cli_error::CliError,
@@ -53,6 +53,8 @@ pub(crate) enum AgentCommand {
     ///
     /// - `contacts`: The SIP URIs of the agent's registered phones, followed by the agent's
     ///   configured `contact`, if any.
+    ///
+    /// - `deactivated`: True for a deactivated user. It is omitted for all others.
     List(AgentFilter),
     /// Show an agent's state, calls, skills and queues.
     ///
@@ -71,6 +73,9 @@ pub(crate) enum AgentCommand {
         name: String,
     },
     SetPassword(login_password::SetPasswordArgs),
+    #[command(flatten)]
+    /// Subcommands for user accounts.
+    Account(user_accounts::AccountCommand),
     #[command(flatten)]
     /// Subcommands that change an agent's state.
     Change(AgentAction),
@@ -166,6 +171,10 @@ cordctl agent end-assignment anna --queue sales
 cordctl agent reset-sso anna
 cordctl agent set-password anna
 cordctl agent set-password anna --clear
+cordctl agent invite anna boris
+cordctl agent invite anna --link-only
+cordctl agent deactivate tom --note resigned
+cordctl agent reactivate tom
 cordctl agent next anna
 cordctl agent extend-wrap-up anna 2m
 cordctl agent disposition anna sold
@@ -174,7 +183,7 @@ cordctl agent disposition anna sold
 impl_to_json! { AgentInfo as it =>
     tenant: Tenant, name, title: Nullable, state, reason: Nullable, in_state_ms, call: Nullable,
     queues, contacts, calls_answered, skills = skill_levels(it),
-    state_ms = times_by_state(&it.state_ms), capacity, calls,
+    state_ms = times_by_state(&it.state_ms), capacity, calls, deactivated: OmitEmpty,
 }
 
 pub(crate) async fn run(
@@ -188,6 +197,7 @@ pub(crate) async fn run(
         AgentCommand::Activity(args) => agent_activity::run(*args, cluster, output).await,
         AgentCommand::Assignment(args) => agent_assignments::run(args, cluster, output).await,
         AgentCommand::SetPassword(args) => login_password::run(args, cluster, output).await,
+        AgentCommand::Account(args) => user_accounts::run(args, cluster, output).await,
         AgentCommand::ResetSso { name } => {
             let request = ResetSsoRequest { name: name.clone() };
             cluster.send("agent reset-sso", request, DeskClient::reset_sso).await?;
@@ -301,7 +311,7 @@ impl TableRow for AgentInfo {
         TableColumn::text("NAME", |it| it.name.clone()),
         TableColumn::text("TITLE", |it| it.title.clone()),
         TableColumn::state("STATE", |it| it.state.clone()),
-        TableColumn::text("REASON", |it| it.reason.clone()),
+        TableColumn::text("REASON", |it| reason_of(it).to_owned()),
         TableColumn::<Self>::duration("FOR", |it| Some(it.in_state_ms)).titled("DURATION"),
         TableColumn::text("CALL", |it| it.call.clone()),
         TableColumn::count("ANSWERED", |it| Some(it.calls_answered)),
@@ -314,6 +324,10 @@ impl TableRow for AgentInfo {
     fn tenant(&self) -> &str {
         TenantName::new(&self.tenant).display_name()
     }
+}
+
+fn reason_of(agent: &AgentInfo) -> &str {
+    if agent.deactivated { "deactivated" } else { &agent.reason }
 }
 
 fn format_skills(agent: &AgentInfo, separator: &str) -> String {
@@ -339,7 +353,7 @@ fn draw_details(page: &mut TextOutputBuffer, agent: &AgentInfo) {
     page.pairs([
         ("name", text_cell(&agent.name)),
         ("state", state_cell(&agent.state)),
-        ("reason", text_cell(&agent.reason)),
+        ("reason", text_cell(reason_of(agent))),
         ("time in state", text_cell(format_duration(agent.in_state_ms))),
         ("call", text_cell(&agent.call)),
         ("active calls", text_cell(format!("{} of {}", agent.calls.len(), agent.capacity.max(1)))),

@@ -1,11 +1,12 @@
 //! Implements `cordctl audit`, which lists the audit log. `--verify` recomputes the hash chain
 //! locally, so that no node has to be trusted.
 
-use clap::Args;
+use clap::{Args, Subcommand};
 use mtls::audit_hash::AuditHashInput;
 use proto::v1::{AuditLine, ListAuditRequest, audit_trail_client::AuditTrailClient};
 use serde::Serialize;
 
+use super::audit_search;
 use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
@@ -53,7 +54,11 @@ use crate::{
 /// - `wrong`: Always empty. If verification fails, the error message lists up to 10 of the
 ///   invalid entries.
 #[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct AuditArgs {
+    /// The subcommand to run. Without one, cordctl lists the latest records of the whole cluster.
+    #[command(subcommand)]
+    command: Option<AuditCommand>,
     /// Show only audit log entries whose sequence number is greater than N.
     #[arg(long, value_name = "N", default_value_t = 0)]
     after: u64,
@@ -66,9 +71,17 @@ pub(crate) struct AuditArgs {
     pub(crate) verify: bool,
 }
 
+/// The subcommands of `cordctl audit`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum AuditCommand {
+    Search(Box<audit_search::AuditSearchArgs>),
+}
+
 pub(crate) const EXAMPLES: &str = "\
 cordctl audit --limit 20
 cordctl audit --verify
+cordctl audit search --user anna --from monday
+cordctl audit search --failed --all -o csv > refused.csv
 ";
 
 impl_to_json! { AuditLine as it =>
@@ -92,10 +105,13 @@ struct AuditChainVerification {
 }
 
 pub(crate) async fn run(
-    args: &AuditArgs,
+    args: AuditArgs,
     cluster: &mut ClusterConnection,
     output: OutputRenderer,
 ) -> Result<String, CliError> {
+    if let Some(AuditCommand::Search(search)) = args.command {
+        return audit_search::run(*search, cluster, output).await;
+    }
     let limit = if args.verify || args.limit == 0 { u32::MAX } else { args.limit };
     let wanted = ListAuditRequest { after: args.after, limit };
     let lines = cluster.send("audit", wanted, AuditTrailClient::list).await?.lines;

@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use proto::v1::{
     ApplyReply, ConfigVersion, GetVersionChangesRequest, ListVersionsRequest,
-    RestoreVersionRequest, admin_client::AdminClient,
+    RestoreVersionRequest, VersionChange, admin_client::AdminClient,
 };
 
 use super::{apply_command, apply_with_prune, confirmation_prompt};
@@ -31,12 +31,21 @@ use crate::{
 /// - `documents`: The number of configuration documents that changed in this version.
 ///
 /// - `note`: The comment that was given with --note when the configuration was changed.
+///
+/// - `changes`: The first 20 documents that changed, each with its `action`, `kind`, `name`, `title`
+///   and `tenant`. It is omitted if they are unknown.
 #[derive(Debug, Args)]
 pub(crate) struct ConfigHistoryArgs {
     /// The subcommand to run. Without a subcommand, cordctl lists the stored configuration
     /// versions.
     #[command(subcommand)]
     command: Option<ConfigHistoryCommand>,
+    /// List only the versions that changed a document of this kind, such as `queue`.
+    #[arg(long, value_name = "KIND", value_parser = parse_kind)]
+    kind: Option<String>,
+    /// List only the versions that changed a document with this name.
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
 }
 
 /// The subcommands of `cordctl history`.
@@ -75,13 +84,17 @@ pub(crate) enum ConfigHistoryCommand {
 
 pub(crate) const EXAMPLES: &str = "\
 cordctl history
+cordctl history --kind queue --name support
 cordctl history diff 12
 cordctl history restore 12 --dry-run
 ";
 
 impl_to_json! { ConfigVersion as it =>
     version = it.number, at_ms: Nullable, by: Nullable, documents, note: Nullable,
+    changes: OmitEmpty,
 }
+
+impl_to_json! { VersionChange => action, kind, name, title: Nullable, tenant: Tenant }
 
 pub(crate) async fn run(
     args: ConfigHistoryArgs,
@@ -89,7 +102,10 @@ pub(crate) async fn run(
     output: OutputRenderer,
 ) -> Result<String, CliError> {
     match args.command {
-        None => list(cluster, output).await,
+        None => {
+            let [kind, name] = [args.kind, args.name].map(Option::unwrap_or_default);
+            list(ListVersionsRequest { kind, name, search: String::new() }, cluster, output).await
+        }
         Some(ConfigHistoryCommand::Diff { from, to }) => {
             let args = GetVersionChangesRequest { from, to: to.unwrap_or_default() };
             apply_command::show(
@@ -137,11 +153,19 @@ fn reject_errors(subcommand: &str, reply: ApplyReply) -> Result<ApplyReply, CliE
     )))
 }
 
-async fn list(cluster: &mut ClusterConnection, output: OutputRenderer) -> Result<String, CliError> {
-    let versions = cluster
-        .send("history", ListVersionsRequest::default(), AdminClient::list_versions)
-        .await?
-        .versions;
+fn parse_kind(text: &str) -> Result<String, String> {
+    let kind = config::DocumentKind::user_kinds()
+        .find(|kind| kind.name.eq_ignore_ascii_case(text) || kind.cli_names.contains(&text));
+    kind.map(|kind| kind.name.to_owned())
+        .ok_or_else(|| "unknown kind; `cordctl explain` lists the kinds".to_owned())
+}
+
+async fn list(
+    filter: ListVersionsRequest,
+    cluster: &mut ClusterConnection,
+    output: OutputRenderer,
+) -> Result<String, CliError> {
+    let versions = cluster.send("history", filter, AdminClient::list_versions).await?.versions;
 
     output.show(&versions.to_json(), |page| {
         page.table(

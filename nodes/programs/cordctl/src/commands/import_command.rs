@@ -7,7 +7,8 @@ use clap::Args;
 use encoding_rs::Encoding;
 use proto::v1::{ApplyReply, GetDocumentsRequest, admin_client::AdminClient};
 use spreadsheet_import::{
-    ExistingDocuments, ImportDrafts, ImportFile, ImportKind, text_encoding::parse_encoding,
+    ExistingDocuments, ImportDrafts, ImportFile, ImportKind, UserImportOptions,
+    text_encoding::parse_encoding,
 };
 
 use super::{apply_command, config_files, confirmation_prompt};
@@ -41,6 +42,17 @@ pub(crate) struct ImportArgs {
     /// stored in the file, or the file name if the file stores no name.
     #[arg(long)]
     name: Option<String>,
+    /// For agents, read the Role column, which is otherwise ignored. Only an admin can grant the
+    /// roles supervisor, auditor and admin.
+    #[arg(long)]
+    roles: bool,
+    /// For agents, read the Email column, which is otherwise ignored. The address receives
+    /// invitations and password reset links.
+    #[arg(long)]
+    emails: bool,
+    /// For agents, create the teams and skills that the file names and that do not exist.
+    #[arg(long)]
+    create_missing: bool,
     /// Apply the changes without asking for confirmation. You must pass --yes in scripts and when
     /// importing from stdin.
     #[arg(short, long)]
@@ -57,6 +69,7 @@ pub(crate) struct ImportArgs {
 
 pub(crate) const EXAMPLES: &str = "\
 cordctl import agents staff.xlsx
+cordctl import agents staff.xlsx --roles --emails --create-missing
 cordctl import callers customers.csv --dry-run
 ";
 
@@ -70,6 +83,10 @@ pub(crate) async fn run(
             "import: --name applies only to `import calendars`; remove --name and put the names in the spreadsheet"
                 .to_owned(),
         ));
+    }
+    if (args.roles || args.emails || args.create_missing) && args.listed != ImportKind::Agents {
+        let why = "import: --roles, --emails and --create-missing apply only to `import agents`; remove them";
+        return Err(CliError::Usage(why.to_owned()));
     }
     let can_ask = confirmation_prompt::is_interactive() && !config_files::is_stdin(&args.file);
     if !args.yes && !args.dry_run && !can_ask {
@@ -144,7 +161,12 @@ async fn create_drafts(
     }
     let file_stem = args.file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let existing = ExistingDocuments::new(args.listed, documents, cluster.tenant())
-        .with_names(args.name.clone(), file_stem);
+        .with_names(args.name.clone(), file_stem)
+        .with_options(UserImportOptions {
+            reads_roles: args.roles,
+            reads_emails: args.emails,
+            creates_missing: args.create_missing,
+        });
     let read = file.into_tables(existing.zone(), this_year()).map_err(|why| usage_error(&[why]))?;
     read.summary.iter().for_each(|line| eprintln!("{}", sanitize(line)));
     read.warnings.iter().for_each(|warning| eprintln!("warning: {}", sanitize(warning)));
