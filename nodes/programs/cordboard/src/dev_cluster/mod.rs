@@ -30,7 +30,7 @@ use child_processes::DevProcesses;
 use dev_certificates::DevCertificates;
 use mtls::ClusterTls;
 use port_allocation::DevPorts;
-use proto::v1::SourceFile;
+use proto::v1::{IntervalRecord, SourceFile};
 
 /// Number of bytes at the end of a log that are searched for its last line.
 const LOG_TAIL_BYTES: usize = 2_048;
@@ -50,9 +50,11 @@ pub(crate) async fn run(args: DevArgs) -> anyhow::Result<()> {
     dev_recording::prepare(&dir, &args)?;
     let ports = DevPorts::reserve(&dir, &args)?;
     ports.notices.iter().for_each(|notice| println!("{notice}"));
-    if let Some(url) = dev_database::url(&dir, &args).filter(|_| args.demo)
-        && demo_history::fill_if_empty(&url).await?
-    {
+    let statistics = match dev_database::url(&dir, &args).filter(|_| args.demo) {
+        Some(url) => demo_history::fill_if_empty(&url).await?,
+        None => Vec::new(),
+    };
+    if !statistics.is_empty() {
         println!("The history database now has four weeks of generated calls.");
     }
     if args.demo {
@@ -64,7 +66,7 @@ pub(crate) async fn run(args: DevArgs) -> anyhow::Result<()> {
     let mut children = DevProcesses::plan(&dir, &args, &certificates, ports)?;
     let _published = certificates.publish_location(&children.node_endpoints());
     let outcome = tokio::select! {
-        outcome = serve(&dir, &args, (file, phones), (&mut children, &certificates.admin_tls)) => outcome,
+        outcome = serve(&dir, &args, (file, phones, &statistics), (&mut children, &certificates.admin_tls)) => outcome,
         () = crate::stop_signal() => Ok(()),
     };
     children.stop().await;
@@ -79,7 +81,7 @@ pub(crate) async fn restart(dir: PathBuf, id: String) -> anyhow::Result<()> {
 async fn serve(
     dir: &Path,
     args: &DevArgs,
-    (file, phones): (Option<SourceFile>, Option<u16>),
+    (file, phones, statistics): (Option<SourceFile>, Option<u16>, &[IntervalRecord]),
     (children, tls): (&mut DevProcesses, &ClusterTls),
 ) -> anyhow::Result<()> {
     let mut restarts = control_socket::listen(dir)?;
@@ -104,6 +106,7 @@ async fn serve(
         if !args.demo {
             dev_cluster_config::log_out_demo_agents(tls, &nodes).await;
         }
+        demo_history::interval_statistics::import(tls, node, statistics).await?;
         attach().await?;
         cluster_readiness::wait_for_gateways(tls, &gateways).await?;
         cluster_readiness::wait_for_probes(&probes).await?;

@@ -115,6 +115,14 @@ impl Shift {
         (self.state, self.since_ms) = (state, at_ms);
     }
 
+    /// Makes the agent ready again. The wrap-up belongs to the handle time of `queue`.
+    pub(super) fn end_wrap_up(&mut self, at_ms: u64, queue: &str) {
+        self.change(at_ms, "ready", "", 0);
+        if let Some(Record { kind: Some(Kind::Agent(change)), .. }) = self.records.last_mut() {
+            queue.clone_into(&mut change.wrap_up_queue);
+        }
+    }
+
     /// Logs the agent out, and returns the state changes of the day.
     pub(super) fn finish(mut self) -> Vec<Record> {
         self.change(self.ends_ms.max(self.since_ms + 1), "logged-out", "", 0);

@@ -73,8 +73,9 @@ impl GeneratedCall {
     pub(super) fn abandon(mut self, at_ms: u64) -> Record {
         let queued_ms = std::mem::replace(&mut self.0.ended_ms, at_ms);
         self.0.waited_ms = at_ms - queued_ms;
-        self.add_segment(SegmentKind::Queue, queued_ms, "", "abandoned").short_abandon =
-            at_ms - queued_ms < SHORT_ABANDON_MS;
+        let wait = self.add_segment(SegmentKind::Queue, queued_ms, "", "abandoned");
+        wait.wait_ms = at_ms - queued_ms;
+        wait.short_abandon = wait.wait_ms <= SHORT_ABANDON_MS;
         self.into_record(CallOutcome::Abandoned, "caller")
     }
 
@@ -84,7 +85,8 @@ impl GeneratedCall {
         let queued_ms = std::mem::replace(&mut self.0.ended_ms, answered_ms);
         (self.0.answered_ms, self.0.waited_ms) = (answered_ms, answered_ms - queued_ms);
         let wait = self.add_segment(SegmentKind::Queue, queued_ms, shift.agent.name, "answered");
-        wait.within_threshold = answered_ms - queued_ms <= SERVICE_LEVEL_MS;
+        wait.wait_ms = answered_ms - queued_ms;
+        wait.within_threshold = wait.wait_ms <= SERVICE_LEVEL_MS;
         self.talk(rng, shift, offered_ms);
     }
 
@@ -175,7 +177,7 @@ impl GeneratedCall {
     fn wrap_up(&self, rng: &mut Rng, shift: &mut Shift) -> u64 {
         let until_ms = self.now_ms() + rng.u64(10 * SECOND_MS..MINUTE_MS);
         shift.change(self.now_ms(), "wrap-up", "", self.0.call);
-        shift.change(until_ms, "ready", "", 0);
+        shift.end_wrap_up(until_ms, &self.0.queue);
         until_ms
     }
 
