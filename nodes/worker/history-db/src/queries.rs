@@ -8,6 +8,7 @@ mod agent_activity;
 mod agent_report;
 mod audit_entries;
 mod contact_details;
+mod contact_notes;
 mod contact_report;
 mod contact_search;
 mod figure_calls;

@@ -99,6 +99,9 @@ pub(super) async fn run(
         ..HistoryPagePosition::default()
     });
     contact_speech::add_categories(db, &mut contacts).await?;
+    if filter.include_notes {
+        super::contact_notes::add_notes(db, &mut contacts).await?;
+    }
     let page = SearchContactsResponse { contacts, next_page_token: String::new() };
     Ok((page, next))
 }

@@ -25,6 +25,7 @@ async fn searches_and_reports_match_the_stored_records() {
         let db = test.open();
         let tenant = |name| Tenant { db: db.clone(), name };
         Box::pin(check_contact_details(tenant("details"))).await;
+        Box::pin(check_notes(tenant("notes"))).await;
         Box::pin(check_report(tenant("report"))).await;
         Box::pin(check_agent_activity(tenant("activity"))).await;
         Box::pin(check_search(tenant("search"))).await;
@@ -135,6 +136,38 @@ fn supervisor() -> HistoryVisibility {
         queues: vec!["sales".into()],
         teams: vec!["north".into()],
         user: "o'brien\"".into(),
+    }
+}
+
+/// A search returns each agent's last note, and only if it is asked to.
+async fn check_notes(tenant: Tenant) {
+    let first = call(7, "+4930111", START_MS, &[("sales", "boris"), ("support", "anna")]);
+    let second = call(7, "+4930222", START_MS + DAY_MS, &[("sales", "boris")]);
+    tenant.store_calls(&[first, second]).await;
+    let note = |(after_ms, agent, note): (u64, &str, &str)| {
+        let (agent, note) = (agent.to_owned(), note.to_owned());
+        let set = DispositionRecord { call: 7, agent, note, ..DispositionRecord::default() };
+        (START_MS + after_ms, Kind::Result(set))
+    };
+    let entries = [
+        (1_000, "boris", "Wants"),
+        (2_000, "boris", "Wants a refund"),
+        (3_000, "anna", "Refunded"),
+        (DAY_MS + 1_000, "boris", "Says thanks"),
+    ];
+    tenant.store(entries.map(note)).await;
+
+    for (include_notes, expected) in
+        [(true, ["Says thanks", "Wants a refund\nRefunded"]), (false, ["", ""])]
+    {
+        let filter = Some(SearchContactsRequest { include_notes, ..Default::default() });
+        let query = Query::Search(ContactSearchQuery { filter, ..Default::default() });
+        let mut notes = Vec::new();
+        for page in tenant.pages(tenant.task(query)).await {
+            let Reply::Contacts(page) = page else { panic!("the reply is not a list of contacts") };
+            notes.extend(page.contacts.into_iter().map(|contact| contact.notes));
+        }
+        assert_eq!(notes, expected);
     }
 }
 
