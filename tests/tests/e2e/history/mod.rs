@@ -6,4 +6,5 @@ mod email_reports;
 mod erasure;
 mod fair_shares;
 mod history_export;
+mod time_syntax;
 mod webhooks;

@@ -106,6 +106,7 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Admin/RestoreVersion", json!({ "number": 1 })),
         ("Admin/GetStats", json!({ "subject": "queue" })),
         ("Admin/GetStats", json!({ "subject": "agent", "name": "zebra-agent" })),
+        ("Admin/AddStatistics", json!({})),
         ("Admin/GetTallies", json!({ "of": "results" })),
         ("Campaigns/ListCampaigns", json!({})),
         ("Campaigns/AddDoNotCall", json!({ "entries": [{ "number": "+49305551001" }] })),

@@ -13,7 +13,10 @@ use std::time::SystemTime;
 
 use anyhow::Context as _;
 use history_db::Database;
-use proto::{call_statistics::INTERVAL_MS, v1::{IntervalRecord, StoreHistoryTask}};
+use proto::{
+    call_statistics::INTERVAL_MS,
+    v1::{IntervalRecord, StoreHistoryTask},
+};
 
 /// Takes the place of a cluster ID in the export cursor.
 const CURSOR_OWNER: &str = "generated-demo-history";
@@ -52,7 +55,10 @@ async fn fill(database: &Database, now_ms: u64) -> anyhow::Result<Vec<IntervalRe
 #[cfg(test)]
 mod tests {
     use history_db::testing::TestDatabase;
-    use proto::v1::{Counts, HistoryQueryTask, PerformanceQuery, history_query_result::Reply, history_query_task::Query, record::Kind};
+    use proto::v1::{
+        Counts, HistoryQueryTask, PerformanceQuery, history_query_result::Reply,
+        history_query_task::Query, record::Kind,
+    };
 
     use super::*;
 
@@ -63,8 +69,11 @@ mod tests {
     async fn check_statistics(database: &Database, rows: &[IntervalRecord]) -> anyhow::Result<()> {
         let (from_ms, until_ms) = (NOW_MS - 7 * DAY_MS, NOW_MS - DAY_MS);
         for subject in ["queue", "agent"] {
-            let query =
-                PerformanceQuery { subject: subject.into(), is_grouped: true, ..Default::default() };
+            let query = PerformanceQuery {
+                subject: subject.into(),
+                is_grouped: true,
+                ..Default::default()
+            };
             let task = HistoryQueryTask {
                 tenant: "main".into(),
                 from_ms,
