@@ -1,4 +1,4 @@
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { StateBadge, changeAgent, makeReady, startBreak, stateLabel } from '../agent/agent-state.tsx';
 import { reasonLabels, stateLabels } from '../agent/state-messages.ts';
 import { activitySinceMs } from '../api/agent-states.ts';
@@ -10,51 +10,79 @@ import { useApp, type App } from '../shell/app-context.ts';
 import { withErrorToast } from '../ui/errors.tsx';
 import type { MenuItem } from '../ui/menu.tsx';
 import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
 import { Timer } from '../ui/timer.tsx';
+import { addToQueue, changeSkills } from './agent-dialogs.tsx';
 import { useAlertSettings } from './alert-settings.ts';
 import { agentSeverity, agentThresholds } from './alerts.ts';
+import { AgentLink, QueueList } from './links.tsx';
 import { LiveTable, Measured, RowMenu, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { t } from './messages.ts';
 import { ListenButton, monitorMenuItems } from './monitor-actions.tsx';
 import { followAgent } from './monitoring.ts';
 import { canSupervise } from './permissions.ts';
+import { t as staffingTexts } from './staffing-messages.ts';
 import type { Severity } from './thresholds.ts';
 
-const VIEW_ID = 'agents';
+export const AGENTS_VIEW = 'agents';
 
 type Calls = ViewPage['callsById'];
 
-export function AgentTable({ filter }: { filter: RowFilter }): VNode {
+interface AgentTableProps {
+  filter: RowFilter;
+  title?: string;
+  emptyText?: string;
+  /** Keeps only the members of this queue. */
+  queue?: string;
+  /** The columns that replace those of the team and the answered calls. */
+  details?: LiveColumn<DeskAgent>[];
+  /** The menu items that change an agent's queues and skills, if they are not the usual ones. */
+  staffingItems?: (agent: DeskAgent) => MenuItem[];
+  children?: ComponentChildren;
+}
+
+export function AgentTable({ filter, title = common.agents, emptyText = t.noAgents, queue, details, staffingItems, children }: AgentTableProps): VNode {
+  const names = useNames();
   const [app, settings] = [useApp(), useAlertSettings()];
   const { session, live } = app;
-  const calls = (): Calls => live.view(VIEW_ID).page?.callsById ?? new Map();
+  const calls = (): Calls => live.view(AGENTS_VIEW).page?.callsById ?? new Map();
   const severityOf = (agent: DeskAgent): Severity => agentSeverity(agent, calls(), settings, serverTime());
-  const status = (agent: DeskAgent): VNode => agent.monitoring
-    ? <span class="badge info">{t.monitors}: {live.titles.of(agent.monitoring.agent)}</span>
-    : <StateBadge agent={agent} />;
   const time = (agent: DeskAgent): VNode => (
     <Measured severity={severityOf(agent)}><Timer sinceMs={activitySinceMs(agent, calls())} untilMs={agent.state === 'wrap-up' && !severityOf(agent) ? agent.until_ms : 0} /></Measured>
   );
   const columns: LiveColumn<DeskAgent>[] = [
-    { title: common.agent, order: 'VIEW_COLUMN_TITLE', value: titleOf },
-    { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateLabel, render: status },
+    { title: common.agent, order: 'VIEW_COLUMN_TITLE', value: titleOf, render: (agent) => <AgentLink name={agent.name} title={titleOf(agent)} /> },
+    { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateLabel, render: (agent) => <AgentStatus agent={agent} /> },
     { title: common.time, order: 'VIEW_COLUMN_DURATION', value: (agent) => agent.since_ms, render: time, numeric: true },
-    { title: common.team, order: 'VIEW_COLUMN_TEAM', value: (agent) => agent.team },
-    { title: t.answered, order: 'VIEW_COLUMN_ANSWERED', value: (agent) => agent.answered, numeric: true },
+    { title: common.queues, render: (agent) => <QueueList queues={agent.queues} /> },
+    ...details ?? [
+      { title: common.team, order: 'VIEW_COLUMN_TEAM', value: (agent) => names.of('Team', agent.team) },
+      { title: t.answered, order: 'VIEW_COLUMN_ANSWERED', value: (agent) => agent.answered, numeric: true },
+    ] satisfies LiveColumn<DeskAgent>[],
   ];
   const actions = (agent: DeskAgent): VNode => (
     <>
-      <ListenButton app={app} call={connectedCall(agent, calls())} name={titleOf(agent)} />
-      <RowMenu name={titleOf(agent)} items={() => menuItems(app, agent, connectedCall(agent, calls()))} />
+      {canSupervise(session) && <ListenButton app={app} call={connectedCall(agent, calls())} name={titleOf(agent)} />}
+      <RowMenu name={titleOf(agent)} items={() => [...(staffingItems ?? usualStaffingItems)(agent), ...canSupervise(session) ? agentMenuItems(app, agent, calls()) : []]} />
     </>
   );
   const query: LiveQuery = {
-    table: 'VIEW_TABLE_AGENTS', search: searchTerms(filter.search, stateLabels, reasonLabels), thresholds: filter.onlyAlerts ? agentThresholds(settings, 1) : undefined,
+    table: 'VIEW_TABLE_AGENTS', queues: queue ? [queue] : [],
+    search: searchTerms(filter.search, stateLabels, reasonLabels), thresholds: filter.onlyAlerts ? agentThresholds(settings, 1) : undefined,
   };
   return (
-    <LiveTable title={common.agents} emptyText={t.noAgents} viewId={VIEW_ID} query={query} rows={(page) => page.agents} rowKey={(agent) => agent.name}
-      columns={columns} initialSort={{ column: 1 }} actions={canSupervise(session) ? actions : undefined} />
+    <LiveTable title={title} emptyText={emptyText} viewId={AGENTS_VIEW} filter={filter} query={query} rows={(page) => page.agents} rowKey={(agent) => agent.name}
+      columns={columns} initialSort={{ column: 1 }} actions={canSupervise(session) || staffingItems ? actions : undefined}>{children}</LiveTable>
   );
+}
+
+export function AgentStatus({ agent }: { agent: DeskAgent }): VNode {
+  const { live } = useApp();
+  return agent.monitoring ? <span class="badge info">{t.monitors}: {live.titles.of(agent.monitoring.agent)}</span> : <StateBadge agent={agent} />;
+}
+
+function usualStaffingItems({ name }: DeskAgent): MenuItem[] {
+  return [{ label: staffingTexts.addToQueue, onSelect: () => addToQueue(name) }, { label: staffingTexts.changeSkills, onSelect: () => changeSkills(name) }];
 }
 
 /** Returns the call in which an agent is talking. A call that is not on hold comes first. */
@@ -63,13 +91,14 @@ function connectedCall(agent: DeskAgent, calls: Calls): DeskCall | undefined {
   return connected.find((call) => !call?.held) ?? connected[0];
 }
 
-function menuItems(app: App, agent: DeskAgent, call: DeskCall | undefined): (MenuItem | false)[] {
+/** Returns the menu items that monitor an agent or change their status. */
+export function agentMenuItems(app: App, agent: DeskAgent, calls: Calls): (MenuItem | false)[] {
   const { session } = app;
   const isLoggedIn = agent.state !== 'logged-out';
   const breakItem = (label: string, reason: string): MenuItem => ({ label, onSelect: () => withErrorToast(() => startBreak(agent, reason)) });
   const onBreak = stateLabels['not-ready'];
   return [
-    ...monitorMenuItems(app, call),
+    ...monitorMenuItems(app, connectedCall(agent, calls)),
     isLoggedIn && agent.name !== session.name && { label: t.follow, onSelect: () => followAgent(app, agent.name, 'MONITOR_MODE_LISTEN') },
     { label: stateLabels.ready, onSelect: () => withErrorToast(() => makeReady(agent)) },
     ...session.breaks.length ? session.breaks.map((reason) => breakItem(`${onBreak}: ${breakLabel(session, reason)}`, reason)) : [breakItem(onBreak, 'break')],

@@ -17,6 +17,7 @@ import { Timer } from '../ui/timer.tsx';
 import { askForAgent, type AgentScope } from './agent-picker.tsx';
 import { useAlertSettings } from './alert-settings.ts';
 import { callThresholds } from './alerts.ts';
+import { AgentLink, QueueLink } from './links.tsx';
 import { LiveTable, Measured, RowMenu, queueTitle, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { callStateLabels, t } from './messages.ts';
 import { ListenButton, monitorMenuItems } from './monitor-actions.tsx';
@@ -30,11 +31,19 @@ const isDialled = (call: DeskCall): boolean => Boolean(call.campaign ?? placedBy
 /** Returns the other party of a call: its caller, or the number that an agent or a campaign has dialled. */
 const partyOf = (call: DeskCall): string => isDialled(call) ? call.campaign?.name || call.number_title || call.number : call.caller_title || call.caller || t.unknownCaller;
 
-export function CallTable({ filter }: { filter: RowFilter }): VNode {
+interface CallTableProps {
+  filter: RowFilter;
+  title?: string;
+  emptyText?: string;
+  /** Keeps only some of the calls. */
+  scope?: Pick<LiveQuery, 'keys' | 'queues' | 'search'>;
+}
+
+export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scope }: CallTableProps): VNode {
   const [app, settings] = [useApp(), useAlertSettings()];
   const { session, live } = app;
   const queueOf = (call: DeskCall): string => queueTitle(session, call.queue);
-  const agentOf = (call: DeskCall): string => live.titles.of(placedBy(call) && call.hands.includes(placedBy(call)) ? placedBy(call) : call.agent);
+  const agentOf = (call: DeskCall): string => placedBy(call) && call.hands.includes(placedBy(call)) ? placedBy(call) : call.agent;
   const stateOf = (call: DeskCall): string => (
     call.campaign && call.campaign.stage !== 'answered' ? labelOf(campaignStageLabels, call.campaign.stage) : labelOf(callStateLabels, call.state));
   function severityOf(call: DeskCall): Severity {
@@ -45,8 +54,8 @@ export function CallTable({ filter }: { filter: RowFilter }): VNode {
     { title: common.caller, order: 'VIEW_COLUMN_TITLE', value: partyOf, render: (call) => <>{isDialled(call) && <span role="img" aria-label={t.outbound}><Icon name="outbound" /></span>}{partyOf(call)}</> },
     { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateOf },
     { title: common.time, order: 'VIEW_COLUMN_DURATION', value: sinceMs, render: (call) => <Measured severity={severityOf(call)}><Timer sinceMs={sinceMs(call)} /></Measured>, numeric: true },
-    { title: common.queue, order: 'VIEW_COLUMN_QUEUE', value: queueOf },
-    { title: common.agent, order: 'VIEW_COLUMN_AGENT', value: agentOf },
+    { title: common.queue, order: 'VIEW_COLUMN_QUEUE', value: queueOf, render: (call) => <QueueLink name={call.queue} /> },
+    { title: common.agent, order: 'VIEW_COLUMN_AGENT', value: agentOf, render: (call) => <AgentLink name={agentOf(call)} title={live.titles.of(agentOf(call))} /> },
     { title: t.priority, order: 'VIEW_COLUMN_PRIORITY', value: (call) => call.priority, render: (call) => call.priority || '', numeric: true },
   ];
   const actions = (call: DeskCall): VNode => (
@@ -61,9 +70,10 @@ export function CallTable({ filter }: { filter: RowFilter }): VNode {
   );
   const query: LiveQuery = {
     table: 'VIEW_TABLE_CALLS', search: searchTerms(filter.search, callStateLabels, campaignStageLabels), thresholds: filter.onlyAlerts ? callThresholds(settings) : undefined,
+    ...scope,
   };
   return (
-    <LiveTable title={t.calls} emptyText={t.noCalls} viewId="calls" query={query} rows={(page) => page.calls} rowKey={(call) => call.call}
+    <LiveTable title={title} emptyText={emptyText} viewId="calls" filter={filter} query={query} rows={(page) => page.calls} rowKey={(call) => call.call}
       columns={columns} initialSort={{ column: 2, descending: true }} actions={canSupervise(session) ? actions : undefined} />
   );
 }
@@ -77,7 +87,7 @@ function waitingCallItems(live: LiveState, call: DeskCall): MenuItem[] {
     if (agent) await act({ pull: { call: id, agent } });
   }
   async function move(): Promise<void> {
-    // The queue table on the same page keeps this view open.
+    // Every page with this table keeps this view open.
     const options = (live.view('queues').page?.queues ?? []).map((queue) => [queue.name, titleOf(queue)] as const);
     const field = { name: 'queue', label: common.queue, options, value: call.queue || undefined };
     const values = await showForm({ title: `${t.moveToQueue}: ${partyOf(call)}`, action: t.move, fields: [field] });

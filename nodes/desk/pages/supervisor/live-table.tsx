@@ -17,9 +17,11 @@ export interface RowFilter {
   onlyAlerts: boolean;
 }
 
-/** A column that the server sorts. */
+export const NO_FILTER: RowFilter = { search: '', onlyAlerts: false };
+
+/** A column that the server sorts. One without `order` must have no `value` either. */
 export interface LiveColumn<Row> extends Column<Row> {
-  order: ViewColumn;
+  order?: ViewColumn;
   /** Whether the column ascends when `order` descends, as a time of day does when its age is sorted. */
   isReversed?: boolean;
 }
@@ -28,6 +30,7 @@ interface LiveTableProps<Row> {
   title: string;
   emptyText: string;
   viewId: string;
+  filter: RowFilter;
   /** The table and its filters. The order and the page are added here. */
   query: LiveQuery;
   rows: (page: ViewPage) => Row[];
@@ -35,6 +38,8 @@ interface LiveTableProps<Row> {
   columns: LiveColumn<Row>[];
   initialSort: SortOrder;
   actions?: (row: Row) => ComponentChildren;
+  /** The controls beside the heading. */
+  children?: ComponentChildren;
 }
 
 export const PAGE_SIZE = 25;
@@ -42,32 +47,36 @@ export const PAGE_SIZE = 25;
 const REFRESH_MS = 1000;
 
 /** A table that the server searches, sorts and pages. */
-export function LiveTable<Row>({ title, emptyText, viewId, query, rows, initialSort, ...table }: LiveTableProps<Row>): VNode {
+export function LiveTable<Row>({ title, emptyText, viewId, filter, query, rows, initialSort, children, ...table }: LiveTableProps<Row>): VNode {
   const { live } = useApp();
   const card = useLiveCard();
   const [position, setPosition] = useTablePosition(queryKey(query), initialSort);
   const sortColumn = position.sort && table.columns[position.sort.column];
-  const order_by = sortColumn ? [{ column: sortColumn.order, descending: Boolean(position.sort?.descending) !== Boolean(sortColumn.isReversed) }] : [];
+  const order_by = sortColumn?.order ? [{ column: sortColumn.order, descending: Boolean(position.sort?.descending) !== Boolean(sortColumn.isReversed) }] : [];
   const { page } = useOpenView(live, viewId, { ...query, order_by, offset: position.page * PAGE_SIZE, limit: PAGE_SIZE });
 
   const total = page?.total ?? 0;
   return (
     <section ref={card} class="card" aria-label={title}>
-      <h2>{title}: {formatNumber(total)}</h2>
+      <CardHeading title={`${title}: ${formatNumber(total)}`}>{children}</CardHeading>
       <TablePage {...table} label={title} rows={page ? rows(page) : []} position={position} onMove={setPosition} pageSize={PAGE_SIZE} offset={page?.query.offset ?? 0} total={total}
-        emptyText={!page ? common.loading : page.unfilteredTotal ? common.noMatches : emptyText} />
+        emptyText={!page ? common.loading : page.unfilteredTotal && (filter.search || filter.onlyAlerts) ? common.noMatches : emptyText} />
     </section>
   );
 }
 
-/** Renders a table's card again when the live state changes, and returns the reference for the card's element. */
+export function CardHeading({ title, children }: { title: string, children: ComponentChildren }): VNode {
+  return <div class="supervisor-heading"><h2>{title}</h2>{children}</div>;
+}
+
+/** Renders a table's card again when the live state changes, and returns the reference for the card's element. A whole page need not use it. */
 export function useLiveCard(): RefObject<HTMLElement | null> {
   const { live } = useApp();
   const card = useRef<HTMLElement>(null);
   const [, rerender] = useReducer((count: number, _action: void) => count + 1, 0);
   useLayoutEffect(() => {
     // The rows stand still while a menu is open, because a row that moves would close its menu.
-    const update = (): void => { if (!card.current?.querySelector(':popover-open')) rerender(); };
+    const update = (): void => { if (!(card.current ?? document).querySelector(':popover-open')) rerender(); };
     const timer = setInterval(update, REFRESH_MS);
     live.addEventListener('change', update);
     return () => {

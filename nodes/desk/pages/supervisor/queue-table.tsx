@@ -7,17 +7,21 @@ import type { DeskQueue } from '../api/types.ts';
 import { liveServiceLevel } from '../reports/metrics.ts';
 import { useApp } from '../shell/app-context.ts';
 import { useOpenView } from '../shell/live-views.ts';
+import { Button } from '../ui/button.tsx';
 import { DataTable, searchRows, type Column } from '../ui/data-table.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
 import { formatNumber, formatPercent, formatTimestamp } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
 import { Timer } from '../ui/timer.tsx';
+import { addAgents, staffOtherQueue } from './add-agents-dialog.tsx';
 import { useAlertSettings } from './alert-settings.ts';
 import { noAgentsSeverity } from './alerts.ts';
 import { askClosedUntil } from './business-hours.tsx';
-import { Measured, PAGE_SIZE, RowMenu, titleOf, useLiveCard, type RowFilter } from './live-table.tsx';
+import { QueueLink } from './links.tsx';
+import { CardHeading, Measured, PAGE_SIZE, RowMenu, titleOf, useLiveCard, type RowFilter } from './live-table.tsx';
 import { t } from './messages.ts';
 import { canSupervise } from './permissions.ts';
+import { t as staffingTexts } from './staffing-messages.ts';
 import { queueSeverities } from './thresholds.ts';
 
 /** The totals and the alerts need all queues anyway, so this table is searched and sorted in the browser. */
@@ -26,51 +30,64 @@ export function QueueTable({ filter }: { filter: RowFilter }): VNode {
   const card = useLiveCard();
   const { page } = useOpenView(live, 'queues', ALL_QUEUES);
   const severities = (queue: DeskQueue): ReturnType<typeof queueSeverities> => queueSeverities(queue, settings, serverTime());
+  const figures = useQueueFigures();
   const count = (title: string, value: (queue: DeskQueue) => number): Column<DeskQueue> => ({ title, value, render: (queue) => formatNumber(value(queue)), numeric: true });
   const columns: Column<DeskQueue>[] = [
-    { title: common.queue, value: titleOf },
-    { ...count(t.waiting, (queue) => queue.waiting), render: (queue) => <Measured severity={severities(queue).waiting}>{formatNumber(queue.waiting)}</Measured> },
-    {
-      ...count(t.longestWait, (queue) => -queue.longest_since_ms || -Number.MAX_SAFE_INTEGER),
-      render: (queue) => <Measured severity={severities(queue).longest}>{queue.longest_since_ms ? <Timer sinceMs={queue.longest_since_ms} /> : '–'}</Measured>,
-    },
-    count(t.ringing, (queue) => queue.offered),
+    { title: common.queue, value: titleOf, render: (queue) => <QueueLink name={queue.name} title={titleOf(queue)} /> },
+    { ...count(t.waiting, (queue) => queue.waiting), render: figures.waiting },
+    { ...count(t.longestWait, (queue) => -queue.longest_since_ms || -Number.MAX_SAFE_INTEGER), render: figures.longestWait },
     count(stateLabels.talking, (queue) => queue.talking),
-    {
-      ...count(t.ready, (queue) => queue.agents_ready),
-      render: (queue) => <Measured severity={noAgentsSeverity(queue, settings)}>{formatNumber(queue.agents_ready)} / {formatNumber(queue.agents_logged_in)}</Measured>,
-    },
-    count(t.callbacks, (queue) => queue.callbacks),
+    { ...count(t.ready, (queue) => queue.agents_ready), render: figures.ready },
     count(t.offered, (queue) => queue.came),
     count(t.abandoned, (queue) => queue.abandoned),
-    {
-      ...count(t.serviceLevel, (queue) => liveServiceLevel(queue, serverTime()) ?? -1),
-      render: (queue) => <Measured severity={severities(queue).level}>{formatServiceLevel(liveServiceLevel(queue, serverTime()))}</Measured>,
-    },
+    { ...count(t.serviceLevel, (queue) => liveServiceLevel(queue, serverTime()) ?? -1), render: figures.serviceLevel },
     { title: common.status, value: openLabel },
   ];
+
+  const actions = (queue: DeskQueue): VNode => (
+    <>
+      <Button icon="plus" variant="plain" label={`${staffingTexts.addAgents}: ${titleOf(queue)}`} onClick={() => addAgents(live, queue.name)} />
+      <QueueMenu queue={queue} />
+    </>
+  );
 
   const hasAlert = (queue: DeskQueue): boolean => [...Object.values(severities(queue)), noAgentsSeverity(queue, settings)].some(Boolean);
   const searched: Column<DeskQueue> = { title: '', value: (queue) => `${queue.name} ${queue.title} ${openLabel(queue)}` };
   const found = searchRows(page?.queues ?? [], [searched], filter.search).filter((queue) => !filter.onlyAlerts || hasAlert(queue));
   return (
     <section ref={card} class="card" aria-label={common.queues}>
-      <h2>{common.queues}: {formatNumber(found.length)}</h2>
+      <CardHeading title={`${common.queues}: ${formatNumber(found.length)}`}>
+        {page && session.supervised_teams.length > 0 && page.total < Object.keys(session.queues).length && (
+          <Button icon="plus" onClick={() => staffOtherQueue(live, page.queues.map(({ name }) => name))}>{staffingTexts.staffOtherQueue}</Button>
+        )}
+      </CardHeading>
       <DataTable label={common.queues} rows={found} rowKey={(queue) => queue.name} columns={columns} initialSort={{ column: 1, descending: true }} pageSize={PAGE_SIZE}
-        actions={canSupervise(session) ? (queue) => <QueueMenu queue={queue} /> : undefined} emptyText={!page ? common.loading : page.total ? common.noMatches : t.noQueues} />
+        actions={canSupervise(session) ? actions : undefined} emptyText={!page ? common.loading : page.total ? common.noMatches : t.noQueues} />
     </section>
   );
+}
+
+/** Returns the functions that render the figures of a queue which have alert thresholds. */
+export function useQueueFigures(): Record<'waiting' | 'longestWait' | 'ready' | 'serviceLevel', (queue: DeskQueue) => VNode> {
+  const settings = useAlertSettings();
+  const severities = (queue: DeskQueue): ReturnType<typeof queueSeverities> => queueSeverities(queue, settings, serverTime());
+  return {
+    waiting: (queue) => <Measured severity={severities(queue).waiting}>{formatNumber(queue.waiting)}</Measured>,
+    longestWait: (queue) => <Measured severity={severities(queue).longest}>{queue.longest_since_ms ? <Timer sinceMs={queue.longest_since_ms} /> : '–'}</Measured>,
+    ready: (queue) => <Measured severity={noAgentsSeverity(queue, settings)}>{formatNumber(queue.agents_ready)} / {formatNumber(queue.agents_logged_in)}</Measured>,
+    serviceLevel: (queue) => <Measured severity={severities(queue).level}>{formatServiceLevel(liveServiceLevel(queue, serverTime()))}</Measured>,
+  };
 }
 
 export function formatServiceLevel(ratio: number | undefined): string {
   return ratio === undefined ? '–' : formatPercent(ratio);
 }
 
-function openLabel(queue: DeskQueue): string {
+export function openLabel(queue: DeskQueue): string {
   return queue.closed_until_ms ? `${t.closed} ${t.untilTime} ${formatTimestamp(queue.closed_until_ms)}` : queue.open ? t.open : t.closed;
 }
 
-function QueueMenu({ queue }: { queue: DeskQueue }): VNode {
+export function QueueMenu({ queue }: { queue: DeskQueue }): VNode {
   async function closeUntil(untilMs: number | undefined): Promise<void> {
     if (untilMs !== undefined) await withErrorToast(() => rpc('Admin/SwitchQueue', { name: queue.name, until_ms: untilMs }));
   }

@@ -1,4 +1,4 @@
-// The Supervisor page: all queues, calls, agents and open voicemails, with the actions for each.
+// The Supervisor page: all queues, calls, agents and open voicemails, with the actions for each. Each queue and agent has its own page below it.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { can, rpc } from '../api/client.ts';
@@ -10,6 +10,7 @@ import { showDialog, showForm } from '../ui/dialog.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
 import { parseLocalInput } from '../ui/format.ts';
 import { useDebounced } from '../ui/hooks.ts';
+import { AgentPage } from './agent-page.tsx';
 import { AgentTable } from './agent-table.tsx';
 import { AlertDialog } from './alert-dialog.tsx';
 import { saveAlertSettings, useAlertSettings } from './alert-settings.ts';
@@ -17,13 +18,22 @@ import { hasThresholds, type AlertSettings } from './alerts.ts';
 import { BusinessHours, untilField } from './business-hours.tsx';
 import { CallTable } from './call-table.tsx';
 import { t } from './messages.ts';
+import { QueuePage } from './queue-page.tsx';
 import { QueueTable } from './queue-table.tsx';
 import { Summary } from './summary.tsx';
+import { TemporaryChanges } from './temporary-changes.tsx';
 import { VoicemailTable } from './voicemail-table.tsx';
 
 const BROADCAST_LENGTH_MAX = 300;
 
 export default function SupervisorPage(): VNode {
+  const [, kind, name] = useRoute().path;
+  if (name && kind === 'queues') return <QueuePage key={name} name={name} />;
+  if (name && kind === 'agents') return <AgentPage key={name} name={name} />;
+  return <Overview />;
+}
+
+function Overview(): VNode {
   const [{ session }, settings, { query }] = [useApp(), useAlertSettings(), useRoute()];
   const [search, setSearch] = useState('');
   const filter = { search: useDebounced(search), onlyAlerts: hasThresholds(settings) && query.get('show') === 'alerts' };
@@ -47,6 +57,7 @@ export default function SupervisorPage(): VNode {
       </header>
       <Summary />
       <QueueTable filter={filter} />
+      {!filter.onlyAlerts && <TemporaryChanges />}
       <div class="supervisor-columns">
         <CallTable filter={filter} />
         <AgentTable filter={filter} />

@@ -14,24 +14,26 @@ import { withErrorToast } from '../ui/errors.tsx';
 import { formatDuration, formatTimestamp } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
 import { askForAgent } from './agent-picker.tsx';
+import { AgentLink, QueueLink } from './links.tsx';
 import { LiveTable, RowMenu, queueTitle, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { t, voicemailStateLabels } from './messages.ts';
 import { canSupervise } from './permissions.ts';
 
 const callerOf = (voicemail: VoicemailInfo): string => voicemail.caller || t.unknownCaller;
 
-export function VoicemailTable({ filter }: { filter: RowFilter }): VNode {
+export function VoicemailTable({ filter, queue }: { filter: RowFilter, queue?: string }): VNode {
   const [app, phone] = [useApp(), usePhone()];
   const { session, live } = app;
   const mailboxOf = (voicemail: VoicemailInfo): string => queueTitle(session, voicemail.queue) || live.titles.of(voicemail.agent);
   const stateOf = (voicemail: VoicemailInfo): string => labelOf(voicemailStateLabels, voicemail.state);
+  const agentLink = (name: string): VNode => <AgentLink name={name} title={live.titles.of(name)} />;
   const columns: LiveColumn<VoicemailInfo>[] = [
     { title: common.caller, order: 'VIEW_COLUMN_TITLE', value: callerOf, render: (voicemail) => <>{callerOf(voicemail)}<VoicemailTranscript voicemail={voicemail} /></> },
     { title: common.time, order: 'VIEW_COLUMN_DURATION', isReversed: true, value: (voicemail) => voicemail.left_ms, render: (voicemail) => formatTimestamp(voicemail.left_ms), numeric: true },
     { title: t.length, order: 'VIEW_COLUMN_LENGTH', value: (voicemail) => voicemail.length_ms, render: (voicemail) => formatDuration(voicemail.length_ms), numeric: true },
-    { title: t.mailbox, order: 'VIEW_COLUMN_QUEUE', value: mailboxOf },
+    { title: t.mailbox, order: 'VIEW_COLUMN_QUEUE', value: mailboxOf, render: (voicemail) => voicemail.queue ? <QueueLink name={voicemail.queue} /> : agentLink(voicemail.agent) },
     { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateOf },
-    { title: common.agent, order: 'VIEW_COLUMN_AGENT', value: (voicemail) => live.titles.of(voicemail.by) },
+    { title: common.agent, order: 'VIEW_COLUMN_AGENT', value: (voicemail) => live.titles.of(voicemail.by), render: (voicemail) => agentLink(voicemail.by) },
   ];
   const actions = (voicemail: VoicemailInfo): VNode => (
     <div class="supervisor-voicemail-actions">
@@ -46,7 +48,8 @@ export function VoicemailTable({ filter }: { filter: RowFilter }): VNode {
     </div>
   );
   return (
-    <LiveTable title={t.voicemail} emptyText={t.noVoicemail} viewId="voicemails" query={{ table: 'VIEW_TABLE_VOICEMAILS', search: searchTerms(filter.search, voicemailStateLabels) }}
+    <LiveTable title={t.voicemail} emptyText={t.noVoicemail} viewId="voicemails" filter={filter}
+      query={{ table: 'VIEW_TABLE_VOICEMAILS', queues: queue ? [queue] : [], search: searchTerms(filter.search, voicemailStateLabels) }}
       rows={(page) => page.voicemails} rowKey={(voicemail) => String(voicemail.id)} columns={columns} initialSort={{ column: 1 }}
       actions={canSupervise(session) ? actions : undefined} />
   );

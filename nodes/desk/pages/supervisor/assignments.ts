@@ -1,0 +1,47 @@
+// Loads agents' queues and skills. They are not live data, so they are loaded again after each change and at an interval.
+import { useEffect } from 'preact/hooks';
+import { can, rpc, type Request } from '../api/client.ts';
+import type { AgentAssignments, ChangeAssignmentsRequest, EndTemporaryAssignmentsRequest, ListAssignmentsRequest, Session, SkillLevel } from '../api/types.ts';
+import { formatNumber } from '../ui/format.ts';
+import { useQuery, useRefresh, type Query } from '../ui/hooks.ts';
+import type { Names } from '../ui/names.ts';
+
+const REFRESH_MS = 10_000;
+const PAGE_SIZE_MAX = 1000;
+
+const changes = new EventTarget();
+
+export function canStaff(session: Session): boolean {
+  return can(session, 'Staffing/ChangeAssignments');
+}
+
+/** Loads nothing if `request` is undefined. */
+export function useAssignments(request: Request<ListAssignmentsRequest> | undefined): Query<AgentAssignments[]> {
+  const query = useQuery(async () => request ? (await rpc('Staffing/ListAssignments', { ...request, page_size: PAGE_SIZE_MAX })).agents : [], [JSON.stringify(request)]);
+  useRefresh(query, REFRESH_MS);
+  const { reload } = query;
+  useEffect(() => {
+    changes.addEventListener('change', reload);
+    return () => changes.removeEventListener('change', reload);
+  }, [reload]);
+  return query;
+}
+
+export async function changeAssignments(request: Request<ChangeAssignmentsRequest>): Promise<void> {
+  await rpc('Staffing/ChangeAssignments', request);
+  changes.dispatchEvent(new Event('change'));
+}
+
+export async function endAssignments(request: Request<EndTemporaryAssignmentsRequest>): Promise<void> {
+  await rpc('Staffing/EndTemporaryAssignments', request);
+  changes.dispatchEvent(new Event('change'));
+}
+
+/** Returns the required skills that an agent does not have at the required level. */
+export function missingSkills(agent: AgentAssignments, required: readonly SkillLevel[]): SkillLevel[] {
+  return required.filter(({ skill, level }) => !agent.skills.some((own) => own.skill === skill && own.level >= level));
+}
+
+export function skillLabel(names: Names, { skill, level }: SkillLevel): string {
+  return `${names.of('Skill', skill)} ${formatNumber(level)}`;
+}

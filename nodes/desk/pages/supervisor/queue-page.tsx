@@ -1,0 +1,110 @@
+// The page of one queue: its live state, waiting callers, members, today's statistics and alert thresholds.
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { stateLabels } from '../agent/state-messages.ts';
+import { rpc } from '../api/client.ts';
+import { ALL_QUEUES } from '../api/live-view.ts';
+import type { AgentAssignments, DeskAgent, DeskQueue } from '../api/types.ts';
+import { useApp } from '../shell/app-context.ts';
+import { useOpenView } from '../shell/live-views.ts';
+import { Button } from '../ui/button.tsx';
+import { formatNumber } from '../ui/format.ts';
+import { useDebounced, useQuery } from '../ui/hooks.ts';
+import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
+import { addAgents } from './add-agents-dialog.tsx';
+import { changeSkills, membershipItems } from './agent-dialogs.tsx';
+import { AGENTS_VIEW, AgentTable } from './agent-table.tsx';
+import { canStaff, missingSkills, skillLabel, useAssignments } from './assignments.ts';
+import { CallTable } from './call-table.tsx';
+import { BackLink, ShortList } from './links.tsx';
+import { NO_FILTER, useLiveCard, type LiveColumn } from './live-table.tsx';
+import { t as supervisorTexts } from './messages.ts';
+import { canSupervise } from './permissions.ts';
+import { QueueMenu, openLabel, useQueueFigures } from './queue-table.tsx';
+import { t } from './staffing-messages.ts';
+import { TemporaryChanges } from './temporary-changes.tsx';
+import { QueueToday } from './today-statistics.tsx';
+import { VoicemailTable } from './voicemail-table.tsx';
+
+/** A search term whose text matches no row, so that only the states select calls. */
+const WAITING = { text: '\0', states: ['waiting', 'asking', 'offered', 'calling'] };
+
+export function QueuePage({ name }: { name: string }): VNode {
+  const [{ session, live }, names] = [useApp(), useNames()];
+  useLiveCard();
+  const { page } = useOpenView(live, 'queues', ALL_QUEUES);
+  const queue = page?.queues.find((row) => row.name === name);
+  const isHidden = session.supervised_teams.length > 0 && Object.hasOwn(session.queues, name);
+  return (
+    <div class="page supervisor-page">
+      <header class="page-header">
+        <BackLink />
+        <h1>{queue?.title || names.queue(name)}</h1>
+        {queue && <span class={queue.open ? 'badge success' : 'badge'}>{openLabel(queue)}</span>}
+        {(queue ?? isHidden) && canStaff(session) && <Button icon="plus" variant="primary" onClick={() => addAgents(live, name)}>{t.addAgents}</Button>}
+        {queue && canSupervise(session) && <QueueMenu queue={queue} />}
+      </header>
+      {!queue && <p class={page ? 'info-box' : 'muted'} role="status">{!page ? common.loading : isHidden ? t.notServed : t.noSuchQueue}</p>}
+      {queue && (
+        <>
+          <Figures queue={queue} />
+          <CallTable title={t.waitingCallers} emptyText={t.nobodyWaits} scope={{ queues: [name], search: [WAITING] }} filter={NO_FILTER} />
+          <TemporaryChanges queue={name} />
+          <Members queue={name} />
+          <VoicemailTable queue={name} filter={NO_FILTER} />
+          <QueueToday queue={name} />
+        </>
+      )}
+    </div>
+  );
+}
+
+function Figures({ queue }: { queue: DeskQueue }): VNode {
+  const measured = useQueueFigures();
+  const figures: [string, ComponentChildren][] = [
+    [supervisorTexts.waiting, measured.waiting(queue)],
+    [supervisorTexts.longestWait, measured.longestWait(queue)],
+    [supervisorTexts.ready, measured.ready(queue)],
+    [supervisorTexts.ringing, formatNumber(queue.offered)],
+    [stateLabels.talking, formatNumber(queue.talking)],
+    [supervisorTexts.callbacks, formatNumber(queue.callbacks)],
+    [supervisorTexts.answered, formatNumber(queue.answered)],
+    [supervisorTexts.abandoned, formatNumber(queue.abandoned)],
+    [supervisorTexts.serviceLevel, measured.serviceLevel(queue)],
+  ];
+  return (
+    <ul class="supervisor-summary" aria-label={supervisorTexts.summary}>
+      {figures.map(([label, value]) => <li key={label}><span class="muted">{label}</span> <b>{value}</b></li>)}
+    </ul>
+  );
+}
+
+function Members({ queue }: { queue: string }): VNode {
+  const [{ session, live }, names] = [useApp(), useNames()];
+  const [search, setSearch] = useState('');
+  const shown = live.view(AGENTS_VIEW).page?.agents.map(({ name }) => name).sort() ?? [];
+  const { data: assignments } = useAssignments(shown.length ? { agents: shown } : undefined);
+  const required = useQuery(() => rpc('Staffing/GetStaffingOptions'), []).data?.queues.find(({ name }) => name === queue)?.required_skills ?? [];
+
+  const assigned = ({ name }: DeskAgent): AgentAssignments | undefined => assignments?.find((agent) => agent.name === name);
+  function skills(row: DeskAgent): VNode | null {
+    const agent = assigned(row);
+    if (!agent) return null;
+    const missing = missingSkills(agent, required).map((skill) => skillLabel(names, skill));
+    return missing.length
+      ? <span class="badge warning"><span class="supervisor-name">{t.lacks(missing.join(', '))}</span></span>
+      : <ShortList labels={agent.skills.map((skill) => skillLabel(names, skill))} />;
+  }
+  const columns: LiveColumn<DeskAgent>[] = [
+    { title: t.tier, render: (agent) => assigned(agent)?.queues.find((member) => member.queue === queue)?.tier, numeric: true },
+    { title: t.skills, render: skills },
+  ];
+  const items = ({ name }: DeskAgent): ReturnType<typeof membershipItems> => [...membershipItems(name, queue), { label: t.changeSkills, onSelect: () => changeSkills(name) }];
+  return (
+    <AgentTable title={session.supervised_teams.length ? t.ownMembers : t.members} emptyText={t.noMembers} queue={queue} filter={{ ...NO_FILTER, search: useDebounced(search) }}
+      details={columns} staffingItems={canStaff(session) ? items : undefined}>
+      <input type="search" placeholder={t.searchMembers} aria-label={t.searchMembers} autocomplete="off" value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
+    </AgentTable>
+  );
+}
