@@ -267,6 +267,7 @@ fn list_page(
     let is_wanted = |candidate: &&Document| match &candidate.kind {
         Some(document::Kind::Agent(agent)) => {
             (!request.temporary || !agent.temporary_assignments.is_empty())
+                && !agent.deactivated
                 && access.has_agent(&agent.name)
         }
         _ => false,

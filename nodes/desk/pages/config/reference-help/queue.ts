@@ -64,6 +64,10 @@ export const QUEUE_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Änderungen an Priorität oder Wartezeitbonus gelten auch für bereits wartende Anrufe.',
     'Изменения приоритета и бонуса ко времени ожидания действуют и на уже ожидающие звонки.',
   ],
+  'queue.staffing_teams': [
+    'Die Supervisoren dieser Teams dürfen ihre Agenten hinzufügen, auch wenn noch keiner die Warteschlange bedient. Ohne Angabe darf das jeder Teamsupervisor, aber nur befristet.',
+    'Супервизоры этих команд могут добавлять своих операторов, даже если те ещё не обслуживают очередь. Если пусто, это может любой супервизор команды, но только на время.',
+  ],
   'queue.short_talk_seconds': [
     'Nach kürzeren Gesprächen entfällt die Nachbearbeitung. Bei 0 entfällt sie nie.',
     'После более коротких разговоров постобработки нет. 0 — постобработка после каждого звонка.',

@@ -69,7 +69,7 @@ impl AssignmentIndex {
 
 fn team_queues(document: &Document) -> Vec<TeamQueue> {
     let agent = match &document.kind {
-        Some(Kind::Agent(agent)) if !agent.team.is_empty() => agent,
+        Some(Kind::Agent(agent)) if !agent.team.is_empty() && !agent.deactivated => agent,
         _ => return Vec::new(),
     };
     let permanent = agent.queues.iter().map(|member| (&member.queue, false));

@@ -154,6 +154,15 @@ fn check_request(
         return Err(error("", "the request names no queue and no skill".to_owned(), allowed));
     }
 
+    for name in &request.agents {
+        let kind = &find(stored, "Agent", tenant, name)?.kind;
+        if matches!(kind, Some(Kind::Agent(agent)) if agent.deactivated) {
+            let message =
+                format!("the user {name} is deactivated; an admin must reactivate them first");
+            return Err(error("", message, String::new()));
+        }
+    }
+
     let check_range = |field: &str, value: u32, least: u32, most: u32| {
         if (least..=most).contains(&value) {
             return Ok(());

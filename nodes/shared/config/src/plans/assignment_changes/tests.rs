@@ -168,6 +168,7 @@ fn invalid_requests_are_refused() {
     let mut store = centre();
     apply(&mut store, "--- { kind: Agent, name: ben, queues: [{ name: billing, tier: 2 }] }");
     apply(&mut store, "--- { kind: Queue, name: billing, tiers: { 2: 10s } }");
+    apply(&mut store, "--- { kind: Agent, name: tom, deactivated: true }");
     let of = |agents: &[&str], words| ChangeAssignmentsRequest {
         agents: agents.iter().map(|it| (*it).to_owned()).collect(),
         ..request(words, 0)
@@ -180,6 +181,7 @@ fn invalid_requests_are_refused() {
         (request("+billing", 10_081), "minutes: 10081 is out of range"),
         (of(&[], "+billing"), "1 to 200 agents"),
         (of(&["anna", "absent"], "+billing"), "there is no agent \"absent\""),
+        (of(&["tom"], "+billing"), "tom is deactivated"),
         (of(&["ben"], "-billing"), "would have no agent"),
     ] {
         let errors = plan_assignments(&store, "", &request, NOW_MS).expect_err(expected);

@@ -15,7 +15,9 @@ use super::{
 use crate::{limits, values::time_syntax::DisplayDuration, yaml::yaml_key_aliases::standard_key};
 
 /// The `says` fields that name other documents, with the kind of those documents.
-const REFERENCES: [(&str, &str); 29] = [
+const REFERENCES: [(&str, &str); 32] = [
+    ("Agent.excluded_queues", "Queue"),
+    ("Agent.excluded_skills", "Skill"),
     ("Agent.leads", "Team"),
     ("Agent.team", "Team"),
     ("Caller.agent", "Agent"),
@@ -36,6 +38,7 @@ const REFERENCES: [(&str, &str); 29] = [
     ("Queue.greeting", "Prompt"),
     ("Queue.music", "Prompt"),
     ("Queue.schedule", "Schedule"),
+    ("Queue.staffing_teams", "Team"),
     ("Queue.while_waiting", "Flow"),
     ("SamplingRule.agents", "Agent"),
     ("SamplingRule.categories", "Category"),
