@@ -9,6 +9,7 @@ mod ingest;
 mod job_queue;
 mod libpq;
 mod manual;
+mod performance;
 mod postgres_tls;
 mod quality;
 mod query_plans;

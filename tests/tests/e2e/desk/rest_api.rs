@@ -337,6 +337,9 @@ fn read_history(Centre { api, caller, cluster, .. }: &Centre, call: &str) -> any
     api.check("GET /reports/contacts?from=yesterday&group_by=day", "/total/contacts", 3)?;
     // The call that went straight to voicemail was in no queue.
     api.check("GET /reports/contacts?from=yesterday", "/total/contacts", 2)?;
+    api.check("GET /reports/performance?from=yesterday&interval=30m", "/total/offered", 2)?;
+    api.expect(400, "GET /reports/performance?interval=5m")?;
+    api.check("GET /contacts?result=voicemail", "/contacts/0/number", "5001")?;
     api.check(
         "GET /reports/agent-activity?agent=anna&kind=session",
         "/activities/0/agent",

@@ -5,6 +5,7 @@ mod database_upgrade;
 mod email_reports;
 mod erasure;
 mod fair_shares;
+mod figure_agreement;
 mod history_export;
 mod time_syntax;
 mod webhooks;

@@ -631,6 +631,8 @@ fn search_contacts(cli: &Cli, call: &str) -> anyhow::Result<()> {
     ensure!(cli.run("contact list --tenant acme --all")? == json!([]));
     let report = cli.run("contact report --group-by day --from yesterday")?;
     ensure!(report["total"]["answered"].as_u64() > Some(0), "{report}");
+    let report = cli.run("contact performance --interval hour --from yesterday")?;
+    ensure!(report["total"]["answered"].as_u64() > Some(0), "{report}");
     cli.expect(
         "agent activity --from yesterday",
         json!([{ "agent": "boris", "kind": "session" }, { "agent": "anna", "kind": "break" }]),

@@ -134,6 +134,7 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("History/ListMissedRecordings", json!({})),
         ("History/GetAgentReport", json!({ "from": "yesterday" })),
         ("History/GetContactReport", json!({ "from": "yesterday" })),
+        ("History/GetPerformanceReport", json!({ "from": "yesterday", "group_by": "queue" })),
         ("Quality/ListEvaluationForms", json!({})),
         ("Quality/ListEvaluations", json!({})),
         ("Quality/GetEvaluation", json!({ "id": 1 })),
@@ -478,6 +479,8 @@ fn team_supervisor_sees_only_that_teams_history() -> anyhow::Result<()> {
         ("GetContactReport", json!({ "from": "yesterday" }), "\"sales\""),
         ("GetContactReport", json!({ "queue": "zebra-queue" }), " 403 "),
         ("GetContactReport", json!({ "group_by": "day" }), " 200 "),
+        ("GetPerformanceReport", json!({ "from": "yesterday", "group_by": "queue" }), "\"sales\""),
+        ("GetPerformanceReport", json!({ "queue": "zebra-queue" }), " 403 "),
         ("GetAgentReport", json!({ "from": "yesterday" }), "\"anna\""),
         ("GetAgentReport", json!({ "agent": "zebra-agent" }), " 403 "),
     ] {

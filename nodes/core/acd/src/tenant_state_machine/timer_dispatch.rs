@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use cluster_version::Feature;
+
 use crate::slab_table::{CallKey, SlabKey};
 use crate::tenant_state_machine::Tenant;
 use crate::timer_queue::TenantTimer;
@@ -22,6 +24,13 @@ const INSTANT_TIMEOUTS_MAX: u32 = 30;
 impl Tenant {
     /// Fires all due timers, ordered by time and then by [`TenantTimer`].
     pub(crate) fn fire_timers(&mut self) {
+        // A late timer counts in the interval in which it fires, like the records that it writes.
+        if (1..=self.cx.now).contains(&self.cx.statistics.interval_ends())
+            && Feature::QueueVisits.is_enabled(self.cx.cluster_version)
+        {
+            statistics::end_interval(&mut self.cx);
+        }
+
         let mut instant_timeouts = BTreeMap::new();
         while let Some((at, timer)) = self.cx.timers.first() {
             if at > self.cx.now {

@@ -48,7 +48,7 @@ const LIST_COMMANDS: [&str; 32] = [
 ];
 
 /// Commands with their own text layout, which are compared as JSON and text.
-const DETAIL_COMMANDS: [&str; 37] = [
+const DETAIL_COMMANDS: [&str; 38] = [
     "agent show anna",
     "call explain 1",
     "call follow anna --as sam",
@@ -59,6 +59,7 @@ const DETAIL_COMMANDS: [&str; 37] = [
     "campaign report renewals",
     "campaign start renewals",
     "contact get 5f0c1d2e3a4b6978",
+    "contact performance",
     "contact report",
     "database resume",
     "do-not-call lookup +4930555123",

@@ -116,6 +116,9 @@ impl Centre {
             until_ms,
             queue: queue.clone(),
             result: result.to_owned(),
+            within_threshold: kind == SegmentKind::Queue
+                && result == "answered"
+                && until_ms - from_ms <= 20_000,
             ..CallSegment::default()
         };
         let mut call = CallRecord {

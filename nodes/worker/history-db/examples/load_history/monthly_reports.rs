@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use api_types::v1::{
     ContactReportDay, ContactReportQuery, GetAgentReportRequest, HistoryPagePosition,
-    HistoryQueryTask, HistoryVisibility, ListAgentActivityRequest, history_query_result::Reply,
-    history_query_task::Query,
+    HistoryQueryTask, HistoryVisibility, ListAgentActivityRequest, PerformanceQuery,
+    history_query_result::Reply, history_query_task::Query,
 };
 use history_db::{Database, Dialect, Error, testing::TestDatabase};
 
@@ -50,6 +50,12 @@ pub(crate) async fn measure(
     println!("migrated in {} s", started.elapsed().as_secs());
     figures.insert("migration s".into(), started.elapsed().as_secs().into());
 
+    // The migration found no segments to derive these counters from.
+    test.run_script(
+        "UPDATE contact_totals SET offered = 4, answers = 3, within_threshold = 2,
+            answer_wait_ms = 60000, talk_ms = 810000, wrap_up_ms = 60000;
+        VACUUM",
+    );
     for (name, task) in tasks(agents) {
         timings.push(time(test, &db, name, &task).await);
     }
@@ -71,6 +77,7 @@ async fn time(
         rows = match result.reply {
             Some(Reply::Activity(page)) => page.activities.len(),
             Some(Reply::Report(page)) => page.rows.len(),
+            Some(Reply::Performance(page)) => page.rows.len(),
             Some(Reply::AgentReport(page)) => page.rows.len(),
             _ => 0,
         };
@@ -110,6 +117,16 @@ fn tasks(agents: u64) -> Vec<(&'static str, HistoryQueryTask)> {
         let (subject, days) = (subject.into(), (0..days).map(day).collect());
         task(10_000, Query::Report(ContactReportQuery { subject, days, name: String::new() }))
     };
+    let performance = |subject: &str, is_grouped: bool, step_ms: u64| {
+        let period = task(0, Query::Performance(PerformanceQuery::default()));
+        let starts = (period.from_ms..period.until_ms).step_by(step_ms as usize);
+        let (subject, name, boundaries_ms) =
+            (subject.into(), String::new(), starts.skip(1).collect());
+        task(
+            10_000,
+            Query::Performance(PerformanceQuery { subject, name, is_grouped, boundaries_ms }),
+        )
+    };
     let activity = |team: &str| {
         let filter = ListAgentActivityRequest { team: team.into(), ..Default::default() };
         task(1_000, Query::Activity(filter))
@@ -134,6 +151,13 @@ fn tasks(agents: u64) -> Vec<(&'static str, HistoryQueryTask)> {
         ("contacts by queue", contacts("queue", 0)),
         ("contacts by day", contacts("tenant", DAYS)),
         ("a supervisor's contacts by day", supervised(contacts("queue", DAYS))),
+        ("performance by 15 minutes", performance("tenant", false, HOUR_MS / 4)),
+        ("performance by day", performance("tenant", false, DAY_MS)),
+        ("performance by queue", performance("queue", true, DAYS * DAY_MS)),
+        ("performance by queue and day", performance("queue", true, DAY_MS)),
+        ("performance by queue and hour", performance("queue", true, HOUR_MS)),
+        ("performance by agent", performance("agent", true, DAYS * DAY_MS)),
+        ("a supervisor's performance", supervised(performance("queue", false, HOUR_MS / 2))),
     ]
 }
 

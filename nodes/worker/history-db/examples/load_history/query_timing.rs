@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 use api_types::v1::{
     ContactReportDay, ContactReportQuery, ContactSearchQuery, GetAgentReportRequest,
     HistoryPagePosition, HistoryQueryTask, HistoryVisibility, ListAgentActivityRequest,
-    SearchContactsRequest, history_query_result::Reply, history_query_task::Query,
+    PerformanceQuery, SearchContactsRequest, history_query_result::Reply,
+    history_query_task::Query,
 };
 use history_db::Database;
 
@@ -44,6 +45,7 @@ pub(crate) async fn measure(db: &Database, centre: &Centre) -> Vec<Timing> {
                 Some(Reply::Activity(page)) => page.activities.len(),
                 Some(Reply::AuditEntries(page)) => page.entries.len(),
                 Some(Reply::Report(page)) => page.rows.len(),
+                Some(Reply::Performance(page)) => page.rows.len(),
                 Some(Reply::AgentReport(page)) => page.rows.len(),
                 Some(Reply::Contact(_) | Reply::MissedRecordings(_)) | None => 0,
             });
@@ -96,6 +98,19 @@ fn tasks(centre: &Centre, run: u64) -> Vec<(&'static str, HistoryQueryTask)> {
             ..task(Query::Report(ContactReportQuery { subject, name, days }))
         }
     };
+    let performance = |subject: &str, step_ms: u64| {
+        let boundaries_ms =
+            (1..30 * DAY_MS / step_ms).map(|step| month_ms + step * step_ms).collect();
+        let (subject, name) = (subject.into(), String::new());
+        let query = PerformanceQuery { subject, name, is_grouped: true, boundaries_ms };
+        HistoryQueryTask { query: Some(Query::Performance(query)), ..report("tenant", "", 0) }
+    };
+    // Only the last day has segments.
+    let abandoned = HistoryQueryTask {
+        from_ms: LAST_DAY_MS,
+        until_ms: LAST_DAY_MS + DAY_MS,
+        ..search(&|it| it.figure = "abandoned".into())
+    };
     let agent_report = HistoryQueryTask {
         query: Some(Query::AgentReport(GetAgentReportRequest::default())),
         page_size: 100,
@@ -126,5 +141,9 @@ fn tasks(centre: &Centre, run: u64) -> Vec<(&'static str, HistoryQueryTask)> {
         ("month by day", report("tenant", "", 30)),
         ("month of an agent by day", report("agent", &agent, 30)),
         ("month's agent report", agent_report),
+        ("performance by 15 minutes", performance("tenant", DAY_MS / 96)),
+        ("performance by queue", performance("queue", 30 * DAY_MS)),
+        ("performance by queue and day", performance("queue", DAY_MS)),
+        ("search for a figure", abandoned),
     ]
 }

@@ -104,7 +104,9 @@ fn call(id: u64, caller: &str, offered_ms: u64, route: &[(&str, &str)]) -> CallR
             ..CallSegment::default()
         };
         call.queue = queue.to_owned();
-        call.segments.push(segment(SegmentKind::Queue, "", call.ended_ms, 10_000));
+        let result = if agent.is_empty() { "abandoned" } else { "answered" }.to_owned();
+        call.segments
+            .push(CallSegment { result, ..segment(SegmentKind::Queue, "", call.ended_ms, 10_000) });
         call.ended_ms += 10_000;
         if !agent.is_empty() {
             call.segments.push(segment(SegmentKind::Talk, agent, call.ended_ms, MINUTE_MS));
@@ -337,9 +339,11 @@ async fn check_report(tenant: Tenant) {
     calls[0].surveys = vec![survey("sales", "anna", 2)];
     calls[5].surveys = vec![survey("support", "anna", 5)];
     calls[8].set_direction(CallDirection::Outbound);
+    calls[5].segments[0].result = "overflowed".into();
     // Only the wait of an answered call counts.
     (calls[4].waited_ms, calls[5].waited_ms) = (10_000, 21_000);
     calls[9].segments[1].agent.clear();
+    calls[9].segments[0].result = "overflowed".into();
     // The second batch repeats a call of the first, which must not count twice.
     tenant.store_calls(&calls[..1]).await;
     tenant.store_calls(&calls).await;
@@ -376,14 +380,16 @@ async fn check_report(tenant: Tenant) {
     assert_eq!(
         lines(&queues),
         [
-            "sales: 5 calls, 5 answered, 1 of 2 resolved, 1 repeats by 1",
+            "sales: 6 calls, 5 answered, 1 of 2 resolved, 1 repeats by 1",
             "support: 4 calls, 2 answered, 1 of 1 resolved, 2 repeats by 1",
         ]
     );
     let total = queues.total.expect("the report has a total");
-    assert_eq!((total.contacts, total.identified, total.csat_responses), (9, 6, 2));
+    assert_eq!((total.contacts, total.identified, total.csat_responses), (10, 6, 2));
     assert_eq!(total.first_response_ms, Some(80_000 / 7));
-    assert_eq!((total.abandoned, total.mean_wait_ms), (1, Some(3_000)));
+    assert_eq!((total.abandoned, total.mean_wait_ms), (1, Some(10_000)));
+    let whole = report(by("tenant"), at(0, 0), at(31, 0), None).await.total.unwrap_or_default();
+    assert_eq!((whole.contacts, whole.answered, whole.mean_wait_ms), (9, 7, Some(3_000)));
     let rates = (total.first_contact_resolution, total.repeat_call_rate, total.csat);
     assert_eq!(rates, (Some(0.6667), Some(0.5), Some(3.5)));
 
@@ -414,7 +420,7 @@ async fn check_report(tenant: Tenant) {
         lines(&report(daily, at(0, 0) - HOUR_MS, at(1, 23), None).await),
         [
             "2026-12-01: 1 calls, 1 answered, 0 of 1 resolved, 0 repeats by 0",
-            "2026-12-02: 1 calls, 1 answered, 0 of 0 resolved, 1 repeats by 1",
+            "2026-12-02: 2 calls, 1 answered, 0 of 0 resolved, 1 repeats by 1",
         ]
     );
 
