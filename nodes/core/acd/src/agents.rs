@@ -19,6 +19,7 @@ pub(crate) use call_assignment::{
 };
 pub(crate) use dispositions::{
     RECENT_CALLS_MAX, check_reason, current_calls, disposition_calls, dispositions_of,
+    script_fields_of,
 };
 pub(crate) use sip_registrations::{
     drop_connection_contacts, expire_contacts, register_contact, resend_routes_via,

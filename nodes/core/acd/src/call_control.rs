@@ -14,6 +14,7 @@ mod masked_dtmf;
 mod media_connection;
 mod new_calls;
 mod phone_requests;
+mod script_answers;
 
 pub(crate) use call_timeouts::expire_call;
 pub(crate) use dispositions::{set_disposition, set_latest_disposition};

@@ -225,7 +225,7 @@ impl Call {
 
     /// Returns false for the calls that need no update, which include almost all waiting calls.
     fn may_be_recorded(&self) -> bool {
-        self.recording.is_some() || matches!(self.state, CallState::Talking(_))
+        self.recording.is_some() || self.conversation().is_some()
     }
 }
 

@@ -18,6 +18,7 @@ mod ivr_snapshot_format;
 mod queue_entry;
 mod recording_state;
 mod release_reason;
+mod warm_transfer;
 
 pub(crate) use call_data::{Call, NewCallDetails};
 pub(crate) use call_leg::{

@@ -159,6 +159,14 @@ pub(crate) fn begin_segment_in_talk(
     }
 }
 
+/// Begins the consultation of a warm transfer. Its target is the queue until a member answers.
+pub(crate) fn begin_queue_consult_segment(cx: &mut Context, key: CallKey, queue: QueueKey) {
+    begin_segment_in_talk(cx, key, SegmentKind::Consult, None);
+    if let Some(segment) = current_segment(&mut cx.calls, key, SegmentKind::Consult) {
+        segment.target = Some(cx.router[queue].name().clone());
+    }
+}
+
 /// Ends a consultation together with its conference.
 pub(crate) fn end_consult_segment(cx: &mut Context, key: CallKey, result: SegmentResult) {
     end_segments(cx, key, SegmentKind::Conference, SegmentResult::Completed);

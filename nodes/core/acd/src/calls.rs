@@ -6,16 +6,19 @@
 mod call_forwarding;
 mod call_hooks;
 mod call_refusals;
+mod conference_participants;
 mod connected_calls;
 mod consultations;
 mod dial_permissions;
 mod static_contact_calls;
 mod transfer_targets;
 mod transfers;
+mod warm_transfers;
 
-pub(crate) use call_forwarding::{forward, forward_direct};
+pub(crate) use call_forwarding::{forward, forward_direct, no_answer_rule};
 pub(crate) use call_hooks::CallHooks;
 pub(crate) use call_refusals::{report_refusal, report_release};
+pub(crate) use conference_participants::control_participant;
 pub(crate) use connected_calls::{
     connect_party, end_call_part, has_queue_to_return_to, hold, requeue_after_agent_lost, resume,
     start_conversation,
@@ -24,6 +27,7 @@ pub(crate) use consultations::{
     complete_consultation, consult, consult_call, consultation_answered, consultation_leg_ended,
     control_call, expire_consultation,
 };
+pub use dial_permissions::may_forward_to;
 pub(crate) use dial_permissions::{
     check_transfer_allowed, dial_refusal, external_address, is_internal_number, restrict_redirect,
 };
@@ -35,6 +39,7 @@ pub(crate) use transfers::{
     blind_transfer, check_target, resolve_target, target_party, transfer_call, transfer_caller_to,
     transfer_to, write_transfer_result,
 };
+pub(crate) use warm_transfers::{fail_warm_transfer, leave_customer_in_queue};
 
 use std::sync::Arc;
 
@@ -52,6 +57,7 @@ use crate::{
 };
 use connected_calls::end_conversation;
 use transfers::cancel_transfer;
+use warm_transfers::end_waiting_conversation;
 
 /// Creates the caller's leg of a new call, answered or ringing according to the queue's answer
 /// mode.
@@ -160,7 +166,7 @@ pub(crate) fn clear_call(
     let outcome = match call.state {
         CallState::Ended { .. } => return Ok(CommandAccepted),
         CallState::Talking(_) => CallOutcome::Completed,
-        _ if !call.parts.is_empty() => CallOutcome::Completed,
+        _ if call.was_answered() => CallOutcome::Completed,
         CallState::InFlow
         | CallState::Waiting
         | CallState::ExternalRouting { .. }
@@ -174,12 +180,15 @@ pub(crate) fn clear_call(
     Ok(CommandAccepted)
 }
 
-/// Ends a queued call with the outcome "refused".
+/// Ends a queued call with the outcome "refused", unless an agent waits there for a warm transfer.
 pub(crate) fn refuse_queued_call(
     cx: &mut Context<impl CallHooks>,
     key: CallKey,
     release: ReleaseReason,
 ) {
+    if cx.calls[key].waiting_agent().is_some() {
+        return fail_warm_transfer(cx, key);
+    }
     end_call(cx, key, CallOutcome::Refused, "system", release);
 }
 
@@ -192,6 +201,7 @@ pub(crate) fn end_call(
     release: ReleaseReason,
 ) {
     CallHooks::close_voicemail(cx, key);
+    end_waiting_conversation(cx, key, false);
 
     // Take the call away from its queue and its agents.
     let is_queued = cx.calls[key].active_queue_entry().is_some();
@@ -259,13 +269,16 @@ pub(crate) fn add_agent_legs(cx: &mut Context, key: CallKey, agent: AgentKey) ->
     phones.into_iter().map(|phone| call_legs::add_leg(cx, key, Some(name.clone()), phone)).collect()
 }
 
-/// Plays an announcement over the music on hold, if the caller hears music.
+/// Plays an announcement over the music on hold, if the caller hears music and no agent is waiting
+/// in their place.
 pub(crate) fn announce_over_music(
     cx: &mut Context<impl CallHooks>,
     key: CallKey,
     mut parts: Vec<String>,
 ) {
-    if cx.calls[key].caller_leg().is_none_or(|leg| !leg.desired.is_music()) {
+    let call = &cx.calls[key];
+    if call.caller_leg().is_none_or(|leg| !leg.desired.is_music()) || call.waiting_agent().is_some()
+    {
         return;
     }
     // This announcement interrupts any IVR prompt that is playing, so append that prompt to

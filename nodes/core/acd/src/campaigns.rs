@@ -90,7 +90,7 @@ pub(crate) fn update_campaigns(cx: &mut Context<impl HasCampaigns>) {
 
 /// Returns the queue whose settings apply to a call: its latest queue, or else its campaign's.
 pub(crate) fn settings_queue(cx: &Context<impl HasCampaigns>, call: &Call) -> Option<QueueKey> {
-    call.queue().or_else(|| campaign_queue(cx, campaign_of(cx.parts.campaigns(), call)?))
+    call.own_queue().or_else(|| campaign_queue(cx, campaign_of(cx.parts.campaigns(), call)?))
 }
 
 fn campaign_of<'a>(campaigns: &'a CampaignStore, call: &Call) -> Option<&'a CampaignState> {

@@ -108,7 +108,8 @@ pub(crate) fn begin_flow_with(
 /// Starts the queue's `while_waiting` flow for a queued caller.
 pub(crate) fn begin_waiting_flow(cx: &mut Context<impl IvrHooks>, key: CallKey) {
     let Some(call) = cx.calls.get(key) else { return };
-    let is_connected = call.caller_leg().is_some_and(|leg| leg.desired.is_music());
+    let is_connected = call.caller_leg().is_some_and(|leg| leg.desired.is_music())
+        && call.waiting_agent().is_none();
     let Some(entry) =
         call.active_queue_entry().filter(|entry| is_connected && entry.callback.is_none())
     else {

@@ -101,6 +101,7 @@ mod waiting_calls;
 mod tests;
 
 pub use business_hours::holidays_around;
+pub use calls::may_forward_to;
 pub use campaigns::DIAL_ORDER_VALID_MS_MAX;
 pub use cluster_version::{BASE_VERSION, LATEST_VERSION};
 pub use commands::{

@@ -8,6 +8,7 @@ use crate::alerts::{AlertStore, HasAlerts};
 use crate::call_store::{Call, CallState, ConnectedParty, ReleaseReason};
 use crate::calls::{self, CallHooks};
 use crate::campaigns::{self, CampaignStore, HasCampaigns};
+use crate::commands::CommandReply;
 use crate::context::Context;
 use crate::ivr::{self, HasIvr, IvrHooks, IvrStore};
 use crate::monitoring::{self, HasMonitoring, MonitorStore};
@@ -93,6 +94,15 @@ impl AgentHooks for Parts {
 impl CallHooks for Parts {
     fn transfer_to_queue(cx: &mut Context<Self>, key: CallKey, queue: QueueKey) -> bool {
         queues::transfer_to_queue(cx, key, queue)
+    }
+
+    fn consult_queue(
+        cx: &mut Context<Self>,
+        key: CallKey,
+        agent: AgentKey,
+        queue: QueueKey,
+    ) -> CommandReply {
+        queues::consult_queue(cx, key, agent, queue)
     }
 
     fn begin_flow(cx: &mut Context<Self>, key: CallKey, flow: &str) {

@@ -14,6 +14,7 @@ mod queue_announcements;
 pub(crate) mod routing_actions;
 pub(crate) mod routing_conditions;
 pub(crate) mod wait_estimate;
+mod warm_transfers;
 
 pub(crate) use call_distribution::{distribute, take_next};
 pub(crate) use call_offers::{
@@ -36,3 +37,4 @@ pub(crate) use routing_actions::{
 };
 pub(crate) use routing_conditions::{condition_holds, matches_pattern, step_condition_holds};
 pub(crate) use wait_estimate::{WaitEstimate, estimate_wait};
+pub(crate) use warm_transfers::consult_queue;

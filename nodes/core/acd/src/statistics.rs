@@ -29,7 +29,7 @@ fn outcome_counter(counts: &mut Counts, outcome: CallOutcome) -> &mut u64 {
 /// was already answered once is skipped, so that it is not counted twice.
 pub(crate) fn count_caller(cx: &mut Context, key: CallKey, count: impl Fn(&mut Counts)) {
     let call = &cx.calls[key];
-    let first = call.parts.is_empty() && call.placed_by.is_none();
+    let first = !call.was_answered() && call.placed_by.is_none();
     let number = call.number.clone();
     let region = call.region.clone();
     if let Some(counts) = cx
@@ -121,11 +121,11 @@ fn count_day(cx: &mut Context, key: QueueKey, count: impl FnOnce(&mut Counts)) {
 /// Counts a call that arrived at a queue, and begins the queue segment of its timeline.
 pub(crate) fn count_offered(cx: &mut Context, key: CallKey, queue: QueueKey) {
     begin_visit(cx, key, queue);
-    if !cx.calls[key].parts.is_empty() {
+    if cx.calls[key].was_answered() {
         cx.router[queue].counts.transferred_in += 1;
     }
     let caller = cx.calls[key].caller();
-    if cx.sticky_agents.served().contains_key(caller) && cx.calls[key].parts.is_empty() {
+    if cx.sticky_agents.served().contains_key(caller) && !cx.calls[key].was_answered() {
         cx.router[queue].counts.repeated_callers += 1;
     }
 }

@@ -82,6 +82,10 @@ pub const EMAIL_RETRY_PERIOD_MS: u64 = 3 * 24 * 3_600_000;
 pub const EMAIL_ERROR_CHARS_MAX: usize = 200;
 /// The maximum size of an agent's call note in bytes.
 pub const NOTE_BYTES_MAX: usize = 4_000;
+/// The maximum number of script answers of one call, which can pass through several queues.
+pub const SCRIPT_ANSWERS_MAX: usize = 100;
+/// The maximum length of an answer to a script's text field.
+pub const SCRIPT_ANSWER_CHARS_MAX: usize = 200;
 
 /// The size limits of one tenant's state. They are fields instead of constants so that tests can
 /// lower them.

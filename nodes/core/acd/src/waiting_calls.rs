@@ -9,7 +9,8 @@ use router::ItemState;
 use crate::call_store::{Call, CallState, QueueEntry, ReleaseReason, RingingLeg, SegmentResult};
 use crate::context::Context;
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
-use crate::{agents, call_legs, call_timeline, call_timers, statistics};
+use crate::tenant_limits::TRANSFER_EXCLUSION_MS;
+use crate::{Timestamp, agents, call_legs, call_timeline, call_timers, statistics};
 
 /// Changes a call's queue entry and updates the waiting lists accordingly.
 pub(crate) fn update_queue_entry(
@@ -118,6 +119,24 @@ fn defer_callback_if_closed(cx: &mut Context, key: CallKey) {
     }
 }
 
+/// Decides whether an agent who transferred a call to `queue` must be kept from getting it
+/// straight back. Returns the agent to exclude and the end of the exclusion. There is no
+/// exclusion if no other queue member is logged in.
+pub(crate) fn transfer_exclusion(
+    cx: &Context,
+    queue: QueueKey,
+    agent: Option<AgentKey>,
+) -> (Option<AgentKey>, Option<Timestamp>) {
+    if !Feature::AgentCalls.is_enabled(cx.cluster_version) {
+        return (agent, None);
+    }
+    let is_other_logged_in =
+        |other: &AgentKey| Some(*other) != agent && !cx.router[*other].is_logged_out();
+    let others = cx.router[queue].members().iter().any(is_other_logged_in);
+    let until = cx.now.saturating_add(TRANSFER_EXCLUSION_MS);
+    (agent.filter(|_| others), agent.filter(|_| others).map(|_| until))
+}
+
 /// Deletes a removed queue once its last call has ended.
 pub(crate) fn drop_queue_when_done(cx: &mut Context, key: QueueKey) {
     let Some(queue) = cx.router.queues().get(key) else { return };
@@ -126,9 +145,8 @@ pub(crate) fn drop_queue_when_done(cx: &mut Context, key: QueueKey) {
     }
 
     // A call that is being transferred may still return to the queue.
-    let refers = |call: &Call| {
-        !call.is_ended() && call.queue_entry().is_some_and(|entry| entry.queue == key)
-    };
+    let refers =
+        |call: &Call| !call.is_ended() && [call.queue(), call.other_queue()].contains(&Some(key));
     if cx.calls.iter().any(|(_, call)| refers(call)) {
         return;
     }

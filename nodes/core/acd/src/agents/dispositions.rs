@@ -2,6 +2,7 @@
 //! and break reasons against the lists in the tenant's configuration.
 
 use cluster_version::Feature;
+use core_types::v1::ScriptField;
 use router::AssignmentStage;
 
 use super::AgentHooks;
@@ -23,12 +24,13 @@ pub(super) fn add_recent_call(cx: &mut Context<impl AgentHooks>, key: AgentKey, 
     let queue = AgentHooks::settings_queue(cx, &cx.calls[call])
         .and_then(|queue| cx.router.queues().get(queue));
     let queue: Option<Name> = queue.map(|queue| queue.name().clone());
+    let answered_fields = cx.calls[call].answered_fields().to_vec();
     let call = cx.calls[call].id();
     let has_disposition =
         cx.router[key].recent_call(call).is_some_and(|recent| recent.has_disposition);
     let calls = &mut cx.router[key].recent_calls;
     calls.retain(|other| other.call != call);
-    calls.push(RecentCall { call, queue, has_disposition });
+    calls.push(RecentCall { call, queue, has_disposition, answered_fields });
     if calls.len() > RECENT_CALLS_MAX {
         calls.remove(0);
     }
@@ -59,6 +61,10 @@ pub(super) fn configured_queue<'a>(cx: &'a Context, name: &str) -> Option<&'a Qu
 pub(crate) fn dispositions_of<'a>(cx: &'a Context, queue: &str) -> &'a [String] {
     let own = configured_queue(cx, queue).map(|queue| &queue.policy.document.dispositions);
     own.filter(|own| !own.is_empty()).unwrap_or(&cx.centre.results)
+}
+
+pub(crate) fn script_fields_of<'a>(cx: &'a Context, queue: &str) -> &'a [ScriptField] {
+    configured_queue(cx, queue).map_or(&[], |queue| &queue.policy.document.script_fields)
 }
 
 pub(crate) fn current_calls(cx: &Context, agent: &Agent) -> impl Iterator<Item = CallId> {

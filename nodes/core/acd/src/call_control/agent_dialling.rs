@@ -188,8 +188,8 @@ fn find_call_to_pick_up(cx: &Context, agent: AgentKey, colleague_name: &str) -> 
             .filter(|assigned| assigned.stage == AssignmentStage::Reserved)
     });
     let ringing = ringing.map(|assigned| assigned.item);
-    let ringing =
-        ringing.filter(|call| cx.calls[*call].is_ringing() && !cx.calls[*call].is_from(agent));
+    let ringing = ringing
+        .filter(|call| cx.calls[*call].is_ringing() && !cx.calls[*call].has_as_caller(agent));
     ringing.min_by_key(|call| (cx.calls[*call].arrived_at, cx.calls[*call].id()))
 }
 

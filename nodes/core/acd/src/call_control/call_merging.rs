@@ -66,7 +66,7 @@ pub(super) fn pick_up_by_replaces(
         }
         _ => false,
     };
-    let others = |(key, _): &(CallKey, u32)| !cx.calls[*key].is_from(agent);
+    let others = |(key, _): &(CallKey, u32)| !cx.calls[*key].has_as_caller(agent);
     let Some((key, _)) = cx.calls.resolve_leg(call, leg, 0).ok().filter(rings).filter(others)
     else {
         return calls::reject_call(cx, pickup_call, None, ReleaseReason::NotTaken, 481);

@@ -1,13 +1,14 @@
-//! Sets the dispositions (outcome codes) and notes of calls.
+//! Sets the dispositions (outcome codes), notes and script answers of calls.
 
 use cluster_version::Feature;
-use core_types::v1::{DispositionRecord, SetDisposition};
+use core_types::v1::{DispositionRecord, ScriptAnswer, SetDisposition};
 
+use super::script_answers::complete_answers;
 use crate::agents::RECENT_CALLS_MAX;
 use crate::agents::{self, check_reason};
 use crate::call_store::{AgentNote, CallStore};
 use crate::commands::{
-    CommandAccepted, CommandRejection, CommandReply, invalid, limit_reached, wrong_state,
+    CommandAccepted, CommandRejection, CommandReply, invalid, limit_reached, stale, wrong_state,
 };
 use crate::context::Context;
 use crate::parts::Parts;
@@ -34,23 +35,35 @@ pub(crate) fn set_latest_disposition(
     if call == 0 {
         return wrong_state("the agent has not handled a call yet");
     }
-    write_disposition(cx, key, call, disposition, note);
+    let record = DispositionRecord { call, result: disposition, note, ..Default::default() };
+    write_disposition(cx, key, record);
     Ok(CommandAccepted)
 }
 
 pub(crate) fn set_disposition(cx: &mut Context<Parts>, request: SetDisposition) -> CommandReply {
-    let SetDisposition { agent, call_id, result: disposition, note, .. } = request;
+    let SetDisposition { agent, call_id: call, result, note, mut answers, answers_only, revision } =
+        request;
     let key = cx.agent_key(&agent)?;
+    let row = &cx.router[key];
+    let queue = row.queue_of_recent_call(call);
+
     // An empty disposition with an empty note clears the previous values, and needs no validation.
-    if !disposition.is_empty() || !note.is_empty() {
-        let queue = cx.router[key].queue_of_recent_call(call_id);
-        check_disposition(cx, queue, &disposition, &note)?;
+    let is_cleared = result.is_empty() && note.is_empty();
+    if !is_cleared && !answers_only {
+        check_disposition(cx, queue, &result, &note)?;
     }
-    if !agents::disposition_calls(cx, &cx.router[key]).contains(&call_id) {
+    if !agents::disposition_calls(cx, row).contains(&call) {
         let detail = format!("the call is not one of the agent's last {RECENT_CALLS_MAX} calls");
         return wrong_state(&detail);
     }
-    write_disposition(cx, key, call_id, disposition, note);
+    if revision != 0 && revision != row.disposition_revision.wrapping_add(1) {
+        return stale("the agent's disposition was changed at the same time; try again");
+    }
+    complete_answers(cx, queue, &agent, &mut answers)?;
+
+    let record =
+        DispositionRecord { call, result, note, answers, answers_only, ..Default::default() };
+    write_disposition(cx, key, record);
     Ok(CommandAccepted)
 }
 
@@ -72,29 +85,51 @@ fn check_disposition(
     check_reason("disposition", disposition, allowed)
 }
 
-fn write_disposition(
-    cx: &mut Context<Parts>,
-    key: AgentKey,
-    call: CallId,
-    disposition: String,
-    note: String,
-) {
+/// Stores a checked disposition, and writes its record with the agent's name and team.
+fn write_disposition(cx: &mut Context<Parts>, key: AgentKey, record: DispositionRecord) {
+    let DispositionRecord { call, result: disposition, note, answers, .. } = &record;
+    let agent = cx.router[key].name().clone();
+    if Feature::ScriptAnswers.is_enabled(cx.cluster_version) {
+        let revision = &mut cx.router[key].disposition_revision;
+        *revision = revision.wrapping_add(1);
+    }
+    if !answers.is_empty() {
+        keep_answered_fields(cx, key, *call, answers);
+    }
+
     // A note without a disposition leaves the call's disposition unchanged.
-    if let Some(recent) = cx.router[key].recent_calls.iter_mut().find(|it| it.call == call)
+    if let Some(recent) = cx.router[key].recent_calls.iter_mut().find(|it| it.call == *call)
         && (!disposition.is_empty() || note.is_empty())
     {
         recent.has_disposition = !disposition.is_empty();
     }
-    if !disposition.is_empty() {
-        agents::stop_awaiting_disposition(cx, key, call);
+    if !disposition.is_empty() || !answers.is_empty() {
+        agents::stop_awaiting_disposition(cx, key, *call);
     }
-    let agent = cx.router[key].name().clone();
-    keep_note(&mut cx.calls, cx.cluster_version, call, &agent, &note);
+    if !record.answers_only {
+        keep_note(&mut cx.calls, cx.cluster_version, *call, &agent, note);
+        campaigns::opt_out_by_disposition(cx, *call, &agent, disposition);
+    }
+
     let (agent, team) = (agent.to_string(), statistics::team_of(cx, key));
-    campaigns::opt_out_by_disposition(cx, call, &agent, &disposition);
-    let record =
-        DispositionRecord { call, agent, result: disposition, team, note, ..Default::default() };
-    cx.write_record(RecordKind::Result(record));
+    cx.write_record(RecordKind::Result(DispositionRecord { agent, team, ..record }));
+}
+
+/// Notes which script fields have an answer, for the agent and for the colleagues on the call.
+fn keep_answered_fields(cx: &mut Context, agent: AgentKey, call: CallId, answers: &[ScriptAnswer]) {
+    let answered = answers.iter().filter(|answer| !answer.value.is_empty());
+    let fields: Vec<String> = answered.map(|answer| answer.field.clone()).collect();
+
+    let mut agents = vec![agent];
+    if let Ok(key) = cx.calls.live_call_key(call) {
+        agents.extend(cx.calls[key].assigned_agents());
+        cx.calls[key].desk_details.get_or_insert_default().answered_fields.clone_from(&fields);
+    }
+    for agent in agents {
+        if let Some(recent) = cx.router[agent].recent_calls.iter_mut().find(|it| it.call == call) {
+            recent.answered_fields.clone_from(&fields);
+        }
+    }
 }
 
 /// Replaces an agent's note on a call that is in progress, for the colleagues who join it.

@@ -197,6 +197,9 @@ fn active_leg_ended(
     debug_assert!(call.leg(leg).is_none(), "the leg must already be removed");
 
     match &call.state {
+        _ if call.waiting_conversation().is_some_and(|it| it.leg == leg) => {
+            calls::leave_customer_in_queue(cx, key)
+        }
         CallState::InFlow | CallState::Waiting | CallState::ExternalRouting { .. } => {
             assert!(is_caller, "a waiting call has only the caller's leg");
             caller_left(cx, key, cause);
@@ -233,7 +236,7 @@ fn active_leg_ended(
 
 /// Handles a caller's leg that ended while no agent was connected.
 fn caller_left(cx: &mut Context<Parts>, key: CallKey, cause: EndCause) {
-    let was_served = !cx.calls[key].parts.is_empty()
+    let was_served = cx.calls[key].was_answered()
         || voicemail::has_left_voicemail(&cx.parts.voicemail, &cx.calls, cx.now, key);
     if queues::restore_callback(cx, key) {
         return;

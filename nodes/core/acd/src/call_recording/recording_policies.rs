@@ -119,9 +119,12 @@ pub(super) fn is_customer_exempt_from_recording(
 
 fn call_policies(cx: &Context<impl AgentHooks>, call: &Call) -> CallPolicies {
     let number = cx.numbers.get(&*call.number).filter(|number| !number.removed);
-    let queue =
-        AgentHooks::settings_queue(cx, call).and_then(|queue| cx.router.queues().get(queue));
-    let queue = queue.filter(|queue| !queue.removed);
+    let policy_of = |queue| {
+        let queue = cx.router.queues().get(queue).filter(|queue| !queue.removed)?;
+        RecordingPolicy::parse(&queue.policy.document.recording)
+    };
+    // The members of a queue with `never` are not recorded during a warm transfer either.
+    let never = call.other_queue().and_then(policy_of).filter(|it| *it == RecordingPolicy::Never);
     let direction = cx.centre.recording.as_ref().and_then(|defaults| {
         RecordingPolicy::parse(match call.recording_direction() {
             CallDirection::Inbound | CallDirection::Unspecified => &defaults.inbound,
@@ -131,7 +134,7 @@ fn call_policies(cx: &Context<impl AgentHooks>, call: &Call) -> CallPolicies {
     });
     CallPolicies {
         number: number.and_then(|number| RecordingPolicy::parse(&number.policy.recording)),
-        queue: queue.and_then(|queue| RecordingPolicy::parse(&queue.policy.document.recording)),
+        queue: never.or_else(|| AgentHooks::settings_queue(cx, call).and_then(policy_of)),
         direction,
     }
 }
@@ -167,7 +170,7 @@ impl Call {
     pub(super) fn agent_legs(&self) -> impl Iterator<Item = (AgentKey, u32)> {
         let answered =
             self.answered_parties().filter_map(|(party, leg)| Some((party.agent()?, leg)));
-        let calling = self.calling_agent.filter(|_| matches!(self.state, CallState::Talking(_)));
+        let calling = self.calling_agent.filter(|_| self.conversation().is_some());
         answered.chain(calling.map(|agent| (agent, self.caller_leg)))
     }
 

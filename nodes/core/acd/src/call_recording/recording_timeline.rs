@@ -6,9 +6,7 @@ use std::collections::BTreeSet;
 use core_types::v1::{RecordingChannel, RecordingRecord, RecordingSpan, RecordingSpanKind};
 
 use super::recording_policies::RecordingDecision;
-use crate::call_store::{
-    ActiveRecording, Call, CallState, ConnectedParty, OpenSpan, RecordingRequest,
-};
+use crate::call_store::{ActiveRecording, Call, ConnectedParty, OpenSpan, RecordingRequest};
 use crate::context::Context;
 use crate::invariants::ensure;
 use crate::monitoring::{self, HasMonitoring};
@@ -39,7 +37,7 @@ pub(super) fn current_spans(
     let Some(state) = &call.recording else { return Vec::new() };
     let mut spans = party_spans(cx, call);
     spans.extend(monitor_spans(cx, call));
-    if matches!(&call.state, CallState::Talking(it) if it.held_since.is_some()) {
+    if call.conversation().is_some_and(|it| it.held_since.is_some()) {
         spans.push(OpenSpan::new(RecordingSpanKind::Hold, "", ""));
     }
     if state.request == RecordingRequest::Stopped || decision == RecordingDecision::Forbidden {
@@ -100,7 +98,7 @@ fn party_spans(cx: &Context, call: &Call) -> Vec<OpenSpan> {
 
 /// Returns the customer's leg. In a call between two agents, it is the leg of the agent who called.
 fn left_channel_leg(call: &Call) -> u32 {
-    let (CallState::Talking(conversation), Some(_)) = (&call.state, call.calling_agent) else {
+    let (Some(conversation), Some(_)) = (call.conversation(), call.calling_agent) else {
         return call.caller_leg;
     };
     // The calling agent swaps roles with the other party in order to hold or transfer the call,

@@ -4,6 +4,7 @@ use cluster_version::Feature;
 use core_types::v1::play_audio::Announcement;
 
 use super::desk_details::DeskDetails;
+use super::warm_transfer::WarmTransfer;
 use super::{
     CALLER_LEG, CallAttributes, CallLeg, CallRecordingState, CallState, CallTimeline,
     CampaignAttempt, ConnectedParty, FlowExecution, QueueEntry,
@@ -43,6 +44,8 @@ pub(crate) struct Call {
     pub(crate) state: CallState,
     /// The call's current or most recent queue entry, or `None` if it never joined a queue.
     pub(super) queue_entry: Option<Box<QueueEntry>>,
+    /// The warm transfer to a queue that is in progress, if any.
+    pub(crate) warm_transfer: Option<Box<WarmTransfer>>,
     /// The finished conversations of the call.
     pub(crate) parts: Vec<CallPart>,
     /// The number of forwards and transfers so far.
@@ -52,6 +55,8 @@ pub(crate) struct Call {
     pub(crate) history: Vec<String>,
     /// The reason for the most recent diversion.
     pub(crate) diverted: DiversionInfo,
+    /// The agent whose mobile the call was forwarded to. It counts towards their outbound limits.
+    pub(crate) forwarded_by: Option<Name>,
     /// The milliseconds waited in earlier queues.
     pub(crate) waited_ms: u64,
     /// The most recent announcement for the caller. Its sequence number is 0 if there was none.
@@ -113,10 +118,12 @@ impl Call {
             legs: Vec::with_capacity(2),
             state: CallState::Waiting,
             queue_entry: None,
+            warm_transfer: None,
             parts: Vec::new(),
             hops: 0,
             history: Vec::new(),
             diverted: DiversionInfo::Unspecified,
+            forwarded_by: None,
             waited_ms: 0,
             announcement: Announcement::default(),
             called_back: false,
@@ -282,13 +289,18 @@ impl Call {
             .chain(consulted);
         let agents = parties.filter_map(ConnectedParty::agent);
         let calling = self.calling_agent.into_iter().chain(self.static_contact_agent);
-        let first = calling.filter(|_| !self.is_ended()).chain(called);
+        let first = calling.filter(|_| !self.is_ended()).chain(called).chain(self.waiting_agent());
         first.chain(ringing.iter().map(|ringing| ringing.agent)).chain(agents)
     }
 
     /// Returns true if this agent is on the caller's side of the call.
     pub(crate) fn is_from(&self, agent: AgentKey) -> bool {
         self.calling_agent == Some(agent) || self.static_contact_agent == Some(agent)
+    }
+
+    /// Returns true if the agent cannot answer the call, because they are on its calling side.
+    pub(crate) fn has_as_caller(&self, agent: AgentKey) -> bool {
+        self.is_from(agent) || self.waiting_agent() == Some(agent)
     }
 
     /// Returns the complete CDR, given the one that the call's `Ended` state holds.

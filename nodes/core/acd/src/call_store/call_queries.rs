@@ -44,8 +44,12 @@ impl Call {
         }
     }
 
+    /// Returns the call's conversation, also while its agent waits in a queue for a warm transfer.
     pub(crate) fn conversation(&self) -> Option<&Conversation> {
-        if let CallState::Talking(conversation) = &self.state { Some(conversation) } else { None }
+        match &self.state {
+            CallState::Talking(conversation) => Some(conversation),
+            _ => self.waiting_conversation(),
+        }
     }
 
     pub(crate) fn consultation(&self) -> Option<&Consultation> {

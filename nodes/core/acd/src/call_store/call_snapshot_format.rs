@@ -11,6 +11,7 @@ use super::campaign_attempt::SavedAttempt;
 use super::desk_details::SavedDeskDetails;
 use super::ivr_snapshot_format::{SavedCallAttributes, SavedFlowExecution};
 use super::recording_state::SavedCallRecordingState;
+use super::warm_transfer::SavedWarmTransfer;
 use super::{CALLER_LEG, Call, CallState, CallbackRequest, QueueEntry};
 use crate::commands::DiversionInfo;
 use crate::router_state::queue_snapshot_format::{
@@ -53,6 +54,8 @@ stored! {
         timeline: optional message<SavedCallTimeline> = 51, // Since cluster version 14.
         desk_details: optional message<SavedDeskDetails> = 52, // Since cluster version 14.
         campaign: optional message<SavedAttempt> = 200, // Since cluster version 14.
+        warm_transfer: optional message<SavedWarmTransfer> = 470, // Since cluster version 15.
+        forwarded_by: optional string = 471, // Since cluster version 15.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `save_call` replaces with the call's table index.
@@ -89,15 +92,26 @@ pub(crate) fn save_call(slot: u32, row: &Call, skills: &Skills) -> SavedCall {
     if let (Some(saved), Some(entry)) = (&mut saved.queue_entry, &row.queue_entry) {
         saved.requirements = save_requirements(entry.requirements, skills);
     }
+    let other = row.warm_transfer.as_ref().and_then(|it| it.other_entry.as_ref());
+    let saved_other = saved.warm_transfer.as_mut().and_then(|it| it.other_entry.as_mut());
+    if let (Some(saved), Some(entry)) = (saved_other, other) {
+        saved.requirements = save_requirements(entry.requirements, skills);
+    }
     saved
 }
 
 pub(crate) fn restore_call(saved: SavedCall, skills: &mut Skills) -> Result<(u32, Call)> {
     let levels = saved.queue_entry.as_ref().map_or(&[][..], |entry| &entry.requirements);
     let requirements = restore_requirements(levels, skills)?;
+    let other = saved.warm_transfer.as_ref().and_then(|it| it.other_entry.as_ref());
+    let other = other.map(|entry| restore_requirements(&entry.requirements, skills)).transpose()?;
+
     let (slot, mut call) = (saved.slot, Call::restore(saved)?);
     if let Some(entry) = &mut call.queue_entry {
         entry.requirements = requirements;
+    }
+    if let Some(entry) = call.warm_transfer.as_mut().and_then(|it| it.other_entry.as_mut()) {
+        entry.requirements = other.unwrap_or_default();
     }
     Ok((slot, call))
 }

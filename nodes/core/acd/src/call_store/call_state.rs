@@ -59,6 +59,18 @@ pub(crate) enum ConsultationStage {
     WithCaller,
     /// All three parties are connected.
     Conference,
+    /// The caller and the consulted party both hear music.
+    BothHeld,
+}
+
+impl ConsultationStage {
+    pub(crate) fn holds_caller(self) -> bool {
+        matches!(self, Self::Ringing { .. } | Self::WithTarget | Self::BothHeld)
+    }
+
+    pub(crate) fn holds_target(self) -> bool {
+        matches!(self, Self::WithCaller | Self::BothHeld)
+    }
 }
 
 /// A conversation between the caller and a connected party.

@@ -106,9 +106,16 @@ impl CallTimeline {
 
     /// Returns true if the caller has been in a conversation since last waiting in a queue.
     pub(crate) fn has_talked_since_queue(&self) -> bool {
-        let mut kinds = self.segments.iter().map(|segment| segment.kind);
-        kinds.rfind(|kind| matches!(kind, SegmentKind::Queue | SegmentKind::Talk))
-            == Some(SegmentKind::Talk)
+        let mut segments = self
+            .segments
+            .iter()
+            .filter(|it| matches!(it.kind, SegmentKind::Queue | SegmentKind::Talk));
+        let Some(last) = segments.next_back() else { return false };
+
+        // The visit of a warm transfer begins during a conversation, which can outlast it.
+        last.kind == SegmentKind::Talk
+            || matches!(last.result, SegmentResult::Answered | SegmentResult::Cancelled)
+            || segments.any(|it| it.kind == SegmentKind::Talk && it.until > last.until)
     }
 
     pub(crate) fn in_progress(&self) -> impl Iterator<Item = &Segment> {

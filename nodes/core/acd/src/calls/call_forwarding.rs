@@ -1,16 +1,19 @@
-//! Applies agents' call forwarding rules: always, busy, unreachable and no answer.
+//! Applies agents' call forwarding rules: always, busy, unreachable and no answer. A rule for an
+//! agent's mobile applies only while the agent may dial that number.
 
 use router::AgentPreference;
 
+use super::dial_permissions::may_dial_mobile;
 use super::transfer_targets::{ring_group, try_next_target};
 use super::transfers::begin_transfer;
 use super::{CallHooks, transfer_to};
-use crate::call_store::TransferKind;
+use crate::Name;
+use crate::call_store::{Call, TransferKind};
 use crate::calls::transfers::TimedTargets;
 use crate::commands::DiversionInfo;
 use crate::config_document::{ForwardWhen, Target};
 use crate::context::Context;
-use crate::router_state::{Agent, VOICE, VoiceAgent};
+use crate::router_state::{ForwardingRule, VOICE};
 use crate::slab_table::{AgentKey, CallKey};
 use crate::tenant_limits::{FORWARD_SECONDS_DEFAULT, NO_ANSWER_SECONDS_DEFAULT};
 
@@ -27,7 +30,7 @@ pub(crate) fn forward_direct(cx: &mut Context<impl CallHooks>, key: CallKey) {
     else {
         return;
     };
-    if let Some((targets, is_ring_group, reason)) = active_forwarding(&cx.router[preferred.agent]) {
+    if let Some((targets, is_ring_group, reason)) = active_forwarding(cx, preferred.agent) {
         forward(cx, key, (preferred.agent, reason), targets, is_ring_group);
     }
 }
@@ -64,7 +67,11 @@ fn with_default_ring_times(targets: &[(Target, u64)]) -> Vec<(Target, u64)> {
 
 /// Finds the agent's call forwarding rule (always, busy or unreachable) that applies now.
 /// Returns its targets, whether they ring as a group, and the diversion reason.
-pub(super) fn active_forwarding(agent: &Agent) -> Option<(TimedTargets, bool, DiversionInfo)> {
+pub(super) fn active_forwarding(
+    cx: &Context,
+    key: AgentKey,
+) -> Option<(TimedTargets, bool, DiversionInfo)> {
+    let agent = &cx.router[key];
     let unreachable = agent.is_logged_out() || !agent.reachable();
     let busy = !unreachable && !agent.is_available(VOICE);
     agent.policy.forwarding_rules.iter().find_map(|rule| {
@@ -74,21 +81,31 @@ pub(super) fn active_forwarding(agent: &Agent) -> Option<(TimedTargets, bool, Di
             ForwardWhen::Unreachable => unreachable.then_some(DiversionInfo::Unreachable),
             ForwardWhen::Unspecified | ForwardWhen::NoAnswer => None,
         }?;
-        Some((with_default_ring_times(&rule.targets), rule.is_ring_group, reason))
+        is_permitted(cx, key, rule)
+            .then(|| (with_default_ring_times(&rule.targets), rule.is_ring_group, reason))
     })
 }
 
-impl VoiceAgent {
-    /// Returns the agent's rule for forwarding unanswered calls: the delay in milliseconds, the
-    /// targets, and whether they ring as a group.
-    pub(crate) fn no_answer_rule(&self) -> Option<(u64, TimedTargets, bool)> {
-        let rule =
-            self.policy.forwarding_rules.iter().find(|rule| rule.when == ForwardWhen::NoAnswer)?;
-        let after_ms = if rule.after_ms == 0 {
-            u64::from(NO_ANSWER_SECONDS_DEFAULT) * 1000
-        } else {
-            rule.after_ms
-        };
-        Some((after_ms, with_default_ring_times(&rule.targets), rule.is_ring_group))
-    }
+/// Returns the agent's rule for forwarding unanswered calls: the delay in milliseconds, the targets,
+/// and whether they ring as a group.
+pub(crate) fn no_answer_rule(cx: &Context, agent: AgentKey) -> Option<(u64, TimedTargets, bool)> {
+    let mut rules = cx.router[agent].policy.forwarding_rules.iter();
+    let rule = rules.find(|it| it.when == ForwardWhen::NoAnswer && is_permitted(cx, agent, it))?;
+    let after_ms = if rule.after_ms == 0 {
+        u64::from(NO_ANSWER_SECONDS_DEFAULT) * 1000
+    } else {
+        rule.after_ms
+    };
+    Some((after_ms, with_default_ring_times(&rule.targets), rule.is_ring_group))
+}
+
+/// Returns the agent who has just forwarded the call, if `number` is that agent's mobile.
+pub(super) fn owner_of_mobile(cx: &Context, call: &Call, number: &str) -> Option<Name> {
+    let agent = &cx.router[cx.agent_key(call.history.last()?).ok()?];
+    let mut rules = agent.policy.forwarding_rules.iter();
+    rules.any(|rule| rule.mobile() == Some(number)).then(|| agent.name().clone())
+}
+
+fn is_permitted(cx: &Context, agent: AgentKey, rule: &ForwardingRule) -> bool {
+    rule.mobile().is_none_or(|number| may_dial_mobile(cx, agent, number))
 }

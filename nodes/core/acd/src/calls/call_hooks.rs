@@ -4,6 +4,7 @@ use core_types::v1::Mailbox;
 
 use crate::agents::AgentHooks;
 use crate::call_store::ReleaseReason;
+use crate::commands::CommandReply;
 use crate::context::Context;
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
 
@@ -11,6 +12,14 @@ use crate::slab_table::{AgentKey, CallKey, QueueKey};
 pub(crate) trait CallHooks: AgentHooks {
     /// Completes a transfer to a queue. Returns false if the queue would reject the call.
     fn transfer_to_queue(cx: &mut Context<Self>, key: CallKey, queue: QueueKey) -> bool;
+
+    /// Lets the call's agent wait in a queue for a warm transfer.
+    fn consult_queue(
+        cx: &mut Context<Self>,
+        key: CallKey,
+        agent: AgentKey,
+        queue: QueueKey,
+    ) -> CommandReply;
 
     /// Starts an IVR flow from its first step.
     fn begin_flow(cx: &mut Context<Self>, key: CallKey, flow: &str);

@@ -7,6 +7,7 @@ use router::AssignmentStage;
 
 use super::CallHooks;
 use super::consultations::end_consultation;
+use super::warm_transfers::consult_member;
 use crate::agents::{self, AgentHooks};
 use crate::call_store::{
     CallState, ConnectedParty, Conversation, DesiredLegState, ReleaseReason, RingingLeg,
@@ -44,6 +45,9 @@ pub(crate) fn start_conversation(
     }
     cx.router.dequeue(key);
     statistics::count_answer(cx, key, queue, agent);
+    if let Some(waiting_agent) = cx.calls[key].waiting_agent() {
+        return consult_member(cx, key, waiting_agent, (agent, leg));
+    }
     CallHooks::end_pause_of_previous_agent(cx, key, agent);
     let ring_ms = cx.now - since;
     connect_party(cx, key, &ConnectedParty::Agent(agent), leg, ring_ms);
@@ -80,6 +84,7 @@ pub(crate) fn connect_party(
     bridge_caller(cx, key, leg);
     call_timers::set_call_timer(cx, key);
     if let ConnectedParty::Agent(agent) = *party {
+        cx.calls[key].forwarded_by = None;
         let row = &mut cx.router[agent];
         if !cx.calls[key].is_internal() {
             row.answered += 1;
@@ -129,6 +134,11 @@ pub(crate) fn end_call_part(
         row.totals.talk_ms += handle_ms;
         row.counts.talk_ms += talk_ms;
         row.counts.hold_ms += hold_ms;
+    }
+
+    let forwarded_by = cx.calls[key].forwarded_by.take();
+    if let Some(owner) = forwarded_by.and_then(|name| cx.router.agents().find(&name)) {
+        cx.router[owner].count_outbound(handle_ms);
     }
 
     match agent {

@@ -7,6 +7,7 @@ use core_types::v1::{ConsultCall, SegmentKind};
 use router::AssignmentStage;
 
 use super::transfers::{cancel_transfer, connected_call, return_from_transfer, write_transfer};
+use super::warm_transfers::{control_warm_transfer, forget_warm_transfer};
 use super::{
     CallHooks, add_agent_legs, check_target, check_transfer_allowed, connect_party, end_call_part,
     hold, resume,
@@ -27,10 +28,10 @@ use crate::router_state::VOICE;
 use crate::slab_table::{AgentKey, CallKey};
 use crate::{CallId, call_legs, call_timeline, call_timers, statistics};
 
-pub(crate) fn consult_call(
-    cx: &mut Context<impl AgentHooks>,
-    request: ConsultCall,
-) -> CommandReply {
+pub(super) const IN_CONSULTATION: &str =
+    "the agent is in a consultation; complete or cancel it first";
+
+pub(crate) fn consult_call(cx: &mut Context<impl CallHooks>, request: ConsultCall) -> CommandReply {
     let target = required_target(request.target)?;
     let (key, agent) = connected_call(cx, request.call, &request.agent)?;
     check_target(cx, &target)?;
@@ -38,7 +39,7 @@ pub(crate) fn consult_call(
 }
 
 pub(crate) fn consult(
-    cx: &mut Context<impl AgentHooks>,
+    cx: &mut Context<impl CallHooks>,
     key: CallKey,
     agent: AgentKey,
     target: &Target,
@@ -46,6 +47,14 @@ pub(crate) fn consult(
     debug_assert!(matches!(cx.calls[key].state, CallState::Talking(_)), "the agent is connected");
     if cx.calls[key].consultation_stage().is_some() {
         return wrong_state("the agent is already in a consultation");
+    }
+    let internal = internal_target(cx, target);
+    let target = internal.as_ref().unwrap_or(target);
+    if let Target::Queue(name) = target
+        && let Ok(queue) = cx.queue_key(name)
+        && Feature::WarmTransfers.is_enabled(cx.cluster_version)
+    {
+        return CallHooks::consult_queue(cx, key, agent, queue);
     }
     let party = consulted_party(cx, key, agent, target)?;
 
@@ -77,6 +86,18 @@ pub(crate) fn consult(
     Ok(CommandAccepted)
 }
 
+/// Returns the agent or queue behind one of the tenant's DIDs or extensions.
+fn internal_target(cx: &Context, target: &Target) -> Option<Target> {
+    let Target::Number(number) = target else { return None };
+    match cx.numbers.get(number.as_str()).map(|row| &row.policy) {
+        Some(policy) if policy.agent.is_empty() => Some(Target::Queue(policy.queue.clone())),
+        Some(policy) => Some(Target::Agent(policy.agent.clone())),
+        None => {
+            cx.agent_directory.agent_by_extension(number).map(|it| Target::Agent(it.to_owned()))
+        }
+    }
+}
+
 /// Returns the party behind a target, if the agent can consult that party now.
 fn consulted_party(
     cx: &Context,
@@ -84,23 +105,14 @@ fn consulted_party(
     agent: AgentKey,
     target: &Target,
 ) -> Result<ConnectedParty, CommandRejection> {
-    // One of the tenant's DIDs or extensions stands for the agent or queue behind it.
-    let internal = match target {
-        Target::Number(number) => match cx.numbers.get(number.as_str()).map(|row| &row.policy) {
-            Some(policy) if policy.agent.is_empty() => Some(Target::Queue(policy.queue.clone())),
-            Some(policy) => Some(Target::Agent(policy.agent.clone())),
-            None => {
-                cx.agent_directory.agent_by_extension(number).map(|it| Target::Agent(it.to_owned()))
-            }
-        },
-        _ => None,
-    };
-    let target = internal.as_ref().unwrap_or(target);
     check_transfer_allowed(cx, key, agent, target)?;
 
     match target {
         Target::Queue(_) | Target::Flow(_) | Target::Message(_) => {
-            invalid("a queue, IVR flow or voicemail cannot be consulted; use a blind transfer")
+            invalid(match Feature::WarmTransfers.is_enabled(cx.cluster_version) {
+                true => "an IVR flow or voicemail cannot be consulted; use a blind transfer",
+                false => "a queue, IVR flow or voicemail cannot be consulted; use a blind transfer",
+            })
         }
         Target::Number(address) | Target::Sip(address) => {
             Ok(ConnectedParty::External(address.as_str().into()))
@@ -123,6 +135,10 @@ pub(crate) fn control_call(
     if control == CallControl::TakeBack && cancel_blind_transfer(cx, id, agent)? {
         return Ok(CommandAccepted);
     }
+    let key = cx.calls.live_call_key(id)?;
+    if cx.calls[key].waiting_agent() == Some(cx.agent_key(agent)?) {
+        return control_warm_transfer(cx, key, control);
+    }
     let (key, agent) = connected_call(cx, id, agent)?;
     match (control, cx.calls[key].consultation_stage()) {
         (CallControl::Hold, None) => hold(cx, key),
@@ -130,7 +146,7 @@ pub(crate) fn control_call(
         // `CallControl::Unspecified` never reaches this match, because command validation
         // rejects it.
         (CallControl::Hold | CallControl::Resume | CallControl::Unspecified, Some(_)) => {
-            return wrong_state("the agent is in a consultation; complete or cancel it first");
+            return wrong_state(IN_CONSULTATION);
         }
         (_, None) => return wrong_state("the agent is not in a consultation"),
         (CallControl::Complete | CallControl::Leave, Some(_)) => {
@@ -148,7 +164,11 @@ pub(crate) fn control_call(
         }
         (
             CallControl::Swap,
-            Some(ConsultationStage::WithTarget | ConsultationStage::Conference),
+            Some(
+                ConsultationStage::WithTarget
+                | ConsultationStage::Conference
+                | ConsultationStage::BothHeld,
+            ),
         ) => {
             set_consultation_stage(cx, key, agent, ConsultationStage::WithCaller);
         }
@@ -161,7 +181,7 @@ pub(crate) fn control_call(
 }
 
 /// Switches the consultation to a stage and connects the audio of the three legs accordingly.
-fn set_consultation_stage(
+pub(super) fn set_consultation_stage(
     cx: &mut Context<impl AgentHooks>,
     key: CallKey,
     agent: AgentKey,
@@ -176,7 +196,7 @@ fn set_consultation_stage(
     let agent_leg = conversation.leg;
 
     // The caller is on hold whenever they cannot hear the agent.
-    let held = matches!(stage, ConsultationStage::WithTarget | ConsultationStage::Ringing { .. });
+    let held = stage.holds_caller();
     match (held, conversation.held_since) {
         (true, None) => conversation.held_since = Some(cx.now),
         (false, Some(since)) => {
@@ -219,6 +239,12 @@ fn set_consultation_stage(
             hear(agent_leg, DesiredLegState::bridge([caller, consulted_leg]));
             hear(consulted_leg, DesiredLegState::bridge([caller, agent_leg]));
             (AssignmentStage::Handling, AssignmentStage::Handling)
+        }
+        ConsultationStage::BothHeld => {
+            hear(caller, DesiredLegState::music());
+            hear(consulted_leg, DesiredLegState::music());
+            hear(agent_leg, DesiredLegState::silence());
+            (AssignmentStage::Held, AssignmentStage::Held)
         }
     };
 
@@ -313,6 +339,7 @@ pub(super) fn end_consultation(cx: &mut Context, key: CallKey, result: &'static 
     let Some(conversation) = cx.calls.conversation_mut(key) else { return };
     let Some(consultation) = conversation.consultation.take() else { return };
     let party = conversation.party.clone();
+    forget_warm_transfer(cx, key);
     let segment_result = match consultation.stage {
         ConsultationStage::Ringing { .. } => SegmentResult::of_transfer(result),
         _ => SegmentResult::Completed,
@@ -387,7 +414,11 @@ pub(crate) fn complete_consultation(
         cx.router[other].counts.transferred_in += 1;
     }
     let leg = consultation.legs.first().copied().expect("a consulted party who answered has a leg");
+
+    // After a warm transfer, the call belongs to the queue whose member has answered.
+    cx.calls.set_entry_aside(key);
     connect_party(cx, key, &consultation.party, leg, 0);
+    forget_warm_transfer(cx, key);
 }
 
 /// Cancels the agent's blind transfer while it still rings. Returns true if there was one.

@@ -1,14 +1,18 @@
 //! Decides which destinations an agent may dial or transfer to, and with which caller ID.
 
 use cluster_version::Feature;
+use core_types::dial_policy::{e164_form, is_premium_rate};
 
 use crate::Name;
 use crate::call_store::ReleaseReason;
 use crate::commands::{CommandRejection, wrong_state};
-use crate::config_document::{self, Target};
+use crate::config_document::{self, Centre, Target};
 use crate::context::Context;
 use crate::slab_table::{AgentKey, CallKey};
 use crate::tenant_limits::CAPACITY_MAX;
+
+/// The minimum length of a mobile's number. Emergency and service numbers are shorter.
+const MOBILE_DIGITS_MIN: usize = 7;
 
 /// Returns the caller ID for an agent's external calls: the agent's own number, the tenant's
 /// main number, or else the lowest DID.
@@ -41,11 +45,47 @@ pub(crate) fn dial_refusal(
     }
     let external = external_address(cx, target)?;
     let permissions = dial_permissions(cx, agent);
-    if !is_allowed_destination(&permissions, external)
-        && !is_allowed_destination(&permissions, e164)
+    if !is_allowed_destination(&permissions.calls_out, external)
+        && !is_allowed_destination(&permissions.calls_out, e164)
     {
         return Some(ReleaseReason::Forbidden);
     }
+    is_at_outbound_limit(cx, agent, &permissions, 0).then_some(ReleaseReason::OutboundLimit)
+}
+
+/// Returns true if the agent's permissions and outbound limits allow another call to their mobile.
+pub(super) fn may_dial_mobile(cx: &Context, agent: AgentKey, number: &str) -> bool {
+    let permissions = dial_permissions(cx, agent);
+    let name = Some(cx.router[agent].name());
+    let forwarded = cx
+        .calls
+        .iter()
+        .filter(|(_, call)| call.forwarded_by.as_ref() == name && call.is_external());
+    may_forward_to(&cx.centre, &permissions.calls_out, number)
+        && !is_at_outbound_limit(cx, agent, &permissions, forwarded.count())
+}
+
+/// Returns true if an agent with the effective permission `calls_out` may forward calls to `number`.
+/// Premium-rate and short numbers are never allowed, because forwarding invites toll fraud.
+#[must_use]
+pub fn may_forward_to(centre: &Centre, calls_out: &[String], number: &str) -> bool {
+    let digits = number.strip_prefix('+').unwrap_or(number);
+    let e164 = e164_form(centre, number).unwrap_or_else(|| number.to_owned());
+    digits.len() >= MOBILE_DIGITS_MIN
+        && digits.bytes().all(|digit| digit.is_ascii_digit())
+        && !(e164.starts_with('+') && is_premium_rate(&e164))
+        && (is_allowed_destination(calls_out, number) || is_allowed_destination(calls_out, &e164))
+}
+
+/// Returns true if the agent has used up their daily minutes or their simultaneous external calls,
+/// of which `forwarded` go to their mobile.
+fn is_at_outbound_limit(
+    cx: &Context,
+    agent: AgentKey,
+    permissions: &config_document::Agent,
+    forwarded: usize,
+) -> bool {
+    let row = &cx.router[agent];
     let external = row
         .assigned()
         .iter()
@@ -53,8 +93,7 @@ pub(crate) fn dial_refusal(
         .count();
     let is_over_daily_limit =
         row.status().day.outbound_ms >= u64::from(permissions.minutes_out_max) * 60_000;
-    (is_over_daily_limit || external >= permissions.calls_out_max as usize)
-        .then_some(ReleaseReason::OutboundLimit)
+    is_over_daily_limit || external + forwarded >= permissions.calls_out_max as usize
 }
 
 fn dial_permissions(cx: &Context, agent: AgentKey) -> config_document::Agent {
@@ -94,14 +133,14 @@ pub(crate) fn restrict_redirect(
     }
 }
 
-fn may_transfer_to(cx: &Context, agent: AgentKey, target: &Target) -> bool {
+pub(super) fn may_transfer_to(cx: &Context, agent: AgentKey, target: &Target) -> bool {
     let Some(external) = external_address(cx, target) else { return true };
     let permissions = dial_permissions(cx, agent);
-    let e164 = core_types::dial_policy::e164_form(&cx.centre, external)
+    let e164 = e164_form(&cx.centre, external)
         .filter(|_| Feature::TransferPermissions.is_enabled(cx.cluster_version));
     cx.centre.emergency.iter().any(|number| number == external)
-        || is_allowed_destination(&permissions, external)
-        || e164.is_some_and(|e164| is_allowed_destination(&permissions, &e164))
+        || is_allowed_destination(&permissions.calls_out, external)
+        || e164.is_some_and(|e164| is_allowed_destination(&permissions.calls_out, &e164))
 }
 
 /// Returns the external number or URI of a target, or `None` for an internal target.
@@ -120,9 +159,6 @@ pub(crate) fn is_internal_number(cx: &Context, number: &str) -> bool {
     cx.numbers.is_did(number) || cx.agent_directory.agent_by_extension(number).is_some()
 }
 
-fn is_allowed_destination(permissions: &config_document::Agent, external: &str) -> bool {
-    permissions
-        .calls_out
-        .iter()
-        .any(|prefix| prefix == "all" || external.starts_with(prefix.as_str()))
+fn is_allowed_destination(calls_out: &[String], external: &str) -> bool {
+    calls_out.iter().any(|prefix| prefix == "all" || external.starts_with(prefix.as_str()))
 }

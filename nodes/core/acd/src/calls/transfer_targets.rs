@@ -3,7 +3,7 @@
 use core_types::v1::SegmentKind;
 use router::{AssignmentStage, MissedOfferReason};
 
-use super::call_forwarding::active_forwarding;
+use super::call_forwarding::{active_forwarding, no_answer_rule, owner_of_mobile};
 use super::consultations::withdraw_consultation;
 use super::dial_permissions::outbound_caller_id;
 use super::transfers::{transfer_failed, write_transfer};
@@ -194,7 +194,7 @@ fn try_agent(
     let Ok(agent) = cx.agent_key(name) else {
         return TransferTargetResult::Unavailable("unreachable");
     };
-    if let Some((targets, is_ring_group, reason)) = active_forwarding(&cx.router[agent]) {
+    if let Some((targets, is_ring_group, reason)) = active_forwarding(cx, agent) {
         cx.calls[key].divert(name.to_owned(), reason, cx.cluster_version);
         return TransferTargetResult::Redirected(targets, is_ring_group);
     }
@@ -206,7 +206,7 @@ fn try_agent(
     }
 
     // Forwarding on no answer can end the ringing early.
-    let forward_after_ms = cx.router[agent].no_answer_rule().map_or(ring_ms, |(ms, ..)| ms);
+    let forward_after_ms = no_answer_rule(cx, agent).map_or(ring_ms, |(ms, ..)| ms);
     agents::assign_call(cx, agent, key, AssignmentStage::Reserved);
     let legs = add_agent_legs(cx, key, agent).into_iter();
     let legs = legs.map(|leg| (ConnectedParty::Agent(agent), leg));
@@ -215,6 +215,7 @@ fn try_agent(
 
 fn dial(cx: &mut Context, key: CallKey, target: &str) -> (ConnectedParty, u32) {
     let name: Name = target.into();
+    cx.calls[key].forwarded_by = owner_of_mobile(cx, &cx.calls[key], target);
     let caller_id = cx.calls[key].calling_agent.map(|agent| outbound_caller_id(cx, agent));
     let desired = DesiredLegState::dial(name.clone(), caller_id);
     let leg = call_legs::add_leg(cx, key, Some(name.clone()), desired);
@@ -338,7 +339,7 @@ fn missed_as_target(
 ) {
     agents::unassign_call(cx, agent, key, transfer_result(miss));
     if miss == MissedOfferReason::NoAnswer
-        && let Some((_, targets, group)) = cx.router[agent].no_answer_rule()
+        && let Some((_, targets, group)) = no_answer_rule(cx, agent)
     {
         let name = cx.router[agent].name().to_string();
         cx.calls[key].divert(name, DiversionInfo::NoAnswer, cx.cluster_version);

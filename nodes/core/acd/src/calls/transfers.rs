@@ -5,7 +5,7 @@ use cluster_version::Feature;
 use core_types::v1::TransferCall;
 use router::{AgentPreference, MissedOfferReason, PreferredAgent};
 
-use super::consultations::end_consultation;
+use super::consultations::{IN_CONSULTATION, end_consultation};
 use super::transfer_targets::{stop_ringing_targets, try_next_target};
 use super::{
     CallHooks, announce_over_music, check_transfer_allowed, connect_party, end_call, end_call_part,
@@ -51,6 +51,9 @@ pub(super) fn connected_call(
     let agent = cx.agent_key(agent)?;
     if cx.calls[key].calling_agent == Some(agent) {
         cx.calls.take_control(key, cx.calls[key].caller_leg);
+    }
+    if cx.calls[key].waiting_agent() == Some(agent) {
+        return wrong_state(IN_CONSULTATION);
     }
     let CallState::Talking(conversation) = &cx.calls[key].state else {
         return wrong_state("the call is not connected to an agent");
@@ -117,6 +120,7 @@ pub(super) fn begin_transfer(
     return_to: Option<AgentKey>,
 ) {
     debug_assert!(!cx.calls[key].is_ended(), "an ended call cannot be transferred");
+    debug_assert!(cx.calls[key].warm_transfer.is_none(), "a warm transfer must end first");
     if cx.calls.is_queued(key) {
         waiting_calls::withdraw_all(cx, key, "call moved");
         cx.router.dequeue(key);

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use cluster_version::Feature;
+use core_types::v1::{ForwardWhen, MobileWhen};
 use router::{AgentChanges, AgentConfig, AgentPresence, Membership};
 
 use super::ConfigChange;
@@ -56,33 +57,46 @@ pub(super) fn routing_config(
     config
 }
 
+/// Returns the agent's forwarding rules. Those for the agent's mobile come first.
 fn forwarding_rules_of(cx: &Context, agent: &str) -> Vec<ForwardingRule> {
-    // A rule could lead to the deactivated user's own mobile.
-    let document = cx.document("Agent", agent).and_then(config_document::agent);
-    if document.is_some_and(|document| document.deactivated) {
-        return Vec::new();
-    }
-
     let names = cx.agent_directory.forwarding_documents(agent);
-    let documents_of_agent =
+    let documents =
         names.filter_map(|name| config_document::forwarding(cx.document("Forwarding", name)?));
-    let rules =
-        documents_of_agent.flat_map(|forwarding| &forwarding.rules).map(|rule| ForwardingRule {
+    let timed_target = |to: &config_document::ForwardTarget| {
+        Some((config_document::target(&to.target)?.clone(), u64::from(to.seconds) * 1000))
+    };
+
+    let mut rules = Vec::new();
+    for forwarding in documents {
+        rules.extend(mobile_rules(forwarding));
+        rules.extend(forwarding.rules.iter().map(|rule| ForwardingRule {
             when: rule.when(),
             after_ms: u64::from(rule.after_seconds) * 1000,
-            targets: rule
-                .targets
-                .iter()
-                .filter_map(|to| {
-                    Some((
-                        config_document::target(&to.target)?.clone(),
-                        u64::from(to.seconds) * 1000,
-                    ))
-                })
-                .collect(),
+            targets: rule.targets.iter().filter_map(timed_target).collect(),
             is_ring_group: rule.group,
-        });
-    rules.collect()
+            is_mobile: false,
+        }));
+    }
+    rules
+}
+
+fn mobile_rules(forwarding: &config_document::Forwarding) -> Vec<ForwardingRule> {
+    use ForwardWhen::{Always, Busy, NoAnswer, Unreachable};
+
+    let cases: &[ForwardWhen] = match forwarding.mobile_when() {
+        _ if forwarding.mobile.is_empty() => &[],
+        MobileWhen::Unspecified | MobileWhen::Always => &[Always],
+        MobileWhen::Unanswered => &[Busy, NoAnswer, Unreachable],
+        MobileWhen::Unreachable => &[Unreachable],
+    };
+    let rule = |when: &ForwardWhen| ForwardingRule {
+        when: *when,
+        after_ms: u64::from(forwarding.mobile_after_seconds) * 1000,
+        targets: vec![(config_document::Target::Number(forwarding.mobile.clone()), 0)],
+        is_ring_group: false,
+        is_mobile: true,
+    };
+    cases.iter().map(rule).collect()
 }
 
 /// Creates and updates agents after a configuration change, including agents for whom only the

@@ -42,7 +42,7 @@ fn clear_agent_references(cx: &mut Context, agent: AgentKey) {
         }
         let Some(entry) = call.queue_entry() else { continue };
         let is_preferred = entry.preferred_agent.is_some_and(|preferred| preferred.agent == agent);
-        if entry.excluded_agent == Some(agent) {
+        if entry.excluded_agent == Some(agent) && call.waiting_agent() != Some(agent) {
             waiting_calls::update_queue_entry(cx, key, |entry| entry.excluded_agent = None);
         }
         if is_preferred {

@@ -103,8 +103,19 @@ pub(super) fn check_calls(cx: &Context) -> Result<(), String> {
 /// Checks that the desired leg states and the agents' assignments match the call's state.
 fn check_legs(cx: &Context, key: CallKey, call: &Call) -> Result<(), String> {
     let party_states = party_leg_states(call);
-    let desired_states: BTreeMap<u32, &DesiredLegState> =
+    let mut desired_states: BTreeMap<u32, &DesiredLegState> =
         party_states.iter().map(|(leg, desired)| (*leg, desired)).collect();
+
+    // Apart from the leg of an agent who waits for a warm transfer, the call is queued as usual.
+    if let (Some(conversation), Some(agent)) = (call.waiting_conversation(), call.waiting_agent()) {
+        let is_waiting = desired_states.remove(&conversation.leg).is_some_and(|it| it.is_music())
+            && cx.router[agent].stage_of(key) == Some(AssignmentStage::Consulting)
+            && call.active_queue_entry().is_some_and(|it| it.excluded_agent == Some(agent));
+        ensure!(is_waiting, "the agent of a warm transfer does not wait in the queue");
+    } else {
+        let is_consulting = call.consultation().is_some();
+        ensure!(call.warm_transfer.is_none() || is_consulting, "a warm transfer has not ended");
+    }
 
     // A caller who waits hears ringing or music.
     let caller = call.caller_leg;
@@ -189,6 +200,11 @@ fn check_legs(cx: &Context, key: CallKey, call: &Call) -> Result<(), String> {
                     is_waiting_audio && consulted_legs.len() == 1
                 }
                 Some(ConsultationStage::WithCaller) => hears_party,
+                Some(ConsultationStage::BothHeld) => {
+                    is_waiting_audio
+                        && hears(conversation.leg, DesiredLegState::silence())
+                        && consulted_legs.iter().all(|leg| hears(*leg, DesiredLegState::music()))
+                }
                 Some(ConsultationStage::Conference) => {
                     desired_states.values().all(hears_two) && desired_states.len() == 3
                 }

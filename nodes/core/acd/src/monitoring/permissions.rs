@@ -4,7 +4,7 @@
 use router::AssignmentStage;
 
 use super::{HasMonitoring, session_of};
-use crate::call_store::{Call, CallState, ConnectedParty, ConsultationStage};
+use crate::call_store::{Call, ConnectedParty, ConsultationStage};
 use crate::commands::{CommandRejection, wrong_state};
 use crate::config_document;
 use crate::context::Context;
@@ -86,7 +86,7 @@ pub(super) fn agent_leg(cx: &Context, call: &Call, agent: AgentKey) -> Option<u3
 fn connected_agents<'a>(cx: &'a Context, call: &'a Call) -> impl Iterator<Item = (AgentKey, u32)> {
     let as_agent = |party: &ConnectedParty, leg: u32| Some((party.agent()?, leg));
     let mut agents = [None; 3];
-    if let CallState::Talking(conversation) = &call.state {
+    if let Some(conversation) = call.conversation() {
         let consulted = conversation
             .consultation
             .as_deref()

@@ -11,7 +11,7 @@ use super::opening_hours::evict_if_closed;
 use super::routing_actions::apply_leave_rule;
 use super::{pull_call, update_open_state};
 use crate::agents::{self, AgentHooks};
-use crate::calls::CallHooks;
+use crate::calls::{self, CallHooks};
 use crate::commands::{CommandReply, wrong_state};
 use crate::config_document::Strategy;
 use crate::context::Context;
@@ -88,7 +88,7 @@ pub(super) fn offer_call(cx: &mut Context<impl AgentHooks>, mut assignment: Assi
 
     // A direct call stops ringing early if the agent forwards unanswered calls.
     if cause == AssignmentCause::Preference(AgentPreference::Direct)
-        && let Some((after_ms, ..)) = cx.router[agent].no_answer_rule()
+        && let Some((after_ms, ..)) = calls::no_answer_rule(cx, agent)
     {
         assignment.timeout_ms = assignment.timeout_ms.min(after_ms);
     }

@@ -85,7 +85,7 @@ fn forward_unanswered(cx: &mut Context<impl CallHooks>, key: CallKey, direct: Op
     let Some(agent) = direct.filter(|agent| cx.router.agents().get(*agent).is_some()) else {
         return;
     };
-    let Some((_, targets, group)) = cx.router[agent].no_answer_rule() else { return };
+    let Some((_, targets, group)) = calls::no_answer_rule(cx, agent) else { return };
     calls::forward(cx, key, (agent, DiversionInfo::NoAnswer), targets, group);
 }
 
@@ -128,7 +128,8 @@ pub(crate) fn ring_failed(
     let none_ringing = offer.ringing.is_empty();
     call_timeline::end_ring(cx, key, &ConnectedParty::Agent(agent), cause.into());
 
-    if none_ringing && !moved_to.is_empty() && calls::may_hop(&cx.calls, &cx.centre, key) {
+    let may_redirect = !moved_to.is_empty() && cx.calls[key].waiting_agent().is_none();
+    if none_ringing && may_redirect && calls::may_hop(&cx.calls, &cx.centre, key) {
         // The agent's phone redirected the call with a SIP 3xx response. Forward the call as if
         // the agent had configured call forwarding.
         agents::unassign_call(cx, agent, key, "moved");

@@ -16,8 +16,7 @@ use crate::config_document::{self, Action};
 use crate::context::Context;
 use crate::queues::routing_actions::RoutingActionContext;
 use crate::router_state::{VOICE, resolve_skills};
-use crate::slab_table::{AgentKey, CallKey, QueueKey};
-use crate::tenant_limits::TRANSFER_EXCLUSION_MS;
+use crate::slab_table::{CallKey, QueueKey};
 use crate::{CallId, Timestamp, caller_details, statistics, waiting_calls};
 
 /// The maximum number of times that a new call can be redirected from one queue to another on
@@ -74,7 +73,7 @@ pub(super) fn enter_queue_redirected(
 }
 
 /// Returns the action of the queue's first `join` rule whose condition holds for the call.
-fn join_action(cx: &Context, key: CallKey, queue: QueueKey) -> Option<&Action> {
+pub(super) fn join_action(cx: &Context, key: CallKey, queue: QueueKey) -> Option<&Action> {
     let mut rules = cx.router[queue].policy.document.join.iter();
     let rule = rules.find(|rule| condition_holds(cx, queue, Some(key), rule.when.as_ref()))?;
     config_document::action(&rule.action)
@@ -107,7 +106,7 @@ pub(crate) fn rejects_new_call(cx: &Context, key: CallKey, queue: QueueKey) -> b
         || full() && !rules.any(|rule| condition_holds(cx, queue, Some(key), rule.when.as_ref()))
 }
 
-fn is_full(cx: &Context, queue: QueueKey) -> bool {
+pub(super) fn is_full(cx: &Context, queue: QueueKey) -> bool {
     let row = &cx.router[queue];
     let own_max = row.policy.document.waiting_max as usize;
     let limit = cx.limits.waiting_per_queue_max;
@@ -400,7 +399,7 @@ pub(crate) fn pull_call(
         && !row.status().is_monitoring
         && row.reachable();
     let may_be_target = row.is_available(VOICE);
-    if cx.calls[key].is_from(agent) {
+    if cx.calls[key].has_as_caller(agent) {
         return wrong_state("an agent cannot answer a call that the same agent placed");
     }
     if !is_available {
@@ -461,7 +460,7 @@ pub(crate) fn transfer_to_queue(
     cx.calls[key].state = CallState::Waiting;
     enter_queue(cx, key, queue);
     if cx.calls.is_queued(key) {
-        let (return_to, until) = transfer_exclusion(cx, queue, return_to);
+        let (return_to, until) = waiting_calls::transfer_exclusion(cx, queue, return_to);
         waiting_calls::update_queue_entry(cx, key, |entry| entry.exclude_agent(return_to, until));
         update_caller_audio(cx, key);
     }
@@ -469,22 +468,4 @@ pub(crate) fn transfer_to_queue(
         waiting_calls::drop_queue_when_done(cx, previous_queue);
     }
     true
-}
-
-/// Decides whether an agent who transferred a call to `queue` must be kept from getting it
-/// straight back. Returns the agent to exclude and the end of the exclusion. There is no
-/// exclusion if no other queue member is logged in.
-fn transfer_exclusion(
-    cx: &Context,
-    queue: QueueKey,
-    agent: Option<AgentKey>,
-) -> (Option<AgentKey>, Option<Timestamp>) {
-    if !Feature::AgentCalls.is_enabled(cx.cluster_version) {
-        return (agent, None);
-    }
-    let is_other_logged_in =
-        |other: &AgentKey| Some(*other) != agent && !cx.router[*other].is_logged_out();
-    let others = cx.router[queue].members().iter().any(is_other_logged_in);
-    let until = cx.now.saturating_add(TRANSFER_EXCLUSION_MS);
-    (agent.filter(|_| others), agent.filter(|_| others).map(|_| until))
 }

@@ -44,6 +44,9 @@ pub(crate) fn begin_callback(
     if cx.calls[key].placed_by.is_some() {
         return wrong_state("a call made by an agent cannot become a callback");
     }
+    if cx.calls[key].waiting_agent().is_some() {
+        return wrong_state("an agent is waiting in the queue for this caller");
+    }
 
     let queue = entry.queue;
     if entry.callback.is_some() {

@@ -78,4 +78,9 @@ pub(crate) fn update_caller_audio(cx: &mut Context, key: CallKey) {
         }
         Some(_) | None => {}
     }
+
+    // An agent who waits for a warm transfer hears the same music.
+    if let Some(leg) = cx.calls[key].waiting_conversation().map(|it| it.leg) {
+        call_legs::set_leg_state(cx, key, leg, DesiredLegState::music());
+    }
 }

@@ -66,6 +66,9 @@ pub(crate) fn execute_action(
         // Do nothing for a queued callback, which has no connected caller to forward or disconnect.
         (Action::Forward(_) | Action::HangUp(_), RoutingActionContext::Queued)
             if cx.calls.queue_entry(key).callback.is_some() => {}
+        (Action::Forward(_) | Action::HangUp(_), _) if cx.calls[key].waiting_agent().is_some() => {
+            calls::fail_warm_transfer(cx, key);
+        }
         (Action::Forward(core_types::v1::Target { kind: Some(target) }), _) => {
             match at {
                 RoutingActionContext::Queued => statistics::count_overflow(cx, key),
@@ -240,7 +243,8 @@ pub(super) fn apply_leave_rule(cx: &mut Context<impl CallHooks>, key: QueueKey) 
 
 /// Returns the action that the queue in which the call waits assigns to a DTMF key.
 pub(crate) fn queue_option(cx: &Context, key: CallKey, digit: char) -> Option<&Action> {
-    let queue = cx.calls[key].active_queue_entry()?.queue;
+    let call = &cx.calls[key];
+    let queue = call.active_queue_entry().filter(|_| call.waiting_agent().is_none())?.queue;
     let keys = &cx.router[queue].policy.document.keys;
     config_document::action(&keys.iter().find(|option| option.key.starts_with(digit))?.action)
 }

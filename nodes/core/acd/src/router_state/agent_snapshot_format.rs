@@ -42,6 +42,7 @@ message! {
         recent_calls: repeated message<SavedRecentCall> = 38, // Since cluster version 14.
         awaited_disposition: optional message<SavedAwaitedDisposition> = 39, // Since cluster version 14.
         is_monitoring: bool = 110, // Since cluster version 14.
+        disposition_revision: uint32 = 470, // Since cluster version 15.
         // Only snapshots of cluster version 1 contain the following fields.
         contact: string = 3,
         queues: repeated uint32 = 4,
@@ -96,6 +97,7 @@ pub(crate) fn save_agent(slot: u32, agent: &Agent) -> SavedAgent {
         last_call: agent.last_call,
         logout_at: agent.logout_at,
         recent_calls: agent.recent_calls.save(),
+        disposition_revision: agent.disposition_revision,
         awaited_disposition: agent.awaited_disposition.save(),
         is_monitoring: status.is_monitoring,
         ..SavedAgent::default()
@@ -139,6 +141,7 @@ pub(crate) fn restore_agent(saved: SavedAgent) -> Result<(u32, Agent)> {
         logout_at: saved.logout_at,
         last_call: saved.last_call,
         recent_calls: SnapshotValue::restore(saved.recent_calls)?,
+        disposition_revision: saved.disposition_revision,
         awaited_disposition: SnapshotValue::restore(saved.awaited_disposition)?,
         last_conversation: last_conversation.map(|it| (QueueKey::from_slot(it.key as u32), it.ms)),
         answered: saved.answered,
@@ -184,6 +187,7 @@ stored! {
         call: fixed64 = 1,
         queue: optional string = 2,
         has_disposition: bool = 3,
+        answered_fields: repeated string = 470, // Since cluster version 15.
     }
 }
 

@@ -23,6 +23,8 @@ pub(crate) struct VoiceAgent {
     pub(crate) last_call: CallId,
     /// The agent's most recent customer and outbound calls, oldest first.
     pub(crate) recent_calls: Vec<RecentCall>,
+    /// See `AgentInfo.disposition_revision`.
+    pub(crate) disposition_revision: u32,
     /// It is set only during wrap-up.
     pub(crate) awaited_disposition: Option<AwaitedDisposition>,
     /// While the agent is in wrap-up, the queue of the call that just ended and that call's handle
@@ -64,6 +66,17 @@ pub(crate) struct ForwardingRule {
     pub(crate) after_ms: u64,
     pub(crate) targets: Vec<(Target, u64)>,
     pub(crate) is_ring_group: bool,
+    /// True if the only target is the agent's own mobile.
+    pub(crate) is_mobile: bool,
+}
+
+impl ForwardingRule {
+    pub(crate) fn mobile(&self) -> Option<&str> {
+        match self.targets.first() {
+            Some((Target::Number(number), _)) if self.is_mobile => Some(number),
+            _ => None,
+        }
+    }
 }
 
 /// A registered SIP contact of an agent's phone.
@@ -95,6 +108,8 @@ pub(crate) struct RecentCall {
     /// The call's queue while this agent handled it.
     pub(crate) queue: Option<Name>,
     pub(crate) has_disposition: bool,
+    /// The names of the script fields that have an answer.
+    pub(crate) answered_fields: Vec<String>,
 }
 
 /// A required disposition for which an agent's wrap-up has been prolonged.

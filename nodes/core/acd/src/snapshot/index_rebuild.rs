@@ -27,6 +27,8 @@ pub(super) fn check_keys(cx: &Context) -> Result<()> {
     for (_, call) in cx.calls.iter() {
         call.calling_agent.map_or(Ok(()), agent)?;
         call.static_contact_agent.map_or(Ok(()), agent)?;
+        call.waiting_agent().map_or(Ok(()), agent)?;
+        call.other_queue().map_or(Ok(()), queue)?;
         if let Some(entry) = call.queue_entry() {
             queue(entry.queue)?;
             entry.extra_queues.iter().try_for_each(|key| queue(*key))?;

@@ -58,7 +58,7 @@ impl Tenant {
             Kind::ControlCall(request) => {
                 calls::control_call(cx, request.call, &request.agent, request.control())
             }
-            Kind::ControlParticipant(_) => crate::commands::invalid("the command is not supported"),
+            Kind::ControlParticipant(request) => calls::control_participant(cx, &request),
 
             // Agents.
             Kind::RegisterContact(request) => agents::register_contact(cx, request),

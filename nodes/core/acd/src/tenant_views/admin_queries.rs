@@ -346,6 +346,7 @@ impl TenantView<'_> {
             capacity: u32::from(agent.config().capacity[VOICE.index()]),
             monitoring: monitoring::monitor_info(self.cx, agent.name()),
             calls,
+            disposition_revision: agent.disposition_revision,
             disposition_queues: disposition_calls
                 .iter()
                 .map(|call| agent.queue_of_recent_call(*call).to_owned())

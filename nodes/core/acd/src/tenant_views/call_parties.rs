@@ -54,7 +54,7 @@ pub(super) fn visit_parties<'a>(
         ConnectedParty::External(number) => Identity::External(number),
     };
     let caller_state = match &call.state {
-        CallState::Talking(conversation) if conversation.held_since.is_some() => "held",
+        _ if call.conversation().is_some_and(|it| it.held_since.is_some()) => "held",
         CallState::Talking(_) => "talking",
         CallState::CallingBack { .. } => "ringing",
         CallState::Dialling(dialling) if dialling.stage == DialStage::Ringing => "ringing",
@@ -66,6 +66,9 @@ pub(super) fn visit_parties<'a>(
     }
     if let Some(previous) = previous_agent(cx, call) {
         visit("previous", Identity::Agent(previous), "left");
+    }
+    if let Some(waiting) = call.waiting_agent() {
+        visit("agent", agent(waiting), "waiting");
     }
     match &call.state {
         CallState::Offered(offer) => {
@@ -85,7 +88,7 @@ pub(super) fn visit_parties<'a>(
             if let Some(consultation) = &conversation.consultation {
                 let state = match consultation.stage {
                     ConsultationStage::Ringing { .. } => "ringing",
-                    ConsultationStage::WithCaller => "held",
+                    ConsultationStage::WithCaller | ConsultationStage::BothHeld => "held",
                     ConsultationStage::WithTarget | ConsultationStage::Conference => "talking",
                 };
                 visit("consulted", identity(&consultation.party), state);

@@ -171,7 +171,7 @@ fn hash_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> u64 {
     agent.policy.is_deactivated.hash(&mut fingerprint);
     assigned.for_each(|call| call.hash(&mut fingerprint));
     monitoring::monitor_info(cx, agent.name()).hash(&mut fingerprint);
-    agents::disposition_due(cx, agent).hash(&mut fingerprint);
+    (agents::disposition_due(cx, agent), agent.disposition_revision).hash(&mut fingerprint);
     cx.parts.alerts.active_of(&AlertMetric::OF_AGENT, agent.name()).hash(&mut fingerprint);
     agent.memberships().iter().for_each(|member| member.queue.slot().hash(&mut fingerprint));
     fingerprint.finish()
@@ -202,7 +202,7 @@ fn desk_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> DeskAgent {
         alerts: cx.parts.alerts.active_of(&AlertMetric::OF_AGENT, agent.name()),
         disposition_due: agents::disposition_due(cx, agent).map(id_to_hex).unwrap_or_default(),
         monitoring: monitoring::monitor_info(cx, agent.name()),
-        disposition_revision: 0,
+        disposition_revision: agent.disposition_revision,
     }
 }
 
@@ -291,6 +291,7 @@ fn desk_call(cx: &Context<Parts>, call: &Call) -> DeskCall {
     let known = call.attributes.as_deref();
     let joined_at = call.active_queue_entry().map(|enqueued| enqueued.joined_at);
     let agent = current_party_name(cx, call);
+    let waiting_agent = call.waiting_agent().map(|key| cx.router[key].name().clone());
     DeskCall {
         call: id_to_hex(call.id()),
         state: call_state_name(call).to_owned(),
@@ -298,7 +299,7 @@ fn desk_call(cx: &Context<Parts>, call: &Call) -> DeskCall {
         number_title: caller_details::called_party_title(cx, call).unwrap_or_default().to_owned(),
         caller: call.caller().to_string(),
         caller_name: call.caller_name.to_string(),
-        waiting_agent: String::new(),
+        waiting_agent: waiting_agent.as_deref().unwrap_or_default().to_owned(),
         caller_title: known
             .and_then(|known| known.value(CALLER_NAME))
             .unwrap_or_default()
@@ -306,7 +307,7 @@ fn desk_call(cx: &Context<Parts>, call: &Call) -> DeskCall {
         region: call.region.as_deref().unwrap_or_default().to_owned(),
         queue: queue_name_of(cx, call).to_owned(),
         held: if conversation.is_some_and(|conversation| conversation.held_since.is_some()) {
-            agent.to_string()
+            waiting_agent.as_ref().unwrap_or(&agent).to_string()
         } else {
             String::new()
         },

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use core_types::v1::{PauseEffect, RecordingChannel, RecordingRecord, RecordingSpanKind};
 
-use crate::call_store::CallState;
 use crate::config_document::{self, key_of};
 use crate::{LegInstruction, RecordKind, StateMachineOutput, Tenant, call_recording};
 
@@ -79,7 +78,7 @@ impl RecordingChecker {
 fn check_legs(tenant: &Tenant) {
     for (_, call) in tenant.cx.calls.iter().filter(|(_, call)| call.recording_id().is_some()) {
         let order_of = |number| call.leg(number).and_then(|leg| call.recording_order(leg));
-        if let CallState::Talking(conversation) = &call.state {
+        if let Some(conversation) = call.conversation() {
             let channels =
                 [call.caller_leg, conversation.leg].map(|leg| Some(order_of(leg)?.channel));
             assert!(channels[0] != channels[1] && !channels.contains(&None), "{channels:?}");
@@ -101,7 +100,7 @@ fn check_pauses(tenant: &Tenant) {
     for (_, call) in tenant.cx.calls.iter() {
         let captured = call.legs().iter().filter(|leg| call.recording_order(leg).is_some());
         for control in call.legs().iter().filter_map(|leg| call.leg_control(leg.number())) {
-            assert!(matches!(call.state, CallState::Talking(_)), "{control:?} has no conversation");
+            assert!(call.conversation().is_some(), "{control:?} has no conversation");
             for leg in captured.clone() {
                 let (id, number, _) = call.gateway_leg_id(leg);
                 let is_listed = control.legs.iter().any(|it| (it.call, it.leg) == (id, number));

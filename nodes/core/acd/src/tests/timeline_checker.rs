@@ -155,7 +155,9 @@ fn check_segments_in_progress(tenant: &Tenant, call: &Call, so_far: &CallRecord)
                 match consultation.stage {
                     ConsultationStage::Ringing { .. } => expected.push(SegmentKind::Ring),
                     ConsultationStage::Conference => expected.push(SegmentKind::Conference),
-                    ConsultationStage::WithTarget | ConsultationStage::WithCaller => {}
+                    ConsultationStage::WithTarget
+                    | ConsultationStage::WithCaller
+                    | ConsultationStage::BothHeld => {}
                 }
             }
         }
@@ -163,6 +165,9 @@ fn check_segments_in_progress(tenant: &Tenant, call: &Call, so_far: &CallRecord)
         | CallState::ExternalRouting { .. }
         | CallState::FinalPrompt { .. }
         | CallState::Ended { .. } => {}
+    }
+    if call.waiting_agent().is_some() {
+        expected.extend([SegmentKind::Talk, SegmentKind::Hold, SegmentKind::Consult]);
     }
     expected.extend(ringing.iter().map(|_| SegmentKind::Ring));
     expected.extend(call.active_queue_entry().map(|_| SegmentKind::Queue));

@@ -276,6 +276,7 @@ stored! {
             ConsultationStage::WithTarget => 1,
             ConsultationStage::WithCaller => 2,
             ConsultationStage::Conference => 3,
+            ConsultationStage::BothHeld => 4, // Since cluster version 15.
         },
         until: uint64 = 4 => match row.stage {
             ConsultationStage::Ringing { until } => until,
@@ -289,6 +290,7 @@ stored! {
             1 => ConsultationStage::WithTarget,
             2 => ConsultationStage::WithCaller,
             3 => ConsultationStage::Conference,
+            4 => ConsultationStage::BothHeld,
             _ => return Err(Corrupt("invalid consultation stage")),
         },
     }
