@@ -22,7 +22,7 @@ use super::run_browser_script;
 const CONFIG: &str = "\
 --- { kind: Skill, name: inv, title: Invoices }
 --- { kind: Skill, name: de, title: German }
---- { kind: Queue, name: q1, title: Billing, skills: { inv: 3 } }
+--- { kind: Queue, name: q1, title: Billing, skills: { inv: 3 }, alerts: { longest_wait_seconds: { warning: 1 } } }
 --- { kind: Queue, name: q2, title: Sales }
 --- { kind: Queue, name: q3, title: Premium customers and key accounts of all regions }
 --- { kind: Queue, name: q4, title: Returns }
