@@ -43,9 +43,10 @@ export function searchTerms(search: string, ...stateLabels: Readonly<Record<stri
 
 /** Fills in the defaults, as the server does when it echoes a query. */
 export function completeQuery(id: string, query: LiveQuery): ViewQuery {
-  const { table, keys = [], queues = [], not_in_queue, logged_in = false, search = [], thresholds, order_by = [], offset = 0, limit = 0, with_teams = false } = query;
-  // A desk server of the previous release refuses `not_in_queue`, so it is sent only if it is set.
-  return { id, table, keys, queues, ...not_in_queue && { not_in_queue }, logged_in, search, thresholds, order_by, offset, limit, with_teams } as ViewQuery;
+  const { table, keys = [], queues = [], not_in_queue, logged_in = false, search = [], thresholds, alert_severity, order_by = [], offset = 0, limit = 0, with_teams = false } = query;
+  // A desk server of the previous release refuses these fields, so they are sent only if they are set.
+  const recent = { ...not_in_queue && { not_in_queue }, ...alert_severity && alert_severity !== 'ALERT_SEVERITY_UNSPECIFIED' && { alert_severity } };
+  return { id, table, keys, queues, ...recent, logged_in, search, thresholds, order_by, offset, limit, with_teams } as ViewQuery;
 }
 
 /** Returns a text that is equal for equal queries, whatever the order of their fields. */

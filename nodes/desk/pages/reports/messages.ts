@@ -121,26 +121,6 @@ export const t = defineMessages({
   ],
 
   saveReport: ['Save report', 'Bericht speichern', 'Сохранить отчёт'],
-  savedReports: ['Saved reports', 'Gespeicherte Berichte', 'Сохранённые отчёты'],
-  savedInBrowser: [
-    'Saved reports are stored in this browser. To share a report, send its link.',
-    'Gespeicherte Berichte liegen in diesem Browser. Um einen Bericht zu teilen, senden Sie seinen Link.',
-    'Сохранённые отчёты хранятся в этом браузере. Чтобы поделиться отчётом, отправьте ссылку на него.',
-  ],
-  noSavedReports: [
-    'You have no saved reports. Open a report, set its filters and press “Save report”.',
-    'Sie haben keine gespeicherten Berichte. Öffnen Sie einen Bericht, setzen Sie die Filter und wählen Sie „Bericht speichern“.',
-    'У вас нет сохранённых отчётов. Откройте отчёт, задайте фильтры и нажмите «Сохранить отчёт».',
-  ],
-  reportSaved: [(name: string) => `Saved “${name}”.`, (name: string) => `„${name}“ wurde gespeichert.`, (name: string) => `Отчёт «${name}» сохранён.`],
-  replace: ['Replace', 'Ersetzen', 'Заменить'],
-  confirmReplace: [(name: string) => `Replace the saved report “${name}”?`, (name: string) => `Den gespeicherten Bericht „${name}“ ersetzen?`, (name: string) => `Заменить сохранённый отчёт «${name}»?`],
-  confirmDelete: [(name: string) => `Delete the saved report “${name}”?`, (name: string) => `Den gespeicherten Bericht „${name}“ löschen?`, (name: string) => `Удалить сохранённый отчёт «${name}»?`],
-  storageFull: [
-    'The report was not saved, because the browser’s storage is full or disabled.',
-    'Der Bericht wurde nicht gespeichert, weil der Speicher des Browsers voll oder deaktiviert ist.',
-    'Отчёт не сохранён: хранилище браузера переполнено или отключено.',
-  ],
 
   deliveryStatus: ['Delivery status', 'Zustellstatus', 'Статус доставки'],
   recipient: ['Recipient', 'Empfänger', 'Получатель'],

@@ -3,7 +3,6 @@ import type { VNode } from 'preact';
 import { PreviewBanner } from '../agent/campaign-preview.tsx';
 import { PhoneBanner } from '../agent/phone-banner.tsx';
 import { showChangePasswordDialog } from '../passwords/password-dialogs.tsx';
-import { AlertBanner } from '../supervisor/alert-banner.tsx';
 import { MonitoringBar } from '../supervisor/monitoring-bar.tsx';
 import { Button } from '../ui/button.tsx';
 import { formatTimeWithSeconds } from '../ui/format.ts';
@@ -17,6 +16,7 @@ import { Navigation } from './navigation.tsx';
 import { chooseShortcuts, chooseTheme } from './preferences.ts';
 import { canMonitor, type Section } from './sections.ts';
 
+const AlertBanner = lazy(() => import('../supervisor/alert-banner.tsx'));
 const QuickFind = lazy(() => import('../quick-find/quick-find.tsx'));
 
 export function Header({ sections, current, onLogOut }: { sections: Section[], current: Section | undefined, onLogOut: () => void }): VNode {

@@ -3,7 +3,6 @@ import { StateBadge, changeAgent, makeReady, startBreak, stateLabel } from '../a
 import { reasonLabels, stateLabels } from '../agent/state-messages.ts';
 import { activitySinceMs } from '../api/agent-states.ts';
 import { searchTerms, type LiveQuery, type ViewPage } from '../api/live-view.ts';
-import { serverTime } from '../api/server-clock.ts';
 import type { DeskAgent, DeskCall } from '../api/types.ts';
 import { breakLabel } from '../dispositions.ts';
 import { useApp, type App } from '../shell/app-context.ts';
@@ -13,8 +12,7 @@ import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
 import { Timer } from '../ui/timer.tsx';
 import { addToQueue, changeSkills } from './agent-dialogs.tsx';
-import { useAlertSettings } from './alert-settings.ts';
-import { agentSeverity, agentThresholds } from './alerts.ts';
+import { useAlerts } from './alerts.ts';
 import { AgentLink, QueueList } from './links.tsx';
 import { LiveTable, Measured, RowMenu, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { t } from './messages.ts';
@@ -43,10 +41,10 @@ interface AgentTableProps {
 
 export function AgentTable({ filter, title = common.agents, emptyText = t.noAgents, queue, details, staffingItems, children }: AgentTableProps): VNode {
   const names = useNames();
-  const [app, settings] = [useApp(), useAlertSettings()];
+  const [app, alerts] = [useApp(), useAlerts()];
   const { session, live } = app;
   const calls = (): Calls => live.view(AGENTS_VIEW).page?.callsById ?? new Map();
-  const severityOf = (agent: DeskAgent): Severity => agentSeverity(agent, calls(), settings, serverTime());
+  const severityOf = (agent: DeskAgent): Severity => alerts.agentSeverity(agent, calls());
   const time = (agent: DeskAgent): VNode => (
     <Measured severity={severityOf(agent)}><Timer sinceMs={activitySinceMs(agent, calls())} untilMs={agent.state === 'wrap-up' && !severityOf(agent) ? agent.until_ms : 0} /></Measured>
   );
@@ -68,7 +66,7 @@ export function AgentTable({ filter, title = common.agents, emptyText = t.noAgen
   );
   const query: LiveQuery = {
     table: 'VIEW_TABLE_AGENTS', queues: queue ? [queue] : [],
-    search: searchTerms(filter.search, stateLabels, reasonLabels), thresholds: filter.onlyAlerts ? agentThresholds(settings, 1) : undefined,
+    search: searchTerms(filter.search, stateLabels, reasonLabels), ...filter.onlyAlerts && alerts.filter('VIEW_TABLE_AGENTS'),
   };
   return (
     <LiveTable title={title} emptyText={emptyText} viewId={AGENTS_VIEW} filter={filter} query={query} rows={(page) => page.agents} rowKey={(agent) => agent.name}

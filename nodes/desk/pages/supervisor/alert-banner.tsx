@@ -1,4 +1,4 @@
-// Shows the breaches of the user's alert thresholds above every page.
+// Shows the active alerts above every page. Each links to its queue or agent.
 import type { VNode } from 'preact';
 import { useLayoutEffect, useReducer, useState } from 'preact/hooks';
 import { ALL_QUEUES, type LiveQuery } from '../api/live-view.ts';
@@ -8,24 +8,27 @@ import { routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { formatNumber } from '../ui/format.ts';
 import { useServerTime } from '../ui/timer.tsx';
-import { useAlertSettings } from './alert-settings.ts';
-import { AlertTracker, agentThresholds, findAlerts, hasQueueThresholds, hasThresholds, type Alert, type AlertSettings } from './alerts.ts';
-import { alertTexts, t } from './header-messages.ts';
+import { alertTexts, t } from './alert-messages.ts';
+import { useBrowserAlertSettings } from './alert-settings.ts';
+import { AlertTracker } from './alert-tracker.ts';
+import { useAlerts } from './alerts.ts';
 import { SeverityIcon } from './severity-icon.tsx';
+import type { Breach } from './thresholds.ts';
+
+interface Alert extends Breach {
+  key: string;
+  /** The display name of the queue or agent. */
+  subject: string;
+  href: string;
+}
 
 const SHOWN_MAX = 3;
 /** The most agents that are received for each severity, longest first. The others are only counted. */
 const AGENTS_MAX = 50;
 
-export function AlertBanner(): VNode | null {
-  const settings = useAlertSettings();
-  // New thresholds bring dismissed alerts back.
-  return hasThresholds(settings) ? <AlertList key={JSON.stringify(settings)} settings={settings} /> : null;
-}
-
-function AlertList({ settings }: { settings: AlertSettings }): VNode {
-  const nowMs = useServerTime();
-  const { alerts, unlistedCount } = useAlerts(settings, nowMs);
+export default function AlertBanner(): VNode {
+  const [settings, nowMs] = [useBrowserAlertSettings(), useServerTime()];
+  const { alerts, unlistedCount } = useActiveAlerts();
   const [tracker] = useState(() => new AlertTracker());
   const [, rerender] = useReducer((count: number, _action: void) => count + 1, 0);
   useLayoutEffect(() => {
@@ -42,7 +45,7 @@ function AlertList({ settings }: { settings: AlertSettings }): VNode {
     <ul class="supervisor-alerts" aria-label={t.alerts} aria-live="polite" hidden={!visible.length && !moreCount}>
       {visible.slice(0, SHOWN_MAX).map((alert) => (
         <li key={alert.key} data-severity={alert.severity}>
-          <SeverityIcon severity={alert.severity} /><span>{describe(alert)}</span>
+          <SeverityIcon severity={alert.severity} /><a href={alert.href}>{describe(alert)}</a>
           <Button icon="close" variant="plain" label={`${t.dismiss}: ${describe(alert)}`} onClick={() => dismiss([alert])} />
         </li>
       ))}
@@ -56,26 +59,31 @@ function AlertList({ settings }: { settings: AlertSettings }): VNode {
   );
 }
 
-function useAlerts(settings: AlertSettings, nowMs: number): { alerts: Alert[], unlistedCount: number } {
-  const live = useLiveState();
-  const agentQuery = (severity: 1 | 2): LiveQuery | undefined => {
-    const thresholds = agentThresholds(settings, severity);
-    if (Object.values(thresholds).every((ms) => ms === undefined)) return undefined;
-    return { table: 'VIEW_TABLE_AGENTS', thresholds, order_by: [{ column: 'VIEW_COLUMN_DURATION', descending: true }], limit: AGENTS_MAX };
-  };
-  const queues = useOpenView(live, 'queues', hasQueueThresholds(settings) ? ALL_QUEUES : undefined).page?.queues ?? [];
-  const all = useOpenView(live, 'agent-alerts', agentQuery(1)).page;
+/** Returns the alerts with the critical ones first, and the number of agents that were left out. */
+function useActiveAlerts(): { alerts: Alert[], unlistedCount: number } {
+  const [live, source] = [useLiveState(), useAlerts()];
+  const agentQuery = (severity: 1 | 2): LiveQuery => ({
+    table: 'VIEW_TABLE_AGENTS', ...source.filter('VIEW_TABLE_AGENTS', severity), order_by: [{ column: 'VIEW_COLUMN_DURATION', descending: true }], limit: AGENTS_MAX,
+  });
+  const queues = useOpenView(live, 'queue-alerts', source.isEnabled ? { ...ALL_QUEUES, ...source.filter('VIEW_TABLE_QUEUES') } : undefined).page?.queues ?? [];
+  const all = useOpenView(live, 'agent-alerts', source.isEnabled ? agentQuery(1) : undefined).page;
   // Many long breaks must not hide a critical wrap-up, which is shorter.
   const critical = useOpenView(live, 'critical-agent-alerts', all && all.total > AGENTS_MAX ? agentQuery(2) : undefined).page;
 
   const pages = [all, critical].filter((page) => page !== undefined);
   const agents = new Map(pages.flatMap((page) => page.agents).map((agent) => [agent.name, agent]));
   const calls = new Map(pages.flatMap((page) => [...page.callsById]));
-  return { alerts: findAlerts({ queues, agents: agents.values(), calls }, settings, nowMs), unlistedCount: Math.max(0, (all?.total ?? 0) - agents.size) };
+  const alertsOf = (page: string, { name, title }: { name: string, title: string }, breaches: Breach[]): Alert[] => (
+    breaches.map((breach) => ({ ...breach, key: `${breach.metric} ${name}`, subject: title || name, href: routeTo(['supervisor', page, name]) })));
+  const alerts = [
+    ...queues.flatMap((queue) => alertsOf('queues', queue, source.ofQueue(queue))),
+    ...[...agents.values()].flatMap((agent) => alertsOf('agents', agent, source.ofAgent(agent, calls))),
+  ];
+  return { alerts: alerts.sort((left, right) => right.severity - left.severity), unlistedCount: Math.max(0, (all?.total ?? 0) - agents.size) };
 }
 
 function describe({ subject, metric, threshold }: Alert): string {
-  return `${subject}: ${alertTexts[metric].replace('#', formatNumber(threshold))}`;
+  return `${subject}: ${metric === 'ready' && threshold <= 1 ? t.noAgents : alertTexts[metric].replace('#', formatNumber(threshold))}`;
 }
 
 function notify(alerts: Alert[]): void {

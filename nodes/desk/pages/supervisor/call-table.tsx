@@ -4,7 +4,6 @@ import { campaignStageLabels } from '../agent/campaign-messages.ts';
 import { decimalCallId, rpc, type Request } from '../api/client.ts';
 import type { LiveState } from '../api/live-state.ts';
 import { searchTerms, type LiveQuery } from '../api/live-view.ts';
-import { serverTime } from '../api/server-clock.ts';
 import type { ActOnCallRequest, DeskCall } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
@@ -15,14 +14,12 @@ import type { MenuItem } from '../ui/menu.tsx';
 import { common } from '../ui/messages.ts';
 import { Timer } from '../ui/timer.tsx';
 import { askForAgent, type AgentScope } from './agent-picker.tsx';
-import { useAlertSettings } from './alert-settings.ts';
-import { callThresholds } from './alerts.ts';
+import { useAlerts } from './alerts.ts';
 import { AgentLink, QueueLink } from './links.tsx';
 import { LiveTable, Measured, RowMenu, queueTitle, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { callStateLabels, t } from './messages.ts';
 import { ListenButton, monitorMenuItems } from './monitor-actions.tsx';
 import { canSupervise } from './permissions.ts';
-import { severityAtLeast, type Severity } from './thresholds.ts';
 
 const DEFAULT_PRIORITY = 5;
 
@@ -40,20 +37,16 @@ interface CallTableProps {
 }
 
 export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scope }: CallTableProps): VNode {
-  const [app, settings] = [useApp(), useAlertSettings()];
+  const [app, alerts] = [useApp(), useAlerts()];
   const { session, live } = app;
   const queueOf = (call: DeskCall): string => queueTitle(session, call.queue);
   const agentOf = (call: DeskCall): string => placedBy(call) && call.hands.includes(placedBy(call)) ? placedBy(call) : call.agent;
   const stateOf = (call: DeskCall): string => (
     call.campaign && call.campaign.stage !== 'answered' ? labelOf(campaignStageLabels, call.campaign.stage) : labelOf(callStateLabels, call.state));
-  function severityOf(call: DeskCall): Severity {
-    const seconds = (serverTime() - sinceMs(call)) / 1000;
-    return call.talks_since_ms ? severityAtLeast(seconds / 60, settings.call) : call.waits_since_ms && !call.callback ? severityAtLeast(seconds, settings.longest) : 0;
-  }
   const columns: LiveColumn<DeskCall>[] = [
     { title: common.caller, order: 'VIEW_COLUMN_TITLE', value: partyOf, render: (call) => <>{isDialled(call) && <span role="img" aria-label={t.outbound}><Icon name="outbound" /></span>}{partyOf(call)}</> },
     { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateOf },
-    { title: common.time, order: 'VIEW_COLUMN_DURATION', value: sinceMs, render: (call) => <Measured severity={severityOf(call)}><Timer sinceMs={sinceMs(call)} /></Measured>, numeric: true },
+    { title: common.time, order: 'VIEW_COLUMN_DURATION', value: sinceMs, render: (call) => <Measured severity={alerts.callSeverity(call)}><Timer sinceMs={sinceMs(call)} /></Measured>, numeric: true },
     { title: common.queue, order: 'VIEW_COLUMN_QUEUE', value: queueOf, render: (call) => <QueueLink name={call.queue} /> },
     { title: common.agent, order: 'VIEW_COLUMN_AGENT', value: agentOf, render: (call) => <AgentLink name={agentOf(call)} title={live.titles.of(agentOf(call))} /> },
     { title: t.priority, order: 'VIEW_COLUMN_PRIORITY', value: (call) => call.priority, render: (call) => call.priority || '', numeric: true },
@@ -69,7 +62,7 @@ export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scop
     </>
   );
   const query: LiveQuery = {
-    table: 'VIEW_TABLE_CALLS', search: searchTerms(filter.search, callStateLabels, campaignStageLabels), thresholds: filter.onlyAlerts ? callThresholds(settings) : undefined,
+    table: 'VIEW_TABLE_CALLS', search: searchTerms(filter.search, callStateLabels, campaignStageLabels), ...filter.onlyAlerts && alerts.filter('VIEW_TABLE_CALLS'),
     ...scope,
   };
   return (

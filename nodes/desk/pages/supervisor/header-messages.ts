@@ -1,13 +1,7 @@
-// The texts of the alert banner and the monitoring bar. They are separate from the Supervisor page's texts, because every page loads them.
+// The texts of the monitoring bar. They are separate from the Supervisor page's texts, because every page loads them.
 import { defineMessages } from '../i18n.ts';
 
 export const t = defineMessages({
-  alerts: ['Alerts', 'Alarme', 'Оповещения'],
-  warning: ['warning', 'Warnung', 'предупреждение'],
-  critical: ['critical', 'kritisch', 'критично'],
-  dismiss: ['Dismiss', 'Ausblenden', 'Скрыть'],
-  dismissAll: ['Dismiss all', 'Alle ausblenden', 'Скрыть все'],
-  more: [(count: string) => `${count} more`, (count: string) => `${count} weitere`, (count: string) => `Ещё ${count}`],
   monitoring: ['Call monitoring', 'Mithören', 'Прослушивание звонка'],
   following: ['Following', 'Sie begleiten', 'Сопровождение'],
   mode: ['Mode', 'Modus', 'Режим'],
@@ -32,15 +26,4 @@ export const modeEffects = defineMessages({
   MONITOR_MODE_LISTEN: ['Nobody hears you.', 'Niemand hört Sie.', 'Вас никто не слышит.'],
   MONITOR_MODE_WHISPER: ['Only the agent hears you.', 'Nur der Agent hört Sie.', 'Вас слышит только оператор.'],
   MONITOR_MODE_BARGE: ['The agent and the customer hear you.', 'Agent und Kunde hören Sie.', 'Вас слышат оператор и клиент.'],
-});
-
-/** The text of each alert. `#` stands for the threshold. */
-export const alertTexts = defineMessages({
-  waiting: ['# or more calls waiting', '# oder mehr wartende Anrufe', 'ожидающих звонков: # или больше'],
-  longest: ['longest wait over # s', 'längste Wartezeit über # s', 'ожидание дольше # с'],
-  level: ['service level below #%', 'Servicelevel unter # %', 'уровень обслуживания ниже # %'],
-  noAgents: ['no agent is ready', 'kein Agent ist bereit', 'нет готовых операторов'],
-  call: ['in a call for over # min', 'seit über # min im Gespräch', 'в разговоре дольше # мин'],
-  wrapUp: ['in wrap-up for over # min', 'seit über # min in Nachbearbeitung', 'в постобработке дольше # мин'],
-  break: ['on a break for over # min', 'seit über # min in Pause', 'на перерыве дольше # мин'],
 });

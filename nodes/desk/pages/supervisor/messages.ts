@@ -55,25 +55,7 @@ export const t = defineMessages({
   callBack: ['Call back', 'Zurückrufen', 'Перезвонить'],
   done: ['Done', 'Erledigt', 'Готово'],
 
-  alertThresholds: ['Alert thresholds', 'Alarmschwellen', 'Пороги оповещений'],
-  aboutAlerts: ['Alerts appear above every page. Leave a field empty to turn it off. Your thresholds are stored in this browser.', 'Alarme erscheinen über jeder Seite. Ein leeres Feld schaltet die Schwelle aus. Ihre Schwellenwerte werden in diesem Browser gespeichert.', 'Оповещения показываются на каждой странице. Чтобы отключить порог, оставьте поле пустым. Ваши пороги хранятся в этом браузере.'],
   onlyAlerts: ['Only rows with alerts', 'Nur Zeilen mit Alarmen', 'Только строки с оповещениями'],
-  warning: ['Warning', 'Warnung', 'Внимание'],
-  critical: ['Critical', 'Kritisch', 'Критично'],
-  levelOrder: ['The critical level must not be reached before the warning level.', 'Die kritische Schwelle darf nicht vor der Warnschwelle erreicht werden.', 'Критический порог не должен достигаться раньше предупреждения.'],
-  alertOnNoAgents: ['Alert when an open queue has no ready agent', 'Alarm, wenn in einer geöffneten Warteschlange kein Agent bereit ist', 'Оповещать, если в открытой очереди нет готовых операторов'],
-  notify: ['Show browser notifications', 'Browser-Benachrichtigungen anzeigen', 'Показывать уведомления браузера'],
-  notificationsBlocked: ['The browser blocks notifications. Allow them in the settings for this site.', 'Der Browser blockiert Benachrichtigungen. Erlauben Sie sie in den Einstellungen dieser Website.', 'Браузер блокирует уведомления. Разрешите их в настройках сайта.'],
-  useSuggested: ['Use suggested values', 'Vorschlagswerte verwenden', 'Типовые значения'],
-});
-
-export const thresholdLabels = defineMessages({
-  waiting: ['Waiting calls', 'Wartende Anrufe', 'Ожидающие звонки'],
-  longest: ['Longest wait (seconds)', 'Längste Wartezeit (Sekunden)', 'Макс. ожидание (секунды)'],
-  level: ['Service level below (%)', 'Servicelevel unter (%)', 'Уровень обслуживания ниже (%)'],
-  call: ['Time in a call (minutes)', 'Gesprächsdauer (Minuten)', 'Время разговора (минуты)'],
-  wrapUp: ['Time in wrap-up (minutes)', 'Nachbearbeitungszeit (Minuten)', 'Время постобработки (минуты)'],
-  break: ['Time on a break (minutes)', 'Pausendauer (Minuten)', 'Время перерыва (минуты)'],
 });
 
 export const callStateLabels = defineMessages({

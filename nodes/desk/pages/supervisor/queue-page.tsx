@@ -21,6 +21,7 @@ import { BackLink, ShortList } from './links.tsx';
 import { NO_FILTER, useLiveCard, type LiveColumn } from './live-table.tsx';
 import { t as supervisorTexts } from './messages.ts';
 import { canSupervise } from './permissions.ts';
+import { QueueAlertsCard } from './queue-alerts-card.tsx';
 import { QueueMenu, openLabel, useQueueFigures } from './queue-table.tsx';
 import { t } from './staffing-messages.ts';
 import { TemporaryChanges } from './temporary-changes.tsx';
@@ -54,6 +55,7 @@ export function QueuePage({ name }: { name: string }): VNode {
           <Members queue={name} />
           <VoicemailTable queue={name} filter={NO_FILTER} />
           <QueueToday queue={name} />
+          <QueueAlertsCard queue={name} />
         </>
       )}
     </div>

@@ -14,22 +14,19 @@ import { formatNumber, formatPercent, formatTimestamp } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
 import { Timer } from '../ui/timer.tsx';
 import { addAgents, staffOtherQueue } from './add-agents-dialog.tsx';
-import { useAlertSettings } from './alert-settings.ts';
-import { noAgentsSeverity } from './alerts.ts';
+import { useAlerts } from './alerts.ts';
 import { askClosedUntil } from './business-hours.tsx';
 import { QueueLink } from './links.tsx';
 import { CardHeading, Measured, PAGE_SIZE, RowMenu, titleOf, useLiveCard, type RowFilter } from './live-table.tsx';
 import { t } from './messages.ts';
 import { canSupervise } from './permissions.ts';
 import { t as staffingTexts } from './staffing-messages.ts';
-import { queueSeverities } from './thresholds.ts';
 
 /** The totals and the alerts need all queues anyway, so this table is searched and sorted in the browser. */
 export function QueueTable({ filter }: { filter: RowFilter }): VNode {
-  const [{ session, live }, settings] = [useApp(), useAlertSettings()];
+  const [{ session, live }, alerts] = [useApp(), useAlerts()];
   const card = useLiveCard();
   const { page } = useOpenView(live, 'queues', ALL_QUEUES);
-  const severities = (queue: DeskQueue): ReturnType<typeof queueSeverities> => queueSeverities(queue, settings, serverTime());
   const figures = useQueueFigures();
   const count = (title: string, value: (queue: DeskQueue) => number): Column<DeskQueue> => ({ title, value, render: (queue) => formatNumber(value(queue)), numeric: true });
   const columns: Column<DeskQueue>[] = [
@@ -51,9 +48,8 @@ export function QueueTable({ filter }: { filter: RowFilter }): VNode {
     </>
   );
 
-  const hasAlert = (queue: DeskQueue): boolean => [...Object.values(severities(queue)), noAgentsSeverity(queue, settings)].some(Boolean);
   const searched: Column<DeskQueue> = { title: '', value: (queue) => `${queue.name} ${queue.title} ${openLabel(queue)}` };
-  const found = searchRows(page?.queues ?? [], [searched], filter.search).filter((queue) => !filter.onlyAlerts || hasAlert(queue));
+  const found = searchRows(page?.queues ?? [], [searched], filter.search).filter((queue) => !filter.onlyAlerts || alerts.queueSeverity(queue) > 0);
   return (
     <section ref={card} class="card" aria-label={common.queues}>
       <CardHeading title={`${common.queues}: ${formatNumber(found.length)}`}>
@@ -69,13 +65,12 @@ export function QueueTable({ filter }: { filter: RowFilter }): VNode {
 
 /** Returns the functions that render the figures of a queue which have alert thresholds. */
 export function useQueueFigures(): Record<'waiting' | 'longestWait' | 'ready' | 'serviceLevel', (queue: DeskQueue) => VNode> {
-  const settings = useAlertSettings();
-  const severities = (queue: DeskQueue): ReturnType<typeof queueSeverities> => queueSeverities(queue, settings, serverTime());
+  const alerts = useAlerts();
   return {
-    waiting: (queue) => <Measured severity={severities(queue).waiting}>{formatNumber(queue.waiting)}</Measured>,
-    longestWait: (queue) => <Measured severity={severities(queue).longest}>{queue.longest_since_ms ? <Timer sinceMs={queue.longest_since_ms} /> : '–'}</Measured>,
-    ready: (queue) => <Measured severity={noAgentsSeverity(queue, settings)}>{formatNumber(queue.agents_ready)} / {formatNumber(queue.agents_logged_in)}</Measured>,
-    serviceLevel: (queue) => <Measured severity={severities(queue).level}>{formatServiceLevel(liveServiceLevel(queue, serverTime()))}</Measured>,
+    waiting: (queue) => <Measured severity={alerts.queueSeverity(queue, 'waiting')}>{formatNumber(queue.waiting)}</Measured>,
+    longestWait: (queue) => <Measured severity={alerts.queueSeverity(queue, 'longest')}>{queue.longest_since_ms ? <Timer sinceMs={queue.longest_since_ms} /> : '–'}</Measured>,
+    ready: (queue) => <Measured severity={alerts.queueSeverity(queue, 'ready')}>{formatNumber(queue.agents_ready)} / {formatNumber(queue.agents_logged_in)}</Measured>,
+    serviceLevel: (queue) => <Measured severity={alerts.queueSeverity(queue, 'level')}>{formatServiceLevel(liveServiceLevel(queue, serverTime()))}</Measured>,
   };
 }
 

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { Icon } from '../ui/icon.tsx';
-import { t } from './header-messages.ts';
+import { t } from './alert-messages.ts';
 import type { Severity } from './thresholds.ts';
 
 /** Shows a severity as an icon, and as text for screen readers. */

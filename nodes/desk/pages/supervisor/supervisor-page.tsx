@@ -6,15 +6,14 @@ import { useApp } from '../shell/app-context.ts';
 import { sectionTitles } from '../shell/messages.ts';
 import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
-import { showDialog, showForm } from '../ui/dialog.tsx';
+import { showForm } from '../ui/dialog.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
 import { parseLocalInput } from '../ui/format.ts';
 import { useDebounced } from '../ui/hooks.ts';
 import { AgentPage } from './agent-page.tsx';
 import { AgentTable } from './agent-table.tsx';
-import { AlertDialog } from './alert-dialog.tsx';
-import { saveAlertSettings, useAlertSettings } from './alert-settings.ts';
-import { hasThresholds, type AlertSettings } from './alerts.ts';
+import { AlertSettingsButton } from './alert-settings-button.tsx';
+import { useAlerts } from './alerts.ts';
 import { BusinessHours, untilField } from './business-hours.tsx';
 import { CallTable } from './call-table.tsx';
 import { t } from './messages.ts';
@@ -34,25 +33,21 @@ export default function SupervisorPage(): VNode {
 }
 
 function Overview(): VNode {
-  const [{ session }, settings, { query }] = [useApp(), useAlertSettings(), useRoute()];
+  const [{ session }, alerts, { query }] = [useApp(), useAlerts(), useRoute()];
   const [search, setSearch] = useState('');
-  const filter = { search: useDebounced(search), onlyAlerts: hasThresholds(settings) && query.get('show') === 'alerts' };
-  async function editThresholds(): Promise<void> {
-    const edited = await showDialog<AlertSettings>((close) => <AlertDialog initial={settings} onClose={close} />);
-    if (edited) saveAlertSettings(session, edited);
-  }
+  const filter = { search: useDebounced(search), onlyAlerts: alerts.isEnabled && query.get('show') === 'alerts' };
   return (
     <div class="page supervisor-page">
       <header class="page-header">
         <h1>{sectionTitles.supervisor}</h1>
-        {hasThresholds(settings) && (
+        {alerts.isEnabled && (
           <label class="checkbox">
             <input type="checkbox" checked={filter.onlyAlerts} onChange={() => replaceRoute(routeTo(['supervisor'], filter.onlyAlerts ? {} : { show: 'alerts' }))} />{t.onlyAlerts}
           </label>
         )}
         <input type="search" placeholder={t.search} aria-label={t.search} autocomplete="off" data-key="/" aria-keyshortcuts="/"
           value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
-        <Button icon="bell" onClick={editThresholds}>{t.alertThresholds}</Button>
+        <AlertSettingsButton />
         {can(session, 'Desk/SetNotice') && <Button icon="talk" onClick={sendBroadcast}>{t.broadcast}</Button>}
       </header>
       <Summary />

@@ -1,6 +1,5 @@
-// Compares live figures with thresholds. The supervisor's alerts and the wallboard share these rules.
-import type { DeskQueue } from '../api/types.ts';
-import { liveServiceLevel } from '../reports/metrics.ts';
+// Alert thresholds in the units of the forms, and their conversion from and to the API.
+import type { AlertMetric, AlertSettings, AlertThreshold } from '../api/types.ts';
 
 /** 0 is normal, 1 is a warning and 2 is critical. */
 export type Severity = 0 | 1 | 2;
@@ -10,47 +9,65 @@ export type Levels = readonly [warning: number | null, critical: number | null];
 
 export const NO_LEVELS: Levels = [null, null];
 
-/** The field names are part of the format of wallboard links and of the settings that browsers have stored. */
-export interface QueueThresholds {
-  /** The number of waiting calls. */
-  waiting: Levels;
-  /** The longest wait, in seconds. */
-  longest: Levels;
-  /** The service level, in percent. */
-  level: Levels;
+/** Each metric's name and setting in the API, and how many of the API's units make one in the forms. Links and browsers have stored the keys. */
+const API_METRICS = {
+  waiting: ['ALERT_METRIC_WAITING_CALLS', 'waiting_calls', 1],
+  longest: ['ALERT_METRIC_LONGEST_WAIT', 'longest_wait_seconds', 1],
+  level: ['ALERT_METRIC_SERVICE_LEVEL', 'service_level_percent', 1],
+  ready: ['ALERT_METRIC_READY_AGENTS', 'ready_agents', 1],
+  call: ['ALERT_METRIC_TALK_TIME', 'talk_seconds', 60],
+  wrapUp: ['ALERT_METRIC_WRAP_UP_TIME', 'wrap_up_seconds', 60],
+  break: ['ALERT_METRIC_NOT_READY_TIME', 'not_ready_seconds', 60],
+} as const satisfies Record<string, readonly [AlertMetric, keyof AlertSettings, number]>;
+
+export type Metric = keyof typeof API_METRICS;
+export type Thresholds = Partial<Record<Metric, Levels>>;
+type ApiThresholds = Partial<Record<(typeof API_METRICS)[Metric][1], AlertThreshold>>;
+
+export const ALL_METRICS = Object.keys(API_METRICS) as readonly Metric[];
+export const QUEUE_METRICS: readonly Metric[] = ['waiting', 'longest', 'level', 'ready'];
+
+/** A value that is beyond its threshold. */
+export interface Breach {
+  metric: Metric;
+  severity: Severity;
+  /** The level that the value has reached. */
+  threshold: number;
 }
 
-export const DEFAULT_QUEUE_THRESHOLDS: QueueThresholds = { waiting: [5, 10], longest: [60, 180], level: [80, 60] };
-
-/** Returns the severity of a value that should stay low. */
-export function severityAtLeast(value: number, [warning, critical]: Levels): Severity {
-  return critical !== null && value >= critical ? 2 : warning !== null && value >= warning ? 1 : 0;
+/** Returns the highest severity among the breaches, or among those of one metric. */
+export function worstSeverity(breaches: readonly Breach[], metric?: Metric): Severity {
+  return Math.max(0, ...breaches.filter((breach) => !metric || breach.metric === metric).map((breach) => breach.severity)) as Severity;
 }
 
-/** Returns the severity of a value that should stay high. */
-function severityBelow(value: number, [warning, critical]: Levels): Severity {
-  return critical !== null && value < critical ? 2 : warning !== null && value < warning ? 1 : 0;
+/** Converts the alerts of a live row. */
+export function breachesOf(row: { alerts: readonly { metric: AlertMetric, severity: string, threshold: number }[] }): Breach[] {
+  return row.alerts.flatMap((alert) => ALL_METRICS.filter((metric) => API_METRICS[metric][0] === alert.metric).map((metric): Breach => (
+    { metric, severity: alert.severity === 'ALERT_SEVERITY_CRITICAL' ? 2 : 1, threshold: inFormUnits(metric, alert.threshold) })));
 }
 
-export function queueSeverities(queue: DeskQueue, thresholds: QueueThresholds, nowMs: number): Record<keyof QueueThresholds, Severity> {
-  const serviceLevel = liveServiceLevel(queue, nowMs);
-  return {
-    waiting: severityAtLeast(queue.waiting, thresholds.waiting),
-    longest: queue.longest_since_ms ? severityAtLeast((nowMs - queue.longest_since_ms) / 1000, thresholds.longest) : 0,
-    // Round to the percentage that is shown, so that "80%" is never reported as below 80%.
-    level: serviceLevel === undefined ? 0 : severityBelow(Math.round(serviceLevel * 100), thresholds.level),
-  };
+export function thresholdsFromApi(settings: ApiThresholds | undefined): Thresholds {
+  return Object.fromEntries(ALL_METRICS.flatMap((metric) => {
+    const threshold = settings?.[API_METRICS[metric][1]];
+    return threshold ? [[metric, [threshold.warning, threshold.critical].map((level) => level ? inFormUnits(metric, level) : null)]] : [];
+  }));
 }
 
-/** Parses stored settings. A field that is missing or has the wrong type gets its default, because users can edit links and storage. */
-export function parseSettings<Settings extends object>(json: string | null, defaults: Settings): Settings {
-  let stored: Record<string, unknown>;
-  try {
-    stored = { ...JSON.parse(json ?? '{}') };
-  } catch {
-    return defaults;
-  }
-  const isLevels = (value: unknown): boolean => Array.isArray(value) && value.length === 2 && value.every((level) => level === null || typeof level === 'number');
-  const isValid = (value: unknown, fallback: unknown): boolean => Array.isArray(fallback) ? isLevels(value) : typeof value === typeof fallback;
-  return Object.fromEntries(Object.entries(defaults).map(([name, fallback]) => [name, isValid(stored[name], fallback) ? stored[name] : fallback])) as Settings;
+/** In the API, 0 turns a level off. A level that every value reaches therefore becomes the lowest one that it has. */
+export function thresholdsToApi(thresholds: Thresholds): ApiThresholds {
+  return Object.fromEntries(ALL_METRICS.flatMap((metric) => {
+    const [, setting, unit] = API_METRICS[metric];
+    const [warning, critical] = thresholds[metric]?.map((level) => level === null ? 0 : Math.max(isMinimum(metric) ? 0 : 1, Math.round(level * unit))) ?? [];
+    return thresholds[metric] ? [[setting, { warning, critical }]] : [];
+  }));
+}
+
+/** Returns whether a lower value is worse. */
+export function isMinimum(metric: Metric): boolean {
+  return metric === 'level' || metric === 'ready';
+}
+
+/** Two decimals of a minute are enough to convert every second back unchanged. */
+function inFormUnits(metric: Metric, level: number): number {
+  return Math.round(level / API_METRICS[metric][2] * 100) / 100;
 }

@@ -8,24 +8,23 @@ import { liveServiceLevel } from '../reports/metrics.ts';
 import { countAgentStates } from '../supervisor/agent-counts.ts';
 import { t } from '../supervisor/messages.ts';
 import { SeverityIcon } from '../supervisor/severity-icon.tsx';
-import { queueSeverities, type QueueThresholds, type Severity } from '../supervisor/thresholds.ts';
+import { worstSeverity, type Breach } from '../supervisor/thresholds.ts';
 import { formatDuration, formatNumber, formatPercent } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
 
 /** A longer name is set in smaller type, so that it fits on two lines. */
 const SHORT_NAME_LENGTH = 18;
 
-export function QueueTile({ queue, thresholds, nowMs }: { queue: DeskQueue, thresholds: QueueThresholds, nowMs: number }): VNode {
-  const severities = queueSeverities(queue, thresholds, nowMs);
-  const worst = Math.max(...Object.values(severities)) as Severity;
+export function QueueTile({ queue, breaches, nowMs }: { queue: DeskQueue, breaches: Breach[], nowMs: number }): VNode {
+  const worst = worstSeverity(breaches);
   const serviceLevel = liveServiceLevel(queue, nowMs);
   return (
     <section class="wallboard-tile" aria-label={queue.title || queue.name} data-severity={worst} data-open={String(queue.open)}>
       <h2><Name row={queue} /><span class="wallboard-sign"><SeverityIcon severity={worst} />{!queue.open && t.closed}</span></h2>
-      <p class="wallboard-waiting"><b class={queue.waiting > 99 ? 'wallboard-long' : undefined} data-severity={severities.waiting}>{formatNumber(queue.waiting)}</b><span>{t.waiting}</span></p>
-      <p><span>{t.longestWait}</span><b data-severity={severities.longest}>{queue.longest_since_ms ? formatDuration(nowMs - queue.longest_since_ms) : '–'}</b></p>
-      <p><span>{t.ready}</span><b>{formatNumber(queue.agents_ready)}</b></p>
-      <p><span>{t.serviceLevel}</span><b data-severity={severities.level}>{serviceLevel === undefined ? '–' : formatPercent(serviceLevel)}</b></p>
+      <p class="wallboard-waiting"><b class={queue.waiting > 99 ? 'wallboard-long' : undefined} data-severity={worstSeverity(breaches, 'waiting')}>{formatNumber(queue.waiting)}</b><span>{t.waiting}</span></p>
+      <p><span>{t.longestWait}</span><b data-severity={worstSeverity(breaches, 'longest')}>{queue.longest_since_ms ? formatDuration(nowMs - queue.longest_since_ms) : '–'}</b></p>
+      <p><span>{t.ready}</span><b data-severity={worstSeverity(breaches, 'ready')}>{formatNumber(queue.agents_ready)}</b></p>
+      <p><span>{t.serviceLevel}</span><b data-severity={worstSeverity(breaches, 'level')}>{serviceLevel === undefined ? '–' : formatPercent(serviceLevel)}</b></p>
     </section>
   );
 }
