@@ -18,7 +18,7 @@ use crate::limits::{self, DRAFT_BYTES_MAX, DRAFT_DOCUMENTS_MAX, NAME_ALLOWED};
 use crate::model::document_store::DocumentStore;
 
 /// The kinds of document that a draft may contain beside its flow.
-const RELATED_KINDS: [&str; 3] = ["Prompt", "Schedule", "Number"];
+const RELATED_KINDS: [&str; 4] = ["Prompt", "Schedule", "Number", "Queue"];
 /// A draft's title is not validated yet, so lists show only this many characters of it.
 const LISTED_TITLE_CHARS_MAX: usize = 100;
 
@@ -70,7 +70,7 @@ pub fn check_draft(flow: &str, documents: &[DraftDocument]) -> Result<DraftSumma
             summary.title = title.chars().take(LISTED_TITLE_CHARS_MAX).collect();
         } else if !RELATED_KINDS.contains(&kind.as_str()) {
             return Err(problem(
-                "a draft can contain only its own Flow, and Prompt, Schedule and Number documents",
+                "a draft can contain only its own Flow, and Prompt, Schedule, Number and Queue documents",
             ));
         }
         summary.audio_files.extend(recordings(&edited).map(str::to_ascii_lowercase));
