@@ -8,8 +8,10 @@ import { LoggedInApp } from './shell/logged-in-app.tsx';
 import { LoginForm } from './shell/login-form.tsx';
 import { t } from './shell/messages.ts';
 import { applyTheme } from './shell/preferences.ts';
+import { replaceRoute, useRoute } from './shell/router.ts';
 import { completeSsoLogin, ssoErrorMessage } from './shell/sso.ts';
 import { Toasts } from './ui/errors.tsx';
+import { useQuery } from './ui/hooks.ts';
 import { common } from './ui/messages.ts';
 import { handleShortcut } from './ui/shortcuts.ts';
 
@@ -18,6 +20,9 @@ const RETRY_MS = 2000;
 const ICON_URL = new URL('./icon.svg', import.meta.url).href;
 
 const wallboardToken = /^#tv=([\w-]+)/.exec(location.hash)?.[1];
+/** Returns the token if the address is that of an invitation or a password reset link. */
+const passwordToken = (): string | undefined => /^#password=([\w.-]*)/.exec(location.hash)?.[1];
+const initialPasswordToken = passwordToken();
 
 /** A session, or the message to show on the login page. */
 type Login = Session | string;
@@ -26,19 +31,27 @@ function MessagePage({ text }: { text: string }): VNode {
   return <main class="centred-page"><p class="error-box" role="alert">{text}</p></main>;
 }
 
+function PasswordLink({ token, onLogin }: { token: string, onLogin: (login: Login) => void }): VNode | undefined {
+  const Form = useQuery(() => import('./passwords/password-link-form.tsx'), []).data?.PasswordLinkForm;
+  return Form && <Form token={token} onDone={(session) => { replaceRoute(''); onLogin(session ?? ''); }} />;
+}
+
 function Root({ initial }: { initial: Login }): VNode {
   const [login, setLogin] = useState(initial);
   const onEnded = useCallback((hasExpired: boolean) => {
     document.title = 'Cordboard';
     setLogin(hasExpired ? common.sessionExpired : '');
   }, []);
-  if (typeof login !== 'string') return <LoggedInApp key={`${login.name}@${login.tenant}`} session={login} onSession={setLogin} onEnded={onEnded} />;
+  useRoute();
+  // A link that is pasted into a logged-in tab must not end its call.
+  const token = typeof login === 'string' || passwordToken() === initialPasswordToken ? passwordToken() : undefined;
+  if (typeof login !== 'string' && token === undefined) return <LoggedInApp key={`${login.name}@${login.tenant}`} session={login} onSession={setLogin} onEnded={onEnded} />;
   if (wallboardToken) return <MessagePage text={t.linkRevoked} />;
   return (
     <main class="centred-page">
       <div class="login-card">
         <h1><img src={ICON_URL} alt="" width={32} height={32} />Cordboard</h1>
-        <LoginForm message={login} onLogin={setLogin} />
+        {token === undefined ? <LoginForm message={typeof login === 'string' ? login : ''} onLogin={setLogin} /> : <PasswordLink token={token} onLogin={setLogin} />}
       </div>
     </main>
   );

@@ -12,6 +12,7 @@ import { QueryResult, errorMessage, showToast } from '../ui/errors.tsx';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { t } from './messages.ts';
+import { deactivationInstead } from './user-actions.tsx';
 
 interface ChangeDialogProps {
   title: string;
@@ -21,9 +22,11 @@ interface ChangeDialogProps {
   action?: { label: string, warning: string, run: (note: string) => Promise<ApplyReply> };
   /** A consequence of the action that the user must not overlook. */
   alert?: string;
+  /** A better choice than the action. `run` resolves to whether it was carried out. */
+  alternative?: { advice: string, label: string, run: () => Promise<boolean> };
 }
 
-function ChangeDialog({ title, preview, action, alert, onClose }: ChangeDialogProps & { onClose: (isDone: boolean) => void }): VNode {
+function ChangeDialog({ title, preview, action, alert, alternative, onClose }: ChangeDialogProps & { onClose: (isDone: boolean) => void }): VNode {
   const query = useQuery(preview, [preview]);
   const [note, setNote] = useState('');
   const [state, setState] = useState<{ isBusy?: boolean, error?: string, refusal?: ApplyReply }>({});
@@ -42,6 +45,7 @@ function ChangeDialog({ title, preview, action, alert, onClose }: ChangeDialogPr
   return (
     <Dialog title={title} wide onClose={() => onClose(false)}>
       <div class="stack">
+        {alternative && <p class="info-box">{alternative.advice}</p>}
         <QueryResult query={query}>{(reply) => <ChangeList reply={state.refusal ?? reply} />}</QueryResult>
         {isPossible && alert && <p class="warning-box" role="alert">{alert}</p>}
         {isPossible && <><p>{action.warning}</p><NoteInput value={note} onChange={setNote} /></>}
@@ -49,6 +53,7 @@ function ChangeDialog({ title, preview, action, alert, onClose }: ChangeDialogPr
         <footer>
           <Button onClick={() => onClose(false)}>{isPossible ? common.cancel : common.close}</Button>
           {isPossible && <Button variant="danger" disabled={state.isBusy} onClick={() => confirm(action.run)}>{action.label}</Button>}
+          {alternative && <Button variant="primary" onClick={() => alternative.run().then((isDone) => isDone && onClose(true))}>{alternative.label}</Button>}
         </footer>
       </div>
     </Dialog>
@@ -67,5 +72,6 @@ export function confirmAndDelete(kind: string, names: string[], includesOwnAccou
     preview: () => deleteDocuments(kind, names, { dryRun: true }),
     action: { label: common.delete, warning: t.deleteWarning, run: (note) => deleteDocuments(kind, names, { note }) },
     alert: includesOwnAccount ? t.ownDeletionWarning : undefined,
+    alternative: kind === 'Agent' && !includesOwnAccount ? deactivationInstead(names) : undefined,
   });
 }

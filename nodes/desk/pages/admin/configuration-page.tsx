@@ -38,7 +38,7 @@ const GROUPS: [title: string, pages: Page[]][] = [
   [groupTitles.sms, [{ id: 'sms-providers', kind: 'SmsProvider', Form: SmsProviderForm }, { id: 'sms-templates', kind: 'SmsTemplate' }]],
   [groupTitles.system, [
     { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', Form: TrunkForm, isClusterWide: true }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
-    { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory, isClusterWide: true },
+    { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory },
   ]],
 ];
 

@@ -94,6 +94,7 @@ export function DocumentFrame({ editor, basePath, actions, children }: DocumentF
   const storedActions = stored && (
     <>
       {actions}
+      <Button icon="clock" label={pageTitles.versions} onClick={() => navigate(routeTo(['configuration', 'versions'], { kind: stored.kind, name: stored.name }))} />
       <Button icon="copy" onClick={() => navigate(routeTo([...basePath, NEW_SEGMENT], { copy: stored.name }))}>{t.duplicate}</Button>
       <Button icon="trash" variant="danger" onClick={remove}>{common.delete}</Button>
     </>

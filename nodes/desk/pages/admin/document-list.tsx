@@ -20,6 +20,8 @@ import { listColumns, type ListColumn } from './list-columns.tsx';
 import { t } from './messages.ts';
 import { useOwnAccount } from './own-account.ts';
 import { addLabels, pageSummaries, pageTitles } from './titles.ts';
+import { SelectedUsersActions } from './user-actions.tsx';
+import { t as users } from './user-messages.ts';
 
 /** A longer list is searched, sorted and paged on the server. Searching in the browser also finds translated values. */
 const LOCAL_ROWS_MAX = 1000;
@@ -65,7 +67,9 @@ function useColumns(kind: string, listRoute: string): ListColumn[] {
       key: 'name',
       title: kind === 'Number' ? kindLabel(kind) : fieldLabel({ section: '', key: 'name' }),
       value: ({ name }) => name,
-      render: ({ name, going }) => <><a href={`${listRoute}/${encodeURIComponent(name)}`}>{name}</a> {going && <span class="badge warning">{t.beingDeleted}</span>}</>,
+      render: ({ name, going, deactivated }) => (
+        <><a href={`${listRoute}/${encodeURIComponent(name)}`}>{name}</a> {going && <span class="badge warning">{t.beingDeleted}</span>}{deactivated && <span class="badge">{users.deactivated}</span>}</>
+      ),
     },
     { key: 'title', title: fieldLabel({ section: '', key: 'title' }), value: ({ title }) => title ?? '' },
     // The server knows no state, so it sorts a long list by name instead.
@@ -138,6 +142,7 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
         {selected.length > 0 && kind !== 'Prompt' && fieldsOf(kind).length > 0 && (
           <Button icon="edit" onClick={() => showBulkEditDialog(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.editSelected}</Button>
         )}
+        {selected.length > 0 && kind === 'Agent' && <SelectedUsersActions names={selected} onDone={clearIfDone} />}
         {selected.length > 0 && <Button icon="trash" variant="danger" onClick={() => confirmAndDelete(kind, selected, ownAccount.isIncluded).then(clearIfDone)}>{t.deleteSelected}</Button>}
       </div>
       {pageQuery.error && <QueryResult query={pageQuery}>{() => null}</QueryResult>}

@@ -15,13 +15,13 @@ export interface FormLayout {
 
 export const FORM_LAYOUTS: Record<string, FormLayout> = {
   Agent: {
-    primary: ['role', 'team', 'extension', 'leads', 'queues', 'skills'],
+    primary: ['email', 'role', 'team', 'extension', 'leads', 'queues', 'skills'],
     groups: {
       phone: ['password', 'phone', 'contact', 'srtp', 'ring_all_contacts', 'capacity'],
       externalCalls: ['calls_out', 'number', 'calls_out_max', 'minutes_out_max'],
       voicemailAndRecording: ['mail_to', 'recording'],
     },
-    notCopied: ['ha1_md5', 'ha1_sha256', 'extension', 'phone', 'contact', 'sso_name', 'mail_to', 'number'],
+    notCopied: ['ha1_md5', 'ha1_sha256', 'extension', 'phone', 'contact', 'sso_name', 'email', 'deactivated', 'mail_to', 'number'],
   },
   Queue: {
     primary: ['strategy', 'ring_seconds', 'wrap_up_seconds', 'service_level_seconds', 'schedule', 'closed', 'skills'],
@@ -66,7 +66,7 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
       attemptLimits: ['attempts_per_number_max', 'attempts_per_number_days', 'attempt_interval_minutes', 'answered_interval_days'],
       callbacks: ['callback_digits_min', 'callback_allow', 'callback_allow_premium'],
       retention: ['history_retention_days', 'messages_days'],
-      security: ['sso', 'egress_allow', 'egress_deny', 'names'],
+      security: ['public_url', 'sso', 'egress_allow', 'egress_deny', 'names'],
     },
   },
 };

@@ -1,21 +1,28 @@
 // The Users section: Agent documents, and the login passwords that are stored outside them.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { ApiError } from '../api/client.ts';
+import { ApiError, rpc } from '../api/client.ts';
+import type { DocumentEditor } from '../config/document-editor.tsx';
 import { loadDocuments } from '../config/documents.ts';
 import { InputFrame } from '../config/editor-parts.tsx';
-import { asText } from '../config/values.ts';
+import { asText, type ConfigDocument } from '../config/values.ts';
+import { inviteUsers } from '../passwords/invitations.tsx';
 import { passwordProblem, setLoginPassword } from '../passwords/login-passwords.ts';
 import { showResetPasswordDialog } from '../passwords/password-dialogs.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { replaceRoute, routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { errorMessage, showError } from '../ui/errors.tsx';
+import { formatDateTime } from '../ui/format.ts';
+import { useQuery } from '../ui/hooks.ts';
+import { MenuButton } from '../ui/menu.tsx';
 import { DocumentFrame, IdentityFields, usePageEditor, type DocumentFormProps } from './document-form.tsx';
 import { DocumentPages } from './document-pages.tsx';
 import { KindFields } from './editor-layout.tsx';
 import { t } from './messages.ts';
 import { confirmOwnRoleChange, useOwnAccount } from './own-account.ts';
+import { changeUserStatus } from './user-actions.tsx';
+import { t as users } from './user-messages.ts';
 
 /** The error path of the login password. The document's own `password` is the SIP password. */
 const LOGIN_PASSWORD = 'Password';
@@ -32,10 +39,44 @@ async function findSimilarName(name: string): Promise<string | undefined> {
   return documents.find((other) => other.name !== name && other.name.toLowerCase() === name.toLowerCase())?.name;
 }
 
-function UserForm(props: DocumentFormProps): VNode {
+/** Returns the buttons and the notice about a stored user's account. The buttons act on what is stored, so they wait until the form is saved. */
+function useAccount({ stored, isDirty, query }: DocumentEditor): { actions?: VNode, notice?: VNode } {
   const { session } = useApp();
+  const status = useQuery(async () => stored && rpc('Desk/GetPasswordStatus', { name: stored.name }), [stored]);
+  if (!stored) return {};
+
+  const { name, title, deactivated } = stored;
+  const mayManage = session.role === 'admin' || !PROTECTED_ROLES.includes(asText(stored.role));
+  const changeStatus = (): Promise<void> => changeUserStatus([name], !deactivated).then((isDone) => { if (isDone) query.reload(); });
+  if (deactivated) {
+    return {
+      actions: mayManage ? <Button icon="undo" disabled={isDirty} onClick={changeStatus}>{users.reactivate}</Button> : undefined,
+      notice: <p class="warning-box">{users.isDeactivated}</p>,
+    };
+  }
+
+  const invite = (linkOnly: boolean): Promise<void> => inviteUsers([{ name, title }], linkOnly).then(status.reload);
+  const items = [
+    { label: users.invite, onSelect: () => invite(false) },
+    { label: users.createLink, onSelect: () => invite(true) },
+    name !== session.name && { label: users.deactivate, danger: true, onSelect: changeStatus },
+  ];
+  const { link_expires_at_ms: expiryMs = 0, login_password_set_at_ms: passwordSetMs = 0 } = status.data ?? {};
+  const linkText = expiryMs > Date.now() ? users.linkValidUntil(formatDateTime(expiryMs)) : expiryMs > 0 && !passwordSetMs && users.linkExpired;
+  return {
+    actions: mayManage
+      ? <><MenuButton icon="people" disabled={isDirty} items={() => items}>{users.account}</MenuButton><Button icon="lock" onClick={() => showResetPasswordDialog(name)}>{t.resetPassword}</Button></>
+      : undefined,
+    notice: linkText ? <p class="info-box">{linkText}</p> : undefined,
+  };
+}
+
+function UserForm(props: DocumentFormProps): VNode {
   const ownAccount = useOwnAccount(props.kind, [props.name]);
   const [password, setPassword] = useState('');
+  // By default, a user who gets an e-mail address and no password is invited.
+  const [wantsInvitation, setWantsInvitation] = useState<boolean>();
+  const invites = ({ email }: ConfigDocument): boolean => !password && (wantsInvitation ?? Boolean(email));
   const problem = password && passwordProblem(password);
   const editor = usePageEditor(props, {
     hasOtherChanges: password !== '',
@@ -45,10 +86,12 @@ function UserForm(props: DocumentFormProps): VNode {
       return new Map(similar ? [['name', t.nameDiffersInCase(similar)]] : []);
     },
     confirmSave: async (changed, before) => !ownAccount.isIncluded || changed.role === before.role || confirmOwnRoleChange(),
-    async onSaved({ name }, reply) {
+    async onSaved(saved, reply) {
+      const { name, title } = saved;
       if (props.name) return ownAccount.onChanged();
       try {
         if (password) await setLoginPassword(name, password);
+        if (invites(saved)) void inviteUsers([{ name, title }]);
         if (!reply.warnings.length) replaceRoute(routeTo(props.basePath));
       } catch (error) {
         showError(`${t.passwordNotSet} ${errorMessage(error)}`);
@@ -57,11 +100,12 @@ function UserForm(props: DocumentFormProps): VNode {
       setPassword('');
     },
   });
-  const { draft, stored } = editor;
-  const mayResetPassword = stored && (session.role === 'admin' || !PROTECTED_ROLES.includes(asText(stored.role)));
+  const { draft } = editor;
+  const account = useAccount(editor);
   const saveOnEnter = (event: KeyboardEvent): void => { if (event.key === 'Enter') void editor.save(); };
   return (
-    <DocumentFrame editor={editor} basePath={props.basePath} actions={mayResetPassword && <Button icon="lock" onClick={() => showResetPasswordDialog(stored.name)}>{t.resetPassword}</Button>}>
+    <DocumentFrame editor={editor} basePath={props.basePath} actions={account.actions}>
+      {account.notice}
       <KindFields editor={editor} omit={draft.role === 'supervisor' || draft.leads ? [] : ['leads']}>
         <IdentityFields editor={editor}>
           {editor.isNew && (
@@ -71,6 +115,9 @@ function UserForm(props: DocumentFormProps): VNode {
           )}
         </IdentityFields>
       </KindFields>
+      {editor.isNew && !password && (
+        <label class="checkbox"><input type="checkbox" checked={invites(draft)} onChange={() => setWantsInvitation(!invites(draft))} />{users.inviteOnSave}</label>
+      )}
     </DocumentFrame>
   );
 }

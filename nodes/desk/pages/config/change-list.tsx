@@ -42,7 +42,7 @@ export function ChangeList({ reply, showsLines }: { reply: ApplyReply, showsLine
       {!reply.errors.length && !changes.length && <p class="muted">{t.noChanges}</p>}
       {!reply.errors.length && changes.slice(0, SHOWN_MAX).map((change, index) => (
         <div key={index}>
-          <b>{kindLabel(change.kind)} {change.name}: {labelOf(changeActions, change.action)}</b>
+          <b>{kindLabel(change.kind)} {change.title || change.name}: {labelOf(changeActions, change.action)}</b>
           {change.fields.map(({ field, before, after }) => (
             <p key={field}>{pathLabel(change.kind, field)}: <del>{describeValue(change.kind, field, before)}</del> → <ins>{describeValue(change.kind, field, after)}</ins></p>
           ))}

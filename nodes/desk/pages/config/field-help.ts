@@ -2,6 +2,12 @@ import type { Translations } from '../i18n.ts';
 
 /** Short help for the commonly used fields, by `section.key` or by key. The other fields show their description from the reference, which `reference-help/` translates. */
 export const FIELD_HELP: Record<string, Translations> = {
+  'agent.email': ['Receives the invitation and password reset links.', 'Erhält die Einladung und Links zum Zurücksetzen des Passworts.', 'Сюда приходят приглашение и ссылки для сброса пароля.'],
+  'centre.public_url': [
+    'The address at which users open Cordboard. Invitations and password reset links start with it.',
+    'Die Adresse, unter der Benutzer Cordboard öffnen. Einladungen und Links zum Zurücksetzen des Passworts beginnen damit.',
+    'Адрес, по которому пользователи открывают Cordboard. С него начинаются приглашения и ссылки для сброса пароля.',
+  ],
   'common-fields.name': [
     'A short identifier without spaces. It cannot be changed later.',
     'Eine kurze Kennung ohne Leerzeichen. Sie lässt sich später nicht ändern.',

@@ -101,6 +101,11 @@ export const t = defineMessages({
     (code: string) => `Der Ablauf wählt die Sprache „${code}“, die dieser Ansage fehlt.`,
     (code: string) => `Сценарий выбирает язык «${code}», которого нет у этого аудиоролика.`,
   ],
+  staysDeactivated: [
+    'The user stays deactivated. To reactivate them, open the user in Users.',
+    'Der Benutzer bleibt deaktiviert. Öffnen Sie ihn unter „Benutzer“, um ihn zu reaktivieren.',
+    'Пользователь остаётся деактивированным. Чтобы активировать его, откройте его в разделе «Пользователи».',
+  ],
   adminOnly: ['Only an administrator can make this change.', 'Nur ein Administrator kann diese Änderung vornehmen.', 'Это изменение может внести только администратор.'],
   invalidYaml: ['The YAML is not valid:', 'Das YAML ist ungültig:', 'Ошибка в YAML:'],
   notOneDocument: ['The YAML must be one document with a kind and a name.', 'Das YAML muss ein Dokument mit kind und name sein.', 'YAML должен содержать один документ с полями kind и name.'],

@@ -14,6 +14,7 @@ const TRANSLATIONS: [pattern: RegExp, translate: (subject: string) => string][] 
   [/^still refers to .* (\S+), which would be deleted/, t.stillInUse],
   [/^the flow loops forever/, () => t.endlessLoop],
   [/^prompt .* has no text or recording for the language (\w+)$/, t.missingLanguage],
+  [/^the user stays deactivated/, () => t.staysDeactivated],
   [/^only an admin may/, () => t.adminOnly],
 ];
 

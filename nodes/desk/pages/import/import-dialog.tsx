@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { notifyDocumentsChanged } from '../config/documents.ts';
 import { labelOf } from '../i18n.ts';
+import { inviteUsers } from '../passwords/invitations.tsx';
 import { confirmDiscard, useUnsavedChanges } from '../shell/unsaved-changes.ts';
 import { Button } from '../ui/button.tsx';
 import { Dialog, showDialog } from '../ui/dialog.tsx';
@@ -13,7 +14,7 @@ import { common } from '../ui/messages.ts';
 import { SPREADSHEET_TYPES, readChosenFile } from './chosen-file.ts';
 import { applyImport, previewImport, type ColumnChoice, type ImportPreview } from './import-preview.ts';
 import { meaningLabels, t, titles } from './messages.ts';
-import { Changes, ColumnMapping, Problems } from './preview-parts.tsx';
+import { Changes, ColumnMapping, GrantedRoles, MissingDocuments, Problems } from './preview-parts.tsx';
 
 /** The kinds of document that can be imported. */
 export const IMPORTABLE_KINDS: readonly string[] = Object.keys(titles);
@@ -29,17 +30,20 @@ function ImportDialog({ kind, onClose }: { kind: string, onClose: (isImported: b
   const [fileError, setFileError] = useState<string>();
   const [calendarName, setCalendarName] = useState('');
   const [choices, setChoices] = useState<ColumnChoice[]>([]);
+  const [createsMissing, setCreatesMissing] = useState(false);
+  const [invites, setInvites] = useState(false);
   const [saveError, setSaveError] = useState<string>();
   const [isSaving, setSaving] = useState(false);
   const load = async (): Promise<ImportPreview | undefined> => (
-    file && previewImport(kind, file.content, { file_name: file.name, calendar_name: calendarName, columns: choices }));
-  const query = useQuery(load, [kind, file, calendarName, choices]);
+    file && previewImport(kind, file.content, { file_name: file.name, calendar_name: calendarName, columns: choices, create_missing: createsMissing || undefined }));
+  const query = useQuery(load, [kind, file, calendarName, choices, createsMissing]);
   // The previous preview stays while a correction is checked, so that its column list keeps the focus.
   const latest = useRef<{ file: unknown, preview?: ImportPreview }>({ file });
   if (query.data ?? latest.current.file !== file) latest.current = { file, preview: query.data };
   const { preview } = latest.current;
   const isReady = !query.isLoading && !query.error && !preview?.errors.length && Boolean(preview?.reply?.changes.some((change) => change.action !== 'unchanged'));
   useUnsavedChanges(choices.length > 0);
+  const newUsers = preview?.reply?.changes.filter((change) => change.kind === 'Agent' && change.action === 'created') ?? [];
 
   async function chooseFile(chosen: File | undefined): Promise<void> {
     if (!chosen) return;
@@ -64,6 +68,7 @@ function ImportDialog({ kind, onClose }: { kind: string, onClose: (isImported: b
       notifyDocumentsChanged();
       onClose(true);
       showToast(isCalendar && reply.changes.some((change) => change.action === 'created') ? t.calendarImported : t.imported);
+      if (invites && newUsers.length) void inviteUsers(newUsers.map(({ name, title }) => ({ name, title: title || undefined })));
     } catch (error) {
       setSaveError(errorMessage(error));
     } finally {
@@ -97,6 +102,8 @@ function ImportDialog({ kind, onClose }: { kind: string, onClose: (isImported: b
             <ColumnMapping preview={preview} choices={choices} onChoose={choose} />
             {preview.sheets.some(({ columns }) => columns.some(({ meaning }) => meaning === 'Password')) && <p class="warning-box">{t.passwordWarning}</p>}
             {preview.summary.length > 0 && <ul class="muted">{preview.summary.map((line, index) => <li key={index}>{line}</li>)}</ul>}
+            <MissingDocuments preview={preview} isChecked={createsMissing} onChange={setCreatesMissing} />
+            <GrantedRoles preview={preview} />
             {preview.errors.length > 0 && <p class="error-box" role="alert">{t.fixErrors}</p>}
             <Problems title={t.errors} problems={preview.errors} showsSheets={preview.sheets.length > 1} />
             <Problems title={t.warnings} problems={preview.warnings} showsSheets={preview.sheets.length > 1} />
@@ -105,6 +112,7 @@ function ImportDialog({ kind, onClose }: { kind: string, onClose: (isImported: b
         )}
         <footer>
           {saveError && <p class="error-box" role="alert">{saveError}</p>}
+          {newUsers.length > 0 && <label class="checkbox"><input type="checkbox" checked={invites} onChange={() => setInvites(!invites)} />{t.inviteNewUsers(newUsers.length)}</label>}
           <span class="muted" role="status">{file && query.isLoading && t.reading}</span>
           <Button onClick={cancel}>{common.cancel}</Button>
           <Button variant="primary" disabled={!isReady || isSaving} onClick={save}>{t.import}</Button>

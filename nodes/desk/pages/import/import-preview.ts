@@ -15,6 +15,8 @@ export interface ImportOptions {
   file_name: string;
   calendar_name: string;
   columns: ColumnChoice[];
+  /** It is left out unless it is true, because a desk server of the previous release refuses it. */
+  create_missing?: true;
 }
 
 export interface Sheet {
@@ -40,6 +42,8 @@ interface ParsedFile {
   errors: RowProblem[];
   warnings: RowProblem[];
   summary: string[];
+  /** The teams and skills that do not exist yet. A desk server of the previous release does not send it. */
+  missing?: { kind: string, title: string }[];
 }
 
 export interface ImportPreview extends ParsedFile {
@@ -58,9 +62,28 @@ export async function previewImport(kind: string, content: Blob, options: Import
     if (!preview.files.some((file) => file.text)) return { ...preview, version, reply: undefined };
     const reply = await rpc('Admin/Apply', { files: preview.files, dry_run: true, base: version });
     if (isStale(reply, version) && attempt < ATTEMPTS_MAX) continue;
+    const emailColumns = preview.sheets.flatMap(({ columns }, sheet) => columns.filter(({ meaning }) => meaning === 'Email').map(({ index }) => ({ sheet, column: index, meaning: '' })));
+    // Until an upgrade is finished, users have no e-mail address. The file is then imported without that column, unless the user chose it.
+    const lacksEmails = reply.errors.some(({ field, message }) => field === 'email' && message.startsWith('requires cluster version'));
+    if (lacksEmails && emailColumns.length && !options.columns.some(({ meaning }) => meaning === 'Email')) {
+      return previewImport(kind, content, { ...options, columns: [...options.columns, ...emailColumns] });
+    }
     const [errors, warnings] = [mergeProblems(preview.errors, reply.errors, preview.sheets), mergeProblems(preview.warnings, reply.warnings, preview.sheets)];
     return { ...preview, errors, warnings, version, reply };
   }
+}
+
+/** Counts the users who would get each role other than that of an agent. */
+export function grantedRoles({ files, reply }: ImportPreview): Map<string, number> {
+  const changes = reply?.changes.filter(({ kind, action, fields }) => kind === 'Agent' && (action === 'created' || fields.some(({ field }) => field === 'role')));
+  const names = new Set(changes?.map(({ name }) => name));
+  const counts = new Map<string, number>();
+  // Each document is one line of JSON after the YAML separator.
+  for (const line of files.flatMap(({ text }) => text.split('\n')).filter((text) => text.includes('"role":'))) {
+    const { name, role } = JSON.parse(line.slice('--- '.length));
+    if (names.has(name) && role && role !== 'agent') counts.set(role, (counts.get(role) ?? 0) + 1);
+  }
+  return counts;
 }
 
 /** Applies a preview. Changes that other users have made since then stop it only if they alter what it would do. */

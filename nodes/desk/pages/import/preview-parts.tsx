@@ -2,12 +2,14 @@
 import type { VNode } from 'preact';
 import type { ApplyReply } from '../api/types.ts';
 import { ChangeList } from '../config/change-list.tsx';
+import { kindLabel, valueLabel } from '../config/labels.ts';
 import { labelOf } from '../i18n.ts';
 import { DataTable, type Column } from '../ui/data-table.tsx';
 import { Options } from '../ui/field.tsx';
 import { formatNumber } from '../ui/format.ts';
-import type { ColumnChoice, ImportPreview, RowProblem } from './import-preview.ts';
+import { grantedRoles, type ColumnChoice, type ImportPreview, type RowProblem } from './import-preview.ts';
 import { meaningLabels, t } from './messages.ts';
+import { describeProblem } from './problem-messages.ts';
 
 interface ColumnMappingProps {
   preview: ImportPreview;
@@ -42,6 +44,27 @@ export function ColumnMapping({ preview: { sheets, meanings }, choices, onChoose
   );
 }
 
+/** The number of missing teams and skills that are named. */
+const MISSING_SHOWN_MAX = 20;
+
+/** Offers to create the teams and skills that the file names and that do not exist. */
+export function MissingDocuments({ preview: { missing = [] }, isChecked, onChange }: { preview: ImportPreview, isChecked: boolean, onChange: (isChecked: boolean) => void }): VNode | null {
+  if (!missing.length) return null;
+  const shown = missing.slice(0, MISSING_SHOWN_MAX).map(({ kind, title }) => `${kindLabel(kind)} ${title}`).join(', ');
+  return (
+    <div class="info-box stack">
+      <p>{t.missing} {shown}{missing.length > MISSING_SHOWN_MAX && ', …'}</p>
+      <label class="checkbox"><input type="checkbox" checked={isChecked} onChange={() => onChange(!isChecked)} />{t.createMissing}</label>
+    </div>
+  );
+}
+
+/** A column of job titles, such as "Operator", can be mistaken for roles. */
+export function GrantedRoles({ preview }: { preview: ImportPreview }): VNode | null {
+  const counts = [...grantedRoles(preview)].map(([role, count]) => `${valueLabel('role', role)} (${formatNumber(count)})`);
+  return counts.length ? <p class="warning-box">{t.grantedRoles} {counts.join(', ')}</p> : null;
+}
+
 export function Problems({ title, problems, showsSheets }: { title: string, problems: readonly RowProblem[], showsSheets: boolean }): VNode | null {
   if (!problems.length) return null;
   const rows = problems.map((problem, index) => ({ ...problem, key: String(index).padStart(5, '0') }));
@@ -49,7 +72,7 @@ export function Problems({ title, problems, showsSheets }: { title: string, prob
     ...showsSheets ? [{ title: t.sheet, render: (problem: RowProblem) => problem.sheet }] : [],
     { title: t.row, render: (problem) => problem.row || '–' },
     { title: t.column, render: (problem) => problem.column || '–' },
-    { title: t.problem, render: ({ message, allowed }) => allowed ? `${message} (${allowed})` : message },
+    { title: t.problem, render: describeProblem },
   ];
   return (
     <section class="import-problems">

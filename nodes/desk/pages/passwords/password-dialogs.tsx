@@ -11,6 +11,7 @@ import { Field } from '../ui/field.tsx';
 import { formatDateTime } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
 import { generatePassword, PASSWORD_LENGTH_MIN, passwordProblem, setLoginPassword } from './login-passwords.ts';
 import { t } from './messages.ts';
 
@@ -56,6 +57,7 @@ function ChangePasswordDialog({ session, onClose }: { session: Session, onClose:
 }
 
 function ResetPasswordDialog({ userName, onClose }: { userName: string, onClose: () => void }): VNode {
+  const names = useNames();
   const [password, setPassword] = useState('');
   const [isVisible, setVisible] = useState(false);
   const { errors, setErrors, isBusy, save } = useSave(onClose, { PermissionDenied: { form: t.adminOnly } });
@@ -73,7 +75,7 @@ function ResetPasswordDialog({ userName, onClose }: { userName: string, onClose:
   }
 
   return (
-    <FormDialog title={t.resetTitle(userName)} action={t.resetPassword} error={errors.form} disabled={isBusy} onClose={onClose} onSubmit={submit}>
+    <FormDialog title={t.resetTitle(names.agent(userName))} action={t.resetPassword} error={errors.form} disabled={isBusy} onClose={onClose} onSubmit={submit}>
       <p role="status">{status ? describeStatus(status) : '\u00a0'}</p>
       <PasswordField label={t.newPassword} help={t.lengthHelp(PASSWORD_LENGTH_MIN)} value={password} onChange={setPassword} error={errors.password} isVisible={isVisible} />
       <div class="passwords-options">
@@ -127,7 +129,7 @@ interface PasswordFieldProps {
   onChange: (value: string) => void;
 }
 
-function PasswordField({ label, help, error, autocomplete = 'new-password', isVisible, value, onChange }: PasswordFieldProps): VNode {
+export function PasswordField({ label, help, error, autocomplete = 'new-password', isVisible, value, onChange }: PasswordFieldProps): VNode {
   return (
     <Field label={label} help={error ? undefined : help} error={error}>
       {(attributes) => (

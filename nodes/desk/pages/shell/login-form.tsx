@@ -46,6 +46,10 @@ export function LoginForm({ message, fixedName, onLogin }: LoginFormProps): VNod
     }
   }
 
+  function resetPassword(): void {
+    import('../passwords/forgot-password-dialog.tsx').then((dialog) => dialog.showForgotPasswordDialog(name.current?.value.trim() ?? ''), () => setError(t.sectionFailed));
+  }
+
   return (
     <form class="stack" onSubmit={logIn}>
       {error && <p class="error-box" role="alert">{error}</p>}
@@ -59,6 +63,7 @@ export function LoginForm({ message, fixedName, onLogin }: LoginFormProps): VNod
       {providers.map((title) => (
         <Button key={title} onClick={() => startSsoLogin().catch((failure: ApiError) => setError(ssoErrorMessage(failure)))}>{t.logInWith} {title}</Button>
       ))}
+      <Button variant="plain" onClick={resetPassword}>{t.forgotPassword}</Button>
     </form>
   );
 }

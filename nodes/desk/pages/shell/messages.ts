@@ -6,6 +6,7 @@ export const t = defineMessages({
   logOut: ['Log out', 'Abmelden', 'Выйти'],
   username: ['Username', 'Benutzername', 'Логин'],
   password: ['Password', 'Passwort', 'Пароль'],
+  forgotPassword: ['Forgot password?', 'Passwort vergessen?', 'Забыли пароль?'],
   wrongPassword: ['Incorrect username or password.', 'Benutzername oder Passwort ist falsch.', 'Неверный логин или пароль.'],
   tooManyLogins: ['Too many login attempts. Try again in one minute.', 'Zu viele Anmeldeversuche. Versuchen Sie es in einer Minute erneut.', 'Слишком много попыток входа. Повторите через минуту.'],
   logInWith: ['Log in with', 'Anmelden mit', 'Войти через'],
@@ -60,6 +61,7 @@ export const sectionTitles = defineMessages({
   users: ['Users', 'Benutzer', 'Пользователи'],
   ivr: ['IVR', 'IVR', 'IVR'],
   configuration: ['Configuration', 'Konfiguration', 'Настройки'],
+  audit: ['Audit log', 'Audit-Protokoll', 'Журнал аудита'],
   health: ['System health', 'Systemzustand', 'Состояние'],
 });
 

@@ -40,5 +40,6 @@ export const SECTIONS: Section[] = [
   { id: 'users', group: 'administration', isAvailable: canConfigure, load: () => import('../admin/users-page.tsx') },
   { id: 'ivr', group: 'administration', isAvailable: canConfigure, load: () => import('../ivr/ivr-page.tsx') },
   { id: 'configuration', group: 'administration', isAvailable: canConfigure, load: () => import('../admin/configuration-page.tsx') },
+  { id: 'audit', group: 'system', isAvailable: (session) => can(session, 'AuditLog/ListAuditEntries'), load: () => import('../audit/audit-page.tsx') },
   { id: 'health', group: 'system', isAvailable: canConfigure, load: () => import('../health/health-page.tsx') },
 ];

@@ -18,6 +18,10 @@ export const USER_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Wird angerufen, solange kein Telefon registriert ist. Der Host muss eine IP-Adresse sein.',
     'Вызывается, пока нет зарегистрированного телефона. Хост должен быть IP-адресом.',
   ],
+  'agent.deactivated': [
+    'Ein deaktivierter Benutzer kann sich nicht anmelden und keine Anrufe annehmen. Name, Einstellungen und Verlauf bleiben erhalten.',
+    'Деактивированный пользователь не может входить и принимать звонки. Имя, настройки и история сохраняются.',
+  ],
   'agent.sso_name': [
     'Der Wert des SSO-Claims, an dem der Benutzer bei der ersten Anmeldung erkannt wird. Ohne Angabe sein Name.',
     'Значение утверждения SSO, по которому пользователь определяется при первом входе. Если пусто — его имя.',

@@ -1,0 +1,67 @@
+import { defineMessages } from '../i18n.ts';
+
+export const t = defineMessages({
+  user: ['User', 'Benutzer', 'Пользователь'],
+  username: ['Username', 'Benutzername', 'Логин'],
+  role: ['Role', 'Rolle', 'Роль'],
+  area: ['Area', 'Bereich', 'Раздел'],
+  action: ['Action', 'Aktion', 'Действие'],
+  details: ['Details', 'Details', 'Подробности'],
+  result: ['Result', 'Ergebnis', 'Результат'],
+  address: ['IP address', 'IP-Adresse', 'IP-адрес'],
+  method: ['API method', 'API-Methode', 'Метод API'],
+  number: ['Entry number', 'Eintragsnummer', 'Номер записи'],
+  text: ['Text', 'Text', 'Текст'],
+  done: ['Done', 'Ausgeführt', 'Выполнено'],
+  failed: ['Failed', 'Fehlgeschlagen', 'Не выполнено'],
+  refused: ['Refused', 'Abgelehnt', 'Отклонено'],
+  unknown: ['No result', 'Kein Ergebnis', 'Нет результата'],
+  onlyFailed: ['Failed or refused', 'Fehlgeschlagen oder abgelehnt', 'Не выполнено или отклонено'],
+  anonymous: ['Not logged in', 'Nicht angemeldet', 'Без входа'],
+  empty: ['Nothing has been recorded yet.', 'Bisher wurde nichts protokolliert.', 'Записей пока нет.'],
+  searchedSince: [
+    (time: string) => `Only the entries since ${time} were searched. Older entries need a history database and a finished upgrade.`,
+    (time: string) => `Es wurden nur die Einträge seit ${time} durchsucht. Für ältere sind eine Verlaufsdatenbank und ein abgeschlossenes Upgrade nötig.`,
+    (time: string) => `Поиск выполнен только по записям с ${time}. Для более старых нужны база данных истории и завершённое обновление.`,
+  ],
+});
+
+export const areaTitles = defineMessages({
+  configuration: ['Configuration', 'Konfiguration', 'Настройки'],
+  access: ['Users and access', 'Benutzer und Zugriff', 'Пользователи и доступ'],
+  recordings: ['Recordings and personal data', 'Aufzeichnungen und personenbezogene Daten', 'Записи и персональные данные'],
+  monitoring: ['Call monitoring', 'Mithören', 'Прослушивание звонков'],
+  calls: ['Agents and calls', 'Agenten und Anrufe', 'Операторы и звонки'],
+  campaigns: ['Campaigns and SMS', 'Kampagnen und SMS', 'Кампании и SMS'],
+  quality: ['Quality', 'Qualität', 'Качество'],
+  system: ['System', 'System', 'Система'],
+});
+
+/** The most common methods. Any other is shown as its area. */
+export const actionLabels = defineMessages({
+  'Admin.Apply': ['Change configuration', 'Konfiguration ändern', 'Изменение настроек'],
+  'Admin.Delete': ['Delete configuration', 'Konfiguration löschen', 'Удаление настроек'],
+  'Admin.RestoreVersion': ['Restore a version', 'Version wiederherstellen', 'Восстановление версии'],
+  'Admin.ChangeAgent': ['Change agent status', 'Agentenstatus ändern', 'Смена статуса оператора'],
+  'Admin.ActOnCall': ['Control a call', 'Anruf steuern', 'Управление звонком'],
+  'Admin.HangUpCall': ['End a call', 'Anruf beenden', 'Завершение звонка'],
+  'Admin.SwitchQueue': ['Close or open a queue', 'Warteschlange schließen oder öffnen', 'Закрытие или открытие очереди'],
+  'Staffing.ChangeAssignments': ['Change queues or skills', 'Warteschlangen oder Skills ändern', 'Смена очередей или навыков'],
+  'FlowDrafts.SaveFlowDraft': ['Save an IVR draft', 'IVR-Entwurf speichern', 'Сохранение черновика IVR'],
+  'FlowDrafts.PublishFlowDraft': ['Publish an IVR flow', 'IVR-Ablauf veröffentlichen', 'Публикация сценария IVR'],
+  'Users.InviteUser': ['Invite a user', 'Benutzer einladen', 'Приглашение пользователя'],
+  'Users.DeactivateUser': ['Deactivate a user', 'Benutzer deaktivieren', 'Деактивация пользователя'],
+  'Users.ReactivateUser': ['Reactivate a user', 'Benutzer reaktivieren', 'Активация пользователя'],
+  'Users.RequestPasswordReset': ['Request a password reset', 'Neues Passwort anfordern', 'Запрос сброса пароля'],
+  'Users.UsePasswordLink': ['Set a password by link', 'Passwort per Link setzen', 'Установка пароля по ссылке'],
+  'Desk.SetPassword': ['Reset a password', 'Passwort zurücksetzen', 'Сброс пароля'],
+  'Desk.ChangePassword': ['Change own password', 'Eigenes Passwort ändern', 'Смена своего пароля'],
+  'Desk.EndSession': ['Log out', 'Abmelden', 'Выход'],
+  'Tokens.CreateToken': ['Create an API token', 'API-Token erstellen', 'Создание токена API'],
+  'Tokens.RevokeToken': ['Revoke an API token', 'API-Token widerrufen', 'Отзыв токена API'],
+  'Recordings.GetRecordingAudio': ['Play or download a recording', 'Aufzeichnung abspielen oder herunterladen', 'Прослушивание или скачивание записи'],
+  'Recordings.DeleteRecording': ['Delete a recording', 'Aufzeichnung löschen', 'Удаление записи'],
+  'Transcripts.GetRecordingTranscript': ['Read a transcript', 'Transkript lesen', 'Чтение расшифровки'],
+  'Transcripts.SearchTranscripts': ['Search transcripts', 'Transkripte durchsuchen', 'Поиск по расшифровкам'],
+  'Erasure.Forget': ['Erase personal data', 'Personenbezogene Daten löschen', 'Удаление персональных данных'],
+});
