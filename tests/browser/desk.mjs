@@ -31,12 +31,15 @@ await runScenario(async () => {
     });
   });
   await petra.getByRole('button', { name: 'Alert thresholds' }).click();
-  await petra.getByLabel('Waiting calls: Warning').fill('1');
-  await petra.getByLabel('Waiting calls: Critical').fill('0');
+  await petra.getByLabel('Waiting calls: Warning').fill('2');
+  await petra.getByLabel('Waiting calls: Critical').fill('1');
   await petra.getByLabel('Show browser notifications').check();
   await petra.getByRole('button', { name: 'Save' }).click();
   await waitVisible(petra.getByRole('alert').getByText('The critical level must not be reached before the warning level.'));
   await assertAccessible(petra, 'alert-thresholds');
+  await petra.getByLabel('Waiting calls: Warning').fill('1');
+  await petra.getByLabel('Longest wait (seconds): Warning').fill('');
+  await petra.getByLabel('Longest wait (seconds): Critical').fill('');
   await petra.getByLabel('Waiting calls: Critical').fill('5');
   await petra.getByRole('button', { name: 'Save' }).click();
   const alerts = petra.getByRole('list', { name: 'Alerts' });

@@ -54,20 +54,22 @@ class Mailbox:
         return "250 OK"
 
     async def handle_DATA(self, server: SMTP, session: Session, envelope: Envelope) -> str:  # noqa: N802
-        """Save the e-mail and its attachment."""
+        """Save the e-mail and its attachment, if it has one."""
         mail = message_from_bytes(envelope.content, policy=policy.default)
         text = mail.get_body(["plain"])
-        [file] = mail.iter_attachments()
         self.received += 1
         path = self.folder / str(self.received)
-        attachment_path = path.with_suffix(Path(file.get_filename()).suffix)
-        attachment_path.write_bytes(file.get_payload(decode=True))
+        attachment_name = None
+        for file in mail.iter_attachments():
+            attachment_path = path.with_suffix(Path(file.get_filename()).suffix)
+            attachment_path.write_bytes(file.get_payload(decode=True))
+            attachment_name = attachment_path.name
         summary = {
             "to": envelope.rcpt_tos,
             "id": mail["Message-ID"],
             "subject": mail["Subject"],
             "text": text.get_content(),
-            "file": attachment_path.name,
+            "file": attachment_name,
         }
         part = path.with_suffix(".part")
         part.write_text(json.dumps(summary))

@@ -1,6 +1,7 @@
 //! Tests of the whole tenant: golden scripts, randomised tests, a reference model, limits and
 //! snapshots.
 
+mod alerts;
 mod call_monitoring;
 mod call_recording;
 mod caller_id_origin;

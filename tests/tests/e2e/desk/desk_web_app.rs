@@ -3,6 +3,7 @@
 
 mod admin;
 mod agent;
+mod alerts;
 mod campaigns;
 mod codecs;
 mod contacts;

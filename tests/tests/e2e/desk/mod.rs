@@ -1,5 +1,6 @@
 //! Tests the web application and the REST API.
 
+mod alerts;
 mod desk_web_app;
 mod office_logins;
 mod rest_api;

@@ -116,6 +116,8 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     change_configuration(&centre.api)?;
     manage_flow_drafts(&centre.api)?;
     open_and_close(&centre.api)?;
+    manage_alerts(&centre.api)?;
+    manage_preferences(&centre.api)?;
     change_assignments(&centre.api)?;
     let call = control_calls(&centre)?;
     leave_voicemail(&centre)?;
@@ -211,6 +213,45 @@ fn change_assignments(api: &CheckedClient) -> anyhow::Result<()> {
     api.expect(400, r#"POST /assignments {"agents": ["boris"], "remove_queues": ["missing"]}"#)?;
     let end = r#"POST /assignments/end {"agents": ["boris"]}"#;
     api.check(end, "/agents/0/queues", json!([])).map(drop)
+}
+
+fn manage_alerts(api: &CheckedClient) -> anyhow::Result<()> {
+    api.check("GET /alert-settings", "/inherited/longest_wait_seconds/warning", 60)?;
+    let put =
+        |path: &str, settings: Value| format!("PUT {path} {}", json!({ "settings": settings }));
+    let tenant_wide = put("/alert-settings", json!({ "waiting_calls": { "warning": 7 } }));
+    api.check(&tenant_wide, "/settings/waiting_calls/warning", 7)?;
+
+    let path = "/queues/sales/alert-settings";
+    api.check(&format!("GET {path}"), "/inherited/waiting_calls/warning", 7)?;
+    for invalid in [
+        json!({ "waiting_calls": { "warning": 5, "critical": 4 } }),
+        json!({ "service_level_percent": { "warning": 101 } }),
+        json!({ "talk_seconds": { "warning": 5 } }),
+        json!({ "mail_to": ["kim@example.com\r\nBcc: lee@example.com"] }),
+    ] {
+        api.expect(400, &put(path, invalid))?;
+    }
+    api.expect(404, &put("/queues/missing/alert-settings", json!({})))?;
+
+    api.expect(200, &put(path, json!({ "ready_agents": { "warning": 1 } })))?;
+    api.wait("GET /alerts", "/alerts/0/metric", "ready-agents")?;
+    api.expect(200, &put(path, json!({})))?;
+    api.wait("GET /alerts", "/alerts", json!([])).map(drop)
+}
+
+fn manage_preferences(api: &CheckedClient) -> anyhow::Result<()> {
+    let path = "/saved-reports/Last%20week%20%2F%20Sales";
+    api.expect(200, &format!(r#"PUT {path} {{"report": "overview", "query": "queue=sales"}}"#))?;
+    api.expect(400, &format!(r#"PUT {path} {{"report": "<b>"}}"#))?;
+    api.check("GET /saved-reports", "/reports/0/name", "Last week / Sales")?;
+    api.expect(200, &format!("DELETE {path}"))?;
+    api.expect(404, &format!("DELETE {path}"))?;
+
+    api.check("GET /wallboard-settings", "/settings", Value::Null)?;
+    api.expect(400, r#"PUT /wallboard-settings {"queues": ["Two words"]}"#)?;
+    api.expect(200, r#"PUT /wallboard-settings {"queues": ["sales"]}"#)?;
+    api.check("GET /wallboard-settings", "/settings/queues/0", "sales").map(drop)
 }
 
 fn open_and_close(api: &CheckedClient) -> anyhow::Result<()> {

@@ -411,6 +411,7 @@ fn open_and_close(cli: &Cli) -> anyhow::Result<()> {
     cli.expect("schedule list", json!([{ "name": "office", "open": false }]))?;
     cli.run("schedule open office")?;
     cli.expect("schedule show office", json!([{ "open": true }]))?;
+    cli.run("alert list")?;
     cli.run("queue close sales")?;
     cli.expect("queue list", json!([{ "name": "sales", "open": false }]))?;
     cli.expect("queue open sales", json!({ "open": true }))?;

@@ -28,7 +28,8 @@ const ROLES: [&str; 6] = ["agent", "viewer", "supervisor", "auditor", "operator"
 /// name, and the digits are part of a caller's phone number.
 const MARKERS: [&str; 2] = ["zebra", "3012345"];
 const MAIN: &str = "\
-kind: Queue\nname: zebra-queue\n---\nkind: Queue\nname: zebra-other\n---\n\
+kind: Queue\nname: zebra-queue\n---\nkind: Queue\nname: zebra-other\n\
+alerts: { ready_agents: { warning: 1 }, mail_to: zebra@example.com }\n---\n\
 kind: Agent\nname: zebra-agent\ntitle: zebra title\nqueues: [zebra-queue]\n---\n\
 kind: Agent\nname: zebra-colleague\nrole: supervisor\n---\nkind: Skill\nname: zebra-skill\n---\n\
 kind: Schedule\nname: zebra-hours\nzone: UTC\nhours: [Mon-Fri 9:00-18:00]\n---\n\
@@ -49,8 +50,9 @@ const SMS: &str = "\
 ";
 
 /// The gRPC services that the desk web server exposes as an HTTP API. It must refuse all others.
-const SERVICES: [&str; 16] = [
+const SERVICES: [&str; 18] = [
     "Admin",
+    "Alerts",
     "Campaigns",
     "Desk",
     "Erasure",
@@ -58,6 +60,7 @@ const SERVICES: [&str; 16] = [
     "Flows",
     "History",
     "Messages",
+    "Preferences",
     "Quality",
     "Recordings",
     "Retention",
@@ -108,6 +111,15 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Admin/GetStats", json!({ "subject": "agent", "name": "zebra-agent" })),
         ("Admin/AddStatistics", json!({})),
         ("Admin/GetTallies", json!({ "of": "results" })),
+        ("Alerts/ListAlerts", json!({})),
+        ("Alerts/GetAlertSettings", json!({})),
+        ("Alerts/GetAlertSettings", json!({ "queue": "zebra-other" })),
+        ("Alerts/SetAlertSettings", json!({ "queue": "zebra-other", "settings": {} })),
+        ("Preferences/ListSavedReports", json!({})),
+        ("Preferences/SaveReport", json!({ "name": "own", "report": "overview" })),
+        ("Preferences/DeleteSavedReport", json!({ "name": "zebra", "owner": "zebra-colleague" })),
+        ("Preferences/GetWallboardSettings", json!({})),
+        ("Preferences/SetWallboardSettings", json!({ "queues": ["own"] })),
         ("Campaigns/ListCampaigns", json!({})),
         ("Campaigns/AddDoNotCall", json!({ "entries": [{ "number": "+49305551001" }] })),
         ("Campaigns/RemoveRegistryNumbers", json!({ "numbers": ["+49305551001"] })),

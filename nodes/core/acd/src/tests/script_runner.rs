@@ -9,6 +9,7 @@
 //! - `permit c1 renewals +4930111` offers a dial permit. See `campaign_commands.rs`.
 //! - `record c1 pause by=kim` controls the recording of a call.
 //! - `recording-code c1.2 pause delay=6s resumed=yes` is a gateway's report of a star code.
+//! - `evaluate` evaluates the alerts as the leader does. See `alert_commands.rs`.
 //! - `wait 20s` fires each deadline on time, `jump 20s` fires them late, and `outage 20s` simulates
 //!   a period without a Raft leader.
 //! - `again` retries the last command, `restart` restores from a snapshot, and `show ..` prints a
@@ -18,6 +19,7 @@
 //!
 //! `config_commands.rs` describes the lines that edit the configuration.
 
+mod alert_commands;
 mod campaign_commands;
 mod config_commands;
 mod record_formatting;
@@ -57,6 +59,8 @@ pub(super) struct GoldenScriptRunner {
     documents: BTreeMap<String, Document>,
     incarnations: BTreeMap<String, u64>,
     last: Option<CommandEntry>,
+    /// The latest command that `evaluate` has sent.
+    last_alert_update: Option<core_types::v1::UpdateAlerts>,
     lines: Vec<String>,
     /// The sequence number of the latest announcement on each call leg, or 0 if the gateway need
     /// not report its end. The script command `said` uses it to simulate the gateway's report that
@@ -96,6 +100,7 @@ impl GoldenScriptRunner {
             documents: BTreeMap::new(),
             incarnations: BTreeMap::new(),
             last: None,
+            last_alert_update: None,
             lines: Vec::new(),
             announcements: BTreeMap::new(),
             incremental: false,
@@ -431,6 +436,10 @@ impl GoldenScriptRunner {
                 }));
             }
             ["permit", call, campaign, number] => self.permit(call, campaign, number, &settings),
+            ["alerts", name] => self.set_alerts(name, &settings),
+            ["evaluate"] => self.evaluate_alerts(),
+            ["evaluate", "late"] => self.repeat_alert_update(),
+            ["show", "alerts"] => self.show_alerts(),
             ["forget", number] => self.forget(number),
             ["do", command] => self.send(build_command(command, &settings)),
             ["rules", version] => self.send(Kind::SetRules(SetClusterVersion {

@@ -257,6 +257,18 @@ const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 48] = [
     ),
     ("[Monitor calls]", &["Admin/MonitorCall", "Admin/FollowAgent", "Admin/StopMonitoring"]),
     ("Open and close schedules", &["Admin/SwitchSchedule", "Admin/SwitchQueue"]),
+    ("View [alerts]", &["Alerts/ListAlerts", "Alerts/GetAlertSettings"]),
+    ("Change alert thresholds", &["Alerts/SetAlertSettings"]),
+    (
+        "Keep their own saved reports",
+        &[
+            "Preferences/ListSavedReports",
+            "Preferences/SaveReport",
+            "Preferences/DeleteSavedReport",
+            "Preferences/GetWallboardSettings",
+            "Preferences/SetWallboardSettings",
+        ],
+    ),
     ("Broadcast notices", &["Desk/SetNotice", "Desk/ListScreens", "Desk/SetScreen"]),
     (
         "View the delivery status",
