@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { callTimeline, contactTimeline } from '../../nodes/desk/pages/contacts/call-timeline.ts';
 
-const names = { agent: (/** @type {string} */ name) => (name === 'anna' ? 'Anna' : name), queue: (/** @type {string} */ name) => name };
+const names = { of: (/** @type {string} */ _kind, /** @type {string} */ name) => name, agent: (/** @type {string} */ name) => (name === 'anna' ? 'Anna' : name), queue: (/** @type {string} */ name) => name };
 const cdr = { number: '5000', offered_ms: 0, ended_ms: 60000, outcome: 'CALL_OUTCOME_COMPLETED', steps: [], kept: [], parts: [], segments: [] };
 const lines = (/** @type {Record<string, any>[]} */ records) => callTimeline(records, names).map(([, text]) => text);
 

@@ -41,7 +41,7 @@ async function findCall(maria) {
   await maria.keyboard.press('Enter');
   await maria.getByLabel('Disposition').selectOption('complaint');
   await maria.reload();
-  await waitVisible(maria.getByRole('row', { name: /Inbound \+493012345 6000 =1\+1 <b>Übel<\/b> Nora Berg 0:\d\d 0:\d\d Completed complaint/ }));
+  await waitVisible(maria.getByRole('row', { name: /Inbound \+493012345 6000 =1\+1 <b>Übel<\/b> Nora Berg 0:\d\d 0:\d\d Answered complaint/ }));
   assert.match(maria.url(), /#contacts\?caller=030-12345&disposition=complaint$/);
   assert.equal(await maria.getByText('Demo data').count(), 0);
   await download(maria, button(maria, 'Export as CSV'), 'acme.csv');
@@ -207,6 +207,22 @@ async function holdAndDelete(ada, call) {
   await waitVisible(ada.getByText('This call has no recording.'));
 }
 
+/** The statistics have the same generated calls as the history, by half hour too. @param {Page} admin */
+async function compareDemoReports(admin) {
+  const firstCells = async (/** @type {string} */ route, /** @type {string} */ table) => {
+    await go(admin, route);
+    const rows = admin.getByRole('region', { name: table, exact: true }).locator('tbody tr');
+    await waitVisible(rows.nth(5));
+    const cells = await rows.evaluateAll((all) => all.map((row) => [...row.querySelectorAll('td')].slice(0, 3).map((cell) => cell.textContent).join(' ')));
+    return cells.filter((text) => text !== '0 0 0');
+  };
+  const performance = await firstCells('#reports/performance?period=yesterday', 'Details');
+  await assertAccessible(admin, 'reports-performance-day');
+  assert.deepEqual(await firstCells('#reports/statistics?period=yesterday&group=half', 'Queues'), performance);
+  await firstCells('#reports/performance', 'Details');
+  await assertNoOverflow(admin, 'reports-performance-weeks');
+}
+
 /** @param {string} foreignCall @param {string} foreignEvaluation */
 async function browseDemo(foreignCall, foreignEvaluation) {
   const admin = await openAs('admin', '#contacts?disposition=Solved');
@@ -222,6 +238,7 @@ async function browseDemo(foreignCall, foreignEvaluation) {
   await pickAgent(admin, 'Boris Petrov');
   await waitVisible(admin.getByText('1–50', { exact: true }));
   await assertAccessible(admin, 'contacts');
+  await compareDemoReports(admin);
   await go(admin, '#quality/scores');
   await waitVisible(admin.getByRole('img', { name: /Average score: Anna Lindqvist/ }));
   await assertAccessible(admin, 'scores');

@@ -14,6 +14,18 @@ test('a date in the URL selects that whole day, and durations include what round
   assert.deepEqual([from, until, min_duration_ms, max_duration_ms], ['2026-05-31', '2026-06-01', 59_500, 60_499]);
 });
 
+test('a report’s interval ends with a change of the dates, and its figure with a second owner', () => {
+  const [start, end] = ['2026-05-31T09:00:00.000Z', '2026-05-31T09:30:00.000Z'];
+  const link = `figure=answered&queue=sales&start=${Date.parse(start)}&end=${Date.parse(end)}`;
+  const summary = (/** @type {string} */ query) => {
+    const { figure, from, until } = searchRequest(filtersOf(query));
+    return [figure, from, until];
+  };
+  assert.deepEqual(summary(`${link}&date=2026-05-31`), ['answered', start, end]);
+  assert.deepEqual(summary(`${link}&date=2026-05-30&agent=anna`), ['', '2026-05-30', '2026-05-31']);
+  assert.equal(filtersOf('figure=abandoned&team=north').figure, '');
+});
+
 test('malformed filters are dropped, and contradictory ones are errors', () => {
   assert.deepEqual(filtersOf('direction=constructor&outcome=x&min=-1&max=1e9&from=2026-02-30&to=0020-01-01'), filtersOf(''));
   assert.deepEqual(Object.keys(filterErrors(filtersOf('min=10&max=9&from=2026-05-02&to=2026-05-01'))), ['max', 'to']);

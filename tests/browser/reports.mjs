@@ -26,8 +26,52 @@ async function download(page, table, format = 'csv', name = 'other') {
   return readFile(`${downloads}/${name}.${format}`, 'utf8');
 }
 
+/** Follows a figure's link, and expects Contacts to list only this call. @param {Page} page @param {import('playwright-core').Locator} link @param {RegExp} call */
+async function checkCallsOf(page, link, call) {
+  await link.click();
+  await waitVisible(page.getByText('Calls behind a report’s figure'));
+  await waitVisible(page.getByRole('row', { name: call }));
+  assert.equal(await page.locator('tbody tr').count(), 1);
+  await page.goBack();
+}
+
+/** @param {Page} page */
+async function checkPerformance(page) {
+  const tile = (/** @type {string} */ name) => page.locator('.reports-headlines .card').filter({ has: page.getByRole('button', { name, exact: true }) });
+  await waitForRow(page, 'Details', /\d{4} 2 1 1 /);
+  assert.deepEqual(await page.locator('.reports-headlines dt').allInnerTexts(), ['Service level', 'ASA', 'AHT', 'Abandon rate', 'FCR', 'CSAT']);
+  await assertAccessible(page, 'reports-performance');
+  await tile('ASA').getByRole('button').click();
+  await waitVisible(page.getByRole('dialog').getByText('Average speed of answer'));
+  await page.keyboard.press('Escape');
+  await checkCallsOf(page, tile('ASA').getByRole('link'), /4930123.* Answered/);
+
+  // A day opens by half hour, in the tenant's time zone.
+  await region(page, 'Details').getByRole('rowheader').getByRole('link').click();
+  await waitVisible(region(page, 'Details').getByRole('rowheader', { name: /^1[23]:[03]0–1[23]:[03]0$/ }).first());
+  await choose(page, 'Interval', '15 minutes');
+  await choose(page, 'Group by', 'Queue');
+  await checkCallsOf(page, region(page, 'Details').getByRole('row', { name: UNSAFE_TITLE }).getByTitle('Show contacts: Offered'), /4930456.* Abandoned/);
+  assert.match(await download(page, 'Details'), /^\ufeff15 minutes \(Etc\/GMT.*\),Queue,Offered,.*\r\n\d{4}-\d\d-\d\d 1[23]:(00|15|30|45),'=1\+1/);
+  await choose(page, 'Team', 'Team North');
+  await waitVisible(tile('Answered').getByRole('link', { name: '1', exact: true }));
+  assert.equal(await tile('Service level').count(), 0, 'a team has no waiting callers');
+  await choose(page, 'Period', '4 weeks to date');
+}
+
+/** The result tells the calls apart, and the agent filter keeps a deactivated user. @param {Page} page */
+async function checkContactFilters(page) {
+  await page.getByRole('link', { name: 'Contacts', exact: true }).click();
+  await choose(page, 'Result', 'Abandoned');
+  await page.getByRole('row', { name: /4930123/ }).waitFor({ state: 'detached' });
+  await waitVisible(page.getByRole('row', { name: /, 1[23]:\d\d .*4930456.* Abandoned/ }));
+  await page.getByRole('combobox', { name: 'Agent' }).click();
+  await waitVisible(page.getByRole('option', { name: /Former Colleague.*Deactivated/ }));
+}
+
 /** @param {Page} page */
 async function checkOverview(page) {
+  await openTab(page, 'Overview');
   await waitForRow(page, 'By queue', /^Sales 1 1 0 100%/);
   await waitForRow(page, 'By queue', `${UNSAFE_TITLE} 1 0 1 –`);
   await waitForRow(page, 'By queue', /^All 2 1 1/);
@@ -37,15 +81,13 @@ async function checkOverview(page) {
   await choose(page, 'Group by', 'Agent');
   await region(page, 'By agent').getByRole('link', { name: 'Anna Lindqvist' }).click();
   assert.match(await download(page, 'By day'), /^\ufeffDay,Inbound calls,.*\r\n\d{4}-\d\d-\d\d,1,1,100,/);
-  await region(page, 'By day').getByRole('link', { name: '1', exact: true }).click();
-  await waitVisible(page.getByRole('row', { name: /4930123/ }));
-  assert.equal(await page.getByRole('row', { name: /4930456/ }).count(), 0, 'the link must keep the filter');
-  await page.goBack();
+  await checkCallsOf(page, region(page, 'By day').getByRole('link', { name: '1', exact: true }).first(), /4930123/);
 }
 
 /** @param {Page} page */
 async function checkStatistics(page) {
   await openTab(page, 'Statistics');
+  await checkCallsOf(page, region(page, 'Queues').getByRole('row', { name: /^Sales/ }).getByTitle('Show contacts: Offered'), /4930123/);
   await waitForRow(page, 'Queues', UNSAFE_TITLE);
   for (const format of ['csv', 'xlsx']) await download(page, 'Queues', format, 'report');
   await page.getByLabel('From', { exact: true }).fill('2001-01-01');
@@ -92,10 +134,10 @@ async function checkAgentActivity(page) {
   await waitForRow(page, 'Logins, logouts and breaks', /^boris Break lunch .* Ongoing/);
   await assertAccessible(page, 'reports-agents');
   assert.equal(await download(page, 'Dispositions per agent'), '\ufeffAgent,Solved,All\r\nAnna Lindqvist,1,1\r\n');
-  await choose(page, 'Team', 'north');
+  await choose(page, 'Team', 'Team North');
   await page.getByRole('rowheader', { name: 'boris' }).first().waitFor({ state: 'detached' });
   const log = await download(page, 'Logins, logouts and breaks');
-  assert.match(log, /Anna Lindqvist,north,Logged in,,\d{4}-\d\d-\d\d 1[23]:/);
+  assert.match(log, /Anna Lindqvist,Team North,Logged in,,\d{4}-\d\d-\d\d 1[23]:/);
   assert.doesNotMatch(log, /boris/);
   await openTab(page, 'Dispositions, breaks and IVR');
   await waitForRow(page, 'Dispositions', 'Solved 1');
@@ -126,6 +168,7 @@ async function asUser(name, tab, check) {
 
 await runScenario(async () => {
   await asUser('petra', '', async (page) => {
+    await checkPerformance(page);
     await checkOverview(page);
     await checkStatistics(page);
     await checkSavedReports(page);
@@ -134,10 +177,20 @@ await runScenario(async () => {
     assert.match(await download(page, 'Offered by weekday and hour'), /^\ufeffOffered,00:00,01:00,.*\r\nMonday,0,/);
     await checkAgentActivity(page);
     await checkResend(page);
+    await checkContactFilters(page);
+  });
+
+  await asUser('aldo', '', async (page) => {
+    await waitForRow(page, 'Logins, logouts and breaks', /^Anna Lindqvist Team North Logged in/);
+    assert.deepEqual(await tabs(page).allInnerTexts(), ['Agent activity', 'Categories', 'Saved']);
+    await choose(page, 'Agent', 'Anna Lindqvist');
+    await page.getByRole('rowheader', { name: 'boris' }).first().waitFor({ state: 'detached' });
   });
 
   // A team supervisor sees only the team's queues and agents.
   await asUser('tom', '', async (page) => {
+    await waitForRow(page, 'Details', /\d{4} 1 1 0 /);
+    await openTab(page, 'Overview');
     await waitForRow(page, 'By queue', /^Sales 1 1/);
     assert.equal(await page.locator('.reports-headline').first().innerText(), '1');
     await checkHeatMap(page, 1);
@@ -159,7 +212,7 @@ await runScenario(async () => {
   });
 
   await asUser('ada@acme', '', async (page) => {
-    await waitVisible(region(page, 'By queue').getByText('There is no data for this period.'));
+    await waitVisible(region(page, 'Details').getByText('There is no data for this period.'));
     await openTab(page, 'Agent activity');
     await waitVisible(region(page, 'Time per agent').getByText('There is no data for this period.'));
     await openTab(page, 'Scheduled');
@@ -176,11 +229,13 @@ await runScenario(async () => {
     for (const locale of ['de-AT', 'ru']) {
       const context = await browser.newContext({ locale, storageState: await page.context().storageState() });
       const translated = await context.newPage();
-      for (const [tab, content] of Object.entries({ overview: 'tfoot', statistics: 'canvas', 'heat-map': '[data-level]', agents: '.badge.success' })) {
+      for (const [tab, content] of Object.entries({ performance: 'canvas', overview: 'tfoot', statistics: 'canvas', 'heat-map': '[data-level]', agents: '.badge.success' })) {
         await translated.goto(`${home}/#reports/${tab}`);
         await waitVisible(translated.locator(`[aria-current][href="#reports/${tab}"]`));
         await waitVisible(translated.locator(`main ${content}`));
         await assertNoOverflow(translated, `reports-${tab}-${locale}`);
+        const labelHeights = await translated.locator('.reports-headlines dt').evaluateAll((labels) => labels.map((label) => label.clientHeight));
+        assert.ok(labelHeights.every((height) => height < 30), `a tile's label wraps in ${tab}, ${locale}`);
       }
       await context.close();
     }

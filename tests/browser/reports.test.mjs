@@ -5,8 +5,10 @@ import { toSheet } from '../../nodes/desk/pages/reports/columns.ts';
 import { gridFromIntervals, gridFromReport, heatLevel } from '../../nodes/desk/pages/reports/heat-map-grid.ts';
 import { METRICS, liveServiceLevel, sumCounts } from '../../nodes/desk/pages/reports/metrics.ts';
 import { parsePeriod } from '../../nodes/desk/pages/reports/period.ts';
+import { defaultInterval, intervalKey, listIntervals } from '../../nodes/desk/pages/reports/performance-intervals.ts';
 import * as days from '../../nodes/desk/pages/ui/days.ts';
 import { toCsv, toXlsx } from '../../nodes/desk/pages/ui/export.ts';
+import { formatLocalInput, formatTime, parseLocalInput, setTimeZone, timeZone } from '../../nodes/desk/pages/ui/format.ts';
 
 test('metrics match the example in docs/statistics.md', () => {
   const hour = days.HOUR_MS;
@@ -86,4 +88,27 @@ test('queue names are never exported as formulas', async () => {
   const workbook = await toXlsx(rows).text();
   assert.ok(workbook.startsWith('PK') && workbook.includes('<c t="inlineStr"><is><t xml:space="preserve">=1+1</t></is></c>'));
   assert.ok(workbook.includes('&#60;b&#62;&#38;') && !workbook.includes('<f>'));
+});
+
+test('a column of dates becomes date cells in XLSX, and a date among other texts stays text', async () => {
+  const rows = [['Start', 'Note'], ['2026-05-01 12:00', 'Call on'], ['2026-05-02', '2026-05-01'], ['All', 'x']];
+  const workbook = await toXlsx(rows).text();
+  assert.deepEqual(workbook.match(/<c s=.*?<\/c>/g), ['<c s="2"><v>46143.5</v></c>', '<c s="1"><v>46144</v></c>']);
+});
+
+test('pages and their inputs use the time zone of the tenant, or UTC if the browser does not know it', () => {
+  const ms = Date.parse('2026-05-01T22:30:00Z');
+  setTimeZone('Asia/Kathmandu');
+  assert.match(formatTime(ms), /^04:15/);
+  assert.deepEqual([formatLocalInput(ms), parseLocalInput('2026-05-02T04:15'), parseLocalInput('')], ['2026-05-02T04:15', ms, 0]);
+  setTimeZone('Mars/Olympus_Mons');
+  assert.deepEqual([timeZone(), formatLocalInput(ms)], ['UTC', '2026-05-01T22:30']);
+});
+
+test('the intervals of the performance report suit the period, and follow the local clock', () => {
+  setTimeZone('Europe/Berlin');
+  const since = (/** @type {string} */ first) => ({ first, last: '2026-10-25' });
+  assert.deepEqual(['2026-10-25', '2026-10-23', '2026-09-28', '2026-01-01'].map((first) => defaultInterval(since(first))), ['half', 'hour', 'day', 'week']);
+  assert.equal(listIntervals(since('2026-10-25'), 'half').length, 50, 'daylight saving time ends on this day');
+  assert.deepEqual(listIntervals(since('2026-10-10'), 'week').map((ms) => intervalKey(ms, 'week')), ['2026-10-10', '2026-10-12', '2026-10-19']);
 });

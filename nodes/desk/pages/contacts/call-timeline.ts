@@ -3,12 +3,13 @@ import type { CallRecord, CallRecording, ContactRecord, ContactSegment, Record a
 import { labelOf } from '../i18n.ts';
 import { formatRoundedDuration as duration } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
-import { endedBy, missedRings, monitoringModes, outcomes, player, t, transferResults } from './messages.ts';
+import { endedBy, missedRings, monitoringModes, player, results, t, transferResults } from './messages.ts';
 
 export type TimelineEntry = readonly [atMs: number, text: string];
 
 /** Returns display names. Unknown names and phone numbers are returned unchanged. */
 export interface DisplayNames {
+  of: (kind: string, name: string) => string;
   agent: (name: string) => string;
   queue: (name: string) => string;
 }
@@ -20,7 +21,7 @@ const ORDER_MS = { missed: -0.1, queue: 0.1, talk: 0.3, inTalk: 0.4, end: 0.5 };
 export function contactTimeline(contact: ContactRecord, events: CallEvent[], recordings: readonly CallRecording[], names: DisplayNames): TimelineEntry[] {
   // A call ID can repeat, so the events may belong to another call.
   const call = events.find((event) => event.call?.offered_ms === contact.started_at_ms)?.call;
-  const steps = call ? stepEntries(call) : [];
+  const steps = call ? stepEntries(call, names) : [];
   const segments = contact.segments.filter((segment) => segment.kind !== 'ivr' || !steps.length);
   return sorted([
     [contact.started_at_ms, `${t.dialled} ${contact.number}`],
@@ -29,7 +30,7 @@ export function contactTimeline(contact: ContactRecord, events: CallEvent[], rec
     ...call ? events.filter((event) => event.message).flatMap((event) => eventEntries(event, names)) : [],
     ...contact.surveys.map((survey): TimelineEntry => [survey.answered_at_ms, `${t.csat}: ${survey.score}`]),
     ...recordings.flatMap((recording) => recordingEntries(recording, names)),
-    endEntry(contact.ended_at_ms, contact.outcome, contact.ended_by, names),
+    endEntry(contact.ended_at_ms, contact.result || contact.outcome, contact.ended_by, names),
   ]);
 }
 
@@ -56,7 +57,7 @@ function eventEntries({ at_ms: atMs, decision, transfer, result, message }: Call
 }
 
 function callEntries(call: CallRecord, names: DisplayNames): TimelineEntry[] {
-  const steps = stepEntries(call);
+  const steps = stepEntries(call, names);
   const segments = call.segments.map(({ kind, from_ms, until_ms, ...rest }): ContactSegment => (
     { ...rest, kind: kind.replace('SEGMENT_KIND_', '').toLowerCase(), started_at_ms: from_ms, ended_at_ms: until_ms, duration_ms: until_ms - from_ms }));
   return [
@@ -69,15 +70,15 @@ function callEntries(call: CallRecord, names: DisplayNames): TimelineEntry[] {
   ];
 }
 
-function stepEntries(call: CallRecord): TimelineEntry[] {
-  return call.steps.map(({ from_ms, flow, step, pressed }) => [from_ms, `IVR ${flow}, ${t.step} ${step}${pressed && `: ${pressed}`}`]);
+function stepEntries(call: CallRecord, names: DisplayNames): TimelineEntry[] {
+  return call.steps.map(({ from_ms, flow, step, pressed }) => [from_ms, `IVR ${names.of('Flow', flow)}, ${t.step} ${step}${pressed && `: ${pressed}`}`]);
 }
 
 /** Returns the entries for the main stages of a call: IVR, queue, offer, conversation and transfer. */
 function stageEntries({ kind, started_at_ms: atMs, duration_ms, queue, agent, target, result }: ContactSegment, names: DisplayNames): TimelineEntry[] {
   const length = duration(duration_ms);
   switch (kind) {
-    case 'ivr': return [[atMs, `${target === 'voicemail' ? t.voicemail : `IVR ${target}`}, ${length}`]];
+    case 'ivr': return [[atMs, `${target === 'voicemail' ? t.voicemail : `IVR ${names.of('Flow', target)}`}, ${length}`]];
     case 'queue': return [[atMs + ORDER_MS.queue, `${t.waitedIn} ${names.queue(queue)}, ${length}`]];
     case 'ring': return agent ? [[atMs + ORDER_MS.queue, `${t.offeredTo} ${names.agent(agent)}`]] : [];
     case 'talk': return [[atMs + ORDER_MS.talk, `${t.connectedTo} ${names.agent(target || agent)}, ${length}`]];
@@ -109,8 +110,8 @@ function recordingEntries({ timeline, gaps }: CallRecording, { agent }: DisplayN
   ];
 }
 
-function endEntry(atMs: number, outcome: string, by: string, { agent }: DisplayNames): TimelineEntry {
+function endEntry(atMs: number, result: string, by: string, { agent }: DisplayNames): TimelineEntry {
   const [role = '', ...name] = by.split(':');
   const who = name.length ? `${t.disconnectedBy} ${agent(name.join(':'))}` : labelOf(endedBy, role);
-  return [atMs + ORDER_MS.end, `${t.callEnded}: ${labelOf(outcomes, outcome)}${who && ` (${who})`}`];
+  return [atMs + ORDER_MS.end, `${t.callEnded}: ${labelOf(results, result)}${who && ` (${who})`}`];
 }

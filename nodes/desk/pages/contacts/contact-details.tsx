@@ -1,4 +1,4 @@
-// The page of one ended call: its recording, transcript, timeline, details, dispositions, text messages and evaluations.
+// The page of one ended call: its recording, transcript, timeline, details, dispositions, script answers, text messages and evaluations.
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { ApiError, can, rpc } from '../api/client.ts';
@@ -21,9 +21,9 @@ import { callTimeline } from './call-timeline.ts';
 import { callerName } from './contact-list.tsx';
 import { isGenerated } from './demo-notice.tsx';
 import { directions, t } from './messages.ts';
-import { OutcomeBadge } from './outcome-badge.tsx';
 import { useCallPlayback } from './playback.ts';
 import { RecordingCard } from './recording-card.tsx';
+import { ResultBadge } from './result-badge.tsx';
 import { ContactTimeline, Timeline } from './timeline.tsx';
 
 type FoundCall = { contact?: ContactRecord, explanation?: CallExplanation };
@@ -67,6 +67,8 @@ function StoredContact({ contact, hit, onChanged }: { contact: ContactRecord, hi
   const call = useCallPlayback(contact.call_id, contact.started_at_ms, contact.ended_at_ms);
   const [{ playback }, hasRecordings] = [call, call.recordings.data !== undefined];
   useLayoutEffect(() => { if (hasRecordings) playback.seekTo(hit.atMs); }, [playback, hasRecordings, hit.atMs]);
+  const answers = contact.script_answers.filter(({ value }) => value).map(({ field, label, format, value }): [string, string] => (
+    [label || field, format === 'ANSWER_FORMAT_YES_NO' ? labelOf({ yes: t.yes, no: t.no }, value) : value]));
   const variables = Object.entries(contact.variables).sort();
   return (
     <div class="contacts-columns">
@@ -82,12 +84,12 @@ function StoredContact({ contact, hit, onChanged }: { contact: ContactRecord, hi
           <Details rows={[
             [t.started, formatDateTime(contact.started_at_ms)],
             [t.direction, labelOf(directions, contact.direction)],
-            [t.outcome, <OutcomeBadge key="outcome" outcome={contact.outcome} />],
+            [t.result, <ResultBadge key="result" call={contact} />],
             [common.caller, callerName(contact, names)],
             [t.dialledNumber, contact.number],
             [common.queue, names.queue(contact.queue)],
             [common.agent, names.agent(contact.agent)],
-            [common.team, contact.team],
+            [common.team, names.of('Team', contact.team)],
             [t.duration, formatRoundedDuration(contact.duration_ms)],
             [t.waitTime, formatRoundedDuration(contact.wait_ms)],
             [t.talkTime, formatRoundedDuration(contact.talk_ms)],
@@ -113,6 +115,7 @@ function StoredContact({ contact, hit, onChanged }: { contact: ContactRecord, hi
             </div>
           ))}
         </section>
+        {answers.length > 0 && <section class="card" aria-label={t.scriptAnswers}><h2>{t.scriptAnswers}</h2><Details rows={answers} /></section>}
         <ContactMessages contact={contact} onChanged={onChanged} />
         {variables.length > 0 && <section class="card" aria-label={t.variables}><h2>{t.variables}</h2><Details rows={variables} /></section>}
       </div>
@@ -122,7 +125,7 @@ function StoredContact({ contact, hit, onChanged }: { contact: ContactRecord, hi
 
 /** A list of labelled values, without the empty ones. */
 function Details({ rows }: { rows: [label: string, value: ComponentChildren][] }): VNode {
-  return <dl class="details contacts-details">{rows.flatMap(([label, value]) => (value ? [<dt key={`${label} label`}>{label}</dt>, <dd key={label}>{value}</dd>] : []))}</dl>;
+  return <dl class="details contacts-details">{rows.flatMap(([label, value], index) => (value ? [<dt key={`${index} label`}>{label}</dt>, <dd key={index}>{value}</dd>] : []))}</dl>;
 }
 
 /** The desk saves a note while it is typed, so an agent's earlier entries are only drafts of the last one. */

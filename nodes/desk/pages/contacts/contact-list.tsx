@@ -6,6 +6,7 @@ import type { ContactRecord } from '../api/types.ts';
 import { allDispositions } from '../dispositions.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
+import { useTeams } from '../shell/live-views.ts';
 import { routeTo } from '../shell/router.ts';
 import { useCategoryChoices } from '../transcripts/category-choices.ts';
 import { t as transcripts } from '../transcripts/messages.ts';
@@ -14,44 +15,54 @@ import { dateTimeOf } from '../ui/days.ts';
 import { QueryResult, showError } from '../ui/errors.tsx';
 import { ExportButtons } from '../ui/export-buttons.tsx';
 import type { Cell, Sheet } from '../ui/export.ts';
-import { formatDateTime, formatNumber, formatRoundedDuration } from '../ui/format.ts';
+import { formatDateTime, formatNumber, formatRoundedDuration, formatTime, timeZone } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { common } from '../ui/messages.ts';
 import { useNames, type Names } from '../ui/names.ts';
-import { filterErrors, searchRequest, type Filters } from './contact-filters.ts';
+import { filterErrors, searchRequest, type Figure, type Filters } from './contact-filters.ts';
 import { DemoNotice, isGenerated } from './demo-notice.tsx';
 import { FilterForm, type FilterField } from './filter-form.tsx';
-import { directions, outcomes, t } from './messages.ts';
+import { directions, figures, outcomes, results, t } from './messages.ts';
 import { t as missed } from './missed-messages.ts';
-import { OutcomeBadge } from './outcome-badge.tsx';
 import { PAGE_SIZE, Pager, type Paging } from './paging.tsx';
 import { RejectedCallsLink } from './rejected-calls.tsx';
+import { ResultBadge } from './result-badge.tsx';
+import { useResultSearch } from './result-search.ts';
 
 /** The browser builds the file in memory. `cordctl contact list --all` has no limit. */
 export const EXPORT_ROWS_MAX = 100_000;
 export const EXPORT_PAGE_SIZE = 1000;
+/** The other calls of a rate, which one more click lists. */
+const OPPOSITE_FIGURES: Record<string, Figure> = {
+  'outside-threshold': 'within-threshold', 'within-threshold': 'outside-threshold', unresolved: 'resolved', resolved: 'unresolved',
+};
 
 export function ContactList({ filters, paging, onNoDatabase }: { filters: Filters, paging: Paging, onNoDatabase: () => void }): VNode {
   const [{ session }, names, errors] = [useApp(), useNames(), filterErrors(filters)];
-  const categories = useCategoryChoices();
+  const [categories, teams, hasResults] = [useCategoryChoices(), useTeams(), useResultSearch()];
+  const needsResults = Boolean(filters.result || filters.figure || filters.team);
   const [isValid, pageToken] = [!Object.keys(errors).length, paging.tokens.at(-1) ?? ''];
   const query = useQuery(
     async () => (isValid ? rpc('History/SearchContacts', { ...searchRequest(filters), page_size: PAGE_SIZE, page_token: pageToken }) : { contacts: [], next_page_token: '' }),
     [JSON.stringify(filters), pageToken],
   );
   useLayoutEffect(() => {
-    if (query.error?.code === 'FailedPrecondition') onNoDatabase();
-  }, [query.error, onNoDatabase]);
+    // With a filter that needs cluster version 15, the same error can also mean an unfinished upgrade.
+    if (query.error?.code === 'FailedPrecondition' && !needsResults) onNoDatabase();
+  }, [query.error, needsResults, onNoDatabase]);
+  const teamChoices = [...new Set([...hasResults ? teams : [], filters.team])].filter(Boolean).map((name) => [name, names.of('Team', name)] as const);
   const fields: FilterField[] = [
     { name: 'caller', label: t.callerNumber, type: 'tel' },
     { name: 'number', label: t.dialledNumber, type: 'tel' },
     { name: 'agent', label: common.agent, type: 'agent' },
+    ...teamChoices.length ? [{ name: 'team', label: common.team, choices: teamChoices }] : [],
     { name: 'queue', label: common.queue, choices: names.queues },
     { name: 'disposition', label: common.disposition, choices: allDispositions(session).map((name) => [name, name]) },
     { name: 'category', label: transcripts.category, choices: categories },
     { name: 'direction', label: t.direction, choices: Object.entries(directions) },
-    { name: 'outcome', label: t.outcome, choices: Object.entries(outcomes) },
+    ...hasResults || filters.result ? [{ name: 'result', label: t.result, choices: Object.entries(results) }] : [],
+    ...!hasResults || filters.outcome ? [{ name: 'outcome', label: t.outcome, choices: Object.entries(outcomes) }] : [],
     { name: 'min', label: t.minSeconds, type: 'number' },
     { name: 'max', label: t.maxSeconds, type: 'number' },
     { name: 'from', label: t.from, type: 'date' },
@@ -65,20 +76,38 @@ export function ContactList({ filters, paging, onNoDatabase }: { filters: Filter
         {can(session, 'Transcripts/SearchTranscripts') && <a class="button" href={routeTo(['contacts', 'transcripts'])}><Icon name="search" />{transcripts.searchTranscripts}</a>}
         {can(session, 'History/ListMissedRecordings') && <a class="button" href={routeTo(['contacts', 'missed-recordings'])}>{missed.missedRecordings}</a>}
         <RejectedCallsLink />
-        {Boolean(query.data?.contacts.length) && <ExportButtons name="contacts" sheet={() => exportContacts(filters, names, session.zone)} />}
+        {Boolean(query.data?.contacts.length) && <ExportButtons name="contacts" sheet={() => exportContacts(filters, names)} />}
       </div>
       <DemoNotice />
       <FilterForm fields={fields} values={filters} errors={errors} onSearch={query.reload} />
-      <section class="card contacts-table">
-        <QueryResult query={query}>
-          {({ contacts }) => (
-            <DataTable label={t.contacts} rows={contacts} rowKey={(contact) => String(contact.contact_id)} columns={columns(names)} pageSize={PAGE_SIZE}
-              emptyText={Object.values(filters).some(Boolean) ? noMatches : t.noContacts} />
-          )}
-        </QueryResult>
-        <Pager paging={paging} count={query.data?.contacts.length} nextToken={query.data?.next_page_token} />
-      </section>
+      <ReportFilter filters={filters} />
+      {needsResults && !hasResults ? <p class="info-box" role="status">{query.error?.message ?? t.needsUpgrade}</p> : (
+        <section class="card contacts-table">
+          <QueryResult query={query}>
+            {({ contacts }) => (
+              <DataTable label={t.contacts} rows={contacts} rowKey={(contact) => String(contact.contact_id)} columns={columns(names)} pageSize={PAGE_SIZE}
+                emptyText={Object.values(filters).some(Boolean) ? noMatches : t.noContacts} />
+            )}
+          </QueryResult>
+          <Pager paging={paging} count={query.data?.contacts.length} nextToken={query.data?.next_page_token} />
+        </section>
+      )}
     </>
+  );
+}
+
+/** Names the figure and the interval of the report that has linked here, for which the form has no fields. */
+function ReportFilter({ filters }: { filters: Filters }): VNode | null {
+  const { figure, start, end } = filters;
+  const parts = [figure && t.figureFilter(labelOf(figures, figure)), start && t.intervalFilter(`${formatTime(Number(start))}–${formatTime(Number(end))}`)].filter(Boolean);
+  if (!parts.length) return null;
+  const opposite = OPPOSITE_FIGURES[figure];
+  return (
+    <p class="info-box" role="status">
+      <span>{parts.join(' · ')}</span>
+      {opposite && <a href={routeTo(['contacts'], { ...filters, figure: opposite })}>{t.showInstead(figures[opposite])}</a>}
+      <a href={routeTo(['contacts'], { ...filters, figure: undefined, start: undefined, end: undefined })}>{t.removeFilter}</a>
+    </p>
   );
 }
 
@@ -96,7 +125,7 @@ function columns(names: Names): Column<ContactRecord>[] {
     { title: common.agent, render: (contact) => names.agent(contact.agent) },
     { title: t.waitTime, render: (contact) => formatRoundedDuration(contact.wait_ms), numeric: true },
     { title: t.talkTime, render: (contact) => formatRoundedDuration(contact.talk_ms), numeric: true },
-    { title: t.outcome, render: (contact) => <OutcomeBadge outcome={contact.outcome} /> },
+    { title: t.result, render: (contact) => <ResultBadge call={contact} /> },
     { title: common.disposition, render: (contact) => contact.disposition },
   ];
 }
@@ -105,29 +134,31 @@ export function callerName({ caller, direction }: ContactRecord, names: Names): 
   return (direction === 'inbound' ? caller : names.agent(caller)) || t.unknownCaller;
 }
 
-async function exportContacts(filters: Filters, names: Names, zone: string): Promise<Sheet> {
+async function exportContacts(filters: Filters, names: Names): Promise<Sheet> {
   const seconds = (title: string, field: 'duration_ms' | 'wait_ms' | 'talk_ms' | 'hold_ms'): [string, (contact: ContactRecord) => Cell] => (
     [`${title} (${t.secondsUnit})`, (contact) => Math.round(contact[field] / 1000)]);
   const cells: [title: string, cell: (contact: ContactRecord) => Cell][] = [
-    [`${t.started} (${zone || 'UTC'})`, (contact) => dateTimeOf(contact.started_at_ms, zone)],
+    [`${t.started} (${timeZone()})`, (contact) => dateTimeOf(contact.started_at_ms, timeZone())],
     [t.direction, (contact) => labelOf(directions, contact.direction)],
-    [common.caller, (contact) => contact.caller],
+    [common.caller, (contact) => contact.caller && callerName(contact, names)],
     [t.dialledNumber, (contact) => contact.number],
     [common.queue, (contact) => names.queue(contact.queue)],
     [common.agent, (contact) => names.agent(contact.agent)],
-    [common.team, (contact) => contact.team],
+    [common.team, (contact) => names.of('Team', contact.team)],
     [t.outcome, (contact) => labelOf(outcomes, contact.outcome)],
     [common.disposition, (contact) => contact.disposition],
     seconds(t.duration, 'duration_ms'), seconds(t.waitTime, 'wait_ms'), seconds(t.talkTime, 'talk_ms'), seconds(t.holdTime, 'hold_ms'),
     [t.transfers, (contact) => contact.transfers],
     [t.callId, (contact) => contact.call_id],
     ['SIP Call-ID', (contact) => contact.sip_call_id],
-    [transcripts.categories, (contact) => contact.categories.join(', ')],
+    [transcripts.categories, (contact) => contact.categories.map((name) => names.of('Category', name)).join(', ')],
+    [t.result, (contact) => labelOf(results, contact.result)],
+    [t.notes, (contact) => contact.notes],
   ];
   const rows: Cell[][] = [cells.map(([title]) => title)];
   let token = '';
   do {
-    const page = await rpc('History/SearchContacts', { ...searchRequest(filters), page_size: EXPORT_PAGE_SIZE, page_token: token });
+    const page = await rpc('History/SearchContacts', { ...searchRequest(filters), include_notes: true, page_size: EXPORT_PAGE_SIZE, page_token: token });
     rows.push(...await names.complete(() => page.contacts.map((contact) => cells.map(([, cell]) => cell(contact)))));
     token = page.next_page_token;
   } while (token && rows.length <= EXPORT_ROWS_MAX);

@@ -9,6 +9,20 @@ export const t = defineMessages({
   dialledNumber: ['Dialled number', 'Gewählte Nummer', 'Набранный номер'],
   direction: ['Direction', 'Richtung', 'Направление'],
   outcome: ['Outcome', 'Status', 'Статус'],
+  result: ['Result', 'Ausgang', 'Итог'],
+  figureFilter: [(figure: string) => `Calls behind a report’s figure: ${figure}`, (figure: string) => `Anrufe zu einer Kennzahl: ${figure}`, (figure: string) => `Звонки по показателю отчёта: ${figure}`],
+  intervalFilter: [(interval: string) => `Interval: ${interval}`, (interval: string) => `Intervall: ${interval}`, (interval: string) => `Интервал: ${interval}`],
+  showInstead: [(figure: string) => `Show instead: ${figure}`, (figure: string) => `Stattdessen: ${figure}`, (figure: string) => `Показать другие: ${figure}`],
+  removeFilter: ['Remove this filter', 'Diesen Filter entfernen', 'Убрать этот фильтр'],
+  needsUpgrade: [
+    'This filter needs a finished upgrade. Ask an administrator to run “cordctl upgrade finish”.',
+    'Dieser Filter benötigt ein abgeschlossenes Upgrade. Bitten Sie einen Administrator, „cordctl upgrade finish“ auszuführen.',
+    'Для этого фильтра нужно завершённое обновление. Попросите администратора выполнить «cordctl upgrade finish».',
+  ],
+  notes: ['Notes', 'Notizen', 'Заметки'],
+  scriptAnswers: ['Script answers', 'Antworten im Leitfaden', 'Ответы по сценарию'],
+  yes: ['Yes', 'Ja', 'Да'],
+  no: ['No', 'Nein', 'Нет'],
   minSeconds: ['Min. duration (s)', 'Min. Dauer (s)', 'Длительность от, с'],
   maxSeconds: ['Max. duration (s)', 'Max. Dauer (s)', 'Длительность до, с'],
   from: ['From', 'Von', 'С'],
@@ -92,6 +106,36 @@ export const outcomes = defineMessages({
   abandoned: ['Abandoned', 'Abgebrochen', 'Потерян'],
   refused: ['Rejected', 'Abgewiesen', 'Отклонён'],
   failed: ['Failed', 'Fehlgeschlagen', 'Сбой'],
+});
+
+/** Where a call ended up. It includes the outcomes, which calls have instead until the upgrade to cluster version 15 is finished. */
+export const results = {
+  ...defineMessages({
+    answered: ['Answered', 'Angenommen', 'Принят'],
+    voicemail: ['Voicemail', 'Voicemail', 'Голосовая почта'],
+    'ended-in-ivr': ['Ended in IVR', 'Im IVR beendet', 'Завершён в IVR'],
+    'callback-answered': ['Called back', 'Zurückgerufen', 'Перезвонили'],
+    'callback-failed': ['Callback failed', 'Rückruf erfolglos', 'Не дозвонились'],
+    forwarded: ['Forwarded', 'Umgeleitet', 'Переадресован'],
+    unanswered: ['Not answered', 'Nicht angenommen', 'Без ответа'],
+  }),
+  ...outcomes,
+};
+
+/** The sets of calls that the figures of reports count. */
+export const figures = defineMessages({
+  offered: ['Offered', 'Angeboten', 'Поступившие'],
+  answered: ['Answered', 'Angenommen', 'Принятые'],
+  abandoned: ['Abandoned', 'Abgebrochen', 'Потерянные'],
+  'abandoned-short': ['Short abandons', 'Kurzaufleger', 'Короткие сбросы'],
+  'within-threshold': ['Answered in time', 'Rechtzeitig angenommen', 'Принятые вовремя'],
+  'outside-threshold': ['Not answered in time', 'Nicht rechtzeitig angenommen', 'Не принятые вовремя'],
+  handled: ['Handled', 'Bearbeitet', 'Обработанные'],
+  'first-contacts': ['First contacts', 'Erstkontakte', 'Первые обращения'],
+  resolved: ['Resolved at first contact', 'Beim Erstkontakt gelöst', 'Решённые с первого обращения'],
+  unresolved: ['First contacts followed by another call', 'Erstkontakte mit erneutem Anruf', 'Первые обращения с повторным звонком'],
+  'repeat-calls': ['Repeat calls', 'Wiederanrufe', 'Повторные звонки'],
+  csat: ['Rated in a survey', 'In einer Umfrage bewertet', 'С оценкой в опросе'],
 });
 
 export const endedBy = defineMessages({

@@ -18,8 +18,8 @@ import { useNames } from '../ui/names.ts';
 import { filterErrors, type Filters } from './contact-filters.ts';
 import { FilterForm, type FilterField } from './filter-form.tsx';
 import { outcomes, t } from './messages.ts';
-import { OutcomeBadge } from './outcome-badge.tsx';
 import { RejectedCallsLink } from './rejected-calls.tsx';
+import { ResultBadge } from './result-badge.tsx';
 
 /** The maximum number of results, newest first. Users find older calls by choosing a period. */
 const CALLS_MAX = 1000;
@@ -47,7 +47,7 @@ export function RecentCalls({ filters }: { filters: Filters }): VNode {
     { title: common.queue, value: (call) => names.queue(call.queue) },
     { title: common.agent, value: (call) => names.agent(call.agent) },
     { title: t.waitTime, value: (call) => Math.round(call.waited_ms / 1000), render: (call) => formatRoundedDuration(call.waited_ms), numeric: true },
-    { title: t.outcome, value: (call) => labelOf(outcomes, call.outcome), render: (call) => <OutcomeBadge outcome={call.outcome} /> },
+    { title: t.outcome, value: (call) => labelOf(outcomes, call.outcome), render: (call) => <ResultBadge call={{ outcome: call.outcome }} /> },
   ];
   const sheet = (): Sheet => [
     columns.map(({ title, numeric }) => (numeric ? `${title} (${t.secondsUnit})` : title)),

@@ -12,8 +12,9 @@ import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
 import { toSheet, type NumberColumn, type ReportColumn, type TextColumn } from './columns.ts';
+import { contactsHref } from './contact-links.ts';
 import { NameField, ReportFrame, useFilters, type Filters } from './filters.tsx';
-import { HistoryResult, contactsHref, loadPages } from './history.tsx';
+import { HistoryResult, loadPages } from './history.tsx';
 import { t } from './messages.ts';
 import { metricTitles, totalTitle } from './metric-labels.ts';
 import { historyPeriod, periodFileName } from './period.ts';
@@ -91,7 +92,7 @@ function Totals({ filters, agents, isPartial }: { filters: Filters, agents: Agen
     title: disposition,
     format: 'count',
     value: (row) => sumOf(row.dispositions, (item) => (item.disposition === disposition ? item.count : 0)),
-    // Contacts cannot be searched by team.
+    // A search by team would also find the calls that ended with an agent of another team.
     href: ({ agent }) => (agent || !filters.text('team') ? contactsHref(period, { agent, disposition }) : undefined),
   });
   const timeColumns: ReportColumn<AgentReportRow>[] = [
@@ -120,14 +121,14 @@ function Totals({ filters, agents, isPartial }: { filters: Filters, agents: Agen
 }
 
 function Log({ filters, rows, hasMore }: { filters: Filters, rows: AgentActivity[], hasMore: boolean }): VNode {
-  const [{ session }, { agent: titleOf, complete }, { period, zone }] = [useApp(), useNames(), filters];
+  const [{ session }, { agent: titleOf, of, complete }, { period, zone }] = [useApp(), useNames(), filters];
   const timeColumn = (title: string, atMs: (row: AgentActivity) => number): TextColumn<AgentActivity> => {
     const value = (row: AgentActivity): string => (atMs(row) ? dateTimeOf(atMs(row), zone) : '');
     return { title, value, render: (row) => (atMs(row) ? `${formatShortDate(value(row).slice(0, 10))},${value(row).slice(10)}` : <span class="badge success">{t.ongoing}</span>) };
   };
   const columns: ReportColumn<AgentActivity>[] = [
     { title: common.agent, value: (row) => titleOf(row.agent) },
-    { title: common.team, value: (row) => row.team },
+    { title: common.team, value: (row) => of('Team', row.team) },
     { title: t.activity, value: (row) => (row.kind === 'break' ? t.break : t.loggedIn) },
     { title: t.reason, value: (row) => breakLabel(session, reasonOf(row)) },
     timeColumn(t.start, (row) => row.started_at_ms),

@@ -1,5 +1,6 @@
 // The columns of a report, and their values on the screen and in exported files.
 import type { ComponentChildren } from 'preact';
+import type { Figure } from '../contacts/contact-filters.ts';
 import { locale } from '../i18n.ts';
 import type { Cell, Sheet } from '../ui/export.ts';
 import { formatNumber, formatPercent, formatRoundedDuration } from '../ui/format.ts';
@@ -24,6 +25,8 @@ export interface NumberColumn<Row> {
   definition?: string;
   /** The link to the contacts that the value counts. */
   href?: (row: Row) => string | undefined;
+  /** The calls that explain the value. `linkFigures` turns it into `href`. */
+  figure?: Figure;
 }
 
 export type ReportColumn<Row> = TextColumn<Row> | NumberColumn<Row>;

@@ -9,6 +9,7 @@ import { SelectField } from '../ui/field.tsx';
 import { formatNumber } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
+import { useNames, type Names } from '../ui/names.ts';
 import type { ReportColumn } from './columns.ts';
 import { ReportFrame, useFilters, type Filters } from './filters.tsx';
 import { t } from './messages.ts';
@@ -22,7 +23,7 @@ type Kind = typeof KINDS[number];
 const TITLES = { dispositions: t.dispositions, breaks: t.breaks, ivr: t.ivrSteps };
 const REQUEST_KINDS = { dispositions: 'result', breaks: 'break', ivr: 'step' };
 
-function columnsOf(kind: Kind, session: Session): ReportColumn<CountRow>[] {
+function columnsOf(kind: Kind, session: Session, names: Names): ReportColumn<CountRow>[] {
   const count = (title: string): ReportColumn<CountRow> => ({ title, format: 'count', value: (row) => row.count });
   switch (kind) {
     case 'dispositions':
@@ -36,7 +37,7 @@ function columnsOf(kind: Kind, session: Session): ReportColumn<CountRow>[] {
       ];
     case 'ivr':
       return [
-        { title: t.ivrSteps, value: (row) => `${row.name}, ${t.step} ${row.step}` },
+        { title: t.ivrSteps, value: (row) => `${names.of('Flow', row.name)}, ${t.step} ${row.step}` },
         count(t.entered),
         { title: metricTitles.abandoned, format: 'count', value: (row) => row.gave_up },
         { title: t.digitsPressed, value: (row) => row.keys.map(({ key, count: times }) => `${key === 'several' ? t.multipleDigits : key}: ${formatNumber(times)}`).join(', ') },
@@ -52,12 +53,12 @@ export function Counts(): VNode {
 }
 
 function Results({ filters: { period, zone }, kind }: { filters: Filters, kind: Kind }): VNode {
-  const { session } = useApp();
+  const [{ session }, names] = [useApp(), useNames()];
   const query = useQuery(() => rpc('Admin/GetTallies', { of: REQUEST_KINDS[kind], ...statisticsPeriod(period, zone) }), [kind, period.first, period.last, zone]);
   return (
     <QueryResult query={query}>
       {({ tallies }) => (
-        <ReportTable title={TITLES[kind]} fileName={`${kind}-${periodFileName(period)}`} columns={columnsOf(kind, session)} rows={tallies} rowKey={(row) => `${row.name} ${row.step}`} />
+        <ReportTable title={TITLES[kind]} fileName={`${kind}-${periodFileName(period)}`} columns={columnsOf(kind, session, names)} rows={tallies} rowKey={(row) => `${row.name} ${row.step}`} />
       )}
     </QueryResult>
   );

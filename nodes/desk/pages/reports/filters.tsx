@@ -1,13 +1,17 @@
 // The filters of a report, which are all in the URL, so that a report can be bookmarked, shared and saved.
 import type { ComponentChildren, VNode } from 'preact';
+import { rpc } from '../api/client.ts';
 import { serverTime } from '../api/server-clock.ts';
 import { useApp } from '../shell/app-context.ts';
-import { useView } from '../shell/live-views.ts';
+import { useTeams } from '../shell/live-views.ts';
 import { replaceRoute, routeTo, useRoute } from '../shell/router.ts';
+import { canMonitor } from '../shell/sections.ts';
 import { AgentPicker } from '../supervisor/agent-picker.tsx';
 import { dateOf } from '../ui/days.ts';
 import { Field, SelectField, type SelectFieldProps } from '../ui/field.tsx';
-import { useChanges } from '../ui/hooks.ts';
+import { timeZone } from '../ui/format.ts';
+import { useChanges, useQuery } from '../ui/hooks.ts';
+import { common } from '../ui/messages.ts';
 import { presetTitles, t } from './messages.ts';
 import { totalTitle } from './metric-labels.ts';
 import type { Subject } from './metrics.ts';
@@ -15,6 +19,12 @@ import { useTitleOf } from './names.ts';
 import { EARLIEST_DATE, PERIOD_DAYS_MAX, PRESET_NAMES, lengthInDays, parsePeriod, type Period, type Preset } from './period.ts';
 
 type Changes = Record<string, string | undefined>;
+
+const LOGINS_MAX = 1000;
+export const SCOPE_SUBJECTS = ['queue', 'agent', 'team'] as const;
+
+/** The one queue, agent or team to which a report is limited. The database has no totals for combinations, such as the agents of one queue. */
+export type Scope = Partial<Record<typeof SCOPE_SUBJECTS[number], string>>;
 
 export interface Filters {
   period: Period;
@@ -31,13 +41,13 @@ export interface Filters {
 
 /** The tabs that have filters, each with the period that it shows unless the URL has one. */
 export const DEFAULT_PERIODS = {
-  overview: '4-weeks-to-date', statistics: 'today', 'heat-map': '4-weeks-to-date', agents: 'this-week', counts: 'today',
+  performance: '4-weeks-to-date', overview: '4-weeks-to-date', statistics: 'today', 'heat-map': '4-weeks-to-date', agents: 'this-week', counts: 'today',
   categories: '4-weeks-to-date', 'unmatched-speech': '4-weeks-to-date',
 } satisfies Record<string, Preset>;
 
 export function useFilters(tab: keyof typeof DEFAULT_PERIODS): Filters {
   const { query } = useRoute();
-  const zone = useApp().session.zone || 'UTC';
+  const zone = timeZone();
   const today = dateOf(serverTime(), zone);
   const hrefWith = (changes: Changes): string => routeTo(['reports', tab], { ...Object.fromEntries(query), ...changes });
   return {
@@ -87,6 +97,18 @@ export function ReportFrame({ filters, fields, children }: ReportFrameProps): VN
   );
 }
 
+export function scopeOf({ text }: Filters): Scope {
+  const subject = SCOPE_SUBJECTS.find((key) => text(key));
+  return subject ? { [subject]: text(subject) } : {};
+}
+
+/** The fields for a queue, an agent and a team, each of which clears the others. */
+export function ScopeFields({ filters }: { filters: Filters }): VNode {
+  const scope = scopeOf(filters);
+  const choose = (key: string, name: string): void => filters.set({ queue: undefined, agent: undefined, team: undefined, [key]: name });
+  return <>{SCOPE_SUBJECTS.map((key) => <NameField key={key} label={common[key]} subject={key} value={scope[key] ?? ''} onChange={(name) => choose(key, name)} />)}</>;
+}
+
 interface NameFieldProps extends Pick<SelectFieldProps, 'label' | 'value' | 'onChange'> {
   subject: Subject;
   /** Further names to offer, such as those in the report's rows. */
@@ -96,17 +118,20 @@ interface NameFieldProps extends Pick<SelectFieldProps, 'label' | 'value' | 'onC
 /** Selects one queue, agent or other name, or all of them. The current value is offered even if it no longer exists. */
 export function NameField({ subject, more = [], ...field }: NameFieldProps): VNode {
   const [{ session, live }, titleOf] = [useApp(), useTitleOf()];
-  const { page } = useView(live, 'teams', subject === 'team' ? { table: 'VIEW_TABLE_AGENTS', with_teams: true } : undefined);
+  const teams = useTeams(subject === 'team');
+  // An auditor gets no live list of agents, and chooses among those of the latest logins instead.
+  const usesLogins = !canMonitor(session) && (subject === 'agent' || subject === 'team');
+  const { data: logins } = useQuery(async () => (usesLogins ? rpc('History/ListAgentActivity', { kind: 'session', page_size: LOGINS_MAX }) : undefined), [usesLogins]);
   // A supervisor of teams sees only their queues, which are among the user's own rows.
   const isRestricted = session.supervised_teams.length > 0;
   useChanges(subject === 'queue' && isRestricted ? live : undefined);
 
-  if (subject === 'agent') {
+  if (subject === 'agent' && !usesLogins) {
     return <Field label={field.label}>{(attributes) => <AgentPicker {...attributes} live={live} value={field.value} onChange={field.onChange} emptyLabel={totalTitle} allowsUnknown />}</Field>;
   }
 
   const queues = isRestricted ? live.queues.keys() : Object.keys(session.queues);
-  const names = subject === 'queue' ? queues : subject === 'team' ? page?.teams ?? [] : [];
+  const names = subject === 'queue' ? queues : usesLogins ? logins?.activities.map((login) => login[subject]) ?? [] : teams;
   const options = [...new Set([...names, ...more, field.value])].filter(Boolean).map((name) => [name, titleOf(subject, name)] as const);
   return <SelectField {...field} options={[['', totalTitle], ...options.sort(([, left], [, right]) => left.localeCompare(right, undefined, { numeric: true }))]} />;
 }

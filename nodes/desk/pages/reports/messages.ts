@@ -2,6 +2,7 @@
 import { defineMessages } from '../i18n.ts';
 
 export const tabTitles = defineMessages({
+  performance: ['Performance', 'Leistung', 'Эффективность'],
   overview: ['Overview', 'Übersicht', 'Обзор'],
   statistics: ['Statistics', 'Statistik', 'Статистика'],
   'heat-map': ['Heat map', 'Heatmap', 'Тепловая карта'],
@@ -11,6 +12,34 @@ export const tabTitles = defineMessages({
   'unmatched-speech': ['Unmatched speech', 'Nicht zugeordnete Äußerungen', 'Фразы без совпадений'],
   saved: ['Saved', 'Gespeichert', 'Сохранённые'],
   scheduled: ['Scheduled', 'Geplant', 'По расписанию'],
+});
+
+/** What each report is for. */
+export const tabPurposes = defineMessages({
+  performance: [
+    'Are you meeting your targets? The six key figures of your queues, agents and teams, by 15 minutes up to a month.',
+    'Erreichen Sie Ihre Ziele? Die sechs wichtigsten Kennzahlen Ihrer Warteschlangen, Agenten und Teams, von 15 Minuten bis zu einem Monat.',
+    'Достигаете ли вы целей? Шесть ключевых показателей очередей, операторов и команд с шагом от 15 минут до месяца.',
+  ],
+  overview: [
+    'Do callers get what they need? Who has to call again, and how long callers take to reach an agent, including the IVR.',
+    'Bekommen Anrufer, was sie brauchen? Wer erneut anrufen muss und wie lange es bis zum Agenten dauert, einschließlich IVR.',
+    'Получают ли абоненты то, что им нужно? Кто звонит повторно и сколько времени уходит до ответа оператора, включая IVR.',
+  ],
+  statistics: [
+    'What else was counted? Occupancy, missed calls, numbers and regions, including calls in progress, compared with an earlier period.',
+    'Was wurde sonst gezählt? Auslastung, verpasste Anrufe, Rufnummern und Regionen, auch laufende Anrufe, im Vergleich mit einem früheren Zeitraum.',
+    'Что ещё учтено? Загрузка, пропущенные звонки, номера и регионы, включая текущие звонки, в сравнении с прошлым периодом.',
+  ],
+  'heat-map': ['When do you need more agents? Calls by weekday and hour.', 'Wann brauchen Sie mehr Agenten? Anrufe nach Wochentag und Stunde.', 'Когда нужно больше операторов? Звонки по дням недели и часам.'],
+  agents: ['Who worked when? Logins, breaks and dispositions of each agent.', 'Wer hat wann gearbeitet? Anmeldungen, Pausen und Ergebniscodes je Agent.', 'Кто когда работал? Входы, перерывы и результаты каждого оператора.'],
+  counts: [
+    'Which dispositions and break reasons do agents choose, and where do callers leave the IVR?',
+    'Welche Ergebniscodes und Pausengründe wählen die Agenten, und wo verlassen Anrufer das IVR?',
+    'Какие результаты и причины перерывов выбирают операторы и где абоненты покидают IVR?',
+  ],
+  categories: ['What do callers talk about? Transcribed calls by category.', 'Worüber sprechen Anrufer? Transkribierte Anrufe nach Kategorie.', 'О чём говорят абоненты? Расшифрованные звонки по категориям.'],
+  'unmatched-speech': ['What did the IVR not understand?', 'Was hat das IVR nicht verstanden?', 'Что не понял IVR?'],
 });
 
 export const presetTitles = defineMessages({
@@ -27,8 +56,11 @@ export const presetTitles = defineMessages({
 export const groupTitles = defineMessages({
   name: ['Name', 'Name', 'Название'],
   quarter: ['15 minutes', '15 Minuten', '15 минут'],
+  half: ['30 minutes', '30 Minuten', '30 минут'],
   hour: ['Hour', 'Stunde', 'Час'],
   day: ['Day', 'Tag', 'День'],
+  week: ['Week', 'Woche', 'Неделя'],
+  month: ['Month', 'Monat', 'Месяц'],
 });
 
 export const comparisonTitles = defineMessages({
@@ -68,6 +100,13 @@ export const t = defineMessages({
   ],
   showStatistics: ['Show statistics', 'Statistik anzeigen', 'Показать статистику'],
   showContacts: ['Show contacts', 'Kontakte anzeigen', 'Показать обращения'],
+  showFigure: [(figure: string) => `Show contacts: ${figure}`, (figure: string) => `Kontakte anzeigen: ${figure}`, (figure: string) => `Показать обращения: ${figure}`],
+  endedInIvr: ['Ended in IVR', 'Im IVR beendet', 'Завершены в IVR'],
+  endedInIvrDefinition: [
+    'Calls that ended in an IVR flow or in voicemail without entering a queue. They do not lower the service level.',
+    'Anrufe, die in einem IVR-Ablauf oder in der Voicemail endeten, ohne eine Warteschlange zu erreichen. Sie senken das Servicelevel nicht.',
+    'Звонки, завершённые в IVR или голосовой почте без попадания в очередь. Они не снижают уровень сервиса.',
+  ],
 
   metric: ['Metric', 'Kennzahl', 'Показатель'],
   averageWait: ['Average wait', 'Mittlere Wartezeit', 'Среднее ожидание'],

@@ -20,9 +20,9 @@ export const metricDefinitions: Record<MetricName, string> = defineMessages({
   ],
   answered: ['Calls answered by an agent.', 'Von einem Agenten angenommene Anrufe.', 'Звонки, на которые ответил оператор.'],
   abandoned: [
-    'Calls where the caller hung up before an agent answered, or did not answer the callback.',
-    'Anrufe, bei denen der Anrufer vor der Annahme aufgelegt oder den Rückruf nicht angenommen hat.',
-    'Звонки, в которых абонент положил трубку до ответа оператора или не ответил на обратный звонок.',
+    'Calls whose caller hung up while waiting in a queue, also after a transfer, or did not answer the callback.',
+    'Anrufe, bei denen der Anrufer in einer Warteschlange aufgelegt hat, auch nach einer Weiterleitung, oder den Rückruf nicht angenommen hat.',
+    'Звонки, в которых абонент положил трубку в очереди, в том числе после перевода, или не ответил на обратный звонок.',
   ],
   abandonment: [
     'Abandoned calls as a percentage of offered calls. Short abandons are excluded from both.',

@@ -25,7 +25,7 @@ const BREAK_STATE = 1;
 
 const ratio = (part: number, whole: number): number | undefined => (whole > 0 ? Math.min(1, part / whole) : undefined);
 const perAnswered = (ms: number, counts: Counts): number | undefined => (counts.answered ? ms / counts.answered : undefined);
-const countedCalls = (counts: Counts): number => counts.offered - counts.abandoned_short;
+const countedCalls = (counts: Counts): number => counts.offered - counts.abandoned_short - counts.ended_in_ivr;
 const loggedInMs = (counts: Counts): number => counts.state_ms.slice(1).reduce((sum, ms) => sum + ms, 0);
 const occupiedMs = (counts: Counts): number => OCCUPIED_STATES.reduce((sum, state) => sum + (counts.state_ms[state] ?? 0), 0);
 
@@ -50,7 +50,8 @@ export type MetricName = keyof typeof METRICS;
 
 /** The counters that the metrics use. */
 const COUNTERS = [
-  'offered', 'answered', 'abandoned', 'abandoned_short', 'within_threshold', 'undecided', 'rona', 'declined', 'calls_made', 'wait_ms', 'talk_ms', 'hold_ms', 'wrap_up_ms',
+  'offered', 'answered', 'abandoned', 'abandoned_short', 'ended_in_ivr', 'within_threshold', 'undecided', 'rona', 'declined', 'calls_made',
+  'wait_ms', 'talk_ms', 'hold_ms', 'wrap_up_ms',
 ] as const;
 
 /** Sums the counters of several subjects or intervals. The result has only the counters that `METRICS` needs. */

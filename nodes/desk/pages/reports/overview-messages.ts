@@ -1,4 +1,4 @@
-// The texts of the overview. The definitions follow docs/contact-reports.md.
+// The texts of the overview, and those of FCR and CSAT in the performance report. The definitions follow docs/contact-reports.md.
 import { defineMessages } from '../i18n.ts';
 
 export const contactMetrics = defineMessages({
@@ -9,17 +9,12 @@ export const contactMetrics = defineMessages({
   callsPerDay: ['Calls per day', 'Anrufe pro Tag', 'Звонки по дням'],
   resolutionPerDay: ['Resolution per day', 'Lösungsquote pro Tag', 'Решение обращений по дням'],
   attribution: [
-    'A call counts for its last queue, agent and team. Calls without one are not in this table.',
-    'Ein Anruf zählt für die letzte Warteschlange, den letzten Agenten und dessen Team. Anrufe ohne diese Zuordnung fehlen in dieser Tabelle.',
-    'Звонок относится к последней очереди, оператору и команде. Звонки без них в таблицу не входят.',
+    'A transferred call counts for each queue and each agent that it reached. Calls that reached none are not in this table.',
+    'Ein weitergeleiteter Anruf zählt für jede erreichte Warteschlange und jeden erreichten Agenten. Anrufe, die nichts davon erreichten, fehlen in dieser Tabelle.',
+    'Переведённый звонок учитывается в каждой очереди и у каждого оператора, до которых он дошёл. Остальные звонки в таблицу не входят.',
   ],
   calls: ['Inbound calls', 'Eingehende Anrufe', 'Входящие звонки'],
   callsDefinition: ['Inbound calls that started in the period and have ended.', 'Beendete eingehende Anrufe, die im Zeitraum begonnen haben.', 'Завершённые входящие звонки, начатые в этом периоде.'],
-  abandonedDefinition: [
-    'Calls where the caller hung up in the IVR or a queue before any agent answered.',
-    'Anrufe, bei denen der Anrufer im IVR oder in einer Warteschlange aufgelegt hat, bevor ein Agent annahm.',
-    'Звонки, в которых абонент положил трубку в IVR или очереди до ответа оператора.',
-  ],
   fcr: ['FCR', 'FCR', 'FCR'],
   fcrDefinition: [
     'First-contact resolution: the share of first answered calls after which the caller did not call again within seven days. It can still fall for seven days.',

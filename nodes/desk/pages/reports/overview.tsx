@@ -2,6 +2,8 @@
 import type { VNode } from 'preact';
 import { rpc } from '../api/client.ts';
 import type { ContactReport, ContactReportRow } from '../api/types.ts';
+import { useResultSearch } from '../contacts/result-search.ts';
+import { useApp } from '../shell/app-context.ts';
 import { Chart } from '../ui/chart.tsx';
 import { formatDate, formatShortDate, listDays } from '../ui/days.ts';
 import { QueryResult } from '../ui/errors.tsx';
@@ -9,9 +11,11 @@ import { SelectField } from '../ui/field.tsx';
 import { formatPercent } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
-import { formatValue, type NumberColumn, type ReportColumn } from './columns.ts';
-import { NameField, ReportFrame, useFilters, type Filters } from './filters.tsx';
-import { HistoryResult, contactsHref, loadPages } from './history.tsx';
+import type { NumberColumn, ReportColumn } from './columns.ts';
+import { contactsHref, linkFigures } from './contact-links.ts';
+import { ReportFrame, SCOPE_SUBJECTS, ScopeFields, scopeOf, useFilters, type Filters, type Scope } from './filters.tsx';
+import { Headlines } from './headlines.tsx';
+import { HistoryResult, loadPages } from './history.tsx';
 import { t } from './messages.ts';
 import { metricDefinitions, metricTitles, totalTitle } from './metric-labels.ts';
 import { useTitleOf } from './names.ts';
@@ -19,27 +23,24 @@ import { contactMetrics as m } from './overview-messages.ts';
 import { historyPeriod, lengthInDays, periodFileName, shiftRange, type DateRange } from './period.ts';
 import { ReportTable } from './report-table.tsx';
 
-const SUBJECTS = ['queue', 'agent', 'team'] as const;
-const GROUPS = [...SUBJECTS, 'day'] as const;
+const GROUPS = [...SCOPE_SUBJECTS, 'day'] as const;
 const GROUP_TITLES = { queue: common.queue, agent: common.agent, team: common.team, day: t.day };
 
 type Group = typeof GROUPS[number];
-/** The one queue, agent or team to which the report is limited. */
-type Scope = Partial<Record<typeof SUBJECTS[number], string>>;
 
 const COLUMNS = {
   calls: { title: m.calls, definition: m.callsDefinition, format: 'count', value: (row) => row.contacts },
   answered: { title: metricTitles.answered, definition: metricDefinitions.answered, format: 'count', value: (row) => row.answered },
-  abandoned: { title: metricTitles.abandoned, definition: m.abandonedDefinition, format: 'count', value: (row) => row.abandoned },
-  fcr: { title: m.fcr, definition: m.fcrDefinition, format: 'ratio', value: (row) => row.first_contact_resolution },
+  abandoned: { title: metricTitles.abandoned, definition: metricDefinitions.abandoned, format: 'count', figure: 'abandoned', value: (row) => row.abandoned },
+  fcr: { title: m.fcr, definition: m.fcrDefinition, format: 'ratio', figure: 'unresolved', value: (row) => row.first_contact_resolution },
   firstResponse: { title: m.firstResponse, definition: m.firstResponseDefinition, format: 'time', value: (row) => row.first_response_ms },
   repeatCallers: { title: m.repeatCallers, definition: m.repeatCallersDefinition, format: 'count', value: (row) => row.repeat_callers },
-  repeatRate: { title: m.repeatRate, definition: m.repeatRateDefinition, format: 'ratio', value: (row) => row.repeat_call_rate },
-  csat: { title: m.csat, definition: m.csatDefinition, format: 'score', value: (row) => row.csat },
-  responses: { title: m.responses, format: 'count', value: (row) => row.csat_responses },
+  repeatRate: { title: m.repeatRate, definition: m.repeatRateDefinition, format: 'ratio', figure: 'repeat-calls', value: (row) => row.repeat_call_rate },
+  csat: { title: m.csat, definition: m.csatDefinition, format: 'score', figure: 'csat', value: (row) => row.csat },
+  responses: { title: m.responses, format: 'count', figure: 'csat', value: (row) => row.csat_responses },
 } satisfies Record<string, NumberColumn<ContactReportRow>>;
 
-const HEADLINES = [COLUMNS.calls, COLUMNS.answered, COLUMNS.fcr, COLUMNS.firstResponse, COLUMNS.repeatCallers, COLUMNS.csat];
+const HEADLINES = [m.calls, metricTitles.answered, m.fcr, m.firstResponse, m.repeatCallers, m.csat];
 
 type Report = Pick<ContactReport, 'rows' | 'total'>;
 
@@ -55,24 +56,42 @@ async function loadReport(range: DateRange, group: Group, scope: Scope): Promise
 
 export function Overview(): VNode {
   const filters = useFilters('overview');
-  const subject = SUBJECTS.find((key) => filters.text(key));
-  const scope: Scope = subject ? { [subject]: filters.text(subject) } : {};
-  // The database has no totals for combinations, such as the agents of one queue.
-  const group = subject ? 'day' : filters.choice('group', GROUPS);
+  const scope = scopeOf(filters);
+  const hasScope = Object.keys(scope).length > 0;
+  const group = hasScope ? 'day' : filters.choice('group', GROUPS);
   const fields = (
     <>
-      {SUBJECTS.map((key) => (
-        <NameField key={key} label={GROUP_TITLES[key]} subject={key} value={scope[key] ?? ''}
-          onChange={(name) => filters.set({ queue: undefined, agent: undefined, team: undefined, [key]: name })} />
-      ))}
-      <SelectField label={t.groupBy} value={group} disabled={Boolean(subject)} options={GROUPS.map((key) => [key, GROUP_TITLES[key]])} onChange={(key) => filters.set({ group: key })} />
+      <ScopeFields filters={filters} />
+      <SelectField label={t.groupBy} value={group} disabled={hasScope} options={GROUPS.map((key) => [key, GROUP_TITLES[key]])} onChange={(key) => filters.set({ group: key })} />
     </>
   );
   return <ReportFrame filters={filters} fields={fields}><Results filters={filters} scope={scope} group={group} /></ReportFrame>;
 }
 
+/** Returns a function that builds the columns of a report by day or by name, with links to the calls. */
+function useColumns(period: DateRange, scope: Scope): (group: Group) => NumberColumn<ContactReportRow>[] {
+  const [hasFigures, seesOnlyTeams] = [useResultSearch(), useApp().session.supervised_teams.length > 0];
+  return (group) => {
+    const isOfAgents = group === 'agent' || group === 'team' || Boolean(scope.agent || scope.team);
+    const periodOf = ({ name }: ContactReportRow): DateRange => (group === 'day' && name ? { first: name, last: name } : period);
+    // The whole tenant counts each call once. A queue counts its visits, and an agent the conversations.
+    const isOfTenant = group === 'day' && !Object.keys(scope).length && !seesOnlyTeams;
+    const { calls, answered, abandoned, ...others } = COLUMNS;
+    const columns: NumberColumn<ContactReportRow>[] = [
+      isOfTenant ? { ...calls, href: (row) => contactsHref(periodOf(row), { direction: 'inbound' }) } : { ...calls, figure: isOfAgents ? 'answered' : 'offered' },
+      isOfTenant ? answered : { ...answered, figure: 'answered' },
+      // An abandoned call has no agent or team.
+      ...isOfAgents ? [] : [abandoned],
+      ...Object.values(others),
+    ];
+    // No filter selects the calls of all agents or all teams.
+    return linkFigures(columns, (row) => (hasFigures && (row.name || group === 'day' || group === 'queue') ? [periodOf(row), group === 'day' ? scope : { [group]: row.name }] : undefined));
+  };
+}
+
 function Results({ filters, scope, group }: { filters: Filters, scope: Scope, group: Group }): VNode {
   const { period } = filters;
+  const columnsBy = useColumns(period, scope);
   const request = [period.first, period.last, JSON.stringify(scope)];
   const daily = useQuery(() => Promise.all([loadReport(period, 'day', scope), loadReport(shiftRange(period, -lengthInDays(period)), 'day', scope)]), request);
   const byName = useQuery(async () => (group === 'day' ? null : loadReport(period, group, {})), [...request, group]);
@@ -80,26 +99,12 @@ function Results({ filters, scope, group }: { filters: Filters, scope: Scope, gr
     <HistoryResult query={daily}>
       {([current, previous]) => (
         <>
-          <Headlines current={current.total} previous={previous.total} />
+          <Headlines columns={columnsBy('day').filter(({ title }) => HEADLINES.includes(title))} total={current.total} previous={previous.total?.contacts ? previous.total : undefined} />
           {current.rows.length > 0 && period.first !== period.last && <Charts period={period} rows={current.rows} />}
-          <QueryResult query={byName}>{(report) => <Breakdown filters={filters} scope={scope} group={group} report={report ?? current} />}</QueryResult>
+          <QueryResult query={byName}>{(report) => <Breakdown filters={filters} figures={columnsBy(group)} group={group} report={report ?? current} />}</QueryResult>
         </>
       )}
     </HistoryResult>
-  );
-}
-
-function Headlines({ current, previous }: Record<'current' | 'previous', ContactReportRow | undefined>): VNode {
-  return (
-    <dl class="reports-headlines">
-      {HEADLINES.map(({ title, definition, format, value }) => (
-        <div key={title} class="card" title={definition}>
-          <dt>{title}</dt>
-          <dd class="reports-headline">{formatValue(format, current && value(current))}</dd>
-          {Boolean(previous?.contacts) && <dd class="muted">{t.previousPeriod}: {formatValue(format, previous && value(previous))}</dd>}
-        </div>
-      ))}
-    </dl>
   );
 }
 
@@ -123,25 +128,14 @@ function Charts({ period, rows }: { period: DateRange, rows: ContactReportRow[] 
   );
 }
 
-function Breakdown({ filters, scope, group, report }: { filters: Filters, scope: Scope, group: Group, report: Report }): VNode {
+function Breakdown({ filters, figures, group, report }: { filters: Filters, figures: NumberColumn<ContactReportRow>[], group: Group, report: Report }): VNode {
   const [subjectTitle, { period }] = [useTitleOf(), filters];
   const titleOf = ({ name }: ContactReportRow): string => (!name ? totalTitle : group === 'day' ? name : subjectTitle(group, name));
-  const search = (outcome?: string) => ({ name }: ContactReportRow): string | undefined => {
-    const filter = group === 'day' ? scope : { [group]: name };
-    // Contacts cannot be searched by team. The total of a report by name leaves out calls that the search would find.
-    if (filter.team || (!name && group !== 'day')) return undefined;
-    return contactsHref(group === 'day' && name ? { first: name, last: name } : period, { ...filter, direction: 'inbound', outcome });
-  };
   const renderName = (row: ContactReportRow): VNode | string => {
     if (!row.name) return totalTitle;
     return group === 'day' ? formatDate(row.name) : <a href={filters.hrefWith({ [group]: row.name })}>{titleOf(row)}</a>;
   };
-  const columns: ReportColumn<ContactReportRow>[] = [
-    { title: GROUP_TITLES[group], value: titleOf, render: renderName },
-    ...Object.values({ ...COLUMNS, calls: { ...COLUMNS.calls, href: search() }, abandoned: { ...COLUMNS.abandoned, href: search('abandoned') } })
-      // An abandoned call has no agent or team.
-      .filter(({ title }) => title !== COLUMNS.abandoned.title || !(group === 'agent' || group === 'team' || scope.agent || scope.team)),
-  ];
+  const columns: ReportColumn<ContactReportRow>[] = [{ title: GROUP_TITLES[group], value: titleOf, render: renderName }, ...figures];
   const rows = report.rows.toSorted((left, right) => titleOf(left).localeCompare(titleOf(right)));
   return (
     <ReportTable key={group} title={m[group]} fileName={`overview-${group}-${periodFileName(period)}`} columns={columns} rows={rows} total={report.total} rowKey={(row) => row.name}>

@@ -1,10 +1,11 @@
 // A card with a sortable table, its export buttons and the definitions of its columns.
 import { Fragment, type ComponentChildren, type VNode } from 'preact';
-import { useApp } from '../shell/app-context.ts';
 import { DataTable, type Column } from '../ui/data-table.tsx';
 import { ExportButtons } from '../ui/export-buttons.tsx';
 import type { Sheet } from '../ui/export.ts';
+import { useNames } from '../ui/names.ts';
 import { formatValue, toSheet, type ReportColumn } from './columns.ts';
+import { linkOf } from './contact-links.ts';
 import { t } from './messages.ts';
 
 interface ReportTableProps<Row> {
@@ -25,13 +26,13 @@ interface ReportTableProps<Row> {
 }
 
 export function ReportTable<Row>({ title, fileName, columns, rows, rowKey, total, isPartial, sheet, pageSize, children }: ReportTableProps<Row>): VNode {
-  const { titles } = useApp().live;
+  const names = useNames();
   const footer = rows.length > 1 && !isPartial ? total : undefined;
   const definitions = columns.flatMap((column) => (column.format && column.definition ? [column] : []));
   return (
     <section class="card reports-table" aria-label={title}>
       <CardHeader title={title}>
-        {rows.length > 0 && !isPartial && <ExportButtons name={fileName} sheet={sheet ?? (() => titles.complete(() => toSheet(columns, footer ? [...rows, footer] : rows)))} />}
+        {rows.length > 0 && !isPartial && <ExportButtons name={fileName} sheet={sheet ?? (() => names.complete(() => toSheet(columns, footer ? [...rows, footer] : rows)))} />}
       </CardHeader>
       <DataTable label={title} columns={columns.map(tableColumn)} rows={rows} rowKey={rowKey} footer={footer} emptyText={t.noData} pageSize={pageSize} />
       {children}
@@ -51,15 +52,15 @@ export function CardHeader({ title, children }: { title: string, children: Compo
 
 function tableColumn<Row>(column: ReportColumn<Row>): Column<Row> {
   if (!column.format) return column;
-  const { title, format, value, comparison, definition, href } = column;
+  const { title, format, value, comparison, definition } = column;
   const render = (row: Row): VNode => {
-    const [text, link] = [formatValue(format, value(row)), value(row) ? href?.(row) : undefined];
+    const [text, link] = [formatValue(format, value(row)), linkOf(column, row)];
     return (
       <>
-        {link ? <a href={link} title={t.showContacts}>{text}</a> : <span title={definition}>{text}</span>}
+        {link ? <a {...link}>{text}</a> : <span title={definition}>{text}</span>}
         {comparison && <span class="reports-comparison"><span class="visually-hidden">{t.comparison}: </span>{formatValue(format, comparison(row))}</span>}
       </>
     );
   };
-  return { title, numeric: true, value: (row) => value(row) ?? -1, render };
+  return { title, description: definition, numeric: true, value: (row) => value(row) ?? -1, render };
 }

@@ -11,8 +11,9 @@ import { AgentActivityReport } from './agent-activity.tsx';
 import { Counts } from './counts.tsx';
 import { DEFAULT_PERIODS } from './filters.tsx';
 import { HeatMap } from './heat-map.tsx';
-import { t, tabTitles } from './messages.ts';
+import { t, tabPurposes, tabTitles } from './messages.ts';
 import { Overview } from './overview.tsx';
+import { Performance } from './performance.tsx';
 import { SavedReports, saveReport } from './saved-reports.tsx';
 import { ScheduledReports } from './scheduled-reports.tsx';
 import { CategoryReport, UnmatchedSpeechReport } from './speech-reports.tsx';
@@ -21,9 +22,12 @@ import { StatisticsReport } from './statistics.tsx';
 type Tab = keyof typeof tabTitles;
 
 const PAGES: Record<Tab, ComponentType> = {
-  overview: Overview, statistics: StatisticsReport, 'heat-map': HeatMap, agents: AgentActivityReport, counts: Counts, categories: CategoryReport,
-  'unmatched-speech': UnmatchedSpeechReport, saved: SavedReports, scheduled: ScheduledReports,
+  performance: Performance, overview: Overview, statistics: StatisticsReport, 'heat-map': HeatMap, agents: AgentActivityReport, counts: Counts,
+  categories: CategoryReport, 'unmatched-speech': UnmatchedSpeechReport, saved: SavedReports, scheduled: ScheduledReports,
 };
+
+/** The reports that include the demo's generated calls. */
+const DEMO_TABS: Tab[] = ['performance', 'overview', 'statistics', 'heat-map', 'agents'];
 
 const hasFilters = (tab: string): tab is keyof typeof DEFAULT_PERIODS => Object.hasOwn(DEFAULT_PERIODS, tab);
 
@@ -32,6 +36,11 @@ export default function ReportsPage(): VNode {
   // The filters offer the queues in the session, which does not have those that were added since its last renewal.
   useEffect(() => void refreshSession().catch(() => undefined), [refreshSession]);
   const isAllowed: Partial<Record<Tab, boolean>> = {
+    performance: can(session, 'History/GetPerformanceReport'),
+    overview: can(session, 'History/GetContactReport'),
+    statistics: can(session, 'Admin/GetStats'),
+    'heat-map': can(session, 'History/GetContactReport'),
+    counts: can(session, 'Admin/GetTallies'),
     categories: can(session, 'Transcripts/GetCategoryReport'),
     'unmatched-speech': can(session, 'Transcripts/GetUnmatchedSpeechReport'),
     // Scheduled reports cover the whole tenant, so supervisors of teams may not see them.
@@ -56,22 +65,29 @@ export default function ReportsPage(): VNode {
       <nav class="tabs" aria-label={t.reports}>
         {tabs.map((name) => <a key={name} href={routeTo(['reports', name], hasFilters(name) ? period : {})} aria-current={name === tab ? 'page' : undefined}>{tabTitles[name]}</a>)}
       </nav>
-      {(tab === 'overview' || tab === 'heat-map' || tab === 'agents') && <DemoNotice />}
+      {tab && hasFilters(tab) && <p class="muted">{tabPurposes[tab]}</p>}
+      {tab && DEMO_TABS.includes(tab) && <DemoNotice />}
       <Page />
     </div>
   );
 }
 
-/** Opens the overview if the history database answers, and otherwise the statistics, which do not need it. */
+/** Opens the first report that works. Performance needs cluster version 15 and a history database, Overview the database, and Statistics neither. */
 function DefaultTab(): VNode {
+  const isAuditor = !can(useApp().session, 'Admin/GetStats');
   useEffect(() => {
     let isShown = true;
-    const open = (tab: Tab): unknown => isShown && replaceRoute(routeTo(['reports', tab]));
-    rpc('History/GetContactReport', { page_size: 1 }).then(() => open('overview'), (error: unknown) => {
+    const works = (request: Promise<unknown>): Promise<boolean> => request.then(() => true, (error: unknown) => {
       if (!(error instanceof ApiError)) throw error;
-      open('statistics');
+      return false;
     });
+    async function findTab(): Promise<Tab> {
+      if (isAuditor) return 'agents';
+      if (await works(rpc('History/GetPerformanceReport', { page_size: 1 }))) return 'performance';
+      return await works(rpc('History/GetContactReport', { page_size: 1 })) ? 'overview' : 'statistics';
+    }
+    void findTab().then((tab) => isShown && replaceRoute(routeTo(['reports', tab])));
     return () => { isShown = false; };
-  }, []);
+  }, [isAuditor]);
   return <p class="muted" role="status">{common.loading}</p>;
 }

@@ -9,9 +9,11 @@ import { dateTimeOf } from '../ui/days.ts';
 import { formatNumber } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
 import type { ReportColumn } from './columns.ts';
+import { contactsHref } from './contact-links.ts';
 import { NameField, ReportFrame, useFilters, type Filters } from './filters.tsx';
-import { HistoryResult, contactsHref } from './history.tsx';
+import { HistoryResult } from './history.tsx';
 import { t, tabTitles } from './messages.ts';
 import { historyPeriod, periodFileName } from './period.ts';
 import { ReportTable } from './report-table.tsx';
@@ -29,11 +31,11 @@ export function CategoryReport(): VNode {
 }
 
 function CategoryResults({ filters: { period, text } }: { filters: Filters }): VNode {
-  const [queue, agent] = [text('queue'), text('agent')];
+  const [names, queue, agent] = [useNames(), text('queue'), text('agent')];
   const query = useQuery(() => rpc('Transcripts/GetCategoryReport', { queue, agent, ...historyPeriod(period) }), [queue, agent, period.first, period.last]);
   const ratio = (part: number | undefined, whole: number | undefined): number | undefined => (part !== undefined && whole ? part / whole : undefined);
   const columns: ReportColumn<CategoryReportRow>[] = [
-    { title: transcripts.category, value: (row) => row.category || speech.allTranscribed },
+    { title: transcripts.category, value: (row) => names.of('Category', row.category) || speech.allTranscribed },
     { title: t.calls, format: 'count', value: (row) => Number(row.calls), href: ({ category }) => (category ? contactsHref(period, { category, queue, agent }) : undefined) },
     { title: speech.share, format: 'ratio', value: (row) => row.share, definition: speech.shareDefinition },
     { title: transcripts.agentTalkShare, format: 'ratio', value: (row) => row.metrics?.agent_talk_share, definition: speech.talkShareDefinition },
@@ -60,9 +62,9 @@ export function UnmatchedSpeechReport(): VNode {
 }
 
 function UnmatchedResults({ filters: { period, zone } }: { filters: Filters }): VNode {
-  const mayEdit = can(useApp().session, 'Admin/Apply');
+  const [mayEdit, names] = [can(useApp().session, 'Admin/Apply'), useNames()];
   const query = useQuery(() => rpc('Transcripts/GetUnmatchedSpeechReport', { ...historyPeriod(period), limit: UNMATCHED_ROWS_MAX }), [period.first, period.last]);
-  const stepOf = (row: UnmatchedSpeechRow): string => `${row.flow}, ${t.step} ${row.step}`;
+  const stepOf = (row: UnmatchedSpeechRow): string => `${names.of('Flow', row.flow)}, ${t.step} ${row.step}`;
   const columns: ReportColumn<UnmatchedSpeechRow>[] = [
     { title: speech.callerSaid, value: (row) => row.text },
     { title: t.count, format: 'count', value: (row) => row.count },
@@ -73,7 +75,7 @@ function UnmatchedResults({ filters: { period, zone } }: { filters: Filters }): 
     <HistoryResult query={query}>
       {({ rows }) => (
         <ReportTable title={tabTitles['unmatched-speech']} fileName={`unmatched-speech-${periodFileName(period)}`} columns={columns} rows={rows}
-          rowKey={(row) => `${stepOf(row)} ${row.text}`}>
+          rowKey={(row) => `${row.flow} ${row.step} ${row.text}`}>
           <p class="muted">{speech.unmatchedHelp} {rows.length >= UNMATCHED_ROWS_MAX && speech.mostFrequentOnly(formatNumber(UNMATCHED_ROWS_MAX))}</p>
         </ReportTable>
       )}

@@ -4,12 +4,14 @@ import { useMemo } from 'preact/hooks';
 import { rpc, type Request } from '../api/client.ts';
 import { serverTime } from '../api/server-clock.ts';
 import type { Counts, IntervalRecord, StatsReply, StatsRequest } from '../api/types.ts';
+import { useResultSearch } from '../contacts/result-search.ts';
 import { Chart, type ChartSeries } from '../ui/chart.tsx';
-import { HOUR_MS, formatDate, formatShortDate, intervalOf, listDays } from '../ui/days.ts';
+import { INTERVAL_MS, formatDate, formatShortDate, intervalOf, listDays, timestampOf } from '../ui/days.ts';
 import { QueryResult } from '../ui/errors.tsx';
 import { SelectField } from '../ui/field.tsx';
 import { useQuery } from '../ui/hooks.ts';
-import type { ReportColumn } from './columns.ts';
+import type { NumberColumn, ReportColumn } from './columns.ts';
+import { METRIC_FIGURES, linkFigures, type SearchPeriod } from './contact-links.ts';
 import { NameField, ReportFrame, useFilters, type Filters } from './filters.tsx';
 import { comparisonTitles, groupTitles, t } from './messages.ts';
 import { metricDefinitions, metricTitles, subjectTitles, totalTitle } from './metric-labels.ts';
@@ -18,9 +20,9 @@ import { useTitleOf } from './names.ts';
 import { PERIOD_DAYS_MAX, lengthInDays, periodFileName, shiftRange, statisticsPeriod } from './period.ts';
 import { ReportTable } from './report-table.tsx';
 
-const GROUPS = ['name', 'quarter', 'hour', 'day'] as const;
+const GROUPS = ['name', 'quarter', 'half', 'hour', 'day'] as const;
 const COMPARISONS = ['none', 'previous', 'week', '4-weeks', 'year'] as const;
-/** Charts of longer periods have one point per day instead of one per hour. */
+/** Charts of longer periods have one point per day instead of one per hour or interval. */
 const HOURLY_CHART_DAYS_MAX = 3;
 const CHART_LINES = [
   { metric: 'offered', color: 'info', dash: 'dashed' }, { metric: 'answered', color: 'success' }, { metric: 'abandoned', color: 'danger', dash: 'dotted' },
@@ -79,7 +81,7 @@ export function StatisticsReport(): VNode {
     </>
   );
   const chart = (statistics: Statistics | null): VNode | null => (
-    statistics && <CallChart title={name ? `${t.calls}: ${subjectTitle(subject, name)}` : t.calls} filters={filters} subject={subject} statistics={statistics} />);
+    statistics && <CallChart title={name ? `${t.calls}: ${subjectTitle(subject, name)}` : t.calls} filters={filters} subject={subject} group={group} statistics={statistics} />);
   return (
     <ReportFrame filters={filters} fields={fields}>
       {group === 'name' && byName.data ? <QueryResult query={byTime}>{chart}</QueryResult> : byTime.data && chart(byTime.data)}
@@ -98,6 +100,7 @@ export function StatisticsReport(): VNode {
 interface ResultProps {
   filters: Filters;
   subject: Subject;
+  group: Group;
   statistics: Statistics;
 }
 
@@ -105,8 +108,8 @@ function metricsOf(subject: Subject): [MetricName, Metric][] {
   return (Object.entries(METRICS) as [MetricName, Metric][]).filter(([, metric]) => metric.subjects.includes(subject));
 }
 
-function StatisticsTable({ filters, subject, group, statistics, comparisonTitle }: ResultProps & { group: Group, comparisonTitle: string }): VNode {
-  const [subjectTitle, name, { zone }] = [useTitleOf(), filters.text('name'), filters];
+function StatisticsTable({ filters, subject, group, statistics, comparisonTitle }: ResultProps & { comparisonTitle: string }): VNode {
+  const [subjectTitle, hasFigures, name, { zone }] = [useTitleOf(), useResultSearch(), filters.text('name'), filters];
   const titleOf = ({ key }: Row): string => (!key ? totalTitle : group === 'name' ? subjectTitle(subject, key) : key);
   const rows = useMemo(() => groupRows(statistics, group, zone), [statistics, group, zone])
     .filter(({ key }) => group !== 'name' || !name || key === name)
@@ -116,15 +119,26 @@ function StatisticsTable({ filters, subject, group, statistics, comparisonTitle 
     if (!row.key || (group === 'name' && name)) return titleOf(row);
     return group === 'name' ? <a href={filters.hrefWith({ name: row.key })}>{titleOf(row)}</a> : `${formatDate(row.key.slice(0, 10))}${row.key.slice(10)}`;
   };
+  const searchOf = ({ key }: Row): [SearchPeriod, Record<string, string>] | undefined => {
+    const owner = group === 'name' && key ? key : name;
+    // Contacts knows the figures of all queues, and those of one queue, agent or team.
+    const isSearchable = subject === 'queue' || (owner !== '' && (subject === 'agent' || subject === 'team'));
+    if (!hasFigures || !isSearchable) return undefined;
+    if (group === 'name' || !key) return [filters.period, { [subject]: owner }];
+    if (group === 'day') return [{ first: key, last: key }, { [subject]: owner }];
+    const start = key.replace(' ', 'T');
+    const end = new Date(Date.parse(`${start}Z`) + INTERVAL_MS[group]).toISOString().slice(0, 16);
+    return [{ from_ms: timestampOf(start, zone), until_ms: timestampOf(end, zone) }, { [subject]: owner }];
+  };
+  const column = ({ format, value }: Omit<Metric, 'subjects'>): Omit<NumberColumn<Row>, 'title'> => (
+    { format, value: (row) => value(row.current), comparison: statistics.earlier && ((row) => value(row.earlier)) });
+  const figureOf: Partial<Record<MetricName, NumberColumn<Row>['figure']>> = METRIC_FIGURES;
   const columns: ReportColumn<Row>[] = [
     { title: group === 'name' ? subjectTitles[subject] : groupTitles[group], value: titleOf, render: renderKey },
-    ...metricsOf(subject).map(([metric, { format, value }]) => ({
-      title: metricTitles[metric],
-      definition: metricDefinitions[metric],
-      format,
-      value: (row: Row) => value(row.current),
-      comparison: statistics.earlier && ((row: Row) => value(row.earlier)),
-    })),
+    ...linkFigures(metricsOf(subject).map(([key, metric]) => ({ ...column(metric), title: metricTitles[key], definition: metricDefinitions[key], figure: figureOf[key] })), searchOf),
+    ...subject === 'number' || subject === 'region'
+      ? [{ ...column({ format: 'count', value: (counts) => counts.ended_in_ivr }), title: t.endedInIvr, definition: t.endedInIvrDefinition }]
+      : [],
   ];
   return (
     <ReportTable title={name ? `${subjectTitles[subject]}: ${subjectTitle(subject, name)}` : subjectTitles[subject]} fileName={`${subject}-${periodFileName(filters.period)}`}
@@ -134,13 +148,13 @@ function StatisticsTable({ filters, subject, group, statistics, comparisonTitle 
   );
 }
 
-function CallChart({ title, filters: { period, zone }, subject, statistics }: ResultProps & { title: string }): VNode | null {
-  const step = lengthInDays(period) > HOURLY_CHART_DAYS_MAX ? 'day' : 'hour';
+function CallChart({ title, filters: { period, zone }, subject, group, statistics }: ResultProps & { title: string }): VNode | null {
+  const step = lengthInDays(period) > HOURLY_CHART_DAYS_MAX ? 'day' : group === 'quarter' || group === 'half' ? group : 'hour';
   const rows = useMemo(() => new Map(groupRows(statistics, step, zone).map((row) => [row.key, row])), [statistics, step, zone]);
   const { from_ms, until_ms } = statisticsPeriod(period, zone);
-  const hourCount = Math.ceil((Math.min(until_ms, serverTime()) - from_ms) / HOUR_MS);
+  const length = Math.ceil((Math.min(until_ms, serverTime()) - from_ms) / INTERVAL_MS[step]);
   // The hour that occurs twice when daylight saving time ends is one point.
-  const keys = step === 'day' ? listDays(period.first, period.last) : [...new Set(Array.from({ length: hourCount }, (_, hour) => intervalOf(from_ms + hour * HOUR_MS, zone, step)))];
+  const keys = step === 'day' ? listDays(period.first, period.last) : [...new Set(Array.from({ length }, (_, index) => intervalOf(from_ms + index * INTERVAL_MS[step], zone, step)))];
   const lines = CHART_LINES.filter(({ metric }) => metricsOf(subject).some(([name]) => name === metric));
   const series = (['current', 'earlier'] as const).flatMap((side) => lines.map(({ metric, ...style }): ChartSeries => ({
     ...style,

@@ -3,6 +3,7 @@ import { useLayoutEffect } from 'preact/hooks';
 import type { LiveState } from '../api/live-state.ts';
 import { queryKey, type LiveQuery, type LiveView } from '../api/live-view.ts';
 import { useChanges } from '../ui/hooks.ts';
+import { useApp } from './app-context.ts';
 
 /** Keeps a view open while the component is shown and has a query. The component decides itself when to render again. */
 export function useOpenView(live: LiveState, id: string, query: LiveQuery | undefined): LiveView {
@@ -16,4 +17,9 @@ export function useOpenView(live: LiveState, id: string, query: LiveQuery | unde
 export function useView(live: LiveState, id: string, query: LiveQuery | undefined): LiveView {
   useChanges(query && live);
   return useOpenView(live, id, query);
+}
+
+/** Returns the teams of the agents whom the user may see. */
+export function useTeams(isWanted = true): readonly string[] {
+  return useView(useApp().live, 'teams', isWanted ? { table: 'VIEW_TABLE_AGENTS', with_teams: true } : undefined).page?.teams ?? [];
 }

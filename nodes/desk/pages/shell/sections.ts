@@ -35,7 +35,7 @@ export const SECTIONS: Section[] = [
   { id: 'wallboard', group: 'live', formerId: 'wall', isAvailable: (session) => session.role !== 'auditor', load: () => import('../wallboard/wallboard-page.tsx') },
   { id: 'contacts', group: 'analytics', isAvailable: canSearchContacts, load: () => import('../contacts/contacts-page.tsx') },
   { id: 'campaigns', group: 'live', isAvailable: (session) => can(session, 'Campaigns/ListCampaigns'), load: () => import('../campaigns/campaigns-page.tsx') },
-  { id: 'reports', group: 'analytics', isAvailable: canMonitor, load: () => import('../reports/reports-page.tsx') },
+  { id: 'reports', group: 'analytics', isAvailable: canSearchContacts, load: () => import('../reports/reports-page.tsx') },
   { id: 'quality', group: 'analytics', isAvailable: (session) => can(session, 'Quality/ListEvaluations'), load: () => import('../quality/quality-page.tsx') },
   { id: 'users', group: 'administration', isAvailable: canConfigure, load: () => import('../admin/users-page.tsx') },
   { id: 'ivr', group: 'administration', isAvailable: canConfigure, load: () => import('../ivr/ivr-page.tsx') },

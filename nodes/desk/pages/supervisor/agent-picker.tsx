@@ -25,7 +25,7 @@ interface AgentPickerProps extends ControlAttributes {
   scope?: AgentScope;
   /** The text of the option that chooses nobody. If unset, there is no such option. */
   emptyLabel?: string;
-  /** Offers the typed text after the matches, because history can name agents who have been deleted. */
+  /** For searches in the history: also lists deactivated users, and offers the typed text, which may name a deleted one. */
   allowsUnknown?: boolean;
 }
 
@@ -33,7 +33,9 @@ export function AgentPicker({ live, value, onChange, scope, emptyLabel, allowsUn
   const [search, setSearch] = useState<string>();
   const typed = search?.trim() ?? '';
   const debounced = useDebounced(typed);
-  const queryFor = (text: string): LiveQuery => ({ table: 'VIEW_TABLE_AGENTS', ...scope, search: searchTerms(text), limit: OPTIONS_MAX });
+  // Only a search finds deactivated users, and an empty term matches everybody.
+  const termsOf = (text: string): LiveQuery['search'] => (allowsUnknown && !text ? [{ text, states: [] }] : searchTerms(text));
+  const queryFor = (text: string): LiveQuery => ({ table: 'VIEW_TABLE_AGENTS', ...scope, search: termsOf(text), limit: OPTIONS_MAX });
   const view = useView(live, 'agent-picker', search === undefined ? undefined : queryFor(debounced));
   useChanges(live.titles);
 
@@ -41,7 +43,7 @@ export function AgentPicker({ live, value, onChange, scope, emptyLabel, allowsUn
   const isCurrent = view.answers(queryFor(typed));
   const options: ComboboxOption[] = [
     ...emptyLabel && !typed ? [{ value: '', label: emptyLabel }] : [],
-    ...agents.map((agent) => ({ value: agent.name, label: agent.title || agent.name, detail: [agent.title && agent.name, agent.team, stateLabel(agent)].filter(Boolean).join(' · ') })),
+    ...agents.map((agent) => ({ value: agent.name, label: agent.title || agent.name, detail: [agent.title && agent.name, agent.team, agent.deactivated ? common.deactivated : stateLabel(agent)].filter(Boolean).join(' · ') })),
     ...allowsUnknown && typed && isCurrent && !agents.some((agent) => agent.name === typed || agent.title === typed) ? [{ value: typed, label: typed }] : [],
   ];
   const status = !isCurrent ? common.loading : !total ? common.noMatches : total > agents.length ? common.firstMatches(formatNumber(agents.length), formatNumber(total)) : '';

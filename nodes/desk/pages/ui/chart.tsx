@@ -1,5 +1,5 @@
 // A line or bar chart, drawn by uPlot. Keyboard and screen reader users get the same values as a table.
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { defineMessages } from '../i18n.ts';
@@ -20,6 +20,8 @@ export interface ChartSeries {
 
 interface ChartProps {
   title: string;
+  /** Replaces the visible title, for example with a choice of what to show. */
+  heading?: ComponentChildren;
   /** The labels of the horizontal axis, which are evenly spaced. */
   labels: readonly string[];
   series: readonly ChartSeries[];
@@ -42,7 +44,7 @@ const CHARACTER_WIDTH = 7;
 const WHOLE_STEPS = Array.from({ length: 12 }, (_, power) => [1, 2, 5].map((digit) => digit * 10 ** power)).flat();
 
 export function Chart(props: ChartProps): VNode {
-  const { title, labels, series, type = 'line', height = 220, formatValue = formatNumber, max } = props;
+  const { title, heading = title, labels, series, type = 'line', height = 220, formatValue = formatNumber, max } = props;
   const container = useRef<HTMLDivElement>(null);
   const latestProps = useRef(props);
   latestProps.current = props;
@@ -55,7 +57,7 @@ export function Chart(props: ChartProps): VNode {
   return (
     <figure class="chart">
       <figcaption>
-        <b>{title}</b>
+        <b>{heading}</b>
         {hovered !== undefined && <span aria-hidden="true">{labels[hovered]}</span>}
         {series.map(({ label, values, color, dash, faded }) => (
           <span key={label} class="chart-key" aria-hidden="true">

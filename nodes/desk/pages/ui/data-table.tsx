@@ -14,6 +14,8 @@ export interface Column<Row> {
   render?: (row: Row) => ComponentChildren;
   /** Renders the heading, if it should not simply show the title. */
   heading?: ComponentChildren;
+  /** Explains the column when the pointer rests on its heading. */
+  description?: string;
   numeric?: boolean;
 }
 
@@ -124,7 +126,7 @@ export function TablePage<Row>({ label, rows, rowKey, columns, actions, footer, 
             <tr>
               {columns.map((column, index) => (
                 <th key={index} scope="col" class={column.numeric ? 'numeric' : undefined} aria-sort={sort?.column !== index ? undefined : sort.descending ? 'descending' : 'ascending'}>
-                  {column.heading ?? (column.value ? <Button variant="plain" onClick={() => sortBy(index)}>{column.title}</Button> : column.title)}
+                  {column.heading ?? (column.value ? <Button variant="plain" title={column.description} onClick={() => sortBy(index)}>{column.title}</Button> : column.title)}
                 </th>
               ))}
               {actions && <th scope="col" class="row-actions"><span class="visually-hidden">{common.actions}</span></th>}

@@ -4,7 +4,9 @@ import { locale } from '../i18n.ts';
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
 
-export type IntervalLength = 'quarter' | 'hour' | 'day';
+export const INTERVAL_MS = { quarter: HOUR_MS / 4, half: HOUR_MS / 2, hour: HOUR_MS, day: DAY_MS };
+
+export type IntervalLength = keyof typeof INTERVAL_MS;
 
 /** Formatters are cached by time zone, because creating one costs as much as using it a hundred times. */
 const offsetFormats = new Map<string, Intl.DateTimeFormat>();
@@ -45,9 +47,9 @@ export function dateTimeOf(ms: number, zone: string): string {
   return new Date(wallClockMs(ms, zone)).toISOString().slice(0, 19).replace('T', ' ');
 }
 
-/** Returns the start of the day, hour or quarter hour that contains a timestamp, such as `2026-05-01 14:00`, moved forward by `shiftDays`. */
+/** Returns the start of the day, hour, half hour or quarter hour that contains a timestamp, such as `2026-05-01 14:00`, moved forward by `shiftDays`. */
 export function intervalOf(ms: number, zone: string, length: IntervalLength, shiftDays = 0): string {
-  const lengthMs = length === 'quarter' ? HOUR_MS / 4 : HOUR_MS;
+  const lengthMs = INTERVAL_MS[length];
   const start = Math.floor(wallClockMs(ms, zone) / lengthMs) * lengthMs + shiftDays * DAY_MS;
   return new Date(start).toISOString().slice(0, length === 'day' ? 10 : 16).replace('T', ' ');
 }

@@ -1,9 +1,10 @@
 // Exports tables as CSV or XLSX files. No cell is ever a formula. `ExportButtons` in export-buttons.tsx offers both formats.
 import { locale } from '../i18n.ts';
+import { DAY_MS } from './days.ts';
 import { zip } from './zip.ts';
 
 export type Cell = string | number | undefined;
-/** The rows of a table. The first one contains the column titles. */
+/** The rows of a table. The first one contains the column titles. In XLSX, a column of `dateOf` or `dateTimeOf` values becomes date cells. */
 export type Sheet = readonly (readonly Cell[])[];
 export type ExportFormat = 'csv' | 'xlsx';
 
@@ -12,6 +13,13 @@ const FORMULA_START = /^[=+\-@\t\r]/;
 /** The maximum column width in characters. */
 const COLUMN_WIDTH_MAX = 50;
 const DOWNLOAD_TIMEOUT_MS = 60_000;
+const DATE_TIME = /^\d{4}-\d\d-\d\d( \d\d:\d\d)?(:\d\d)?$/;
+/** The number formats of date cells. Each is as long as the texts that it is for. */
+const DATE_FORMATS = ['yyyy-mm-dd', 'yyyy-mm-dd hh:mm', 'yyyy-mm-dd hh:mm:ss'];
+/** Lower IDs belong to the built-in number formats. */
+const FIRST_FORMAT_ID = 164;
+/** Spreadsheets count days from 30 December 1899. */
+const UNIX_EPOCH_DAY = 25_569;
 
 const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>';
 const MEDIA_TYPE = 'application/vnd.openxmlformats-officedocument.spreadsheetml';
@@ -45,17 +53,20 @@ export function toCsv(rows: Sheet, fileLocale: string): Blob {
 export function toXlsx(rows: Sheet): Blob {
   const width = (column: number): number => Math.min(COLUMN_WIDTH_MAX, 2 + rows.reduce((most, row) => Math.max(most, String(row[column] ?? '').length), 0));
   const columns = (rows[0] ?? ['']).map((_, index) => `<col min="${index + 1}" max="${index + 1}" width="${width(index)}" customWidth="1"/>`).join('');
-  const data = rows.map((row) => `<row>${row.map(xlsxCell).join('')}</row>`).join('');
+  const hasDates = (rows[0] ?? []).map((_, column) => isDateColumn(rows.slice(1).map((row) => row[column])));
+  const data = rows.map((row) => `<row>${row.map((value, column) => (hasDates[column] && dateCell(value)) || xlsxCell(value)).join('')}</row>`).join('');
   // The standard allows any part names, but many readers support only the conventional ones.
   return zip({
     '[Content_Types].xml': `${XML_DECLARATION}<Types xmlns="${PACKAGE}/content-types">`
       + '<Default Extension="rels" ContentType="application/vnd.openxmlformats-package.relationships+xml"/>'
       + `<Override PartName="/xl/workbook.xml" ContentType="${MEDIA_TYPE}.sheet.main+xml"/>`
+      + `<Override PartName="/xl/styles.xml" ContentType="${MEDIA_TYPE}.styles+xml"/>`
       + `<Override PartName="/xl/worksheets/sheet1.xml" ContentType="${MEDIA_TYPE}.worksheet+xml"/></Types>`,
-    '_rels/.rels': relationship('officeDocument', 'xl/workbook.xml'),
+    '_rels/.rels': relationships({ officeDocument: 'xl/workbook.xml' }),
     'xl/workbook.xml': `${XML_DECLARATION}<workbook xmlns="${SPREADSHEET}" xmlns:r="${RELATIONSHIPS}">`
       + '<sheets><sheet name="Cordboard" sheetId="1" r:id="r1"/></sheets></workbook>',
-    'xl/_rels/workbook.xml.rels': relationship('worksheet', 'worksheets/sheet1.xml'),
+    'xl/_rels/workbook.xml.rels': relationships({ worksheet: 'worksheets/sheet1.xml', styles: 'styles.xml' }),
+    'xl/styles.xml': styleSheet(),
     'xl/worksheets/sheet1.xml': `${XML_DECLARATION}<worksheet xmlns="${SPREADSHEET}"><cols>${columns}</cols><sheetData>${data}</sheetData></worksheet>`,
   }, `${MEDIA_TYPE}.sheet`);
 }
@@ -68,6 +79,31 @@ function xlsxCell(value: Cell): string {
   return `<c t="inlineStr"><is><t xml:space="preserve">${text}</t></is></c>`;
 }
 
-function relationship(type: string, target: string): string {
-  return `${XML_DECLARATION}<Relationships xmlns="${PACKAGE}/relationships"><Relationship Id="r1" Type="${RELATIONSHIPS}/${type}" Target="${target}"/></Relationships>`;
+/** A single date among other texts, such as a note, stays text. The last cell may name a row of totals. */
+function isDateColumn(cells: Cell[]): boolean {
+  const filled = cells.filter((value) => value !== undefined && value !== '');
+  return filled.every((value, index) => dateCell(value) || (index > 0 && index === filled.length - 1));
+}
+
+/** Returns undefined unless the value is a date, with or without a time. */
+function dateCell(value: Cell): string | undefined {
+  if (typeof value !== 'string' || !DATE_TIME.test(value)) return undefined;
+  const [date, time = '00:00'] = value.split(' ');
+  const [ms, style] = [Date.parse(`${date}T${time}Z`), DATE_FORMATS.findIndex((format) => format.length === value.length) + 1];
+  return style && ms >= 0 ? `<c s="${style}"><v>${ms / DAY_MS + UNIX_EPOCH_DAY}</v></c>` : undefined;
+}
+
+/** Returns the default style, followed by one for each of `DATE_FORMATS`. Excel requires the other parts, although they are empty. */
+function styleSheet(): string {
+  const formats = DATE_FORMATS.map((format, index) => `<numFmt numFmtId="${FIRST_FORMAT_ID + index}" formatCode="${format}"/>`).join('');
+  const styles = DATE_FORMATS.map((_, index) => `<xf numFmtId="${FIRST_FORMAT_ID + index}" applyNumberFormat="1"/>`).join('');
+  return `${XML_DECLARATION}<styleSheet xmlns="${SPREADSHEET}"><numFmts>${formats}</numFmts><fonts><font><sz val="11"/><name val="Calibri"/></font></fonts>`
+    + '<fills><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills><borders><border/></borders>'
+    + `<cellStyleXfs><xf/></cellStyleXfs><cellXfs><xf/>${styles}</cellXfs></styleSheet>`;
+}
+
+/** `targets` maps each type of relationship to its part. */
+function relationships(targets: Record<string, string>): string {
+  const list = Object.entries(targets).map(([type, target], index) => `<Relationship Id="r${index + 1}" Type="${RELATIONSHIPS}/${type}" Target="${target}"/>`);
+  return `${XML_DECLARATION}<Relationships xmlns="${PACKAGE}/relationships">${list.join('')}</Relationships>`;
 }

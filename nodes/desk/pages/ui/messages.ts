@@ -27,6 +27,7 @@ export const common = defineMessages({
   nextPage: ['Next page', 'Nächste Seite', 'Следующая страница'],
   agent: ['Agent', 'Agent', 'Оператор'],
   agents: ['Agents', 'Agenten', 'Операторы'],
+  deactivated: ['Deactivated', 'Deaktiviert', 'Отключён'],
   queue: ['Queue', 'Warteschlange', 'Очередь'],
   queues: ['Queues', 'Warteschlangen', 'Очереди'],
   team: ['Team', 'Team', 'Команда'],

@@ -25,7 +25,8 @@ const collator = new Intl.Collator(locale, { numeric: true });
 export function useNames(): Names {
   const app = useContext(AppContext);
   if (app) documentTitles.setUser(loginName(app.session));
-  const [agentTitles, queueTitles] = [app?.live.titles, app?.session.queues];
+  // An auditor's live updates contain no agents.
+  const [agentTitles, queueTitles] = [app?.session.role === 'auditor' ? undefined : app?.live.titles, app?.session.queues];
   const changes = useChanges(agentTitles) + useChanges(documentTitles);
 
   return useMemo(() => {

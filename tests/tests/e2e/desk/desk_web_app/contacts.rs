@@ -88,9 +88,14 @@ fn check_exports(downloads: &Path, solved: usize) -> anyhow::Result<()> {
     let rows = rows.collect::<Result<Vec<_>, _>>()?;
     let expected = ["Inbound", "'+493012345", "6000", &format!("'{UNSAFE_TITLE}"), "Nora Berg"];
     ensure!(rows.len() == 1 && rows[0].iter().skip(1).take(5).eq(expected), "{rows:?}");
+    let last_cells: Vec<&str> = rows[0].iter().rev().take(2).collect();
+    ensure!(last_cells == ["<img src=x> is late", "Answered"], "{rows:?}");
     // These contacts need more than one request.
     let mut workbook = calamine::open_workbook_auto(downloads.join("solved.xlsx"))?;
-    let exported = workbook.worksheet_range("Cordboard")?.height() - 1;
+    let sheet = workbook.worksheet_range("Cordboard")?;
+    let is_date = |row: &[calamine::Data]| matches!(row[0], calamine::Data::DateTime(_));
+    ensure!(sheet.rows().skip(1).all(is_date), "{:?}", sheet.rows().nth(1));
+    let exported = sheet.height() - 1;
     ensure!(exported == solved && solved > 1_000, "{exported} of {solved} contacts were exported");
     Ok(())
 }

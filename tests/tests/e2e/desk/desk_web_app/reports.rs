@@ -28,13 +28,15 @@ fn config_yaml(phone: SocketAddr) -> anyhow::Result<String> {
 --- {{ kind: Queue, name: odd, title: '{UNSAFE_TITLE}' }}
 --- {{ kind: Number, name: '5000', route: {{ queue: sales }} }}
 --- {{ kind: Number, name: '5001', route: {{ queue: odd }} }}
---- {{ kind: Team, name: north, queues: [sales] }}
+--- {{ kind: Team, name: north, title: Team North, queues: [sales] }}
 --- {{ kind: Agent, name: anna, title: Anna Lindqvist, contact: 'sip:anna@{phone}', team: north, start: ready }}
 --- {{ kind: Agent, name: boris, queues: [odd], start: ready }}
 --- {{ kind: Agent, name: petra, password: petra-secret, role: supervisor }}
 --- {{ kind: Agent, name: tom, password: tom-secret, role: supervisor, leads: [north] }}
 --- {{ kind: Agent, name: vera, password: vera-secret, role: viewer }}
 --- {{ kind: Agent, name: otto, password: otto-secret, role: operator }}
+--- {{ kind: Agent, name: aldo, password: aldo-secret, role: auditor }}
+--- {{ kind: Agent, name: gone, title: Former Colleague, deactivated: true }}
 --- {{ kind: Report, name: weekly, every: week, mail_to: [lead@example.com] }}
 --- {{ kind: Tenant, name: acme }}
 --- {{ kind: Agent, name: ada, tenant: acme, password: ada-secret, role: admin }}
