@@ -110,9 +110,6 @@ impl Intervals {
 
     /// Counts the state that an agent left at `at_ms`.
     fn count_state(&mut self, at_ms: u64, change: &AgentRecord) {
-        if change.from == "wrap-up" {
-            self.at(at_ms, "agent", &change.agent).wrap_up_ms += change.spent_ms;
-        }
         if !change.wrap_up_queue.is_empty() {
             self.at(at_ms, "queue", &change.wrap_up_queue).wrap_up_ms += change.spent_ms;
         }
@@ -121,7 +118,11 @@ impl Intervals {
         let mut from_ms = at_ms - change.spent_ms;
         while from_ms < at_ms {
             let until_ms = at_ms.min((from_ms + 1).next_multiple_of(INTERVAL_MS));
-            self.at(from_ms, "agent", &change.agent).add_time(state, until_ms - from_ms);
+            let counts = self.at(from_ms, "agent", &change.agent);
+            counts.add_time(state, until_ms - from_ms);
+            if change.from == "wrap-up" {
+                counts.wrap_up_ms += until_ms - from_ms;
+            }
             from_ms = until_ms;
         }
     }
