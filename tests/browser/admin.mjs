@@ -50,19 +50,19 @@ async function addUser(page) {
   await page.getByRole('link', { name: 'Users' }).click();
   await press(page, 'Add user');
   // These labels are deliberately not matched exactly: no other label may contain them.
-  await page.getByLabel('Name').fill('petra');
+  await page.getByLabel('Name').fill(HOSTILE_TITLE);
+  await field(page, 'Login').fill('petra');
   await page.getByLabel('Password').fill('1');
   await press(page, 'Save');
   await assertErrorAt(page, 'Password', '8');
   await page.getByLabel('Password').fill('nina-secret');
   await press(page, 'Save');
-  await assertErrorAt(page, 'Name', 'already in use');
+  await assertErrorAt(page, 'Login', 'already in use');
   assert.equal((await stored(page, 'agents/petra'))['role'], 'supervisor', 'adding must not replace a user');
-  await page.getByLabel('Name').fill('Petra');
+  await field(page, 'Login').fill('Petra');
   await press(page, 'Save');
-  await assertErrorAt(page, 'Name', 'upper and lower case');
-  await page.getByLabel('Name').fill('nina');
-  await field(page, 'Shown as').fill(HOSTILE_TITLE);
+  await assertErrorAt(page, 'Login', 'upper and lower case');
+  await field(page, 'Login').fill('nina');
   await field(page, 'Extension').fill('21');
   await press(page, 'Add: Queues');
   await field(page, 'Queue').selectOption('sales');
@@ -81,7 +81,7 @@ async function addUser(page) {
 
 /** @param {Page} page */
 async function editSeveralUsers(page) {
-  await field(page, 'Select: nina').check();
+  await field(page, `Select: ${HOSTILE_TITLE}`).check();
   await field(page, 'Select: petra').check();
   await checkPage(page, 'admin-users');
   await press(page, 'Edit selected');
@@ -100,7 +100,7 @@ async function setBusinessHours(page) {
   await go(page, 'configuration');
   await page.getByRole('link', { name: 'Business hours' }).click();
   await press(page, 'Add business hours');
-  await field(page, 'Name').fill('office');
+  await field(page, 'Name').fill('Office');
   await field(page, 'Until').fill('18:30');
   await press(page, 'Sat');
   await field(page, 'Date').fill('2030-12-24');
@@ -124,10 +124,40 @@ async function setBusinessHours(page) {
   assert.deepEqual([queue['closed'], queue['keys']], [{ voicemail: { queue: 'support' } }, { '#': 'hang-up', 1: { voicemail: { queue: 'support' } } }]);
 
   await go(page, 'configuration/schedules/office');
-  await waitVisible(page.getByRole('heading', { name: 'Business hours: office' }));
+  await waitVisible(page.getByRole('heading', { name: 'Business hours: Office' }));
   await press(page, 'Delete');
-  await waitVisible(page.getByRole('dialog').getByText('Queue support, Business hours: “office” is still in use'));
+  await waitVisible(page.getByRole('dialog').getByText(`Queue ${HOSTILE_TITLE}, Business hours: “Office” is still in use`));
   await press(page.getByRole('dialog'), 'Close');
+}
+
+/** @param {Page} page */
+async function deriveIdentifiers(page) {
+  for (const [title = '', name] of [['Büro Süd', 'buero-sued'], ['Büro Süd', 'buero-sued-2'], ['Служба поддержки', 'sluzhba-podderzhki']]) {
+    await go(page, 'configuration/teams/~new');
+    await field(page, 'Name').fill(title);
+    await save(page);
+    await page.waitForURL(`**/teams/${name}`);
+  }
+  await press(page, 'Add: Queues');
+  await field(page, 'Queue').selectOption({ label: 'Sales' });
+  await press(page, 'Preview changes');
+  await waitVisible(page.getByText('Queues: Not set → Sales'));
+  await save(page);
+  await go(page, 'configuration/teams');
+  await waitVisible(page.getByRole('row', { name: /Служба поддержки Sales$/ }));
+
+  await go(page, 'configuration/evaluation-forms/~new');
+  await press(page, 'Save');
+  await assertErrorAt(page, 'Name', 'required');
+  await field(page, 'Name').fill('Customer call');
+  await page.getByText('Advanced').first().click();
+  await field(page, 'Identifier').fill('calls');
+  await field(page, 'Text').first().fill('Opening');
+  await field(page, 'Text').last().fill('Did the agent greet?');
+  await checkPage(page, 'admin-evaluation-form');
+  await save(page);
+  const [{ name, questions }] = (await stored(page, 'evaluation-forms/calls'))['sections'];
+  assert.deepEqual([name, questions[0].name], ['opening', 'did-the-agent-greet']);
 }
 
 /** @param {Page} page */
@@ -165,7 +195,7 @@ async function editYamlAndRollBack(page) {
   await waitVisible(page.getByRole('row', { name: /ada a <i>better<\/i> name/ }));
   await page.getByRole('button', { name: /^Actions/ }).nth(1).click();
   await press(page, 'Restore');
-  await waitVisible(page.getByRole('dialog').getByText('Queue sales: changed'));
+  await waitVisible(page.getByRole('dialog').getByText('Queue Sales: changed'));
   await checkPage(page, 'admin-restore');
   await save(page, () => press(page.getByRole('dialog'), 'Restore'));
   assert.equal((await stored(page, 'queues/sales'))['title'], 'Sales');
@@ -261,12 +291,14 @@ async function checkRolesAndTenants(page) {
   await field(page, 'Break reasons').fill('Lunch');
   await save(page);
   await go(page, 'users/~new');
-  await field(page, 'Name').fill('nina');
+  await field(page, 'Login').fill('nina');
   await press(page, 'Save');
-  await assertErrorAt(page, 'Name', 'already in use');
-  await field(page, 'Name').fill('noor');
+  await assertErrorAt(page, 'Login', 'already in use');
+  // A derived login avoids those of other tenants.
+  await field(page, 'Login').fill('');
+  await field(page, 'Name').fill('Nina');
   await save(page);
-  await waitVisible(page.getByText('2 in total'));
+  await waitVisible(page.getByRole('row', { name: /Nina nina-2/ }));
 
   // Users are warned before they delete or demote themselves, and the navigation follows their new role.
   await go(page, 'users/chief');
@@ -306,7 +338,7 @@ async function useLongList(page) {
     globalThis.durations = [];
     new PerformanceObserver((list) => durations.push(...list.getEntries().map((entry) => entry.duration))).observe({ type: 'event', durationThreshold: 16 });
   }`);
-  await press(page, 'Shown as');
+  await press(page, 'Name');
   await page.getByRole('searchbox').pressSequentially('user 99', { delay: 300 });
   await waitVisible(page.getByText('280 in total'));
   await page.getByRole('searchbox').fill('user');
@@ -328,7 +360,7 @@ await runScenario(async () => {
   const page = await logIn(await visit(browser, address), 'ada');
   await waitVisible(page.getByRole('button', { name: 'Log out' }));
   if (argument === 'many-users') return useLongList(page);
-  for (const step of [addUser, editSeveralUsers, setBusinessHours, editAtTheSameTime, editYamlAndRollBack, changeCentreAndRoutes, manageIntegrations]) await step(page);
+  for (const step of [addUser, editSeveralUsers, setBusinessHours, deriveIdentifiers, editAtTheSameTime, editYamlAndRollBack, changeCentreAndRoutes, manageIntegrations]) await step(page);
   await checkTranslations(browser, page);
   return checkRolesAndTenants(page);
 });

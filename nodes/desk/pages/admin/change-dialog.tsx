@@ -1,6 +1,7 @@
 // Dialogs that show the effects of a configuration change, and ask for confirmation before it is made.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { documentTitles } from '../api/document-titles.ts';
 import type { ApplyReply } from '../api/types.ts';
 import { ChangeList } from '../config/change-list.tsx';
 import { deleteDocuments } from '../config/documents.ts';
@@ -66,9 +67,11 @@ export async function showChangeDialog(props: ChangeDialogProps): Promise<boolea
 }
 
 /** Deletes documents after showing what else changes, or why they are still in use. It resolves to whether they were deleted. */
-export function confirmAndDelete(kind: string, names: string[], includesOwnAccount = false): Promise<boolean> {
+export async function confirmAndDelete(kind: string, names: string[], includesOwnAccount = false): Promise<boolean> {
+  const [first = ''] = names;
+  const subject = names.length > 1 ? t.selectedCount(names.length) : kind === 'Number' ? first : await documentTitles.complete(() => documentTitles.of(kind, first));
   return showChangeDialog({
-    title: `${common.delete}: ${names.length === 1 ? names[0] : t.selectedCount(names.length)}`,
+    title: `${common.delete}: ${subject}`,
     preview: () => deleteDocuments(kind, names, { dryRun: true }),
     action: { label: common.delete, warning: t.deleteWarning, run: (note) => deleteDocuments(kind, names, { note }) },
     alert: includesOwnAccount ? t.ownDeletionWarning : undefined,

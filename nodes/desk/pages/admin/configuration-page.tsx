@@ -12,6 +12,7 @@ import { t } from './messages.ts';
 import { PromptForm } from './prompt-form.tsx';
 import { RetentionPage } from './retention-page.tsx';
 import { SmsProviderForm } from './sms-provider-form.tsx';
+import { TenantForm } from './tenant-form.tsx';
 import { groupTitles, pageSummaries, pageTitles } from './titles.ts';
 import { TokensPage } from './tokens-page.tsx';
 import { TrunkForm } from './trunk-form.tsx';
@@ -38,6 +39,7 @@ const GROUPS: [title: string, pages: Page[]][] = [
   [groupTitles.sms, [{ id: 'sms-providers', kind: 'SmsProvider', Form: SmsProviderForm }, { id: 'sms-templates', kind: 'SmsTemplate' }]],
   [groupTitles.system, [
     { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', Form: TrunkForm, isClusterWide: true }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
+    { id: 'tenants', kind: 'Tenant', Form: TenantForm, isClusterWide: true },
     { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory },
   ]],
 ];

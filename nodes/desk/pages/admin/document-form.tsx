@@ -1,8 +1,10 @@
 // The page that adds or edits one document.
 import type { ComponentChildren, VNode } from 'preact';
+import { derivedName } from '../config/derived-identifiers.ts';
 import { useDocumentEditor, type DocumentEditor, type EditorOptions } from '../config/document-editor.tsx';
 import { loadDocument } from '../config/documents.ts';
 import { ErrorsContext, InputFrame } from '../config/editor-parts.tsx';
+import { AdvancedOption, IdentifierInput } from '../config/identifier-field.tsx';
 import { fieldHelp, fieldLabel, kindLabel } from '../config/labels.ts';
 import { findField, kindSchema } from '../config/schema.ts';
 import { withKey, type ConfigMapping } from '../config/values.ts';
@@ -48,27 +50,28 @@ export function usePageEditor({ kind, basePath, name, copyOf }: DocumentFormProp
   });
 }
 
-/** The name and the title. `children` come between them. */
+/** The display name and the identifier, followed by `children`. Only a phone number and a user's login are identifiers that people need to see. */
 export function IdentityFields({ editor, children }: { editor: DocumentEditor, children?: ComponentChildren }): VNode {
   const { draft, setDraft, stored } = editor;
-  const isNumber = draft.kind === 'Number';
-  const texts = (key: string): { label: string, help?: string } => {
+  const texts = (key: string): { label: string, help: string } => {
     const field = findField('common-fields', key);
-    return { label: fieldLabel({ section: 'common-fields', key }), help: field && fieldHelp(field) };
+    return { label: fieldLabel({ section: 'common-fields', key }), help: field ? fieldHelp(field) : '' };
   };
+  const identifier = { path: 'name', value: draft.name, derived: derivedName(draft), readOnly: Boolean(stored), onChange: (name: string) => setDraft({ ...draft, name }) };
+  const [isNumber, isUser] = [draft.kind === 'Number', draft.kind === 'Agent'];
   return (
     <ErrorsContext.Provider value={editor.errors}>
       <div class="config-fields">
-        <InputFrame path="name" {...isNumber ? { label: kindLabel('Number'), help: t.numberHelp } : texts('name')}>
+        {isNumber && <IdentifierInput {...identifier} label={kindLabel('Number')} help={t.numberHelp} />}
+        <InputFrame path="title" {...texts('title')}>
           {(attributes) => (
-            <input {...attributes} value={draft.name} readOnly={Boolean(stored)} aria-required autocomplete="off" autocapitalize="none" spellcheck={false}
-              onInput={({ currentTarget: { value } }) => setDraft({ ...draft, name: value })} />
+            <input {...attributes} value={draft.title ?? ''} placeholder={isNumber ? undefined : draft.name} aria-required={!isNumber && !draft.name} autocomplete="off"
+              onInput={(event) => setDraft(withKey(draft, 'title', event.currentTarget.value || undefined))} />
           )}
         </InputFrame>
+        {isUser && <IdentifierInput {...identifier} label={t.login} help={t.loginHelp} />}
         {children}
-        <InputFrame path="title" {...texts('title')}>
-          {(attributes) => <input {...attributes} value={draft.title ?? ''} autocomplete="off" onInput={(event) => setDraft(withKey(draft, 'title', event.currentTarget.value || undefined))} />}
-        </InputFrame>
+        {!isNumber && !isUser && <AdvancedOption path="name"><IdentifierInput {...identifier} {...texts('name')} /></AdvancedOption>}
       </div>
     </ErrorsContext.Provider>
   );

@@ -11,8 +11,9 @@ import { navigate, replaceQuery, routeTo, useRoute } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { DataTable, TablePage, useTablePosition, type Column } from '../ui/data-table.tsx';
 import { QueryResult, withErrorToast } from '../ui/errors.tsx';
-import { useDebounced, useQuery } from '../ui/hooks.ts';
+import { useDebounced } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
 import { showBulkEditDialog } from './bulk-edit-dialog.tsx';
 import { confirmAndDelete } from './change-dialog.tsx';
 import { NEW_SEGMENT } from './document-form.tsx';
@@ -27,6 +28,7 @@ import { t as users } from './user-messages.ts';
 const LOCAL_ROWS_MAX = 1000;
 
 const nameOf = ({ name }: ConfigDocument): string => name;
+const displayNameOf = ({ name, title }: ConfigDocument): string => title ?? name;
 
 export function DocumentList({ kind, basePath }: { kind: string, basePath: string[] }): VNode {
   const [query, { path }] = [useShortList(kind, LOCAL_ROWS_MAX), kindSchema(kind)];
@@ -60,22 +62,22 @@ interface Selection {
 const NO_SELECTION: Selection = { names: new Set(), search: '' };
 
 function useColumns(kind: string, listRoute: string): ListColumn[] {
-  const teams = useQuery(async () => kind === 'Agent' ? (await loadDocuments('Team')).documents : undefined, [kind]).data;
-  const state = useTrunkStateColumn(kind);
-  return useMemo((): ListColumn[] => [
-    {
-      key: 'name',
-      title: kind === 'Number' ? kindLabel(kind) : fieldLabel({ section: '', key: 'name' }),
-      value: ({ name }) => name,
-      render: ({ name, going, deactivated }) => (
-        <><a href={`${listRoute}/${encodeURIComponent(name)}`}>{name}</a> {going && <span class="badge warning">{t.beingDeleted}</span>}{deactivated && <span class="badge">{users.deactivated}</span>}</>
-      ),
-    },
-    { key: 'title', title: fieldLabel({ section: '', key: 'title' }), value: ({ title }) => title ?? '' },
-    // The server knows no state, so it sorts a long list by name instead.
-    ...state ? [{ ...state, key: 'name' }] : [],
-    ...listColumns(kind, teams),
-  ], [kind, listRoute, teams, state]);
+  const [names, state] = [useNames(), useTrunkStateColumn(kind)];
+  return useMemo((): ListColumn[] => {
+    const link = ({ name, going, deactivated }: ConfigDocument, text: string): VNode => (
+      <><a href={`${listRoute}/${encodeURIComponent(name)}`}>{text}</a> {going && <span class="badge warning">{t.beingDeleted}</span>}{deactivated && <span class="badge">{users.deactivated}</span>}</>
+    );
+    const title = { key: 'title', title: fieldLabel({ section: 'common-fields', key: 'title' }) };
+    return [
+      ...kind === 'Number'
+        ? [{ key: 'name', title: kindLabel(kind), value: nameOf, render: (row: ConfigDocument) => link(row, row.name) }, { ...title, value: (row: ConfigDocument) => row.title ?? '' }]
+        : [{ ...title, value: displayNameOf, render: (row: ConfigDocument) => link(row, displayNameOf(row)) }],
+      ...kind === 'Agent' ? [{ key: 'name', title: t.login, value: nameOf }] : [],
+      // The server knows no state, so it sorts a long list by name instead.
+      ...state ? [{ ...state, key: 'name' }] : [],
+      ...listColumns(kind, names.of),
+    ];
+  }, [kind, listRoute, names, state]);
 }
 
 /** `list` has either all documents or the first page. */
@@ -88,7 +90,7 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
   const isLocal = list.total === list.documents.length;
 
   // The text of each row is built once, rather than for each keystroke.
-  const texts = useMemo(() => list.documents.map((document) => columns.map((column) => column.value?.(document)).join('\n').toLowerCase()), [list, columns]);
+  const texts = useMemo(() => list.documents.map((document) => [document.name, ...columns.map((column) => column.value?.(document))].join('\n').toLowerCase()), [list, columns]);
   const localRows = useMemo(() => {
     const words = search.toLowerCase().split(/\s+/);
     return list.documents.filter((_document, index) => words.every((word) => texts[index]?.includes(word)));
@@ -131,7 +133,9 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
   const checkboxes: Column<ConfigDocument> = {
     title: t.select,
     heading: <input type="checkbox" aria-label={t.selectAll} checked={isAllSelected} onChange={toggleAll} />,
-    render: ({ name }) => <input type="checkbox" aria-label={`${t.select}: ${name}`} checked={ticked.names.has(name)} disabled={isStale || ticked.isLoading} onChange={() => toggle(name)} />,
+    render: ({ name, title = name }) => (
+      <input type="checkbox" aria-label={`${t.select}: ${kind === 'Number' ? name : title}`} checked={ticked.names.has(name)} disabled={isStale || ticked.isLoading} onChange={() => toggle(name)} />
+    ),
   };
   const table = { label: labelOf(pageTitles, kindSchema(kind).path), rowKey: nameOf, columns: [checkboxes, ...columns], emptyText: common.noMatches, pageSize: LIST_PAGE_SIZE };
   return (
@@ -147,7 +151,7 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
       </div>
       {pageQuery.error && <QueryResult query={pageQuery}>{() => null}</QueryResult>}
       {isLocal
-        ? <DataTable {...table} rows={localRows} />
+        ? <DataTable {...table} rows={localRows} initialSort={{ column: 1 }} />
         : <TablePage {...table} rows={page.documents} position={position} onMove={setPosition} offset={page.request.skip ?? 0} total={total} />}
     </>
   );

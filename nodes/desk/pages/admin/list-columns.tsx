@@ -1,9 +1,8 @@
-// The columns of each kind's list, after the name and the title.
+// The columns of each kind's list, after the name.
 import type { ComponentChildren } from 'preact';
-import { weekdayName } from '../config/hours-editor.tsx';
-import { fieldLabel, valueLabel } from '../config/labels.ts';
-import { WEEKDAYS } from '../config/opening-hours.ts';
-import { findField } from '../config/schema.ts';
+import { fieldLabel, valueLabel, type TitleOf } from '../config/labels.ts';
+import { findField, kindOfNoun } from '../config/schema.ts';
+import { describeValue } from '../config/value-text.ts';
 import { asList, asMapping, asText, isMapping, type ConfigDocument, type ConfigValue } from '../config/values.ts';
 import { routeTo } from '../shell/router.ts';
 import type { Column } from '../ui/data-table.tsx';
@@ -32,21 +31,20 @@ const COLUMN_KEYS: Record<string, string[]> = {
   Report: ['of', 'every', 'mail_to'],
 };
 
-/** Summarises a list by its items' names, and a mapping by its keys. */
-function summarize(key: string, value: ConfigValue | undefined): string {
-  if (isMapping(value)) return Object.keys(value).map((name) => key === 'dates' ? valueLabel(key, name) : name).join(', ');
-  return asList(value).map((item) => isMapping(item) ? asText(item.text ?? item.name ?? item.host) || valueLabel('when', asText(item.when)) : asText(item)).join(', ');
-}
-
-const SUMMARIES: Record<string, (value: ConfigValue | undefined) => string> = {
-  route(value) {
+/** The values that are too long to describe in full. */
+const SUMMARIES: Record<string, (value: ConfigValue | undefined, titleOf: TitleOf) => string> = {
+  route(value, titleOf) {
     const key = ['flow', 'agent', 'queue'].find((target) => asMapping(value)[target]) ?? 'queue';
-    return `${fieldLabel({ section: 'route', key })}: ${asText(asMapping(value)[key])}`;
+    return `${fieldLabel({ section: 'route', key })}: ${titleOf(kindOfNoun(key), asText(asMapping(value)[key]))}`;
   },
-  hours: (value) => asList(value).map(asText).join(', ').replace(/[a-z]+/g, (day) => WEEKDAYS.includes(day) ? weekdayName(WEEKDAYS.indexOf(day), 'short') : day),
+  queues: (value, titleOf) => asList(value).map((item) => titleOf('Queue', asText(isMapping(item) ? item.name : item))).join(', '),
+  skills: (value, titleOf) => Object.keys(asMapping(value)).map((name) => titleOf('Skill', name)).join(', '),
+  dates: (value) => Object.keys(asMapping(value)).map((date) => valueLabel('dates', date)).join(', '),
+  hosts: (value) => asList(value).map((item) => asText(asMapping(item).host)).join(', '),
+  rules: (value) => asList(value).map((item) => valueLabel('when', asText(asMapping(item).when))).join(', '),
+  sections: (value) => asList(value).map((item) => asText(asMapping(item).text ?? asMapping(item).name)).join(', '),
   text: (value) => isMapping(value) ? Object.values(value).map(asText).join(' / ') : asText(value),
   refuse: (value) => value ? t.blocked : '',
-  events: (value) => asList(value).map((event) => valueLabel('events', asText(event))).join(', '),
 };
 
 export interface ListColumn extends Column<ConfigDocument> {
@@ -54,16 +52,13 @@ export interface ListColumn extends Column<ConfigDocument> {
   key: string;
 }
 
-/** `teams` provides the titles for a team column. */
-export function listColumns(kind: string, teams: readonly ConfigDocument[] = []): ListColumn[] {
-  const teamTitles = new Map(teams.map(({ name, title }) => [name, title]));
+export function listColumns(kind: string, titleOf: TitleOf): ListColumn[] {
   return (COLUMN_KEYS[kind] ?? []).flatMap((key) => findField(kind, key) ?? []).map((field) => {
     const { key } = field;
     // The search covers the whole value, including what the cell cuts off.
     const value = (document: ConfigDocument): string => {
       const stored = document[key] ?? field.default;
-      if (key === 'team') return asText(teamTitles.get(asText(stored)) ?? stored);
-      return SUMMARIES[key]?.(stored) ?? (field.value.type === 'enum' ? valueLabel(key, asText(stored)) : summarize(key, stored));
+      return SUMMARIES[key]?.(stored, titleOf) ?? describeValue(field.value, key, stored, titleOf);
     };
     const render = (document: ConfigDocument): ComponentChildren => {
       const [text, flow] = [value(document), key === 'route' && asText(asMapping(document.route).flow)];

@@ -48,6 +48,10 @@ export const t = defineMessages({
   ],
   beingDeleted: ['Deleted once empty', 'Wird gelöscht, sobald leer', 'Будет удалена, когда опустеет'],
   blocked: ['Blocked', 'Gesperrt', 'Заблокировано'],
+  login: ['Login', 'Login', 'Логин'],
+  loginHelp: [
+    'What the user types to log in. It cannot be changed later.', 'Damit meldet sich der Benutzer an. Es lässt sich später nicht ändern.', 'Вводится при входе в систему. Изменить его позже нельзя.',
+  ],
   numberHelp: [
     'The number as your provider delivers it. It cannot be changed later.',
     'Die Nummer, wie Ihr Anbieter sie übermittelt. Sie lässt sich später nicht ändern.',

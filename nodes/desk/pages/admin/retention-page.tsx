@@ -10,6 +10,7 @@ import { confirmAction, showForm } from '../ui/dialog.tsx';
 import { QueryResult, withErrorToast } from '../ui/errors.tsx';
 import { formatDateTime, formatNumber } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
+import { useNames } from '../ui/names.ts';
 import { t } from './retention-messages.ts';
 import { pageTitles } from './titles.ts';
 
@@ -22,6 +23,7 @@ function withPending({ current, pending }: RetentionRule, format: (period: Reten
 }
 
 function RetentionPeriods(): VNode {
+  const names = useNames();
   const query = useQuery(() => rpc('Retention/GetRecordingRetention'), []);
   return (
     <section class="card">
@@ -36,7 +38,7 @@ function RetentionPeriods(): VNode {
               </div>
             )}
             <DataTable label={t.periods} rows={rules} rowKey={({ queue }) => queue} columns={[
-              { title: t.queue, value: ({ queue }) => queue || t.otherCalls },
+              { title: t.queue, value: ({ queue }) => names.queue(queue) || t.otherCalls },
               { title: t.days, value: (rule) => withPending(rule, ({ days }) => (days ? formatNumber(days) : t.unlimited)) },
               { title: t.minimumDays, value: (rule) => withPending(rule, (period) => formatNumber(period.minimum_days)) },
               { title: t.takesEffect, value: (rule) => rule.effective_at_ms, render: (rule) => formatTime(rule.effective_at_ms) },
@@ -50,6 +52,7 @@ function RetentionPeriods(): VNode {
 
 function LegalHolds(): VNode {
   const query = useQuery(async () => (await rpc('Retention/ListLegalHolds')).holds, []);
+  const names = useNames();
   const [covered, setCovered] = useState<number>();
   async function place(): Promise<void> {
     const form = await showForm({ title: t.addHold, action: t.addHold, text: t.criteriaHelp, fields: [
@@ -84,7 +87,7 @@ function LegalHolds(): VNode {
           <DataTable label={t.holds} rows={holds} rowKey={({ id }) => String(id)} columns={[
             { title: t.reason, value: ({ reason }) => reason },
             { title: t.customer, value: ({ customer }) => customer },
-            { title: t.agent, value: ({ agent }) => agent },
+            { title: t.agent, value: ({ agent }) => names.agent(agent) },
             { title: t.from, value: (hold) => hold.from_ms, render: (hold) => formatTime(hold.from_ms) },
             { title: t.until, value: (hold) => hold.until_ms, render: (hold) => formatTime(hold.until_ms) },
           ]} actions={(hold) => <Button variant="danger" label={`${t.release}: ${hold.reason}`} onClick={() => release(hold)}>{t.release}</Button>} />

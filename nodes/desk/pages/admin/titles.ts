@@ -26,6 +26,7 @@ export const pageTitles = defineMessages({
   'sms-templates': ['SMS templates', 'SMS-Vorlagen', 'Шаблоны SMS'],
   centres: ['Centre settings', 'Center-Einstellungen', 'Настройки центра'],
   trunks: ['SIP trunks', 'SIP-Trunks', 'SIP-транки'],
+  tenants: ['Tenants', 'Mandanten', 'Арендаторы'],
   webhooks: ['Webhooks', 'Webhooks', 'Вебхуки'],
   tokens: ['API tokens', 'API-Token', 'Токены API'],
   yaml: ['Apply YAML', 'YAML anwenden', 'Применить YAML'],
@@ -54,6 +55,7 @@ export const pageSummaries = defineMessages({
   'sms-templates': ['Texts for agents, flows and campaigns', 'Texte für Agenten, Abläufe und Kampagnen', 'Тексты для операторов, сценариев и кампаний'],
   centres: ['Time zone, caller ID, retention and SSO', 'Zeitzone, Rufnummer, Aufbewahrung und SSO', 'Часовой пояс, номер, сроки хранения и SSO'],
   trunks: ['Connections to telephone providers', 'Verbindungen zu Telefonanbietern', 'Подключения к провайдерам телефонии'],
+  tenants: ['Separate companies on this cluster', 'Getrennte Unternehmen in diesem Cluster', 'Отдельные компании в этом кластере'],
   webhooks: ['Events for other systems', 'Ereignisse für andere Systeme', 'События для других систем'],
   tokens: ['Access for other programs', 'Zugriff für andere Programme', 'Доступ для других программ'],
   yaml: ['Change several documents at once', 'Mehrere Dokumente auf einmal ändern', 'Изменить несколько документов сразу'],
@@ -80,6 +82,7 @@ export const addLabels = defineMessages({
   'sms-providers': ['Add SMS provider', 'SMS-Anbieter hinzufügen', 'Добавить провайдера'],
   'sms-templates': ['Add SMS template', 'SMS-Vorlage hinzufügen', 'Добавить шаблон'],
   trunks: ['Add SIP trunk', 'SIP-Trunk hinzufügen', 'Добавить транк'],
+  tenants: ['Add tenant', 'Mandant hinzufügen', 'Добавить арендатора'],
   webhooks: ['Add webhook', 'Webhook hinzufügen', 'Добавить вебхук'],
 });
 

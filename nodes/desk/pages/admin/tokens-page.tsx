@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { ApiError, rpc } from '../api/client.ts';
 import { serverTime } from '../api/server-clock.ts';
+import { nameFromTitle } from '../config/identifiers.ts';
 import { fieldLabel, valueLabel } from '../config/labels.ts';
 import { t as editorText } from '../config/messages.ts';
 import { scalarProblem } from '../config/validation.ts';
@@ -40,7 +41,9 @@ function NewTokenDialog({ onClose }: { onClose: () => void }): VNode {
   const roles = useApp().session.role === 'admin' ? ['viewer', 'supervisor', 'operator', 'auditor', 'admin'] : ['viewer', 'operator'];
   const [state, setState] = useState<{ isBusy?: boolean, token?: string, errors?: Partial<Record<'name' | 'lastDay' | 'rate' | 'form', string>> }>({});
   async function create(form: HTMLFormElement): Promise<void> {
-    const { name = '', role, lastDay, rate = '' } = Object.fromEntries(new FormData(form)) as Record<string, string>;
+    const { name: typed = '', role, lastDay, rate = '' } = Object.fromEntries(new FormData(form)) as Record<string, string>;
+    // A token has no display name, so a name that is not an identifier becomes one.
+    const name = typed.trim() && scalarProblem({ type: 'text', format: 'name' }, typed) ? nameFromTitle(typed, 'token') : typed;
     const expiresAtMs = parseLocalInput(lastDay && `${lastDay}T23:59:59`);
     const errors = {
       name: scalarProblem({ type: 'text', format: 'name' }, name),

@@ -30,9 +30,11 @@ class DocumentTitles extends EventTarget {
     return known?.title || name;
   }
 
-  /** Resolves when every display name that has been asked for is known, or has failed to load. */
-  async loaded(): Promise<void> {
+  /** Returns the result of `build` once the display names that it uses have been loaded, or have failed to. It calls `build` twice. */
+  async complete<Result>(build: () => Result): Promise<Result> {
+    build();
     await this.#loading;
+    return build();
   }
 
   /** Loads the display names again when they are next shown, because the configuration has changed. */

@@ -9,6 +9,7 @@ import { routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { useQuery, useRefresh } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
+import { useNames } from '../ui/names.ts';
 import { AttemptTable } from './attempt-table.tsx';
 import { CampaignFigures } from './campaign-figures.tsx';
 import { CampaignBadge, CampaignControls, CampaignResult, LIVE_REFRESH_MS } from './campaign-state.tsx';
@@ -19,7 +20,7 @@ import { contactImport } from './list-import.ts';
 import { t } from './messages.ts';
 
 export function CampaignDetails({ name, tab }: { name: string, tab: string }): VNode {
-  const { session } = useApp();
+  const [{ session }, names] = [useApp(), useNames()];
   const query = useQuery(() => rpc('Campaigns/GetCampaign', { name }), [name]);
   useRefresh(query, LIVE_REFRESH_MS);
   const [importCount, setImportCount] = useState(0);
@@ -39,7 +40,7 @@ export function CampaignDetails({ name, tab }: { name: string, tab: string }): V
     <div class="page">
       <a class="admin-back" href={routeTo(['campaigns'])}><Icon name="left" />{sectionTitles.campaigns}</a>
       <div class="page-header">
-        <h1>{name}</h1>
+        <h1>{names.of('Campaign', name)}</h1>
         {query.data && (
           <>
             <span class="muted">{valueLabel('mode', query.data.mode)}</span>

@@ -26,7 +26,7 @@ export function CampaignForm({ name, copyOf }: { name: string | undefined, copyO
   const savedName = editor.stored?.name;
   return (
     <div class="page admin-users">
-      <a class="admin-back" href={routeTo(savedName ? [...BASE_PATH, savedName] : BASE_PATH)}><Icon name="left" />{savedName ?? sectionTitles.campaigns}</a>
+      <a class="admin-back" href={routeTo(savedName ? [...BASE_PATH, savedName] : BASE_PATH)}><Icon name="left" />{editor.stored?.title ?? savedName ?? sectionTitles.campaigns}</a>
       <DocumentFrame editor={editor} basePath={BASE_PATH}>
         <KindFields editor={editor} omit={unusedFields(editor.draft).filter((key) => !editor.errors.has(key))}><IdentityFields editor={editor} /></KindFields>
       </DocumentFrame>

@@ -18,7 +18,7 @@ export function CampaignList(): VNode {
   const query = useQuery(() => rpc('Campaigns/ListCampaigns'), []);
   useRefresh(query, LIVE_REFRESH_MS);
   const columns: Column<CampaignInfo>[] = [
-    { title: t.campaign, value: ({ name }) => name, render: ({ name }) => <a href={routeTo(['campaigns', name])}>{name}</a> },
+    { title: t.campaign, value: ({ name }) => names.of('Campaign', name), render: ({ name }) => <a href={routeTo(['campaigns', name])}>{names.of('Campaign', name)}</a> },
     { title: common.status, value: ({ state }) => labelOf(campaignStates, state), render: (campaign) => <><CampaignBadge campaign={campaign} /> {campaign.pause_reason}</> },
     { title: t.mode, value: ({ mode }) => valueLabel('mode', mode) },
     { title: common.queue, value: ({ queue }) => names.queue(queue) },

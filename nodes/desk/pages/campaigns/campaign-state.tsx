@@ -10,6 +10,7 @@ import { confirmAction } from '../ui/dialog.tsx';
 import { QueryResult, showError, withErrorToast } from '../ui/errors.tsx';
 import { formatNumber } from '../ui/format.ts';
 import type { Query } from '../ui/hooks.ts';
+import { useNames } from '../ui/names.ts';
 import { campaignStates, t } from './messages.ts';
 
 export const LIVE_REFRESH_MS = 2000;
@@ -27,9 +28,10 @@ export function CampaignBadge({ campaign: { state } }: { campaign: CampaignInfo 
 }
 
 export function CampaignProgress({ campaign: { name, contacts, contacts_done: done } }: { campaign: CampaignInfo }): VNode {
+  const title = useNames().of('Campaign', name);
   return (
     <span class="campaigns-progress">
-      <progress aria-label={`${t.progress}: ${name}`} max={contacts || 1} value={done} />
+      <progress aria-label={`${t.progress}: ${title}`} max={contacts || 1} value={done} />
       {formatNumber(done)} / {formatNumber(contacts)}
     </span>
   );
@@ -37,11 +39,12 @@ export function CampaignProgress({ campaign: { name, contacts, contacts_done: do
 
 /** The buttons that start, pause and stop a campaign. */
 export function CampaignControls({ campaign: { name, state }, onChanged }: { campaign: CampaignInfo, onChanged: () => void }): VNode | null {
+  const title = useNames().of('Campaign', name);
   const { session } = useApp();
   const [isBusy, setBusy] = useState(false);
   if (!can(session, 'Campaigns/StartCampaign')) return null;
   async function change(action: 'Start' | 'Pause' | 'Stop'): Promise<void> {
-    if (isBusy || (action === 'Stop' && !await confirmAction({ title: `${t.stop}: ${name}`, text: t.stopHelp, action: t.stop, danger: true }))) return;
+    if (isBusy || (action === 'Stop' && !await confirmAction({ title: `${t.stop}: ${title}`, text: t.stopHelp, action: t.stop, danger: true }))) return;
     setBusy(true);
     const changed = await withErrorToast(() => rpc(`Campaigns/${action}Campaign`, { name })).finally(() => setBusy(false));
     if (changed?.start_warning) showError(`${t.startedWithWarning} ${changed.start_warning}`);
@@ -51,8 +54,8 @@ export function CampaignControls({ campaign: { name, state }, onChanged }: { cam
   const text = isRunning ? t.pause : state === 'paused' ? t.resume : t.start;
   return (
     <span class="buttons campaigns-controls">
-      <Button icon={isRunning ? 'pause' : 'play'} label={`${text}: ${name}`} aria-disabled={isBusy} onClick={() => change(isRunning ? 'Pause' : 'Start')}>{text}</Button>
-      {(isRunning || state === 'paused') && <Button icon="stop" variant="danger" label={`${t.stop}: ${name}`} aria-disabled={isBusy} onClick={() => change('Stop')}>{t.stop}</Button>}
+      <Button icon={isRunning ? 'pause' : 'play'} label={`${text}: ${title}`} aria-disabled={isBusy} onClick={() => change(isRunning ? 'Pause' : 'Start')}>{text}</Button>
+      {(isRunning || state === 'paused') && <Button icon="stop" variant="danger" label={`${t.stop}: ${title}`} aria-disabled={isBusy} onClick={() => change('Stop')}>{t.stop}</Button>}
     </span>
   );
 }

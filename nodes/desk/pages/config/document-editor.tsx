@@ -1,5 +1,6 @@
 // The state of a form that edits one document: its draft, its errors, the preview, and saving with a merge of concurrent changes.
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { documentTitles } from '../api/document-titles.ts';
 import type { ApplyReply } from '../api/types.ts';
 import { useUnsavedChanges } from '../shell/unsaved-changes.ts';
 import { confirmAction } from '../ui/dialog.tsx';
@@ -7,10 +8,11 @@ import { errorMessage, showToast } from '../ui/errors.tsx';
 import { useQuery, type Query } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { resolveConflicts } from './conflict-dialog.tsx';
+import { withIdentifiers } from './derived-identifiers.ts';
 import { ATTEMPTS_MAX, applyDocuments, isStale, loadDocument } from './documents.ts';
 import { merge } from './merge.ts';
 import { t } from './messages.ts';
-import { fieldErrorsOf } from './server-errors.ts';
+import { fieldErrorsOf, isNameOfOtherTenant } from './server-errors.ts';
 import { validateDocument, type FieldErrors } from './validation.ts';
 import { isEqual, type ConfigDocument, type ConfigMapping } from './values.ts';
 
@@ -40,7 +42,7 @@ export interface EditorOptions {
 export interface DocumentEditor {
   /** The initial load, for `<QueryResult>`. Its data is null if the document does not exist. */
   query: Query<ConfigDocument | null>;
-  /** The document as edited. It has only a kind and a name until `query` has data. */
+  /** The document as edited. Empty identifiers are derived when it is saved. It has only a kind and a name until `query` has data. */
   draft: ConfigDocument;
   setDraft: (draft: ConfigDocument) => void;
   /** The stored document on which the draft is based, or undefined for a new document. */
@@ -80,6 +82,8 @@ interface State {
   result?: DocumentEditor['result'];
 }
 
+/** How many derived identifiers are tried before the user is asked to choose one. */
+const DERIVED_NAMES_MAX = 20;
 const NO_ERRORS: FieldErrors = new Map();
 
 /** Edits the document `name` of a kind, or a new document if `name` is undefined or empty. */
@@ -133,34 +137,39 @@ export function useDocumentEditor(kind: string, name: string | undefined, option
       if (base === undefined) return false;
       const related = await (latest.current.options.relatedDocuments?.() ?? []);
       if (!related) return false;
-      const { draft: sent, stored: existing, note } = latest.current.state;
+      const { draft: typed, stored: existing, note } = latest.current.state;
+      let sent = withIdentifiers(typed);
       if (dryRun || !existing) {
-        const reply = await applyDocuments([sent, ...related], { dryRun: true });
-        if (reply.errors.length) return fail(fieldErrorsOf(reply.errors, sent));
-        // Applying replaces a document of the same name, which must not happen to a user who means to add one.
-        if (!existing && !reply.changes.some((change) => change.kind === kind && change.action === 'created')) return fail(new Map([['name', t.nameTaken]]));
+        const [reply, checked, isTaken] = await dryRunWithFreeName(typed, related, !existing);
+        sent = checked;
+        if (reply.errors.length) return failOnServer(reply, sent);
+        if (isTaken) return fail(new Map([['name', t.nameTaken]]));
         if (dryRun) {
-          update({ result: latest.current.state.draft === sent ? { reply, isSaved: false } : undefined });
+          update({ result: latest.current.state.draft === typed ? { reply, isSaved: false } : undefined });
           return true;
         }
         base = reply.version;
       }
       const reply = await applyDocuments([sent, ...related], { base, note });
       if (isStale(reply, base)) continue;
-      if (reply.errors.length) return fail(fieldErrorsOf(reply.errors, sent));
-      await finishSave(sent, reply);
+      if (reply.errors.length) return failOnServer(reply, sent);
+      await finishSave(typed, sent, reply);
       return true;
     }
     return fail(new Map([['', t.keepsChanging]]));
   }
 
-  async function finishSave(sent: ConfigDocument, reply: ApplyReply): Promise<void> {
+  async function failOnServer({ errors }: ApplyReply, sent: ConfigDocument): Promise<false> {
+    return fail(await documentTitles.complete(() => fieldErrorsOf(errors, sent)));
+  }
+
+  async function finishSave(typed: ConfigDocument, sent: ConfigDocument, reply: ApplyReply): Promise<void> {
     // The server normalises values, including the name of a number, and drops passwords.
     const savedName = reply.changes.find((change) => change.kind === kind && change.action === 'created')?.name ?? sent.name;
     const loaded = await loadDocument(kind, savedName).catch(() => undefined);
     const saved = loaded && loaded.version >= reply.version ? loaded.document : { ...sent, name: savedName };
     // What the user typed during the request stays in the draft.
-    update({ stored: saved, draft: merge(sent, latest.current.state.draft, saved).merged, note: '', failureCount: 0, serverErrors: undefined, result: { reply, isSaved: true } });
+    update({ stored: saved, draft: merge(typed, latest.current.state.draft, saved).merged, note: '', failureCount: 0, serverErrors: undefined, result: { reply, isSaved: true } });
     showToast(t.savedAsVersion(reply.version));
     await latest.current.options.onSaved?.(saved, reply);
   }
@@ -171,7 +180,7 @@ export function useDocumentEditor(kind: string, name: string | undefined, option
     update({ isBusy: true, serverErrors: undefined });
     try {
       const { state: { draft: changedDraft, stored: existing }, options: { confirmSave, validateOnServer } } = latest.current;
-      const errors = await validateOnServer?.(changedDraft);
+      const errors = await validateOnServer?.(withIdentifiers(changedDraft));
       if (errors?.size) return fail(errors);
       if (!dryRun && existing && confirmSave && !await confirmSave(changedDraft, existing)) return false;
       return await submit(dryRun);
@@ -200,8 +209,23 @@ export function useDocumentEditor(kind: string, name: string | undefined, option
   };
 }
 
-function localErrors({ draft, stored, source, invalidYaml }: State, options: EditorOptions): FieldErrors {
+/**
+ * Validates a draft on the server. Applying replaces a document of the same name, which must not happen to a user who means to add one. So a
+ * derived identifier gets a suffix until it is free. Only the server can tell, because some kinds have names that are unique across tenants.
+ */
+async function dryRunWithFreeName(draft: ConfigDocument, related: ConfigDocument[], isNew: boolean): Promise<[ApplyReply, sent: ConfigDocument, isTaken: boolean]> {
+  for (const taken: string[] = []; ;) {
+    const sent = withIdentifiers(draft, taken);
+    const reply = await applyDocuments([sent, ...related], { dryRun: true });
+    const isCreated = reply.changes.some((change) => change.kind === sent.kind && change.action === 'created');
+    const isTaken = isNew && (reply.errors.length ? reply.errors.some(isNameOfOtherTenant) : !isCreated);
+    if (!isTaken || draft.name || taken.push(sent.name) === DERIVED_NAMES_MAX) return [reply, sent, isTaken];
+  }
+}
+
+function localErrors({ draft: typed, stored, source, invalidYaml }: State, options: EditorOptions): FieldErrors {
   if (invalidYaml) return new Map([['', invalidYaml.message]]);
+  const draft = withIdentifiers(typed);
   const errors = new Map([...validateDocument(draft), ...options.validate?.(draft) ?? []]);
   // With another identity, saving would replace a different document.
   if (draft.kind !== source?.kind) errors.set('kind', t.cannotChange);

@@ -90,7 +90,7 @@ function listPath(kind: string, size: number, { search, orderBy, skip }: PageReq
 }
 
 /** Loads one page of a search. */
-async function loadPage(kind: string, request: PageRequest): Promise<DocumentPage> {
+export async function loadPage(kind: string, request: PageRequest): Promise<DocumentPage> {
   const { documents, total_size = documents.length } = (await get<ListBody>(listPath(kind, LIST_PAGE_SIZE, request))).body;
   return { documents, total: total_size };
 }
@@ -165,7 +165,10 @@ export function notifyDocumentsChanged(): void {
 globalThis.addEventListener?.('focus', notifyDocumentsChanged);
 
 function notifyIfApplied(reply: ApplyReply, isQuiet: boolean | undefined): ApplyReply {
-  if (!isQuiet && !reply.errors.length) notifyDocumentsChanged();
+  if (isQuiet || reply.errors.length) return reply;
+  notifyDocumentsChanged();
+  // The session lists the queues with their display names.
+  if (reply.changes.some(({ kind }) => kind === 'Queue')) dispatchEvent(new Event('queueschange'));
   return reply;
 }
 

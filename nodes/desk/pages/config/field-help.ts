@@ -9,9 +9,9 @@ export const FIELD_HELP: Record<string, Translations> = {
     'Адрес, по которому пользователи открывают Cordboard. С него начинаются приглашения и ссылки для сброса пароля.',
   ],
   'common-fields.name': [
-    'A short identifier without spaces. It cannot be changed later.',
-    'Eine kurze Kennung ohne Leerzeichen. Sie lässt sich später nicht ändern.',
-    'Короткий идентификатор латиницей без пробелов. Изменить его позже нельзя.',
+    'The API, YAML files and cordctl use it. It cannot be changed later.',
+    'Die API, YAML-Dateien und cordctl verwenden sie. Sie lässt sich später nicht ändern.',
+    'Используется в API, файлах YAML и cordctl. Изменить его позже нельзя.',
   ],
   'common-fields.title': ['What lists and reports show, in any language.', 'Erscheint in Listen und Berichten, in beliebiger Sprache.', 'Показывается в списках и отчётах, на любом языке.'],
   role: ['Determines which pages and actions are available.', 'Bestimmt, welche Seiten und Aktionen verfügbar sind.', 'Определяет доступные страницы и действия.'],
@@ -64,6 +64,11 @@ export const FIELD_HELP: Record<string, Translations> = {
     'A call that is answered within this time counts as answered in time.',
     'Ein in dieser Zeit angenommener Anruf gilt als rechtzeitig.',
     'Звонок, принятый за это время, считается принятым вовремя.',
+  ],
+  'queue.answer': [
+    'Whether the call is connected, and charged, while the caller waits or only when an agent answers.',
+    'Ob die Verbindung schon während des Wartens zustande kommt und berechnet wird oder erst, wenn ein Agent annimmt.',
+    'Когда устанавливается и начинает оплачиваться соединение: во время ожидания или только после ответа оператора.',
   ],
   'queue.schedule': ['Without business hours, the queue is always open.', 'Ohne Öffnungszeiten ist die Warteschlange immer geöffnet.', 'Без часов работы очередь открыта всегда.'],
   'queue.closed': [
@@ -233,4 +238,11 @@ export const FIELD_HELP: Record<string, Translations> = {
     'Супервизоры и администраторы, которые оценивают по очереди.',
   ],
   percent: ['Set either a percentage or a number of calls per agent.', 'Geben Sie einen Prozentsatz oder eine Anzahl je Agent an.', 'Задайте либо процент, либо число звонков на оператора.'],
+};
+
+/** English help for the enum values whose description in the reference is written for SIP engineers, by `key.value`. */
+export const VALUE_HELP: Record<string, string> = {
+  'answer.on-entry': 'The call is connected at once, and the caller hears music on hold.',
+  'answer.on-agent': 'The caller hears the ringing tone until an agent answers.',
+  'answer.early-music': 'The caller hears music, but is not charged until an agent answers. Not every carrier supports this.',
 };

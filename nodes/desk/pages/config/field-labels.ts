@@ -4,6 +4,8 @@ import type { Translations } from '../i18n.ts';
 export const FIELD_LABELS: Record<string, Translations> = {
   kind: ['Kind', 'Art', 'Тип'],
   name: ['Name', 'Name', 'Имя'],
+  'common-fields.name': ['Identifier', 'Kennung', 'Идентификатор'],
+  'common-fields.title': ['Name', 'Name', 'Имя'],
   title: ['Shown as', 'Angezeigt als', 'Отображается как'],
   tenant: ['Tenant', 'Mandant', 'Арендатор'],
   '[key]': ['Key', 'Schlüssel', 'Ключ'],
@@ -282,9 +284,6 @@ export const FIELD_LABELS: Record<string, Translations> = {
   timeout_seconds: ['Timeout (seconds)', 'Zeitlimit (Sekunden)', 'Тайм-аут (секунды)'],
   concurrency_max: ['Maximum parallel requests', 'Maximal parallele Anfragen', 'Максимум параллельных запросов'],
   sections: ['Sections', 'Abschnitte', 'Разделы'],
-  'form-section.name': ['Identifier', 'Kennung', 'Идентификатор'],
-  'form-question.name': ['Identifier', 'Kennung', 'Идентификатор'],
-  'answer-option.name': ['Identifier', 'Kennung', 'Идентификатор'],
   pass_percent: ['Pass mark (%)', 'Bestehensgrenze (%)', 'Проходной балл (%)'],
   questions: ['Questions', 'Fragen', 'Вопросы'],
   critical: ['Critical (0 points fails the evaluation)', 'Kritisch (0 Punkte: nicht bestanden)', 'Критичный (0 баллов — не пройдено)'],

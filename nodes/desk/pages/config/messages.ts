@@ -26,6 +26,8 @@ export const t = defineMessages({
   playPrompt: ['With a prompt', 'Mit Ansage', 'С аудиороликом'],
   withoutPrompt: ['Without a prompt', 'Ohne Ansage', 'Без аудиоролика'],
   value: ['Value', 'Wert', 'Значение'],
+  advanced: ['Advanced', 'Erweitert', 'Дополнительно'],
+  derivedIdentifier: ['Leave it empty to have it derived.', 'Lassen Sie das Feld leer, um sie ableiten zu lassen.', 'Оставьте поле пустым, и он будет создан автоматически.'],
   onePerLine: ['One per line', 'Ein Eintrag pro Zeile', 'По одному в строке'],
   builtIn: ['built in', 'integriert', 'встроенное'],
   percentage: ['A percentage of calls', 'Ein Prozentsatz der Anrufe', 'Процент звонков'],
@@ -143,4 +145,5 @@ export const changeActions = defineMessages({
   created: ['created', 'angelegt', 'создано'],
   changed: ['changed', 'geändert', 'изменено'],
   removed: ['deleted', 'gelöscht', 'удалено'],
+  draining: ['deleted as soon as it has no calls', 'wird gelöscht, sobald sie keine Anrufe mehr hat', 'будет удалена, как только в ней не останется звонков'],
 });

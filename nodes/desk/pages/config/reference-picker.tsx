@@ -1,15 +1,20 @@
-// Chooses a document by name: from a list, or by typing if there are too many. The server then finds the suggestions.
+// Chooses a document by its display name: from a list, or by typing if there are too many. The server then finds the suggestions.
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { locale } from '../i18n.ts';
+import { Combobox } from '../ui/combobox.tsx';
 import { Options, type ControlAttributes } from '../ui/field.tsx';
-import { useDebounced } from '../ui/hooks.ts';
+import { formatNumber } from '../ui/format.ts';
+import { useDebounced, useUniqueId } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
-import { useDocumentPage, useShortList } from './documents.ts';
+import { useNames, type Choices } from '../ui/names.ts';
+import { useDocumentPage, useShortList, type ConfigDocument } from './documents.ts';
 import { t } from './messages.ts';
 import { BUILT_IN_PROMPTS } from './schema.ts';
 
 const SELECT_OPTIONS_MAX = 200;
-const SUGGESTIONS_MAX = 30;
+
+const collator = new Intl.Collator(locale, { numeric: true });
 
 interface ReferencePickerProps extends Partial<ControlAttributes> {
   kind: string;
@@ -19,35 +24,46 @@ interface ReferencePickerProps extends Partial<ControlAttributes> {
   emptyLabel?: string;
 }
 
-export function ReferencePicker({ kind, value, onChange, emptyLabel = t.choose, ...attributes }: ReferencePickerProps): VNode {
-  const { data, error } = useShortList(kind, SELECT_OPTIONS_MAX);
-  const isPartial = data !== undefined && data.total > data.documents.length;
-  // Only the picker in which the user types sends searches.
-  const [hasTyped, setHasTyped] = useState(false);
-  const search = useDebounced(value);
-  const found = useDocumentPage(kind, isPartial && hasTyped && search ? { search } : undefined).data;
-  const documents = (found ?? data)?.documents;
-  const options = useMemo(() => {
-    const labels = new Map(documents?.map(({ name, title }) => [name, title && title !== name ? `${title} (${name})` : name]));
-    if (kind === 'Prompt') for (const name of BUILT_IN_PROMPTS) if (!labels.has(name)) labels.set(name, `${name} (${t.builtIn})`);
-    return [...labels];
-  }, [documents, kind]);
+/** Returns the options for some documents. The identifier is shown only for a phone number, and to tell equal display names apart. */
+function choicesOf(kind: string, documents: readonly ConfigDocument[], search = ''): Choices {
+  const namesakes = Map.groupBy(documents, ({ name, title = name }) => title);
+  const labels = documents.map(({ name, title = name }) => (
+    [name, title !== name && (kind === 'Number' || namesakes.get(title)?.length !== 1) ? `${title} (${name})` : title] as const));
+  const builtIn = kind === 'Prompt' ? BUILT_IN_PROMPTS.filter((name) => name.includes(search) && !documents.some((own) => own.name === name)) : [];
+  return [...labels.sort((one, other) => collator.compare(one[1], other[1])), ...builtIn.map((name) => [name, `${name} (${t.builtIn})`] as const)];
+}
 
-  if (error ?? (isPartial || options.length > SELECT_OPTIONS_MAX)) {
-    const suggestions = options.filter(([, label]) => label.toLowerCase().includes(value.toLowerCase())).slice(0, SUGGESTIONS_MAX);
-    return (
-      <>
-        <input {...attributes} value={value} list={`${attributes.id}-list`} placeholder={common.typeToSearch} autocomplete="off"
-          onInput={(event) => { setHasTyped(true); onChange(event.currentTarget.value.trim()); }} />
-        <datalist id={`${attributes.id}-list`}><Options options={suggestions} /></datalist>
-      </>
-    );
-  }
+export function ReferencePicker(props: ReferencePickerProps): VNode {
+  const { kind, value, onChange, emptyLabel = t.choose, ...attributes } = props;
+  const { data, error } = useShortList(kind, SELECT_OPTIONS_MAX);
+  const options = useMemo(() => choicesOf(kind, data?.documents ?? []), [data, kind]);
+
+  // Without the list, the user can still type an identifier.
+  if (error && !data) return <input {...attributes} value={value} autocomplete="off" onInput={(event) => onChange(event.currentTarget.value.trim())} />;
+  if (data && data.total > data.documents.length) return <ReferenceSearch {...props} />;
+
   // A name that is not in the list stays selected: the list may still be loading, or the name may be that of a gateway's own prompt.
   const unlisted = value && !options.some(([name]) => name === value) ? [[value, value] as const] : [];
   return (
     <select {...attributes} value={value} onChange={(event) => onChange(event.currentTarget.value)}>
       <Options options={[['', emptyLabel], ...unlisted, ...options]} />
     </select>
+  );
+}
+
+function ReferenceSearch({ kind, value, onChange, emptyLabel = t.choose, ...attributes }: ReferencePickerProps): VNode {
+  const [names, id] = [useNames(), useUniqueId()];
+  const [search, setSearch] = useState<string>();
+  const typed = search?.trim() ?? '';
+  const debounced = useDebounced(typed);
+  const page = useDocumentPage(kind, search === undefined ? undefined : { search: debounced }).data;
+
+  const { documents = [], total = 0 } = page ?? {};
+  const choices: Choices = [...typed ? [] : [['', emptyLabel] as const], ...choicesOf(kind, documents, typed.toLowerCase())];
+  const isCurrent = page?.request.search === typed;
+  const status = !isCurrent ? common.loading : !choices.length ? common.noMatches : total > documents.length ? common.firstMatches(formatNumber(documents.length), formatNumber(total)) : '';
+  return (
+    <Combobox id={id} aria-describedby={undefined} aria-invalid={undefined} {...attributes} chosenLabel={names.of(kind, value)} placeholder={common.typeToSearch}
+      search={search} onSearch={setSearch} options={choices.map(([name, label]) => ({ value: name, label }))} isCurrent={isCurrent} status={status} onChoose={onChange} />
   );
 }

@@ -15,9 +15,9 @@ export function NoteInput({ value, onChange }: { value: string, onChange: (note:
   return <input aria-label={t.versionNote} placeholder={t.versionNote} maxLength={NOTE_CHARS_MAX} value={value} onInput={(event) => onChange(event.currentTarget.value)} />;
 }
 
-/** `children` are further buttons. */
-export function SaveBar({ editor, children }: { editor: DocumentEditor, children?: ComponentChildren }): VNode {
-  const { draft, errors, result, failureCount, isBusy, isDirty, isNew } = editor;
+/** Shows the preview, the warnings and the errors that no field shows, and moves the focus to the first invalid field. */
+export function SaveResult({ editor }: { editor: DocumentEditor }): VNode {
+  const { draft, errors, result, failureCount } = editor;
   const [shownByFields, setShownByFields] = useState('');
   // eslint-disable-next-line react-hooks/exhaustive-deps -- which fields are visible can change with any render
   useEffect(() => setShownByFields([...document.querySelectorAll<HTMLElement>('[data-errors]')].map((node) => node.dataset.errors).join('\n')));
@@ -29,18 +29,26 @@ export function SaveBar({ editor, children }: { editor: DocumentEditor, children
   const hasFieldErrors = [...errors.keys()].some(Boolean);
   const otherErrors = [...errors].filter(([path]) => !path || !shownByFields.split('\n').includes(path));
   return (
+    <div class="config-result" aria-live="polite" tabIndex={errors.size || result ? 0 : undefined}>
+      {errors.size > 0 && (
+        <div class="error-box">
+          <ul>
+            <li><b>{t.notSaved} {hasFieldErrors && t.correctErrors}</b></li>
+            {otherErrors.map(([path, message]) => <li key={path}>{path && `${pathLabel(draft.kind, path)}: `}{message}</li>)}
+          </ul>
+        </div>
+      )}
+      {result && (!result.isSaved || result.reply.warnings.length > 0) && <ChangeList reply={result.reply} />}
+    </div>
+  );
+}
+
+/** `children` are further buttons. */
+export function SaveBar({ editor, children }: { editor: DocumentEditor, children?: ComponentChildren }): VNode {
+  const { isBusy, isDirty, isNew } = editor;
+  return (
     <div class="config-save-bar">
-      <div class="config-result" aria-live="polite" tabIndex={errors.size || result ? 0 : undefined}>
-        {errors.size > 0 && (
-          <div class="error-box">
-            <ul>
-              <li><b>{t.notSaved} {hasFieldErrors && t.correctErrors}</b></li>
-              {otherErrors.map(([path, message]) => <li key={path}>{path && `${pathLabel(draft.kind, path)}: `}{message}</li>)}
-            </ul>
-          </div>
-        )}
-        {result && (!result.isSaved || result.reply.warnings.length > 0) && <ChangeList reply={result.reply} />}
-      </div>
+      <SaveResult editor={editor} />
       <div class="buttons">
         <Button variant="primary" disabled={!isDirty && !isNew} aria-busy={isBusy} onClick={editor.save}>{common.save}</Button>
         <Button disabled={!isDirty && !isNew} onClick={editor.preview}>{t.preview}</Button>

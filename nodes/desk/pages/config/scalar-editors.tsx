@@ -15,7 +15,8 @@ const MULTILINE_CHARS_MIN = 2001;
 const INPUT_TYPES: Record<string, string> = { password: 'password', 'time-of-day': 'time', 'phone-number': 'tel' };
 const PLACEHOLDERS: Record<string, string> = { url: 'https://', 'sip-uri': 'sip:', season: '06-01..08-31', 'star-code': '*21' };
 
-function countries(): [string, string][] {
+/** Returns the code and the name of each country. */
+export function countries(): [string, string][] {
   const names = new Intl.DisplayNames(locale, { type: 'region', fallback: 'none' });
   const letters = [...'ABCDEFGHIJKLMNOPQRSTUVWXYZ'];
   const codes = letters.flatMap((first) => letters.map((second) => first + second)).filter((code) => new Intl.Locale(`und-${code}`).region === code);

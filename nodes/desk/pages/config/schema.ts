@@ -1,6 +1,6 @@
 // The definition of every configuration field. `schema.json` is generated together with docs/configuration-reference.md.
 import generated from './schema.json' with { type: 'json' };
-import { isMapping, type ConfigMapping, type ConfigValue } from './values.ts';
+import { asText, isMapping, type ConfigMapping, type ConfigValue } from './values.ts';
 
 export type ValueType =
   | { type: 'boolean' | 'empty' }
@@ -67,6 +67,18 @@ export function fieldsOf(section: string): readonly FieldSchema[] {
 
 export function findField(section: string, key: string): FieldSchema | undefined {
   return fieldsOf(section).find((field) => field.key === key || schema.formerKeys[field.key] === key);
+}
+
+/** Returns the kind for a word of the API or of a server error, such as `EvaluationForm` for "evaluation form". */
+export function kindOfNoun(noun: string): string {
+  return noun.replace(/(?:^|[ _-])(\w)/g, (_match, letter: string) => letter.toUpperCase());
+}
+
+/** Returns the type of a field in a mapping. The names in a report's `only` refer to the kind of document that its `of` names. */
+export function valueTypeOf({ section, key, value }: FieldSchema, mapping: ConfigMapping): ValueType {
+  if (section !== 'report' || key !== 'only' || value.type !== 'list') return value;
+  const kind = kindOfNoun(asText(mapping.of) || 'queue');
+  return Object.hasOwn(schema.kinds, kind) ? { ...value, item: { type: 'reference', kind } } : value;
 }
 
 /** Returns the key under which a mapping stores a field, which is the field's former name in a document that was written with it. */

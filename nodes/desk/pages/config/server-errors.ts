@@ -1,27 +1,46 @@
 // Translates the server's most common validation errors. The others are shown in English.
+import { documentTitles } from '../api/document-titles.ts';
 import type { DocumentError } from '../api/types.ts';
+import { kindLabel, pathLabel } from './labels.ts';
 import { t } from './messages.ts';
+import { kindOfNoun } from './schema.ts';
 import type { FieldErrors } from './validation.ts';
 import type { ConfigDocument } from './values.ts';
 
-const TRANSLATIONS: [pattern: RegExp, translate: (subject: string) => string][] = [
+const NAME_OF_OTHER_TENANT = /is already used by another tenant|already belongs to tenant/;
+
+const titleOf = (noun: string, name: string): string => documentTitles.of(kindOfNoun(noun), name);
+
+const TRANSLATIONS: [pattern: RegExp, translate: (...groups: string[]) => string][] = [
   [/^required field is missing$/, () => t.required],
   [/^unknown field/, () => t.unknownField],
   [/^[a-zA-Z ]+ "(.*)" does not exist$/, t.unknownReference],
   [/is (?:listed|used) twice$|is already listed/, () => t.duplicate],
-  [/is already used by another tenant|already belongs to tenant/, () => t.nameTaken],
-  [/is already used by \S+ (.+)$/, t.usedBy],
-  [/^still refers to .* (\S+), which would be deleted/, t.stillInUse],
+  [NAME_OF_OTHER_TENANT, () => t.nameTaken],
+  [/is already used by (\S+) (.+)$/, (noun, name) => t.usedBy(titleOf(noun, name))],
+  [/^still refers to (.*) (\S+), which would be deleted/, (noun, name) => t.stillInUse(titleOf(noun, name))],
   [/^the flow loops forever/, () => t.endlessLoop],
   [/^prompt .* has no text or recording for the language (\w+)$/, t.missingLanguage],
   [/^the user stays deactivated/, () => t.staysDeactivated],
   [/^only an admin may/, () => t.adminOnly],
 ];
 
+export function isNameOfOtherTenant({ field, message }: DocumentError): boolean {
+  return field === 'name' && NAME_OF_OTHER_TENANT.test(message);
+}
+
+/** Names the document and the field of an error, such as "Queue Sales, Business hours". */
+export function describePlace(error: DocumentError): string {
+  const [kind = '', ...words] = error.document.split(' ');
+  const document = [kindLabel(kind), documentTitles.of(kind, words.join(' '))].join(' ').trim();
+  return [document, pathLabel(kind, errorPath(error), titleOf)].filter(Boolean).join(', ');
+}
+
+/** Like `describePlace`, it has display names only within `documentTitles.complete`, or in a component that calls `useNames`. */
 export function describeError({ message, allowed }: DocumentError): string {
   for (const [pattern, translate] of TRANSLATIONS) {
     const match = pattern.exec(message);
-    if (match) return translate(match[1] ?? '');
+    if (match) return translate(...match.slice(1));
   }
   return allowed ? `${message} (${allowed})` : message;
 }
@@ -37,7 +56,7 @@ export function fieldErrorsOf(errors: readonly DocumentError[], { kind, name }: 
   const byPath = new Map<string, string>();
   for (const error of errors) {
     const isOwn = !error.document || [kind, `${kind} ${name}`].map(withoutPunctuation).includes(withoutPunctuation(error.document));
-    const [path, message] = isOwn ? [errorPath(error), describeError(error)] : ['', `${error.document}, ${error.field}: ${describeError(error)}`];
+    const [path, message] = isOwn ? [errorPath(error), describeError(error)] : ['', `${describePlace(error)}: ${describeError(error)}`];
     byPath.set(path, [byPath.get(path), message].filter(Boolean).join(' '));
   }
   return byPath;

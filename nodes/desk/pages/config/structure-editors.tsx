@@ -2,11 +2,14 @@
 import type { ComponentType, VNode } from 'preact';
 import { Button } from '../ui/button.tsx';
 import { Options, SelectField } from '../ui/field.tsx';
+import { titleKeyOf } from './derived-identifiers.ts';
 import { ErrorText, GroupFrame, InputFrame, RemoveButton, type EditorProps, type TypeOf } from './editor-parts.tsx';
+import { AdvancedOption, IdentifierInput } from './identifier-field.tsx';
+import { nameFromTitle } from './identifiers.ts';
 import { fieldHelp, fieldLabel, valueLabel } from './labels.ts';
 import { t } from './messages.ts';
 import { unsetLabel } from './scalar-editors.tsx';
-import { choiceOptions, chosenOption, fieldsOf, hasShape, initialValue, storedKey, type FieldSchema, type ValueType } from './schema.ts';
+import { choiceOptions, chosenOption, fieldsOf, hasShape, initialValue, storedKey, valueTypeOf, type FieldSchema, type ValueType } from './schema.ts';
 import { asMapping, asText, childPath, isMapping, withKey, type ConfigMapping, type ConfigValue } from './values.ts';
 
 /** The keys that forms never show. Saving keeps them. */
@@ -28,15 +31,23 @@ export function FieldList({ fields, value, onChange, path, showsHelp = !path.inc
     const others = key === 'password' ? withKey(withKey(value, 'ha1_md5', undefined), 'ha1_sha256', undefined) : value;
     onChange(withKey(others, key, changed));
   }
+  const identifier = fields.find(({ section, key }) => key === 'name' && titleKeyOf(section));
+  const title = identifier && asText(value[titleKeyOf(identifier.section) ?? '']);
   return (
     <>
-      {fields.filter((field) => !HIDDEN_KEYS.includes(field.key)).map((field) => {
+      {fields.filter((field) => field !== identifier && !HIDDEN_KEYS.includes(field.key)).map((field) => {
         const key = storedKey(value, field.key);
         return (
-          <Editor key={field.key} type={field.value} field={field} label={fieldLabel(field)} help={showsHelp ? fieldHelp(field) : undefined} path={childPath(path, key)}
+          <Editor key={field.key} type={valueTypeOf(field, value)} field={field} label={fieldLabel(field)} help={showsHelp ? fieldHelp(field) : undefined} path={childPath(path, key)}
             value={value[key]} isOptional={!field.required} onChange={(changed) => setField(key, changed)} Editor={Editor} />
         );
       })}
+      {identifier && (
+        <AdvancedOption path={childPath(path, 'name')}>
+          <IdentifierInput label={fieldLabel({ section: 'common-fields', key: 'name' })} help={t.derivedIdentifier} path={childPath(path, 'name')} value={asText(value.name)}
+            derived={title && nameFromTitle(title, identifier.section)} onChange={(name) => setField('name', name || undefined)} />
+        </AdvancedOption>
+      )}
     </>
   );
 }

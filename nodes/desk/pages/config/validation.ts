@@ -1,5 +1,6 @@
 // Checks a document against the schema, so that errors appear in the user's language. It must accept whatever the server accepts, so it
 // leaves the finer points of each format, unknown keys and references to the server.
+import { titleKeyOf } from './derived-identifiers.ts';
 import { t } from './messages.ts';
 import { chosenOption, fieldsOf, hasShape, storedKey, type ValueType } from './schema.ts';
 import { asList, asMapping, asText, childPath, isMapping, type ConfigDocument, type ConfigMapping, type ConfigValue } from './values.ts';
@@ -110,7 +111,9 @@ function checkFields(section: string, mapping: ConfigMapping, path: string, erro
     const isEmpty = value === undefined || value === null || value === '' || (Array.isArray(value) && !value.length);
     // An alternative that was chosen but left empty must not be saved as if the field were unset.
     const isUnfinished = field.value.type === 'alternatives' && value !== undefined && value !== null;
-    if (isEmpty && (field.required ?? isUnfinished)) errors.set(fieldPath, t.required);
+    // An identifier is missing because the display name from which it is derived is missing.
+    const requiredKey = (key === 'name' && mapping.kind !== 'Number' && titleKeyOf(section)) || key;
+    if (isEmpty && (field.required ?? isUnfinished)) errors.set(childPath(path, requiredKey), t.required);
     else if (!isEmpty) checkValue(field.value, value, fieldPath, errors);
   }
 }

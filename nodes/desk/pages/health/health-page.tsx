@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { can } from '../api/client.ts';
 import type { DependencyStatus } from '../api/types.ts';
+import { kindOfNoun } from '../config/schema.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { sectionTitles } from '../shell/messages.ts';
@@ -10,20 +11,23 @@ import { DataTable, type Column } from '../ui/data-table.tsx';
 import { QueryResult } from '../ui/errors.tsx';
 import { formatTimestamp } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
+import { useNames, type Names } from '../ui/names.ts';
 import { StateBadge, StateDetails, isFailing, useDependencies } from './dependency-state.tsx';
 import { kindTitles, stateTitles, t } from './messages.ts';
 
 /** The configuration page of each kind whose dependencies are documents. */
 const CONFIGURATION_PAGES = new Map([['trunk', 'trunks'], ['webhook', 'webhooks'], ['sms_provider', 'sms-providers']]);
 
-const COLUMNS: Column<DependencyStatus>[] = [
+const titleOf = ({ kind, name }: DependencyStatus, names: Names): string => CONFIGURATION_PAGES.has(kind) ? names.of(kindOfNoun(kind), name) : name;
+
+const columns = (names: Names): Column<DependencyStatus>[] => [
   { title: t.dependency, value: ({ kind }) => labelOf(kindTitles, kind) },
   {
     title: t.name,
-    value: ({ name }) => name,
-    render({ kind, name }) {
-      const page = CONFIGURATION_PAGES.get(kind);
-      return page ? <a href={routeTo(['configuration', page, name])}>{name}</a> : name;
+    value: (status) => titleOf(status, names),
+    render(status) {
+      const page = CONFIGURATION_PAGES.get(status.kind);
+      return page ? <a href={routeTo(['configuration', page, status.name])}>{titleOf(status, names)}</a> : status.name;
     },
   },
   { title: common.status, value: ({ state }) => stateTitles[state], render: ({ state }) => <StateBadge state={state} /> },
@@ -32,7 +36,7 @@ const COLUMNS: Column<DependencyStatus>[] = [
 ];
 
 export default function HealthPage(): VNode {
-  const { session } = useApp();
+  const [{ session }, names] = [useApp(), useNames()];
   const query = useDependencies();
   return (
     <div class="page">
@@ -47,7 +51,7 @@ export default function HealthPage(): VNode {
             return (
               <>
                 <p role="status">{failures ? t.failureCount(failures) : t.noFailures}</p>
-                <DataTable label={sectionTitles.health} rows={dependencies} rowKey={({ kind, name }) => `${kind}/${name}`} columns={COLUMNS} emptyText={t.noDependencies} />
+                <DataTable label={sectionTitles.health} rows={dependencies} rowKey={({ kind, name }) => `${kind}/${name}`} columns={columns(names)} emptyText={t.noDependencies} />
               </>
             );
           }}

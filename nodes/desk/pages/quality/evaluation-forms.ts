@@ -2,7 +2,7 @@ import { can, rpc } from '../api/client.ts';
 import type { EvaluationForm } from '../api/types.ts';
 import { useApp } from '../shell/app-context.ts';
 import { useQuery } from '../ui/hooks.ts';
-import type { Choices } from '../ui/names.ts';
+import { useNames, type Choices } from '../ui/names.ts';
 
 export interface Forms {
   /** Undefined until the forms are known. */
@@ -11,14 +11,15 @@ export interface Forms {
   find: (name: string) => EvaluationForm | undefined;
 }
 
-/** Loads the current evaluation forms. Roles that may not list them see a form's name instead of its title. */
+/** Loads the current evaluation forms. Roles that may not list them get only their display names. */
 export function useForms(): Forms {
+  const names = useNames();
   const mayList = can(useApp().session, 'Quality/ListEvaluationForms');
   const { data } = useQuery(async () => (mayList ? (await rpc('Quality/ListEvaluationForms')).forms : []), [mayList]);
   const info = (name: string): NonNullable<typeof data>[number] | undefined => data?.find(({ form }) => form?.name === name);
   return {
     choices: data?.flatMap(({ form, title }) => (form ? [[form.name, title || form.name] as const] : [])),
-    title: (name) => info(name)?.title || name,
+    title: (name) => info(name)?.title || names.of('EvaluationForm', name),
     find: (name) => info(name)?.form,
   };
 }

@@ -7,6 +7,7 @@ import { t as contacts } from '../contacts/messages.ts';
 import { PAGE_SIZE, Pager, usePaging } from '../contacts/paging.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { useRoute } from '../shell/router.ts';
+import { useTeamChoices } from '../supervisor/team-choices.ts';
 import { addDays } from '../ui/days.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
@@ -16,11 +17,11 @@ import { states, t } from './messages.ts';
 import { QualityResult } from './quality-result.tsx';
 
 export function EvaluationList({ isOpen }: { isOpen: boolean }): VNode {
-  const [{ session }, forms, { query: parameters }] = [useApp(), useForms(), useRoute()];
+  const [{ session }, forms, teams, { query: parameters }] = [useApp(), useForms(), useTeamChoices(), useRoute()];
   const mayEvaluate = can(session, 'Quality/StartEvaluation');
   const staffFields: (FilterField | false)[] = [
     { name: 'agent', label: common.agent, type: 'agent' },
-    { name: 'team', label: common.team },
+    { name: 'team', label: common.team, choices: teams },
     { name: 'form', label: t.form, choices: forms.choices },
     { name: 'evaluator', label: t.evaluator, choices: mayEvaluate ? [[session.name, t.me]] : undefined },
     isOpen && { name: 'state', label: common.status, choices: Object.entries(states) },

@@ -10,9 +10,10 @@ import { ContactTimeline } from '../contacts/timeline.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { replaceRoute, routeTo } from '../shell/router.ts';
 import { useUnsavedChanges } from '../shell/unsaved-changes.ts';
+import { askForAgent } from '../supervisor/agent-picker.tsx';
 import { TranscriptCards } from '../transcripts/transcript-card.tsx';
 import { Button } from '../ui/button.tsx';
-import { confirmAction, showForm } from '../ui/dialog.tsx';
+import { confirmAction } from '../ui/dialog.tsx';
 import { errorMessage, showToast } from '../ui/errors.tsx';
 import { formatDateTime } from '../ui/format.ts';
 import { useChanges, useQuery } from '../ui/hooks.ts';
@@ -48,7 +49,7 @@ export function EvaluationPage({ id, backRoute }: { id: number, backRoute: strin
 }
 
 function Workspace({ loaded, backRoute }: { loaded: Evaluation, backRoute: string }): VNode {
-  const [{ session }, forms] = [useApp(), useForms()];
+  const [{ session, live }, forms] = [useApp(), useForms()];
   const [editor] = useState(() => new EvaluationEditor(loaded));
   const [noteText, setNoteText] = useState('');
   const [showMissing, setShowMissing] = useState(false);
@@ -70,8 +71,9 @@ function Workspace({ loaded, backRoute }: { loaded: Evaluation, backRoute: strin
   }
   const assign = (evaluator: string | undefined): Promise<boolean> => editor.change((base) => rpc('Quality/ReassignEvaluation', { ...base, evaluator }));
   async function reassign(): Promise<void> {
-    const form = await showForm({ title: t.reassign, action: t.reassign, fields: [{ name: 'evaluator', label: t.evaluatorName }] });
-    if (form) await assign(form.evaluator?.trim());
+    // A supervisor of teams does not see other supervisors, and types the login instead.
+    const evaluator = await askForAgent({ live, title: t.reassign, action: t.reassign, label: t.evaluator, scope: {}, allowsUnknown: true });
+    if (evaluator) await assign(evaluator);
   }
   async function remove(): Promise<void> {
     if (!await confirmAction({ title: t.deleteEvaluation, action: common.delete, text: t.deleteWarning, danger: true })) return;

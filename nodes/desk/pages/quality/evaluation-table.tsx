@@ -31,7 +31,7 @@ export function EvaluationTable({ evaluations, forms, emptyText, isOneCall }: Ev
     !isOneCall && { title: t.call, render: (row) => link(row, formatDateTime(row.call_started_at_ms)) },
     { title: t.form, render: (row) => (isOneCall ? link(row, forms.title(row.form)) : forms.title(row.form)) },
     { title: common.agent, render: (row) => names.agent(row.agent) },
-    !isOneCall && { title: common.team, render: (row) => row.team },
+    !isOneCall && { title: common.team, render: (row) => names.of('Team', row.team) },
     !isOneCall && { title: common.queue, render: (row) => names.queue(row.queue) },
     { title: t.evaluator, render: (row) => names.agent(row.evaluator) || states.unassigned },
     evaluations.some((row) => row.state !== 'submitted' && row.due_at_ms) && { title: t.due, render: (row) => (row.due_at_ms ? formatDateTime(row.due_at_ms) : '') },

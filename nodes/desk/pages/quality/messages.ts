@@ -46,7 +46,6 @@ export const t = defineMessages({
   reopen: ['Reopen', 'Wieder öffnen', 'Открыть заново'],
   reassign: ['Reassign', 'Neu zuweisen', 'Переназначить'],
   assignToMe: ['Assign to me', 'Mir zuweisen', 'Назначить мне'],
-  evaluatorName: ['Username of the new evaluator', 'Benutzername des neuen Bewerters', 'Имя пользователя нового оценивающего'],
   deleteEvaluation: ['Delete evaluation', 'Bewertung löschen', 'Удалить оценку'],
   deleteWarning: ['Its answers and notes are deleted permanently.', 'Die Antworten und Notizen werden endgültig gelöscht.', 'Ответы и заметки будут удалены безвозвратно.'],
   saving: ['Saving…', 'Wird gespeichert…', 'Сохранение…'],

@@ -9,6 +9,7 @@ import { t as contacts } from '../contacts/messages.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { useRoute } from '../shell/router.ts';
+import { useTeamChoices } from '../supervisor/team-choices.ts';
 import { Chart, type ChartSeries } from '../ui/chart.tsx';
 import { DataTable, type Column } from '../ui/data-table.tsx';
 import { addDays, dateOf, formatShortDate } from '../ui/days.ts';
@@ -30,7 +31,7 @@ const LINE_STYLES: Pick<ChartSeries, 'color' | 'dash'>[] = [
 ];
 
 export function ScoreReport(): VNode {
-  const [{ session }, names, forms, { query: parameters }] = [useApp(), useNames(), useForms(), useRoute()];
+  const [{ session }, names, forms, teams, { query: parameters }] = [useApp(), useNames(), useForms(), useTeamChoices(), useRoute()];
   const isAgent = session.role === 'agent';
   const groups = { agent: common.agent, question: t.question, form: t.form, ...!isAgent && { team: common.team, evaluator: t.evaluator } };
   const choice = (name: string, choices: object, usual: string): string => Object.keys(choices).find((value) => value === parameters.get(name)) ?? usual;
@@ -41,7 +42,7 @@ export function ScoreReport(): VNode {
   const fields: FilterField[] = [
     { name: 'by', label: t.groupBy, choices: Object.entries(groups), required: true },
     { name: 'interval', label: t.interval, choices: Object.entries(intervals), required: true },
-    ...isAgent ? [] : [{ name: 'agent', label: common.agent, type: 'agent' as const }, { name: 'team', label: common.team }, { name: 'form', label: t.form, choices: forms.choices }],
+    ...isAgent ? [] : [{ name: 'agent', label: common.agent, type: 'agent' as const }, { name: 'team', label: common.team, choices: teams }, { name: 'form', label: t.form, choices: forms.choices }],
     { name: 'from', label: contacts.from, type: 'date' },
     { name: 'to', label: contacts.to, type: 'date' },
   ];
@@ -49,7 +50,7 @@ export function ScoreReport(): VNode {
   const query = useQuery(async () => (errors.to ? [] : Promise.all([loadReport(request), loadReport({ ...request, interval: values.interval })])), [JSON.stringify(values)]);
 
   function label(name: string): string {
-    if (values.by === 'team') return name || t.noTeam;
+    if (values.by === 'team') return names.of('Team', name) || t.noTeam;
     if (values.by === 'form') return forms.title(name);
     if (values.by !== 'question') return names.agent(name);
     const [form = '', question] = name.split('/');
@@ -86,7 +87,7 @@ interface ScoresProps {
 }
 
 function Scores({ summary: { rows, total }, trend, dates, group, label }: ScoresProps): VNode {
-  const { live } = useApp();
+  const names = useNames();
   const [charted, setCharted] = useState(() => rows.slice(0, LINE_STYLES.length).map((row) => row.name));
   const series = charted.map((name, index): ChartSeries => {
     const scores = new Map(trend.rows.filter((row) => row.name === name).map((row) => [row.date, row.mean_score]));
@@ -118,7 +119,7 @@ function Scores({ summary: { rows, total }, trend, dates, group, label }: Scores
       <dl class="quality-figures">{figures.map(([title, value]) => <div key={title} class="card"><dt class="muted">{title}</dt><dd>{value}</dd></div>)}</dl>
       {series.length > 0 && <section class="card"><Chart title={t.meanScore} labels={dates.map(formatShortDate)} series={series} max={100} formatValue={formatScore} /></section>}
       <section class="card" aria-label={t.scores}>
-        <div class="quality-heading"><h2>{t.scores}</h2><ExportButtons name="scores" sheet={() => live.titles.complete(sheet)} /></div>
+        <div class="quality-heading"><h2>{t.scores}</h2><ExportButtons name="scores" sheet={() => names.complete(sheet)} /></div>
         <DataTable label={group} rows={rows} rowKey={(row) => row.name} columns={columns} initialSort={{ column: 0 }} />
       </section>
     </>

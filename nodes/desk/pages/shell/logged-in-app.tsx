@@ -54,6 +54,12 @@ export function LoggedInApp({ session, onSession, onEnded }: LoggedInAppProps): 
     };
   }, [live, isLocked, onEnded, phone, refreshSession]);
   useEffect(() => {
+    // If this fails, the next renewal brings the queues.
+    const refresh = (): void => void refreshSession().catch(() => undefined);
+    addEventListener('queueschange', refresh);
+    return () => removeEventListener('queueschange', refresh);
+  }, [refreshSession]);
+  useEffect(() => {
     if (session.phone) phone?.setCredentials(session.phone);
   }, [phone, session.phone]);
   useLayoutEffect(() => {

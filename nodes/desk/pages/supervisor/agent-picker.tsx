@@ -54,11 +54,12 @@ export function AgentPicker({ live, value, onChange, scope, emptyLabel, allowsUn
   );
 }
 
-interface AgentDialogOptions {
+interface AgentDialogOptions extends Pick<AgentPickerProps, 'allowsUnknown'> {
   live: LiveState;
   title: string;
   /** The text of the submit button. */
   action: string;
+  label?: string;
   scope: AgentScope;
 }
 
@@ -67,11 +68,11 @@ export function askForAgent(options: AgentDialogOptions): Promise<string | undef
   return showDialog<string>((close) => <AgentDialog {...options} onClose={close} />);
 }
 
-function AgentDialog({ live, title, action, scope, onClose }: AgentDialogOptions & { onClose: (agent?: string) => void }): VNode {
+function AgentDialog({ live, title, action, label = common.agent, scope, allowsUnknown, onClose }: AgentDialogOptions & { onClose: (agent?: string) => void }): VNode {
   const [agent, setAgent] = useState('');
   return (
     <FormDialog title={title} action={action} disabled={!agent} onClose={() => onClose()} onSubmit={() => onClose(agent)}>
-      <Field label={common.agent}>{(attributes) => <AgentPicker {...attributes} live={live} scope={scope} value={agent} onChange={setAgent} />}</Field>
+      <Field label={label}>{(attributes) => <AgentPicker {...attributes} live={live} scope={scope} allowsUnknown={allowsUnknown} value={agent} onChange={setAgent} />}</Field>
     </FormDialog>
   );
 }

@@ -3,9 +3,11 @@ import type { VNode } from 'preact';
 import type { ContactRecord, ConversationMetrics } from '../api/types.ts';
 import { routeTo } from '../shell/router.ts';
 import { formatNumber, formatPercent, formatRoundedDuration } from '../ui/format.ts';
+import { useNames } from '../ui/names.ts';
 import { t } from './messages.ts';
 
 export function ConversationCard({ contact: { categories, conversation } }: { contact: ContactRecord }): VNode | null {
+  const names = useNames();
   const metrics = conversation?.conversation_ms ? conversation : undefined;
   if (!categories.length && !metrics) return null;
   return (
@@ -15,7 +17,7 @@ export function ConversationCard({ contact: { categories, conversation } }: { co
         {categories.length > 0 && (
           <>
             <dt>{t.categories}</dt>
-            <dd class="buttons">{categories.map((category) => <a key={category} class="badge info transcripts-category" href={routeTo(['contacts'], { category })}>{category}</a>)}</dd>
+            <dd class="buttons">{categories.map((category) => <a key={category} class="badge info transcripts-category" href={routeTo(['contacts'], { category })}>{names.of('Category', category)}</a>)}</dd>
           </>
         )}
         {metrics && <Metrics metrics={metrics} />}

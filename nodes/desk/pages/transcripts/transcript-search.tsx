@@ -76,7 +76,7 @@ function Result({ transcript, names }: { transcript: Transcript, names: Names })
       <div class="buttons">
         <h2><a href={routeTo(...hitRoute(transcript, segments[0]))}>{formatDateTime(transcript.started_at_ms)}</a></h2>
         <span class="muted">{details.filter(Boolean).join(' · ')}</span>
-        {transcript.categories.map((category) => <span key={category} class="badge info transcripts-category">{category}</span>)}
+        {transcript.categories.map((category) => <span key={category} class="badge info transcripts-category">{names.of('Category', category)}</span>)}
         {source === 'voicemail' && can(session, 'Messages/ListenTo') && <VoicemailPlayer voicemail={{ id: transcript.voicemail_id, caller }} />}
       </div>
       <ol class="transcripts-segments">

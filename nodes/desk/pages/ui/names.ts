@@ -37,9 +37,8 @@ export function useNames(): Names {
       return documentTitles.of(kind, name);
     };
     const complete: Names['complete'] = async (build) => {
-      await (agentTitles?.complete(build) ?? build());
-      await documentTitles.loaded();
-      return build();
+      await agentTitles?.complete(build);
+      return documentTitles.complete(build);
     };
     let queues: Choices | undefined;
     return {

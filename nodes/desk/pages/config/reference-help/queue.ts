@@ -9,10 +9,6 @@ export const QUEUE_HELP: Record<string, readonly [de: string, ru: string]> = {
   'timed-route.schedule': ['Die Route gilt während dieser Öffnungszeiten.', 'Маршрут действует в эти часы работы.'],
   'timed-route.queue': ['Erhält die Anrufe während dieser Öffnungszeiten.', 'Принимает звонки в эти часы работы.'],
 
-  'queue.answer': [
-    'Ob die Verbindung schon beim Eintritt in die Warteschlange zustande kommt oder erst, wenn ein Agent annimmt.',
-    'Когда устанавливается соединение: при входе в очередь или только после ответа оператора.',
-  ],
   'queue.busy_delay_seconds': [
     'So lange erhält ein Agent nach Besetzt oder Ablehnung keine Anrufe. 0 gilt als 1 Sekunde.',
     'Сколько оператор не получает звонков после «занято» или отклонения вызова. 0 считается за 1 секунду.',
