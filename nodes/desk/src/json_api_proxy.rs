@@ -37,6 +37,7 @@ const SMS_CALLBACK: &str = "Sms/ReceiveSmsCallback";
 /// The gRPC services that browsers may call. All others are internal to the cluster.
 const PUBLIC_SERVICES: &[&str] = &[
     "Admin",
+    "Agents",
     "Alerts",
     "AuditLog",
     "Campaigns",

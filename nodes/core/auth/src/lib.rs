@@ -37,7 +37,9 @@ use api_types::TenantName;
 use cluster_version::Feature;
 use config::{ConfigKey, DocumentKind, DocumentStore};
 use mtls::AccessRole;
-use proto::v1::{Agent, ApiToken, Centre, Document, Provider, Queue, Team, UserRole, document};
+use proto::v1::{
+    Agent, ApiToken, Centre, Document, Flow, Provider, Queue, Team, UserRole, document,
+};
 use tonic::Status;
 
 use api_token_rate_limit::ApiTokenRateLimiter;
@@ -526,6 +528,14 @@ impl AuthenticatedUser {
     pub fn queue(&self, name: &str) -> Option<&Queue> {
         match &self.documents.find("Queue", self.tenant.wire_name(), name)?.kind {
             Some(document::Kind::Queue(queue)) => Some(queue),
+            _ => None,
+        }
+    }
+
+    /// Returns an IVR flow of the user's tenant.
+    pub fn flow(&self, name: &str) -> Option<&Flow> {
+        match &self.documents.find("Flow", self.tenant.wire_name(), name)?.kind {
+            Some(document::Kind::Flow(flow)) => Some(flow),
             _ => None,
         }
     }

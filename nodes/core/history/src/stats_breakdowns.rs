@@ -92,7 +92,7 @@ impl BreakdownCounter {
             (StatsBreakdownKind::Dispositions, Kind::Result(given)) => {
                 if !given.result.is_empty() {
                     self.dispositions.insert(given.call, given.result);
-                } else if given.note.is_empty() {
+                } else if given.note.is_empty() && !given.answers_only {
                     self.dispositions.remove(&given.call);
                 }
             }

@@ -3,6 +3,7 @@
 
 pub(crate) mod access_control;
 pub mod admin_service;
+pub(crate) mod agents_service;
 pub(crate) mod alerts_service;
 mod api_token_guard;
 pub(crate) mod audio_service;

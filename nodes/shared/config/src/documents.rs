@@ -19,6 +19,7 @@ pub(crate) mod routing_rules;
 pub(crate) mod routing_yaml;
 pub(crate) mod sampling_rules;
 pub(crate) mod scheduled_report_yaml;
+mod script_fields;
 pub(crate) mod sip_credentials;
 pub(crate) mod sms;
 pub(crate) mod sso;

@@ -76,6 +76,8 @@ pub const PROGRESSIVE_STEPS_MAX: usize = 32;
 pub const OVERFLOW_STEPS_MAX: usize = 32;
 /// Maximum number of `join` rules per queue, which act on a call as it enters the queue.
 pub const JOIN_RULES_MAX: usize = 32;
+/// Maximum number of answer fields in a queue's call script.
+pub const SCRIPT_FIELDS_MAX: usize = 20;
 /// Maximum number of announcements per queue.
 pub const ANNOUNCEMENTS_MAX: usize = 32;
 /// Maximum number of agent states, such as ready or talking, that one routing condition can list.

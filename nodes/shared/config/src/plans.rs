@@ -7,6 +7,7 @@ pub(crate) mod config_diff;
 pub(crate) mod config_pruning;
 pub(crate) mod document_deletion;
 pub(crate) mod flow_drafts;
+pub(crate) mod mobile_forwarding;
 pub(crate) mod shortened_retention;
 pub(crate) mod submitted_files;
 pub(crate) mod user_status;

@@ -109,3 +109,23 @@ CREATE OR REPLACE VIEW recordings WITH (security_invoker) AS SELECT
     paused_ms, -- The time for which recording was paused. NULL until the recording has ended. Added in cluster version 15.
     one_way_ms -- The time for which a party's audio did not reach the gateway. NULL until the recording is ready, and for older recordings. Added in cluster version 15.
 FROM stored_recordings r;
+
+-- One row per contact and answered script field, with the latest answer. Added in cluster version 15.
+CREATE VIEW script_answers WITH (security_invoker) AS SELECT
+    (SELECT c.contact_id FROM stored_contacts c
+        WHERE c.tenant = a.tenant AND c.call_id = a.call_id AND c.started_at <= a.set_at
+        ORDER BY c.started_at DESC LIMIT 1) AS
+    contact_id, -- The contact. NULL until the call has ended.
+    tenant, -- The tenant.
+    call_id, -- The call ID.
+    field, -- The field's name.
+    label, -- The wording that the agent saw.
+    format, -- `text`, `number`, `choice` or `yes-no`.
+    value, -- The answer. A number has a decimal point if any, so it can be cast.
+    agent, -- The agent who answered.
+    set_at -- When the agent answered.
+FROM stored_script_answers a WHERE value IS NOT NULL AND NOT EXISTS (
+    SELECT 1 FROM stored_script_answers later
+    WHERE later.tenant = a.tenant AND later.call_id = a.call_id AND later.field = a.field AND later.set_at > a.set_at
+        AND NOT EXISTS (SELECT 1 FROM stored_contacts c WHERE c.tenant = a.tenant AND c.call_id = a.call_id
+            AND c.started_at > a.set_at AND c.started_at <= later.set_at));

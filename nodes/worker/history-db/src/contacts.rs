@@ -6,6 +6,7 @@ pub(crate) mod conversations;
 pub(crate) mod dispositions;
 pub(crate) mod handling_agents;
 mod reconstructed_timeline;
+pub(crate) mod script_answers;
 pub(crate) mod team_members;
 
 use std::{

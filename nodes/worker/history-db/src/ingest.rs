@@ -48,6 +48,7 @@ impl Database {
         crate::queries::index(&mut tx, &new_contacts, &wrap_ups).await?;
         crate::transcript_queries::unmatched_speech::insert(&mut tx, &new_contacts).await?;
         dispositions.insert(&mut tx, &new_contacts).await?;
+        contacts::script_answers::insert(&mut tx, &task.records).await?;
         crate::sms::store_requests(&mut tx, &task.records).await?;
         audit_log::insert(&mut tx, &task.cluster, &task.records).await?;
         Box::pin(crate::campaigns::store(&mut tx, task, &gap_tenants, &new_contacts)).await?;

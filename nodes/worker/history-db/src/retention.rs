@@ -72,6 +72,9 @@ async fn expire_tenant(
 
     let old = "tenant = $1 AND set_at < $2 ORDER BY set_at";
     progress.add(tx.delete_some("stored_dispositions", old, &params, ROWS_PER_STEP).await?);
+    if tx.has_journal_tables() {
+        progress.add(tx.delete_some("stored_script_answers", old, &params, ROWS_PER_STEP).await?);
+    }
 
     progress.add(crate::sms::expire(tx, tenant, before_ms).await?);
     progress.add(crate::campaigns::expire(tx, tenant, before_ms).await?);

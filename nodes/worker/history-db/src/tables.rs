@@ -36,6 +36,7 @@ pub(crate) const TABLES: &[(&str, TableClass)] = &[
     ("stored_contact_series", Rebuilt),
     ("stored_contacts", Rebuilt),
     ("stored_dispositions", Rebuilt),
+    ("stored_script_answers", Rebuilt),
     ("stored_segments", Rebuilt),
     ("stored_surveys", Rebuilt),
     ("stored_unmatched_utterances", Rebuilt),

@@ -83,7 +83,10 @@ impl ErasedCall {
                 clear_external_if(self.connected_party, &mut transfer.agent);
             }
             Kind::Sound(quality) => clear_external_if(self.targets, &mut quality.party),
-            Kind::Result(disposition) => disposition.note.clear(),
+            Kind::Result(disposition) => {
+                disposition.note.clear();
+                disposition.answers.iter_mut().for_each(|answer| answer.value.clear());
+            }
             Kind::CampaignAttempt(attempt) => {
                 clear_if(self.caller, &mut attempt.number);
                 clear_external_if(self.connected_party, &mut attempt.agent);

@@ -165,7 +165,10 @@ impl PersonNumber {
                 found.connected_party = self.is_party(&transfer.agent);
             }
             Kind::Sound(quality) => found.targets = self.is_party(&quality.party),
-            Kind::Result(disposition) if self.occurs_in(&disposition.note) => {
+            Kind::Result(disposition)
+                if self.occurs_in(&disposition.note)
+                    || disposition.answers.iter().any(|it| self.occurs_in(&it.value)) =>
+            {
                 found = found.with_notes();
             }
             _ => {}

@@ -7,9 +7,9 @@ use actix::Addr;
 use cluster::{PeerMessage, peer_transport::PeerService};
 use mtls::AuthorizationLayer;
 use proto::v1::{
-    admin_server::AdminServer, alerts_server::AlertsServer, audit_log_server::AuditLogServer,
-    audit_trail_server::AuditTrailServer, backup_server::BackupServer,
-    campaigns_server::CampaignsServer, cluster_server::ClusterServer,
+    admin_server::AdminServer, agents_server::AgentsServer, alerts_server::AlertsServer,
+    audit_log_server::AuditLogServer, audit_trail_server::AuditTrailServer,
+    backup_server::BackupServer, campaigns_server::CampaignsServer, cluster_server::ClusterServer,
     dependency_reports_server::DependencyReportsServer, doctor_server::DoctorServer,
     erasure_server::ErasureServer, flow_drafts_server::FlowDraftsServer, flows_server::FlowsServer,
     history_database_server::HistoryDatabaseServer, history_server::HistoryServer,
@@ -44,6 +44,7 @@ use crate::{
     resource_limits::{self, ResourceLimit},
     services::{
         admin_service::AdminService,
+        agents_service::AgentsService,
         alerts_service::AlertsService,
         audio_service::AudioService,
         audit_layer::{AuditLayer, AuditTrailService},
@@ -229,6 +230,7 @@ fn add_admin_services(
         context.dependencies.clone(),
     );
     tasks.spawn(admin.clone().delete_emptied_queues());
+    routes.add_service(AgentsServer::new(AgentsService(admin.clone())));
     routes.add_service(AlertsServer::new(AlertsService(admin.clone())));
     routes.add_service(FlowDraftsServer::new(FlowDraftsService(admin.clone())));
     let staffing = StaffingService { admin: admin.clone() };

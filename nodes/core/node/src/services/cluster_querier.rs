@@ -236,6 +236,19 @@ impl ClusterQuerier {
         }
     }
 
+    /// Returns the records of a call, oldest first.
+    pub(super) async fn call_records(
+        &self,
+        tenant: u32,
+        call: &str,
+    ) -> Result<Vec<proto::v1::Record>, Status> {
+        let query = PeerQuery::Explain(GetCallRequest { call: call.to_owned() });
+        Ok(match self.query(tenant, query).await? {
+            PeerQueryResult::Explain(explanation) => explanation.records,
+            _ => Vec::new(),
+        })
+    }
+
     /// Returns the gateways of all tenants.
     pub(super) async fn gateways(&self) -> Result<Vec<GatewayInfo>, Status> {
         self.gateways_of(&self.directory_rows().await?.tenants).await

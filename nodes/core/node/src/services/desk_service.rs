@@ -9,6 +9,7 @@ mod agent_call_details;
 mod agent_call_history;
 mod browser_update_streams;
 mod display_name_lookup;
+mod ivr_path;
 mod live_state_feed;
 mod live_update_visibility;
 pub(super) mod login_passwords;

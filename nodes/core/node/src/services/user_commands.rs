@@ -12,7 +12,8 @@ use proto::v1::{
 use tonic::Status;
 
 use super::{
-    access_control::TenantAccessLevel, admin_service::AdminService, tenant_scope::TenantScope,
+    access_control::TenantAccessLevel, admin_service::AdminService,
+    agents_service::dispositions::latest_answers, tenant_scope::TenantScope,
 };
 use crate::acd_proto_conversion;
 
@@ -46,6 +47,12 @@ impl AdminService {
         let name = request.name.clone();
         let (shard, agent) = self.querier.agent(scope, name.clone()).await?;
         let mut change = agent_command(request, user)?;
+        if let Kind::SetDisposition(set) = &mut change {
+            // A client cannot set these fields, and the record repeats the call's answers.
+            let call = acd_proto_conversion::id_to_hex(set.call_id);
+            set.answers = latest_answers(&self.querier.call_records(shard, &call).await?);
+            (set.answers_only, set.revision) = (false, 0);
+        }
         let since = change.since();
         // During a rolling upgrade, the cluster may not support `SetDisposition` yet. Fall back to
         // the older `SetAgentDisposition` command, which can set the disposition only of the

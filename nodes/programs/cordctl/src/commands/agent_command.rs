@@ -10,7 +10,7 @@ use proto::v1::{
     command::Kind, desk_client::DeskClient,
 };
 
-use super::{agent_activity, agent_assignments, login_password, user_accounts};
+use super::{agent_activity, agent_assignments, agent_self_service, login_password, user_accounts};
 use crate::{
     call_statistics::times_by_state,
     cli_error::CliError,
@@ -67,6 +67,9 @@ pub(crate) enum AgentCommand {
     #[command(flatten)]
     /// Subcommands for agents' queues and skills.
     Assignment(agent_assignments::AssignmentCommand),
+    #[command(flatten)]
+    /// Subcommands for script answers and forwarding.
+    SelfService(agent_self_service::SelfServiceCommand),
     /// Unlink an agent's single sign-on (SSO) account and log the agent out of the web application.
     ResetSso {
         /// Agent name.
@@ -178,6 +181,9 @@ cordctl agent reactivate tom
 cordctl agent next anna
 cordctl agent extend-wrap-up anna 2m
 cordctl agent disposition anna sold
+cordctl agent answer anna order=4711 resolved=yes
+cordctl agent forward anna +12025550147 --when unanswered --after 20s
+cordctl agent forward anna --off
 ";
 
 impl_to_json! { AgentInfo as it =>
@@ -196,6 +202,7 @@ pub(crate) async fn run(
         AgentCommand::Show { name } => show(name, cluster, output).await,
         AgentCommand::Activity(args) => agent_activity::run(*args, cluster, output).await,
         AgentCommand::Assignment(args) => agent_assignments::run(args, cluster, output).await,
+        AgentCommand::SelfService(args) => agent_self_service::run(args, cluster, output).await,
         AgentCommand::SetPassword(args) => login_password::run(args, cluster, output).await,
         AgentCommand::Account(args) => user_accounts::run(args, cluster, output).await,
         AgentCommand::ResetSso { name } => {

@@ -3,6 +3,7 @@
 mod agent_activity;
 mod agent_assignments;
 pub(crate) mod agent_command;
+mod agent_self_service;
 pub(crate) mod alert_command;
 pub(crate) mod apply_command;
 mod apply_with_prune;

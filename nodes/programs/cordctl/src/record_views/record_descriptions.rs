@@ -31,6 +31,9 @@ pub(crate) fn describe_record(record: &Record) -> Vec<String> {
         Kind::CallEvent(event) => describe_call_event(event),
         Kind::Recording(recording) => describe_recording(recording),
         Kind::Transfer(transfer) => describe_transfer(transfer),
+        Kind::Result(DispositionRecord { agent, answers_only: true, .. }) => {
+            format!("{agent} saved the script answers")
+        }
         Kind::Result(DispositionRecord { agent, result, note, .. }) => {
             let details: Vec<_> =
                 [result.as_str(), note].into_iter().filter_map(non_empty).collect();

@@ -12,7 +12,7 @@ use super::pending_change::PendingConfigChange;
 use crate::model::{
     document_kinds::ConfigKey,
     document_references::references,
-    document_store::{DocumentStore, UniqueFieldValue},
+    document_store::DocumentStore,
     parsed_document::{ParsedDocument, field_error},
 };
 use crate::{limits::LOOP_SHOWN_MAX, model::document_kinds};
@@ -115,9 +115,7 @@ fn routing_document<'a>(
     if kind != "Agent" {
         return store.find(kind, tenant, name);
     }
-    let unique_value =
-        UniqueFieldValue { tenant: tenant.to_owned(), field: "agent", name: name.to_owned() };
-    store.find("Forwarding", tenant, store.owner_of(&unique_value)?)
+    store.forwarding_of(tenant, name)
 }
 
 fn edges_of(document: &Document) -> Vec<RoutingGraphEdge<'_>> {

@@ -190,7 +190,11 @@ pub(crate) fn parse_forwarding(
 ) -> Forwarding {
     let agent = fields.required_name("agent", "the name of an agent", diagnostics);
     let mut rules: Vec<ForwardRule> = Vec::new();
-    let Some(node) = fields.require("rules", "a list of { when, to }", diagnostics) else {
+    let node = match fields.has("mobile") {
+        true => fields.take("rules", diagnostics),
+        false => fields.require("rules", "a list of { when, to }", diagnostics),
+    };
+    let Some(node) = node else {
         return Forwarding { name, agent, rules, ..Forwarding::default() };
     };
     let (line, is_invalid) = (node.line, matches!(node.value, YamlValue::Invalid));

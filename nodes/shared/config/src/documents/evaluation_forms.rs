@@ -13,11 +13,11 @@ use crate::yaml::{
 /// The options of a question that lists none, with their points.
 const DEFAULT_OPTIONS: [(&str, u32); 2] = [("yes", 1), ("no", 0)];
 
-/// One of the lists in a form, whose items are mappings with a name.
-struct NamedList {
-    field: &'static str,
-    max_items: usize,
-    example: &'static str,
+/// A list whose items are mappings with a name, such as the sections of a form.
+pub(super) struct NamedList {
+    pub(super) field: &'static str,
+    pub(super) max_items: usize,
+    pub(super) example: &'static str,
 }
 
 const SECTIONS: NamedList = NamedList {
@@ -103,7 +103,7 @@ fn parse_question(
 
 impl NamedList {
     /// Reads the list, which must not be empty. `names` holds the names that are already taken.
-    fn parse<T>(
+    pub(super) fn parse<T>(
         &self,
         fields: &mut YamlFieldReader,
         names: &mut BTreeSet<String>,

@@ -47,7 +47,11 @@ pub(crate) fn print_queue(queue: &Queue) -> YamlMappingBuilder {
                 .map(|tier| (tier.tier.to_string(), print_duration(tier.after_seconds))),
         )
         .map("skills", print_skill_requirements(&queue.skills))
-        .field_group(1, queue);
+        .field_group(1, queue)
+        .list(
+            "script_fields",
+            queue.script_fields.iter().map(super::script_fields::print_script_field),
+        );
     if let Some(sticky) = &queue.sticky {
         mapping = mapping.with("sticky", print_optional_feature(sticky.on, sticky));
     }

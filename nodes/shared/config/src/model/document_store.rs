@@ -254,6 +254,14 @@ impl DocumentStore {
         self.find(kind, tenant, name).map_or("", |document| document.title.as_str())
     }
 
+    /// Returns an agent's `Forwarding` document.
+    #[must_use]
+    pub fn forwarding_of(&self, tenant: &str, agent: &str) -> Option<&Document> {
+        let claim =
+            UniqueFieldValue { tenant: tenant.to_owned(), field: "agent", name: agent.to_owned() };
+        self.find("Forwarding", tenant, self.owner_of(&claim)?)
+    }
+
     /// Returns whether any agent or team of a tenant serves a queue.
     #[must_use]
     pub fn has_queue_members(&self, tenant: &str) -> bool {

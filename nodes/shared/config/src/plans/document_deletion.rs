@@ -1,6 +1,6 @@
 //! Plans the deletion of configuration documents. A document cannot be deleted while another one
 //! refers to it. The exception is that a deleted queue or skill is automatically removed from the
-//! agents and teams that list it.
+//! agents and teams that list it, and that an agent's own forwarding is deleted with the agent.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -107,9 +107,12 @@ pub fn plan_queue_drain(stored: &DocumentStore, queues: &[ConfigKey]) -> ConfigC
 /// Plans the deletions and their effects on the remaining documents, and returns the errors that
 /// block them.
 pub(crate) fn plan_without(
-    removed: RemovedDocuments,
+    mut removed: RemovedDocuments,
     mut remaining: DocumentStore,
 ) -> (ConfigChangePlan, Vec<DocumentError>) {
+    let forwardings: Vec<_> =
+        removed.values().filter_map(|it| own_forwarding(it, &remaining)).collect();
+    removed.extend(forwardings);
     removed.keys().for_each(|key| drop(remaining.remove(key)));
     let removed_names = DeletedReferenceTargets::new(&removed, &remaining);
     let mut plan = ConfigChangePlan::default();
@@ -151,6 +154,17 @@ pub(crate) fn plan_without(
     );
     plan.removals = removed.into_keys().collect();
     (plan, errors)
+}
+
+/// Returns the `Forwarding` document of an agent, if it has only the mobile that the agent has set.
+fn own_forwarding(agent: &Document, store: &DocumentStore) -> Option<(ConfigKey, Arc<Document>)> {
+    let Some(document::Kind::Agent(user)) = &agent.kind else { return None };
+    let forwarding = store.forwarding_of(&agent.tenant, &user.name)?;
+    let has_no_rules =
+        matches!(&forwarding.kind, Some(document::Kind::Forwarding(it)) if it.rules.is_empty());
+    document_kinds::key(forwarding)
+        .filter(|_| has_no_rules)
+        .map(|key| (key, Arc::new(forwarding.clone())))
 }
 
 /// The deleted documents and agent extensions, which the remaining configuration must no longer

@@ -205,6 +205,12 @@ impl RandomConfigGenerator {
         if queue.schedule.is_empty() {
             queue.closing = 0;
         }
+        if self.0.bool() {
+            let mut field = ScriptField { name: self.name(), ..self.scalar_fields() };
+            let is_choice = field.format() == AnswerFormat::Choice;
+            field.choices = is_choice.then(|| "no".to_owned()).into_iter().collect();
+            queue.script_fields.push(field);
+        }
         self.set_strategy_settings(&mut queue);
         self.set_waiting_rules(&mut queue);
         queue

@@ -156,7 +156,7 @@ async fn load_attempts(
 fn apply(set: &mut WorkingSet<'_>, record: &Record, shard: &str) {
     match &record.kind {
         Some(Kind::CampaignAttempt(step)) => apply_step(set, step, record.at_ms),
-        Some(Kind::Result(result)) => {
+        Some(Kind::Result(result)) if !result.answers_only => {
             set.set_disposition(result.call, &result.result, record.at_ms)
         }
         Some(Kind::PermitWatermark(watermark)) => {

@@ -54,6 +54,9 @@ impl<'a> Dispositions<'a> {
         let mut calls: BTreeMap<_, ByTimeAndAgent<'a>> = BTreeMap::new();
         for record in records {
             let Some(Kind::Result(set)) = &record.kind else { continue };
+            if set.answers_only {
+                continue;
+            }
             let key = (columns::stored_ms(record.at_ms), columns::stored_name(&set.agent));
             calls.entry((columns::tenant(record), set.call)).or_default().insert(key, set);
         }

@@ -189,11 +189,22 @@ const TABLES: [TableSearch; 10] = [
     },
 ];
 
+/// The table that exists from schema version 2.
+const SCRIPT_ANSWERS: TableSearch = TableSearch {
+    table: "stored_script_answers",
+    key: "set_at",
+    key_prefix: "tenant = $1",
+    columns: "call_id, set_at AS at, value AS text",
+    candidates: "value LIKE $2",
+    examine: |person, rows| examine(person, rows, examine_note),
+};
+
 pub(super) async fn find(db: &Database, search: &NumberSearch) -> Result<ErasedHistory, Error> {
     let (person, tenant) =
         (PersonNumber::new(search), TenantName::new(&search.tenant).display_name());
     let (mut by_call, mut truncated) = (BTreeMap::<u64, Vec<ErasedCall>>::new(), false);
-    'tables: for table in &TABLES {
+    let script_answers = db.has_journal_tables().await?.then_some(&SCRIPT_ANSWERS);
+    'tables: for table in TABLES.iter().chain(script_answers) {
         let mut after = None;
         loop {
             let (rows, last) = table.page(db, tenant, &person, after).await?;
@@ -341,7 +352,9 @@ fn examine_note(person: &PersonNumber, row: &TextField, found: ErasedCall) -> Er
 fn examine_webhook_event(person: &PersonNumber, row: &TextField, found: ErasedCall) -> ErasedCall {
     let body = parse_json(&row.text);
     let text = |field: &str| body["data"][field].as_str().unwrap_or_default();
-    let found = if person.occurs_in(text("note")) { found.with_notes() } else { found };
+    let is_in_notes =
+        person.occurs_in(text("note")) || has_value_with(person, &body["data"]["answers"]);
+    let found = if is_in_notes { found.with_notes() } else { found };
     ErasedCall {
         caller: person.is_caller(text("caller"), text("caller_e164")),
         number: text("direction") != "inbound" && person.is(text("number")),

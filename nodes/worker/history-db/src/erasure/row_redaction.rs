@@ -61,6 +61,11 @@ pub(super) async fn redact(
         let sql = "UPDATE stored_dispositions SET note = NULL WHERE tenant = $1 AND call_id = $2
             AND note IS NOT NULL AND (set_at BETWEEN $3 AND $4) IS TRUE";
         tx.execute(sql, &period(call.notes_until_ms)).await?;
+        if tx.has_journal_tables() {
+            let sql = "UPDATE stored_script_answers SET value = NULL WHERE tenant = $1
+                AND call_id = $2 AND value IS NOT NULL AND (set_at BETWEEN $3 AND $4) IS TRUE";
+            tx.execute(sql, &period(call.notes_until_ms)).await?;
+        }
         if call.variables {
             let sql = "UPDATE stored_campaign_attempts SET answers = NULL
                 WHERE tenant = $1 AND attempt_id = $2";

@@ -53,12 +53,16 @@ impl Event {
                 (short_hash(&change.agent), data)
             }
             Kind::Result(set) => {
+                let given = set.answers.iter().filter(|answer| !answer.value.is_empty());
+                let answers: serde_json::Map<String, Json> =
+                    given.map(|it| (it.field.clone(), it.value.as_str().into())).collect();
                 let data = json!({
                     "call_id": call_id(set.call),
                     "agent": set.agent,
                     "team": set.team,
                     "disposition": set.result,
                     "note": set.note,
+                    "answers": answers,
                 });
                 (call_id(set.call), data)
             }

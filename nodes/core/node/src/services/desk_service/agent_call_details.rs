@@ -9,9 +9,13 @@ use proto::v1::{
 use tonic::{Request, Response, Status};
 
 use super::{
-    super::{access_control::TenantAccessLevel, tenant_scope::TenantScope},
+    super::{
+        access_control::TenantAccessLevel,
+        agents_service::dispositions::{latest_answers, latest_disposition, values_of},
+        tenant_scope::TenantScope,
+    },
     DeskService,
-    agent_call_history::latest_disposition,
+    ivr_path::ivr_path,
     logged_in,
 };
 
@@ -39,7 +43,7 @@ impl DeskService {
             script: queue.map(|queue| queue.script.clone()).unwrap_or_default(),
             screen_pop: screen_pop(template, &call, &info, &user.name),
             contacts: self.earlier_calls(tenant, &info, &user).await?,
-            ..CallCard::default()
+            ivr_path: ivr_path(&call.steps, &user),
         }))
     }
 
@@ -55,7 +59,7 @@ impl DeskService {
             return Ok(Response::new(Disposition::default()));
         };
         let call = calls[at].clone();
-        let records = self.records_of(tenant, &call).await?;
+        let records = self.querier.call_records(tenant, &call).await?;
         let (result, note) = latest_disposition(&records, Some(&user.name));
         let queue = agent.disposition_queues.get(at).and_then(|name| user.queue(name));
         let centre = user.tenant_settings();
@@ -64,14 +68,9 @@ impl DeskService {
         let required = !choices.is_empty()
             && (queue.is_some_and(|queue| queue.require_disposition)
                 || centre.is_some_and(|centre| centre.require_disposition));
-        Ok(Response::new(Disposition {
-            call,
-            result,
-            note,
-            choices,
-            required,
-            ..Disposition::default()
-        }))
+        let fields = queue.map(|queue| queue.script_fields.clone()).unwrap_or_default();
+        let answers = values_of(&latest_answers(&records));
+        Ok(Response::new(Disposition { call, result, note, choices, required, fields, answers }))
     }
 }
 

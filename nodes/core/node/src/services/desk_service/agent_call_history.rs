@@ -5,12 +5,15 @@ use api_types::number_spellings;
 use auth::AuthenticatedUser;
 use futures::future::join_all;
 use proto::v1::{
-    CallInfo, Contact, GetCallRequest, ListCallsRequest, ListRecentCallsRequest, RecentCallList,
-    Record, peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery, record::Kind,
+    CallInfo, Contact, ListCallsRequest, ListRecentCallsRequest, RecentCallList,
+    peer_query_reply::PeerQueryResult, peer_query_request::PeerQuery, record::Kind,
 };
 use tonic::{Request, Response, Status};
 
-use super::{super::tenant_scope::TenantScope, DeskService, logged_in};
+use super::{
+    super::{agents_service::dispositions::latest_disposition, tenant_scope::TenantScope},
+    DeskService, logged_in,
+};
 
 /// Maximum number of earlier calls shown for a customer.
 const EARLIER_CALLS_MAX: usize = 5;
@@ -58,15 +61,6 @@ impl DeskService {
         Ok(join_all(calls.into_iter().map(|call| self.contact(tenant, call, user, None))).await)
     }
 
-    /// Returns the records of a call, oldest first.
-    pub(super) async fn records_of(&self, tenant: u32, call: &str) -> Result<Vec<Record>, Status> {
-        let query = PeerQuery::Explain(GetCallRequest { call: call.to_owned() });
-        Ok(match self.querier.query(tenant, query).await? {
-            PeerQueryResult::Explain(explanation) => explanation.records,
-            _ => Vec::new(),
-        })
-    }
-
     async fn ended_calls(
         &self,
         tenant: u32,
@@ -88,7 +82,7 @@ impl DeskService {
         author: Option<&str>,
     ) -> Contact {
         // If the records cannot be read, the call is shown without its disposition.
-        let records = self.records_of(tenant, &call.call).await.unwrap_or_default();
+        let records = self.querier.call_records(tenant, &call.call).await.unwrap_or_default();
         let (result, note) = latest_disposition(&records, author);
         let is_placed_by_user = records.iter().any(
             |record| matches!(&record.kind, Some(Kind::Call(cdr)) if cdr.made_by == user.name),
@@ -108,24 +102,6 @@ impl DeskService {
             duration_ms: call.age_ms,
         }
     }
-}
-
-/// Returns the disposition and the note that result from a call's records. With an `author`, only
-/// that agent's records count.
-pub(super) fn latest_disposition(records: &[Record], author: Option<&str>) -> (String, String) {
-    let (mut disposition, mut note) = ("", "");
-    for record in records {
-        if let Some(Kind::Result(set)) = &record.kind
-            && author.is_none_or(|author| author == set.agent)
-        {
-            // A record with only a note keeps the disposition. One with neither clears both.
-            if !set.result.is_empty() || set.note.is_empty() {
-                disposition = &set.result;
-            }
-            note = &set.note;
-        }
-    }
-    (disposition.to_owned(), note.to_owned())
 }
 
 /// Returns the phone number of a call's customer. An internal or anonymous call has none.

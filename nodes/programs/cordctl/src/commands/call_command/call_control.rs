@@ -3,9 +3,9 @@
 
 use clap::{Args, Subcommand, ValueEnum};
 use proto::v1::{
-    CallControl, CancelCallback, ChangeCall, ConsultCall, ControlCall, ControlRecording, PullCall,
-    RecordingControl, RequestCallback, Target, TransferCall, act_on_call_request::Action,
-    target::Kind,
+    CallControl, CancelCallback, ChangeCall, ConsultCall, ControlCall, ControlParticipant,
+    ControlRecording, Participant, ParticipantControl, PullCall, RecordingControl, RequestCallback,
+    Target, TransferCall, act_on_call_request::Action, target::Kind,
 };
 
 use super::call_id;
@@ -47,6 +47,8 @@ pub(crate) enum CallAction {
         who: TransferArgs,
     },
     /// Start an attended transfer: put the caller on hold and connect the agent to the target.
+    ///
+    /// If the target is a queue, the agent waits there for a colleague (a warm transfer).
     Consult {
         #[command(flatten)]
         /// The call, the agent who is handling the call, and the party to consult.
@@ -66,6 +68,18 @@ pub(crate) enum CallAction {
     TakeBack(ActiveCallArgs),
     /// Remove the agent from a conference and leave the other parties connected.
     Leave(ActiveCallArgs),
+    /// Hold, resume or drop one participant of a conference or a consultation.
+    Participant {
+        #[command(flatten)]
+        /// The call, and the agent who started the consultation.
+        call: ActiveCallArgs,
+        /// What to do with the participant.
+        #[arg(value_enum)]
+        action: ParticipantAction,
+        /// The participant.
+        #[arg(value_enum)]
+        participant: ParticipantRole,
+    },
     /// Start, stop, pause or resume the recording of a call.
     Record {
         /// Call ID (16 hex digits), as shown by `cordctl call list`.
@@ -91,6 +105,26 @@ pub(crate) enum CallAction {
         #[arg(value_parser = call_id)]
         id: String,
     },
+}
+
+/// The operations of `cordctl call participant`.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum ParticipantAction {
+    /// Put the participant on hold.
+    Hold,
+    /// Take the participant off hold.
+    Resume,
+    /// Disconnect the participant. The agent continues with the other one.
+    Drop,
+}
+
+/// The participants of `cordctl call participant`.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum ParticipantRole {
+    /// The party with whom the agent was talking before the consultation.
+    Customer,
+    /// The party whom the agent has consulted.
+    Consulted,
 }
 
 /// The operations of `cordctl call record`.
@@ -144,6 +178,7 @@ cordctl call swap 3c3c5d98088d03c8 anna
 cordctl call conference 3c3c5d98088d03c8 anna
 cordctl call take-back 3c3c5d98088d03c8 anna
 cordctl call leave 3c3c5d98088d03c8 anna
+cordctl call participant 3c3c5d98088d03c8 anna drop consulted
 cordctl call hold 3c3c5d98088d03c8 anna
 cordctl call resume 3c3c5d98088d03c8 anna
 cordctl call record 3c3c5d98088d03c8 pause
@@ -191,6 +226,20 @@ impl CallAction {
             Self::Conference(args) => control(args, CallControl::Conference),
             Self::TakeBack(args) => control(args, CallControl::TakeBack),
             Self::Leave(args) => control(args, CallControl::Leave),
+            Self::Participant { call: ActiveCallArgs { id, agent }, action, participant } => {
+                let mut request =
+                    ControlParticipant { call: call(&id), agent, ..Default::default() };
+                request.set_participant(match participant {
+                    ParticipantRole::Customer => Participant::Customer,
+                    ParticipantRole::Consulted => Participant::Consulted,
+                });
+                request.set_control(match action {
+                    ParticipantAction::Hold => ParticipantControl::Hold,
+                    ParticipantAction::Resume => ParticipantControl::Resume,
+                    ParticipantAction::Drop => ParticipantControl::Drop,
+                });
+                ("participant", id, Action::Participant(request))
+            }
             Self::Record { id, action } => {
                 let control = match action {
                     RecordAction::Start => RecordingControl::Start,

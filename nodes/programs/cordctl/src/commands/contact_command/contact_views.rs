@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, slice};
 
-use proto::v1::{ContactDisposition, ContactRecord, ContactSegment, ContactSurvey};
+use proto::v1::{ContactDisposition, ContactRecord, ContactSegment, ContactSurvey, ScriptAnswer};
 
 use crate::{
     cli_error::CliError,
@@ -32,11 +32,16 @@ impl_to_json! { ContactSegment =>
 
 impl_to_json! { ContactDisposition => agent, disposition: Nullable, note: Nullable, set_at_ms }
 
+impl_to_json! { ScriptAnswer as it =>
+    field, label, format = it.format().word().to_owned(), value, agent, set_at_ms,
+}
+
 impl_to_json! { ContactSurvey => queue: Nullable, agent: Nullable, score, answered_at_ms }
 
 pub(super) fn show(contact: &ContactRecord, output: OutputRenderer) -> Result<String, CliError> {
     let json = json_object! { contact =>
         summary: Flatten = contact, segments, dispositions, surveys, variables, conversation,
+        script_answers: OmitEmpty,
     };
     if output.format == OutputFormat::Csv {
         output.show_rows(&json, &contact.segments, |page| draw(contact, page))
@@ -82,6 +87,12 @@ fn draw(contact: &ContactRecord, page: &mut TextOutputBuffer) {
             [at, text_cell(&set.agent), text_cell(&set.disposition), text_cell(note)]
         });
         page.table(["SET", "AGENT", "DISPOSITION", "NOTE"], rows);
+    }
+    if !contact.script_answers.is_empty() {
+        page.line("");
+        let answers = contact.script_answers.iter();
+        let rows = answers.map(|it| [&it.label, &it.value, &it.agent].map(text_cell));
+        page.table(["SCRIPT FIELD", "ANSWER", "AGENT"], rows);
     }
     if !contact.surveys.is_empty() {
         page.line("");

@@ -193,9 +193,20 @@ pub(super) fn queue(page: &mut ConfigReferencePage, kind: DocumentKind) {
             "Queue.announcements",
             list(section("announcement", "announcement"), limits::ANNOUNCEMENTS_MAX),
         ),
+        row(
+            "script_fields",
+            "Queue.script_fields",
+            list(section("script-field", "field"), limits::SCRIPT_FIELDS_MAX),
+        ),
         row("alerts", "Queue.alerts", section("alert-settings", "alert settings")),
     ];
     page.kind(kind, &[scalar_rows("Queue"), rest].concat());
+    let field_name = row("name", "ScriptField.name", name()).required();
+    page.nested(
+        "Script field",
+        "ScriptField",
+        &[vec![field_name], scalar_rows("ScriptField")].concat(),
+    );
     page.form_section(
         "leave-rule",
         &[
@@ -352,18 +363,12 @@ pub(super) fn campaign(page: &mut ConfigReferencePage, kind: DocumentKind) {
 }
 
 pub(super) fn forwarding(page: &mut ConfigReferencePage, kind: DocumentKind) {
-    page.kind(
-        kind,
-        &[
-            row("agent", "Forwarding.agent", Reference("Agent")).required(),
-            row(
-                "rules",
-                "Forwarding.rules",
-                list(section("forwarding-rule", "rule"), limits::FORWARD_RULES_MAX),
-            )
-            .required(),
-        ],
-    );
+    let rules = list(section("forwarding-rule", "rule"), limits::FORWARD_RULES_MAX);
+    let rows = vec![
+        row("agent", "Forwarding.agent", Reference("Agent")).required(),
+        row("rules", "Forwarding.rules", rules),
+    ];
+    page.kind(kind, &[rows, scalar_rows("Forwarding")].concat());
     let targets = one_or_more(
         destination(&[], Some("forwarding-destination"))
             .worded("[destinations](#destinations), each optionally with `for`"),
