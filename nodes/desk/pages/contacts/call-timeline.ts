@@ -88,13 +88,13 @@ function stageEntries({ kind, started_at_ms: atMs, duration_ms, queue, agent, ta
 }
 
 /** Returns the entries for what only a segment shows: missed rings, holds, consultations and conferences. */
-function interruptionEntries({ kind, started_at_ms, ended_at_ms, duration_ms, agent: by, target, result }: ContactSegment, { agent }: DisplayNames): TimelineEntry[] {
+function interruptionEntries({ kind, started_at_ms, ended_at_ms, duration_ms, agent: by, target, result }: ContactSegment, { agent, queue }: DisplayNames): TimelineEntry[] {
   const [startMs, length] = [started_at_ms + ORDER_MS.inTalk, duration(duration_ms)];
   switch (kind) {
     case 'ring': return Object.hasOwn(missedRings, result) ? [[Math.max(ended_at_ms + ORDER_MS.missed, startMs), `${agent(by || target)}: ${labelOf(missedRings, result)}`]] : [];
     case 'talk': return result === 'agent-left' ? [[ended_at_ms + ORDER_MS.missed, `${agent(by)}: ${t.hungUp}`]] : [];
     case 'hold': return [[startMs, `${t.putOnHold}, ${length}`]];
-    case 'consult': return [[startMs, `${t.consultationWith} ${agent(target)}, ${length}`]];
+    case 'consult': return [[startMs, `${t.consultationWith} ${queue(agent(target))}, ${length}`]];
     case 'conference': return [[startMs, `${t.conferenceWith} ${agent(target)}, ${length}`]];
     default: return [];
   }
