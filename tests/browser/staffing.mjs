@@ -22,11 +22,11 @@ async function assertTablesFit(page, label) {
   assert.deepEqual(misfits, [], `${label} has clipped or wrapped tables`);
 }
 
-/** @param {Page} page @param {import('playwright-core').Locator} within @param {string} item */
-async function choose(page, within, item) {
+/** @param {import('playwright-core').Locator} within @param {string} item */
+async function choose(within, item) {
   await within.getByRole('button', { name: /^Actions/ }).click();
   await within.getByRole('button', { name: item, exact: true }).click();
-  return page.getByRole('dialog');
+  return within.page().getByRole('dialog');
 }
 
 /** @param {Page} petra */
@@ -60,7 +60,7 @@ async function moveAbel(petra) {
   await waitVisible(row(abel, 'My queues', /^Sales/));
   await requestStep('a second caller waits');
   await petra.goto(`${home}/#supervisor/agents/abel`);
-  const dialog = await choose(petra, row(petra, 'Queues', /^Sales/), 'Move to another queue');
+  const dialog = await choose(row(petra, 'Queues', /^Sales/), 'Move to another queue');
   await dialog.getByLabel('Queue', { exact: true }).selectOption({ label: 'Complaints' });
   assert.equal(await dialog.getByRole('option', { name: 'Permanently' }).count(), 0, 'she can only lend agents to the queue of another team');
   await dialog.getByLabel('Queue', { exact: true }).selectOption({ label: 'Billing' });
@@ -128,10 +128,24 @@ async function staffAnotherQueue(petra) {
   await waitVisible(row(petra, 'Queues', /^Complaints/));
 }
 
+/** Without Carl, her agents serve Billing only temporarily, so she can only watch it. @param {Page} petra */
+async function removeCarl(petra) {
+  await waitVisible(row(petra, 'Voicemail', /493012345/));
+  await region(petra, 'Queues').getByRole('link', { name: 'Billing' }).click();
+  const dialog = await choose(row(petra, 'Members in your teams', /^Carl/), 'Remove from the queue');
+  await dialog.getByLabel('For how long').selectOption({ label: 'Permanently' });
+  await dialog.getByRole('button', { name: 'Remove' }).click();
+  await waitVisible(petra.getByText('Your agents serve this queue only temporarily.'));
+  assert.equal(await petra.getByRole('button', { name: 'Actions: Billing' }).count(), 0);
+  await petra.goto(`${home}/#supervisor`);
+  await waitVisible(petra.getByText('There are no open voicemails.'));
+}
+
 await runScenario(async () => {
   const petra = await logIn(await visit(browser, home), 'petra');
   await staffBilling(petra);
   await moveAbel(petra);
   await changeAnnasSkills(petra);
   await staffAnotherQueue(petra);
+  await removeCarl(petra);
 });

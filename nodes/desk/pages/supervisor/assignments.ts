@@ -2,6 +2,7 @@
 import { useEffect } from 'preact/hooks';
 import { can, rpc, type Request } from '../api/client.ts';
 import type { AgentAssignments, ChangeAssignmentsRequest, EndTemporaryAssignmentsRequest, ListAssignmentsRequest, Session, SkillLevel } from '../api/types.ts';
+import { useApp } from '../shell/app-context.ts';
 import { formatNumber } from '../ui/format.ts';
 import { useQuery, useRefresh, type Query } from '../ui/hooks.ts';
 import type { Names } from '../ui/names.ts';
@@ -17,7 +18,17 @@ export function canStaff(session: Session): boolean {
 
 /** Loads nothing if `request` is undefined. */
 export function useAssignments(request: Request<ListAssignmentsRequest> | undefined): Query<AgentAssignments[]> {
-  const query = useQuery(async () => request ? (await rpc('Staffing/ListAssignments', { ...request, page_size: PAGE_SIZE_MAX })).agents : [], [JSON.stringify(request)]);
+  return useReloaded(useQuery(async () => request ? (await rpc('Staffing/ListAssignments', { ...request, page_size: PAGE_SIZE_MAX })).agents : [], [JSON.stringify(request)]));
+}
+
+/** Returns whether a team supervisor has only lent agents to a queue. She can watch such a queue, but cannot act on it or on its waiting callers. */
+export function useIsOnlyLentTo(): (queue: string) => boolean {
+  const leadsTeams = useApp().session.supervised_teams.length > 0;
+  const { data } = useReloaded(useQuery(async () => leadsTeams ? (await rpc('Staffing/GetStaffingOptions')).queues : [], [leadsTeams]));
+  return (queue) => Boolean(data?.some(({ name, may_add_permanently }) => name === queue && !may_add_permanently));
+}
+
+function useReloaded<T>(query: Query<T>): Query<T> {
   useRefresh(query, REFRESH_MS);
   const { reload } = query;
   useEffect(() => {

@@ -15,6 +15,7 @@ import { common } from '../ui/messages.ts';
 import { Timer } from '../ui/timer.tsx';
 import { askForAgent, type AgentScope } from './agent-picker.tsx';
 import { useAlerts } from './alerts.ts';
+import { useIsOnlyLentTo } from './assignments.ts';
 import { AgentLink, QueueLink } from './links.tsx';
 import { LiveTable, Measured, RowMenu, queueTitle, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { callStateLabels, t } from './messages.ts';
@@ -37,7 +38,7 @@ interface CallTableProps {
 }
 
 export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scope }: CallTableProps): VNode {
-  const [app, alerts] = [useApp(), useAlerts()];
+  const [app, alerts, isOnlyLentTo] = [useApp(), useAlerts(), useIsOnlyLentTo()];
   const { session, live } = app;
   const queueOf = (call: DeskCall): string => queueTitle(session, call.queue);
   const agentOf = (call: DeskCall): string => placedBy(call) && call.hands.includes(placedBy(call)) ? placedBy(call) : call.agent;
@@ -51,7 +52,7 @@ export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scop
     { title: common.agent, order: 'VIEW_COLUMN_AGENT', value: agentOf, render: (call) => <AgentLink name={agentOf(call)} title={live.titles.of(agentOf(call))} /> },
     { title: t.priority, order: 'VIEW_COLUMN_PRIORITY', value: (call) => call.priority, render: (call) => call.priority || '', numeric: true },
   ];
-  const actions = (call: DeskCall): VNode => (
+  const actions = (call: DeskCall): VNode | false => (call.hands.length > 0 || !isOnlyLentTo(call.queue)) && (
     <>
       <ListenButton app={app} call={call} name={partyOf(call)} />
       <RowMenu name={partyOf(call)} items={() => [

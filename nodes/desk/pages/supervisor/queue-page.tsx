@@ -15,7 +15,7 @@ import { useNames } from '../ui/names.ts';
 import { addAgents } from './add-agents-dialog.tsx';
 import { changeSkills, membershipItems } from './agent-dialogs.tsx';
 import { AGENTS_VIEW, AgentTable } from './agent-table.tsx';
-import { canStaff, missingSkills, skillLabel, useAssignments } from './assignments.ts';
+import { canStaff, missingSkills, skillLabel, useAssignments, useIsOnlyLentTo } from './assignments.ts';
 import { CallTable } from './call-table.tsx';
 import { BackLink, ShortList } from './links.tsx';
 import { NO_FILTER, useLiveCard, type LiveColumn } from './live-table.tsx';
@@ -36,6 +36,7 @@ export function QueuePage({ name }: { name: string }): VNode {
   useLiveCard();
   const { page } = useOpenView(live, 'queues', ALL_QUEUES);
   const queue = page?.queues.find((row) => row.name === name);
+  const isOnlyLentTo = useIsOnlyLentTo()(name);
   const isHidden = session.supervised_teams.length > 0 && Object.hasOwn(session.queues, name);
   return (
     <div class="page supervisor-page">
@@ -44,18 +45,19 @@ export function QueuePage({ name }: { name: string }): VNode {
         <h1>{queue?.title || names.queue(name)}</h1>
         {queue && <span class={queue.open ? 'badge success' : 'badge'}>{openLabel(queue)}</span>}
         {(queue ?? isHidden) && canStaff(session) && <Button icon="plus" variant="primary" onClick={() => addAgents(live, name)}>{t.addAgents}</Button>}
-        {queue && canSupervise(session) && <QueueMenu queue={queue} />}
+        {queue && canSupervise(session) && !isOnlyLentTo && <QueueMenu queue={queue} />}
       </header>
       {!queue && <p class={page ? 'info-box' : 'muted'} role="status">{!page ? common.loading : isHidden ? t.notServed : t.noSuchQueue}</p>}
       {queue && (
         <>
+          {isOnlyLentTo && <p class="info-box">{t.onlyLent}</p>}
           <Figures queue={queue} />
           <CallTable title={t.waitingCallers} emptyText={t.nobodyWaits} scope={{ queues: [name], search: [WAITING] }} filter={NO_FILTER} />
           <TemporaryChanges queue={name} />
           <Members queue={name} />
-          <VoicemailTable queue={name} filter={NO_FILTER} />
+          {!isOnlyLentTo && <VoicemailTable queue={name} filter={NO_FILTER} />}
           <QueueToday queue={name} />
-          <QueueAlertsCard queue={name} />
+          {!isOnlyLentTo && <QueueAlertsCard queue={name} />}
         </>
       )}
     </div>

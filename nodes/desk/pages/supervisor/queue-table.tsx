@@ -15,6 +15,7 @@ import { common } from '../ui/messages.ts';
 import { Timer } from '../ui/timer.tsx';
 import { addAgents, staffOtherQueue } from './add-agents-dialog.tsx';
 import { useAlerts } from './alerts.ts';
+import { useIsOnlyLentTo } from './assignments.ts';
 import { askClosedUntil } from './business-hours.tsx';
 import { QueueLink } from './links.tsx';
 import { CardHeading, Measured, PAGE_SIZE, RowMenu, titleOf, useLiveCard, type RowFilter } from './live-table.tsx';
@@ -27,7 +28,7 @@ export function QueueTable({ filter }: { filter: RowFilter }): VNode {
   const [{ session, live }, alerts] = [useApp(), useAlerts()];
   const card = useLiveCard();
   const { page } = useOpenView(live, 'queues', ALL_QUEUES);
-  const figures = useQueueFigures();
+  const [figures, isOnlyLentTo] = [useQueueFigures(), useIsOnlyLentTo()];
   const count = (title: string, value: (queue: DeskQueue) => number): Column<DeskQueue> => ({ title, value, render: (queue) => formatNumber(value(queue)), numeric: true });
   const columns: Column<DeskQueue>[] = [
     { title: common.queue, value: titleOf, render: (queue) => <QueueLink name={queue.name} title={titleOf(queue)} /> },
@@ -44,7 +45,7 @@ export function QueueTable({ filter }: { filter: RowFilter }): VNode {
   const actions = (queue: DeskQueue): VNode => (
     <>
       <Button icon="plus" variant="plain" label={`${staffingTexts.addAgents}: ${titleOf(queue)}`} onClick={() => addAgents(live, queue.name)} />
-      <QueueMenu queue={queue} />
+      {!isOnlyLentTo(queue.name) && <QueueMenu queue={queue} />}
     </>
   );
 

@@ -9,6 +9,11 @@ export const t = defineMessages({
     'Keiner Ihrer Agenten bedient diese Warteschlange. Sie sehen ihre Anrufer, sobald Sie einen hinzugefügt haben.',
     'Никто из ваших операторов не обслуживает эту очередь. Вы увидите её звонки, когда добавите оператора.',
   ],
+  onlyLent: [
+    'Your agents serve this queue only temporarily. You can watch it, but cannot act on its callers, voicemail or settings.',
+    'Ihre Agenten bedienen diese Warteschlange nur befristet. Sie können sie beobachten, aber weder ihre Anrufer noch Voicemails oder Einstellungen bearbeiten.',
+    'Ваши операторы обслуживают эту очередь временно. Вы можете наблюдать за ней, но не управлять её звонками, голосовой почтой и настройками.',
+  ],
   needsUpgrade: [
     'Queues and skills can be changed here once an administrator has finished the upgrade (cordctl upgrade finish).',
     'Warteschlangen und Skills lassen sich hier ändern, sobald ein Administrator das Upgrade abgeschlossen hat (cordctl upgrade finish).',

@@ -19,6 +19,9 @@ const CONFIG: &str = "\
 --- { kind: Queue, name: billing }
 --- { kind: Queue, name: fraud, staffing_teams: [south] }
 --- { kind: Number, name: '5000', route: { queue: billing } }
+--- { kind: Centre, name: main, country: DE }
+--- { kind: Campaign, name: offers, mode: preview, queue: sales, caller_id: '+4930555000', hours: [Mon-Sun 0:00-24:00] }
+--- { kind: Campaign, name: dunning, mode: preview, queue: billing, caller_id: '+4930555000', hours: [Mon-Sun 0:00-24:00] }
 --- { kind: Team, name: north }
 --- { kind: Team, name: south }
 --- { kind: Agent, name: anna, team: north, queues: [sales] }
@@ -102,11 +105,12 @@ fn team_supervisor_lends_an_agent_who_returns_after_a_failover() -> anyhow::Resu
     let listed = petra.expect(200, "Staffing/ListAssignments", &json!({}))?.to_string();
     ensure!(listed.contains("anna") && !listed.contains("zoe"), "{listed}");
 
-    // Lending an agent shows her the queue, but not its past calls.
+    // Lending an agent lets her watch the queue, but neither control it nor see its past calls.
     let history = cluster.query(&["history"])?;
     petra.add(200, &["anna"], "billing", 30)?;
     petra.wait_for_queues(&["billing", "sales"])?;
     ensure!(petra.finds_past_call(&abandoned)? == [false, false]);
+    check_only_watching(&cluster, &petra)?;
     ensure!(cluster.query(&["history"])? == history, "a temporary change is no version");
     cluster.query_until(&["audit"], |audit| {
         audit.to_string().contains("agent anna: add to queue billing, for 30 min")
@@ -129,6 +133,27 @@ fn team_supervisor_lends_an_agent_who_returns_after_a_failover() -> anyhow::Resu
     wait_for("the supervisor finds the abandoned call", || {
         (petra.finds_past_call(&abandoned).ok()? == [true, true]).then_some(())
     })
+}
+
+/// Checks that the supervisor sees a caller who waits in `billing`, and can change nothing there.
+fn check_only_watching(cluster: &DevCluster, petra: &Supervisor) -> anyhow::Result<()> {
+    let caller = TestCaller::open(&cluster.ports)?;
+    let (dialog, _) = caller.call(cluster.sip(1), "5000")?;
+    let listed = petra.expect(200, "Admin/ListCalls", &json!({}))?;
+    let call = listed["calls"][0]["call"].as_str().context("she does not see the caller")?;
+    let change = json!({ "call": u64::from_str_radix(call, 16)?.to_string(), "move_to": "sales" });
+    for (method, request) in [
+        ("Admin/HangUpCall", json!({ "call": call })),
+        ("Admin/ActOnCall", json!({ "change": change })),
+        ("Admin/SwitchQueue", json!({ "name": "billing", "until": "+1h" })),
+        ("Alerts/SetAlertSettings", json!({ "queue": "billing", "settings": {} })),
+    ] {
+        petra.expect(403, method, &request)?;
+    }
+    let campaigns = petra.expect(200, "Campaigns/ListCampaigns", &json!({}))?.to_string();
+    ensure!(campaigns.contains("offers") && !campaigns.contains("dunning"), "{campaigns}");
+    caller.phone.hang_up(&dialog);
+    Ok(())
 }
 
 /// Returns the ID of a call that was abandoned in the queue `billing`.

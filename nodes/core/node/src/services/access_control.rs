@@ -47,7 +47,7 @@ impl TenantAccessLevel {
         }
     }
 
-    /// Returns whether the client may see this queue's statistics and voicemails.
+    /// Returns whether the client may see this queue's live state and statistics.
     pub(crate) fn has_queue(&self, name: &str) -> bool {
         match self {
             Self::All => true,
@@ -55,22 +55,25 @@ impl TenantAccessLevel {
         }
     }
 
-    /// Returns whether the client may see the ended calls of this queue that no agent answered. A
-    /// supervisor can lend an agent to almost any queue, so that must not open its past calls.
-    fn has_past_calls(&self, queue: &str) -> bool {
-        match self {
-            Self::All => true,
-            Self::Teams(user) => user.permanent_queues().contains(queue),
-            Self::Own(_) => false,
-        }
+    /// Returns whether the client may use this queue's voicemails and campaigns, and change it. A
+    /// supervisor can lend an agent to almost any queue, so that lets her only watch the queue.
+    pub(super) fn controls_queue(&self, name: &str) -> bool {
+        self.has_queue(name) && (matches!(self, Self::Own(_)) || self.may_staff(name, true))
+    }
+
+    /// Returns whether the client may read and change the calls of this queue that have no agent.
+    fn controls_unassigned_calls(&self, queue: &str) -> bool {
+        !matches!(self, Self::Own(_)) && self.controls_queue(queue)
     }
 
     /// Returns whether the client may add their agents to a queue (ADR 0119).
     pub(super) fn may_staff(&self, queue: &str, is_permanent: bool) -> bool {
         let Self::Teams(user) = self else { return matches!(self, Self::All) };
+        if user.permanent_queues().contains(queue) {
+            return true;
+        }
         let teams = user.queue(queue).map_or(&[][..], |queue| queue.staffing_teams.as_slice());
-        user.permanent_queues().contains(queue)
-            || teams.iter().any(|team| user.supervised_teams().contains(team))
+        teams.iter().any(|team| user.supervised_teams().contains(team))
             || teams.is_empty() && !is_permanent
     }
 
@@ -126,7 +129,7 @@ impl TenantAccessLevel {
     }
 
     pub(crate) fn has_voicemail(&self, queue: &str, agent: &str) -> bool {
-        if agent.is_empty() { self.has_queue(queue) } else { self.has_agent(agent) }
+        if agent.is_empty() { self.controls_queue(queue) } else { self.has_agent(agent) }
     }
 
     /// Requires access to an agent.
@@ -158,6 +161,16 @@ impl TenantAccessLevel {
         self.require(self.has_queue(name), "that queue")
     }
 
+    /// Requires that the client may change a queue.
+    ///
+    /// # Errors
+    ///
+    /// Returns `PermissionDenied` otherwise.
+    pub(super) fn require_queue_control(&self, name: &str) -> Result<(), Status> {
+        self.require_queue(name)?;
+        self.require(self.controls_queue(name), "a queue that their agents serve only temporarily")
+    }
+
     /// Requires access to the statistics of the queue, agent or team called `name`.
     ///
     /// # Errors
@@ -183,11 +196,11 @@ impl TenantAccessLevel {
                 || call.hands.iter().any(|agent| self.has_agent(agent));
             return self.require(is_allowed, "that call");
         }
-        if info.state == "ended" && call.hands.is_empty() {
-            return self.require(self.has_past_calls(&info.queue), "that call");
-        }
-        let handlers = call.hands.iter().map(String::as_str);
-        self.require(self.has_call(handlers, &info.queue), "that call")
+        let is_allowed = match call.hands.as_slice() {
+            [] => self.controls_unassigned_calls(&info.queue),
+            handlers => handlers.iter().any(|agent| self.has_agent(agent)),
+        };
+        self.require(is_allowed, "that call")
     }
 
     /// Requires access to a voicemail.
@@ -282,7 +295,7 @@ impl TenantAccessLevel {
 
     pub(super) fn filter_calls(&self, calls: &mut Vec<CallInfo>) {
         calls.retain(|call| match call.agent.as_str() {
-            "" if call.state == "ended" => self.has_past_calls(&call.queue),
+            "" if call.state == "ended" => self.controls_unassigned_calls(&call.queue),
             "" => self.has_call(std::iter::empty(), &call.queue),
             agent if call.state == "ended" => self.has_ended_call(agent, call.team.as_deref()),
             agent => self.has_agent(agent),

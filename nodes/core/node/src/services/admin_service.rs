@@ -431,7 +431,7 @@ impl admin_server::Admin for AdminService {
         request: Request<SwitchQueueRequest>,
     ) -> Result<Response<QueueInfo>, Status> {
         let (user, scope) = (requester_name(&request, ""), TenantScope::of(&request)?);
-        TenantAccessLevel::of(&request).require_queue(&request.get_ref().name)?;
+        TenantAccessLevel::of(&request).require_queue_control(&request.get_ref().name)?;
         self.close_queue(&scope, request.into_inner(), user).await.map(Response::new)
     }
 

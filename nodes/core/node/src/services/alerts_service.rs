@@ -94,7 +94,7 @@ impl alerts_server::Alerts for AlertsService {
         let access = TenantAccessLevel::of(&request);
         match request.get_ref().queue.as_str() {
             "" => access.require_whole_tenant("the tenant-wide alert settings")?,
-            queue => access.require_queue(queue)?,
+            queue => access.require_queue_control(queue)?,
         }
         let by = requester_name(&request, &request.get_ref().by);
         request.get_mut().by = by;

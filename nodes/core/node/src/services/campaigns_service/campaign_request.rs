@@ -64,7 +64,7 @@ impl<'a> CampaignRequest<'a> {
         let mut campaigns = config.campaigns();
         // An agent can only schedule callbacks, and the worker limits those to their own calls.
         if !matches!(access, TenantAccessLevel::Own(_)) {
-            campaigns.retain(|campaign| access.has_queue(&campaign.queue));
+            campaigns.retain(|campaign| access.controls_queue(&campaign.queue));
         }
         Ok((
             Self {
