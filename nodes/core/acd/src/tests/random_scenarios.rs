@@ -4,6 +4,7 @@
 mod campaign_scenarios;
 mod command_generator;
 mod config_generator;
+mod consultation_scenarios;
 mod monitoring_scenarios;
 mod recorded_calls;
 mod spoken_answers;
@@ -14,12 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use core_types::v1::command::Kind;
-use core_types::v1::{AdvanceClock, AttachGateway, LoseGateway, OfferCall};
+use core_types::v1::{
+    AdvanceClock, AttachGateway, LoseGateway, OfferCall, Participant, ParticipantControl,
+};
 use fastrand::Rng;
 
 use super::timeline_checker::TimelineChecker;
 use crate::call_statistics::Counts;
-use crate::call_store::{Call, CallState};
+use crate::call_store::Call;
 use crate::*;
 
 const STEPS: usize = 1_500;
@@ -61,6 +64,8 @@ struct RandomScenario {
     verbose: bool,
     /// True if supervisors monitor calls.
     has_monitoring: bool,
+    /// True if agents make warm transfers and conferences, once the cluster version allows it.
+    has_consultations: bool,
     /// True if campaigns dial.
     has_campaigns: bool,
     attempt_outcomes: BTreeSet<core_types::v1::AttemptOutcome>,
@@ -99,6 +104,7 @@ impl RandomScenario {
             strategy: None,
             verbose: false,
             has_monitoring: false,
+            has_consultations: seed % 3 == 1,
             has_campaigns: false,
             attempt_outcomes: BTreeSet::new(),
             expected_snapshot: None,
@@ -327,7 +333,10 @@ impl RandomScenario {
         out: &StateMachineOutput,
     ) {
         if reply.is_ok() {
-            self.calls_created += u64::from(self.is_new(before, entry));
+            // Dropping the customer from a conference starts a call for the other two parties.
+            let drops_customer = matches!(&entry.command, Kind::ControlParticipant(it)
+                if it.participant() == Participant::Customer && it.control() == ParticipantControl::Drop);
+            self.calls_created += u64::from(self.is_new(before, entry) || drops_customer);
         }
         self.count_attempts(&out.records);
         let records =
@@ -389,7 +398,7 @@ impl RandomScenario {
     fn check_call_statistics(&mut self, out: &StateMachineOutput) {
         let open = |counts: &Counts| {
             let known = counts.answered + counts.abandoned + counts.refused + counts.overflowed;
-            counts.offered.cast_signed() - known.cast_signed()
+            counts.offered.cast_signed() - (known + counts.ended_in_ivr).cast_signed()
         };
         for record in &out.records {
             if let Some(RecordKind::Interval(interval)) = &record.kind
@@ -420,7 +429,7 @@ impl RandomScenario {
                     && call.placed_by.is_none()
                     && call.parts.is_empty()
                     && !call.is_ended()
-                    && !matches!(call.state, CallState::Talking(_))
+                    && call.conversation().is_none()
             };
             let still =
                 self.tenant.cx.calls.iter().filter(|(_, call)| is_waiting(call)).count() as i64;
@@ -589,6 +598,8 @@ fn timelines_match_the_statistics_under_random_commands() {
         "queue abandoned",
         "queue overflowed",
         "queue refused",
+        "queue cancelled",
+        "conference completed",
         "ring declined",
         "ring answered-elsewhere",
         "talk transferred",

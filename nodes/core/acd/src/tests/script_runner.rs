@@ -7,6 +7,7 @@
 //! - `hold c1 a1` and `transfer c1 a1 agent:a2` are agent commands.
 //! - `monitor c1 sam whisper`, `follow a1 sam listen` and `stop-monitoring sam` are a supervisor's.
 //! - `permit c1 renewals +4930111` offers a dial permit. See `campaign_commands.rs`.
+//! - `fill c1 a1 order=4711` answers script fields.
 //! - `record c1 pause by=kim` controls the recording of a call.
 //! - `recording-code c1.2 pause delay=6s resumed=yes` is a gateway's report of a star code.
 //! - `evaluate` evaluates the alerts as the leader does. See `alert_commands.rs`.
@@ -441,6 +442,20 @@ impl GoldenScriptRunner {
             ["evaluate", "late"] => self.repeat_alert_update(),
             ["show", "alerts"] => self.show_alerts(),
             ["forget", number] => self.forget(number),
+            ["fill", call, agent] => {
+                let answer = |(field, value): (&&str, &&str)| core_types::v1::ScriptAnswer {
+                    field: (*field).to_owned(),
+                    value: (*value).to_owned(),
+                    ..Default::default()
+                };
+                self.send(Kind::SetDisposition(core_types::v1::SetDisposition {
+                    agent: (*agent).to_owned(),
+                    call_id: parse_call(call),
+                    answers: settings.iter().map(answer).collect(),
+                    answers_only: true,
+                    ..Default::default()
+                }));
+            }
             ["do", command] => self.send(build_command(command, &settings)),
             ["rules", version] => self.send(Kind::SetRules(SetClusterVersion {
                 version: version.parse().expect("the cluster version is a number"),

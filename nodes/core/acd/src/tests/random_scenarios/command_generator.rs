@@ -46,6 +46,10 @@ impl RandomScenario {
         let mut command = self.command();
         if self.has_campaigns {
             command = self.add_campaigns(command);
+        } else if self.has_consultations
+            && Feature::WarmTransfers.is_enabled(self.tenant.cx.cluster_version)
+        {
+            command = self.add_consultations(command);
         }
         // `self.clock` sometimes goes backwards, like a real leader's clock. The state machine's
         // own clock must never follow it.

@@ -5,12 +5,13 @@
 //! - `number N QUEUE ..` and `agent NAME QUEUE[:TIER[:WEIGHT]].. ..`
 //! - `skill NAME..`, `schedule NAME HOURS..`, `zone NAME ..` and `caller NAME NUMBER.. ..`
 //! - `forward AGENT WHEN TARGET[@TIME].. ..`, `centre ..` and `remove NAME`
+//! - `field QUEUE NAME [CHOICE..] ..`, which adds a script field
 //! - `document calendar berlin dates=month:12,day:24`, which builds any document from its protobuf
 //!   fields
 
 use std::collections::BTreeMap;
 
-use core_types::v1::Mailbox;
+use core_types::v1::{Mailbox, ScriptField};
 use core_types::{Fields, Form, Value};
 
 use super::{GoldenScriptRunner, milliseconds};
@@ -62,6 +63,13 @@ impl GoldenScriptRunner {
                     every_seconds: seconds_setting(settings, "every"),
                 };
                 self.edit_queue(name, |queue| queue.announcements.push(parsed));
+            }
+            ["field", queue, name, choices @ ..] => {
+                let choices = choices.iter().map(|choice| (*choice).to_owned()).collect();
+                let mut field =
+                    ScriptField { name: (*name).to_owned(), choices, ..Default::default() };
+                set_scalars(&mut field, settings);
+                self.edit_queue(queue, |queue| queue.script_fields.push(field));
             }
             ["number", name, queue] => {
                 self.put(name, Document::Number(number(name, queue, settings)))

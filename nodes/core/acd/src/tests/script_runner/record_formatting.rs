@@ -150,6 +150,15 @@ impl GoldenScriptRunner {
                     format_loss(media_quality.sent)
                 )
             }
+            RecordKind::Result(set) if set.answers_only => {
+                let answers = set.answers.iter().map(|it| format!("{}={}", it.label, it.value));
+                format!(
+                    "c{} {} answers: {}",
+                    set.call,
+                    set.agent,
+                    answers.collect::<Vec<_>>().join(", ")
+                )
+            }
             RecordKind::Result(disposition) => {
                 let note = if disposition.note.is_empty() {
                     String::new()

@@ -47,7 +47,8 @@ pub(super) async fn set(
     mut request: Request<SetMobileForwardingRequest>,
 ) -> Result<Response<MobileForwarding>, Status> {
     request.get_mut().by = requester_name(&request, &request.get_ref().by);
-    request.get_mut().number = api_types::strip_formatting(request.get_ref().number.trim());
+    let number = api_types::strip_formatting(request.get_ref().number.trim());
+    request.get_mut().number = number.replace(['-', '.'], "");
     let (tenant, shards) = (tenant_of(&request)?, &admin.querier.shards);
     require_cluster_feature(shards, MOBILE_FORWARDING).await?;
     let local = |request: SetMobileForwardingRequest| async move {
