@@ -40,6 +40,26 @@ export const FIELD_HELP: Record<string, Translations> = {
     'Nur für ein Tischtelefon oder eine Softphone-App. Leer lassen, um das bisherige zu behalten.',
     'Только для настольного телефона или софтфона. Оставьте пустым, чтобы не менять.',
   ],
+  'trunk-host.host': [
+    'The carrier’s SIP server, such as sip.example.net.',
+    'Der SIP-Server des Anbieters, etwa sip.example.net.',
+    'SIP-сервер провайдера, например sip.example.net.',
+  ],
+  'trunk-host.port': [
+    'Leave it empty unless your carrier names a port.',
+    'Lassen Sie das Feld leer, wenn Ihr Anbieter keinen Port nennt.',
+    'Оставьте пустым, если провайдер не указал порт.',
+  ],
+  'trunk-host.transport': [
+    'UDP if not set. TLS encrypts the calls, if your carrier offers it.',
+    'Ohne Angabe UDP. TLS verschlüsselt die Anrufe, wenn Ihr Anbieter es unterstützt.',
+    'По умолчанию UDP. TLS шифрует звонки, если провайдер его поддерживает.',
+  ],
+  'trunk-login.realm': [
+    'Usually the SIP server or its domain. It must match the carrier’s exactly.',
+    'Meist der SIP-Server oder seine Domain. Er muss genau dem des Anbieters entsprechen.',
+    'Обычно это SIP-сервер или его домен. Значение должно точно совпадать с указанным у провайдера.',
+  ],
   'trunk-login.password': [
     'Leave it empty to keep the current one. Enter it again if you change the username or the realm.',
     'Leer lassen, um das bisherige zu behalten. Nach Änderung von Benutzername oder Realm erneut eingeben.',

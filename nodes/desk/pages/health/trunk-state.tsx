@@ -33,12 +33,12 @@ export function useTrunkStateColumn(kind: string): Column<ConfigDocument> | unde
   }, [kind, all]);
 }
 
-export function TrunkState({ trunk }: { trunk: ConfigDocument }): VNode | null {
+export function TrunkState({ trunk, title = common.status }: { trunk: ConfigDocument, title?: string }): VNode | null {
   const status = statusOf(trunk, useDependencies().data);
   if (!status) return null;
   return (
-    <section class="card stack" aria-label={common.status}>
-      <h2>{common.status} <TrunkBadges trunk={trunk} status={status} /></h2>
+    <section class="card stack" aria-label={title}>
+      <h2>{title} <TrunkBadges trunk={trunk} status={status} /></h2>
       <StateDetails status={status} />
     </section>
   );

@@ -58,6 +58,7 @@ export const sectionTitles = defineMessages({
   campaigns: ['Campaigns', 'Kampagnen', 'Кампании'],
   reports: ['Reports', 'Berichte', 'Отчёты'],
   quality: ['Quality', 'Qualität', 'Качество'],
+  setup: ['Setup', 'Einrichtung', 'Начало работы'],
   users: ['Users', 'Benutzer', 'Пользователи'],
   ivr: ['IVR', 'IVR', 'IVR'],
   configuration: ['Configuration', 'Konfiguration', 'Настройки'],

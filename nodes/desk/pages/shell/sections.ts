@@ -28,7 +28,7 @@ function takesCalls(session: Session, agent: DeskAgent | undefined): boolean {
 export const canConfigure = (session: Session): boolean => can(session, 'Admin/Apply');
 const canSearchContacts = (session: Session): boolean => canMonitor(session) || session.role === 'auditor';
 
-/** The first available section is the user's home page. */
+/** The first available section is the user's home page, except in a centre that needs to be set up. */
 export const SECTIONS: Section[] = [
   { id: 'supervisor', group: 'live', formerId: 'lead', isAvailable: canMonitor, load: () => import('../supervisor/supervisor-page.tsx') },
   { id: 'desk', group: 'live', isAvailable: takesCalls, load: () => import('../agent/desk-page.tsx') },
@@ -37,6 +37,7 @@ export const SECTIONS: Section[] = [
   { id: 'campaigns', group: 'live', isAvailable: (session) => can(session, 'Campaigns/ListCampaigns'), load: () => import('../campaigns/campaigns-page.tsx') },
   { id: 'reports', group: 'analytics', isAvailable: canSearchContacts, load: () => import('../reports/reports-page.tsx') },
   { id: 'quality', group: 'analytics', isAvailable: (session) => can(session, 'Quality/ListEvaluations'), load: () => import('../quality/quality-page.tsx') },
+  { id: 'setup', group: 'administration', isAvailable: (session) => session.role === 'admin', load: () => import('../setup/setup-page.tsx') },
   { id: 'users', group: 'administration', isAvailable: canConfigure, load: () => import('../admin/users-page.tsx') },
   { id: 'ivr', group: 'administration', isAvailable: canConfigure, load: () => import('../ivr/ivr-page.tsx') },
   { id: 'configuration', group: 'administration', isAvailable: canConfigure, load: () => import('../admin/configuration-page.tsx') },

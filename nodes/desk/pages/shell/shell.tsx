@@ -16,7 +16,8 @@ import { confirmDiscard, hasUnsavedChanges } from './unsaved-changes.ts';
 export function Shell({ onLoggedOut }: { onLoggedOut: () => void }): VNode {
   const [{ session, phone }, live, [wanted]] = [useApp(), useLiveState(), useRoute().path];
   const sections = SECTIONS.filter((section) => section.isAvailable(session, live.agents.get(session.name)));
-  const section = sections.find(({ id, formerId = id }) => id === wanted || formerId === wanted) ?? sections[0];
+  const home = sections.find(({ id }) => id === 'setup' && session.needs_setup) ?? sections[0];
+  const section = sections.find(({ id, formerId = id }) => id === wanted || formerId === wanted) ?? home;
   // The same element is not rendered again, so a live update costs nothing on the pages that do not show it.
   const view = useMemo(() => section && <SectionView key={section.id} section={section} />, [section]);
   useEffect(() => {

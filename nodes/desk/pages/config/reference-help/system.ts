@@ -142,17 +142,10 @@ export const SYSTEM_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Для провайдеров, которые передают номера вида 74951234567. Номера с 0 в начале по-прежнему разбираются как набранные.',
   ],
 
-  'trunk-host.host': [
-    'Eine IP-Adresse oder ein Hostname, der über DNS (SRV, dann A und AAAA) aufgelöst wird.',
-    'IP-адрес или имя хоста, которое ищется в DNS (SRV, затем A и AAAA).',
-  ],
-  'trunk-host.port': ['Ohne Angabe der Port aus dem SRV-Eintrag, sonst 5060 (5061 bei TLS).', 'Если пусто — порт из записи SRV, а без неё 5060 (5061 для TLS).'],
-  'trunk-host.transport': ['Das Transportprotokoll für SIP. Ohne Angabe UDP.', 'Транспортный протокол SIP. Если пусто — UDP.'],
   'trunk-host.priority': ['Der Server mit dem niedrigsten Wert wird zuerst versucht. Ohne Angabe 1.', 'Сначала выбирается сервер с наименьшим значением. Если пусто — 1.'],
   'trunk-host.weight': ['Der Anteil an Anrufen unter Servern gleicher Priorität. Ohne Angabe 1.', 'Доля звонков среди серверов с равным приоритетом. Если пусто — 1.'],
 
   'trunk-login.user': ['Der Benutzername für die Authentifizierung beim Anbieter.', 'Логин для аутентификации у провайдера.'],
-  'trunk-login.realm': ['Der Trunk authentifiziert sich nur für diesen Realm.', 'Транк отвечает на запросы аутентификации только для этого realm.'],
   'trunk-login.ha1_md5': ['Der MD5-Hash (HA1), den „cordctl get“ statt des Passworts ausgibt.', 'Хеш MD5 (HA1), который «cordctl get» выводит вместо пароля.'],
   'trunk-login.ha1_sha256': ['Der SHA-256-Hash (HA1), den „cordctl get“ statt des Passworts ausgibt.', 'Хеш SHA-256 (HA1), который «cordctl get» выводит вместо пароля.'],
 
