@@ -177,7 +177,7 @@ const USER_ROLES: [AccessRole; 6] = [
 
 /// Maps each row of the permission table in docs/security.md to the gRPC methods that it covers. A
 /// row is identified by its first words.
-const DOCUMENTED_PERMISSIONS: [(&str, &[&str]); 48] = [
+const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
     (
         "Use their own desk session",
         &["Desk/GetSession", "Desk/GetDisplayNames", "Desk/EndSession", "Desk/WatchDesk"],
@@ -428,7 +428,7 @@ fn permission_table_matches_security_doc() {
         "the permission table in docs/security.md has the expected columns"
     );
     let mut mismatches = Vec::new();
-    for (what, methods) in DOCUMENTED_PERMISSIONS {
+    for &(what, methods) in DOCUMENTED_PERMISSIONS {
         let row = document.lines().find(|line| line.starts_with(&format!("| {what}"))).expect(what);
         let allowed: Vec<bool> = row
             .split('|')
