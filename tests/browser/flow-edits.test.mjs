@@ -11,9 +11,10 @@ import {
 } from '../../nodes/desk/pages/ivr/flow-edits.ts';
 import { PAGE_STEPS, layOut, pageOf } from '../../nodes/desk/pages/ivr/flow-layout.ts';
 import {
-  ALWAYS_CONFIRM, CONFIRM_PROMPT, branchesOf, continuesToNext, fieldsOf, intentOf, jumpLabels, promptsOf, stepKind, storedIndexes, textOf, valueOf,
+  ALWAYS_CONFIRM, CONFIRM_PROMPT, branchesOf, continuesToNext, fieldsOf, intentOf, jumpLabels, promptsOf, stepKind, textOf, valueOf,
 } from '../../nodes/desk/pages/ivr/flow-model.ts';
 import { findProblems } from '../../nodes/desk/pages/ivr/flow-problems.ts';
+import { alignSteps } from '../../nodes/desk/pages/ivr/step-alignment.ts';
 
 /** @typedef {import('../../nodes/desk/pages/ivr/flow-model.ts').Step} Step */
 
@@ -84,8 +85,8 @@ test('a page of a long flow has its steps and the menu from which they hang', ()
 
 test('counts stay with their step when the draft moves, edits or adds steps', () => {
   const stored = [{ say: 'a' }, { say: 'b' }, { say: 'c' }];
-  assert.deepEqual(storedIndexes(stored, replaceStep(swapWithNext(stored, 0), 2, { say: 'd' })), [1, 0, 2]);
-  assert.deepEqual(storedIndexes(stored, insertStep(stored, 1, { say: 'new' })), [0, undefined, 1, 2]);
+  assert.deepEqual(alignSteps(stored, replaceStep(swapWithNext(stored, 0), 2, { say: 'd' })).origins, [1, 0, 2]);
+  assert.deepEqual(alignSteps(stored, insertStep(stored, 1, { say: 'new' })).origins, [0, undefined, 1, 2]);
 });
 
 /** Returns a step without the labels and jumps that edits may rewrite. @param {Step} step */

@@ -1,6 +1,7 @@
-// A manager builds a two-level IVR with a spoken intent, business hours and voicemail, tests it, saves it, and sees a real call in its counts.
+// A manager builds a two-level IVR with a spoken intent, business hours and voicemail, tests it, publishes it, and sees a real call in its counts.
 import assert from 'node:assert/strict';
-import { assertAccessible, assertNoOverflow } from './accessible.mjs';
+import { assertNoOverflow } from './accessible.mjs';
+import { addStep, button, checkPage, choose, group, openStep, publish } from './ivr-editor.mjs';
 import { launchWithTone, logIn, requestStep, runScenario, visit, waitVisible } from './people.mjs';
 import { sine } from './sine.mjs';
 
@@ -10,40 +11,11 @@ import { sine } from './sine.mjs';
 const [, , address = ''] = process.argv;
 const MENU_TEXT = 'Press 1 for <b>sales</b>, 2 for support.';
 
-const button = (/** @type {Page | Locator} */ within, /** @type {string} */ name) => within.getByRole('button', { name, exact: true });
-const group = (/** @type {Page | Locator} */ within, /** @type {string} */ name) => within.getByRole('group', { name, exact: true });
-const choose = (/** @type {Locator} */ within, /** @type {string} */ field, /** @type {string} */ option) => within.getByLabel(field, { exact: true }).selectOption(option);
-
-/** Checks the page in a window that is tall enough for the sticky bars to cover nothing. @param {Page} page @param {string} label */
-async function checkPage(page, label) {
-  await page.setViewportSize({ width: 1280, height: 2400 });
-  await assertAccessible(page, label);
-}
-
-/** Adds a step and returns its open card. @param {Page} page @param {string} place @param {string} kind */
-async function addStep(page, place, kind) {
-  await button(page, `Add step ${place}`).click();
-  await button(page.locator('.menu'), kind).click();
-  return page.locator('.ivr-open');
-}
-
 /** Adds the next free key to the open menu and returns its fields. @param {Locator} card @param {string} key @param {string} action */
 async function addKey(card, key, action) {
   await button(card, 'Add key').click();
   await choose(group(card, `Key ${key}`), 'Action', action);
   return group(card, `Key ${key}`);
-}
-
-/** @param {Page} page @param {string} title */
-async function openStep(page, title) {
-  await group(page, title).getByRole('button', { name: title }).click();
-  return group(page, title);
-}
-
-/** @param {Page} page */
-async function save(page) {
-  await button(page, 'Save').click();
-  await page.getByRole('button', { name: 'Save', exact: true, disabled: true }).waitFor();
 }
 
 /** @param {Page} page */
@@ -54,11 +26,12 @@ async function buildFlow(page) {
   await button(page.getByRole('dialog'), 'Add').click();
 
   const card = await addStep(page, 'at the start', 'Menu');
-  await button(page, 'Save').click();
+  await button(page, 'Publish').click();
   await waitVisible(card.getByText('Type a text, or add a recording.'));
   await waitVisible(group(card, 'Key 1').getByText('Choose where the call goes.'));
   await card.getByLabel('Text to speak').fill(MENU_TEXT);
   await choose(group(card, 'Key 1'), 'Queue', 'sales');
+  assert.equal(await group(card, 'No valid input').getByLabel('Queue', { exact: true }).inputValue(), 'sales', 'a new menu must have a fallback');
   await button(card, 'Add spoken intent').click();
   await page.getByRole('dialog').getByLabel('Intent').fill('billing');
   await button(page.getByRole('dialog'), 'Add').click();
@@ -123,14 +96,14 @@ async function testDraft(page) {
   await waitVisible(group(page, '5. Menu').and(page.locator('[aria-current="step"]')));
   await checkPage(page, 'ivr-test');
   await button(panel, '1').click();
-  await waitVisible(log.getByText('You wait in the queue support.'));
+  await waitVisible(log.getByText('You wait in the queue Customer Service.'));
   assert.deepEqual(await page.locator('.ivr-card.ivr-taken').evaluateAll((cards) => cards.map((card) => card.ariaLabel)), ['1. Play message', '3. Menu', '5. Menu']);
 
   await button(panel, 'Call again').click();
   await panel.getByLabel('Say a sentence').fill('I have a question about my invoice');
   await button(panel, 'Say').click();
   await waitVisible(log.getByText('Recognised: billing.'));
-  await waitVisible(log.getByText('You wait in the queue sales.'));
+  await waitVisible(log.getByText('You wait in the queue Sales.'));
   await waitVisible(page.locator('.ivr-branch.ivr-taken').getByText('Intent billing'));
 
   await panel.getByLabel('Date and time').fill('2027-01-04T08:59');
@@ -168,7 +141,7 @@ async function changeAudio(page) {
   await waitVisible(group(card, 'French').getByText('Recording', { exact: true }));
 
   await requestStep('a colleague changes the English text');
-  await save(page);
+  await publish(page);
   await button(card, 'Play: hello de').click();
   await waitVisible(group(card, 'German').locator('audio'));
   await checkPage(page, 'ivr-prompt');
@@ -180,7 +153,7 @@ await runScenario(async () => {
   await buildFlow(otto);
   await moveDeleteAndUndo(otto);
   await testDraft(otto);
-  await save(otto);
+  await publish(otto);
 
   await requestStep('two customers call');
   await waitVisible(group(otto, '3. Menu').getByText('Entered: 2'));

@@ -12,7 +12,7 @@ import type { ConfigValue } from './values.ts';
 
 const SHOWN_MAX = 50;
 
-function Problems({ problems, isError, showsLines }: { problems: DocumentError[], isError?: boolean, showsLines?: boolean }): VNode | null {
+export function Problems({ problems, isError, showsLines }: { problems: DocumentError[], isError?: boolean, showsLines?: boolean }): VNode | null {
   if (!problems.length) return null;
   return (
     <div class={isError ? 'error-box' : 'warning-box'} role={isError ? 'alert' : undefined}>

@@ -308,6 +308,7 @@ export const FIELD_LABELS: Record<string, Translations> = {
   of: ['In the queue', 'In der Warteschlange', 'В очереди'],
   open: ['During business hours', 'Während der Öffnungszeiten', 'В рабочее время'],
   closed: ['Outside business hours', 'Außerhalb der Öffnungszeiten', 'В нерабочее время'],
+  'forwarded-from': ['Forwarded from', 'Weitergeleitet von', 'Переадресован с номера'],
   region: ['Caller’s region', 'Region des Anrufers', 'Регион абонента'],
   caller: ['Caller is on the list', 'Anrufer steht auf der Liste', 'Абонент в списке'],
   kept: ['Variable has a value', 'Variable hat einen Wert', 'Значение переменной'],

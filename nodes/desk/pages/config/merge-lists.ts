@@ -14,7 +14,7 @@ interface Edit {
 const COMPARISONS_MAX = 1_000_000;
 
 /** Returns the edits that turn `from` into `to`, around their longest common subsequence. */
-function diff(from: List, to: List): Edit[] {
+export function diff(from: List, to: List): Edit[] {
   const width = to.length + 1;
   const lengths = new Uint32Array((from.length + 1) * width);
   const common = (left: number, right: number): number => lengths[left * width + right] ?? 0;

@@ -93,6 +93,11 @@ export const t = defineMessages({
     (name: string) => `„${name}“ wird hier noch verwendet. Entfernen Sie zuerst diesen Verweis.`,
     (name: string) => `«${name}» здесь ещё используется. Сначала уберите эту ссылку.`,
   ],
+  noFallback: [
+    'Callers who press no key are disconnected. Choose an action under “No valid input”.',
+    'Anrufer, die keine Taste drücken, werden getrennt. Wählen Sie unter „Keine gültige Eingabe“ eine Aktion.',
+    'Если абонент ничего не нажмёт, вызов завершится. Выберите действие в поле «Нет верного ввода».',
+  ],
   endlessLoop: [
     'Callers can never leave the flow from this step. Add a destination or a hang-up.',
     'Ab diesem Schritt können Anrufer den Ablauf nie verlassen. Fügen Sie ein Ziel hinzu oder legen Sie auf.',

@@ -8,16 +8,15 @@ import type { DocumentEditor } from './document-editor.tsx';
 import { pathLabel } from './labels.ts';
 import { t } from './messages.ts';
 
-const NOTE_CHARS_MAX = 200;
+export const NOTE_CHARS_MAX = 200;
 
 /** The input for a change's description in the version history. */
 export function NoteInput({ value, onChange }: { value: string, onChange: (note: string) => void }): VNode {
   return <input aria-label={t.versionNote} placeholder={t.versionNote} maxLength={NOTE_CHARS_MAX} value={value} onInput={(event) => onChange(event.currentTarget.value)} />;
 }
 
-/** Shows the preview, the warnings and the errors that no field shows, and moves the focus to the first invalid field. */
-export function SaveResult({ editor }: { editor: DocumentEditor }): VNode {
-  const { draft, errors, result, failureCount } = editor;
+/** Lists the errors that no field shows, and moves the focus to the first invalid field whenever `failureCount` changes. */
+export function ErrorSummary({ kind, heading, errors, failureCount }: { kind: string, heading: string } & Pick<DocumentEditor, 'errors' | 'failureCount'>): VNode | null {
   const [shownByFields, setShownByFields] = useState('');
   // eslint-disable-next-line react-hooks/exhaustive-deps -- which fields are visible can change with any render
   useEffect(() => setShownByFields([...document.querySelectorAll<HTMLElement>('[data-errors]')].map((node) => node.dataset.errors).join('\n')));
@@ -28,16 +27,23 @@ export function SaveResult({ editor }: { editor: DocumentEditor }): VNode {
   }, [failureCount]);
   const hasFieldErrors = [...errors.keys()].some(Boolean);
   const otherErrors = [...errors].filter(([path]) => !path || !shownByFields.split('\n').includes(path));
+  if (!errors.size) return null;
+  return (
+    <div class="error-box">
+      <ul>
+        <li><b>{heading} {hasFieldErrors && t.correctErrors}</b></li>
+        {otherErrors.map(([path, message]) => <li key={path}>{path && `${pathLabel(kind, path)}: `}{message}</li>)}
+      </ul>
+    </div>
+  );
+}
+
+/** Shows the preview, the warnings and the errors that no field shows. */
+export function SaveResult({ editor }: { editor: DocumentEditor }): VNode {
+  const { draft, errors, result, failureCount } = editor;
   return (
     <div class="config-result" aria-live="polite" tabIndex={errors.size || result ? 0 : undefined}>
-      {errors.size > 0 && (
-        <div class="error-box">
-          <ul>
-            <li><b>{t.notSaved} {hasFieldErrors && t.correctErrors}</b></li>
-            {otherErrors.map(([path, message]) => <li key={path}>{path && `${pathLabel(draft.kind, path)}: `}{message}</li>)}
-          </ul>
-        </div>
-      )}
+      <ErrorSummary kind={draft.kind} heading={t.notSaved} errors={errors} failureCount={failureCount} />
       {result && (!result.isSaved || result.reply.warnings.length > 0) && <ChangeList reply={result.reply} />}
     </div>
   );

@@ -20,6 +20,7 @@ const TRANSLATIONS: [pattern: RegExp, translate: (...groups: string[]) => string
   [/is already used by (\S+) (.+)$/, (noun, name) => t.usedBy(titleOf(noun, name))],
   [/^still refers to (.*) (\S+), which would be deleted/, (noun, name) => t.stillInUse(titleOf(noun, name))],
   [/^the flow loops forever/, () => t.endlessLoop],
+  [/^the menu has no fallback/, () => t.noFallback],
   [/^prompt .* has no text or recording for the language (\w+)$/, t.missingLanguage],
   [/^the user stays deactivated/, () => t.staysDeactivated],
   [/^only an admin may/, () => t.adminOnly],

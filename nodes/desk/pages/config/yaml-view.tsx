@@ -23,7 +23,7 @@ function parse(text: string): ConfigDocument | string {
   }
 }
 
-export function YamlView({ editor }: { editor: DocumentEditor }): VNode {
+export function YamlView({ editor }: { editor: Pick<DocumentEditor, 'draft' | 'setDraft' | 'invalidYaml' | 'setInvalidYaml'> }): VNode {
   const [typed, setTyped] = useState<{ text: string, document: ConfigDocument }>();
   const text = editor.invalidYaml?.text ?? (typed?.document === editor.draft ? typed.text : stringify(editor.draft, { lineWidth: 0, aliasDuplicateObjects: false }));
   function onInput(changed: string): void {

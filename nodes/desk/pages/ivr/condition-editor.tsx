@@ -1,22 +1,22 @@
 // Edits the condition under which a step runs, and the opening hours that it checks.
 import type { VNode } from 'preact';
 import { useContext, useState } from 'preact/hooks';
-import { ErrorsContext, InputFrame } from '../config/editor-parts.tsx';
+import { ErrorText, ErrorsContext, InputFrame } from '../config/editor-parts.tsx';
 import { nameFromTitle } from '../config/identifiers.ts';
 import { ReferencePicker } from '../config/reference-picker.tsx';
 import { SchemaFields } from '../config/schema-form.tsx';
 import { validateDocument, type FieldErrors } from '../config/validation.ts';
-import { asMapping, asText, type ConfigDocument, type ConfigMapping } from '../config/values.ts';
+import { asList, asMapping, asText, type ConfigDocument, type ConfigMapping } from '../config/values.ts';
 import { Button } from '../ui/button.tsx';
 import { Dialog } from '../ui/dialog.tsx';
-import { Options, SelectField } from '../ui/field.tsx';
+import { Field, Options, SelectField } from '../ui/field.tsx';
 import { common } from '../ui/messages.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
 import { fieldsOf, valueOf } from './flow-model.ts';
 import { stepPath } from './flow-problems.ts';
 import { conditionNames, t } from './messages.ts';
 
-const SIMPLE_CONDITIONS = ['closed', 'open', 'caller', 'region'] as const;
+const SIMPLE_CONDITIONS = ['closed', 'open', 'caller', 'region', 'forwarded-from'] as const;
 
 export function ConditionEditor({ index, onChange }: { index: number, onChange: (when: ConfigMapping | undefined) => void }): VNode {
   const editor = useFlowEditor();
@@ -36,7 +36,8 @@ export function ConditionEditor({ index, onChange }: { index: number, onChange: 
   return (
     <div class="stack">
       <SelectField label={t.condition} value={choice} options={[['', t.always], ...SIMPLE_CONDITIONS.map((key) => [key, conditionNames[key]] as const), ['other', t.otherConditions]]} onChange={choose} />
-      {simple && (isSchedule(simple)
+      {simple === 'forwarded-from' && <ForwardingNumbers path={`${path}.${simple}`} numbers={asList(when[simple]).map(asText)} onChange={(numbers) => onChange({ [simple]: numbers })} />}
+      {simple && simple !== 'forwarded-from' && (isSchedule(simple)
         ? <ScheduleChoice path={path} name={name} onChange={(chosen) => onChange({ [simple]: chosen })} />
         : (
           <InputFrame label={simple === 'caller' ? t.callerList : t.region} path={path}>
@@ -48,6 +49,24 @@ export function ConditionEditor({ index, onChange }: { index: number, onChange: 
           onChange={(step) => onChange(step['when'] === undefined ? undefined : asMapping(step['when']))} />
       )}
     </div>
+  );
+}
+
+function ForwardingNumbers({ path, numbers, onChange }: { path: string, numbers: string[], onChange: (numbers: string[] | '') => void }): VNode {
+  const parse = (text: string): string[] => text.split(/[\n,;]/).map((number) => number.trim()).filter(Boolean);
+  // The typed text keeps its empty lines for as long as it means the same numbers.
+  const [typed, setTyped] = useState('');
+  function onInput(text: string): void {
+    setTyped(text);
+    onChange(parse(text).length ? parse(text) : '');
+  }
+  return (
+    <>
+      <Field label={t.forwardingNumbers} help={t.forwardingNumbersHelp}>
+        {(attributes) => <textarea {...attributes} rows={3} value={parse(typed).join() === numbers.filter(Boolean).join() ? typed : numbers.join('\n')} onInput={(event) => onInput(event.currentTarget.value)} />}
+      </Field>
+      <ErrorText path={path} includeParts />
+    </>
   );
 }
 

@@ -9,6 +9,7 @@ import { formatNumber } from '../ui/format.ts';
 import { Icon } from '../ui/icon.tsx';
 import { MenuButton } from '../ui/menu.tsx';
 import { common } from '../ui/messages.ts';
+import type { StepComparison } from './flow-changes.ts';
 import type { FlowEditor } from './flow-editor-state.ts';
 import { PAGE_STEPS, childSequence, pageOf, type Sequence } from './flow-layout.ts';
 import { STEPS_MAX, branchesOf, continuesToNext, phrasesOf, stepKind, textOf, type Action } from './flow-model.ts';
@@ -37,20 +38,22 @@ export interface Diagram {
   /** The errors of each step. */
   errors: Map<number, [path: string, message: string][]>;
   counts: (CountRow | undefined)[];
+  /** How each step differs from the published flow. */
+  changes: StepComparison['changes'];
   /** The keys or spoken intents with which the test call answered at each step that it reached. */
   visited: Map<number, string[]>;
   /** The step at which the test call waits. */
   currentStep: number | undefined;
 }
 
-interface FlowDiagramProps extends Pick<Diagram, 'editor' | 'selection' | 'select' | 'counts'> {
+interface FlowDiagramProps extends Pick<Diagram, 'editor' | 'selection' | 'select' | 'counts' | 'changes'> {
   errors: FieldErrors;
   testCall: { steps: StepRecord[], current_step?: StepRecord } | undefined;
 }
 
 export function FlowDiagram({ errors, testCall, ...shared }: FlowDiagramProps): VNode {
   const { editor, selection } = shared;
-  const flow = editor.document.draft.name;
+  const flow = editor.flow.name;
   const reached = Map.groupBy(testCall?.steps.filter((step) => step.flow === flow) ?? [], ({ step }) => step - 1);
   const lastReached = testCall?.steps.findLast((step) => step.flow === flow);
   const { page, shown } = pageOf(editor.layout, selection?.index ?? (lastReached?.step ?? 1) - 1);

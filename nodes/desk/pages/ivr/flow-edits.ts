@@ -1,9 +1,9 @@
 // Changes the steps of a flow without mutation. Labels are created and moved as needed, so that users never have to manage them.
 import { unusedName } from '../config/identifiers.ts';
-import { asMapping, withKey, type ConfigValue } from '../config/values.ts';
+import { asMapping, isEqual, isMapping, withKey, type ConfigValue } from '../config/values.ts';
 import { layOut, type FlowLayout } from './flow-layout.ts';
 import {
-  actionKind, branchesOf, continuesToNext, fieldsOf, indexLabels, intentOf, isSpokenIntent, jumpLabels, keyOf, stepKind, textOf, valueOf,
+  CONFIRM_PROMPT, actionKind, branchesOf, continuesToNext, fieldsOf, indexLabels, intentOf, isSpokenIntent, jumpLabels, keyOf, stepKind, textOf, valueOf,
   type Action, type Branch, type Step,
 } from './flow-model.ts';
 
@@ -33,6 +33,37 @@ export function withBranch(step: Step | undefined, { group, name }: Omit<Branch,
   const entry = action !== undefined && isSpokenIntent(step, { group }) ? withIntentAction(intentOf(step, name), action) : action;
   const actions = withKey(asMapping(valueOf(step, group)), name, entry);
   return withField(step, group, Object.keys(actions).length ? actions : undefined);
+}
+
+/** Like `withBranch`. While a menu has one option and its fallback does the same, the fallback follows that option. */
+export function withOption(step: Step | undefined, branch: Omit<Branch, 'action'>, action: Action | undefined): Step {
+  const changed = withBranch(step, branch, action);
+  const [option, fallback, ...others] = branchesOf(step);
+  const follows = stepKind(step) === 'menu' && branch.group !== 'otherwise' && !others.length && isEqual(option?.action, fallback?.action);
+  return follows && action !== 'again' ? withField(changed, 'otherwise', action) : changed;
+}
+
+/** Replaces the name of every prompt that a step or an action can play. */
+export function renamePrompts(step: Step, rename: (name: string) => string): Step {
+  const renamed = (value: ConfigValue | undefined): ConfigValue | undefined => {
+    if (Array.isArray(value)) return value.map((part) => renamed(part) ?? null);
+    return typeof value === 'string' ? rename(value) : value;
+  };
+  const inside = (value: ConfigValue | undefined, key: string): ConfigValue | undefined => isMapping(value) ? withKey(value, key, renamed(value[key])) : value;
+  const inBranches = (branches: ConfigValue | undefined): ConfigValue => (
+    Object.fromEntries(Object.entries(asMapping(branches)).map(([name, action]) => [name, renamePrompts(action ?? null, rename)]))
+  );
+  if (!isMapping(step)) return step;
+  return Object.fromEntries(Object.entries(step).map(([key, value]) => {
+    switch (key) {
+      case 'say': case 'ask': case CONFIRM_PROMPT: return [key, renamed(value)];
+      case 'hang-up': return [key, inside(renamed(value), 'prompt')];
+      case 'voicemail': case 'message': return [key, inside(value, 'greeting')];
+      case 'keys': case 'intents': return [key, inBranches(value)];
+      case 'otherwise': return [key, renamePrompts(value ?? null, rename)];
+      default: return [key, value];
+    }
+  }));
 }
 
 /**

@@ -150,14 +150,9 @@ export function indexLabels(steps: readonly Step[]): Map<string, number> {
   return labels;
 }
 
-/**
- * Returns the position that each step of a draft has in the stored flow, or undefined for a new step. An edited step is recognised only while the
- * number of steps is unchanged.
- */
-export function storedIndexes(stored: readonly Step[], draft: readonly Step[]): (number | undefined)[] {
-  const positions = new Map<Step, number>(stored.flatMap((step, index) => isMapping(step) ? [[step, index]] : []));
-  const unedited = draft.map((step) => positions.get(step));
-  const taken = new Set(unedited);
-  const isEdited = (index: number): boolean => stored.length === draft.length && !taken.has(index) && stepKind(stored[index]) === stepKind(draft[index]);
-  return unedited.map((position, index) => position ?? (isEdited(index) ? index : undefined));
+/** Returns whether the step at `index` is a menu that disconnects callers who press no key. The server warns of the same steps. */
+export function lacksFallback(steps: readonly Step[], index: number): boolean {
+  const [step, next] = [steps[index], steps[index + 1]];
+  const endsSilently = next === undefined || (actionKind(next) === 'hang-up' && !isConditional(next) && !promptOfAction(next));
+  return stepKind(step) === 'menu' && valueOf(step, 'otherwise') === undefined && endsSilently;
 }

@@ -1,54 +1,82 @@
-// The page of one flow: its diagram or YAML, the test mode and the save bar.
+// The page of one flow: its diagram or YAML, the test mode and the draft's buttons.
 import type { VNode } from 'preact';
-import { useLayoutEffect, useState } from 'preact/hooks';
-import { SaveBar, YamlView } from '../config/document-editor.tsx';
+import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { ErrorsContext } from '../config/editor-parts.tsx';
-import { withKey } from '../config/values.ts';
-import { routeTo } from '../shell/router.ts';
+import { withKey, type ConfigDocument } from '../config/values.ts';
+import { YamlView } from '../config/yaml-view.tsx';
+import { navigate, replaceRoute, routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { showForm } from '../ui/dialog.tsx';
 import { QueryResult, errorMessage } from '../ui/errors.tsx';
 import { Options } from '../ui/field.tsx';
+import { useQuery } from '../ui/hooks.ts';
+import { loadFlow } from './draft-api.ts';
+import { DraftBar, DraftStatus } from './draft-bar.tsx';
+import { compareSteps } from './flow-changes.ts';
 import { FlowDiagram, type Selection } from './flow-diagram.tsx';
-import { FlowEditorContext, useFlowEditorState, type FlowEditor } from './flow-editor-state.ts';
-import { TITLE_CHARS_MAX } from './flow-list.tsx';
+import { FlowDraft } from './flow-draft.ts';
+import { FlowEditorContext, useFlowEditorState, viewOf, type FlowEditor } from './flow-editor-state.ts';
 import { t } from './messages.ts';
+import { TITLE_CHARS_MAX } from './new-flow-dialog.tsx';
 import { useStepCounts } from './step-counts.ts';
 import { useTestCall } from './test-call.ts';
 import { TestPanel } from './test-panel.tsx';
 
 const PERIODS = [['1', t.lastHour], ['24', t.lastDay], ['168', t.lastWeek], ['0', t.noCounts]] as const;
 
+/** The documents of the flow that `openNewFlow` has begun. */
+let begun: readonly ConfigDocument[] = [];
+
+/** Opens the editor with a flow that has not been saved yet. The flow is the first of the documents. */
+export function openNewFlow(documents: readonly ConfigDocument[]): void {
+  begun = documents;
+  navigate(routeTo(['ivr', documents[0]?.name ?? ''], { new: documents[0]?.title }));
+}
+
 /** With `newTitle`, the page begins a flow that does not exist yet. `openStep` is the number of the step that is open at first, or 0. */
 export function FlowPage({ name, newTitle, openStep }: { name: string, newTitle: string | undefined, openStep: number }): VNode {
   // Saving removes the title from the route, which must not load the flow again.
-  const editor = useFlowEditorState(name, useState(newTitle)[0]);
-  const { query, draft } = editor.document;
-  const pending = [query, ...editor.relatedQueries].find(({ data }) => data === undefined);
-  if (!pending && query.data) return <FlowEditorContext.Provider value={editor}><LoadedFlow editor={editor} openStep={openStep} /></FlowEditorContext.Provider>;
+  const [title] = useState(newTitle);
+  const query = useQuery(async () => {
+    const initial = title === undefined ? [] : begun[0]?.name === name ? begun : [{ kind: 'Flow', name, title, steps: [] }];
+    return new FlowDraft(await loadFlow(name), initial);
+  }, [name, title]);
+  if (query.data?.flow) return <LoadedFlow draft={query.data} openStep={openStep} />;
   return (
     <div class="page">
-      <header class="page-header"><a href={routeTo(['ivr'])}>{t.flows}</a><h1>{draft.name}</h1></header>
-      {pending ? <QueryResult query={pending}>{() => null}</QueryResult> : <p class="error-box" role="alert">{t.noSuchFlow}</p>}
+      <header class="page-header"><a href={routeTo(['ivr'])}>{t.flows}</a><h1>{title ?? name}</h1></header>
+      <QueryResult query={query}>{() => <p class="error-box" role="alert">{t.noSuchFlow}</p>}</QueryResult>
     </div>
   );
 }
 
-function LoadedFlow({ editor, openStep }: { editor: FlowEditor, openStep: number }): VNode {
-  const { document: { draft, stored, invalidYaml }, undo, redo } = editor;
+function LoadedFlow({ draft, openStep }: { draft: FlowDraft, openStep: number }): VNode {
+  const editor = useFlowEditorState(draft);
+  const isStored = Boolean(draft.stored.info ?? draft.liveFlow);
+  useEffect(() => {
+    if (isStored && location.hash.includes('new=')) replaceRoute(routeTo(['ivr', draft.stored.flow]));
+  }, [isStored, draft]);
+  return <FlowEditorContext.Provider value={editor}><Workspace editor={editor} openStep={openStep} /></FlowEditorContext.Provider>;
+}
+
+function Workspace({ editor, openStep }: { editor: FlowEditor, openStep: number }): VNode {
+  const { draft, flow, undo, redo } = editor;
+  const { liveFlow, invalidYaml, edited, stored: { live } } = draft;
+  // eslint-disable-next-line react-hooks/exhaustive-deps -- the comparison depends only on the documents
+  const { origins, changes } = useMemo(() => compareSteps(editor, viewOf(editor, live)), [edited, live]);
   const [selection, select] = useState<Selection | undefined>(openStep ? { index: openStep - 1, isOpen: true } : undefined);
   const [showsYaml, setShowsYaml] = useState(false);
   const [isTesting, setTesting] = useState(false);
   const [period, setPeriod] = useState('24');
-  const counts = useStepCounts(editor, Number(period));
+  const counts = useStepCounts(liveFlow?.name, origins, Number(period));
   const call = useTestCall(editor);
   // Without a selection, the diagram follows the test call.
   useLayoutEffect(() => { if (call.reply) select(undefined); }, [call.reply]);
-  const errors = call.errors ? new Map([...editor.document.errors, ...call.errors]) : editor.document.errors;
+  const errors = call.errors ? new Map([...editor.errors, ...call.errors]) : editor.errors;
 
   async function rename(): Promise<void> {
-    const values = await showForm({ title: t.rename, action: t.rename, fields: [{ name: 'title', label: t.name, value: draft.title ?? draft.name, max: TITLE_CHARS_MAX }] });
-    if (values) editor.document.setDraft(withKey(draft, 'title', values['title']?.trim() || undefined));
+    const values = await showForm({ title: t.rename, action: t.rename, fields: [{ name: 'title', label: t.name, value: flow.title ?? flow.name, max: TITLE_CHARS_MAX }] });
+    if (values) editor.setFlow(withKey(flow, 'title', values['title']?.trim() || undefined));
   }
   function toggleTest(): void {
     call.stop();
@@ -69,26 +97,27 @@ function LoadedFlow({ editor, openStep }: { editor: FlowEditor, openStep: number
     <div class="page">
       <header class="page-header ivr-header">
         <a href={routeTo(['ivr'])}>{t.flows}</a>
-        <h1>{draft.title ?? draft.name}</h1>
+        <h1>{flow.title ?? flow.name}</h1>
         <Button icon="edit" variant="plain" label={t.rename} onClick={rename} />
         <div class="buttons">
-          {stored && <select aria-label={t.counts} value={period} onChange={(event) => setPeriod(event.currentTarget.value)}><Options options={PERIODS} /></select>}
+          {liveFlow && <select aria-label={t.counts} value={period} onChange={(event) => setPeriod(event.currentTarget.value)}><Options options={PERIODS} /></select>}
           <Button icon="undo" label={t.undo} disabled={!undo} onClick={undo} />
           <Button icon="undo" class="ivr-redo" label={t.redo} disabled={!redo} onClick={redo} />
           <Button aria-pressed={showsYaml} disabled={Boolean(invalidYaml)} onClick={() => setShowsYaml(!showsYaml)}>YAML</Button>
           <Button icon="phone" aria-pressed={isTesting} onClick={toggleTest}>{t.test}</Button>
         </div>
       </header>
+      <DraftStatus />
       {counts.query.error && <p class="warning-box">{t.countsFailed} {errorMessage(counts.query.error)}</p>}
       <ErrorsContext.Provider value={errors}>
         <div class={isTesting ? 'ivr-workspace ivr-testing' : 'ivr-workspace'}>
           {isTesting && <TestPanel call={call} />}
           {showsYaml
-            ? <div class="card"><YamlView editor={editor.document} /></div>
-            : <FlowDiagram editor={editor} selection={selection} select={select} errors={errors} counts={counts.byStep} testCall={call.reply} />}
+            ? <div class="card"><YamlView editor={{ draft: flow, setDraft: editor.setFlow, invalidYaml, setInvalidYaml: (invalid) => draft.setInvalidYaml(invalid) }} /></div>
+            : <FlowDiagram editor={editor} selection={selection} select={select} errors={errors} counts={counts.byStep} changes={liveFlow ? changes : []} testCall={call.reply} />}
         </div>
       </ErrorsContext.Provider>
-      <SaveBar editor={editor.document} />
+      <DraftBar />
     </div>
   );
 }

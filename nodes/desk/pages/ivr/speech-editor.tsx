@@ -1,7 +1,6 @@
 // Edits what a step plays: prompts, whose text or audio is changed in place, and call variables that are read aloud.
 import type { VNode } from 'preact';
 import { useContext } from 'preact/hooks';
-import { useDocuments } from '../config/documents.ts';
 import { ErrorText, ErrorsContext } from '../config/editor-parts.tsx';
 import { ReferencePicker } from '../config/reference-picker.tsx';
 import { asList, asText, isMapping, type ConfigDocument, type ConfigMapping, type ConfigValue } from '../config/values.ts';
@@ -9,6 +8,7 @@ import { PromptFields } from '../prompts/prompt-editor.tsx';
 import { Button } from '../ui/button.tsx';
 import { Field, SelectField, TextField } from '../ui/field.tsx';
 import { MenuButton } from '../ui/menu.tsx';
+import { promptPrefix } from './flow-documents.ts';
 import { useFlowEditor } from './flow-editor-state.ts';
 import { promptsOf, valueOf } from './flow-model.ts';
 import { promptPath, stepPath } from './flow-problems.ts';
@@ -55,11 +55,11 @@ export function PromptChoice({ index, name, onChange, onRemove }: PromptChoicePr
   const error = useContext(ErrorsContext).get(path);
   const own = editor.find('Prompt', name);
   const builtInText = own ? undefined : promptVersion(editor, name)?.text;
-  const flow = editor.document.draft.name;
-  const flows = useDocuments('Flow').data?.documents ?? [];
+  const flow = editor.flow.name;
+  const flows = editor.list('Flow');
   const uses = [editor.steps, ...flows.filter((other) => other.name !== flow).map((other) => asList(other['steps']))].flat().flatMap(promptsOf);
   // Queues play prompts too, so only a prompt that the editor named after this flow is known to be its own.
-  const isShared = own && (uses.filter((used) => used === name).length > 1 || !name.startsWith(`${flow.slice(0, 56)}-`));
+  const isShared = own && (uses.filter((used) => used === name).length > 1 || !name.startsWith(promptPrefix(flow)));
   function edit(prompt: ConfigDocument): void {
     if (builtInText === undefined) return editor.put(prompt);
     const copy = editor.addPrompt().name;

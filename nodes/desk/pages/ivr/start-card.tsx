@@ -18,7 +18,7 @@ const SUGGESTIONS_MAX = 30;
 export function StartCard(): VNode {
   const editor = useFlowEditor();
   const [isAttaching, setAttaching] = useState(false);
-  const numbers = editor.list('Number').filter((number) => asMapping(number['route'])['flow'] === editor.document.draft.name);
+  const numbers = editor.list('Number').filter((number) => asMapping(number['route'])['flow'] === editor.flow.name);
   return (
     <div class="ivr-card ivr-start" role="group" aria-label={t.incomingCall}>
       <b><Icon name="inbound" />{t.incomingCall}</b>
@@ -42,7 +42,7 @@ function AttachNumberDialog({ onClose }: { onClose: () => void }): VNode {
   const name = /^[+\d\s()./-]+$/.test(typed) ? typed.replace(/[\s()./-]/g, '') : typed.trim();
   const existing = editor.find('Number', name);
   function attach(): void {
-    const number: ConfigDocument = { ...existing, kind: 'Number', name, route: { flow: editor.document.draft.name } };
+    const number: ConfigDocument = { ...existing, kind: 'Number', name, route: { flow: editor.flow.name } };
     const problem = validateDocument(number).get('name');
     if (problem) return setError(problem);
     editor.put(number);

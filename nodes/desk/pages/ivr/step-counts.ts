@@ -1,12 +1,10 @@
 // Counts how many callers entered each step, which keys they pressed and how many hung up.
-import { useEffect, useMemo } from 'preact/hooks';
+import { useEffect } from 'preact/hooks';
 import { rpc } from '../api/client.ts';
 import { serverTime } from '../api/server-clock.ts';
 import type { CountRow } from '../api/types.ts';
-import { asList } from '../config/values.ts';
 import { useQuery, type Query } from '../ui/hooks.ts';
-import type { FlowEditor } from './flow-editor-state.ts';
-import { storedIndexes } from './flow-model.ts';
+import type { StepComparison } from './flow-changes.ts';
 
 const REFRESH_MS = 5000;
 /** Counting reads every call of the period, so a slow request is repeated less often: after this multiple of its duration. */
@@ -14,13 +12,12 @@ const REFRESH_BACKOFF = 20;
 
 export interface StepCounts {
   query: Query<unknown>;
-  /** The counts by the index of the draft's steps. It is empty if no call has entered the flow. */
+  /** The counts by the index of the draft's steps. */
   byStep: (CountRow | undefined)[];
 }
 
-/** Loads the counts of the last `hours`, and keeps them current. A period of 0 turns counting off. */
-export function useStepCounts({ document: { stored }, steps }: FlowEditor, hours: number): StepCounts {
-  const flow = stored?.name;
+/** Loads the counts of the last `hours`, and keeps them current. `flow` is undefined until it is published. A period of 0 turns counting off. */
+export function useStepCounts(flow: string | undefined, origins: StepComparison['origins'], hours: number): StepCounts {
   const query = useQuery(async () => {
     if (!flow || !hours) return undefined;
     const startedAt = performance.now();
@@ -33,9 +30,5 @@ export function useStepCounts({ document: { stored }, steps }: FlowEditor, hours
     const timer = setInterval(() => document.hidden || reload(), error ? 60_000 : Math.max(REFRESH_MS, (data?.tookMs ?? 0) * REFRESH_BACKOFF));
     return () => clearInterval(timer);
   }, [data, error, isLoading, reload]);
-  const byStep = useMemo(() => {
-    if (!data?.tallies.size) return [];
-    return storedIndexes(asList(stored?.['steps']), steps).map((index) => index === undefined ? undefined : data.tallies.get(index));
-  }, [data, stored, steps]);
-  return { query, byStep };
+  return { query, byStep: origins.map((origin) => origin === undefined ? undefined : data?.tallies.get(origin)) };
 }

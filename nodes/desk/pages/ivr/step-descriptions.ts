@@ -4,7 +4,7 @@ import { labelOf } from '../i18n.ts';
 import { BUILT_IN_PROMPTS } from '../prompts/built-in-prompts.ts';
 import { versionFor, type PromptVersion } from '../prompts/prompt-content.ts';
 import type { IconName } from '../ui/icon.tsx';
-import type { FlowEditor } from './flow-editor-state.ts';
+import type { FlowView } from './flow-editor-state.ts';
 import { isConditional, promptOfAction, smsSettings, speechKey, stepKind, textOf, valueOf, type Branch, type Step, type StepKind } from './flow-model.ts';
 import { conditionNames, recordingActions, stepNames, t } from './messages.ts';
 
@@ -32,24 +32,24 @@ export function outcomesOf(step: Step | undefined): { ifMet: string, otherwise: 
   }
 }
 
-export function stepTitle(editor: FlowEditor, index: number): string {
-  return `${index + 1}. ${stepNames[cardKind(editor.steps[index])]}`;
+export function stepTitle(view: FlowView, index: number): string {
+  return `${index + 1}. ${stepNames[cardKind(view.steps[index])]}`;
 }
 
-export function findPrompt(editor: FlowEditor, name: string): ConfigDocument | undefined {
-  return editor.find('Prompt', name) ?? BUILT_IN_PROMPTS.get(name);
+export function findPrompt(view: FlowView, name: string): ConfigDocument | undefined {
+  return view.find('Prompt', name) ?? BUILT_IN_PROMPTS.get(name);
 }
 
 /** Returns what a caller hears of a prompt, in the default language unless another is given. */
-export function promptVersion(editor: FlowEditor, name: string, language = ''): PromptVersion | undefined {
-  const prompt = findPrompt(editor, name);
-  return prompt && versionFor(prompt, language, editor.defaultLanguage);
+export function promptVersion(view: FlowView, name: string, language = ''): PromptVersion | undefined {
+  const prompt = findPrompt(view, name);
+  return prompt && versionFor(prompt, language, view.defaultLanguage);
 }
 
-export function describePrompt(editor: FlowEditor, name: string, language = ''): string {
-  const version = promptVersion(editor, name, language);
+export function describePrompt(view: FlowView, name: string, language = ''): string {
+  const version = promptVersion(view, name, language);
   if (!version) return name;
-  return version.text === undefined ? t.recordingOf(name) : version.text.trim() || t.noText;
+  return version.text === undefined ? t.recordingOf(findPrompt(view, name)?.title ?? name) : version.text.trim() || t.noText;
 }
 
 function describeValue(value: ConfigValue | undefined): string {
@@ -57,37 +57,65 @@ function describeValue(value: ConfigValue | undefined): string {
   return isMapping(value) ? Object.entries(value).map(([key, item]) => `${key} = ${describeValue(item)}`).join('; ') : asText(value);
 }
 
-export function describeCondition(editor: FlowEditor, step: Step | undefined): string {
+/** The kind of document that each field of a step or a condition names. */
+const REFERENCED_KINDS: Record<string, string> = {
+  open: 'Schedule', closed: 'Schedule', caller: 'Caller', region: 'Region', of: 'Queue', queue: 'Queue', callback: 'Queue', agent: 'Agent', flow: 'Flow', template: 'SmsTemplate',
+};
+
+/** Returns the display name of the document that a field names, or an empty text if it names none. */
+function titleOf(view: FlowView, key: string, value: ConfigValue | undefined): string {
+  const [kind, name] = [Object.hasOwn(REFERENCED_KINDS, key) && REFERENCED_KINDS[key], asText(value)];
+  if (!kind || !name) return '';
+  return kind === 'Schedule' ? view.find(kind, name)?.title ?? name : view.names.of(kind, name);
+}
+
+export function describeCondition(view: FlowView, step: Step | undefined): string {
   return Object.entries(asMapping(valueOf(step, 'when'))).map(([key, value]) => {
-    const title = (key === 'open' || key === 'closed') && editor.find('Schedule', asText(value))?.title;
+    const title = titleOf(view, key, value);
     return value === true ? labelOf(conditionNames, key) : `${labelOf(conditionNames, key)}: ${title || describeValue(value) || t.notChosen}`;
   }).join(' · ');
 }
 
 /** Returns the details of a step or an action: what it says, or where it sends the call. */
-export function describeStep(editor: FlowEditor, step: Step | undefined): string {
+export function describeStep(view: FlowView, step: Step | undefined): string {
   const [kind, speech] = [stepKind(step), speechKey(step)];
   if (speech) {
-    return asList(valueOf(step, speech)).map((part) => isMapping(part) ? `{${describeValue(Object.values(part)[0])}}` : describePrompt(editor, asText(part))).join(' ');
+    return asList(valueOf(step, speech)).map((part) => isMapping(part) ? `{${describeValue(Object.values(part)[0])}}` : describePrompt(view, asText(part))).join(' ');
   }
   switch (kind) {
     case 'again': case 'do-not-call': return '';
-    case 'sms': return asText(smsSettings(step)['template']) || t.notChosen;
+    case 'sms': return titleOf(view, 'template', smsSettings(step)['template']) || t.notChosen;
     case 'unknown': return describeValue(step);
-    case 'hang-up': return promptOfAction(step) && describePrompt(editor, promptOfAction(step));
+    case 'set': {
+      const settings = asMapping(valueOf(step, kind));
+      const skills = Object.entries(asMapping(settings['skills'])).map(([skill, level]) => [view.names.of('Skill', skill), level]);
+      return describeValue(skills.length ? { ...settings, skills: Object.fromEntries(skills) } : settings) || t.notChosen;
+    }
+    case 'hang-up': return promptOfAction(step) && describePrompt(view, promptOfAction(step));
     case 'recording': return labelOf(recordingActions, textOf(step, kind));
     // The rest of a URL may contain credentials.
     case 'http-lookup': case 'bot': return /^\w+:\/\/(?:[^/@]*@)?([^/?#]*)/.exec(textOf(step, kind))?.[1] ?? t.notChosen;
     case 'voicemail': {
       const box = asMapping(valueOf(step, kind));
-      return asText(box['queue'] ?? box['agent']) || t.notChosen;
+      return titleOf(view, 'queue', box['queue']) || titleOf(view, 'agent', box['agent']) || t.notChosen;
     }
     case 'jump': {
-      const target = editor.layout.labels.get(textOf(step, kind));
-      return target === undefined ? t.notChosen : stepTitle(editor, target);
+      const target = view.layout.labels.get(textOf(step, kind));
+      return target === undefined ? t.notChosen : stepTitle(view, target);
     }
-    default: return describeValue(valueOf(step, kind)) || t.notChosen;
+    default: return titleOf(view, kind, valueOf(step, kind)) || describeValue(valueOf(step, kind)) || t.notChosen;
   }
+}
+
+/** Returns the details that a step's card shows below its title. */
+export function cardSummary(view: FlowView, step: Step | undefined): string {
+  const kind = cardKind(step);
+  return kind === 'hours' || kind === 'condition' ? describeCondition(view, step) : kind === 'jump' ? '' : describeStep(view, step);
+}
+
+/** Describes a step in one line, with its number. */
+export function summariseStep(view: FlowView, index: number): string {
+  return [stepTitle(view, index), cardSummary(view, view.steps[index])].filter(Boolean).join(': ');
 }
 
 /** Names the case in which a step takes a branch. */

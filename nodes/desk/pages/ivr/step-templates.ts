@@ -22,7 +22,7 @@ export function newAction(kind: ActionKind): Action {
 export function newStep(editor: FlowEditor, template: Exclude<StepTemplate, 'hours' | 'condition'>): Step {
   switch (template) {
     case 'say': return { say: editor.addPrompt().name };
-    case 'menu': return { ask: editor.addPrompt().name, keys: { 1: newAction('queue') } };
+    case 'menu': return { ask: editor.addPrompt().name, keys: { 1: newAction('queue') }, otherwise: newAction('queue') };
     case 'digits': return { ask: editor.addPrompt().name, keep: 'number-entered' };
     case 'survey': return { ask: editor.addPrompt().name, csat: 5 };
     case 'wait': return { wait: '2s' };

@@ -1,19 +1,21 @@
 // A simulated call through the draft. The server keeps no state, so each input repeats the call from its start.
 import { useRef, useState } from 'preact/hooks';
 import { rpc, type Request } from '../api/client.ts';
-import type { FlowTestInput, TestFlowReply } from '../api/types.ts';
+import type { FlowTestInput, TestFlowReply, TestFlowRequest } from '../api/types.ts';
 import { fieldErrorsOf } from '../config/server-errors.ts';
-import { validateDocument, type FieldErrors } from '../config/validation.ts';
+import type { FieldErrors } from '../config/validation.ts';
 import { errorMessage } from '../ui/errors.tsx';
+import type { Documents } from './flow-documents.ts';
 import type { FlowEditor } from './flow-editor-state.ts';
-import { findProblems } from './flow-problems.ts';
-import { draftsToSave } from './related-documents.ts';
 
 export type TestInput = Request<FlowTestInput>;
 
+/** `at` is a date and time in the contact centre's time zone, or empty for now. */
+type CallSettings = Pick<TestFlowRequest, 'caller' | 'forwarded_from' | 'at'>;
+
 interface Result {
-  /** The drafts that were tested. Any change to them ends the call. */
-  drafts: readonly unknown[];
+  /** The documents that were tested. Any change to them ends the call. */
+  tested: Documents;
   reply?: TestFlowReply;
   /** The number of events that the previous input had already caused. */
   firstNewEvent?: number;
@@ -21,42 +23,39 @@ interface Result {
   failure?: string;
 }
 
-export interface TestCall extends Omit<Result, 'drafts'> {
-  /** `at` is a date and time in the contact centre's time zone, or empty for now. */
-  start: (caller: string, at: string) => void;
+export interface TestCall extends Omit<Result, 'tested'> {
+  start: (settings: CallSettings) => void;
   send: (input: TestInput) => void;
   stop: () => void;
 }
 
-export function useTestCall(editor: FlowEditor): TestCall {
-  const { draft } = editor.document;
-  const drafts = [draft, editor.related];
+export function useTestCall({ draft, flow }: FlowEditor): TestCall {
+  const tested = draft.edited;
   const [result, setResult] = useState<Result>();
   // Keys may be pressed faster than replies arrive, and only the reply to the latest request counts.
-  const request = useRef<{ caller: string, at: string, inputs: TestInput[] } | undefined>(undefined);
-  const current = result?.drafts.every((tested, index) => tested === drafts[index]) ? result : undefined;
+  const request = useRef<CallSettings & { inputs: TestInput[] } | undefined>(undefined);
+  const current = result?.tested === tested ? result : undefined;
 
   async function run(sent: NonNullable<typeof request.current>): Promise<void> {
     const previous = request.current;
     request.current = sent;
-    const errors = new Map([...validateDocument(draft), ...findProblems(draft, (name) => editor.find('Prompt', name))]);
-    if (errors.size) return setResult({ drafts, errors });
-    const documents = [draft, ...draftsToSave(editor.related, editor.steps).map((entry) => entry.draft)];
+    const errors = draft.problems('publish');
+    if (errors.size) return setResult({ tested, errors });
     try {
-      const reply = await rpc('Flows/TestFlow', { ...sent, flow: draft.name, files: [{ name: 'text', text: JSON.stringify(documents) }] });
+      const reply = await rpc('Flows/TestFlow', { ...sent, flow: flow.name, files: [{ name: 'text', text: JSON.stringify([...draft.changes.values()]) }] });
       if (request.current !== sent) return;
-      if (reply.errors.length) setResult({ drafts, errors: fieldErrorsOf(reply.errors, draft) });
-      else setResult((last) => ({ drafts, reply, firstNewEvent: sent.inputs.length ? last?.reply?.events.length : 0 }));
+      if (reply.errors.length) setResult({ tested, errors: fieldErrorsOf(reply.errors, flow) });
+      else setResult((last) => ({ tested, reply, firstNewEvent: sent.inputs.length ? last?.reply?.events.length : 0 }));
     } catch (error) {
       if (request.current !== sent) return;
       request.current = previous;
-      setResult({ drafts, reply: sent.inputs.length ? current?.reply : undefined, failure: errorMessage(error) });
+      setResult({ tested, reply: sent.inputs.length ? current?.reply : undefined, failure: errorMessage(error) });
     }
   }
 
   return {
     ...current,
-    start: (caller, at) => run({ caller, at, inputs: [] }),
+    start: (settings) => run({ ...settings, inputs: [] }),
     send: (input) => request.current && run({ ...request.current, inputs: [...request.current.inputs, input] }),
     stop() {
       request.current = undefined;

@@ -4,12 +4,14 @@ import { defineMessages } from '../i18n.ts';
 export const t = defineMessages({
   title: ['Test call', 'Testanruf', 'Тестовый вызов'],
   introduction: [
-    'Walk through the flow as a caller, including your unsaved changes. No phone rings.',
-    'Durchlaufen Sie den Ablauf als Anrufer, einschließlich Ihrer ungespeicherten Änderungen. Es klingelt kein Telefon.',
-    'Пройдите сценарий как абонент, с учётом несохранённых изменений. Настоящий вызов не совершается.',
+    'Walk through the flow as a caller, including your unpublished changes. No phone rings.',
+    'Durchlaufen Sie den Ablauf als Anrufer, einschließlich Ihrer unveröffentlichten Änderungen. Es klingelt kein Telefon.',
+    'Пройдите сценарий как абонент, с учётом неопубликованных изменений. Настоящий вызов не совершается.',
   ],
   callerId: ['Caller ID', 'Rufnummer des Anrufers', 'Номер абонента'],
   anonymous: ['Anonymous', 'Anonym', 'Скрыт'],
+  forwardedFrom: ['Forwarded from', 'Weitergeleitet von', 'Переадресован с номера'],
+  notForwarded: ['Not forwarded', 'Nicht weitergeleitet', 'Без переадресации'],
   time: ['Date and time', 'Datum und Uhrzeit', 'Дата и время'],
   timeHelp: [(zone: string) => `In ${zone}. Empty means now.`, (zone: string) => `In ${zone}. Leer bedeutet jetzt.`, (zone: string) => `Пояс ${zone}. Если пусто — сейчас.`],
   start: ['Start call', 'Anruf starten', 'Начать вызов'],

@@ -3,7 +3,6 @@ import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Keypad } from '../agent/keypad.tsx';
 import type { FlowTestEvent, RecognitionResult, TestFlowReply } from '../api/types.ts';
-import { useDocuments } from '../config/documents.ts';
 import { asList, asMapping, asText } from '../config/values.ts';
 import { loadAudio } from '../prompts/prompt-audio.ts';
 import type { PromptContent } from '../prompts/prompt-content.ts';
@@ -23,6 +22,7 @@ export function TestPanel({ call }: { call: TestCall }): VNode {
   const editor = useFlowEditor();
   const { session } = useApp();
   const [caller, setCaller] = useState('');
+  const [forwardedFrom, setForwardedFrom] = useState('');
   const [at, setAt] = useState('');
   const [playsAudio, setPlaysAudio] = useState(true);
   const { reply, errors, failure } = call;
@@ -39,10 +39,11 @@ export function TestPanel({ call }: { call: TestCall }): VNode {
       <h2>{t.title}</h2>
       <form class="stack" onSubmit={(event) => {
         event.preventDefault();
-        call.start(caller.trim(), at);
+        call.start({ caller: caller.trim(), forwarded_from: forwardedFrom.trim(), at });
       }}>
         <div class="ivr-branch-fields" hidden={Boolean(reply?.awaits)}>
           <TextField label={t.callerId} type="tel" maxLength={32} placeholder={t.anonymous} value={caller} onChange={setCaller} />
+          <TextField label={t.forwardedFrom} type="tel" maxLength={32} placeholder={t.notForwarded} value={forwardedFrom} onChange={setForwardedFrom} />
           <TextField label={t.time} help={t.timeHelp(session.zone || 'UTC')} type="datetime-local" value={at} onChange={setAt} />
         </div>
         <div class="buttons">
@@ -104,8 +105,8 @@ function describeEvent(editor: FlowEditor, { kind, detail, prompts, language, re
     case 'lookup': return detail ? t.lookupSucceeded : t.lookupFailed;
     case 'bot': return detail ? t.botDecided(detail) : t.botFailed;
     case 'voicemail': return t.voicemail;
-    case 'no-answer': return t.noAnswer(detail);
-    case 'queued': return t.queued(detail);
+    case 'no-answer': return t.noAnswer(/^[+\d]|:/.test(detail) ? detail : editor.names.agent(detail));
+    case 'queued': return t.queued(editor.names.queue(detail));
     case 'ended': return t.ended;
     default: return `${kind} ${detail}`;
   }
@@ -163,9 +164,7 @@ function SentenceForm({ send }: { send: (input: TestInput) => void }): VNode {
 
 /** Asks what an HTTP lookup or a voice bot returns, because the test contacts neither. */
 function ResultForm({ reply: { awaits, current_step: position }, send }: { reply: TestFlowReply, send: (input: TestInput) => void }): VNode {
-  const { document: { draft } } = useFlowEditor();
-  const flows = useDocuments('Flow').data?.documents ?? [];
-  const step = asList([draft, ...flows].find(({ name }) => name === position?.flow)?.['steps'])[(position?.step ?? 0) - 1];
+  const step = asList(useFlowEditor().find('Flow', position?.flow ?? '')?.['steps'])[(position?.step ?? 0) - 1];
   const names = awaits === 'bot' ? asList(valueOf(step, 'keep')).map(asText) : Object.keys(asMapping(valueOf(step, 'keep')));
   const intents = Object.keys(asMapping(valueOf(step, 'intents')));
   return (

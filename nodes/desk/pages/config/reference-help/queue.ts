@@ -183,6 +183,10 @@ export const QUEUE_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Выполняется, если номер абонента относится к этому региону. Не действует в правиле «Перенаправить все ожидающие звонки».',
   ],
   'conditions.caller': ['Trifft zu, wenn die Anrufernummer auf dieser Anruferliste steht.', 'Выполняется, если номер есть в этом списке абонентов.'],
+  'conditions.forwarded-from': [
+    'Trifft zu, wenn eine dieser Rufnummern den Anruf zuletzt weitergeleitet hat. Das Format ist beliebig, und +4930* steht für eine Vorwahl.',
+    'Выполняется, если последним звонок переадресовал один из этих номеров. Формат любой, а +7495* означает префикс.',
+  ],
   'conditions.kept': [
     'Trifft zu, wenn jede Variable einen der Werte hat. 49* passt auf alles, was mit 49 beginnt.',
     'Выполняется, если каждая переменная имеет одно из значений. 49* — любое значение, начинающееся с 49.',

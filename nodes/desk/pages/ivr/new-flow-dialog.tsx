@@ -1,0 +1,126 @@
+// Asks for the name of a new flow, its template, and what that template needs.
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { loadDocument, useDocuments } from '../config/documents.ts';
+import { nameFromTitle } from '../config/identifiers.ts';
+import { ReferencePicker } from '../config/reference-picker.tsx';
+import type { ConfigDocument } from '../config/values.ts';
+import { defineMessages } from '../i18n.ts';
+import { languageName } from '../prompts/languages.ts';
+import { useDefaultLanguage } from '../prompts/prompt-audio.ts';
+import { FormDialog } from '../ui/dialog.tsx';
+import { errorMessage } from '../ui/errors.tsx';
+import { Field, SelectField, TextField } from '../ui/field.tsx';
+import { FLOW_TEMPLATES, ORDER_PLACEHOLDER, buildTemplate, type FlowTemplate, type Question } from './flow-templates.ts';
+import { t as flowTexts } from './messages.ts';
+import { TEMPLATE_LANGUAGES } from './template-prompts.ts';
+
+export const TITLE_CHARS_MAX = 100;
+const NEW_HOURS = ['mon-fri 09:00-17:00'];
+
+const templateNames = defineMessages({
+  empty: ['Empty flow', 'Leerer Ablauf', 'Пустой сценарий'],
+  mainMenu: ['Main menu with hours and voicemail', 'Hauptmenü mit Öffnungszeiten und Voicemail', 'Главное меню с часами работы и голосовой почтой'],
+  callback: ['Callback', 'Rückruf', 'Обратный звонок'],
+  orderStatus: ['Order status', 'Bestellstatus', 'Статус заказа'],
+  reminder: ['Appointment reminder', 'Terminerinnerung', 'Напоминание о записи'],
+  survey: ['Satisfaction survey', 'Zufriedenheitsumfrage', 'Оценка качества'],
+});
+
+const templateHelp = defineMessages({
+  empty: ['You add every step yourself.', 'Sie fügen jeden Schritt selbst hinzu.', 'Все шаги вы добавляете сами.'],
+  mainMenu: [
+    'Greets callers and offers your queues. Outside business hours, it takes a voicemail.',
+    'Begrüßt Anrufer und bietet Ihre Warteschlangen an. Außerhalb der Öffnungszeiten nimmt es eine Voicemail auf.',
+    'Приветствует абонентов и предлагает ваши очереди. В нерабочее время записывает сообщение.',
+  ],
+  callback: [
+    'Lets callers choose between waiting and being called back. Publishing turns on callbacks for the queue.',
+    'Anrufer wählen zwischen Warten und einem Rückruf. Das Veröffentlichen schaltet Rückrufe für die Warteschlange ein.',
+    'Абонент выбирает: ждать или заказать обратный звонок. Публикация включает обратные звонки в очереди.',
+  ],
+  orderStatus: [
+    'Asks for the order number, looks it up in your shop system and reads out its status.',
+    'Fragt nach der Bestellnummer, sucht sie in Ihrem Shopsystem und sagt den Status an.',
+    'Спрашивает номер заказа, ищет его в вашей системе и сообщает статус.',
+  ],
+  reminder: [
+    'For a campaign without agents. It reads out the contact list’s columns Appointment date and Appointment time, and asks for a confirmation.',
+    'Für eine Kampagne ohne Agenten. Liest die Spalten Appointment date und Appointment time der Kontaktliste vor und bittet um eine Bestätigung.',
+    'Для кампании без операторов. Зачитывает столбцы Appointment date и Appointment time из списка контактов и просит подтвердить запись.',
+  ],
+  survey: ['Asks for a score from 1 to 5 after the agent hangs up.', 'Fragt nach einer Note von 1 bis 5, nachdem der Agent aufgelegt hat.', 'Просит поставить оценку от 1 до 5 после разговора с оператором.'],
+});
+
+const t = defineMessages({
+  template: ['Template', 'Vorlage', 'Шаблон'],
+  language: ['Language that callers hear', 'Sprache für Anrufer', 'Язык для абонентов'],
+  queue: ['Queue that takes the calls', 'Warteschlange für die Anrufe', 'Очередь для вызовов'],
+  secondQueue: ['Second queue (optional)', 'Zweite Warteschlange (optional)', 'Вторая очередь (необязательно)'],
+  surveyedQueue: ['Ask the callers of this queue (optional)', 'Anrufer dieser Warteschlange befragen (optional)', 'Опрашивать абонентов этой очереди (необязательно)'],
+  none: ['None', 'Keine', 'Нет'],
+  newHours: ['New: Monday to Friday, 9:00 to 17:00', 'Neu: Montag bis Freitag, 9:00 bis 17:00', 'Новые: с понедельника по пятницу, с 9:00 до 17:00'],
+  url: ['Address of the lookup', 'Adresse der Abfrage', 'Адрес запроса'],
+  urlHelp: [
+    'Write {order} where the order number goes. The response must be JSON with a field “status” that is processing, shipped or delivered.',
+    'Schreiben Sie {order} an die Stelle der Bestellnummer. Die Antwort muss JSON mit einem Feld „status“ sein, das processing, shipped oder delivered lautet.',
+    'Напишите {order} на месте номера заказа. Ответ должен быть в формате JSON с полем «status»: processing, shipped или delivered.',
+  ],
+  needsPlaceholder: ['The address must contain {order}.', 'Die Adresse muss {order} enthalten.', 'Адрес должен содержать {order}.'],
+  chooseQueue: ['Choose an existing queue.', 'Wählen Sie eine vorhandene Warteschlange.', 'Выберите существующую очередь.'],
+});
+
+interface NewFlowDialogProps {
+  isTaken: (name: string) => boolean;
+  /** Receives the new flow, followed by the documents that it needs. */
+  onCreate: (documents: ConfigDocument[]) => void;
+  onClose: () => void;
+}
+
+export function NewFlowDialog({ isTaken, onCreate, onClose }: NewFlowDialogProps): VNode {
+  const defaultLanguage = useDefaultLanguage();
+  const schedules = useDocuments('Schedule').data?.documents;
+  const [template, setTemplate] = useState<FlowTemplate | 'empty'>('empty');
+  const [values, setValues] = useState<Partial<Record<Question | 'title' | 'language', string>>>({});
+  const [error, setError] = useState<string>();
+  const questions: readonly Question[] = template === 'empty' ? [] : FLOW_TEMPLATES[template].questions;
+  const language = TEMPLATE_LANGUAGES.find((known) => known === (values.language ?? defaultLanguage)) ?? 'en';
+  const { title = '', url = '', schedule: hours = schedules?.[0]?.name ?? '' } = values;
+  const set = (field: keyof typeof values) => (value: string): void => setValues({ ...values, [field]: value });
+
+  async function create(): Promise<void> {
+    const identity = { name: nameFromTitle(title, 'flow', isTaken), title: title.trim() };
+    if (template === 'empty') return onCreate([{ kind: 'Flow', ...identity, steps: [] }]);
+    if (questions.includes('url') && !url.includes(ORDER_PLACEHOLDER)) return setError(t.needsPlaceholder);
+    const chosen = [values[questions.includes('queue') ? 'queue' : 'surveyedQueue'], questions.includes('secondQueue') ? values.secondQueue : undefined];
+    const queues = await Promise.all(chosen.map(async (name) => name ? (await loadDocument('Queue', name))?.document : undefined));
+    const [queue, secondQueue] = queues;
+    if (chosen.some((name, index) => name && !queues[index]) || (questions.includes('queue') && !queue)) return setError(t.chooseQueue);
+    const newName = nameFromTitle(`${title} hours`, 'hours', (name) => Boolean(schedules?.some((other) => other.name === name)));
+    const schedule = schedules?.find(({ name }) => name === hours) ?? { kind: 'Schedule', name: newName, title: identity.title, hours: NEW_HOURS };
+    onCreate(buildTemplate(template, { ...identity, language, defaultLanguage, queue, secondQueue, schedule, url: url.trim() }));
+  }
+
+  function field(question: Question): VNode {
+    switch (question) {
+      case 'url': return <TextField key={question} label={t.url} help={t.urlHelp} required pattern="https?://.+" placeholder="https://shop.example.com/orders/{order}" value={url} onChange={set('url')} />;
+      case 'schedule': {
+        const options = [...schedules?.map(({ name, title: label = name }) => [name, label] as const) ?? [], ['', t.newHours] as const];
+        return <SelectField key={question} label={flowTexts.openingHours} value={hours} options={options} onChange={set('schedule')} />;
+      }
+      default: return (
+        <Field key={question} label={t[question]}>
+          {(attributes) => <ReferencePicker {...attributes} kind="Queue" value={values[question] ?? ''} emptyLabel={question === 'queue' ? undefined : t.none} onChange={set(question)} />}
+        </Field>
+      );
+    }
+  }
+  return (
+    <FormDialog title={flowTexts.addFlow} action={flowTexts.add} error={error} onClose={onClose} onSubmit={() => create().catch((failure: unknown) => setError(errorMessage(failure)))}>
+      <TextField label={flowTexts.name} required pattern=".*\S.*" maxLength={TITLE_CHARS_MAX} autocomplete="off" value={title} onChange={set('title')} />
+      <SelectField label={t.template} help={templateHelp[template]} value={template} options={Object.entries(templateNames)} onChange={(chosen) => { setTemplate(chosen as FlowTemplate); setError(undefined); }} />
+      {questions.map(field)}
+      {template !== 'empty' && <SelectField label={t.language} value={language} options={TEMPLATE_LANGUAGES.map((code) => [code, languageName(code)])} onChange={set('language')} />}
+    </FormDialog>
+  );
+}
