@@ -1,7 +1,6 @@
 // Two managers edit one IVR flow at the same time, publish and discard drafts, copy a flow, and start flows from every template.
 import assert from 'node:assert/strict';
-import { FLOW_TEMPLATES, buildTemplate } from '../../nodes/desk/pages/ivr/flow-templates.ts';
-import { TEMPLATE_LANGUAGES } from '../../nodes/desk/pages/ivr/template-prompts.ts';
+import { tsImport } from 'tsx/esm/api';
 import { assertAccessible } from './accessible.mjs';
 import { addStep, button, checkPage, choose, confirmPublish, group, openStep, publish, saveDraft, waitUntilSaved } from './ivr-editor.mjs';
 import { launchWithTone, logIn, requestStep, runScenario, visit, waitVisible } from './people.mjs';
@@ -9,6 +8,8 @@ import { launchWithTone, logIn, requestStep, runScenario, visit, waitVisible } f
 /** @typedef {import('playwright-core').Page} Page */
 
 const [, , address = '', scenario] = process.argv;
+const { FLOW_TEMPLATES, buildTemplate } = await tsImport('../../nodes/desk/pages/ivr/flow-templates.ts', import.meta.url);
+const LANGUAGES = ['en', 'de', 'ru'];
 
 /** Applies the flow `front` and its menu's prompt, as `cordctl apply` does. @param {string} keys */
 const applyFront = (keys) => requestStep(`apply [{ kind: Prompt, name: options, text: Press 1. }, { kind: Flow, name: front, title: Front desk, steps: [{ ask: options, keys: { ${keys} }, otherwise: { queue: support } }] }]`);
@@ -138,9 +139,10 @@ const CALLS = {
 async function playTemplates(page) {
   const [queue, secondQueue] = [await get(page, 'config/queues/sales'), await get(page, 'config/queues/support')];
   const schedule = { kind: 'Schedule', name: 'office', hours: ['mon-fri 09:00-17:00'] };
-  for (const template of /** @type {(keyof typeof FLOW_TEMPLATES)[]} */ (Object.keys(FLOW_TEMPLATES))) {
+  for (const template of Object.keys(FLOW_TEMPLATES)) {
     const texts = new Set();
-    for (const language of TEMPLATE_LANGUAGES) {
+    for (const language of LANGUAGES) {
+      /** @type {{ kind: string, name: string, text?: string | Record<string, string> }[]} */
       const documents = buildTemplate(template, { name: 'played', title: 'Played', language, defaultLanguage: 'en', queue, secondQueue, schedule, url: 'http://127.0.0.1:9/{order}' });
       const prompts = documents.filter(({ kind }) => kind === 'Prompt');
       const unheard = new Set(prompts.map(({ name }) => name));
@@ -156,7 +158,7 @@ async function playTemplates(page) {
       assert.deepEqual([...unheard], [], `${template} in ${language}`);
       texts.add(JSON.stringify(prompts.map(({ text }) => typeof text === 'string' ? text : Object.values(text ?? {})[0])));
     }
-    assert.equal(texts.size, TEMPLATE_LANGUAGES.length, `${template} must have its own texts in each language`);
+    assert.equal(texts.size, LANGUAGES.length, `${template} must have its own texts in each language`);
   }
 }
 

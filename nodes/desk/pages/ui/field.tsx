@@ -38,6 +38,7 @@ interface TextFieldProps extends ValueProps {
   type?: 'text' | 'search' | 'tel' | 'date' | 'datetime-local';
   required?: boolean;
   maxLength?: number;
+  pattern?: string;
   placeholder?: string;
   autocomplete?: 'off';
   min?: string;
