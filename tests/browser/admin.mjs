@@ -192,7 +192,7 @@ async function editYamlAndRollBack(page) {
   await save(page);
 
   await page.getByRole('link', { name: 'Version history' }).click();
-  await waitVisible(page.getByRole('row', { name: /ada a <i>better<\/i> name/ }));
+  await waitVisible(page.getByRole('row', { name: /ada Queue New business: changed a <i>better<\/i> name/ }));
   await page.getByRole('button', { name: /^Actions/ }).nth(1).click();
   await press(page, 'Restore');
   await waitVisible(page.getByRole('dialog').getByText('Queue Sales: changed'));
@@ -284,7 +284,7 @@ async function checkRolesAndTenants(page) {
 
   await switchUser(page, 'chief@acme', 'configuration');
   await waitVisible(page.getByRole('link', { name: 'Queues' }));
-  assert.equal(await page.getByRole('link', { name: /SIP trunks|Version history/ }).count(), 0);
+  assert.equal(await page.getByRole('link', { name: 'SIP trunks' }).count(), 0);
   await go(page, 'configuration/queues/sales');
   await waitVisible(page.getByText('This does not exist.'));
   await go(page, 'configuration/dispositions');

@@ -121,6 +121,12 @@ impl SmtpTestServer {
         (1..).map_while(read).filter_map(|text| serde_json::from_slice(&text).ok()).collect()
     }
 
+    /// Returns the folder in which the accepted e-mails are saved as `1.json`, `2.json` and so on.
+    #[must_use]
+    pub fn folder(&self) -> String {
+        self.folder.path().display().to_string()
+    }
+
     /// Returns the path of an e-mail's attachment.
     #[must_use]
     pub fn attachment(&self, email: &Value) -> PathBuf {

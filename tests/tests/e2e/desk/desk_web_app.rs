@@ -1,6 +1,7 @@
 //! Tests the desk web application in a real browser with agents, supervisors and SSO. The browser
 //! steps are in `tests/browser/*.mjs`, and this module provides the cluster and the phones.
 
+mod accounts;
 mod admin;
 mod agent;
 mod alerts;

@@ -5,3 +5,4 @@ mod desk_web_app;
 mod office_logins;
 mod rest_api;
 mod staffing;
+mod user_accounts;

@@ -133,9 +133,9 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     manage_tokens(&centre)?;
     delete_personal_data(&centre.api, &call)?;
 
-    // These two succeed only after an SMTP server has refused an e-mail.
+    // These need an SMTP server.
     let untested = centre.api.untested();
-    let needs_smtp = ["resend_scheduled_report", "resend_voicemail_email"];
+    let needs_smtp = ["invite_user", "resend_scheduled_report", "resend_voicemail_email"];
     ensure!(untested.iter().all(|id| needs_smtp.contains(id)), "also test {untested:?}");
     let created = r#"cordboard_desk_rest_requests_total{operation="put_document",code="201"} 1"#;
     let (_, metrics) =
@@ -184,6 +184,21 @@ fn change_configuration(api: &CheckedClient) -> anyhow::Result<()> {
     let invalid = api.expect(422, r#"PUT /config/queues/x {"strategy": "fastest"}"#)?;
     ensure!(invalid["details"][0]["field"] == "strategy", "{invalid}");
     api.check("GET /config-versions?page_size=1", "/versions/0/note", "new agent")?;
+    api.check(
+        "GET /config-versions?kind=Agent&name=clara",
+        "/versions/0/changes/0/action",
+        "created",
+    )?;
+    api.check("POST /agents/clara/deactivate {}", "/changes/0/action", "changed")?;
+    api.check("GET /agents/clara", "/deactivated", true)?;
+    api.check("POST /agents/clara/reactivate {}", "/changes/0/action", "changed")?;
+    api.expect(404, "POST /agents/nobody/deactivate {}")?;
+    api.expect(409, "POST /agents/clara/invite {}")?;
+    api.wait(
+        "GET /audit-log?methods=Users.React",
+        "/entries/0/subject",
+        "agent clara: reactivate",
+    )?;
 
     let page = api.check("GET /config/queues?page_size=1", "/documents/0/name", "sales")?;
     let next = format!("GET /config/queues?page_token={}", text(&page["next_page_token"])?);

@@ -505,6 +505,14 @@ fn control_calls(cli: &Cli, phones: &Phones, call: &str) -> anyhow::Result<()> {
     cli.expect("agent logout anna", json!({ "state": "logged-out" }))?;
     cli.run("agent reset-sso anna")?;
     cli.expect("agent set-password anna --clear", json!({ "name": "anna", "done": "cleared" }))?;
+    cli.expect("agent invite anna --link-only", json!([{ "name": "anna", "sent": false }]))?;
+    cli.expect("agent deactivate anna", json!({ "changes": [{ "action": "changed" }] }))?;
+    cli.expect("agent show anna", json!({ "deactivated": true }))?;
+    cli.expect("agent reactivate anna", json!({ "changes": [{ "action": "changed" }] }))?;
+    cli.wait(
+        "audit search --method Users.Deact",
+        json!([{ "subject": "agent anna: deactivate" }]),
+    )?;
     Ok(())
 }
 

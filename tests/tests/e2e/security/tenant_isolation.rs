@@ -50,9 +50,10 @@ const SMS: &str = "\
 ";
 
 /// The gRPC services that the desk web server exposes as an HTTP API. It must refuse all others.
-const SERVICES: [&str; 18] = [
+const SERVICES: &[&str] = &[
     "Admin",
     "Alerts",
+    "AuditLog",
     "Campaigns",
     "Desk",
     "Erasure",
@@ -68,6 +69,7 @@ const SERVICES: [&str; 18] = [
     "Sounds",
     "Tokens",
     "Transcripts",
+    "Users",
     "Webhooks",
 ];
 /// The gRPC methods that the desk web server does not expose in its JSON API, because they take a
@@ -170,6 +172,15 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Desk/GetPasswordStatus", json!({ "name": "zebra-agent" })),
         ("Desk/AwaitPassword", json!({ "name": "zebra-agent" })),
         ("Desk/ChangePassword", json!({})),
+        ("Users/InviteUser", json!({ "name": "zebra-agent", "link_only": true })),
+        ("Users/DeactivateUser", json!({ "name": "zebra-agent" })),
+        ("Users/ReactivateUser", json!({ "name": "zebra-agent" })),
+        ("Users/RequestPasswordReset", json!({ "account": "zebra-agent" })),
+        ("Users/GetPasswordLink", json!({ "token": "a.61" })),
+        ("Users/UsePasswordLink", json!({ "token": "a.61", "password": "taken-over" })),
+        // The tenant's own entries repeat the names in these requests, so this asks for other methods.
+        ("AuditLog/ListAuditEntries", json!({ "methods": ["Tokens.CreateToken", "Admin.Apply"] })),
+        ("Admin/ListVersions", json!({ "search": "zebra" })),
         ("Desk/SetNotice", json!({ "text": "hello" })),
         ("Desk/SetScreen", json!({ "name": "zebra-screen", "end": true })),
         ("Erasure/Forget", json!({ "number": "+49 30 12 34 9" })),

@@ -413,9 +413,13 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
     ("Recover a quarantined tenant", &["Cluster/RecoverTenant"]),
     ("Change their own [password]", &["Desk/ChangePassword", "Desk/GetPasswordStatus"]),
     ("Reset a user's password", &["Desk/SetPassword"]),
+    (
+        "[Invite, deactivate and reactivate]",
+        &["Users/InviteUser", "Users/DeactivateUser", "Users/ReactivateUser"],
+    ),
     ("Reset a user's SSO binding", &["Desk/ResetSso"]),
     ("Erase a person's data", &["Erasure/Forget"]),
-    ("Read the audit log", &["AuditTrail/List"]),
+    ("Read the [audit log]", &["AuditTrail/List", "AuditLog/ListAuditEntries"]),
 ];
 
 #[test]

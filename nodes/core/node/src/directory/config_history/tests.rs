@@ -51,6 +51,46 @@ fn numbers(directory: &Directory) -> Vec<u64> {
     directory.config_history().list().map(|entry| entry.number).collect()
 }
 
+/// Returns each listed version as its number, its note and its changes.
+fn described(directory: &Directory, filter: &VersionFilter) -> Vec<String> {
+    let versions = directory.config_history().list_with_changes(directory.document_store(), filter);
+    let describe = |version: ConfigVersion| {
+        let changes = version.changes.iter().map(|it| format!(" {} {}", it.action, it.name));
+        format!("{} ({}):{}", version.number, version.note, changes.collect::<String>())
+    };
+    versions.into_iter().map(describe).collect()
+}
+
+#[test]
+fn versions_name_their_changes_and_a_tenant_sees_only_its_own() {
+    let mut directory = at_cluster_version(Feature::ConfigHistory.since());
+    let of_acme = |name: &str| Document { tenant: "acme".into(), ..number(name) };
+    let upserts = vec![number("5000"), of_acme("7000")];
+    change(&mut directory, PutDocuments { upserts, note: "both".into(), ..Default::default() });
+    set_priority(&mut directory, "5000", 3);
+    remove(&mut directory, "5000");
+    let upserts = vec![of_acme("5000")];
+    change(&mut directory, PutDocuments { upserts, note: "ours".into(), ..Default::default() });
+
+    assert_eq!(
+        described(&directory, &VersionFilter::default()),
+        [
+            "5 (ours): created 5000",
+            "4 (): removed 5000",
+            "3 (): changed 5000",
+            "2 (both): created 5000 created 7000",
+            "1 ():",
+        ]
+    );
+    let mut filter = VersionFilter { tenant: Some("acme".into()), ..VersionFilter::default() };
+    assert_eq!(described(&directory, &filter), ["5 (ours): created 5000", "2 (): created 7000"]);
+    filter.request.search = "70".into();
+    assert_eq!(described(&directory, &filter), ["2 (): created 7000"]);
+    // A tenant that was created after a version does not see it, whatever its name is.
+    filter.since_ms = 1_001;
+    assert!(described(&directory, &filter).is_empty());
+}
+
 #[test]
 fn every_listed_version_can_be_reconstructed() {
     let mut directory = at_cluster_version(Feature::ConfigHistory.since());
