@@ -176,7 +176,7 @@ async function deactivateDuringCall(page, token) {
   await press(page, 'Deactivate instead');
   await press(page.getByRole('dialog', { name: 'Deactivate: Tom Weber' }), 'Deactivate');
   await tom.getByText('Your call is still connected.').waitFor({ timeout: 5000 });
-  await waitVisible(page.getByRole('row', { name: /Tom Weber.*Deactivated|Deactivated.*Tom Weber/ }));
+  await waitVisible(page.getByRole('row', { name: /Tom Weber Deactivated/ }));
   await requestStep('the call is still up');
   assert.equal((await (await post('Users/GetPasswordLink', { token })).json()).code, 'FailedPrecondition');
   await tom.getByRole('dialog').getByRole('button', { name: 'Hang up' }).click();

@@ -8,6 +8,7 @@ mod audit_trail_service;
 mod request_summaries;
 
 use std::{
+    collections::BTreeSet,
     future::Future,
     net::IpAddr,
     pin::Pin,
@@ -15,7 +16,10 @@ use std::{
     time::Duration,
 };
 
-use api_types::rpc_policies::{self, Audit, Method};
+use api_types::{
+    TenantName,
+    rpc_policies::{self, Audit, Method},
+};
 use axum::body::to_bytes;
 use bytes::Bytes;
 use mtls::{AccessRole, BROWSER_ADDRESS_HEADER, GrpcCaller};
@@ -43,6 +47,10 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// place of the gRPC status. It must not contain a caller ID.
 #[derive(Debug, Clone)]
 pub struct AuditOutcome(pub String);
+
+/// A response extension with the wire names of the tenants whose documents the outcome may name.
+#[derive(Debug, Clone)]
+pub(super) struct ChangedTenants(pub(super) BTreeSet<String>);
 
 /// The tower layer that audits changes. It runs after authorization, so it does not record
 /// denied requests. `refusal_audit` records those for call recordings.
@@ -149,7 +157,9 @@ impl AuditLayer {
         let response = inner.call(request).await;
         if let Some(name) = request_id {
             let outcome = response.as_ref().map_or_else(|_| "broke off".to_owned(), outcome_of);
-            self.write_outcome(AuditLine { outcome, ..record }, name).await;
+            let changed = response.as_ref().ok().and_then(|it| it.extensions().get());
+            let subject = subject_of_outcome(&record.subject, changed).to_owned();
+            self.write_outcome(AuditLine { subject, outcome, ..record }, name).await;
         }
         response
     }
@@ -257,6 +267,25 @@ pub(super) async fn write_record(
         return Ok(None);
     }
     Ok(Some(name))
+}
+
+/// Splits a record's subject into its tenant, which is `main` if it names none, and the rest.
+pub(super) fn split_subject(subject: &str) -> (&str, &str) {
+    match subject.strip_prefix("tenant ") {
+        Some(rest) => rest
+            .split_once([',', ':'])
+            .map_or(("", subject), |(tenant, rest)| (tenant, rest.trim_start())),
+        None => (TenantName::DEFAULT.display_name(), subject),
+    }
+}
+
+/// Removes the tenant from a subject if the request has changed other tenants, which a client with a
+/// certificate can do. The named tenant's auditors must not read the others' document names.
+fn subject_of_outcome<'a>(subject: &'a str, changed: Option<&ChangedTenants>) -> &'a str {
+    let (tenant, rest) = split_subject(subject);
+    let tenant = TenantName::new(tenant);
+    let has_others = changed.is_some_and(|all| all.0.iter().any(|it| it != tenant.wire_name()));
+    if has_others && !tenant.is_default() { rest } else { subject }
 }
 
 /// Returns the RPC at this path if its calls are audited.

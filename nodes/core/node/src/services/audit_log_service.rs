@@ -19,6 +19,7 @@ use tonic::{Request, Response, Status};
 
 use super::{
     access_control::TenantAccessLevel,
+    audit_layer::split_subject,
     cluster_querier::LEADER_TIMEOUT,
     grpc_errors::not_loaded_status,
     history_service::{
@@ -106,16 +107,6 @@ fn plan(
         after: page_tokens::decode(LIST, &filter.page_token)?,
         ..HistoryQueryTask::default()
     })
-}
-
-/// Splits a record's subject into its tenant, which is `main` if it names none, and the rest.
-fn split_subject(subject: &str) -> (&str, &str) {
-    match subject.strip_prefix("tenant ") {
-        Some(rest) => rest
-            .split_once([',', ':'])
-            .map_or(("", subject), |(tenant, rest)| (tenant, rest.trim_start())),
-        None => (TenantName::DEFAULT.display_name(), subject),
-    }
 }
 
 /// Searches records in the same way as the history database does.

@@ -22,7 +22,7 @@ use tonic::{Response, Status, transport::Channel};
 
 use super::{
     admin_service::AdminService,
-    audit_layer::{AuditOutcome, sanitise},
+    audit_layer::{AuditOutcome, ChangedTenants, sanitise},
     cluster_querier::LEADER_TIMEOUT,
     config_edit_permissions::ConfigEditPermissions,
 };
@@ -85,6 +85,12 @@ impl CurrentConfig {
             version: directory.version(),
             versions: directory.config_history().clone(),
         }
+    }
+
+    /// Returns the last version before a time, or 0 if none is stored.
+    pub(super) fn version_before(&self, at_ms: u64) -> u64 {
+        let mut newest_first = self.versions.list();
+        newest_first.find(|version| version.at_ms < at_ms).map_or(0, |version| version.number)
     }
 
     /// Returns the documents of a configuration version. Version 0 means the current one.
@@ -350,6 +356,8 @@ pub(super) fn with_audit_outcome(mut reply: Response<ApplyReply>) -> Response<Ap
         0 => format!("done: version {version}: {}", changed.join(", ")),
         count => format!("refused, errors: {count}"),
     };
+    let tenants = ChangedTenants(changes.iter().map(|change| change.tenant.clone()).collect());
     reply.extensions_mut().insert(AuditOutcome(outcome));
+    reply.extensions_mut().insert(tenants);
     reply
 }

@@ -62,6 +62,9 @@ impl AdminService {
                 ..ConfigChangeOptions::default()
             };
             let compare = move |current: &CurrentConfig| {
+                // A tenant cannot look further back than to just before its creation.
+                let oldest = current.version_before(filter.since_ms);
+                let [from, to] = [from, to].map(|it| if it == 0 { 0 } else { it.max(oldest) });
                 let (before, after) = (current.documents_at(from)?, current.documents_at(to)?);
                 let changes = config::compare_visible(&before, &after, |it| filter.is_visible(it));
                 Ok(ConfigChangePlan { changes, ..ConfigChangePlan::default() })

@@ -1,7 +1,7 @@
 //! Tests invitations, password resets, deactivation, the user import, the version history and the
 //! audit log in a browser.
 
-use std::sync::Arc;
+use std::{fs, sync::Arc};
 
 use anyhow::{bail, ensure};
 use tests::{
@@ -48,6 +48,21 @@ fn users_are_invited_deactivated_and_audited() -> anyhow::Result<()> {
             other => bail!("unknown request from the browser script: {other}"),
         },
     )?;
+
+    // A certificate's request belongs to the tenant that it names, unless it changes another one. A
+    // name that a client supplies cannot put an entry into a tenant's log.
+    let file = cluster.dir().join("tenant acme, forged.yaml");
+    fs::write(&file, "{ kind: Queue, name: only-for-main }")?;
+    let path = file.display().to_string();
+    cluster.query(&["--tenant", "acme", "apply", "-f", &path])?;
+    cluster.query(&["apply", "-f", &path])?;
+    cluster.query(&["--tenant", "acme", "agent", "deactivate", "zoe"])?;
+    let own = cluster.query_until(&["--tenant", "acme", "audit", "search"], |entries| {
+        entries[0]["subject"] == "agent zoe: deactivate" && entries[0]["outcome"] == "done"
+    })?;
+    ensure!(!own.to_string().contains("forged"), "{own}");
+    let main = cluster.query(&["audit", "search"])?.to_string();
+    ensure!(main.contains("only-for-main") && !main.contains("zoe: deactivate"), "{main}");
 
     let audit = cluster.query(&["audit", "--limit", "0"])?.to_string();
     for text in [audit, cluster.logs()] {
