@@ -1,7 +1,8 @@
 // The dialogs that list a draft's changes before it is published, and that ask which version of a conflicting step to keep.
 import type { VNode } from 'preact';
 import { stringify } from 'yaml';
-import { Problems } from '../config/change-list.tsx';
+import type { ApplyReply } from '../api/types.ts';
+import { ChangeList, Problems } from '../config/change-list.tsx';
 import { kindLabel, pathLabel } from '../config/labels.ts';
 import { t as config } from '../config/messages.ts';
 import { NOTE_CHARS_MAX } from '../config/save-bar.tsx';
@@ -34,13 +35,19 @@ export function DraftChanges({ editor }: { editor: FlowEditor }): VNode {
   );
 }
 
+/** Shows the warnings, and every changed field of existing numbers, business hours and queues, which the diagram does not show. */
+function RelatedChanges({ preview }: { preview: ApplyReply }): VNode | null {
+  const changes = preview.changes.filter(({ kind, action }) => action === 'changed' && kind !== 'Flow' && kind !== 'Prompt');
+  return changes.length ? <ChangeList reply={{ ...preview, changes }} /> : <Problems problems={preview.warnings} />;
+}
+
 export function draftDialogs(editor: FlowEditor): DraftDialogs {
   return {
     confirmPublish: (draft, preview) => showDialog((close) => (
       <FormDialog title={t.publishTitle(draft.flow?.title ?? draft.stored.flow)} wide action={t.publish} onClose={() => close()} onSubmit={(form) => close(String(new FormData(form).get('note')))}>
         <p>{t.publishHelp}</p>
         <DraftChanges editor={editor} />
-        <Problems problems={preview.warnings} />
+        <RelatedChanges preview={preview} />
         <Field label={config.versionNote}>{(attributes) => <input {...attributes} name="note" maxLength={NOTE_CHARS_MAX} autocomplete="off" />}</Field>
       </FormDialog>
     )),
