@@ -1,5 +1,7 @@
 //! Sets the dispositions (outcome codes), notes and script answers of calls.
 
+use std::collections::BTreeSet;
+
 use cluster_version::Feature;
 use core_types::v1::{DispositionRecord, ScriptAnswer, SetDisposition};
 
@@ -103,7 +105,7 @@ fn write_disposition(cx: &mut Context<Parts>, key: AgentKey, record: Disposition
     {
         recent.has_disposition = !disposition.is_empty();
     }
-    if !disposition.is_empty() || !answers.is_empty() {
+    if !disposition.is_empty() {
         agents::stop_awaiting_disposition(cx, key, *call);
     }
     if !record.answers_only {
@@ -115,19 +117,24 @@ fn write_disposition(cx: &mut Context<Parts>, key: AgentKey, record: Disposition
     cx.write_record(RecordKind::Result(DispositionRecord { agent, team, ..record }));
 }
 
-/// Notes which script fields have an answer, for the agent and for the colleagues on the call.
-fn keep_answered_fields(cx: &mut Context, agent: AgentKey, call: CallId, answers: &[ScriptAnswer]) {
+/// Notes which script fields have an answer, also for the call's other agents while it lasts.
+fn keep_answered_fields(cx: &mut Context, author: AgentKey, call: CallId, answers: &[ScriptAnswer]) {
     let answered = answers.iter().filter(|answer| !answer.value.is_empty());
     let fields: Vec<String> = answered.map(|answer| answer.field.clone()).collect();
 
-    let mut agents = vec![agent];
+    let mut involved = BTreeSet::from([author]);
     if let Ok(key) = cx.calls.live_call_key(call) {
-        agents.extend(cx.calls[key].assigned_agents());
+        let earlier = cx.calls[key].parts.iter().filter_map(|part| cx.agent_key(&part.agent).ok());
+        involved.extend(earlier.chain(cx.calls[key].assigned_agents()));
         cx.calls[key].desk_details.get_or_insert_default().answered_fields.clone_from(&fields);
     }
-    for agent in agents {
-        if let Some(recent) = cx.router[agent].recent_calls.iter_mut().find(|it| it.call == call) {
+    for key in involved {
+        let agent = &mut cx.router[key];
+        // The new revision makes a colleague's browser reload the answers.
+        agent.disposition_revision = agent.disposition_revision.wrapping_add(u32::from(key != author));
+        if let Some(recent) = agent.recent_calls.iter_mut().find(|it| it.call == call) {
             recent.answered_fields.clone_from(&fields);
+            agents::stop_awaiting_disposition(cx, key, call);
         }
     }
 }

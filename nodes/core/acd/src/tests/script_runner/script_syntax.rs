@@ -190,10 +190,12 @@ fn fill<'a>(message: &mut dyn Fields, settings: impl Iterator<Item = (&'a str, &
             Value::Number(_) | Value::Numbers(_) => {
                 message.set_by_name(name, Value::Number(number()))
             }
-            Value::Enum(_) => message.set_by_name(
-                name,
-                Value::Enum(value.parse().expect("the enum value is given as a number")),
-            ),
+            Value::Enum(_) => {
+                let field = message.fields().iter().find(|field| field.name == name);
+                let word = field.and_then(|field| field.words.iter().find(|it| it.word == value));
+                let number = word.map(|it| it.value).or_else(|| value.parse().ok());
+                message.set_by_name(name, Value::Enum(number.expect("the enum value exists")));
+            }
             Value::Bool(_) => message.set_by_name(name, Value::Bool(value == "true")),
             Value::Text(_) | Value::Texts(_) => {
                 value.split(',').for_each(|text| message.set_by_name(name, Value::Text(text)))
