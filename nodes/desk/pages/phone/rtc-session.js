@@ -1,6 +1,6 @@
 // A call's audio: one RTCPeerConnection to one remote party. This module does not handle SIP.
 
-import { limitBandwidth, moveOpusFirst } from './opus-request.js';
+import { limitBandwidth, moveOpusFirst, removeComfortNoise } from './sdp-edits.js';
 import { sleep } from './timers.js';
 
 /** @import { MediaFailure } from './types.d.ts' */
@@ -59,7 +59,7 @@ export class RtcSession {
   async createOffer(wantsOpus) {
     if (!this.#connection.getTransceivers().length) this.#connection.addTransceiver('audio');
     this.askedForOpus = wantsOpus;
-    const offer = await this.#createLocalDescription();
+    const offer = removeComfortNoise(await this.#createLocalDescription());
     return wantsOpus ? limitBandwidth(offer) : offer;
   }
 
