@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
-import { DispositionDrafts, SAVE_DELAY_MS } from '../../nodes/desk/pages/agent/disposition-drafts.ts';
+import { DispositionDrafts, isSaved, SAVE_DELAY_MS } from '../../nodes/desk/pages/agent/disposition-drafts.ts';
 
 /** The requests that the mock server has not answered yet, oldest first. */
 let requests;
@@ -24,11 +24,15 @@ async function respond(reply = {}, status = 200) {
   return body;
 }
 
+const FIELDS = [{ name: 'order', format: 'ANSWER_FORMAT_NUMBER' }, { name: 'constructor', format: 'ANSWER_FORMAT_TEXT' }];
+const loaded = (call, values) => ({ call, result: '', note: '', choices: ['Solved'], required: false, fields: FIELDS, answers: {}, ...values });
+const updated = (values) => ({ disposition: '', note: '', answers: {}, ...values });
+
 async function withCalls(...calls) {
   const store = new DispositionDrafts('anna', 'drafts');
   for (const call of calls) {
     void store.load(call, { party: call, choices: [] });
-    await respond({ call, result: '', note: '', choices: ['Solved'], required: false });
+    await respond(loaded(call));
   }
   return store;
 }
@@ -42,10 +46,41 @@ test('text typed during a save is saved afterwards, to the same call', async (co
   context.mock.timers.tick(SAVE_DELAY_MS);
   await settle();
   assert.equal(requests.length, 1, 'saves must not overlap');
-  await respond();
-  assert.equal(store.drafts.get('0a').isSaved, false);
-  assert.deepEqual((await respond()).command.set_disposition, { agent: 'anna', call_id: '10', result: '', note: 'Wants a reply' });
-  assert.equal(store.drafts.get('0a').isSaved, true);
+  await respond(updated({ note: 'Other tab. Wants' }));
+  assert.equal(isSaved(store.drafts.get('0a')), false);
+  assert.deepEqual(await respond(updated({ note: 'Other tab. Wants a reply' })), { name: 'anna', call: '0a', note: 'Wants a reply', base_note: 'Wants' });
+  assert.equal(store.drafts.get('0a').note, 'Other tab. Wants a reply');
+  assert.equal(isSaved(store.drafts.get('0a')), true);
+});
+
+test("another tab's changes appear, and only this tab's changes are sent", async () => {
+  const store = await withCalls('0a');
+  store.edit('0a', { disposition: 'Solved', answers: { order: ' 19,90' } }, SAVE_DELAY_MS);
+  void store.load('0a');
+  await respond(loaded('0a', { note: 'From the other tab', answers: { constructor: 'Bob' } }));
+  const { note, answers } = store.drafts.get('0a');
+  assert.deepEqual({ note, answers }, { note: 'From the other tab', answers: { order: ' 19,90', constructor: 'Bob' } });
+  void store.save('0a');
+  assert.deepEqual(await respond(updated()), { name: 'anna', call: '0a', disposition: 'Solved', answers: { order: '19.90' } });
+});
+
+test('an invalid number stays in its field and does not hold up the note', async () => {
+  const store = await withCalls('0a');
+  store.edit('0a', { note: 'late', answers: { order: '12x' } }, SAVE_DELAY_MS);
+  void store.save('0a');
+  assert.deepEqual(await respond(updated({ note: 'late' })), { name: 'anna', call: '0a', note: 'late', base_note: '' });
+  assert.equal(store.drafts.get('0a').answers.order, '12x');
+});
+
+test('a node of the previous release receives the disposition and the note together', async () => {
+  const store = await withCalls('0a');
+  void store.load('0a');
+  await respond(loaded('0a', { result: 'Solved', fields: [] }));
+  store.edit('0a', { note: 'late' }, SAVE_DELAY_MS);
+  void store.save('0a');
+  await respond({ code: 'Unimplemented' }, 501);
+  assert.deepEqual((await respond()).command.set_disposition, { call_id: '10', result: 'Solved', note: 'late' });
+  assert.equal(isSaved(store.drafts.get('0a')), true);
 });
 
 test('a slow load does not overwrite a newer note', async () => {
@@ -55,8 +90,8 @@ test('a slow load does not overwrite a newer note', async () => {
   void store.save('0a');
   await settle();
   requests.reverse();
-  await respond();
-  await respond({ call: '0a', result: '', note: 'old', choices: [], required: false });
+  await respond(updated({ note: 'new' }));
+  await respond(loaded('0a', { note: 'old' }));
   assert.equal(store.drafts.get('0a').note, 'new');
 });
 
@@ -76,7 +111,7 @@ test('a save is retried while the server is unavailable, but not after a refusal
 test('an unsaved note is saved after a reload', async () => {
   (await withCalls('0a')).edit('0a', { note: 'half a sen' }, SAVE_DELAY_MS);
   await withCalls();
-  assert.equal((await respond()).command.set_disposition.note, 'half a sen');
+  assert.equal((await respond(updated())).note, 'half a sen');
 });
 
 test('pruning keeps unsaved drafts, those in use and the latest call', async () => {

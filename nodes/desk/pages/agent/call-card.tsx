@@ -11,7 +11,7 @@ import { useQuery } from '../ui/hooks.ts';
 import { Timer } from '../ui/timer.tsx';
 import { CallContext, ColleagueNotes, Participants } from './call-context.tsx';
 import { CallControls, RecordingControls } from './call-controls.tsx';
-import { campaignCallDetails, customerOf, incomingCallDetails, isOutgoing, isRingingFor, otherParty, placedBy } from './call-details.ts';
+import { campaignCallDetails, customerOf, incomingCallDetails, isOutgoing, isRingingFor, ivrPath, otherParty, placedBy } from './call-details.ts';
 import { campaignStageLabels, campaignTexts } from './campaign-messages.ts';
 import { PreviewButtons } from './campaign-preview.tsx';
 import type { Handover } from './dial-targets.ts';
@@ -42,9 +42,9 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
 
   // Time in the IVR is not wait time. The server says when a call joined its queue only until it is answered.
   const queuedAtMs = useRef(call.steps.length ? 0 : call.since_ms);
-  if (call.waits_since_ms) queuedAtMs.current = call.waits_since_ms;
+  if (call.waits_since_ms && call.waiting_agent !== agent.name) queuedAtMs.current = call.waits_since_ms;
   const reachedAgentAtMs = isRinging ? agent.since_ms : call.talks_since_ms;
-  const waitMs = queuedAtMs.current && reachedAgentAtMs ? reachedAgentAtMs - queuedAtMs.current : undefined;
+  const waitMs = queuedAtMs.current && reachedAgentAtMs >= queuedAtMs.current ? reachedAgentAtMs - queuedAtMs.current : undefined;
 
   // Each queue has its own script, so the context is loaded again after a transfer.
   const context = useQuery(async () => hasCustomer ? rpc('Desk/GetCallCard', { call: call.call }) : undefined, [call.call, call.queue, hasCustomer]);
@@ -77,12 +77,14 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
 
   function stateText(): string {
     if (stage !== 'answered') return labelOf(campaignStageLabels, stage);
+    if (call.waiting_agent === agent.name) return t.waitingIn;
     return isRinging || isDialling ? t.ringing : call.state === 'conference' ? t.conference : labelOf(stateLabels, agent.state);
   }
 
   const party = otherParty(call, agent.name, live);
-  const details = call.campaign ? campaignCallDetails(call, call.campaign)
-    : isOutgoing(call, agent.name) ? [] : incomingCallDetails(call, waitMs, session.queues[call.queue]);
+  const path = ivrPath(call, context.data);
+  const details = call.campaign ? campaignCallDetails(call, call.campaign, path)
+    : isOutgoing(call, agent.name) ? [] : incomingCallDetails(call, waitMs, session.queues[call.queue], path);
   return (
     <section class="card agent-call" data-state={isRinging || isPreview ? 'ringing' : agent.state} aria-label={t.call}>
       <header class="agent-call-header">

@@ -28,7 +28,8 @@ export function CallControls({ call, agent, isDialling, onHandover }: CallContro
   const [isKeypadOpen, setKeypadOpen] = useState(false);
   const browserPhone = isInThisTab(phone) ? phone : undefined;
   const [isHeld, isMuted] = [agent.state === 'held', Boolean(phone?.call?.muted)];
-  const isTwoParty = !isDialling && call.state !== 'consulting' && call.state !== 'conference';
+  const isWaiting = call.waiting_agent === agent.name;
+  const isTwoParty = !isDialling && !call.waiting_agent && call.state !== 'consulting' && call.state !== 'conference';
   const isHost = call.agent === agent.name;
 
   const control = (action: 'HOLD' | 'RESUME' | 'COMPLETE' | 'SWAP' | 'CONFERENCE' | 'TAKE_BACK' | 'LEAVE') => () => withErrorToast(async () => {
@@ -40,7 +41,7 @@ export function CallControls({ call, agent, isDialling, onHandover }: CallContro
   return (
     <>
       <div class="buttons">
-        {(isTwoParty || isHeld) && (
+        {isTwoParty && (
           <Button icon={isHeld ? 'play' : 'pause'} variant={isHeld ? 'primary' : undefined} shortcut="h" onClick={control(isHeld ? 'RESUME' : 'HOLD')}>
             {isHeld ? t.resume : t.hold}
           </Button>
@@ -51,11 +52,11 @@ export function CallControls({ call, agent, isDialling, onHandover }: CallContro
         {isTwoParty && <Button icon="people" shortcut="c" onClick={() => onHandover('consult')}>{t.consult}</Button>}
         {isHost && call.state === 'conference' && <Button onClick={control('LEAVE')}>{t.leaveConference}</Button>}
       </div>
-      {isHost && call.state === 'consulting' && (
+      {(isWaiting || (isHost && call.state === 'consulting')) && (
         <div class="buttons">
           <Button icon="forward" variant="primary" onClick={control('COMPLETE')}>{t.completeTransfer}</Button>
-          <Button onClick={control('SWAP')}>{t.swap}</Button>
-          <Button icon="people" onClick={control('CONFERENCE')}>{t.conference}</Button>
+          {!isWaiting && <Button onClick={control('SWAP')}>{t.swap}</Button>}
+          {!isWaiting && <Button icon="people" onClick={control('CONFERENCE')}>{t.conference}</Button>}
           <Button onClick={control('TAKE_BACK')}>{t.cancelConsult}</Button>
         </div>
       )}

@@ -1,6 +1,6 @@
 // Describes a call from the point of view of one agent.
 import type { LiveState } from '../api/live-state.ts';
-import type { CampaignCard, DeskAgent, DeskCall } from '../api/types.ts';
+import type { CallCard, CampaignCard, DeskAgent, DeskCall } from '../api/types.ts';
 import { formatDuration } from '../ui/format.ts';
 import { common } from '../ui/messages.ts';
 import { campaignTexts } from './campaign-messages.ts';
@@ -28,7 +28,19 @@ export function isOutgoing(call: DeskCall, agent: string): boolean {
 export function isRingingFor(call: DeskCall, agent: DeskAgent): boolean {
   // An agent is also reserved while previewing a campaign's contact, and while that contact's phone rings.
   if (['preview', 'dialling'].includes(call.campaign?.stage ?? '')) return false;
-  return agent.state === 'reserved' && !(call.talks_since_ms && call.agent === agent.name);
+  return agent.state === 'reserved' && !(call.talks_since_ms && (call.waiting_agent || call.agent) === agent.name);
+}
+
+/** Returns the caller's name from the configuration or a lookup, or else the one that came with the caller ID. */
+export function callerName({ caller, caller_name: name, caller_title: title }: DeskCall): string {
+  return title || (/^\+?\d*$/.test(name) || name === caller ? '' : name);
+}
+
+/** Describes the caller's way through the IVR, such as "Main line: Sales (1)". Nodes of the previous release only list the steps. */
+export function ivrPath(call: DeskCall, card: CallCard | undefined): string {
+  const flows = card?.ivr_path.map(({ title, choices }) => (
+    [title, choices.map(({ input, destination }) => destination ? `${destination} (${input})` : input).join(', ')].filter(Boolean).join(': ')));
+  return (flows?.length === 0 ? call.steps : flows ?? []).join(' → ');
 }
 
 /** Returns the other party's name, and their number if it differs from the name. */
@@ -39,7 +51,7 @@ export function otherParty(call: DeskCall, agent: string, live: Pick<LiveState, 
   };
   const [title, number] = isOutgoing(call, agent)
     ? [call.campaign?.name || call.number_title || dialledTitle(), call.number]
-    : [call.caller_title, call.caller];
+    : [callerName(call), call.caller];
   return { name: title || number || t.unknownNumber, number: title ? number : '' };
 }
 
@@ -53,16 +65,16 @@ export function customerOf(call: DeskCall): Customer {
 }
 
 /** Returns the contact's imported data, then what an IVR flow has added, and the campaign. */
-export function campaignCallDetails(call: DeskCall, { campaign, data, name: contactName }: CampaignCard): [label: string, value: string][] {
+export function campaignCallDetails(call: DeskCall, { campaign, data, name: contactName }: CampaignCard, path: string): [label: string, value: string][] {
   const values = new Map([...data.map(({ name, value }) => [name, value] as const), ...callVariables(call)]);
   // The card's heading shows the name.
   for (const variable of ['name', 'caller-name']) if (values.get(variable) === contactName) values.delete(variable);
-  const details: [string, string][] = [...values, [campaignTexts.campaign, campaign], [t.ivrPath, call.steps.join(' → ')]];
+  const details: [string, string][] = [...values, [campaignTexts.campaign, campaign], [t.ivrPath, path]];
   return details.filter(([, value]) => value);
 }
 
 /** Returns the labelled details of an incoming call, most important first. The wait time is left out if it is unknown. */
-export function incomingCallDetails(call: DeskCall, waitMs: number | undefined, queueTitle: string | undefined): [label: string, value: string][] {
+export function incomingCallDetails(call: DeskCall, waitMs: number | undefined, queueTitle: string | undefined, path: string): [label: string, value: string][] {
   const variables = callVariables(call);
   const speech = new Map([['speech-text', t.callerSaid], ['speech-intent', t.intent]]);
   const details: [string, string][] = [
@@ -71,7 +83,7 @@ export function incomingCallDetails(call: DeskCall, waitMs: number | undefined, 
     [t.dialledNumber, call.number_title || call.number],
     [common.queue, queueTitle || call.queue],
     [t.waitTime, waitMs === undefined ? '' : formatDuration(waitMs)],
-    [t.ivrPath, call.steps.join(' → ')],
+    [t.ivrPath, path],
   ];
   return details.filter(([, value]) => value);
 }

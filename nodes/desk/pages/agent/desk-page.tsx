@@ -6,6 +6,7 @@ import { can } from '../api/client.ts';
 import type { DeskAgent } from '../api/types.ts';
 import { useApp, useLiveState, usePhone } from '../shell/app-context.ts';
 import { sectionTitles } from '../shell/messages.ts';
+import { lazy } from '../ui/lazy.tsx';
 import { common } from '../ui/messages.ts';
 import { CAN_PICK_UP } from './agent-state.tsx';
 import { ActiveCall } from './call-card.tsx';
@@ -23,6 +24,8 @@ import { PhoneStatus } from './phone-status.tsx';
 import { RecentCalls, useRecentCalls } from './recent-calls.tsx';
 import { StatusCard } from './status-card.tsx';
 import { TodayCard } from './today-card.tsx';
+
+const ForwardingCard = lazy(() => import('./forwarding-card.tsx'));
 
 export default function DeskPage(): VNode {
   const live = useLiveState();
@@ -63,6 +66,7 @@ function Desk(): VNode {
         <PhoneStatus />
         {agent && <MyQueues agent={agent} canPickUp={canPickUp} />}
         {agent && <TodayCard agent={agent} />}
+        {can(session, 'Agents/SetMobileForwarding') && <ForwardingCard />}
       </div>
       <div class="stack">
         {agent && calls.length ? <>{calls.map((call) => <ActiveCall key={call.call} call={call} agent={agent} onHandover={startHandover} />)}</> : <NoActiveCall agent={agent} />}

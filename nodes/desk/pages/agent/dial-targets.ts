@@ -39,7 +39,7 @@ export function findTargets(search: string, handover: Handover | undefined, sess
     // Enter chooses the first, which must not be a420 if a42 was typed.
     .sort((left, right) => Number(right.name.toLowerCase() === text) - Number(left.name.toLowerCase() === text))
     .map((agent) => ({ key: `agent ${agent.name}`, title: agent.title || agent.name, target: { agent: agent.name }, address: agent.name, agent }));
-  const queues = (handover === 'transfer' || (text && !handover) ? Object.entries(session.queues) : [])
+  const queues = (handover || text ? Object.entries(session.queues) : [])
     .filter(([name, title]) => matches(name, title))
     .map(([name, title]) => ({ key: `queue ${name}`, title: title || name, target: { queue: name }, address: name }))
     .sort((left, right) => collator.compare(left.title, right.title));

@@ -47,10 +47,10 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
   const isCurrent = view.answers(colleagueQuery(search));
   const targets = findTargets(search, handover, session, page?.agents ?? []);
 
-  function actionsFor({ target }: DialTarget): Action[] {
+  function availableActions(): Action[] {
     if (!isWithCaller(agent)) return phone?.state === 'ready' ? ['call'] : [];
     if (agent?.state === 'consulting') return [];
-    return handover ? [handover] : target.queue ? ['transfer'] : ['transfer', 'consult'];
+    return handover ? [handover] : ['transfer', 'consult'];
   }
 
   function finish(): void {
@@ -75,8 +75,8 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
 
   function performFirst(): void {
     const [first] = targets;
-    const action = first && actionsFor(first)[0];
-    if (action) void perform(action, first);
+    const [action] = availableActions();
+    if (first && action) void perform(action, first);
   }
 
   function onKeyDown({ key }: KeyboardEvent): void {
@@ -117,7 +117,7 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
                 ? <small><StateBadge agent={entry.agent} /><StateTimer agent={entry.agent} /></small>
                 : <small>{entry.target.queue ? common.queue : phoneTexts.number}</small>}
             </span>
-            {actionsFor(entry).map((action) => action === 'call'
+            {availableActions().map((action) => action === 'call'
               ? <Button key={action} icon="phone" label={`${phoneTexts.call}: ${entry.title}`} onClick={() => perform(action, entry)} />
               : <Button key={action} label={`${t[action]}: ${entry.title}`} onClick={() => perform(action, entry)}>{t[action]}</Button>)}
           </li>

@@ -1,13 +1,20 @@
-// Holds and saves the dispositions and notes of an agent's latest calls. Each call has its own draft, so what is entered cannot reach
-// another call.
+// Holds and saves the dispositions, notes and script answers of an agent's latest calls. Each call has its own draft, so what is entered
+// cannot reach another call. Only changed fields are sent, and the server merges a note that another tab has edited too.
 import { ApiError, decimalCallId, rpc } from '../api/client.ts';
-import type { Session } from '../api/types.ts';
+import type { ScriptField, Session } from '../api/types.ts';
 import type { Customer } from './call-details.ts';
 
 /** The delay between typing and saving a note, and between retries of a failed save. */
 export const SAVE_DELAY_MS = 3000;
 
-export interface Draft {
+interface Values {
+  disposition: string;
+  note: string;
+  /** The script answers by field name. */
+  answers: Record<string, string>;
+}
+
+export interface Draft extends Values {
   call: string;
   /** The other party's name. It is empty for a call that ended before the page was opened. */
   party: string;
@@ -15,14 +22,61 @@ export interface Draft {
   customer?: Customer;
   choices: string[];
   isRequired: boolean;
-  disposition: string;
-  note: string;
-  /** Whether the cluster has stored this disposition and note. */
-  isSaved: boolean;
+  fields: ScriptField[];
+  /** The stored values on which the agent's edits are based. */
+  base: Values;
 }
 
 /** What the page knows about a call before the server has answered. */
 type KnownCall = Pick<Draft, 'party' | 'customer' | 'choices'>;
+
+const NO_VALUES: Values = { disposition: '', note: '', answers: {} };
+const NEW_DRAFT = { party: '', choices: [], isRequired: false, fields: [], ...NO_VALUES, base: NO_VALUES };
+
+/** Returns an answer as it was typed. A field can be named like a property of every object. */
+export function typedAnswer({ answers }: Values, name: string): string {
+  return Object.hasOwn(answers, name) ? answers[name] ?? '' : '';
+}
+
+/** Returns an answer as the server stores it, or undefined if the field needs a number and has something else. */
+export function storedAnswer(values: Values, { name, format }: ScriptField): string | undefined {
+  const text = typedAnswer(values, name).trim();
+  if (format !== 'ANSWER_FORMAT_NUMBER') return text;
+  return /^(-?\d{1,15}([.,]\d{1,15})?)?$/.test(text) ? text.replace(',', '.') : undefined;
+}
+
+/** Returns the fields of an update request that have changed. An invalid answer waits, so that it does not hold up the note. */
+function changesOf(draft: Draft): Partial<Values & { base_note: string }> {
+  const { disposition, note, base } = draft;
+  const answers = draft.fields.map((field) => [field.name, storedAnswer(draft, field)] as const)
+    .filter(([name, answer]) => answer !== undefined && answer !== typedAnswer(base, name));
+  return {
+    ...disposition !== base.disposition && { disposition },
+    ...note !== base.note && { note, base_note: base.note },
+    ...answers.length > 0 && { answers: Object.fromEntries(answers) as Values['answers'] },
+  };
+}
+
+export function isSaved(draft: Draft): boolean {
+  return !Object.keys(changesOf(draft)).length;
+}
+
+/** Takes over the stored values, except where the draft differs from `known`, which the server has seen. */
+function rebase(draft: Draft, known: Values, stored: Values): Draft {
+  const answers = { ...stored.answers };
+  for (const field of draft.fields) {
+    const answer = storedAnswer(draft, field);
+    if (answer !== storedAnswer(known, field) || answer === undefined || answer === typedAnswer(stored, field.name)) answers[field.name] = typedAnswer(draft, field.name);
+  }
+  const isNoteEdited = draft.note !== known.note;
+  return {
+    ...draft,
+    disposition: draft.disposition === known.disposition ? stored.disposition : draft.disposition,
+    note: isNoteEdited ? draft.note : stored.note,
+    answers,
+    base: { disposition: stored.disposition, note: isNoteEdited ? known.note : stored.note, answers: stored.answers },
+  };
+}
 
 /** It emits `change` when a draft changes, and `saved` when the cluster has stored one. */
 export class DispositionDrafts extends EventTarget {
@@ -31,6 +85,9 @@ export class DispositionDrafts extends EventTarget {
   /** The error of each draft whose latest save failed. */
   readonly errors = new Map<string, ApiError>();
   readonly #timers = new Map<string, ReturnType<typeof setTimeout>>();
+  /** For each call, the number of the first load whose values are not outdated. */
+  readonly #firstCurrentLoad = new Map<string, number>();
+  #loads = 0;
   /** Saves run one after another, so that an older text cannot overwrite a newer one. */
   #lastSave = Promise.resolve();
 
@@ -38,29 +95,30 @@ export class DispositionDrafts extends EventTarget {
   constructor(private readonly agent: string, private readonly storageKey: string) {
     super();
     const stored: Draft[] = JSON.parse(sessionStorage.getItem(storageKey) ?? '[]');
-    this.drafts = new Map(stored.map((draft) => [draft.call, draft]));
+    this.drafts = new Map(stored.map((draft) => [draft.call, { ...NEW_DRAFT, ...draft }]));
     for (const { call } of stored) void this.save(call);
   }
 
   /** Adds or refreshes a call's draft, if the call accepts a disposition. An empty `wantedCall` means the agent's latest call. */
   async load(wantedCall: string, known?: KnownCall): Promise<void> {
-    const before = new Map(this.drafts);
+    const number = ++this.#loads;
     const reply = await rpc('Desk/GetDisposition', { call: wantedCall }).catch(() => undefined);
     // If the server is unreachable, the agent can still write a note, which is saved later.
     const call = reply?.call ?? wantedCall;
     if (!call) return;
-    const current = this.drafts.get(call);
-    const draft = { call, party: '', choices: [], isRequired: false, disposition: '', note: '', isSaved: true, ...current, ...known };
-    const isUnedited = !current || (current.isSaved && current === before.get(call));
-    if (reply) Object.assign(draft, { choices: reply.choices, isRequired: reply.required });
-    if (reply && isUnedited && (reply.result || reply.note)) Object.assign(draft, { disposition: reply.result, note: reply.note });
+    let draft: Draft = { call, ...NEW_DRAFT, ...this.drafts.get(call), ...known };
+    if (reply) draft = { ...draft, choices: reply.choices, isRequired: reply.required, fields: reply.fields };
+    if (reply && number >= (this.#firstCurrentLoad.get(call) ?? 0)) {
+      this.#firstCurrentLoad.set(call, number);
+      draft = rebase(draft, draft.base, { ...reply, disposition: reply.result });
+    }
     this.#put(draft);
   }
 
-  edit(call: string, values: Partial<Pick<Draft, 'disposition' | 'note'>>, saveDelayMs: number): void {
+  edit(call: string, values: Partial<Values>, saveDelayMs: number): void {
     const draft = this.drafts.get(call);
     if (!draft) return;
-    this.#put({ ...draft, ...values, isSaved: false });
+    this.#put({ ...draft, ...values, answers: { ...draft.answers, ...values.answers } });
     this.#saveAfter(call, saveDelayMs);
   }
 
@@ -72,13 +130,13 @@ export class DispositionDrafts extends EventTarget {
   /** Removes the saved drafts of earlier calls, except for `callsInUse`. */
   prune(callsInUse: (string | undefined)[]): void {
     for (const draft of [...this.drafts.values()].slice(0, -1)) {
-      if (draft.isSaved && !callsInUse.includes(draft.call)) this.remove(draft.call);
+      if (isSaved(draft) && !callsInUse.includes(draft.call)) this.remove(draft.call);
     }
   }
 
   remove(call: string): void {
     clearTimeout(this.#timers.get(call));
-    for (const map of [this.drafts, this.errors, this.#timers]) map.delete(call);
+    for (const map of [this.drafts, this.errors, this.#timers, this.#firstCurrentLoad]) map.delete(call);
     this.#publish();
   }
 
@@ -89,20 +147,34 @@ export class DispositionDrafts extends EventTarget {
 
   async #send(call: string): Promise<void> {
     const sent = this.drafts.get(call);
-    if (!sent || sent.isSaved) return;
+    if (!sent || isSaved(sent)) return this.errors.delete(call) ? this.#publish() : undefined;
+    // A load that overlaps this save may or may not include it.
+    this.#firstCurrentLoad.set(call, Infinity);
     try {
-      const command = { set_disposition: { agent: this.agent, call_id: decimalCallId(call), result: sent.disposition, note: sent.note } };
-      await rpc('Admin/ChangeAgent', { name: this.agent, command });
+      const stored = await this.#update(sent);
+      const current = this.drafts.get(call);
+      this.errors.delete(call);
+      if (current) this.drafts.set(call, rebase(current, sent, stored));
+      this.dispatchEvent(new Event('saved'));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       this.errors.set(call, error);
       if (error.code === 'Unavailable') this.#saveAfter(call, SAVE_DELAY_MS);
-      return this.#publish();
     }
-    this.errors.delete(call);
-    const current = this.drafts.get(call);
-    if (current) this.#put({ ...current, isSaved: current.disposition === sent.disposition && current.note === sent.note });
-    this.dispatchEvent(new Event('saved'));
+    this.#firstCurrentLoad.set(call, this.#loads + 1);
+    this.#publish();
+  }
+
+  async #update(draft: Draft): Promise<Values> {
+    const { call, disposition, note, fields } = draft;
+    try {
+      return await rpc('Agents/UpdateDisposition', { name: this.agent, call, ...changesOf(draft) });
+    } catch (error) {
+      // Nodes of the previous release can only replace the disposition and the note together.
+      if (!(error instanceof ApiError) || !['Unimplemented', 'PermissionDenied'].includes(error.code) || fields.length) throw error;
+      await rpc('Admin/ChangeAgent', { name: this.agent, command: { set_disposition: { call_id: decimalCallId(call), result: disposition, note } } });
+      return draft;
+    }
   }
 
   #put(draft: Draft): void {

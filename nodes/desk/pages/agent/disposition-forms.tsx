@@ -1,4 +1,4 @@
-// The forms for dispositions and notes. They do not depend on the call cards, so a note keeps its focus and text when its call ends.
+// The forms for dispositions, script answers and notes. They do not depend on the call cards, so a note keeps its focus and text when its call ends.
 import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { isWithCaller } from '../api/agent-states.ts';
@@ -10,11 +10,14 @@ import { Button } from '../ui/button.tsx';
 import { errorMessage } from '../ui/errors.tsx';
 import { Field } from '../ui/field.tsx';
 import { useChanges } from '../ui/hooks.ts';
+import { lazy } from '../ui/lazy.tsx';
 import { common } from '../ui/messages.ts';
 import { customerOf, otherParty } from './call-details.ts';
-import { dispositionDrafts, SAVE_DELAY_MS, type DispositionDrafts, type Draft } from './disposition-drafts.ts';
+import { dispositionDrafts, isSaved, SAVE_DELAY_MS, storedAnswer, type DispositionDrafts, type Draft } from './disposition-drafts.ts';
 import { FollowUpButtons } from './follow-up-buttons.tsx';
 import { t } from './messages.ts';
+
+const ScriptFields = lazy(() => import('./script-fields.tsx'));
 
 /** The server rejects longer notes. */
 const NOTE_LENGTH_MAX = 1000;
@@ -34,6 +37,10 @@ export function DispositionForms({ agent, calls, recentCalls }: DispositionForms
   // Pending changes are saved within seconds and survive a reload, so only a failed save needs a warning.
   useUnsavedChanges(store.errors.size > 0);
   useEffect(() => void store.load(''), [store]);
+  // The revision changes when another tab or a colleague on the call saves something.
+  useEffect(() => {
+    for (const call of store.drafts.keys()) void store.load(call);
+  }, [store, agent?.disposition_revision]);
   useEffect(() => {
     if (dueCall) void store.load(dueCall);
   }, [store, dueCall]);
@@ -78,18 +85,21 @@ function DispositionForm({ store, draft, party, isDue, hasEnded, isEarlier }: Di
   const { call, disposition, note } = draft;
   const title = party ? `${common.disposition}: ${party}` : common.disposition;
   const error = store.errors.get(call);
+  const isIncomplete = (draft.isRequired && !disposition) || draft.fields.some((field) => field.required && !storedAnswer(draft, field));
+  const hasInput = Boolean(disposition || note) || draft.fields.some((field) => storedAnswer(draft, field));
   return (
     <section class={isDue ? 'card agent-disposition agent-highlighted' : 'card agent-disposition'} data-call={call} aria-label={title}>
       <header class="agent-card-header">
         <h2>{title}</h2>
         {isEarlier && <span class="badge warning">{t.earlierCall}</span>}
-        {draft.isRequired && !disposition ? <span class="badge warning">{t.required}</span> : draft.isSaved && (disposition || note) && <span class="badge">{t.saved}</span>}
+        {isIncomplete ? <span class="badge warning">{t.required}</span> : isSaved(draft) && hasInput && <span class="badge">{t.saved}</span>}
       </header>
       {draft.choices.length > 0 && (
         <div class="buttons">
           {draft.choices.map((choice) => <Button key={choice} aria-pressed={choice === disposition} onClick={() => store.edit(call, { disposition: choice }, 0)}>{choice}</Button>)}
         </div>
       )}
+      {draft.fields.length > 0 && <ScriptFields store={store} draft={draft} />}
       <Field label={common.note}>
         {(attributes) => (
           <textarea {...attributes} rows={2} maxLength={NOTE_LENGTH_MAX} value={note} onBlur={() => store.save(call)}

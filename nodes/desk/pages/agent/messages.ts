@@ -33,6 +33,7 @@ export const t = defineMessages({
   conference: ['Conference', 'Konferenz', 'Конференция'],
   cancelConsult: ['Cancel consult', 'Rückfrage beenden', 'Вернуться к клиенту'],
   leaveConference: ['Leave conference', 'Konferenz verlassen', 'Покинуть конференцию'],
+  waitingIn: ['Waiting in the queue', 'Warten in der Warteschlange', 'Ожидание в очереди'],
   unknownNumber: ['Unknown number', 'Unbekannte Nummer', 'Неизвестный номер'],
   answerOnPhone: ['Answer on your phone.', 'Nehmen Sie den Anruf am Telefon an.', 'Ответьте на своём телефоне.'],
   connectingAudio: ['Connecting audio…', 'Audio wird verbunden…', 'Подключение звука…'],
@@ -63,6 +64,7 @@ export const t = defineMessages({
   discard: ['Discard', 'Verwerfen', 'Отбросить'],
   required: ['Required', 'Pflichtangabe', 'Обязательно'],
   dispositionRequired: ['Choose a disposition to finish wrap-up.', 'Wählen Sie einen Ergebniscode, um die Nachbearbeitung abzuschließen.', 'Выберите результат, чтобы завершить постобработку.'],
+  answersRequired: ['Fill in the required fields to finish wrap-up.', 'Füllen Sie die Pflichtfelder aus, um die Nachbearbeitung abzuschließen.', 'Заполните обязательные поля, чтобы завершить постобработку.'],
 
   dialPad: ['Dial pad', 'Wähltastatur', 'Набор номера'],
   phoneNumber: ['Phone number', 'Rufnummer', 'Номер телефона'],

@@ -8,10 +8,12 @@ import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
 import { formatTimestamp } from '../ui/format.ts';
+import { useChanges } from '../ui/hooks.ts';
 import { Icon } from '../ui/icon.tsx';
 import { MenuButton } from '../ui/menu.tsx';
 import { changeAgent, makeReady, startBreak, StateBadge, StateTimer } from './agent-state.tsx';
 import { campaignStageLabels } from './campaign-messages.ts';
+import { dispositionDrafts } from './disposition-drafts.ts';
 import { t } from './messages.ts';
 
 const WRAP_UP_EXTENSION_SECONDS = 60;
@@ -26,7 +28,11 @@ interface StatusCardProps {
 }
 
 export function StatusCard({ agent, campaignStage, canBecomeReady }: StatusCardProps): VNode {
-  const { session, phone } = useApp();
+  const { session, live, phone } = useApp();
+  const drafts = dispositionDrafts(session, live);
+  useChanges(drafts);
+  const due = drafts.drafts.get(agent.disposition_due);
+  const dueText = due?.fields.length && (due.disposition || !due.isRequired) ? t.answersRequired : t.dispositionRequired;
   const [isReady, isLoggedOut, isInWrapUp] = [agent.state === 'ready', agent.state === 'logged-out', agent.state === 'wrap-up'];
   const hasNoPhone = !agent.reachable && !isLoggedOut && (!phone || phone.state === 'off');
   const takeBreak = (reason: string): unknown => withErrorToast(() => startBreak(agent, reason));
@@ -46,7 +52,7 @@ export function StatusCard({ agent, campaignStage, canBecomeReady }: StatusCardP
           : <StateBadge agent={isBreakPending ? { ...agent, reason: '' } : agent} />}
       {!isLoggedOut && <StateTimer agent={agent} />}
       <p class="muted">{detail}</p>
-      <p class="warning-box agent-notice" role="status">{agent.disposition_due ? t.dispositionRequired : hasNoPhone && t.noPhone}</p>
+      <p class="warning-box agent-notice" role="status">{agent.disposition_due ? dueText : hasNoPhone && t.noPhone}</p>
       {can(session, 'Admin/ChangeAgent') && (
         <div class="buttons">
           <Button icon="check" variant={isReady ? 'success' : undefined} shortcut="r" aria-pressed={isReady} disabled={!canBecomeReady}

@@ -43,6 +43,8 @@ export const actionLabels = defineMessages({
   'Admin.Delete': ['Delete configuration', 'Konfiguration löschen', 'Удаление настроек'],
   'Admin.RestoreVersion': ['Restore a version', 'Version wiederherstellen', 'Восстановление версии'],
   'Admin.ChangeAgent': ['Change agent status', 'Agentenstatus ändern', 'Смена статуса оператора'],
+  'Agents.UpdateDisposition': ['Document a call', 'Anruf dokumentieren', 'Заполнение итогов звонка'],
+  'Agents.SetMobileForwarding': ['Change call forwarding', 'Rufumleitung ändern', 'Изменение переадресации'],
   'Admin.ActOnCall': ['Control a call', 'Anruf steuern', 'Управление звонком'],
   'Admin.HangUpCall': ['End a call', 'Anruf beenden', 'Завершение звонка'],
   'Admin.SwitchQueue': ['Close or open a queue', 'Warteschlange schließen oder öffnen', 'Закрытие или открытие очереди'],

@@ -118,7 +118,12 @@ fn write_disposition(cx: &mut Context<Parts>, key: AgentKey, record: Disposition
 }
 
 /// Notes which script fields have an answer, also for the call's other agents while it lasts.
-fn keep_answered_fields(cx: &mut Context, author: AgentKey, call: CallId, answers: &[ScriptAnswer]) {
+fn keep_answered_fields(
+    cx: &mut Context,
+    author: AgentKey,
+    call: CallId,
+    answers: &[ScriptAnswer],
+) {
     let answered = answers.iter().filter(|answer| !answer.value.is_empty());
     let fields: Vec<String> = answered.map(|answer| answer.field.clone()).collect();
 
@@ -131,7 +136,8 @@ fn keep_answered_fields(cx: &mut Context, author: AgentKey, call: CallId, answer
     for key in involved {
         let agent = &mut cx.router[key];
         // The new revision makes a colleague's browser reload the answers.
-        agent.disposition_revision = agent.disposition_revision.wrapping_add(u32::from(key != author));
+        agent.disposition_revision =
+            agent.disposition_revision.wrapping_add(u32::from(key != author));
         if let Some(recent) = agent.recent_calls.iter_mut().find(|it| it.call == call) {
             recent.answered_fields.clone_from(&fields);
             agents::stop_awaiting_disposition(cx, key, call);

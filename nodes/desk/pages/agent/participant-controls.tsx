@@ -1,0 +1,44 @@
+// The buttons that hold, resume and drop one participant of a conference or a consultation.
+import type { VNode } from 'preact';
+import { decimalCallId, rpc } from '../api/client.ts';
+import type { DeskCall, Participant } from '../api/types.ts';
+import { defineMessages } from '../i18n.ts';
+import { Button } from '../ui/button.tsx';
+import { confirmAction } from '../ui/dialog.tsx';
+import { withErrorToast } from '../ui/errors.tsx';
+import { t as desk } from './messages.ts';
+
+const t = defineMessages({
+  drop: ['Drop', 'Trennen', 'Отключить'],
+  dropCustomer: [
+    'The call with this participant ends. You stay connected to the party that you consulted.',
+    'Das Gespräch mit diesem Teilnehmer endet. Sie bleiben mit dem hinzugezogenen Teilnehmer verbunden.',
+    'Разговор с этим участником завершится. Вы останетесь на связи с консультантом.',
+  ],
+});
+
+interface ParticipantControlsProps {
+  call: DeskCall;
+  participant: Participant;
+  name: string;
+  isHeld: boolean;
+}
+
+export default function ParticipantControls({ call, participant, name, isHeld }: ParticipantControlsProps): VNode {
+  const control = (action: 'HOLD' | 'RESUME' | 'DROP'): unknown => withErrorToast(() => rpc('Admin/ActOnCall', {
+    participant: { call: decimalCallId(call.call), agent: call.agent, participant, control: `PARTICIPANT_CONTROL_${action}` },
+  }));
+
+  async function drop(): Promise<void> {
+    const isConfirmed = participant !== 'PARTICIPANT_CUSTOMER' || await confirmAction({ title: `${t.drop}: ${name}`, text: t.dropCustomer, action: t.drop, danger: true });
+    if (isConfirmed) control('DROP');
+  }
+
+  const holdText = isHeld ? desk.resume : desk.hold;
+  return (
+    <span class="buttons">
+      <Button icon={isHeld ? 'play' : 'pause'} label={`${holdText}: ${name}`} onClick={() => control(isHeld ? 'RESUME' : 'HOLD')}>{holdText}</Button>
+      <Button icon="hangUp" label={`${t.drop}: ${name}`} onClick={drop}>{t.drop}</Button>
+    </span>
+  );
+}
