@@ -16,6 +16,7 @@ mod document_deletion;
 mod document_store_indexes;
 mod field_diffs;
 mod ivr_flow_validation;
+mod mobile_forwarding;
 mod number_record_checks;
 mod outside_services;
 mod quality_validation;

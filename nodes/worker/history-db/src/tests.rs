@@ -15,6 +15,7 @@ mod postgres_tls;
 mod quality;
 mod query_plans;
 mod recordings;
+mod script_answers;
 mod standby;
 mod transcript_search;
 

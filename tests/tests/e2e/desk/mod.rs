@@ -1,5 +1,6 @@
 //! Tests the web application and the REST API.
 
+mod agent_self_service;
 mod alerts;
 mod desk_web_app;
 mod office_logins;

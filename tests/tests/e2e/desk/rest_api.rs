@@ -33,9 +33,9 @@ use checked_client::CheckedClient;
 const CONFIG: &str = "\
 --- { kind: Centre, name: main, country: DE, dispositions: [sold] }
 --- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CALLER }] }
---- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true, recording: always }
+--- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true, recording: always, script_fields: [{ name: order, format: number }] }
 --- { kind: Queue, name: sales }
---- { kind: Agent, name: anna, contact: 'sip:anna@127.0.0.1:ANNA', queues: [support] }
+--- { kind: Agent, name: anna, contact: 'sip:anna@127.0.0.1:ANNA', queues: [support], calls_out: ['+49'] }
 --- { kind: Agent, name: boris, contact: 'sip:boris@127.0.0.1:BORIS', start: ready }
 --- { kind: Agent, name: sam, role: supervisor, contact: 'sip:sam@127.0.0.1:ANNA' }
 --- { kind: Agent, name: root, role: admin, password: root-secret }
@@ -119,6 +119,7 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     manage_alerts(&centre.api)?;
     manage_preferences(&centre.api)?;
     change_assignments(&centre.api)?;
+    forward_to_mobile(&centre.api)?;
     let call = control_calls(&centre)?;
     leave_voicemail(&centre)?;
     read_history(&centre, &call)?;
@@ -230,6 +231,14 @@ fn change_assignments(api: &CheckedClient) -> anyhow::Result<()> {
     api.check(end, "/agents/0/queues", json!([])).map(drop)
 }
 
+fn forward_to_mobile(api: &CheckedClient) -> anyhow::Result<()> {
+    let path = "/agents/anna/mobile-forwarding";
+    api.expect(400, &format!(r#"PUT {path} {{"number": "+442079460123"}}"#))?;
+    api.expect(200, &format!(r#"PUT {path} {{"number": "+491715550123", "when": "unanswered"}}"#))?;
+    api.check(&format!("GET {path}"), "/when", "unanswered")?;
+    api.check(&format!("PUT {path} {{}}"), "/number", "").map(drop)
+}
+
 fn manage_alerts(api: &CheckedClient) -> anyhow::Result<()> {
     api.check("GET /alert-settings", "/inherited/longest_wait_seconds/warning", 60)?;
     let put =
@@ -327,6 +336,8 @@ fn control_calls(centre: &Centre) -> anyhow::Result<String> {
     act("consult", r#", "target": {"agent": "boris"}"#)?;
     let boris_call = centre.boris.wait_for_new_call(0)?.id;
     api.wait("GET /agents/boris", "/state", "consulting")?;
+    act("control", r#", "action": "conference""#)?;
+    act("control-participant", r#", "participant": "consulted", "action": "hold""#)?;
     act("control", r#", "action": "take-back""#)?;
     centre.boris.wait_for_hangup(&boris_call)?;
     wait_for_state("talking")?;
@@ -334,6 +345,9 @@ fn control_calls(centre: &Centre) -> anyhow::Result<String> {
     api.wait("GET /agents?queue=support", "/agents/0/state", "wrap-up")?;
     api.check(r#"POST /agents/anna/extend-wrap-up {"seconds": 400}"#, "/state", "wrap-up")?;
     api.expect(200, &format!(r#"PUT /agents/anna/dispositions/{id} {{"disposition": "sold"}}"#))?;
+    let update = format!("PATCH /agents/anna/dispositions/{id}");
+    api.expect(400, &format!(r#"{update} {{"answers": {{"order": "none"}}}}"#))?;
+    api.check(&format!(r#"{update} {{"answers": {{"order": "4711"}}}}"#), "/disposition", "sold")?;
     api.wait("GET /agents/boris", "/state", "ready")?;
     api.expect(200, &format!(r#"POST {call}/assign {{"agent": "boris"}}"#))?;
     wait_for_state("talking")?;

@@ -42,9 +42,9 @@ use crate::ivr::flow_drafts::save_draft;
 const CONFIG: &str = "\
 --- { kind: Centre, name: main, country: DE, dispositions: [sold] }
 --- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CALLER }] }
---- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true, mail_to: gone@example.com, recording: always }
+--- { kind: Queue, name: support, wrap_up_seconds: 300, callback: true, mail_to: gone@example.com, recording: always, script_fields: [{ name: order }] }
 --- { kind: Queue, name: sales, wrap_up_seconds: 0 }
---- { kind: Agent, name: anna, contact: 'sip:anna@127.0.0.1:ANNA', queues: [support, sales] }
+--- { kind: Agent, name: anna, contact: 'sip:anna@127.0.0.1:ANNA', queues: [support, sales], calls_out: ['+49'] }
 --- { kind: Agent, name: boris, contact: 'sip:boris@127.0.0.1:BORIS', start: ready }
 --- { kind: Agent, name: sam, role: supervisor, contact: 'sip:sam@127.0.0.1:ANNA' }
 --- { kind: Number, name: '5000', route: { queue: support } }
@@ -474,12 +474,18 @@ fn control_calls(cli: &Cli, phones: &Phones, call: &str) -> anyhow::Result<()> {
     consult()?;
     act("conference", "anna")?;
     caller.wait_for_tone("Boris's tone", boris.hz.into())?;
+    act("participant", "anna hold consulted")?;
+    caller.wait_for_tone_end("Boris's tone", boris.hz.into())?;
+    act("participant", "anna resume consulted")?;
     act("leave", "anna")?;
     anna.wait_for_hangup(&anna_call)?;
 
     cli.wait("agent show anna", json!({ "state": "wrap-up" }))?;
     cli.expect("agent extend-wrap-up anna 8m", json!({ "state": "wrap-up" }))?;
     cli.run("agent disposition anna sold")?;
+    cli.expect("agent answer anna order=4711", json!({ "answers": { "order": "4711" } }))?;
+    cli.expect("agent forward anna +491715550123", json!({ "when": "always" }))?;
+    cli.expect("agent forward anna --off", json!({ "number": null }))?;
     cli.expect("agent ready anna", json!({ "state": "ready" }))?;
     let is_with = |agent: &str| {
         cli.wait(&format!("call show {call}"), json!({ "state": "talking", "agent": agent }))

@@ -52,6 +52,7 @@ const SMS: &str = "\
 /// The gRPC services that the desk web server exposes as an HTTP API. It must refuse all others.
 const SERVICES: &[&str] = &[
     "Admin",
+    "Agents",
     "Alerts",
     "AuditLog",
     "Campaigns",
@@ -113,6 +114,9 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Admin/GetStats", json!({ "subject": "agent", "name": "zebra-agent" })),
         ("Admin/AddStatistics", json!({})),
         ("Admin/GetTallies", json!({ "of": "results" })),
+        ("Agents/GetMobileForwarding", json!({ "name": "zebra-agent" })),
+        ("Agents/SetMobileForwarding", json!({ "name": "zebra-agent", "number": "+491715550123" })),
+        ("Agents/UpdateDisposition", json!({ "name": "zebra-agent", "note": "mine" })),
         ("Alerts/ListAlerts", json!({})),
         ("Alerts/GetAlertSettings", json!({})),
         ("Alerts/GetAlertSettings", json!({ "queue": "zebra-other" })),
@@ -261,6 +265,7 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
             "Desk/GetDisposition",
         ];
         cases.extend(by_id.map(|method| (method, json!({ "call": call }))));
+        cases.push(("Agents/UpdateDisposition", json!({ "name": "agent", "call": call })));
         cases.push(("History/GetContact", json!({ "call_id": call })));
         cases.push(("Quality/StartEvaluation", json!({ "call_id": call, "form": "zebra-form" })));
         let number = u64::from_str_radix(call, 16).unwrap_or_default().to_string();

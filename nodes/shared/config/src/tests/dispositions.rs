@@ -58,3 +58,27 @@ fn labels_require_cluster_version_14() {
         assert_eq!(errors[0].message, "requires cluster version 14 (current: 13)", "{text}");
     }
 }
+
+#[test]
+fn script_fields_are_checked() {
+    let queue = |fields: &str| format!("{{ kind: Queue, name: q, script_fields: [{fields}] }}");
+    let valid = queue("{ name: a, required: true }, { name: b, format: choice, choices: [x, y] }");
+    let documents = check_text(&[], &valid).expect("the fields are valid").upserts;
+    let again = check_text(&documents, &to_yaml(&documents)).expect("the printed queue is valid");
+    assert!(again.upserts.is_empty());
+
+    for (fields, path) in [
+        ("{ name: a }, { name: a }", "script_fields[1]"),
+        ("{ label: Order }", "script_fields[0]"),
+        ("{ name: a, format: date }", "script_fields[0].format"),
+        ("{ name: a, format: choice }", "script_fields[0].choices"),
+        ("{ name: a, choices: [x] }", "script_fields[0].choices"),
+    ] {
+        let error = check_text(&[], &queue(fields)).expect_err(fields);
+        assert!(error.contains(path), "{fields}: {error}");
+    }
+
+    let errors = crate::check(&DocumentStore::default(), 14, &[file("a.yaml", &valid)]);
+    let errors = errors.expect_err("the cluster version is too old");
+    assert_eq!(errors[0].message, "requires cluster version 15 (current: 14)");
+}
