@@ -43,7 +43,7 @@ CREATE VIEW queue_visits WITH (security_invoker) AS SELECT
     ended_at, -- When it was answered, was abandoned or left the queue.
     NOT COALESCE(requeued, FALSE) AS
     offered, -- False if the row continues the previous visit, because an overflow target did not answer.
-    result, -- `answered`, `abandoned`, `overflowed`, `forwarded`, `refused`, `failed` or `completed` (merged into another call).
+    result, -- `answered`, `abandoned`, `overflowed`, `forwarded`, `refused`, `failed`, `cancelled` (a warm transfer) or `completed` (merged into another call).
     COALESCE(wait_ms, duration_ms) AS
     wait_ms, -- The waiting time. For an answered or abandoned call, it includes the wait in queues from which the call overflowed.
     agent, -- The agent who answered.
