@@ -84,7 +84,7 @@ WITH conversations AS (
     SELECT s.tenant, s.queue, s.started_at, s.ended_at, s.duration_ms,
         CASE WHEN NOT s.is_dialled THEN s.agent END AS agent,
         CASE WHEN NOT s.is_dialled THEN COALESCE(s.team, CASE WHEN s.agent = c.agent THEN c.team END) END AS team,
-        CASE WHEN c.hold_ms = 0 THEN 0 ELSE COALESCE((SELECT SUM(h.duration_ms) FROM stored_segments h
+        CASE WHEN c.hold_ms = 0 THEN 0 ELSE COALESCE((SELECT CAST(SUM(h.duration_ms) AS BIGINT) FROM stored_segments h
             WHERE h.contact_id = s.contact_id AND h.kind = 'hold'
                 AND h.started_at >= s.started_at AND h.ended_at <= s.ended_at), 0) END AS hold_ms
     FROM stored_segments s JOIN stored_contacts c ON c.contact_id = s.contact_id WHERE s.kind = 'talk'
@@ -112,11 +112,19 @@ WITH conversations AS (
         FROM wrap_ups WHERE last_ms < duration_ms
     UNION ALL SELECT v.tenant, v.answered_at, v.queue, v.agent, CASE WHEN v.agent = c.agent THEN c.team END,
         0, 0, 0, 0, 0, 0, 0, 0, 0, 1, v.score FROM stored_surveys v JOIN stored_contacts c ON c.contact_id = v.contact_id
+), intervals AS (
+    -- Adding the events up first keeps the cross joins small.
+    SELECT tenant, queue, agent, team, CAST(ROUND(1000 * EXTRACT(EPOCH FROM at)) AS BIGINT) / 900000 * 900000 AS at_ms,
+        csat_responses > 0 AS is_survey, SUM(offered) AS offered, SUM(answers) AS answers, SUM(abandoned) AS abandoned,
+        SUM(abandoned_short) AS abandoned_short, SUM(within_threshold) AS within_threshold,
+        SUM(answer_wait_ms) AS answer_wait_ms, SUM(talk_ms) AS talk_ms, SUM(hold_ms) AS hold_ms,
+        SUM(wrap_up_ms) AS wrap_up_ms, SUM(csat_responses) AS csat_responses, SUM(csat_sum) AS csat_sum
+    FROM events GROUP BY 1, 2, 3, 4, 5, 6
 ), named AS (
-    SELECT e.*, subject, CAST(ROUND(1000 * EXTRACT(EPOCH FROM at)) AS BIGINT) AS at_ms,
+    SELECT i.*, subject,
         CASE subject WHEN 'queue' THEN queue WHEN 'agent' THEN agent WHEN 'team' THEN team
-            ELSE CASE WHEN queue IS NOT NULL OR csat_responses > 0 THEN tenant END END AS name
-    FROM events e CROSS JOIN (
+            ELSE CASE WHEN queue IS NOT NULL OR is_survey THEN tenant END END AS name
+    FROM intervals i CROSS JOIN (
         SELECT 'tenant' AS subject UNION ALL SELECT 'queue' UNION ALL SELECT 'agent' UNION ALL SELECT 'team') subjects
 )
 SELECT tenant, subject, name, span_ms, at_ms - at_ms % span_ms, SUM(offered), SUM(answers), SUM(abandoned),

@@ -12,7 +12,8 @@
 //! transcripts, in a temporary database. With `campaigns`, it benchmarks the import and the
 //! dialling of a campaign with that number of contacts. With `ingest`, it measures how fast recorded
 //! calls with webhooks are stored beside that number of contacts. With `reports`, it times the
-//! monthly reports of a centre with that number of agents.
+//! monthly reports of a centre with that number of agents. With `migration`, it stores that number of
+//! complete calls in schema version 1, and times the migration to version 2.
 #![allow(clippy::print_stdout, reason = "this benchmark prints its results")]
 #![allow(clippy::unwrap_used, reason = "the benchmark aborts if it cannot continue")]
 
@@ -81,6 +82,9 @@ fn main() {
             report(timings, &mut figures);
             figures
         }
+        ([subject], Some(temporary)) if subject == "migration" => {
+            runtime.block_on(Box::pin(measure_migration(temporary, count)))
+        }
         _ => {
             drop(temporary);
             exit_with_usage()
@@ -91,7 +95,9 @@ fn main() {
 
 fn exit_with_usage() -> ! {
     eprintln!("usage: load_history sqlite|postgres|DATABASE CONTACTS");
-    eprintln!("       load_history sqlite|postgres COUNT transcripts|campaigns|ingest|reports");
+    eprintln!(
+        "       load_history sqlite|postgres COUNT transcripts|campaigns|ingest|reports|migration"
+    );
     std::process::exit(2)
 }
 
@@ -127,6 +133,26 @@ async fn measure(url: &str, centre: &Centre) -> serde_json::Map<String, serde_js
     let (recordings, timings) = recording_search::measure(&db, centre).await;
     figures.insert("recordings".into(), recordings.into());
     report(timings, &mut figures);
+    figures
+}
+
+async fn measure_migration(
+    test: &TestDatabase,
+    calls: u64,
+) -> serde_json::Map<String, serde_json::Value> {
+    let (db, centre) = (test.open_before_upgrade(), Centre::with_history(30 * calls));
+    let calls = calls.min(centre.calls_per_day);
+    let spent = store_day(&db, &centre, LAST_DAY_MS, calls).await;
+    test.run_script("ANALYZE");
+
+    let mut figures = serde_json::Map::from_iter([("contacts".to_owned(), calls.into())]);
+    let rate = calls as f64 / spent.as_secs_f64();
+    figures.insert("contacts per second on schema 1".into(), rate.floor().into());
+    monthly_reports::migrate(&db, &mut figures).await;
+
+    let spent = store_day(&db, &centre, LAST_DAY_MS + DAY_MS, calls).await;
+    let rate = calls as f64 / spent.as_secs_f64();
+    figures.insert("contacts per second on schema 2".into(), rate.floor().into());
     figures
 }
 

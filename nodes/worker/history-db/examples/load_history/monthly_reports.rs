@@ -41,15 +41,7 @@ pub(crate) async fn measure(
     );
     let mut timings = vec![time(test, &db, "agents, on schema 1", &agent_report(100, "")).await];
 
-    let started = Instant::now();
-    db.set_cluster_version(cluster_version::LATEST_VERSION);
-    while let Err(error) = db.has_journal_tables().await {
-        assert!(matches!(error, Error::Timeout(_) | Error::Unavailable(_)), "{error}");
-        assert!(started.elapsed() < Duration::from_secs(3_600), "the migration does not end");
-    }
-    println!("migrated in {} s", started.elapsed().as_secs());
-    figures.insert("migration s".into(), started.elapsed().as_secs().into());
-
+    migrate(&db, figures).await;
     // The migration found no segments to derive these counters from.
     test.run_script(
         "UPDATE contact_totals SET offered = 4, answers = 3, within_threshold = 2,
@@ -60,6 +52,21 @@ pub(crate) async fn measure(
         timings.push(time(test, &db, name, &task).await);
     }
     timings
+}
+
+/// Migrates the database to the latest schema, and adds the time to the figures.
+pub(crate) async fn migrate(
+    db: &Database,
+    figures: &mut serde_json::Map<String, serde_json::Value>,
+) {
+    let started = Instant::now();
+    db.set_cluster_version(cluster_version::LATEST_VERSION);
+    while let Err(error) = db.has_journal_tables().await {
+        assert!(matches!(error, Error::Timeout(_) | Error::Unavailable(_)), "{error}");
+        assert!(started.elapsed() < Duration::from_secs(3_600), "the migration does not end");
+    }
+    println!("migrated in {} s", started.elapsed().as_secs());
+    figures.insert("migration s".into(), started.elapsed().as_secs().into());
 }
 
 /// Times one page, and prints PostgreSQL's CPU time for it.
