@@ -23,7 +23,7 @@ use tokio::task::spawn_blocking;
 
 pub(crate) use self::inventory::server_name;
 use crate::{
-    directory::Directory, grpc_metadata::call_with_timeout, monotonic_clock::now_us,
+    directory::Directory, grpc_metadata::call_with_timeout, monotonic_clock::now_ms,
     poll_timer::next_poll, shard_router::ShardRouter, task_dispatcher::TaskDispatcher,
 };
 
@@ -192,10 +192,6 @@ fn merge_reports(
         observed.iter().map(|(dependency, seen)| health::merge(dependency, seen, now_ms)).collect();
     statuses.sort_by_key(|status| Reverse(status.state().max(DependencyState::Up)));
     statuses
-}
-
-fn now_ms() -> u64 {
-    now_us() / 1_000
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -133,6 +133,11 @@ impl LocalReplicaQueries {
         self.read_local(0, move |core| Some(read(core.machine(0)?.directory()?))).await.flatten()
     }
 
+    /// Returns the configuration in this node's replica of the directory, which may be stale.
+    pub(crate) async fn document_store(&self) -> Option<Arc<config::DocumentStore>> {
+        self.read_local_directory(|directory| Arc::clone(directory.document_store())).await
+    }
+
     /// Sets the state of the export to the history database, which `describe` reports.
     pub(crate) fn set_history_status(&self, status: Option<HistoryExportStatus>) {
         self.history_status.send_replace(status);

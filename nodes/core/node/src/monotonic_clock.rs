@@ -37,6 +37,12 @@ pub fn now_us() -> u64 {
     clock.get_or_insert(SlewingClock { at, unix_us: system_us }).read(at, system_us)
 }
 
+/// Returns the current Unix time in milliseconds.
+#[must_use]
+pub fn now_ms() -> u64 {
+    now_us() / 1_000
+}
+
 impl SlewingClock {
     fn read(&mut self, at: Instant, system_us: u64) -> u64 {
         let elapsed_us =

@@ -183,10 +183,6 @@ impl LocalReplicaQueries {
         });
         scan.await.flatten()
     }
-
-    async fn document_store(&self) -> Option<Arc<DocumentStore>> {
-        self.read_local_directory(|directory| Arc::clone(directory.document_store())).await
-    }
 }
 
 fn is_same(one: &Option<Arc<DocumentStore>>, other: &Option<Arc<DocumentStore>>) -> bool {

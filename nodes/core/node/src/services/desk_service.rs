@@ -57,7 +57,7 @@ use super::{
     cluster_querier::ClusterQuerier, grpc_errors::not_found_status,
 };
 use crate::{
-    monotonic_clock::now_us, rbac::requester_name, shard_router::ShardRouter, sso_client::SsoClient,
+    monotonic_clock::now_ms, rbac::requester_name, shard_router::ShardRouter, sso_client::SsoClient,
 };
 use browser_update_streams::BrowserUpdateStreams;
 use tab_streams::LiveService;
@@ -286,10 +286,6 @@ impl Encoder for PreEncodedCodec {
         message.put(update);
         Ok(())
     }
-}
-
-pub(super) fn now_ms() -> u64 {
-    now_us() / 1_000
 }
 
 /// Returns the logged-in user of a request.

@@ -2,13 +2,10 @@
 //! only in the cluster's configuration (shard 0), not in the tenant state that the replies come
 //! from.
 
-use std::sync::Arc;
-
 use config::DocumentStore;
 use proto::v1::{AgentInfo, AgentList, QueueInfo, QueueList, peer_query_reply::PeerQueryResult};
 
 use super::cluster_querier::ClusterQuerier;
-use crate::directory::Directory;
 
 impl ClusterQuerier {
     /// Adds display names to query replies, using this node's copy of the configuration. If it has
@@ -21,8 +18,7 @@ impl ClusterQuerier {
         ) {
             return;
         }
-        let read = |directory: &Directory| Arc::clone(directory.document_store());
-        if let Some(documents) = self.shards.queries().read_local_directory(read).await {
+        if let Some(documents) = self.shards.queries().document_store().await {
             replies.iter_mut().for_each(|reply| fill(&documents, reply));
         }
     }

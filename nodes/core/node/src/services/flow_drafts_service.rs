@@ -28,7 +28,7 @@ use super::{
 use crate::{
     directory::{DRAFT_CHANGED, Directory},
     grpc_metadata::forwarded_not_leader_status,
-    monotonic_clock::now_us,
+    monotonic_clock::now_ms,
     rbac::requester_name,
     shard_router::{ELECTION_WAIT, ShardRouter},
 };
@@ -57,7 +57,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         &self,
         request: Request<GetFlowDraftRequest>,
     ) -> Result<Response<FlowDraftDetail>, Status> {
-        let tenant = tenant_of(&request)?;
+        let tenant = TenantScope::wire_name_of(&request)?;
         self.require_drafts().await?;
         let local = |request| self.get_as_leader(tenant, request);
         let remote = |channel, request| async move {
@@ -70,7 +70,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         &self,
         request: Request<SaveFlowDraftRequest>,
     ) -> Result<Response<FlowDraftInfo>, Status> {
-        let tenant = tenant_of(&request)?;
+        let tenant = TenantScope::wire_name_of(&request)?;
         let saved_by = sanitise(&requester_name(&request, &request.get_ref().by));
         let SaveFlowDraftRequest { flow, documents, etag, .. } = request.into_inner();
         self.require_drafts().await?;
@@ -86,14 +86,13 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
             title: summary.title,
             etag: format!("{random:016x}"),
             saved_by,
-            saved_at_ms: now_us() / 1_000,
+            saved_at_ms: now_ms(),
             documents,
             audio_files: summary.audio_files.into_iter().collect(),
         };
         Box::pin(self.check_audio(&draft)).await?;
 
-        let read = |directory: &Directory| Arc::clone(directory.document_store());
-        let live = self.shards().queries().read_local_directory(read).await.unwrap_or_default();
+        let live = self.shards().queries().document_store().await.unwrap_or_default();
         let saved = info(&draft, &live);
         let change = ChangeFlowDraft { draft: Some(draft), previous_etag: etag };
         self.0.querier.commit(Kind::ChangeFlowDraft(change)).await?;
@@ -104,7 +103,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         &self,
         mut request: Request<PublishFlowDraftRequest>,
     ) -> Result<Response<ApplyReply>, Status> {
-        let tenant = tenant_of(&request)?;
+        let tenant = TenantScope::wire_name_of(&request)?;
         let by = requester_name(&request, &request.get_ref().by);
         request.get_mut().by = by;
         let editor = ConfigEditPermissions::of(&mut request);
@@ -122,7 +121,7 @@ impl flow_drafts_server::FlowDrafts for FlowDraftsService {
         &self,
         request: Request<DiscardFlowDraftRequest>,
     ) -> Result<Response<DiscardFlowDraftReply>, Status> {
-        let tenant = tenant_of(&request)?;
+        let tenant = TenantScope::wire_name_of(&request)?;
         self.require_drafts().await?;
         let local = |request: DiscardFlowDraftRequest| async move {
             let draft = self.find(tenant, request.flow, &request.etag).await?;
@@ -256,11 +255,6 @@ impl FlowDraftsService {
         }
         Ok(())
     }
-}
-
-/// Returns the wire name of the tenant whose draft a request concerns.
-fn tenant_of<T>(request: &Request<T>) -> Result<String, Status> {
-    Ok(TenantScope::of(request)?.record_name().unwrap_or_default().to_owned())
 }
 
 fn list(directory: &Directory, scope: &TenantScope) -> Result<FlowDraftList, Status> {

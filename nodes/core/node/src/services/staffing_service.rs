@@ -29,7 +29,7 @@ use super::{
     tenant_scope::TenantScope,
 };
 use crate::{
-    directory::Directory, monotonic_clock::now_us, rbac::requester_name,
+    directory::Directory, monotonic_clock::now_ms, rbac::requester_name,
     shard_router::ELECTION_WAIT,
 };
 
@@ -58,10 +58,10 @@ impl Staffing for StaffingService {
         &self,
         request: Request<ListAssignmentsRequest>,
     ) -> Result<Response<AssignmentList>, Status> {
-        let (tenant, access) = (tenant_of(&request)?, TenantAccessLevel::of(&request));
+        let (tenant, access) = (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
         let shards = &self.admin.querier.shards;
         let local = |request: ListAssignmentsRequest| async move {
-            let (_, documents) = self.local_config().await?;
+            let documents = self.documents().await?;
             list_page(&documents, &tenant, &access, &request).map(Response::new)
         };
 
@@ -81,7 +81,7 @@ impl Staffing for StaffingService {
         mut request: Request<ChangeAssignmentsRequest>,
     ) -> Result<Response<ChangedAssignments>, Status> {
         request.get_mut().by = sanitise(&requester_name(&request, &request.get_ref().by));
-        let (tenant, access) = (tenant_of(&request)?, TenantAccessLevel::of(&request));
+        let (tenant, access) = (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
         let shards = &self.admin.querier.shards;
         require_cluster_feature(shards, STAFFING).await?;
 
@@ -108,7 +108,7 @@ impl Staffing for StaffingService {
         mut request: Request<EndTemporaryAssignmentsRequest>,
     ) -> Result<Response<ChangedAssignments>, Status> {
         request.get_mut().by = requester_name(&request, &request.get_ref().by);
-        let (tenant, access) = (tenant_of(&request)?, TenantAccessLevel::of(&request));
+        let (tenant, access) = (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
         let shards = &self.admin.querier.shards;
         require_cluster_feature(shards, STAFFING).await?;
 
@@ -131,8 +131,9 @@ impl Staffing for StaffingService {
         &self,
         request: Request<GetStaffingOptionsRequest>,
     ) -> Result<Response<StaffingOptions>, Status> {
-        let (tenant, access) = (tenant_of(&request)?, TenantAccessLevel::of(&request));
-        let (cluster_version, documents) = self.local_config().await?;
+        let (tenant, access) = (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
+        let can_change = require_cluster_feature(&self.admin.querier.shards, STAFFING).await.is_ok();
+        let documents = self.documents().await?;
         let titles = |kind: &str| -> Vec<(String, String)> {
             let own = documents.of_kind_named(kind).filter(|document| document.tenant == tenant);
             own.filter_map(|it| Some((DocumentKind::of(it)?.1.to_owned(), it.title.clone())))
@@ -146,7 +147,7 @@ impl Staffing for StaffingService {
             title,
         };
         Ok(Response::new(StaffingOptions {
-            can_change: Feature::Staffing.is_enabled(cluster_version),
+            can_change,
             queues: titles("Queue").into_iter().map(queue).collect(),
             skills: titles("Skill").into_iter().collect(),
         }))
@@ -205,28 +206,15 @@ impl StaffingService {
             return Err(Status::invalid_argument(config::format_error(error)));
         }
 
-        let (_, documents) = self.local_config().await?;
+        let documents = self.documents().await?;
         let changed = agents.iter().filter_map(|name| documents.find("Agent", tenant, name));
         let agents = changed.filter_map(|agent| assignments_of(&documents, agent)).collect();
         Ok(Response::new(ChangedAssignments { agents }))
     }
 
-    /// Returns the cluster version and the configuration of this node's replica.
-    async fn local_config(&self) -> Result<(u32, Arc<DocumentStore>), Status> {
-        let read = |directory: &Directory| {
-            (directory.cluster_version(), Arc::clone(directory.document_store()))
-        };
-        let queries = self.admin.querier.shards.queries();
-        queries.read_local_directory(read).await.ok_or_else(not_loaded_status)
+    async fn documents(&self) -> Result<Arc<DocumentStore>, Status> {
+        self.admin.querier.shards.queries().document_store().await.ok_or_else(not_loaded_status)
     }
-}
-
-fn now_ms() -> u64 {
-    now_us() / 1_000
-}
-
-fn tenant_of<T>(request: &Request<T>) -> Result<String, Status> {
-    Ok(TenantScope::of(request)?.tenant_or_default().wire_name().to_owned())
 }
 
 /// Names the changed agents in the audit record.

@@ -37,6 +37,12 @@ impl TenantScope {
         Ok(if name.is_empty() { Self::CLUSTER } else { Self::for_tenant(name) })
     }
 
+    /// Returns the wire name of the one tenant that a request changes: the user's own, the one that
+    /// the request names, or else `main`.
+    pub(super) fn wire_name_of<T>(request: &Request<T>) -> Result<String, Status> {
+        Ok(Self::of(request)?.tenant_or_default().wire_name().to_owned())
+    }
+
     /// Returns the scope of one tenant.
     pub(super) fn for_tenant(tenant: &str) -> Self {
         Self(Some(TenantName::new(tenant).into_owned()))

@@ -27,7 +27,7 @@ use super::{
 use crate::{
     directory::Directory,
     grpc_metadata::{call_with_timeout, forwarded_not_leader_status},
-    monotonic_clock::now_us,
+    monotonic_clock::now_ms,
     rbac::requester_name,
     shard_router::{ELECTION_WAIT, ShardRouter},
 };
@@ -53,7 +53,7 @@ impl tokens_server::Tokens for TokensService {
         &self,
         mut request: Request<CreateTokenRequest>,
     ) -> Result<Response<CreatedToken>, Status> {
-        let tenant = tenant_of(&request)?;
+        let tenant = TenantScope::wire_name_of(&request)?;
         let wanted = request.get_mut();
         let times = RequestTimes::new(&self.shards, &tenant);
         wanted.expires_at_ms =
@@ -62,7 +62,7 @@ impl tokens_server::Tokens for TokensService {
         // Without authentication, every client has full access.
         let caller = request.extensions().get::<GrpcCaller>().filter(|caller| caller.auth_required);
         let creator = caller.map_or(AccessRole::Admin, GrpcCaller::role);
-        let settings = validate(request.get_ref(), creator, now_us() / 1_000)?;
+        let settings = validate(request.get_ref(), creator, now_ms())?;
         let (value, sha256) = generate_api_token()?;
         let token = ApiToken {
             tenant,
@@ -98,7 +98,7 @@ impl tokens_server::Tokens for TokensService {
         &self,
         request: Request<RevokeTokenRequest>,
     ) -> Result<Response<RevokedToken>, Status> {
-        let tenant = tenant_of(&request)?;
+        let tenant = TenantScope::wire_name_of(&request)?;
         let name = request.into_inner().name;
         validate_name(&name)?;
         let revoke = RevokeApiToken { tenant: tenant.clone(), name: name.clone() };
@@ -151,12 +151,6 @@ impl TokensService {
         });
         join_all(replies).await.into_iter().flatten().collect()
     }
-}
-
-/// Returns the tenant whose token is changed: the user's own, the one that the request names, or
-/// else `main`.
-fn tenant_of<T>(request: &Request<T>) -> Result<String, Status> {
-    Ok(TenantScope::of(request)?.record_name().unwrap_or_default().to_owned())
 }
 
 /// Checks a request by a user with the role `creator`, and returns the new token's settings.

@@ -20,7 +20,7 @@ use crate::services::{
     grpc_errors::{not_found_status, not_loaded_status},
     tenant_scope::TenantScope,
 };
-use crate::{directory::Directory, rbac::requester_name, shard_router::ELECTION_WAIT};
+use crate::{rbac::requester_name, shard_router::ELECTION_WAIT};
 
 const MOBILE_FORWARDING: VersionedFeature =
     VersionedFeature("forwarding calls to a mobile", Feature::MobileForwarding);
@@ -31,7 +31,7 @@ pub(super) async fn get(
     admin: &AdminService,
     request: Request<GetMobileForwardingRequest>,
 ) -> Result<Response<MobileForwarding>, Status> {
-    let (tenant, shards) = (tenant_of(&request)?, &admin.querier.shards);
+    let (tenant, shards) = (TenantScope::wire_name_of(&request)?, &admin.querier.shards);
     require_cluster_feature(shards, MOBILE_FORWARDING).await?;
     let local = |request: GetMobileForwardingRequest| async move {
         describe(&*local_documents(admin).await?, &tenant, &request.name).map(Response::new)
@@ -49,7 +49,7 @@ pub(super) async fn set(
     request.get_mut().by = requester_name(&request, &request.get_ref().by);
     let number = api_types::strip_formatting(request.get_ref().number.trim());
     request.get_mut().number = number.replace(['-', '.'], "");
-    let (tenant, shards) = (tenant_of(&request)?, &admin.querier.shards);
+    let (tenant, shards) = (TenantScope::wire_name_of(&request)?, &admin.querier.shards);
     require_cluster_feature(shards, MOBILE_FORWARDING).await?;
     let local = |request: SetMobileForwardingRequest| async move {
         check(&*local_documents(admin).await?, &tenant, &request)?;
@@ -157,10 +157,6 @@ fn is_permitted(
 }
 
 async fn local_documents(admin: &AdminService) -> Result<Arc<DocumentStore>, Status> {
-    let read = |directory: &Directory| Arc::clone(directory.document_store());
-    admin.querier.shards.queries().read_local_directory(read).await.ok_or_else(not_loaded_status)
+    admin.querier.shards.queries().document_store().await.ok_or_else(not_loaded_status)
 }
 
-fn tenant_of<T>(request: &Request<T>) -> Result<String, Status> {
-    Ok(TenantScope::of(request)?.tenant_or_default().wire_name().to_owned())
-}

@@ -18,14 +18,12 @@ use super::{
     link_tokens::{LinkToken, link_user, user_name},
 };
 use crate::{
-    directory::{Directory, link_lifetime_ms},
+    directory::link_lifetime_ms,
+    monotonic_clock::now_ms,
     services::{
         cluster_querier::LEADER_TIMEOUT,
         config_change::{VersionedFeature, require_cluster_feature},
-        desk_service::{
-            login_passwords::{caller_role, password_rejection_status},
-            now_ms,
-        },
+        desk_service::login_passwords::{caller_role, password_rejection_status},
         grpc_errors::not_loaded_status,
         tenant_scope::TenantScope,
     },
@@ -131,8 +129,7 @@ impl UsersService {
     }
 
     pub(super) async fn local_documents(&self) -> Result<Arc<DocumentStore>, Status> {
-        let read = |directory: &Directory| Arc::clone(directory.document_store());
-        self.shards().queries().read_local_directory(read).await.ok_or_else(not_loaded_status)
+        self.shards().queries().document_store().await.ok_or_else(not_loaded_status)
     }
 }
 

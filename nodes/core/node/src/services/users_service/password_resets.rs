@@ -21,10 +21,11 @@ use super::{
 };
 use crate::{
     directory::{Directory, INVALID_LINK},
+    monotonic_clock::now_ms,
     services::{
         audit_layer::write_record,
         config_change::{VersionedFeature, require_cluster_feature},
-        desk_service::{browser_address, now_ms},
+        desk_service::browser_address,
         grpc_errors::not_loaded_status,
     },
 };
