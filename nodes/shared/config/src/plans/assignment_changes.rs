@@ -201,8 +201,10 @@ fn targets(
     targets.extend(levels.map(|it| TemporaryAssignment { level: it.level, ..skill(&it.skill) }));
 
     for added in &request.add_queues {
-        // An agent who returns to a queue that they have left temporarily gets their usual tier.
-        let known = now.queues.iter().chain(&usual.queues).find(|it| it.queue == added.queue);
+        // An agent who returns to a queue gets their usual tier, or else their team's.
+        let shared = team_of(stored, tenant, agent).into_iter().flat_map(|team| &team.queues);
+        let mut known = now.queues.iter().chain(&usual.queues).chain(shared);
+        let known = known.find(|it| it.queue == added.queue);
         let (tier, weight) = known.map_or((0, 0), |known| (known.tier, known.weight));
         let tier = if added.tier == 0 { tier } else { added.tier };
         let weight = if added.weight == 0 { weight } else { added.weight };
