@@ -51,7 +51,21 @@ async function staffBilling(petra) {
   assert.equal(await petra.evaluate(() => Reflect.get(window, 'clicks')), CLICKS_MAX);
 
   await waitVisible(petra.getByText('Nobody is waiting.'));
-  await waitVisible(row(petra, 'Temporary changes', /^Anna Lindqvist Serves Billing ?, Invoices 3 .*\d\d:\d\d Petra Voss/));
+  await waitVisible(row(petra, 'Temporary changes', /^Anna Lindqvist .*\d\d:\d\d Serves Billing ?, Skill Invoices 3 Petra Voss/));
+}
+
+/** Russian has the longest headings. */
+async function checkRussianLayout() {
+  const page = await visit(browser, home, 'ru');
+  await page.getByRole('textbox').first().fill('petra');
+  await page.getByLabel('Пароль', { exact: true }).fill('petra-secret');
+  await page.keyboard.press('Enter');
+  await waitVisible(page.getByText('North team'));
+  await assertTablesFit(page, 'staffing-overview-ru');
+  await page.goto(`${home}/#supervisor/queues/q1`);
+  await waitVisible(page.getByText('Не хватает: Invoices 3'));
+  await assertTablesFit(page, 'queue-page-ru');
+  await page.context().close();
 }
 
 /** A temporary member's desk shows the queue, its waiting callers and its voicemail, until the change ends. @param {Page} petra */
@@ -74,19 +88,7 @@ async function moveAbel(petra) {
   await waitVisible(row(petra, 'Today by half hour', /^\d\d:\d\d–\d\d:\d\d/));
   await assertAccessible(petra, 'queue-page');
   await assertTablesFit(petra, 'queue-page');
-  for (const [locale, password] of /** @type {const} */ ([['de', 'Passwort'], ['ru', 'Пароль']])) {
-    const page = await visit(browser, home, locale);
-    await page.getByRole('textbox').first().fill('petra');
-    await page.getByLabel(password, { exact: true }).fill('petra-secret');
-    await page.keyboard.press('Enter');
-    for (const path of ['', '/queues/q1']) {
-      await waitVisible(page.getByRole('link', { name: 'Carl Berg' }));
-      await page.goto(`${home}/#supervisor${path}`);
-      await waitVisible(page.getByText(path ? 'Invoices 3' : 'North team'));
-      await assertTablesFit(page, `staffing${path ? '-queue' : ''}-${locale}`);
-    }
-    await page.context().close();
-  }
+  await checkRussianLayout();
 
   await petra.getByRole('button', { name: /^End now: Abel/ }).click();
   await waitVisible(row(abel, 'My queues', /^Sales/));

@@ -68,7 +68,7 @@ export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scop
   };
   return (
     <LiveTable title={title} emptyText={emptyText} viewId="calls" filter={filter} query={query} rows={(page) => page.calls} rowKey={(call) => call.call}
-      columns={columns} initialSort={{ column: 2, descending: true }} actions={canSupervise(session) ? actions : undefined} />
+      columns={columns.filter(({ order }) => !scope?.queues || order !== 'VIEW_COLUMN_QUEUE')} initialSort={{ column: 2, descending: true }} actions={canSupervise(session) ? actions : undefined} />
   );
 }
 

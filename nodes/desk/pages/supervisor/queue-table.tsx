@@ -52,7 +52,7 @@ export function QueueTable({ filter }: { filter: RowFilter }): VNode {
   const searched: Column<DeskQueue> = { title: '', value: (queue) => `${queue.name} ${queue.title} ${openLabel(queue)}` };
   const found = searchRows(page?.queues ?? [], [searched], filter.search).filter((queue) => !filter.onlyAlerts || alerts.queueSeverity(queue) > 0);
   return (
-    <section ref={card} class="card" aria-label={common.queues}>
+    <section ref={card} class="card supervisor-queues" aria-label={common.queues}>
       <CardHeading title={`${common.queues}: ${formatNumber(found.length)}`}>
         {page && session.supervised_teams.length > 0 && page.total < Object.keys(session.queues).length && (
           <Button icon="plus" onClick={() => staffOtherQueue(live, page.queues.map(({ name }) => name))}>{staffingTexts.staffOtherQueue}</Button>

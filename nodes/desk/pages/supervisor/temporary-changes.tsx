@@ -14,7 +14,7 @@ import { titleOf } from './live-table.tsx';
 import { t } from './staffing-messages.ts';
 
 const PAGE_SIZE = 10;
-const DESCRIPTION_CHARS_MAX = 64;
+const DESCRIPTION_CHARS_MAX = 60;
 
 /** The assignments that one request has made for one agent. They end together. */
 interface Change {
@@ -31,14 +31,14 @@ export function TemporaryChanges({ queue, agent }: { queue?: string, agent?: str
   if (!changes.length) return null;
 
   function describe(part: TemporaryAssignment): string {
-    if (!part.queue) return part.removed ? t.without(names.of('Skill', part.skill)) : skillLabel(names, part);
+    if (!part.queue) return part.removed ? t.without(names.of('Skill', part.skill)) : `${t.skill} ${skillLabel(names, part)}`;
     if (part.removed) return t.left(names.queue(part.queue));
     return t.joined(names.queue(part.queue)) + (part.tier > 1 ? ` (${t.tier} ${formatNumber(part.tier)})` : '');
   }
   const columns: Column<Change>[] = [
     { title: common.agent, value: (change) => titleOf(change.agent), render: (change) => <AgentLink name={change.agent.name} title={titleOf(change.agent)} /> },
-    { title: t.change, render: ({ parts }) => <ShortList labels={parts.map(describe)} charsMax={DESCRIPTION_CHARS_MAX} /> },
     { title: t.until, value: ({ first }) => first.until_ms, render: ({ first }) => formatTimestamp(first.until_ms) },
+    { title: t.change, render: ({ parts }) => <ShortList labels={parts.map(describe)} charsMax={DESCRIPTION_CHARS_MAX} /> },
     { title: t.changedBy, value: ({ first }) => names.agent(first.by) },
   ];
   const actions = (change: Change): VNode => (
@@ -49,7 +49,7 @@ export function TemporaryChanges({ queue, agent }: { queue?: string, agent?: str
     <section class="card" aria-label={t.temporaryChanges}>
       <h2>{t.temporaryChanges}: {formatNumber(changes.length)}</h2>
       <DataTable label={t.temporaryChanges} rows={changes} rowKey={(change) => `${change.agent.name} ${change.first.since_ms}`} columns={columns}
-        initialSort={{ column: 2 }} pageSize={PAGE_SIZE} actions={canStaff(session) ? actions : undefined} />
+        initialSort={{ column: 1 }} pageSize={PAGE_SIZE} actions={canStaff(session) ? actions : undefined} />
     </section>
   );
 }

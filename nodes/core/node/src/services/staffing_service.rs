@@ -58,7 +58,8 @@ impl Staffing for StaffingService {
         &self,
         request: Request<ListAssignmentsRequest>,
     ) -> Result<Response<AssignmentList>, Status> {
-        let (tenant, access) = (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
+        let (tenant, access) =
+            (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
         let shards = &self.admin.querier.shards;
         let local = |request: ListAssignmentsRequest| async move {
             let documents = self.documents().await?;
@@ -81,7 +82,8 @@ impl Staffing for StaffingService {
         mut request: Request<ChangeAssignmentsRequest>,
     ) -> Result<Response<ChangedAssignments>, Status> {
         request.get_mut().by = sanitise(&requester_name(&request, &request.get_ref().by));
-        let (tenant, access) = (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
+        let (tenant, access) =
+            (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
         let shards = &self.admin.querier.shards;
         require_cluster_feature(shards, STAFFING).await?;
 
@@ -108,7 +110,8 @@ impl Staffing for StaffingService {
         mut request: Request<EndTemporaryAssignmentsRequest>,
     ) -> Result<Response<ChangedAssignments>, Status> {
         request.get_mut().by = requester_name(&request, &request.get_ref().by);
-        let (tenant, access) = (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
+        let (tenant, access) =
+            (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
         let shards = &self.admin.querier.shards;
         require_cluster_feature(shards, STAFFING).await?;
 
@@ -131,8 +134,10 @@ impl Staffing for StaffingService {
         &self,
         request: Request<GetStaffingOptionsRequest>,
     ) -> Result<Response<StaffingOptions>, Status> {
-        let (tenant, access) = (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
-        let can_change = require_cluster_feature(&self.admin.querier.shards, STAFFING).await.is_ok();
+        let (tenant, access) =
+            (TenantScope::wire_name_of(&request)?, TenantAccessLevel::of(&request));
+        let can_change =
+            require_cluster_feature(&self.admin.querier.shards, STAFFING).await.is_ok();
         let documents = self.documents().await?;
         let titles = |kind: &str| -> Vec<(String, String)> {
             let own = documents.of_kind_named(kind).filter(|document| document.tenant == tenant);

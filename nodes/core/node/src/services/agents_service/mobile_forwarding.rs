@@ -159,4 +159,3 @@ fn is_permitted(
 async fn local_documents(admin: &AdminService) -> Result<Arc<DocumentStore>, Status> {
     admin.querier.shards.queries().document_store().await.ok_or_else(not_loaded_status)
 }
-
