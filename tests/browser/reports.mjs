@@ -77,6 +77,8 @@ async function checkOverview(page) {
   await waitForRow(page, 'By queue', /^All 2 1 1/);
   await page.getByText('Show the chart as a table').first().click();
   await waitVisible(page.getByRole('group', { name: 'Calls per day' }).getByRole('row', { name: / 2 1$/ }));
+  // axe would count a button that has scrolled under the header as too small.
+  await page.evaluate(() => scrollTo(0, 0));
   await assertAccessible(page, 'reports-overview');
   await choose(page, 'Group by', 'Agent');
   await region(page, 'By agent').getByRole('link', { name: 'Anna Lindqvist' }).click();

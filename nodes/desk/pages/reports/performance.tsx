@@ -86,11 +86,11 @@ export function Performance(): VNode {
   const chosen = INTERVAL_KEYS.find((key) => key === filters.text('interval'));
   const fields = (
     <>
+      <ScopeFields filters={filters} />
       <SelectField label={performance.interval} value={chosen ?? ''} onChange={(key) => filters.set({ interval: key })}
         options={[['', group ? performance.wholePeriod : performance.automatic], ...INTERVAL_KEYS.map((key) => [key, groupTitles[key]] as const)]} />
       <SelectField label={t.groupBy} value={group ?? ''} disabled={hasScope} onChange={(key) => filters.set({ group: key })}
         options={[['', performance.noGroups], ...SCOPE_SUBJECTS.map((key) => [key, common[key]] as const)]} />
-      <ScopeFields filters={filters} />
     </>
   );
   const interval = chosen ?? (group ? undefined : defaultInterval(filters.period));

@@ -62,7 +62,7 @@ export default function ReportsPage(): VNode {
           </Button>
         )}
       </div>
-      <nav class="tabs" aria-label={t.reports}>
+      <nav class="tabs reports-tabs" aria-label={t.reports}>
         {tabs.map((name) => <a key={name} href={routeTo(['reports', name], hasFilters(name) ? period : {})} aria-current={name === tab ? 'page' : undefined}>{tabTitles[name]}</a>)}
       </nav>
       {tab && hasFilters(tab) && <p class="muted">{tabPurposes[tab]}</p>}

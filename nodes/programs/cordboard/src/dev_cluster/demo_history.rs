@@ -116,6 +116,9 @@ mod tests {
     async fn check_history(url: &str) -> anyhow::Result<()> {
         let database = Database::open(&url.parse()?)?;
         let statistics = Box::pin(fill(&database, NOW_MS)).await?;
+        // The worker migrates the generated history to the latest schema once the cluster runs.
+        database.set_cluster_version(u32::MAX);
+        assert!(database.has_journal_tables().await?);
         Box::pin(check_statistics(&database, &statistics)).await?;
         let count = async |rows: &str| -> anyhow::Result<i64> {
             Ok(database.fetch_one(&format!("SELECT COUNT(*) FROM {rows}"), &[]).await?)

@@ -362,7 +362,7 @@ mod tests {
             ("agent", search(|it| it.agent = "a\0".into())),
             ("caller", search(|it| it.caller = "1".repeat(2_000))),
             ("min_duration_ms", search(|it| (it.min_duration_ms, it.max_duration_ms) = (2, 1))),
-            ("from", search(|it| it.from = "18.12.2026".into())),
+            ("from", search(|it| it.from = "5/6".into())),
             ("until", search(|it| (it.from, it.until) = ("today".into(), "today".into()))),
             ("until", search(|it| it.until = "1969-12-31".into())),
             ("date", search(|it| (it.from, it.date) = ("today".into(), "today".into()))),
