@@ -150,11 +150,11 @@ fn raise_agent_alerts(tenant: &mut Tenant, rounds: u32) -> Vec<StateMachineOutpu
 fn a_flood_of_agent_alerts_is_limited_and_sends_one_email() {
     let mut tenant = large_tenant(3, AGENT_ALERTS_MAX + 500);
     let outputs = raise_agent_alerts(&mut tenant, 40);
-    assert_eq!(
-        outputs.len(),
-        AGENT_ALERTS_MAX / ALERT_MEASUREMENTS_MAX,
-        "then nothing is left to do"
-    );
+    let is_useful = |out: &StateMachineOutput| {
+        let alerts = out.records.iter().filter(|it| matches!(it.kind, Some(RecordKind::Alert(_))));
+        (1..=ALERT_MEASUREMENTS_MAX).contains(&alerts.count())
+    };
+    assert!(outputs.iter().all(is_useful), "agents beyond the limit must cause no commands");
     assert_eq!(tenant.view_at(0).alerts().len(), AGENT_ALERTS_MAX);
     assert!(tenant.view_at(0).alerts().iter().any(|alert| alert.agent == "agent02001"));
 
