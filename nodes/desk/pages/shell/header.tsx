@@ -9,6 +9,7 @@ import { formatTimeWithSeconds } from '../ui/format.ts';
 import { Icon } from '../ui/icon.tsx';
 import { lazy } from '../ui/lazy.tsx';
 import { MenuButton } from '../ui/menu.tsx';
+import { ZoneName } from '../ui/zone-name.tsx';
 import { useApp, useLiveState } from './app-context.ts';
 import { Broadcasts } from './broadcasts.tsx';
 import { t } from './messages.ts';
@@ -29,6 +30,7 @@ export function Header({ sections, current, onLogOut }: { sections: Section[], c
       <Navigation sections={sections} current={current} />
       {session.role !== 'agent' && <QuickFind sections={sections} />}
       <p class={live.isFresh ? 'connection fresh' : 'connection'} role="status">{live.isFresh ? t.live : t.connecting}</p>
+      <ZoneName />
       <MenuButton icon="people" variant="plain" class="user-menu" label={userName} items={() => [
         { label: t.changePassword, onSelect: () => showChangePasswordDialog(session) },
         { label: t.theme, onSelect: chooseTheme },
