@@ -60,7 +60,7 @@ fn has_anchor(page: &str, anchor: &str) -> bool {
 }
 
 #[test]
-fn every_link_resolves_and_the_readme_lists_every_page() -> anyhow::Result<()> {
+fn every_link_resolves_and_the_index_lists_every_page() -> anyhow::Result<()> {
     let pages = pages()?;
     for (path, page) in &pages {
         for target in link_targets(page) {
@@ -71,15 +71,12 @@ fn every_link_resolves_and_the_readme_lists_every_page() -> anyhow::Result<()> {
             ensure!(resolves, "{}: broken link to {target}", path.display());
         }
     }
-    for (path, _) in &pages[1..] {
-        let link = format!(
-            "docs/{}",
-            path.file_name().context("the page's path has no file name")?.display()
-        );
-        ensure!(
-            link_targets(&pages[0].1).any(|target| target == link),
-            "the README does not list {link}"
-        );
+
+    let index = fs::read_to_string(root().join("docs/README.md"))?;
+    for (path, _) in &pages {
+        let name = path.file_name().context("the page's path has no file name")?;
+        let is_listed = name == "README.md" || link_targets(&index).any(|target| name == target);
+        ensure!(is_listed, "docs/README.md does not list {}", name.display());
     }
     Ok(())
 }
