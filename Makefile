@@ -17,7 +17,7 @@ OPTIMISED_DIR = $(TARGET_DIR)/$(PROFILE)
 BUILD_OPTIMISED = $(CARGO) build $(OPTIMISED) -p cordboard -p cordctl
 IMAGE_BUILDER ?= $(CARGO) run -q --release --locked -p image --
 
-.PHONY: help build load-programs dev whisper test quick check fix sim sim-long fuzz faults former nightly nightly-status load load-dtmf load-acd machine-detection load-history load-cluster advisories k8s k8s-production k8s-programs manifests bundle image whisper-image push package release packages
+.PHONY: help build load-programs dev whisper test quick check fix sim sim-long fuzz faults former nightly nightly-status load load-dtmf load-acd machine-detection load-history load-cluster advisories k8s k8s-production k8s-programs manifests bundle screenshots image whisper-image push package release packages
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -147,6 +147,10 @@ manifests: ## Regenerate the manifests in k8s/ from the Helm chart
 
 bundle: packages ## Regenerate the web application's API types and its bundle in nodes/desk/bundle
 	npm --prefix nodes/desk run --silent bundle -- --write
+
+screenshots: packages ## Retake the manual's screenshots: make screenshots [ONLY="desk reports"], or every page with DESK_PICTURES=DIR
+	tests/cargo.sh build --locked -p dev-features -p cordboard -p cordctl
+	node tests/browser/screenshots/main.mjs $(TARGET_DIR)/debug/cordboard $(ONLY)
 
 image: build ## Build an OCI image with cordboard and cordctl: target/image/cordboard.tar
 	$(IMAGE_BUILDER)

@@ -1,0 +1,103 @@
+// How to reach each screenshot in docs/pictures. The pictures of one centre are taken in this order, and later ones show what earlier ones did.
+import { readFile } from 'node:fs/promises';
+import { waitVisible } from '../people.mjs';
+
+/** @typedef {import('playwright-core').Page} Page */
+/** @typedef {(centre: import('./centres.mjs').Centre) => Promise<Page>} Picture */
+
+const press = (/** @type {Page} */ page, /** @type {string | RegExp} */ name) => page.getByRole('button', { name, exact: true }).first().click();
+const field = (/** @type {Page} */ page, /** @type {string} */ label) => page.getByLabel(label, { exact: true }).first();
+
+/** @param {string} user @param {string} route @param {(page: Page) => Promise<unknown>} [prepare] @returns {Picture} */
+function picture(user, route, prepare) {
+  return async (centre) => {
+    const page = await centre.open(user, route);
+    await prepare?.(page);
+    return page;
+  };
+}
+
+/** @type {Record<'demo' | 'empty', Record<string, Picture>>} */
+export const PICTURES = {
+  empty: {
+    'setup': picture('admin', '#setup/trunk'),
+  },
+  demo: {
+    'setup-test-call': picture('admin', '#setup/test'),
+    'configuration': picture('admin', '#configuration'),
+    'business-hours': picture('admin', '#configuration/schedules/weekdays'),
+    'phone-numbers': picture('admin', '#configuration/numbers'),
+    'queue-form': picture('admin', '#configuration/queues/billing'),
+    'queue-voicemail': picture('admin', '#configuration/queues/support', async (page) => {
+      await field(page, 'Business hours').selectOption('weekdays');
+      await field(page, 'Outside business hours').selectOption('voicemail');
+      await field(page, 'Queue').selectOption('support');
+    }),
+    'tenant': picture('admin', '#configuration/tenants/~new', async (page) => {
+      await field(page, 'Name').fill('Acme GmbH');
+      await field(page, 'Full name').fill('Dora Lang');
+    }),
+    'health': picture('admin', '#health'),
+    'quick-find': picture('admin', '#configuration', async (page) => {
+      await page.getByRole('combobox', { name: 'Quick find' }).fill('s');
+      await page.keyboard.type('upport');
+      await waitVisible(page.getByRole('option', { name: /Support hotline/ }));
+    }),
+    'users': picture('admin', '#users', async (page) => {
+      for (const row of [1, 2]) await page.locator('tbody').getByRole('checkbox').nth(row).check();
+    }),
+    'invitation': picture('admin', '#users/anna', async (page) => {
+      await press(page, 'Account');
+      await press(page, 'Create an invitation link');
+      await waitVisible(page.getByRole('dialog').getByRole('textbox'));
+    }),
+    'ivr-editor': picture('admin', '#ivr/front'),
+    'speech-menu': picture('admin', '#ivr/speak'),
+    'ivr-template': picture('admin', '#ivr', async (page) => {
+      await press(page, 'Add flow');
+      await field(page, 'Name').fill('Main line');
+      await field(page, 'Template').selectOption('mainMenu');
+      await field(page, 'Queue that takes the calls').selectOption('support');
+    }),
+    'ivr-publish': picture('admin', '#ivr/front', async (page) => {
+      await press(page, 'Add step at the start');
+      await press(page, /^Play message/);
+      await field(page, 'Text to speak').fill('We are having a network outage in Berlin.');
+      await press(page, 'Publish');
+      await waitVisible(page.getByRole('dialog'));
+    }),
+    'reports': picture('admin', '#reports/performance', (page) => waitVisible(page.locator('canvas').nth(1))),
+    'campaign': picture('admin', '#campaigns/renewals'),
+    'list-import': picture('admin', '#campaigns/renewals', async (page) => {
+      await press(page, 'Import contacts');
+      const example = /```csv\n([^`]*)/.exec(await readFile(new URL('../../../docs/list-imports.md', import.meta.url), 'utf8'))?.[1] ?? '';
+      await page.locator('[type="file"]').setInputFiles({ name: 'renewals.csv', mimeType: 'text/csv', buffer: Buffer.from(example) });
+      await waitVisible(page.getByRole('dialog').getByRole('table'));
+    }),
+    'recording-policy': picture('admin', '#configuration/recording'),
+    'transcript-search': picture('admin', '#contacts/transcripts'),
+    'evaluation': picture('petra', '#quality', (page) => page.locator('tbody').getByRole('link').first().click()),
+    'supervisor': picture('petra', '#supervisor'),
+    'agent-page': picture('petra', '#supervisor/agents/anna'),
+    'add-agents': picture('petra', '#supervisor/queues/billing', async (page) => {
+      await press(page, 'Add agents');
+      await page.getByRole('dialog').getByRole('checkbox').first().check();
+    }),
+    'queue-page': picture('petra', '#supervisor/queues/support'),
+    'wallboard': picture('petra', '#wallboard'),
+    'call-monitoring': picture('petra', '#supervisor', async (page) => {
+      await press(page, /^Listen:/);
+      await waitVisible(page.getByRole('button', { name: 'Stop monitoring' }));
+    }),
+    'contact': picture('admin', '#contacts', (page) => page.locator('tbody tr').filter({ hasNotText: 'Generated' }).filter({ hasText: 'Answered' }).getByRole('link').first().click()),
+    'alert-thresholds': picture('petra', '#supervisor/queues/billing', (page) => press(page, 'Edit thresholds')),
+    'queue-alerts': picture('petra', '#supervisor/queues/billing', async (page) => {
+      await press(page, 'Edit thresholds');
+      await field(page, 'Ready agents below: Warning').fill('9');
+      await press(page, 'Save');
+      await waitVisible(page.locator('.app-header').getByRole('link', { name: /Billing/ }));
+    }),
+    'version-history': picture('admin', '#configuration/versions'),
+    'audit-log': picture('admin', '#audit'),
+  },
+};
