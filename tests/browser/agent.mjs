@@ -2,18 +2,14 @@
 // carrier answers outbound calls.
 import assert from 'node:assert/strict';
 import { assertAccessible, assertNoOverflow } from './accessible.mjs';
+import { button, openDesk, region, waitForParties, waitForText } from './agent-desk.mjs';
 import { launchWithTone, logIn, runScenario, visit, waitVisible } from './people.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
-/** @typedef {Page | import('playwright-core').Locator} Scope */
 
 const home = process.argv[2] ?? '';
 const [CUSTOMER, SUPPLIER, NOTE] = ['<i>Ada</i> & Co', 'Paper Mill', '<b>Invoice</b> 4711 is wrong'];
 const browser = await launchWithTone(700);
-
-const region = (/** @type {Scope} */ scope, /** @type {string} */ name) => scope.getByRole('region', { name, exact: true });
-const button = (/** @type {Scope} */ scope, /** @type {string} */ name) => scope.getByRole('button', { name, exact: true });
-const waitForText = (/** @type {Scope} */ scope, /** @type {string} */ text) => waitVisible(scope.getByText(text, { exact: true }));
 
 /** Calls the desk's API as the page's user. @param {Page} page @param {string} method @param {object} request */
 function callApi(page, method, request) {
@@ -22,24 +18,6 @@ function callApi(page, method, request) {
     if (!response.ok) throw new Error(await response.text());
     return response.json();
   }, { path: `/api/${method}`, body: JSON.stringify(request) });
-}
-
-/** Waits until the call card lists each party with its state. @param {Page} page @param {Record<string, string>} states */
-async function waitForParties(page, states) {
-  for (const [name, state] of Object.entries(states)) {
-    await waitForText(region(page, 'Participants').getByRole('listitem').filter({ has: page.getByText(name, { exact: true }) }), state);
-  }
-}
-
-/** Logs in without depending on the language. The browser phone stays off if `isExternal`. @param {string} name @param {string} locale */
-async function openDesk(name, locale, isExternal = false) {
-  const page = await visit(browser, `${home}/#desk`, locale);
-  if (isExternal) await page.evaluate((key) => localStorage.setItem(key, 'yes'), `own-phone ${name}`);
-  await page.locator('[name="name"]').fill(name);
-  await page.locator('[name="password"]').fill(`${name.split('@')[0]}-secret`);
-  await page.keyboard.press('Enter');
-  await waitVisible(page.locator('.agent-status'));
-  return page;
 }
 
 await runScenario(async () => {
@@ -81,7 +59,7 @@ await runScenario(async () => {
   await inboundForm.getByLabel('Note').fill(NOTE);
 
   // Both agents see every party of a consultation, and Boris sees Anna's note before he answers.
-  const boris = await openDesk('boris', 'en-GB');
+  const boris = await openDesk(browser, home, 'boris', 'en-GB');
   await waitForText(region(boris, 'Phone'), 'Connected');
   await button(boris, 'Ready').click();
   await button(anna, 'Consult: Boris Ivanov').click();
@@ -91,7 +69,7 @@ await runScenario(async () => {
   await waitForParties(boris, { [CUSTOMER]: 'On hold', 'Anna Lindqvist': 'Talking', You: 'Talking' });
   await assertAccessible(anna, 'agent-consult');
   for (const locale of ['de', 'ru']) {
-    const page = await openDesk('anna', locale, true);
+    const page = await openDesk(browser, home, 'anna', locale, true);
     await waitVisible(page.locator('.agent-disposition'));
     await assertNoOverflow(page, `agent-consult-${locale}`);
     await page.context().close();
@@ -154,7 +132,7 @@ await runScenario(async () => {
   await waitVisible(region(call, 'Previous calls').getByText(NOTE));
 
   // The agent is told when a supervisor listens.
-  const petra = await openDesk('petra', 'de');
+  const petra = await openDesk(browser, home, 'petra', 'de');
   await waitForText(petra, 'Verbunden');
   await assertNoOverflow(petra, 'agent-idle-de');
   const callId = await inboundForm.getAttribute('data-call');
@@ -175,10 +153,10 @@ await runScenario(async () => {
   await waitVisible(button(recentCalls, 'Redial: +4989777'));
 
   // An operator who belongs to a queue cannot take calls, and another tenant's agent sees nothing of this tenant.
-  const otto = await openDesk('otto', 'en-GB');
+  const otto = await openDesk(browser, home, 'otto', 'en-GB');
   assert.equal(await region(otto, 'My status').getByRole('button').count(), 0);
   await otto.context().close();
-  const zoe = await openDesk('zoe@acme', 'ru');
+  const zoe = await openDesk(browser, home, 'zoe@acme', 'ru');
   await waitForText(zoe, 'Недавних звонков нет.');
   await assertNoOverflow(zoe, 'agent-idle-ru');
   await zoe.getByRole('searchbox').fill('anna');

@@ -44,7 +44,7 @@ await runScenario(async () => {
   await requestStep('the customer calls');
   await button(anna, 'Answer').click();
   await waitVisible(region(anna, 'Call').getByRole('heading', { name: '<i>Ada</i> & Co' }));
-  await waitVisible(region(anna, 'Call').getByText('front, step 1: 1'));
+  await waitVisible(region(anna, 'Call').getByText('front: support (1)'));
   await assertTwoWayAudio(anna, ANNA);
   await anna.reload();
   await assertTwoWayAudio(anna, ANNA);

@@ -63,6 +63,25 @@ fn agent_consults_records_and_dials_out() -> anyhow::Result<()> {
 }
 
 #[test]
+fn agent_consults_a_queue_fills_in_the_script_and_forwards_calls() -> anyhow::Result<()> {
+    let config = "\
+--- { kind: Centre, name: main, country: DE }
+--- { kind: Queue, name: support, title: Support, ring_seconds: 120, wrap_up_seconds: 120, script_fields: [
+      { name: order, label: Order number, format: number, required: true },
+      { name: product, label: Product, format: choice, choices: [Router, Phone] },
+      { name: solved, label: Solved, format: yes-no }] }
+--- { kind: Queue, name: billing, title: Billing, ring_seconds: 120, script_fields: [{ name: order, label: Order }] }
+--- { kind: Number, name: '5003', route: { queue: support } }
+--- { kind: Caller, name: ada, title: Ada Lang, numbers: '+4930123' }
+--- { kind: Agent, name: visitor, password: visitor-secret, test_caller: true, number: '+4930123' }
+--- { kind: Agent, name: anna, title: Anna Lindqvist, password: anna-secret, queues: [support], calls_out: ['+49'] }
+--- { kind: Agent, name: boris, title: Boris Ivanov, password: boris-secret, queues: [billing] }
+";
+    let mut cluster = DevCluster::start(DevClusterOptions::one_node(config))?;
+    run_browser_script(&mut cluster, "warm-transfer", "", |_, _| Ok(()))
+}
+
+#[test]
 #[ignore = "needs Firefox; `make nightly` installs it and runs this test"]
 fn agent_logs_in_and_talks_in_firefox() -> anyhow::Result<()> {
     let config = "kind: Centre\nname: main\ndispositions: [Solved]\n---\nkind: Queue\nname: support\n---\n\
