@@ -11,6 +11,7 @@ import { Field, type ControlAttributes } from '../ui/field.tsx';
 import { formatNumber } from '../ui/format.ts';
 import { useChanges, useDebounced } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
+import { useNames } from '../ui/names.ts';
 
 const OPTIONS_MAX = 20;
 
@@ -37,6 +38,7 @@ export function AgentPicker({ live, value, onChange, scope, emptyLabel, allowsUn
   const termsOf = (text: string): LiveQuery['search'] => (allowsUnknown && !text ? [{ text, states: [] }] : searchTerms(text));
   const queryFor = (text: string): LiveQuery => ({ table: 'VIEW_TABLE_AGENTS', ...scope, search: termsOf(text), limit: OPTIONS_MAX });
   const view = useView(live, 'agent-picker', search === undefined ? undefined : queryFor(debounced));
+  const names = useNames();
   useChanges(live.titles);
 
   const { agents = [], total = 0 } = view.page ?? {};
