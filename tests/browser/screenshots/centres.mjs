@@ -37,6 +37,7 @@ export async function withCentre(program, browser, kind, use) {
       visit: (path) => visit(browser, home + path),
       async open(user, route) {
         const page = await logIn(await visit(browser, `${home}/${route}`), user);
+        await page.setViewportSize({ width: 1280, height: 800 });
         await waitVisible(page.locator('.connection.fresh'));
         return page;
       },

@@ -20,7 +20,10 @@ function picture(user, route, prepare) {
 /** @type {Record<'demo' | 'empty', Record<string, Picture>>} */
 export const PICTURES = {
   empty: {
-    'setup': picture('admin', '#setup/trunk'),
+    'setup': picture('admin', '#setup/trunk', async (page) => {
+      await field(page, 'Name').fill('Example Telecom');
+      await field(page, 'Host').fill('sip.carrier.example');
+    }),
   },
   demo: {
     'setup-test-call': picture('admin', '#setup/test'),
@@ -51,7 +54,7 @@ export const PICTURES = {
       await press(page, 'Create an invitation link');
       await waitVisible(page.getByRole('dialog').getByRole('textbox'));
     }),
-    'ivr-editor': picture('admin', '#ivr/front'),
+    'ivr-editor': picture('admin', '#ivr/front', (page) => page.getByText('4. Menu').evaluate((step) => step.scrollIntoView({ block: 'center' }))),
     'speech-menu': picture('admin', '#ivr/speak'),
     'ivr-template': picture('admin', '#ivr', async (page) => {
       await press(page, 'Add flow');
@@ -72,7 +75,7 @@ export const PICTURES = {
       await press(page, 'Import contacts');
       const example = /```csv\n([^`]*)/.exec(await readFile(new URL('../../../docs/list-imports.md', import.meta.url), 'utf8'))?.[1] ?? '';
       await page.locator('[type="file"]').setInputFiles({ name: 'renewals.csv', mimeType: 'text/csv', buffer: Buffer.from(example) });
-      await waitVisible(page.getByRole('dialog').getByRole('table'));
+      await page.getByRole('dialog').getByRole('combobox', { name: /Reach/ }).selectOption({ label: 'Phone number' });
     }),
     'recording-policy': picture('admin', '#configuration/recording'),
     'transcript-search': picture('admin', '#contacts/transcripts'),
@@ -81,7 +84,7 @@ export const PICTURES = {
     'agent-page': picture('petra', '#supervisor/agents/anna'),
     'add-agents': picture('petra', '#supervisor/queues/billing', async (page) => {
       await press(page, 'Add agents');
-      await page.getByRole('dialog').getByRole('checkbox').first().check();
+      await page.getByRole('dialog').getByRole('checkbox', { name: /Farid/ }).check();
     }),
     'queue-page': picture('petra', '#supervisor/queues/support'),
     'wallboard': picture('petra', '#wallboard'),
@@ -89,7 +92,7 @@ export const PICTURES = {
       await press(page, /^Listen:/);
       await waitVisible(page.getByRole('button', { name: 'Stop monitoring' }));
     }),
-    'contact': picture('admin', '#contacts', (page) => page.locator('tbody tr').filter({ hasNotText: 'Generated' }).filter({ hasText: 'Answered' }).getByRole('link').first().click()),
+    'contact': picture('admin', '#contacts', (page) => page.locator('tbody tr').filter({ hasNotText: 'Generated' }).filter({ hasText: 'Answered' }).last().getByRole('link').first().click()),
     'alert-thresholds': picture('petra', '#supervisor/queues/billing', (page) => press(page, 'Edit thresholds')),
     'queue-alerts': picture('petra', '#supervisor/queues/billing', async (page) => {
       await press(page, 'Edit thresholds');
