@@ -35,6 +35,8 @@ export interface EditorOptions {
   relatedDocuments?: () => Promise<ConfigDocument[] | undefined>;
   /** Asks the user before a change to a stored document is saved, and resolves to whether to continue. */
   confirmSave?: (draft: ConfigDocument, stored: ConfigDocument) => Promise<boolean>;
+  /** Leaves out the notification after a save, because the page shows the result itself. */
+  isQuiet?: boolean;
   /** Called after a save. A page for a new document then replaces its route with that of the saved document. */
   onSaved?: (document: ConfigDocument, reply: ApplyReply) => void | Promise<void>;
 }
@@ -170,7 +172,7 @@ export function useDocumentEditor(kind: string, name: string | undefined, option
     const saved = loaded && loaded.version >= reply.version ? loaded.document : { ...sent, name: savedName };
     // What the user typed during the request stays in the draft.
     update({ stored: saved, draft: merge(typed, latest.current.state.draft, saved).merged, note: '', failureCount: 0, serverErrors: undefined, result: { reply, isSaved: true } });
-    showToast(t.savedAsVersion(reply.version));
+    if (!latest.current.options.isQuiet) showToast(t.savedAsVersion(reply.version));
     await latest.current.options.onSaved?.(saved, reply);
   }
 

@@ -13,7 +13,7 @@ export const FIELD_HELP: Record<string, Translations> = {
     'Die API, YAML-Dateien und cordctl verwenden sie. Sie lässt sich später nicht ändern.',
     'Используется в API, файлах YAML и cordctl. Изменить его позже нельзя.',
   ],
-  'common-fields.title': ['What lists and reports show, in any language.', 'Erscheint in Listen und Berichten, in beliebiger Sprache.', 'Показывается в списках и отчётах, на любом языке.'],
+  'common-fields.title': ['Shown in lists and reports.', 'Erscheint in Listen und Berichten.', 'Показывается в списках и отчётах.'],
   role: ['Determines which pages and actions are available.', 'Bestimmt, welche Seiten und Aktionen verfügbar sind.', 'Определяет доступные страницы и действия.'],
   'agent.team': [
     'The user inherits the team’s queues, skills and defaults.',
@@ -61,9 +61,9 @@ export const FIELD_HELP: Record<string, Translations> = {
     'Обычно это SIP-сервер или его домен. Значение должно точно совпадать с указанным у провайдера.',
   ],
   'trunk-login.password': [
-    'Leave it empty to keep the current one. Enter it again if you change the username or the realm.',
-    'Leer lassen, um das bisherige zu behalten. Nach Änderung von Benutzername oder Realm erneut eingeben.',
-    'Оставьте пустым, чтобы не менять. При смене логина или realm введите заново.',
+    'A saved password is not shown. Enter it again if you change the username or the realm.',
+    'Ein gespeichertes Passwort wird nicht angezeigt. Geben Sie es erneut ein, wenn Sie den Benutzernamen oder den Realm ändern.',
+    'Сохранённый пароль не показывается. Введите его снова, если меняете логин или realm.',
   ],
   calls_out: [
     'Which external numbers may be dialled. Without a setting on the user or the team, none. Transfers of customer calls are limited only if the general settings say so.',

@@ -30,9 +30,9 @@ export function AdvancedOption({ path, children }: { path: string, children: Com
   const [isOpen, setOpen] = useState(false);
   const hasError = useContext(ErrorsContext).has(path);
   return (
-    <details class="config-advanced config-wide" open={isOpen || hasError} onToggle={(event) => setOpen(event.currentTarget.open)}>
+    <details class="config-advanced" open={isOpen || hasError} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>{t.advanced}</summary>
-      {(isOpen || hasError) && <div class="config-fields">{children}</div>}
+      {(isOpen || hasError) && children}
     </details>
   );
 }

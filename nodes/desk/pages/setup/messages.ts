@@ -79,6 +79,11 @@ export const t = defineMessages({
     'Es läuft kein Gateway, daher kann kein Anruf ankommen. Informieren Sie die Person, die Cordboard installiert hat.',
     'Ни один шлюз не работает, поэтому звонки не поступают. Сообщите тому, кто устанавливал Cordboard.',
   ],
+  noAddresses: [
+    'Until you enter your carrier’s addresses, every inbound call is rejected. If you do not know them, continue: the test call will show one.',
+    'Solange Sie die Adressen Ihres Anbieters nicht eintragen, wird jeder eingehende Anruf abgewiesen. Wenn Sie sie nicht kennen, fahren Sie fort: Der Testanruf zeigt eine an.',
+    'Пока адреса провайдера не указаны, все входящие звонки отклоняются. Если вы их не знаете, продолжайте: тестовый звонок покажет один из них.',
+  ],
   saveAndCheck: ['Save and check', 'Speichern und prüfen', 'Сохранить и проверить'],
   askForTrunk: [
     'Trunks are shared by all tenants, so only the operator of this Cordboard cluster can connect a carrier. Ask the operator:',

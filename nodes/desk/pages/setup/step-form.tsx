@@ -1,5 +1,6 @@
 // The form of a step that creates or changes one document.
 import type { ComponentChildren, VNode } from 'preact';
+import { useRef } from 'preact/hooks';
 import { useDocumentEditor, type DocumentEditor, type EditorOptions } from '../config/document-editor.tsx';
 import { ErrorsContext } from '../config/editor-parts.tsx';
 import { SaveResult } from '../config/save-bar.tsx';
@@ -22,14 +23,22 @@ interface StepEditorOptions extends EditorOptions {
   suggest?: (document: ConfigDocument) => ConfigDocument;
 }
 
-/** Edits the document of a step, or a new one. */
-export function useStepEditor(kind: string, document: ConfigDocument | undefined, { suggest, ...options }: StepEditorOptions = {}): DocumentEditor {
-  const editor = useDocumentEditor(kind, document?.name, options);
+/** Edits the document of a step, or a new one. After a save with warnings, `save` resolves to false once, so that the step stays open to show them. */
+export function useStepEditor(kind: string, document: ConfigDocument | undefined, { suggest, onSaved, ...options }: StepEditorOptions = {}): DocumentEditor {
+  const hasWarnings = useRef(false);
+  const editor = useDocumentEditor(kind, document?.name, {
+    ...options,
+    isQuiet: true,
+    async onSaved(saved, reply) {
+      hasWarnings.current = reply.warnings.length > 0;
+      await onSaved?.(saved, reply);
+    },
+  });
   const draft = suggest && editor.draft === editor.query.data ? suggest(editor.draft) : editor.draft;
   async function save(): Promise<boolean> {
     if (isEqual(draft, editor.stored)) return true;
     editor.setDraft(draft);
-    return editor.save();
+    return await editor.save() && !hasWarnings.current;
   }
   return { ...editor, draft, save };
 }

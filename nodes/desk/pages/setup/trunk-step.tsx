@@ -28,6 +28,7 @@ function TrunkForm({ setup, onNext, onChanged }: StepProps): VNode {
   const gateways = useQuery(async () => (await rpc('Admin/ListGateways')).gateways.filter(({ up }) => up).map(({ sip }) => sip), []).data;
   const editor = useStepEditor('Trunk', setup.trunk, {
     initial: { title: t.defaultTrunk },
+    onSaved: onChanged,
     validate: (trunk) => new Map(!firstHost(trunk).host && (trunk.registration || !trunk.addresses) ? [['hosts[0].host', editorText.required]] : []),
   });
   const { draft, stored, errors } = editor;
@@ -39,7 +40,7 @@ function TrunkForm({ setup, onNext, onChanged }: StepProps): VNode {
   return (
     <>
       {stored && <TrunkState trunk={stored} />}
-      <StepForm editor={editor} action={isSaved ? editorText.continue : t.saveAndCheck} onSaved={isSaved ? onNext : onChanged}>
+      <StepForm editor={editor} action={isSaved ? editorText.continue : t.saveAndCheck} onSaved={() => isSaved && onNext()}>
         <IdentityFields editor={editor} />
         <fieldset class="config-group">
           <legend>{t.authentication}</legend>
@@ -55,6 +56,7 @@ function TrunkForm({ setup, onNext, onChanged }: StepProps): VNode {
           <SchemaFields section="trunk-login" path="login" only={['user', 'password', 'realm']} value={asMapping(draft.login)} errors={errors} onChange={(login) => change({ ...draft, login })} />
         )}
         <SchemaFields section="Trunk" only={['addresses']} value={draft} errors={errors} onChange={change} />
+        {stored && !draft.addresses && <p class="warning-box">{t.noAddresses}</p>}
       </StepForm>
     </>
   );

@@ -49,7 +49,7 @@ function Members({ queue }: { queue: string }): VNode | null {
 }
 
 function OwnMembership({ queue, onChanged }: { queue: string, onChanged: () => void }): VNode {
-  const editor = useDocumentEditor('Agent', useApp().session.name, { onSaved: onChanged });
+  const editor = useDocumentEditor('Agent', useApp().session.name, { isQuiet: true, onSaved: onChanged });
   const memberships = asList(editor.draft.queues);
   const others = memberships.filter((membership) => (isMapping(membership) ? membership.name : membership) !== queue);
   const isMember = others.length < memberships.length;
@@ -66,7 +66,7 @@ function OwnMembership({ queue, onChanged }: { queue: string, onChanged: () => v
 }
 
 function NewAgent({ queue, onAdded }: { queue: string, onAdded: () => void }): VNode {
-  const editor = useDocumentEditor('Agent', undefined, { initial: { queues: [{ name: queue }] }, onSaved: ({ name, title }) => void inviteUsers([{ name, title }]) });
+  const editor = useDocumentEditor('Agent', undefined, { initial: { queues: [{ name: queue }] }, isQuiet: true, onSaved: ({ name, title }) => void inviteUsers([{ name, title }]) });
   return (
     <StepForm editor={editor} action={t.addAndInvite} isSecondary onSaved={onAdded}>
       <IdentityFields editor={editor} />
