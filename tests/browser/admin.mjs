@@ -91,7 +91,7 @@ async function editSeveralUsers(page) {
   await field(dialog, 'Queue').selectOption('support');
   await save(page, () => press(dialog, 'Save'));
   assert.deepEqual((await stored(page, 'agents/nina'))['queues'], [{ name: 'sales' }, { name: 'support' }]);
-  await page.getByRole('searchbox').fill('support supervisor');
+  await page.getByRole('searchbox').fill('übel supervisor');
   await waitVisible(page.getByText('1 in total'));
 }
 

@@ -90,7 +90,7 @@ async function staffQueue(page) {
 async function makeTestCalls(page) {
   const rejections = region(page, 'Rejected calls');
   await requestStep('call +493055500');
-  const rejection = await rejections.getByText(/which no trunk lists/).innerText();
+  const rejection = await rejections.getByText(/which no trunk listed/).innerText();
   await assertAccessible(page, 'setup-test');
   await rejections.getByRole('link', { name: 'SIP trunk' }).click();
   await field(page, 'Accept calls from').fill(/127(\.\d+){3}/.exec(rejection)?.[0] ?? '');
@@ -128,7 +128,7 @@ async function createTenant(page) {
   await field(page, 'Password').fill('first-secret');
   await assertAccessible(page, 'tenant-form');
   await press(page, 'Save');
-  await waitVisible(page.getByText('Its administrator logs in as “joerg-weiss”.'));
+  await waitVisible(page.getByText('Its administrator logs in as “joerg-weiss@acme-gmbh”.'));
   assert.equal((await page.request.get(`${address}/api/v1/config/agents/joerg-weiss`)).status(), 404, 'the default tenant must not see the new admin');
 }
 
@@ -137,7 +137,7 @@ await runScenario(async () => {
   const page = await logIn(await visit(browser, address), 'ada');
   for (const step of [connectCarrier, routeNumber, staffQueue, makeTestCalls, createTenant]) await step(page);
 
-  const tenant = await logIn(await visit(browser, address), 'joerg-weiss', 'first-secret');
+  const tenant = await logIn(await visit(browser, address), 'joerg-weiss@acme-gmbh', 'first-secret');
   await waitVisible(tenant.getByText('0 of 7 steps done'));
   await openStep(tenant, 'SIP trunk');
   await waitVisible(tenant.getByText('only the operator of this Cordboard cluster can connect a carrier'));

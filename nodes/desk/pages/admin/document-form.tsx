@@ -9,6 +9,7 @@ import { fieldHelp, fieldLabel, kindLabel } from '../config/labels.ts';
 import { findField, kindSchema } from '../config/schema.ts';
 import { withKey, type ConfigMapping } from '../config/values.ts';
 import { labelOf } from '../i18n.ts';
+import { useApp } from '../shell/app-context.ts';
 import { navigate, replaceRoute, routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';
@@ -52,7 +53,7 @@ export function usePageEditor({ kind, basePath, name, copyOf }: DocumentFormProp
 
 /** The display name and the identifier, followed by `children`. Only a phone number and a user's login are identifiers that people need to see. */
 export function IdentityFields({ editor, children }: { editor: DocumentEditor, children?: ComponentChildren }): VNode {
-  const { draft, setDraft, stored } = editor;
+  const [{ session }, { draft, setDraft, stored }] = [useApp(), editor];
   const texts = (key: string): { label: string, help: string } => {
     const field = findField('common-fields', key);
     return { label: fieldLabel({ section: 'common-fields', key }), help: field ? fieldHelp(field) : '' };
@@ -69,7 +70,7 @@ export function IdentityFields({ editor, children }: { editor: DocumentEditor, c
               onInput={(event) => setDraft(withKey(draft, 'title', event.currentTarget.value || undefined))} />
           )}
         </InputFrame>
-        {isUser && <IdentifierInput {...identifier} label={t.login} help={t.loginHelp} />}
+        {isUser && <IdentifierInput {...identifier} label={t.login} help={t.loginHelp(session.tenant)} />}
         {children}
         {!isNumber && !isUser && <AdvancedOption path="name"><IdentifierInput {...identifier} {...texts('name')} /></AdvancedOption>}
       </div>

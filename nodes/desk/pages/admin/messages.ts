@@ -50,7 +50,9 @@ export const t = defineMessages({
   blocked: ['Blocked', 'Gesperrt', 'Заблокировано'],
   login: ['Login', 'Login', 'Логин'],
   loginHelp: [
-    'What the user types to log in. It cannot be changed later.', 'Damit meldet sich der Benutzer an. Es lässt sich später nicht ändern.', 'Вводится при входе в систему. Изменить его позже нельзя.',
+    (tenant: string) => `What the user types to log in${tenant && `, followed by @${tenant}`}. It cannot be changed later.`,
+    (tenant: string) => `Damit meldet sich der Benutzer an${tenant && `, gefolgt von @${tenant}`}. Es lässt sich später nicht ändern.`,
+    (tenant: string) => `Вводится при входе в систему${tenant && ` с добавлением @${tenant}`}. Изменить его позже нельзя.`,
   ],
   numberHelp: [
     'The number as your provider delivers it. It cannot be changed later.',

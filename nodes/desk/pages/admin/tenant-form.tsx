@@ -53,7 +53,7 @@ export function TenantForm(props: DocumentFormProps): VNode {
     },
     validateOnServer: async ({ name }) => new Map(await loadDocument('Tenant', name) ? [['name', editorText.nameTaken]] : []),
     relatedDocuments: async (): Promise<ConfigDocument[]> => [{ ...firstAdmin, tenant: withIdentifiers(editor.draft).name }],
-    onSaved: () => setCreatedLogin(firstAdmin.name),
+    onSaved: ({ name }) => setCreatedLogin(`${firstAdmin.name}@${name}`),
   });
 
   return (
@@ -70,7 +70,7 @@ export function TenantForm(props: DocumentFormProps): VNode {
                 <InputFrame label={t.adminName} path="admin.title">
                   {(attributes) => <input {...attributes} autocomplete="off" value={user.title} onInput={(event) => setUser({ ...user, title: event.currentTarget.value })} />}
                 </InputFrame>
-                <IdentifierInput label={admin.login} help={admin.loginHelp} path="admin.name" value={user.name} derived={derivedName(user)} onChange={(name) => setUser({ ...user, name })} />
+                <IdentifierInput label={admin.login} help={admin.loginHelp(withIdentifiers(editor.draft).name || '…')} path="admin.name" value={user.name} derived={derivedName(user)} onChange={(name) => setUser({ ...user, name })} />
                 <InputFrame label={admin.password} help={t.passwordHelp} path="admin.password">
                   {(attributes) => <input {...attributes} type="password" autocomplete="new-password" value={user.password} onInput={(event) => setUser({ ...user, password: event.currentTarget.value })} />}
                 </InputFrame>

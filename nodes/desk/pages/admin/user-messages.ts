@@ -5,7 +5,7 @@ export const t = defineMessages({
   account: ['Account', 'Konto', 'Учётная запись'],
   invite: ['Invite', 'Einladen', 'Пригласить'],
   createLink: ['Create an invitation link', 'Einladungslink erstellen', 'Создать ссылку-приглашение'],
-  inviteOnSave: ['Invite this user to choose a password', 'Diesen Benutzer einladen, ein Passwort zu wählen', 'Пригласить пользователя задать пароль'],
+  inviteOnSave: ['Invite this user', 'Diesen Benutzer einladen', 'Пригласить этого пользователя'],
   inviteMany: [
     (count: number) => `Users to invite: ${count}. Each gets a link to choose a password, which replaces any earlier link.`,
     (count: number) => `Einzuladende Benutzer: ${count}. Jeder erhält einen Link, um ein Passwort zu wählen. Er ersetzt frühere Links.`,

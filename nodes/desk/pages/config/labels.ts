@@ -84,6 +84,7 @@ export function followPath(kind: string, path: string, titleOf?: TitleOf): { lab
     const field = memberOf(type, key);
     const title = type?.type === 'mapping' && type.key.type === 'reference' ? titleOf?.(type.key.kind, key) : undefined;
     type = type?.type === 'mapping' ? type.value : field?.value;
+    if (index && type?.type === 'list') type = type.item;
     lastField = field ?? lastField;
     return `${field ? fieldLabel(field) : title ?? key}${index ? ` ${Number(index) + 1}` : ''}`;
   });

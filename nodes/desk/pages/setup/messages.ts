@@ -165,14 +165,14 @@ export const t = defineMessages({
 /** What to do about a rejected call, by its cause. */
 export const remedies = defineMessages({
   'unknown-source': [
-    ({ source }: RefusedCall) => `A call came from ${source}, which no trunk lists. If that address belongs to your carrier, add it to the trunk. Otherwise ignore the call.`,
-    ({ source }: RefusedCall) => `Ein Anruf kam von ${source}, das kein Trunk aufführt. Gehört die Adresse Ihrem Anbieter, tragen Sie sie im Trunk ein. Andernfalls ignorieren Sie den Anruf.`,
-    ({ source }: RefusedCall) => `Звонок пришёл с адреса ${source}, которого нет ни в одном транке. Если это адрес вашего провайдера, добавьте его в транк. Иначе не обращайте на звонок внимания.`,
+    ({ source }: RefusedCall) => `A call came from ${source}, which no trunk listed at that time. If that address belongs to your carrier, add it to the trunk. Otherwise ignore the call.`,
+    ({ source }: RefusedCall) => `Ein Anruf kam von ${source}, das zu dieser Zeit kein Trunk aufführte. Gehört die Adresse Ihrem Anbieter, tragen Sie sie im Trunk ein. Andernfalls ignorieren Sie den Anruf.`,
+    ({ source }: RefusedCall) => `Звонок пришёл с адреса ${source}, которого тогда не было ни в одном транке. Если это адрес вашего провайдера, добавьте его в транк. Иначе не обращайте на звонок внимания.`,
   ],
   'unknown-number': [
-    ({ number }: RefusedCall) => `The carrier sent a call to ${number}, which is not one of your phone numbers. Add the number exactly like this.`,
-    ({ number }: RefusedCall) => `Der Anbieter hat einen Anruf an ${number} gesendet, was keine Ihrer Rufnummern ist. Fügen Sie die Nummer genau so hinzu.`,
-    ({ number }: RefusedCall) => `Провайдер передал звонок на ${number}, но такого номера у вас нет. Добавьте номер именно в таком виде.`,
+    ({ number }: RefusedCall) => `The carrier sent a call to ${number}, which was not one of your phone numbers at that time. Add the number exactly like this.`,
+    ({ number }: RefusedCall) => `Der Anbieter hat einen Anruf an ${number} gesendet, was zu dieser Zeit keine Ihrer Rufnummern war. Fügen Sie die Nummer genau so hinzu.`,
+    ({ number }: RefusedCall) => `Провайдер передал звонок на ${number}, но такого номера у вас тогда не было. Добавьте номер именно в таком виде.`,
   ],
   'queue-closed': [() => `The call came outside business hours.`, () => `Der Anruf kam außerhalb der Öffnungszeiten.`, () => `Звонок поступил в нерабочее время.`],
   media: [

@@ -22,7 +22,8 @@ import { NeedsQueue } from './routing-steps.tsx';
 import type { StepProps } from './step-form.tsx';
 
 export const REFRESH_INTERVAL_MS = 2000;
-const REJECTIONS_MAX = 3;
+/** The limit is per cause, so that the calls of SIP scanners cannot hide another cause. */
+const REJECTIONS_PER_CAUSE_MAX = 2;
 
 const stepLink = (step: Step): VNode => <a href={routeTo(['setup', step])}>{stepTitles[step]}</a>;
 
@@ -92,7 +93,9 @@ function Rejections(): VNode {
       <QueryResult query={query}>
         {(calls) => !calls.length ? <p class="muted">{session.tenant ? t.noRejectionsOfTenant : t.noRejections}</p> : (
           <>
-            <ul class="stack">{calls.slice(0, REJECTIONS_MAX).map((call, index) => <Rejection key={index} call={call} />)}</ul>
+            <ul class="stack">
+              {[...Map.groupBy(calls, ({ cause }) => cause).values()].flatMap((rows) => rows.slice(0, REJECTIONS_PER_CAUSE_MAX)).map((call, index) => <Rejection key={index} call={call} />)}
+            </ul>
             <a href={routeTo(['contacts', 'rejected-calls'])}>{t.allRejections}</a>
           </>
         )}
