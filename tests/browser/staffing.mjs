@@ -44,7 +44,7 @@ async function staffBilling(petra) {
   const first = petra.getByRole('list', { name: 'Agents, with idle agents first' }).getByRole('checkbox').first();
   await first.check();
   await waitVisible(petra.getByText('Chosen: Anna Lindqvist'));
-  assert.equal(await petra.getByRole('dialog').getByText(/Zoe|Carl/).count(), 0, 'members and agents of other teams are not offered');
+  assert.equal(await petra.getByRole('dialog').getByText(/Zoe|Carl|visitor/).count(), 0, 'members, test callers and agents of other teams are not offered');
   await assertAccessible(petra, 'add-agents');
   await petra.getByRole('dialog').getByRole('button', { name: 'Add', exact: true }).click();
   await waitVisible(row(petra, 'Members in your teams', /^Anna Lindqvist Talking/));

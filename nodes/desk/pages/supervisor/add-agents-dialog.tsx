@@ -13,6 +13,7 @@ import { formatNumber } from '../ui/format.ts';
 import { useDebounced } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
+import { useAssignments } from './assignments.ts';
 import { ChangeDialog, loadOptions } from './change-dialog.tsx';
 import { ShortList } from './links.tsx';
 import { PAGE_SIZE, titleOf } from './live-table.tsx';
@@ -45,7 +46,7 @@ function AddAgentsDialog({ live, queue, onClose }: { live: LiveState, queue: Sta
     table: 'VIEW_TABLE_AGENTS', not_in_queue: queue.name, search: searchTerms(useDebounced(search), stateLabels, reasonLabels), limit: PAGE_SIZE,
     order_by: [{ column: 'VIEW_COLUMN_STATE', descending: false }, { column: 'VIEW_COLUMN_DURATION', descending: true }],
   });
-  const agents = useStableOrder(page?.agents ?? [], JSON.stringify(page?.query.search));
+  const agents = useStableOrder(useAssignable(page?.agents ?? []), JSON.stringify(page?.query.search));
 
   const isChosen = ({ name }: DeskAgent): boolean => chosen.some((agent) => agent.name === name);
   const toggle = (agent: DeskAgent): void => setChosen(isChosen(agent) ? chosen.filter(({ name }) => name !== agent.name) : [...chosen, agent]);
@@ -56,7 +57,7 @@ function AddAgentsDialog({ live, queue, onClose }: { live: LiveState, queue: Sta
   };
   const status = !page ? common.loading
     : !page.total ? (page.unfilteredTotal ? common.noMatches : t.noCandidates)
-      : page.total > agents.length ? common.firstMatches(formatNumber(agents.length), formatNumber(page.total)) : '';
+      : page.total > page.agents.length ? common.firstMatches(formatNumber(agents.length), formatNumber(page.total)) : '';
   return (
     <ChangeDialog title={`${t.addAgents}: ${titleOf(queue)}`} action={t.add} request={chosen.length ? request : undefined} joined={queue} wide onClose={onClose}>
       <input type="search" placeholder={t.searchAgents} aria-label={t.searchAgents} autocomplete="off" value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
@@ -76,6 +77,14 @@ function AddAgentsDialog({ live, queue, onClose }: { live: LiveState, queue: Sta
       <label class="checkbox"><input type="checkbox" checked={leavesOthers} onChange={() => setLeavesOthers(!leavesOthers)} />{t.leaveOthers}</label>
     </ChangeDialog>
   );
+}
+
+/** Leaves out test callers and deactivated users. Live rows do not mark test callers, but the list of assignments omits both. */
+function useAssignable(agents: DeskAgent[]): DeskAgent[] {
+  const [assignable] = useState(() => new Set<string>());
+  const { data, error } = useAssignments(agents.length ? { agents: agents.map(({ name }) => name).sort() } : undefined);
+  data?.forEach(({ name }) => assignable.add(name));
+  return error ? agents : agents.filter(({ name }) => assignable.has(name));
 }
 
 /** Keeps each agent where they first appeared for a search, so that no row moves away under the pointer when a state changes. */

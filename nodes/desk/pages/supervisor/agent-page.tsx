@@ -12,6 +12,7 @@ import { DataTable, type Column } from '../ui/data-table.tsx';
 import { QueryResult } from '../ui/errors.tsx';
 import { formatNumber, formatRoundedDuration, formatTimestamp } from '../ui/format.ts';
 import { useQuery, useRefresh } from '../ui/hooks.ts';
+import { Icon } from '../ui/icon.tsx';
 import { MenuButton } from '../ui/menu.tsx';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
@@ -52,7 +53,7 @@ export function AgentPage({ name }: { name: string }): VNode {
       <header class="page-header">
         <BackLink />
         <h1>{titleOf(agent)}</h1>
-        {agent.team && <span class="muted">{common.team}: {names.of('Team', agent.team)}</span>}
+        {agent.team && <span class="supervisor-team muted" title={common.team}><Icon name="people" />{names.of('Team', agent.team)}</span>}
         <p class="supervisor-status"><AgentStatus agent={agent} /> {agent.state !== 'logged-out' && <Timer sinceMs={activitySinceMs(agent, page.callsById)} />}</p>
         {canSupervise(app.session) && <MenuButton label={`${common.actions}: ${titleOf(agent)}`} items={() => agentMenuItems(app, agent, page.callsById)}>{common.actions}</MenuButton>}
       </header>

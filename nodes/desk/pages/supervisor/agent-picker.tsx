@@ -45,7 +45,7 @@ export function AgentPicker({ live, value, onChange, scope, emptyLabel, allowsUn
   const isCurrent = view.answers(queryFor(typed));
   const options: ComboboxOption[] = [
     ...emptyLabel && !typed ? [{ value: '', label: emptyLabel }] : [],
-    ...agents.map((agent) => ({ value: agent.name, label: agent.title || agent.name, detail: [agent.title && agent.name, agent.team, agent.deactivated ? common.deactivated : stateLabel(agent)].filter(Boolean).join(' · ') })),
+    ...agents.map((agent) => ({ value: agent.name, label: agent.title || agent.name, detail: [agent.title && agent.name, names.of('Team', agent.team), agent.deactivated ? common.deactivated : stateLabel(agent)].filter(Boolean).join(' · ') })),
     ...allowsUnknown && typed && isCurrent && !agents.some((agent) => agent.name === typed || agent.title === typed) ? [{ value: typed, label: typed }] : [],
   ];
   const status = !isCurrent ? common.loading : !total ? common.noMatches : total > agents.length ? common.firstMatches(formatNumber(agents.length), formatNumber(total)) : '';

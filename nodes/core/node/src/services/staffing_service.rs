@@ -261,6 +261,7 @@ fn list_page(
         Some(document::Kind::Agent(agent)) => {
             (!request.temporary || !agent.temporary_assignments.is_empty())
                 && !agent.deactivated
+                && !agent.test_caller
                 && access.has_agent(&agent.name)
         }
         _ => false,

@@ -34,6 +34,7 @@ const CONFIG: &str = "\
 --- { kind: Agent, name: anna, title: Anna Lindqvist, team: north, queues: [q2], start: ready, contact: 'sip:anna@127.0.0.1:ANNA' }
 --- { kind: Agent, name: abel, title: Abel Tesfaye-Wondimu, team: north, queues: [q2, q3, q4], start: not-ready, password: abel-secret }
 --- { kind: Agent, name: carl, title: Carl Berg, team: north, queues: [q1] }
+--- { kind: Agent, name: visitor, team: north, test_caller: true }
 --- { kind: Agent, name: zoe, title: Zoe Adler, queues: [q5] }
 --- { kind: Agent, name: petra, title: Petra Voss, password: petra-secret, role: supervisor, leads: [north] }
 ";
