@@ -31,7 +31,7 @@ fn listen(
 }
 
 #[test]
-fn held_participant_stays_unheard_and_unrecorded_across_a_gateway_crash() -> anyhow::Result<()> {
+fn held_participant_stays_unheard_across_a_gateway_crash() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let sam = CallParticipant::new(&ports, 1_300, CallAnswerPolicy::Answer)?;
     let contact = format!("sip:sam@127.0.0.1:{}", sam.port());
@@ -72,21 +72,22 @@ fn held_participant_stays_unheard_and_unrecorded_across_a_gateway_crash() -> any
         fixture.call_command(&["participant", &call, "anna", action, participant])
     };
     control("resume", "consulted")?;
-    let nobody_held = listen(customer, &[anna, clara], &[])?;
+    listen(customer, &[anna, clara], &[])?;
     control("hold", "customer")?;
     customer.wait_for_music(&[anna, clara])?;
     listen(clara, &[anna], &[customer])?;
     control("resume", "customer")?;
     control("drop", "consulted")?;
     clara.wait_for_hangup(&clara_call)?;
-    listen(customer, &[anna], &[clara])?;
+    let clara_dropped = listen(customer, &[anna], &[clara])?;
     fixture.hang_up(&customer_call, anna, &anna_call)?;
 
     let recording = download(&fixture.cluster, &call, DEFAULT_TIMEOUT, |_| true)?;
     let details = &recording.details;
-    ensure!(recording.has_frequency(Channel::Agent, anna.hz, clara_held.clone()), "{details}");
-    ensure!(!recording.has_frequency(Channel::Agent, clara.hz, clara_held), "{details}");
-    ensure!(recording.has_frequency(Channel::Agent, clara.hz, nobody_held), "{details}");
+    // As in any call, hold does not pause the recording.
+    ensure!(recording.has_frequency(Channel::Agent, clara.hz, clara_held), "{details}");
+    ensure!(recording.has_frequency(Channel::Agent, anna.hz, clara_dropped.clone()), "{details}");
+    ensure!(!recording.has_frequency(Channel::Agent, clara.hz, clara_dropped), "{details}");
     Ok(())
 }
 

@@ -68,7 +68,11 @@ fn agent_forwards_only_own_calls_and_only_to_a_permitted_number() -> anyhow::Res
     let text = "{ kind: Forwarding, name: dora, agent: dora, mobile: '+442079460123' }";
     dora.expect(403, "Admin/Apply", &json!({ "files": [{ "name": "f.yaml", "text": text }] }))?;
 
+    let versions = fixture.cluster.query(&["history"])?;
+    set(200, "dora", "+491715550199")?;
+    set(200, "dora", "")?;
     set(200, "dora", "+49 171 555-0123")?;
+    ensure!(fixture.cluster.query(&["history"])? == versions, "a change has created a version");
     fixture.cluster.query_until(&["audit"], |log| {
         log.as_array().into_iter().flatten().any(|line| {
             let subject = line["subject"].as_str().unwrap_or_default();

@@ -52,11 +52,11 @@ pub(crate) struct Call {
     pub(crate) hops: u8,
     /// The agents or numbers from which the call has been forwarded. The list is sent as the
     /// diversion history when the next target is rung.
-    pub(crate) history: Vec<String>,
+    pub(crate) history: Box<[String]>,
     /// The reason for the most recent diversion.
     pub(crate) diverted: DiversionInfo,
-    /// The agent whose mobile the call was forwarded to. It counts towards their outbound limits.
-    pub(crate) forwarded_by: Option<Name>,
+    /// True if the last diversion led to an agent's mobile, which counts towards their outbound limits.
+    pub(crate) is_forwarded_to_mobile: bool,
     /// The milliseconds waited in earlier queues.
     pub(crate) waited_ms: u64,
     /// The most recent announcement for the caller. Its sequence number is 0 if there was none.
@@ -121,9 +121,9 @@ impl Call {
             warm_transfer: None,
             parts: Vec::new(),
             hops: 0,
-            history: Vec::new(),
+            history: Box::default(),
             diverted: DiversionInfo::Unspecified,
-            forwarded_by: None,
+            is_forwarded_to_mobile: false,
             waited_ms: 0,
             announcement: Announcement::default(),
             called_back: false,
@@ -214,10 +214,15 @@ impl Call {
 
     /// Adds a diversion to the call's history.
     pub(crate) fn divert(&mut self, from: String, reason: DiversionInfo, cluster_version: u32) {
-        self.history.push(from);
+        self.history = std::mem::take(&mut self.history).into_iter().chain([from]).collect();
         if Feature::DiversionReasons.is_enabled(cluster_version) {
             self.diverted = reason;
         }
+    }
+
+    /// Returns the name of the agent to whose mobile the call is forwarded.
+    pub(crate) fn mobile_owner(&self) -> Option<&str> {
+        self.history.last().filter(|_| self.is_forwarded_to_mobile).map(String::as_str)
     }
 
     pub(crate) fn leg(&self, number: u32) -> Option<&CallLeg> {

@@ -37,7 +37,6 @@ stored! {
         queue_entry: optional message<SavedQueueEntry> = 24,
         parts: repeated message<SavedCallPart> = 26,
         hops: uint32 = 27,
-        history: repeated string = 28,
         waited_ms: uint64 = 29,
         called_back: bool = 32,
         orphaned_since: optional uint64 = 34,
@@ -55,13 +54,14 @@ stored! {
         desk_details: optional message<SavedDeskDetails> = 52, // Since cluster version 14.
         campaign: optional message<SavedAttempt> = 200, // Since cluster version 14.
         warm_transfer: optional message<SavedWarmTransfer> = 470, // Since cluster version 15.
-        forwarded_by: optional string = 471, // Since cluster version 15.
+        is_forwarded_to_mobile: bool = 471, // Since cluster version 15.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `save_call` replaces with the call's table index.
         state: oneof(SavedCallState) in "12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 23, 42, 201" =>
             Some(save_state(&row.state)),
         caller_leg: uint32 = 25 => row.caller_leg,
+        history: repeated string = 28 => row.history.to_vec(),
         announcement_number: uint32 = 30 => row.announcement.number,
         announcement_parts: repeated string = 31 => row.announcement.parts.clone(),
         previous_owners: uint32 = 33 => row.owner_epoch.saturating_sub(1),
@@ -75,6 +75,7 @@ stored! {
     restore(saved) {
         state: restore_state(saved.state.take().ok_or(Corrupt("invalid call state"))?, &saved)?,
         caller_leg: saved.caller_leg.max(CALLER_LEG),
+        history: saved.history.into_boxed_slice(),
         announcement: Announcement {
             number: saved.announcement_number,
             parts: saved.announcement_parts,

@@ -7,7 +7,6 @@ use super::dial_permissions::may_dial_mobile;
 use super::transfer_targets::{ring_group, try_next_target};
 use super::transfers::begin_transfer;
 use super::{CallHooks, transfer_to};
-use crate::Name;
 use crate::call_store::{Call, TransferKind};
 use crate::calls::transfers::TimedTargets;
 use crate::commands::DiversionInfo;
@@ -99,11 +98,12 @@ pub(crate) fn no_answer_rule(cx: &Context, agent: AgentKey) -> Option<(u64, Time
     Some((after_ms, with_default_ring_times(&rule.targets), rule.is_ring_group))
 }
 
-/// Returns the agent who has just forwarded the call, if `number` is that agent's mobile.
-pub(super) fn owner_of_mobile(cx: &Context, call: &Call, number: &str) -> Option<Name> {
-    let agent = &cx.router[cx.agent_key(call.history.last()?).ok()?];
-    let mut rules = agent.policy.forwarding_rules.iter();
-    rules.any(|rule| rule.mobile() == Some(number)).then(|| agent.name().clone())
+/// Returns true if `number` is the mobile of the agent who has just forwarded the call.
+pub(super) fn is_forwarders_mobile(cx: &Context, call: &Call, number: &str) -> bool {
+    let agent = call.history.last().and_then(|name| cx.agent_key(name).ok());
+    agent.is_some_and(|agent| {
+        cx.router[agent].policy.forwarding_rules.iter().any(|rule| rule.mobile() == Some(number))
+    })
 }
 
 fn is_permitted(cx: &Context, agent: AgentKey, rule: &ForwardingRule) -> bool {

@@ -84,7 +84,7 @@ pub(crate) fn connect_party(
     bridge_caller(cx, key, leg);
     call_timers::set_call_timer(cx, key);
     if let ConnectedParty::Agent(agent) = *party {
-        cx.calls[key].forwarded_by = None;
+        cx.calls[key].is_forwarded_to_mobile = false;
         let row = &mut cx.router[agent];
         if !cx.calls[key].is_internal() {
             row.answered += 1;
@@ -136,10 +136,11 @@ pub(crate) fn end_call_part(
         row.counts.hold_ms += hold_ms;
     }
 
-    let forwarded_by = cx.calls[key].forwarded_by.take();
-    if let Some(owner) = forwarded_by.and_then(|name| cx.router.agents().find(&name)) {
+    let mobile_owner = cx.calls[key].mobile_owner().and_then(|name| cx.router.agents().find(name));
+    if let Some(owner) = mobile_owner {
         cx.router[owner].count_outbound(handle_ms);
     }
+    cx.calls[key].is_forwarded_to_mobile = false;
 
     match agent {
         Some(agent) if cx.calls[key].is_internal() => {

@@ -56,11 +56,9 @@ pub(crate) fn dial_refusal(
 /// Returns true if the agent's permissions and outbound limits allow another call to their mobile.
 pub(super) fn may_dial_mobile(cx: &Context, agent: AgentKey, number: &str) -> bool {
     let permissions = dial_permissions(cx, agent);
-    let name = Some(cx.router[agent].name());
-    let forwarded = cx
-        .calls
-        .iter()
-        .filter(|(_, call)| call.forwarded_by.as_ref() == name && call.is_external());
+    let name: &str = cx.router[agent].name();
+    let forwarded =
+        cx.calls.iter().filter(|(_, call)| call.mobile_owner() == Some(name) && call.is_external());
     may_forward_to(&cx.centre, &permissions.calls_out, number)
         && !is_at_outbound_limit(cx, agent, &permissions, forwarded.count())
 }

@@ -3,7 +3,7 @@
 use core_types::v1::SegmentKind;
 use router::{AssignmentStage, MissedOfferReason};
 
-use super::call_forwarding::{active_forwarding, no_answer_rule, owner_of_mobile};
+use super::call_forwarding::{active_forwarding, is_forwarders_mobile, no_answer_rule};
 use super::consultations::withdraw_consultation;
 use super::dial_permissions::outbound_caller_id;
 use super::transfers::{transfer_failed, write_transfer};
@@ -215,7 +215,7 @@ fn try_agent(
 
 fn dial(cx: &mut Context, key: CallKey, target: &str) -> (ConnectedParty, u32) {
     let name: Name = target.into();
-    cx.calls[key].forwarded_by = owner_of_mobile(cx, &cx.calls[key], target);
+    cx.calls[key].is_forwarded_to_mobile = is_forwarders_mobile(cx, &cx.calls[key], target);
     let caller_id = cx.calls[key].calling_agent.map(|agent| outbound_caller_id(cx, agent));
     let desired = DesiredLegState::dial(name.clone(), caller_id);
     let leg = call_legs::add_leg(cx, key, Some(name.clone()), desired);

@@ -115,7 +115,9 @@ impl ConfigChangeResult {
         self.prune_marks.unmark(&key);
         if let Some(removed) = self.documents.remove(&key) {
             self.changed_accounts.extend(ChangedAccount::between(&removed, None));
-            self.save_previous(key, Some(&removed));
+            if !config::is_mobile_change(Some(&*removed), None) {
+                self.save_previous(key, Some(&removed));
+            }
             self.queue_follow_up(removed);
         }
     }
@@ -126,9 +128,11 @@ impl ConfigChangeResult {
         self.parts.extend(changed_part(before.as_deref(), &document));
         let account = before.as_deref().and_then(|it| ChangedAccount::between(it, Some(&document)));
         self.changed_accounts.extend(account);
-        // Temporary assignments are frequent, and would push real versions out of the history.
+        // Temporary assignments and agents' mobiles change often, and would push real versions out
+        // of the history.
         let is_temporary =
-            before.as_ref().is_some_and(|before| config::is_temporary_change(before, &document));
+            before.as_ref().is_some_and(|before| config::is_temporary_change(before, &document))
+                || config::is_mobile_change(before.as_deref(), Some(&*document));
         if let Some(key) = config::key(&document).filter(|_| !is_temporary) {
             self.save_previous(key, before.as_ref());
         }

@@ -9,6 +9,7 @@ use api_types::v1::DocumentError;
 use super::{
     ConfigChangePlan, apply_planner,
     document_deletion::{is_deletable, plan_without},
+    mobile_forwarding::with_mobile_of,
     submitted_files::sort_diagnostics,
 };
 use crate::checks::{config_submitter::ConfigSubmitter, pending_change::RemovedDocuments};
@@ -61,10 +62,12 @@ pub fn plan_rollback(
     };
     let (mut incoming, mut removed) = (Vec::new(), RemovedDocuments::new());
     for (key, now, then) in then.changes_since(stored).filter(|(key, ..)| key.kind.is_user_kind()) {
+        // Agents set their mobiles themselves, so a rollback must not restore an earlier number.
+        let then = then.and_then(|then| with_mobile_of(then, now.map(|now| &**now)));
         match (now, then) {
             (_, Some(then)) => {
                 incoming.push(ParsedDocument {
-                    document: Arc::clone(then),
+                    document: Arc::new(then),
                     key: key.clone(),
                     source: source.clone(),
                 });

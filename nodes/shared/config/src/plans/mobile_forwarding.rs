@@ -45,6 +45,39 @@ pub fn plan_mobile_forwarding(
     apply_planner::plan(stored, documents, errors, &author)
 }
 
+/// Returns true if a change to a document concerns only an agent's forwarding to a mobile. `None`
+/// stands for a document that does not exist.
+#[must_use]
+pub fn is_mobile_change(before: Option<&Document>, after: Option<&Document>) -> bool {
+    let has_mobile = |document| forwarding(document).is_some_and(|it| !it.mobile.is_empty());
+    let without_mobile = |document| with_mobile_of(document, None);
+    (before.is_some_and(has_mobile) || after.is_some_and(has_mobile))
+        && before.and_then(without_mobile) == after.and_then(without_mobile)
+}
+
+/// Returns a document with the `mobile` settings of `source`, or `None` if nothing remains in it.
+/// Documents of other kinds stay unchanged.
+pub(super) fn with_mobile_of(document: &Document, source: Option<&Document>) -> Option<Document> {
+    let mut document = document.clone();
+    if let Some(Kind::Forwarding(changed)) = &mut document.kind {
+        let source = source.and_then(forwarding).filter(|it| it.agent == changed.agent);
+        (changed.mobile, changed.mobile_when, changed.mobile_after_seconds) = source
+            .map(|it| (it.mobile.clone(), it.mobile_when, it.mobile_after_seconds))
+            .unwrap_or_default();
+        if changed.mobile.is_empty() && changed.rules.is_empty() {
+            return None;
+        }
+    }
+    Some(document)
+}
+
+fn forwarding(document: &Document) -> Option<&Forwarding> {
+    match &document.kind {
+        Some(Kind::Forwarding(forwarding)) => Some(forwarding),
+        _ => None,
+    }
+}
+
 /// Returns an empty document that is named after the agent, unless another one has that name.
 fn new_document(stored: &DocumentStore, tenant: &str, agent: &str) -> Document {
     let mut name = agent.to_owned();

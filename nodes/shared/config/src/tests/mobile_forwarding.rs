@@ -47,3 +47,15 @@ fn agent_is_deleted_together_with_the_forwarding_to_a_mobile() {
     let plan = plan_removal(&documents.into_iter().collect(), kind, "", &["anna".to_owned()]);
     assert_eq!(plan.expect("the agent can be deleted").removals.len(), 2);
 }
+
+#[test]
+fn rollback_keeps_the_current_mobile() {
+    let store = |rule: &str, mobile: &str| -> DocumentStore {
+        let text =
+            AGENTS.replace("rules: [{ when: busy", &format!("{mobile}rules: [{{ when: {rule}"));
+        check_text(&[], &text).expect("the documents are valid").upserts.into_iter().collect()
+    };
+    let (then, now) = (store("busy", "mobile: '+491715550199', "), store("always", ""));
+    let printed = to_yaml(&plan_rollback(&now, &then, 1).expect("the rollback is valid").upserts);
+    assert!(printed.contains("when: busy") && !printed.contains("mobile"), "{printed}");
+}
