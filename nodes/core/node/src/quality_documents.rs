@@ -35,7 +35,7 @@ pub(crate) fn with_defaults<T: api_types::Fields + Clone>(message: &T) -> T {
     message
 }
 
-/// Returns those of the named users of a tenant (empty for `main`) whose role lets them evaluate,
+/// Returns the active ones of the named users of a tenant (empty for `main`) whose role lets them evaluate,
 /// each with the teams that they are limited to.
 pub(crate) fn evaluators<'a>(
     documents: &DocumentStore,
@@ -44,7 +44,9 @@ pub(crate) fn evaluators<'a>(
 ) -> Vec<QualityUser> {
     let users = names.into_iter().filter_map(|name| {
         match documents.find("Agent", tenant, name)?.kind.as_ref()? {
-            document::Kind::Agent(user) if config::can_evaluate(user) => Some(user),
+            document::Kind::Agent(user) if config::can_evaluate(user) && !user.deactivated => {
+                Some(user)
+            }
             _ => None,
         }
     });
