@@ -10,7 +10,7 @@ import type { ConfigValue } from './values.ts';
 
 function ConflictValue({ kind, path, value }: { kind: string, path: string, value: ConfigValue | undefined }): VNode {
   const [names, { field, type }] = [useNames(), followPath(kind, path)];
-  return <p class="config-conflict-value">{describeValue(type, field?.key ?? path, value, names.of) || t.notSet}</p>;
+  return <p>{describeValue(type, field?.key ?? path, value, names.of) || t.notSet}</p>;
 }
 
 /** Resolves to the paths for which the user chose the other user's value, or to undefined if the user cancels. */

@@ -12,7 +12,8 @@ const RING_MS_MAX: u64 = 150_000;
 
 /// Returns the Trunk document of a carrier that listens on `port`. Any other trunk takes precedence.
 pub(crate) fn trunk_document(port: u16) -> String {
-    let hosts = format!("hosts: [{{ host: 127.0.0.1, port: {port} }}]");
+    // The carrier starts after the gateways, so their first health check fails and must be repeated.
+    let hosts = format!("hosts: [{{ host: 127.0.0.1, port: {port} }}]\noptions_seconds: 5");
     format!(
         "kind: Trunk\nname: {TRUNK}\ntitle: Simulated carrier\n{hosts}\nprefixes: [\"+\"]\npriority: 1000\n"
     )
