@@ -17,7 +17,7 @@ const CONFIG: &str = "\
 --- { kind: Centre, name: main, country: DE, dispositions: [sold] }
 --- { kind: Trunk, name: carrier, prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CARRIER }] }
 --- { kind: Agent, name: dora, password: dora-secret, calls_out: ['+49'] }
---- { kind: Number, name: '5003', route: { agent: dora } }
+--- { kind: Number, name: '5003', route: { agent: dora, queue: sales } }
 ";
 const SCRIPT: &str = "{ kind: Queue, name: support, wrap_up_seconds: 0, script_fields: [
     { name: order, format: number }, { name: solved, format: yes-no }] }";
