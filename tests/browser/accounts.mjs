@@ -165,8 +165,9 @@ async function deactivateDuringCall(page, token) {
   await waitVisible(tom.getByRole('region', { name: 'Phone', exact: true }).getByText('Connected'));
   await tom.getByRole('button', { name: 'Ready' }).click();
   await requestStep('a customer calls');
-  await tom.getByRole('button', { name: 'Answer' }).click();
-  await waitVisible(tom.getByRole('button', { name: 'Hold' }));
+  const call = tom.getByRole('region', { name: 'Call', exact: true });
+  await call.getByRole('button', { name: 'Answer' }).click();
+  await waitVisible(call.getByRole('button', { name: 'Hold' }));
 
   await page.goto(`${home}/#users/tom`);
   await waitVisible(page.getByText('This user has an unused link'));

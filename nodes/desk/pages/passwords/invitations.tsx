@@ -104,7 +104,7 @@ function InvitationsDialog({ users, linkOnly, onClose }: { users: readonly Invit
   return (
     <Dialog title={t.invitations} wide onClose={close}>
       <div class="stack invitations">
-        <p role="status">{isBusy ? t.progress(rows.length, users.length) : t.summary(invitedCount - withLinks.length, withLinks.length, users.length - invitedCount)}</p>
+        <p role="status">{isBusy ? t.progress(rows.length, users.length) : users.length > 1 && t.summary(invitedCount - withLinks.length, withLinks.length, users.length - invitedCount)}</p>
         {!isBusy && unsent.length > 0 && (
           <div class="info-box buttons"><span>{t.needsPublicUrl(location.origin)}</span><Button variant="primary" onClick={sendWithPublicUrl}>{t.usePublicUrl}</Button></div>
         )}
