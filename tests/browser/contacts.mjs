@@ -230,7 +230,7 @@ async function browseDemo(foreignCall, foreignEvaluation) {
   await waitVisible(admin.getByText('1–50', { exact: true }));
   await button(admin, 'Next page').click();
   await waitVisible(admin.getByText('51–100'));
-  await admin.getByRole('row', { name: /Generated/ }).getByRole('link').first().click();
+  await admin.getByRole('row', { name: / Demo / }).getByRole('link').first().click();
   await waitVisible(admin.getByText('This call was generated for the demo.'));
   await admin.goBack();
   await waitVisible(admin.getByText('51–100'));

@@ -55,18 +55,18 @@ export function ContactList({ filters, paging, onNoDatabase }: { filters: Filter
   const fields: FilterField[] = [
     { name: 'caller', label: t.callerNumber, type: 'tel' },
     { name: 'number', label: t.dialledNumber, type: 'tel' },
-    { name: 'agent', label: common.agent, type: 'agent' },
-    ...teamChoices.length ? [{ name: 'team', label: common.team, choices: teamChoices }] : [],
-    { name: 'queue', label: common.queue, choices: names.queues },
-    { name: 'disposition', label: common.disposition, choices: allDispositions(session).map((name) => [name, name]) },
-    { name: 'category', label: transcripts.category, choices: categories },
-    { name: 'direction', label: t.direction, choices: Object.entries(directions) },
-    ...hasResults || filters.result ? [{ name: 'result', label: t.result, choices: Object.entries(results) }] : [],
-    ...!hasResults || filters.outcome ? [{ name: 'outcome', label: t.outcome, choices: Object.entries(outcomes) }] : [],
-    { name: 'min', label: t.minSeconds, type: 'number' },
-    { name: 'max', label: t.maxSeconds, type: 'number' },
     { name: 'from', label: t.from, type: 'date' },
     { name: 'to', label: t.to, type: 'date' },
+    ...hasResults || filters.result ? [{ name: 'result', label: t.result, choices: Object.entries(results) }] : [],
+    ...!hasResults || filters.outcome ? [{ name: 'outcome', label: t.outcome, choices: Object.entries(outcomes) }] : [],
+    { name: 'queue', label: common.queue, choices: names.queues },
+    { name: 'agent', label: common.agent, type: 'agent' },
+    ...teamChoices.length ? [{ name: 'team', label: common.team, choices: teamChoices }] : [],
+    { name: 'direction', label: t.direction, choices: Object.entries(directions) },
+    { name: 'disposition', label: common.disposition, choices: allDispositions(session).map((name) => [name, name]) },
+    { name: 'category', label: transcripts.category, choices: categories },
+    { name: 'min', label: t.minSeconds, type: 'number' },
+    { name: 'max', label: t.maxSeconds, type: 'number' },
   ];
   const noMatches = filters.caller || filters.number ? `${common.noMatches} ${t.completeNumber}` : common.noMatches;
   return (
@@ -116,9 +116,14 @@ function columns(names: Names): Column<ContactRecord>[] {
   const link = (contact: ContactRecord): VNode => (
     <a href={routeTo(['contacts', contact.call_id], { contact: String(contact.contact_id) })}>{formatDateTime(contact.started_at_ms)}</a>
   );
+  const directionIcon = ({ direction }: ContactRecord): VNode => (
+    <span class="contacts-direction" role="img" aria-label={labelOf(directions, direction)} title={labelOf(directions, direction)}>
+      <Icon name={direction === 'inbound' || direction === 'outbound' ? direction : 'people'} />
+    </span>
+  );
   return [
     { title: t.started, render: link },
-    { title: t.direction, render: ({ direction }) => <span class="contacts-direction"><Icon name={direction === 'inbound' || direction === 'outbound' ? direction : 'people'} />{labelOf(directions, direction)}</span> },
+    { title: t.direction, heading: <span class="visually-hidden">{t.direction}</span>, render: directionIcon },
     { title: common.caller, render: (contact) => <>{callerName(contact, names)} {isGenerated(contact) && <span class="badge info">{t.generated}</span>}</> },
     { title: t.dialledNumber, render: (contact) => contact.number },
     { title: common.queue, render: (contact) => names.queue(contact.queue) },

@@ -48,7 +48,7 @@ export const t = defineMessages({
   ],
   availableFrom: ['Call history is available from', 'Anrufverlauf verfügbar ab', 'История звонков доступна с'],
   unknownCaller: ['Unknown number', 'Unbekannte Nummer', 'Неизвестный номер'],
-  generated: ['Generated', 'Generiert', 'Демо'],
+  generated: ['Demo', 'Demo', 'Демо'],
   generatedCall: [
     'This call was generated for the demo. It never took place, so it has no recording.',
     'Dieser Anruf wurde für die Demo generiert. Er hat nie stattgefunden und hat daher keine Aufzeichnung.',
