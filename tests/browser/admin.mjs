@@ -270,10 +270,15 @@ async function switchUser(page, user, route) {
 
 /** @param {Page} page */
 async function checkRolesAndTenants(page) {
+  await changeElsewhere(page, 'agents/otto', { title: 'Otto Lind' });
+  const documents = [{ kind: 'Team', name: 'buero-sued' }, { kind: 'Agent', name: 'otto' }];
   // Petra's password also shows that editing her document kept its digests.
   for (const user of ['nina', 'petra']) {
     await switchUser(page, user, 'users');
     assert.equal(await page.getByRole('link', { name: /Users|Configuration/ }).count(), 0, user);
+    // Every role gets display names, but an agent does not get those of other users this way.
+    const reply = await (await page.request.post(`${address}/api/Desk/GetDisplayNames`, { data: { documents }, headers: { origin: address } })).json();
+    assert.deepEqual(reply.documents.map((/** @type {{ title: string }} */ { title }) => title), user === 'nina' ? ['Büro Süd'] : ['Büro Süd', 'Otto Lind']);
   }
   await switchUser(page, 'otto', 'users/nina');
   await waitVisible(page.getByRole('button', { name: 'Reset password' }));
