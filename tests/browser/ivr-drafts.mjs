@@ -126,7 +126,7 @@ const CALLS = {
   mainMenu: [
     [[{ dtmf: '2' }], /^P P dtmf queued:support$/], [[{}, {}, {}], /timeout queued:sales$/], [[{ dtmf: '3' }], /dtmf .*voicemail/], [[], /^P P .*voicemail/, '2027-01-03T12:00'],
   ],
-  callback: [[[{ dtmf: '1' }], /^P P dtmf .*callback-taken/], [[{}], /^P P timeout queued:sales$/]],
+  callback: [[[{ dtmf: '1' }], /^P P dtmf P ended:will be called back$/], [[{}], /^P P timeout queued:sales$/]],
   orderStatus: [
     ...['processing', 'shipped', 'delivered'].map((value) => /** @type {[object[], RegExp]} */ ([[{ dtmf: '4711#' }, { variables: [{ name: 'status', value }] }], /^P dtmf lookup P ended/])),
     [[{ dtmf: '4711#' }, {}], /^P dtmf lookup P queued:sales$/],
@@ -151,7 +151,7 @@ async function playTemplates(page) {
         /** @type {import('../../nodes/desk/pages/api/types.ts').TestFlowReply} */
         const reply = await page.evaluate(async (text) => (await fetch('/api/Flows/TestFlow', { method: 'POST', headers: { 'content-type': 'application/json' }, body: text })).json(), body);
         assert.deepEqual(reply.errors, [], `${template} in ${language}`);
-        const events = reply.events.flatMap(({ kind, detail, prompts: played }) => kind === 'prompts' ? played : [kind === 'queued' ? `${kind}:${detail}` : kind]);
+        const events = reply.events.flatMap(({ kind, detail, prompts: played }) => kind === 'prompts' ? played : [['queued', 'ended'].includes(kind) ? `${kind}:${detail}` : kind]);
         events.forEach((name) => unheard.delete(name));
         assert.match(events.join(' ').replace(/played-\w+/g, 'P'), expected, `${template} in ${language}: ${events.join(' ')}`);
       }

@@ -58,7 +58,13 @@ export const FLOW_TEMPLATES = {
     questions: ['queue'],
     steps({ queue, say, put, toQueue }) {
       if (queue && !queue['callback']) put({ ...queue, callback: true });
-      return [{ say: say('welcome') }, { ask: say('offerCallback'), tries: 1, keys: { 1: { callback: queue?.name } }, otherwise: toQueue }];
+      return [
+        { say: say('welcome') },
+        { ask: say('offerCallback'), tries: 1, keys: { 1: { jump: 'callback' } }, otherwise: toQueue },
+        { 'hang-up': { prompt: 'too-many' } },
+        { label: 'callback', say: say('callbackTaken') },
+        { callback: queue?.name },
+      ];
     },
   },
   orderStatus: {

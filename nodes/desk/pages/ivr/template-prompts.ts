@@ -19,6 +19,11 @@ export const TEMPLATE_PROMPTS = {
     'Wenn wir Sie zurückrufen sollen, drücken Sie die 1. Sie behalten Ihren Platz in der Warteschlange. Andernfalls bleiben Sie bitte am Apparat.',
     'Если хотите, чтобы мы вам перезвонили, нажмите 1. Ваше место в очереди сохранится. Иначе оставайтесь, пожалуйста, на линии.',
   ],
+  callbackTaken: [
+    'Thank you. We will call you back. If you hear music next, we cannot call your number, so please stay on the line.',
+    'Vielen Dank. Wir rufen Sie zurück. Falls Sie gleich Musik hören, können wir Ihre Nummer nicht anrufen. Bleiben Sie dann bitte am Apparat.',
+    'Спасибо. Мы вам перезвоним. Если сейчас заиграет музыка, значит, мы не можем позвонить на ваш номер. Тогда оставайтесь на линии.',
+  ],
   enterOrder: [
     'Please enter your order number, followed by the hash key.',
     'Bitte geben Sie Ihre Bestellnummer ein und drücken Sie danach die Raute-Taste.',

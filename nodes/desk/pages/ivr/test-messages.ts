@@ -41,6 +41,7 @@ export const t = defineMessages({
     (target: string) => `Вызов идёт на ${target}. В тесте никто не отвечает.`,
   ],
   queued: [(queue: string) => `You wait in the queue ${queue}.`, (queue: string) => `Sie warten in der Warteschlange ${queue}.`, (queue: string) => `Вы ожидаете в очереди ${queue}.`],
+  calledBack: ['The call ends, and you will be called back.', 'Der Anruf endet, und Sie werden zurückgerufen.', 'Вызов завершается, вам перезвонят.'],
   ended: ['The call ends.', 'Der Anruf endet.', 'Вызов завершён.'],
   timeLimit: ['The test stops here, because the call is too long.', 'Der Test endet hier, weil der Anruf zu lang ist.', 'Тест остановлен: вызов слишком длинный.'],
   enterLookupResult: ['Enter what the HTTP lookup returns.', 'Geben Sie ein, was die HTTP-Abfrage liefert.', 'Введите результат HTTP-запроса.'],

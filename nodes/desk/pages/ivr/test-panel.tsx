@@ -107,7 +107,7 @@ function describeEvent(editor: FlowEditor, { kind, detail, prompts, language, re
     case 'voicemail': return t.voicemail;
     case 'no-answer': return t.noAnswer(/^[+\d]|:/.test(detail) ? detail : editor.names.agent(detail));
     case 'queued': return t.queued(editor.names.queue(detail));
-    case 'ended': return t.ended;
+    case 'ended': return detail === 'will be called back' ? t.calledBack : t.ended;
     default: return `${kind} ${detail}`;
   }
 }

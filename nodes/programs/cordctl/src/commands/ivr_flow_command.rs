@@ -151,15 +151,14 @@ pub(crate) async fn run(
         }
         FlowCommand::Draft(command) => flow_drafts::run(command, cluster, output).await,
         FlowCommand::Try { name, caller, forwarded_from, at, inputs, file, draft } => {
-            let mut documents = simulation_config::fetch_current(cluster).await?;
-            if !file.is_empty() {
-                documents = simulation_config::apply_files(
-                    "flow try",
-                    &ConfigSubmitter::Cluster,
-                    &documents,
-                    &config_files::read("flow try", &file)?,
-                )?;
-            }
+            let current = simulation_config::fetch_current(cluster).await?;
+            let files =
+                if file.is_empty() { Vec::new() } else { config_files::read("flow try", &file)? };
+
+            // Even without files, this adds the countries' dialling rules, which nodes do not send.
+            let author = ConfigSubmitter::Cluster;
+            let mut documents =
+                simulation_config::apply_files("flow try", &author, &current, &files)?;
             let (tenant, is_number) = if draft {
                 let (tenant, files) = flow_drafts::files(name.clone(), cluster).await?;
                 let author = ConfigSubmitter::Tenant(tenant.clone());

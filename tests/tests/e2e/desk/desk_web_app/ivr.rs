@@ -79,8 +79,11 @@ fn manager_builds_tests_and_publishes_a_two_level_menu() -> anyhow::Result<()> {
         "the saved prompt must contain five seconds of audio"
     );
     let flow = cluster.query(&["get", "flows", "old"])?.to_string();
-    let step = r#"{"voicemail":{"queue":"support"}}"#;
-    ensure!(flow.contains(step), "saving must keep a step that had a former key name: {flow}");
+    let step = r#"{"message":{"queue":"support"}}"#;
+    ensure!(
+        flow.contains(step),
+        "publishing a prompt must leave its flow as it was written: {flow}"
+    );
     Ok(())
 }
 
