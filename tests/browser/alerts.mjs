@@ -39,7 +39,7 @@ async function useTheBrowser(petra) {
   await open(petra, 'wallboard');
   await press(petra, 'Settings');
   await petra.getByRole('dialog').getByLabel('Billing').check();
-  await petra.getByLabel('Use other thresholds').check();
+  await petra.getByLabel('Use separate thresholds').check();
   await petra.getByLabel('Waiting calls: Warning').fill('');
   await petra.getByLabel('Waiting calls: Critical').fill('1');
   await assertAccessible(petra, 'wallboard-settings');

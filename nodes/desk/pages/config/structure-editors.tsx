@@ -13,7 +13,7 @@ import { choiceOptions, chosenOption, fieldsOf, hasShape, initialValue, storedKe
 import { asMapping, asText, childPath, isMapping, withKey, type ConfigMapping, type ConfigValue } from './values.ts';
 
 /** The keys that forms never show. Saving keeps them. */
-export const HIDDEN_KEYS = ['deactivated', 'ha1_md5', 'ha1_sha256', 'going'];
+export const HIDDEN_KEYS = ['alerts', 'deactivated', 'ha1_md5', 'ha1_sha256', 'going'];
 
 interface FieldListProps {
   fields: readonly FieldSchema[];

@@ -6,7 +6,7 @@ export const t = defineMessages({
   settingsTitle: ['Wallboard settings', 'Wallboard-Einstellungen', 'Настройки табло'],
   onlyQueues: ['Queues to show', 'Angezeigte Warteschlangen', 'Показывать очереди'],
   allQueues: ['If none is selected, all queues are shown.', 'Ohne Auswahl werden alle Warteschlangen angezeigt.', 'Если ничего не выбрано, показываются все очереди.'],
-  ownThresholds: ['Use other thresholds than the queues’ alerts', 'Andere Schwellen als die Alarme der Warteschlangen verwenden', 'Использовать свои пороги вместо оповещений очередей'],
+  ownThresholds: ['Use separate thresholds for this wallboard', 'Andere Schwellen als die Alarme der Warteschlangen verwenden', 'Использовать свои пороги вместо оповещений очередей'],
   noQueues: ['There are no queues to show.', 'Es gibt keine Warteschlangen zum Anzeigen.', 'Нет очередей для показа.'],
   links: ['Wallboard links', 'Wallboard-Links', 'Ссылки на табло'],
   aboutLinks: ['Anyone with a link can view this wallboard without logging in, until you revoke the link.', 'Mit einem Link lässt sich dieses Wallboard ohne Anmeldung anzeigen, bis Sie den Link widerrufen.', 'По ссылке это табло можно смотреть без входа в систему, пока вы её не отзовёте.'],

@@ -49,6 +49,14 @@ export const SYSTEM_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Eine kürzere Frist gilt erst nach so vielen Tagen und lässt sich bis dahin zurücknehmen. Nur Administratoren können dies ändern.',
     'Более короткий срок вступает в силу через столько дней, и до тех пор его можно отменить. Меняет только администратор.',
   ],
+  'centre.alert_resolve_seconds': [
+    'So lange muss ein Wert normal bleiben. Erreicht er die Schwelle früher wieder, läuft derselbe Alarm ohne neue Meldung weiter.',
+    'Столько времени значение должно оставаться в норме. Если оно раньше вернётся к порогу, продолжится то же оповещение без нового письма.',
+  ],
+  'centre.alert_mail_interval_seconds': [
+    'Gilt je Adresse. Die Ereignisse dazwischen werden in der nächsten E-Mail zusammengefasst.',
+    'Действует для каждого адреса. События за это время объединяются в следующем письме.',
+  ],
   'centre.show_monitoring': ['Agenten sehen, welche Supervisoren ihr Gespräch mithören.', 'Операторы видят, кто из супервизоров слушает их разговор.'],
   'centre.restrict_transfers': [
     'Agenten dürfen Anrufe nur an externe Nummern weiterleiten oder dort rückfragen, die sie auch wählen dürfen. Notrufnummern sind immer erlaubt.',
