@@ -77,11 +77,16 @@ function useColumns(period: DateRange, scope: Scope): (group: Group) => NumberCo
     // The whole tenant counts each call once. A queue counts its visits, and an agent the conversations.
     const isOfTenant = group === 'day' && !Object.keys(scope).length && !seesOnlyTeams;
     const { calls, answered, abandoned, ...others } = COLUMNS;
+    // Until the upgrade is finished, a call counts for its last queue and agent, and only the older filters exist.
+    const search = (outcome?: string) => (row: ContactReportRow): string | undefined => {
+      const owner = group === 'day' ? scope : { [group]: row.name };
+      return owner.team || (!row.name && group !== 'day') ? undefined : contactsHref(periodOf(row), { ...owner, direction: 'inbound', outcome });
+    };
     const columns: NumberColumn<ContactReportRow>[] = [
-      isOfTenant ? { ...calls, href: (row) => contactsHref(periodOf(row), { direction: 'inbound' }) } : { ...calls, figure: isOfAgents ? 'answered' : 'offered' },
+      isOfTenant || !hasFigures ? { ...calls, href: search() } : { ...calls, figure: isOfAgents ? 'answered' : 'offered' },
       isOfTenant ? answered : { ...answered, figure: 'answered' },
       // An abandoned call has no agent or team.
-      ...isOfAgents ? [] : [abandoned],
+      ...isOfAgents ? [] : [hasFigures ? abandoned : { ...abandoned, figure: undefined, href: search('abandoned') }],
       ...Object.values(others),
     ];
     // No filter selects the calls of all agents or all teams.
