@@ -1,6 +1,7 @@
 // How to reach each screenshot in docs/pictures. The pictures of one centre are taken in this order, and later ones show what earlier ones did.
 import { readFile } from 'node:fs/promises';
 import { waitVisible } from '../people.mjs';
+import { AGENT_PICTURES } from './agent-pictures.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 /** @typedef {(centre: import('./centres.mjs').Centre) => Promise<Page>} Picture */
@@ -102,5 +103,7 @@ export const PICTURES = {
     }),
     'version-history': picture('admin', '#configuration/versions'),
     'audit-log': picture('admin', '#audit'),
+    // These come last, because they move two agents to another queue.
+    ...AGENT_PICTURES,
   },
 };
