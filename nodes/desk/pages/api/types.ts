@@ -31,10 +31,18 @@ export interface Methods {
   'Admin/RestoreVersion': [RestoreVersionRequest, ApplyReply];
   'Admin/ActOnCall': [ActOnCallRequest, CallDetail];
   'Admin/GetStats': [StatsRequest, StatsReply];
+  'Admin/AddStatistics': [AddStatisticsRequest, AddStatisticsReply];
   'Admin/GetTallies': [CountsRequest, CountList];
   'Admin/ListReports': [ListReportsRequest, ReportList];
   'Admin/ResendReport': [ResendReportRequest, ReportList];
   'Admin/DrainGateway': [DrainGatewayRequest, GatewayInfo];
+  'Agents/UpdateDisposition': [UpdateDispositionRequest, UpdatedDisposition];
+  'Agents/GetMobileForwarding': [GetMobileForwardingRequest, MobileForwarding];
+  'Agents/SetMobileForwarding': [SetMobileForwardingRequest, MobileForwarding];
+  'Alerts/ListAlerts': [ListAlertsRequest, AlertList];
+  'Alerts/GetAlertSettings': [GetAlertSettingsRequest, AlertSettingsReply];
+  'Alerts/SetAlertSettings': [SetAlertSettingsRequest, AlertSettingsReply];
+  'AuditLog/ListAuditEntries': [ListAuditEntriesRequest, AuditEntryList];
   'Campaigns/ListCampaigns': [ListCampaignsRequest, CampaignList];
   'Campaigns/GetCampaign': [GetCampaignRequest, CampaignInfo];
   'Campaigns/StartCampaign': [ChangeCampaignStateRequest, CampaignInfo];
@@ -65,6 +73,7 @@ export interface Methods {
   'Desk/SetPassword': [SetPasswordRequest, SetPasswordReply];
   'Desk/GetPasswordStatus': [GetPasswordStatusRequest, PasswordStatus];
   'Desk/AwaitPassword': [AwaitPasswordRequest, AwaitPasswordReply];
+  'Desk/GetDisplayNames': [GetDisplayNamesRequest, DisplayNameList];
   'Desk/GetCallCard': [GetCallCardRequest, CallCard];
   'Desk/GetDisposition': [GetDispositionRequest, Disposition];
   'Desk/ListRecentCalls': [ListRecentCallsRequest, RecentCallList];
@@ -72,17 +81,28 @@ export interface Methods {
   'Desk/ListScreens': [ListWallboardsRequest, WallboardList];
   'Desk/SetScreen': [SetWallboardRequest, WallboardList];
   'Erasure/Forget': [ErasureRequest, ErasureReply];
+  'FlowDrafts/ListFlowDrafts': [ListFlowDraftsRequest, FlowDraftList];
+  'FlowDrafts/GetFlowDraft': [GetFlowDraftRequest, FlowDraftDetail];
+  'FlowDrafts/SaveFlowDraft': [SaveFlowDraftRequest, FlowDraftInfo];
+  'FlowDrafts/PublishFlowDraft': [PublishFlowDraftRequest, ApplyReply];
+  'FlowDrafts/DiscardFlowDraft': [DiscardFlowDraftRequest, DiscardFlowDraftReply];
   'Flows/TestFlow': [TestFlowRequest, TestFlowReply];
   'History/SearchContacts': [SearchContactsRequest, SearchContactsResponse];
   'History/GetContact': [GetContactRequest, ContactRecord];
   'History/ListAgentActivity': [ListAgentActivityRequest, ListAgentActivityResponse];
   'History/GetContactReport': [GetContactReportRequest, ContactReport];
+  'History/GetPerformanceReport': [GetPerformanceReportRequest, PerformanceReport];
   'History/ListMissedRecordings': [ListMissedRecordingsRequest, ListMissedRecordingsResponse];
   'History/GetAgentReport': [GetAgentReportRequest, AgentReport];
   'Messages/ListMessages': [ListVoicemailsRequest, VoicemailList];
   'Messages/Change': [ChangeVoicemailRequest, VoicemailInfo];
   'Messages/ResendEmail': [ResendEmailRequest, VoicemailList];
   'Messages/Record': [VoicemailAudioChunk, StoredAudioFile];
+  'Preferences/ListSavedReports': [ListSavedReportsRequest, SavedReportList];
+  'Preferences/SaveReport': [SaveReportRequest, SaveReportReply];
+  'Preferences/DeleteSavedReport': [DeleteSavedReportRequest, DeleteSavedReportReply];
+  'Preferences/GetWallboardSettings': [GetWallboardSettingsRequest, WallboardSettingsReply];
+  'Preferences/SetWallboardSettings': [WallboardSettings, WallboardSettingsReply];
   'Quality/ListEvaluationForms': [ListEvaluationFormsRequest, EvaluationFormList];
   'Quality/ListEvaluations': [ListEvaluationsRequest, EvaluationList];
   'Quality/GetEvaluation': [GetEvaluationRequest, Evaluation];
@@ -120,6 +140,10 @@ export interface Methods {
   'Sounds/Keep': [AudioFileChunk, StoredAudioFile];
   'Sounds/Store': [AudioFileChunk, StoredAudioFile];
   'Sounds/ListPrompts': [ListPromptsRequest, ListPromptsReply];
+  'Staffing/ListAssignments': [ListAssignmentsRequest, AssignmentList];
+  'Staffing/ChangeAssignments': [ChangeAssignmentsRequest, ChangedAssignments];
+  'Staffing/EndTemporaryAssignments': [EndTemporaryAssignmentsRequest, ChangedAssignments];
+  'Staffing/GetStaffingOptions': [GetStaffingOptionsRequest, StaffingOptions];
   'Tokens/CreateToken': [CreateTokenRequest, CreatedToken];
   'Tokens/ListTokens': [ListTokensRequest, TokenList];
   'Tokens/RevokeToken': [RevokeTokenRequest, RevokedToken];
@@ -129,6 +153,12 @@ export interface Methods {
   'Transcripts/GetVoicemailTranscript': [GetVoicemailTranscriptRequest, Transcript];
   'Transcripts/GetCategoryReport': [GetCategoryReportRequest, CategoryReport];
   'Transcripts/GetUnmatchedSpeechReport': [GetUnmatchedSpeechReportRequest, UnmatchedSpeechReport];
+  'Users/InviteUser': [InviteUserRequest, Invitation];
+  'Users/DeactivateUser': [UserStatusRequest, ApplyReply];
+  'Users/ReactivateUser': [UserStatusRequest, ApplyReply];
+  'Users/RequestPasswordReset': [PasswordResetRequest, PasswordResetReply];
+  'Users/GetPasswordLink': [GetPasswordLinkRequest, PasswordLinkUser];
+  'Users/UsePasswordLink': [UsePasswordLinkRequest, PasswordLinkUser];
   'Webhooks/ListWebhooks': [ListWebhooksRequest, WebhookList];
   'Webhooks/ListWebhookDeliveries': [ListWebhookDeliveriesRequest, WebhookDeliveryList];
   'Webhooks/ReplayWebhook': [ReplayWebhookRequest, ReplayWebhookReply];
@@ -153,6 +183,7 @@ export interface ActOnCallRequest {
   transfer?: TransferCall;
   consult?: ConsultCall;
   control?: ControlCall;
+  participant?: ControlParticipant;
   recording?: ControlRecording;
   callback?: RequestCallback;
   cancel_callback?: CancelCallback;
@@ -178,6 +209,18 @@ export interface Action {
   do_not_call?: boolean;
 }
 
+export interface ActiveAlert {
+  tenant: string;
+  queue: string;
+  agent: string;
+  title: string;
+  metric: AlertMetric;
+  severity: AlertSeverity;
+  value: number;
+  threshold: number;
+  raised_at_ms: number;
+}
+
 export interface AddDoNotCallRequest {
   entries: DoNotCallImportRow[];
   dry_run: boolean;
@@ -189,6 +232,14 @@ export interface AddEvaluationNoteRequest {
   offset_ms?: number;
   question: string;
   by: string;
+}
+
+export type AddStatisticsReply = { [key: string]: never };
+
+export interface AddStatisticsRequest {
+  import_id: number;
+  chunk: number;
+  intervals: IntervalRecord[];
 }
 
 export type AdvanceClock = { [key: string]: never };
@@ -211,12 +262,17 @@ export interface Agent {
   calls_out_max: number;
   minutes_out_max: number;
   team: string;
+  excluded_queues: string[];
+  excluded_skills: string[];
+  temporary_assignments: TemporaryAssignment[];
   phone: string;
   recording: string;
   mail_to: string[];
   role: UserRole;
   leads: string[];
   sso_name: string;
+  email: string;
+  deactivated: boolean;
   test_caller: boolean;
 }
 
@@ -230,6 +286,15 @@ export interface AgentActivity {
   ended_at_ms: number;
   duration_ms: number;
   break_ms: number;
+}
+
+export interface AgentAssignments {
+  name: string;
+  title: string;
+  team: string;
+  queues: Membership[];
+  skills: SkillLevel[];
+  temporary_assignments: TemporaryAssignment[];
 }
 
 export interface AgentBreakTotal {
@@ -262,7 +327,9 @@ export interface AgentInfo {
   tenant: string;
   title: string;
   disposition_calls: string[];
+  deactivated: boolean;
   disposition_queues: string[];
+  disposition_revision: number;
 }
 
 export interface AgentList {
@@ -277,6 +344,7 @@ export interface AgentRecord {
   call: number | string;
   spent_ms: number;
   team: string;
+  wrap_up_queue: string;
 }
 
 export interface AgentReport {
@@ -302,6 +370,62 @@ export interface AgentStateSet {
   unreachable: boolean;
 }
 
+export type AlertEvent = 'ALERT_EVENT_UNSPECIFIED' | 'ALERT_EVENT_RAISED' | 'ALERT_EVENT_ESCALATED' | 'ALERT_EVENT_RESOLVED';
+
+export interface AlertList {
+  alerts: ActiveAlert[];
+}
+
+export interface AlertMeasurement {
+  metric: AlertMetric;
+  subject: string;
+  severity: AlertSeverity;
+  value: number;
+  threshold: number;
+}
+
+export type AlertMetric = 'ALERT_METRIC_UNSPECIFIED' | 'ALERT_METRIC_WAITING_CALLS' | 'ALERT_METRIC_LONGEST_WAIT' | 'ALERT_METRIC_SERVICE_LEVEL' | 'ALERT_METRIC_READY_AGENTS' | 'ALERT_METRIC_TALK_TIME' | 'ALERT_METRIC_WRAP_UP_TIME' | 'ALERT_METRIC_NOT_READY_TIME';
+
+export interface AlertRecord {
+  event: AlertEvent;
+  metric: AlertMetric;
+  severity: AlertSeverity;
+  queue: string;
+  agent: string;
+  value: number;
+  threshold: number;
+  raised_at_ms: number;
+}
+
+export interface AlertSettings {
+  waiting_calls?: AlertThreshold;
+  longest_wait_seconds?: AlertThreshold;
+  service_level_percent?: AlertThreshold;
+  ready_agents?: AlertThreshold;
+  talk_seconds?: AlertThreshold;
+  wrap_up_seconds?: AlertThreshold;
+  not_ready_seconds?: AlertThreshold;
+  mail_to: string[];
+}
+
+export interface AlertSettingsReply {
+  settings?: AlertSettings;
+  inherited?: AlertSettings;
+  can_send_mail: boolean;
+}
+
+export type AlertSeverity = 'ALERT_SEVERITY_UNSPECIFIED' | 'ALERT_SEVERITY_WARNING' | 'ALERT_SEVERITY_CRITICAL';
+
+export interface AlertThreshold {
+  warning: number;
+  critical: number;
+}
+
+export interface AlertTimes {
+  warning_at_ms: number;
+  critical_at_ms: number;
+}
+
 export interface Announcement {
   kind: AnnouncementKind;
   prompt: string;
@@ -317,6 +441,8 @@ export interface AnswerEvaluationRequest {
   answers: EvaluationAnswer[];
   by: string;
 }
+
+export type AnswerFormat = 'ANSWER_FORMAT_UNSPECIFIED' | 'ANSWER_FORMAT_TEXT' | 'ANSWER_FORMAT_NUMBER' | 'ANSWER_FORMAT_CHOICE' | 'ANSWER_FORMAT_YES_NO';
 
 export interface AnswerLeg {
   call: number | string;
@@ -344,6 +470,11 @@ export interface ApplyRequest {
   base: number;
 }
 
+export interface AssignmentList {
+  agents: AgentAssignments[];
+  next_page_token: string;
+}
+
 export interface AttachGateway {
   gateway: string;
   incarnation: number;
@@ -369,6 +500,24 @@ export interface Audit {
   from: string;
   name: number;
   of_name: number;
+}
+
+export interface AuditEntry {
+  number: number;
+  at_ms: number;
+  user: string;
+  user_title: string;
+  role: string;
+  method: string;
+  subject: string;
+  outcome: string;
+  client_address: string;
+}
+
+export interface AuditEntryList {
+  entries: AuditEntry[];
+  next_page_token: string;
+  searched_since_ms: number;
 }
 
 export interface AuditRecord {
@@ -415,6 +564,7 @@ export interface CallCard {
   script: string;
   screen_pop: string;
   contacts: Contact[];
+  ivr_path: IvrPathFlow[];
 }
 
 export type CallControl = 'CALL_CONTROL_UNSPECIFIED' | 'CALL_CONTROL_HOLD' | 'CALL_CONTROL_RESUME' | 'CALL_CONTROL_COMPLETE' | 'CALL_CONTROL_SWAP' | 'CALL_CONTROL_CONFERENCE' | 'CALL_CONTROL_TAKE_BACK' | 'CALL_CONTROL_LEAVE';
@@ -430,6 +580,7 @@ export interface CallDetail {
   recording_state: string;
   recording_id: string;
   kept: CallVariable[];
+  steps: StepRecord[];
 }
 
 export type CallDirection = 'CALL_DIRECTION_UNSPECIFIED' | 'CALL_DIRECTION_INBOUND' | 'CALL_DIRECTION_OUTBOUND' | 'CALL_DIRECTION_INTERNAL';
@@ -560,6 +711,7 @@ export interface CallSegment {
   within_threshold: boolean;
   short_abandon: boolean;
   requeued: boolean;
+  wait_ms: number;
 }
 
 export interface CallSpan {
@@ -848,6 +1000,9 @@ export interface Centre {
   names: string[];
   codes: StarCode[];
   show_monitoring: boolean;
+  alerts?: AlertSettings;
+  alert_resolve_seconds: number;
+  alert_mail_interval_seconds: number;
   country: string;
   breaks: string[];
   results: string[];
@@ -860,6 +1015,7 @@ export interface Centre {
   language: string;
   messages_days: number;
   log_in?: Provider;
+  public_url: string;
   screen_pop: string;
   callback_allow: string[];
   callback_allow_premium: string[];
@@ -880,6 +1036,17 @@ export interface ChangeAgentRequest {
   reason: string;
   seconds: number;
   command?: Command;
+}
+
+export interface ChangeAssignmentsRequest {
+  agents: string[];
+  add_queues: Membership[];
+  remove_queues: string[];
+  set_skills: SkillLevel[];
+  remove_skills: string[];
+  grant_required_skills: boolean;
+  minutes: number;
+  by: string;
 }
 
 export interface ChangeCall {
@@ -915,6 +1082,10 @@ export interface ChangeVoicemail {
 
 export interface ChangeVoicemailRequest {
   change?: ChangeVoicemail;
+}
+
+export interface ChangedAssignments {
+  agents: AgentAssignments[];
 }
 
 export interface ChooseAgents {
@@ -969,6 +1140,7 @@ export interface Command {
   transfer_call?: TransferCall;
   consult_call?: ConsultCall;
   control_call?: ControlCall;
+  control_participant?: ControlParticipant;
   control_recording?: ControlRecording;
   report_recording_code?: ReportRecordingCode;
   request_callback?: RequestCallback;
@@ -992,6 +1164,8 @@ export interface Command {
   end_mail?: ReportEmailResult;
   resend_mail?: ResendMail;
   close_queue?: CloseQueue;
+  update_alerts?: UpdateAlerts;
+  report_alert_email?: ReportAlertEmail;
   resolve_digits?: ResolveDigits;
   set_disposition?: SetDisposition;
   import_statistics?: ImportStatistics;
@@ -1026,6 +1200,7 @@ export interface Condition {
   caller: string;
   queue: string;
   kept: VariableCondition[];
+  forwarded_from: string[];
 }
 
 export interface ConfigVersion {
@@ -1034,6 +1209,7 @@ export interface ConfigVersion {
   by: string;
   note: string;
   documents: number;
+  changes: VersionChange[];
 }
 
 export interface Configure {
@@ -1099,6 +1275,7 @@ export interface ContactRecord {
   agent: string;
   team: string;
   outcome: string;
+  result: string;
   ended_by: string;
   started_at_ms: number;
   answered_at_ms: number;
@@ -1112,8 +1289,10 @@ export interface ContactRecord {
   language: string;
   sip_call_id: string;
   disposition: string;
+  notes: string;
   segments: ContactSegment[];
   dispositions: ContactDisposition[];
+  script_answers: ScriptAnswer[];
   surveys: ContactSurvey[];
   variables: { [key: string]: string };
   categories: string[];
@@ -1173,6 +1352,13 @@ export interface ControlCall {
   call: number | string;
   agent: string;
   control: CallControl;
+}
+
+export interface ControlParticipant {
+  call: number | string;
+  agent: string;
+  participant: Participant;
+  control: ParticipantControl;
 }
 
 export interface ControlRecording {
@@ -1246,12 +1432,16 @@ export interface Counts {
   marks_sum: number;
   declined: number;
   undecided: number;
+  ended_in_ivr: number;
 }
 
 export interface CountsRequest {
   of: string;
   from_ms: number;
   until_ms: number;
+  from: string;
+  until: string;
+  date: string;
 }
 
 export interface CreateLegalHoldRequest {
@@ -1273,6 +1463,7 @@ export interface CreateTokenRequest {
   name: string;
   role: string;
   expires_at_ms: number;
+  expires_at: string;
   requests_per_minute: number;
   by: string;
 }
@@ -1370,6 +1561,13 @@ export interface DeleteRequest {
   note: string;
 }
 
+export type DeleteSavedReportReply = { [key: string]: never };
+
+export interface DeleteSavedReportRequest {
+  name: string;
+  owner: string;
+}
+
 export type DependencyState = 'DEPENDENCY_STATE_UNSPECIFIED' | 'DEPENDENCY_STATE_UNKNOWN' | 'DEPENDENCY_STATE_UP' | 'DEPENDENCY_STATE_DEGRADED' | 'DEPENDENCY_STATE_DOWN';
 
 export interface DependencyStatus {
@@ -1396,7 +1594,10 @@ export interface DeskAgent {
   queues: string[];
   answered: number;
   reachable: boolean;
+  deactivated: boolean;
+  alerts: ActiveAlert[];
   disposition_due: string;
+  disposition_revision: number;
 }
 
 export interface DeskCall {
@@ -1406,12 +1607,14 @@ export interface DeskCall {
   number_title: string;
   caller: string;
   caller_title: string;
+  caller_name: string;
   region: string;
   queue: string;
   agent: string;
   since_ms: number;
   waits_since_ms: number;
   talks_since_ms: number;
+  alert_times?: AlertTimes;
   priority: number;
   kept: string[];
   steps: string[];
@@ -1423,6 +1626,7 @@ export interface DeskCall {
   calling: string;
   direction: string;
   placed_by: string;
+  waiting_agent: string;
   parties: DeskParty[];
   notes: DeskNote[];
   can_record: boolean;
@@ -1472,6 +1676,7 @@ export interface DeskQueue {
   service_level: number;
   estimate_ms: number;
   closed_until_ms: number;
+  alerts: ActiveAlert[];
   answered_in_time: number;
   service_level_calls: number;
   overdue_at_ms: number[];
@@ -1504,12 +1709,32 @@ export interface DialPermit {
   agent_guaranteed: boolean;
 }
 
+export type DiscardFlowDraftReply = { [key: string]: never };
+
+export interface DiscardFlowDraftRequest {
+  flow: string;
+  etag: string;
+  by: string;
+}
+
+export interface DisplayName {
+  kind: string;
+  name: string;
+  title: string;
+}
+
+export interface DisplayNameList {
+  documents: DisplayName[];
+}
+
 export interface Disposition {
   call: string;
   result: string;
   note: string;
   choices: string[];
   required: boolean;
+  fields: ScriptField[];
+  answers: { [key: string]: string };
 }
 
 export interface DispositionRecord {
@@ -1518,6 +1743,8 @@ export interface DispositionRecord {
   result: string;
   team: string;
   note: string;
+  answers: ScriptAnswer[];
+  answers_only: boolean;
 }
 
 export interface DoNotCallEntry {
@@ -1585,6 +1812,7 @@ export interface DocumentChange {
   name: string;
   fields: FieldChange[];
   tenant: string;
+  title: string;
 }
 
 export interface DocumentError {
@@ -1606,6 +1834,11 @@ export interface DocumentList {
   version: number;
   yaml: string;
   documents: Document[];
+}
+
+export interface DraftDocument {
+  json: string;
+  base_json: string;
 }
 
 export interface DrainGateway {
@@ -1674,6 +1907,13 @@ export interface EndRecording {
 
 export interface EndSessionRequest {
   name: string;
+}
+
+export interface EndTemporaryAssignmentsRequest {
+  agents: string[];
+  queue: string;
+  skill: string;
+  by: string;
 }
 
 export interface EndVoiceBot {
@@ -1855,6 +2095,26 @@ export interface Flow {
   steps: FlowStep[];
 }
 
+export interface FlowDraftDetail {
+  info?: FlowDraftInfo;
+  documents: DraftDocument[];
+}
+
+export interface FlowDraftInfo {
+  flow: string;
+  tenant: string;
+  title: string;
+  etag: string;
+  saved_by: string;
+  saved_by_title: string;
+  saved_at_ms: number;
+  is_new: boolean;
+}
+
+export interface FlowDraftList {
+  drafts: FlowDraftInfo[];
+}
+
 export interface FlowKey {
   key: string;
   again: boolean;
@@ -1926,6 +2186,9 @@ export interface Forwarding {
   name: string;
   agent: string;
   rules: ForwardRule[];
+  mobile: string;
+  mobile_when: MobileWhen;
+  mobile_after_seconds: number;
 }
 
 export interface GatewayInfo {
@@ -1967,6 +2230,10 @@ export interface GetAgentReportRequest {
 
 export interface GetAgentRequest {
   name: string;
+}
+
+export interface GetAlertSettingsRequest {
+  queue: string;
 }
 
 export interface GetCallCardRequest {
@@ -2021,6 +2288,10 @@ export interface GetContactRequest {
   contact_id: number;
 }
 
+export interface GetDisplayNamesRequest {
+  documents: DisplayName[];
+}
+
 export interface GetDispositionRequest {
   call: string;
 }
@@ -2049,12 +2320,37 @@ export interface GetEvaluationRequest {
   id: number;
 }
 
+export interface GetFlowDraftRequest {
+  flow: string;
+}
+
+export interface GetMobileForwardingRequest {
+  name: string;
+}
+
 export interface GetNumberRecordRequest {
   number: string;
 }
 
+export interface GetPasswordLinkRequest {
+  token: string;
+}
+
 export interface GetPasswordStatusRequest {
   name: string;
+}
+
+export interface GetPerformanceReportRequest {
+  group_by: string;
+  interval: string;
+  queue: string;
+  agent: string;
+  team: string;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
 }
 
 export interface GetQueueRequest {
@@ -2090,6 +2386,8 @@ export interface GetSmsRequest {
   id: number;
 }
 
+export type GetStaffingOptionsRequest = { [key: string]: never };
+
 export type GetStatusRequest = { [key: string]: never };
 
 export interface GetUnmatchedSpeechReportRequest {
@@ -2112,6 +2410,8 @@ export interface GetVoicemailAudioRequest {
 export interface GetVoicemailTranscriptRequest {
   id: number;
 }
+
+export type GetWallboardSettingsRequest = { [key: string]: never };
 
 export interface HangUp {
   prompt: string;
@@ -2204,6 +2504,32 @@ export interface IntervalRecord {
   team: string;
 }
 
+export interface Invitation {
+  name: string;
+  email: string;
+  delivery: InvitationDelivery;
+  link: string;
+  expires_at_ms: number;
+  error: string;
+}
+
+export type InvitationDelivery = 'INVITATION_DELIVERY_UNSPECIFIED' | 'INVITATION_DELIVERY_SENT' | 'INVITATION_DELIVERY_LINK_ONLY' | 'INVITATION_DELIVERY_NO_ADDRESS' | 'INVITATION_DELIVERY_NO_MAIL_SERVER' | 'INVITATION_DELIVERY_NO_PUBLIC_URL' | 'INVITATION_DELIVERY_FAILED';
+
+export interface InviteUserRequest {
+  name: string;
+  link_only: boolean;
+}
+
+export interface IvrPathChoice {
+  input: string;
+  destination: string;
+}
+
+export interface IvrPathFlow {
+  title: string;
+  choices: IvrPathChoice[];
+}
+
 export interface JoinRule {
   when?: Condition;
   action?: Action;
@@ -2254,6 +2580,28 @@ export interface ListAgentsRequest {
   queue: string;
 }
 
+export type ListAlertsRequest = { [key: string]: never };
+
+export interface ListAssignmentsRequest {
+  agents: string[];
+  queue: string;
+  temporary: boolean;
+  page_size: number;
+  page_token: string;
+}
+
+export interface ListAuditEntriesRequest {
+  user: string;
+  methods: string[];
+  search: string;
+  failed_only: boolean;
+  from: string;
+  until: string;
+  date: string;
+  page_size: number;
+  page_token: string;
+}
+
 export interface ListCallsRequest {
   queue: string;
   ended: boolean;
@@ -2263,6 +2611,9 @@ export interface ListCallsRequest {
   agent: string;
   from_ms: number;
   until_ms: number;
+  from: string;
+  until: string;
+  date: string;
   search?: SearchCursor;
 }
 
@@ -2309,6 +2660,8 @@ export interface ListEvaluationsRequest {
   page_size: number;
   page_token: string;
 }
+
+export type ListFlowDraftsRequest = { [key: string]: never };
 
 export type ListGatewaysRequest = { [key: string]: never };
 
@@ -2394,6 +2747,8 @@ export interface ListRejectedCallsRequest {
 
 export type ListReportsRequest = { [key: string]: never };
 
+export type ListSavedReportsRequest = { [key: string]: never };
+
 export interface ListSchedulesRequest {
   name: string;
   at_ms: number;
@@ -2419,7 +2774,11 @@ export type ListSmsTemplatesRequest = { [key: string]: never };
 
 export type ListTokensRequest = { [key: string]: never };
 
-export type ListVersionsRequest = { [key: string]: never };
+export interface ListVersionsRequest {
+  kind: string;
+  name: string;
+  search: string;
+}
 
 export interface ListVoicemailsRequest {
   message: number;
@@ -2520,6 +2879,16 @@ export interface MissedRecording {
   gap_ms: number;
 }
 
+export interface MobileForwarding {
+  name: string;
+  number: string;
+  when: MobileWhen;
+  after_seconds: number;
+  is_permitted: boolean;
+}
+
+export type MobileWhen = 'MOBILE_WHEN_UNSPECIFIED' | 'MOBILE_WHEN_ALWAYS' | 'MOBILE_WHEN_UNANSWERED' | 'MOBILE_WHEN_UNREACHABLE';
+
 export interface MonitorCallRequest {
   call: number | string;
   supervisor: string;
@@ -2617,6 +2986,8 @@ export interface OfferCall {
   dialled_normal: string;
   source_address: string;
   sip_call_id: string;
+  forwarded_from: string;
+  forwarded_from_withheld: boolean;
 }
 
 export interface OfferPermits {
@@ -2636,9 +3007,61 @@ export interface OverflowStep {
   action?: Action;
 }
 
+export type Participant = 'PARTICIPANT_UNSPECIFIED' | 'PARTICIPANT_CUSTOMER' | 'PARTICIPANT_CONSULTED';
+
+export type ParticipantControl = 'PARTICIPANT_CONTROL_UNSPECIFIED' | 'PARTICIPANT_CONTROL_HOLD' | 'PARTICIPANT_CONTROL_RESUME' | 'PARTICIPANT_CONTROL_DROP';
+
+export interface PasswordLinkUser {
+  login: string;
+  title: string;
+}
+
+export type PasswordResetReply = { [key: string]: never };
+
+export interface PasswordResetRequest {
+  account: string;
+}
+
 export interface PasswordStatus {
   login_password_set_at_ms: number;
   has_sip_password: boolean;
+  link_expires_at_ms: number;
+}
+
+export interface PerformanceReport {
+  tenant: string;
+  group_by: string;
+  interval: string;
+  from_ms: number;
+  until_ms: number;
+  time_zone: string;
+  rows: PerformanceRow[];
+  total?: PerformanceRow;
+  next_page_token: string;
+}
+
+export interface PerformanceRow {
+  name: string;
+  from_ms: number;
+  until_ms: number;
+  offered: number;
+  answered: number;
+  abandoned: number;
+  abandoned_short: number;
+  within_threshold: number;
+  service_level?: number;
+  abandonment_rate?: number;
+  asa_ms?: number;
+  aht_ms?: number;
+  wait_ms: number;
+  talk_ms: number;
+  hold_ms: number;
+  wrap_up_ms: number;
+  first_contacts: number;
+  resolved: number;
+  first_contact_resolution?: number;
+  csat_responses: number;
+  csat?: number;
 }
 
 export interface PermitWatermarkRecord {
@@ -2710,6 +3133,14 @@ export interface ProviderInfo {
   title: string;
 }
 
+export interface PublishFlowDraftRequest {
+  flow: string;
+  etag: string;
+  dry_run: boolean;
+  note: string;
+  by: string;
+}
+
 export interface PullCall {
   call: number | string;
   agent: string;
@@ -2759,6 +3190,7 @@ export interface Queue {
   ageing_permille: number;
   tiers: Tier[];
   skills: RequiredSkill[];
+  staffing_teams: string[];
   ring_max: number;
   ring_one_tier: boolean;
   steps: ProgressiveStep[];
@@ -2778,6 +3210,7 @@ export interface Queue {
   callback?: Callback;
   short_abandon_seconds: number;
   service_level_seconds: number;
+  alerts?: AlertSettings;
   wrap_up_max_seconds: number;
   reorder: boolean;
   short_talk_seconds: number;
@@ -2790,6 +3223,7 @@ export interface Queue {
   recording_minimum_retention_days: number;
   mail_to: string[];
   script: string;
+  script_fields: ScriptField[];
   screen_pop: string;
   dispositions: string[];
   require_disposition: boolean;
@@ -2873,6 +3307,7 @@ export interface Record {
   campaign_attempt?: CampaignAttemptRecord;
   permit_watermark?: PermitWatermarkRecord;
   do_not_call?: DoNotCallRecord;
+  alert?: AlertRecord;
   tenant: string;
   imported: boolean;
 }
@@ -3087,6 +3522,7 @@ export interface ReplayWebhookRequest {
   id: string;
   failed: boolean;
   from_ms: number;
+  from: string;
 }
 
 export interface Report {
@@ -3096,6 +3532,12 @@ export interface Report {
   every: ReportFrequency;
   at: string;
   mail_to: string[];
+}
+
+export interface ReportAlertEmail {
+  to: string;
+  ask: number;
+  retry: boolean;
 }
 
 export interface ReportEmailResult {
@@ -3312,6 +3754,36 @@ export interface SamplingRule {
   categories: string[];
 }
 
+export interface SaveFlowDraftRequest {
+  flow: string;
+  documents: DraftDocument[];
+  etag: string;
+  by: string;
+}
+
+export type SaveReportReply = { [key: string]: never };
+
+export interface SaveReportRequest {
+  name: string;
+  report: string;
+  query: string;
+  shared: boolean;
+}
+
+export interface SavedReport {
+  name: string;
+  report: string;
+  query: string;
+  shared: boolean;
+  saved_at_ms: number;
+  owner: string;
+  owner_title: string;
+}
+
+export interface SavedReportList {
+  reports: SavedReport[];
+}
+
 export interface Schedule {
   name: string;
   zone: string;
@@ -3326,6 +3798,7 @@ export interface ScheduleCampaignCallbackRequest {
   call_id: number | string;
   contact_id: number;
   due_at_ms: number;
+  due_at: string;
   agent: string;
 }
 
@@ -3368,6 +3841,23 @@ export interface ScoredAnswer {
   critical_failure: boolean;
 }
 
+export interface ScriptAnswer {
+  field: string;
+  value: string;
+  label: string;
+  format: AnswerFormat;
+  agent: string;
+  set_at_ms: number;
+}
+
+export interface ScriptField {
+  name: string;
+  label: string;
+  format: AnswerFormat;
+  choices: string[];
+  required: boolean;
+}
+
 export interface SearchContactsRequest {
   caller: string;
   number: string;
@@ -3384,6 +3874,10 @@ export interface SearchContactsRequest {
   page_size: number;
   page_token: string;
   category: string;
+  result: string;
+  figure: string;
+  team: string;
+  include_notes: boolean;
 }
 
 export interface SearchContactsResponse {
@@ -3460,9 +3954,11 @@ export interface Session {
   breaks: string[];
   results: string[];
   zone: string;
+  cluster_version: number;
   queues: { [key: string]: string };
   queue_dispositions: QueueDispositions[];
   has_sms_provider: boolean;
+  needs_setup: boolean;
 }
 
 export type SessionsEnded = { [key: string]: never };
@@ -3471,6 +3967,12 @@ export interface SetAgentDisposition {
   agent: string;
   result: string;
   note: string;
+}
+
+export interface SetAlertSettingsRequest {
+  queue: string;
+  settings?: AlertSettings;
+  by: string;
 }
 
 export interface SetClusterVersion {
@@ -3482,6 +3984,9 @@ export interface SetDisposition {
   call_id: number | string;
   result: string;
   note: string;
+  answers: ScriptAnswer[];
+  answers_only: boolean;
+  revision: number;
 }
 
 export interface SetLegalHoldRequest {
@@ -3489,11 +3994,20 @@ export interface SetLegalHoldRequest {
   reason: string;
 }
 
+export interface SetMobileForwardingRequest {
+  name: string;
+  number: string;
+  when: MobileWhen;
+  after_seconds: number;
+  by: string;
+}
+
 export type SetNoticeReply = { [key: string]: never };
 
 export interface SetNoticeRequest {
   text: string;
   until_ms: number;
+  until: string;
 }
 
 export interface SetPasswordReply {
@@ -3729,6 +4243,20 @@ export type SpokenAs = 'SPOKEN_AS_UNSPECIFIED' | 'SPOKEN_AS_NUMBER' | 'SPOKEN_AS
 
 export type Srtp = 'SRTP_UNSPECIFIED' | 'SRTP_WITH_TLS' | 'SRTP_NO' | 'SRTP_OFFERED' | 'SRTP_REQUIRED';
 
+export interface StaffingOptions {
+  can_change: boolean;
+  queues: StaffingQueue[];
+  skills: { [key: string]: string };
+}
+
+export interface StaffingQueue {
+  name: string;
+  title: string;
+  required_skills: SkillLevel[];
+  may_add_temporarily: boolean;
+  may_add_permanently: boolean;
+}
+
 export interface StarCode {
   code: string;
   act: StarCodeAction;
@@ -3762,7 +4290,11 @@ export interface StatsRequest {
   name: string;
   from_ms: number;
   until_ms: number;
+  from: string;
+  until: string;
+  date: string;
   intervals: boolean;
+  interval_minutes: number;
   together: boolean;
 }
 
@@ -3785,6 +4317,7 @@ export interface Status {
   history?: HistoryExportStatus;
   quarantined_tenants: QuarantinedTenant[];
   dependencies: DependencyStatus[];
+  time_zone: string;
 }
 
 export interface StatusFrame {
@@ -3844,6 +4377,7 @@ export interface StreamRecordsRequest {
   batch_max: number;
   shards: number[];
   from_ms: number;
+  from: string;
 }
 
 export interface SubmitEvaluationRequest {
@@ -3894,6 +4428,18 @@ export interface Team {
   calls_out: string[];
 }
 
+export interface TemporaryAssignment {
+  queue: string;
+  skill: string;
+  removed: boolean;
+  tier: number;
+  weight: number;
+  level: number;
+  since_ms: number;
+  until_ms: number;
+  by: string;
+}
+
 export interface Tenant {
   name: string;
   placement: string;
@@ -3922,6 +4468,7 @@ export interface TestFlowRequest {
   caller: string;
   at: string;
   inputs: FlowTestInput[];
+  forwarded_from: string;
 }
 
 export interface TestWebhookRequest {
@@ -4056,6 +4603,11 @@ export interface UnmatchedSpeechRow {
   last_at_ms: number;
 }
 
+export interface UpdateAlerts {
+  revision: number;
+  measurements: AlertMeasurement[];
+}
+
 export interface UpdateCampaignContactRequest {
   name: string;
   contact_id: number;
@@ -4065,7 +4617,34 @@ export interface UpdateCampaignContactRequest {
   data: { [key: string]: string };
 }
 
+export interface UpdateDispositionRequest {
+  name: string;
+  call: string;
+  disposition?: string;
+  note?: string;
+  base_note?: string;
+  answers: { [key: string]: string };
+}
+
+export interface UpdatedDisposition {
+  call: string;
+  disposition: string;
+  note: string;
+  answers: { [key: string]: string };
+}
+
+export interface UsePasswordLinkRequest {
+  token: string;
+  password: string;
+}
+
 export type UserRole = 'PERSON_ROLE_UNSPECIFIED' | 'PERSON_ROLE_AGENT' | 'PERSON_ROLE_VIEWER' | 'PERSON_ROLE_SUPERVISOR' | 'PERSON_ROLE_OPERATOR' | 'PERSON_ROLE_ADMIN' | 'PERSON_ROLE_AUDITOR';
+
+export interface UserStatusRequest {
+  name: string;
+  note: string;
+  by: string;
+}
 
 export interface Utterance {
   text: string;
@@ -4077,6 +4656,14 @@ export interface Utterance {
 export interface VariableCondition {
   name: string;
   values: string[];
+}
+
+export interface VersionChange {
+  action: string;
+  kind: string;
+  name: string;
+  title: string;
+  tenant: string;
 }
 
 export interface VersionList {
@@ -4099,9 +4686,11 @@ export interface ViewQuery {
   table: ViewTable;
   keys: string[];
   queues: string[];
+  not_in_queue: string;
   logged_in: boolean;
   search: ViewSearchTerm[];
   thresholds?: ViewThresholds;
+  alert_severity: AlertSeverity;
   order_by: ViewOrder[];
   offset: number;
   limit: number;
@@ -4236,6 +4825,21 @@ export interface WallboardLink {
 
 export interface WallboardList {
   screens: WallboardLink[];
+}
+
+export interface WallboardSettings {
+  queues: string[];
+  thresholds?: WallboardThresholds;
+}
+
+export interface WallboardSettingsReply {
+  settings?: WallboardSettings;
+}
+
+export interface WallboardThresholds {
+  waiting_calls?: AlertThreshold;
+  longest_wait_seconds?: AlertThreshold;
+  service_level_percent?: AlertThreshold;
 }
 
 export interface WatchDeskRequest {
