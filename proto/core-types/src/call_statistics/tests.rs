@@ -156,7 +156,7 @@ fn counters_saturate() {
             full.set(at, Value::Number(u64::MAX));
         }
     }
-    (full.abandoned_short, full.undecided) = (5, 0);
+    (full.abandoned_short, full.undecided, full.ended_in_ivr) = (5, 0, 0);
     full.state_ms = vec![u64::MAX; 40];
     full.waits = Some(Histogram { buckets: vec![u32::MAX; 40] });
     let again = full.clone();

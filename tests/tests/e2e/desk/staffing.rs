@@ -110,6 +110,11 @@ fn team_supervisor_lends_an_agent_who_returns_after_a_failover() -> anyhow::Resu
     petra.add(200, &["anna"], "billing", 30)?;
     petra.wait_for_queues(&["billing", "sales"])?;
     ensure!(petra.finds_past_call(&abandoned)? == [false, false]);
+    for method in ["History/GetPerformanceReport", "History/GetContactReport"] {
+        let report =
+            petra.expect(200, method, &json!({ "queue": "billing", "from": "yesterday" }))?;
+        ensure!(report["total"]["abandoned"] == 1, "{method} has the queue's figures: {report}");
+    }
     check_only_watching(&cluster, &petra)?;
     ensure!(cluster.query(&["history"])? == history, "a temporary change is no version");
     cluster.query_until(&["audit"], |audit| {

@@ -109,7 +109,7 @@ impl history_server::History for HistoryService {
         if !name.is_empty() {
             access.require_statistics(subject, name)?;
         }
-        let planner = self.planner(scope, access).await?;
+        let planner = self.report_planner(scope, access).await?;
         let (page, next) = self.run(planner.report(&request)).await?;
 
         // The worker does not tell hours from days.
@@ -131,7 +131,7 @@ impl history_server::History for HistoryService {
         if !name.is_empty() {
             access.require_statistics(subject, name)?;
         }
-        let planner = self.planner(scope, access).await?;
+        let planner = self.report_planner(scope, access).await?;
         self.require_queue_visits("the performance report").await?;
         let (page, next) = self.run(planner.performance(&request)).await?;
         Ok(Response::new(PerformanceReport {
@@ -211,6 +211,22 @@ impl HistoryService {
     async fn require_queue_visits(&self, what: &'static str) -> Result<(), Status> {
         let version = self.queries.read_local_directory(Directory::cluster_version).await;
         require_feature(version.unwrap_or(0), VersionedFeature(what, Feature::QueueVisits))
+    }
+
+    /// Returns the planner for reports. Like the statistics, they include the queues to which a
+    /// supervisor has lent agents, although that gives no access to those queues' calls.
+    async fn report_planner(
+        &self,
+        scope: TenantScope,
+        access: TenantAccessLevel,
+    ) -> Result<QueryPlanner, Status> {
+        let mut planner = self.planner(scope, access.clone()).await?;
+        if let (TenantAccessLevel::Teams(user), Some(visibility)) =
+            (&access, &mut planner.visibility)
+        {
+            visibility.queues = user.queues().iter().cloned().collect();
+        }
+        Ok(planner)
     }
 
     /// Returns the planner for reading contacts. Unlike a supervisor, an agent does not see the
