@@ -116,7 +116,9 @@ cordctl flow try front -f menu.yaml --caller +493012345
 cordctl flow try front --say billing --say yes          # speak, then confirm
 cordctl flow stats front --from monday
 cordctl flow draft list
+cordctl flow draft show front
 cordctl flow draft publish front --dry-run              # review the unpublished changes
+cordctl flow draft discard front
 ";
 
 struct FlowEventView {
