@@ -132,6 +132,7 @@ fn team_supervisor_lends_an_agent_who_returns_after_a_failover() -> anyhow::Resu
     clock.set_offset(31 * 60)?;
     cluster.query_until(&["agent", "show", "anna"], |it| it["queues"] == json!(["sales"]))?;
     petra.wait_for_queues(&["sales"])?;
+    cluster.query_until(&["audit"], |audit| audit.to_string().contains("Staffing.Expire"))?;
 
     // A permanent member opens the queue's unanswered calls, as a queue of the team does.
     cluster.query_until(&["agent", "assign", "anna", "--add-queue", "billing"], |_| true)?;

@@ -3,14 +3,19 @@
 //!
 //! Every change is a configuration change, so it runs on the leader of the directory (shard 0).
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
+use api_types::TenantName;
 use cluster_version::Feature;
 use config::{ConfigKey, DocumentKind, DocumentStore};
 use proto::v1::{
-    AgentAssignments, AssignmentList, ChangeAssignmentsRequest, ChangedAssignments, Document,
-    EndTemporaryAssignmentsRequest, GetStaffingOptionsRequest, HistoryPagePosition,
-    ListAssignmentsRequest, StaffingOptions, StaffingQueue, document,
+    AgentAssignments, AssignmentList, AuditLine, ChangeAssignmentsRequest, ChangedAssignments,
+    Document, EndTemporaryAssignmentsRequest, GetStaffingOptionsRequest, HistoryPagePosition,
+    ListAssignmentsRequest, StaffingOptions, StaffingQueue, WriteAuditRequest, document,
     staffing_client::StaffingClient, staffing_server::Staffing,
 };
 use tokio::time::sleep;
@@ -174,14 +179,49 @@ impl StaffingService {
             if !is_due {
                 continue;
             }
+            let (now, Ok(before)) = (now_ms(), self.documents().await) else { continue };
             let plan =
-                |current: &CurrentConfig| Ok(config::plan_expiry(&current.documents, now_ms()));
+                move |current: &CurrentConfig| Ok(config::plan_expiry(&current.documents, now));
             let change = self.admin.change_as_leader(ConfigChangeOptions::default(), plan);
             match Box::pin(change).await {
-                Ok(_) => tracing::info!("ended the temporary assignments that have expired"),
+                Ok(_) => {
+                    tracing::info!("ended the temporary assignments that have expired");
+                    self.audit_expiry(&before, now).await;
+                }
                 Err(error) => {
                     tracing::debug!(%error, "cannot end expired assignments yet; retrying");
                 }
+            }
+        }
+    }
+
+    /// Writes one audit record for each tenant whose assignments had expired in `before` and have
+    /// been ended since.
+    async fn audit_expiry(&self, before: &DocumentStore, now: u64) {
+        let Ok(after) = self.documents().await else { return };
+        let remaining: BTreeSet<_> = after.assignments().expired(now).collect();
+        let mut ended: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (tenant, agent) in before.assignments().expired(now) {
+            if !remaining.contains(&(tenant, agent)) {
+                ended.entry(tenant).or_default().push(agent);
+            }
+        }
+
+        for (tenant, agents) in ended {
+            let tenant = TenantName::new(tenant).display_name().to_owned();
+            let line = AuditLine {
+                who: "cordboard".to_owned(),
+                role: "node".to_owned(),
+                method: "Staffing.Expire".to_owned(),
+                subject: format!("tenant {tenant}: end expired temporary assignments"),
+                outcome: outcome_naming(&agents),
+                ..AuditLine::default()
+            };
+            let name = getrandom::u64().unwrap_or(now).max(1);
+            let request = WriteAuditRequest { line: Some(line), name, of_name: 0 };
+            let written = self.admin.querier.shards.write_audit(request, ELECTION_WAIT).await;
+            if !matches!(written, Ok(Ok(_))) {
+                tracing::error!(%tenant, "cannot write expired assignments to the audit log");
             }
         }
     }
@@ -225,9 +265,13 @@ impl StaffingService {
 /// Names the changed agents in the audit record.
 fn with_agent_names(mut reply: Response<ChangedAssignments>) -> Response<ChangedAssignments> {
     let names: Vec<&str> = reply.get_ref().agents.iter().map(|it| it.name.as_str()).collect();
-    let outcome = format!("done: {}", names.join(", ")).chars().take(OUTCOME_CHARS_MAX).collect();
+    let outcome = outcome_naming(&names);
     reply.extensions_mut().insert(AuditOutcome(outcome));
     reply
+}
+
+fn outcome_naming(agents: &[&str]) -> String {
+    format!("done: {}", agents.join(", ")).chars().take(OUTCOME_CHARS_MAX).collect()
 }
 
 fn list_page(
