@@ -114,6 +114,14 @@ impl ExistingDocuments {
         found.map(String::as_str)
     }
 
+    /// Returns the name by which a row refers to a resource that does not exist. A team or skill
+    /// that the import creates gets a lowercase name, so `Early` and `early` are the same team.
+    pub(super) fn name_of_missing(&self, kind: &str, text: &str) -> String {
+        let is_created = self.options.creates_missing && matches!(kind, "Team" | "Skill");
+        let name = document_name(text);
+        if is_created { name.to_ascii_lowercase() } else { name }
+    }
+
     /// Returns the fields of the named configuration resource, for a spreadsheet row to update. If
     /// the resource does not exist yet, only `kind`, `name` and `tenant` are filled in.
     pub(super) fn draft(&self, kind: &str, name: &str) -> Map<String, Value> {

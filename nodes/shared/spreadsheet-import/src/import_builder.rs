@@ -17,7 +17,6 @@ use super::{
     column_headers::ImportColumnKind,
     column_mapping::{CellText, MappedColumn, MappedWorksheet, RowTexts},
     document_drafts::DocumentDraft,
-    document_names::document_name,
     existing_documents::ExistingDocuments,
     import_drafts::{CellLocation, ImportDrafts},
     list_examples,
@@ -228,7 +227,7 @@ impl DocumentBuilder<'_> {
         let resolve = |kind: &'static str, text: &str| {
             let Some(name) = find(kind, text) else {
                 unknown.borrow_mut().push((kind, text.to_owned()));
-                return document_name(text);
+                return existing.name_of_missing(kind, text);
             };
             name.to_owned()
         };
@@ -267,7 +266,7 @@ impl DocumentBuilder<'_> {
     /// Remembers a team or skill that does not exist. A queue needs more than a name, so an import
     /// does not create one.
     fn note_missing(&mut self, kind: &'static str, text: String) {
-        let name = document_name(&text);
+        let name = self.existing.name_of_missing(kind, &text);
         if matches!(kind, "Team" | "Skill") && !name.is_empty() {
             self.result.missing.entry((kind, name)).or_insert(text);
         }

@@ -189,12 +189,12 @@ mod tests {
 
     #[test]
     fn roles_and_emails_are_read_and_missing_teams_and_skills_are_created_on_request() {
-        let csv = "Login,Rolle,E-Mail,Team,Skills\nanna,Administrator,anna@example.com,Früh Schicht,german:80\n";
+        let csv = "Login,Rolle,E-Mail,Team,Skills\nanna,Administrator,anna@example.com,Früh Schicht,German:80\n";
         let documents_of = |create_missing: bool| {
             let options = ImportOptions { create_missing, ..ImportOptions::default() };
             let read = preview(ImportKind::Agents, csv.as_bytes(), &options, Vec::new(), 2026);
             let missing: Vec<_> = read.missing.iter().map(|it| (it.kind, &*it.title)).collect();
-            assert_eq!(missing, [("Skill", "german"), ("Team", "Früh Schicht")]);
+            assert_eq!(missing, [("Skill", "German"), ("Team", "Früh Schicht")]);
             let lines = read.files.iter().flat_map(|file| file.text.lines());
             let documents = lines.filter_map(|line| line.strip_prefix("--- "));
             documents.filter_map(|it| serde_json::from_str(it).ok()).collect::<Vec<Value>>()
@@ -205,7 +205,8 @@ mod tests {
             (&all[0]["role"], &all[0]["email"]),
             (&json!("admin"), &json!("anna@example.com"))
         );
-        assert_eq!(all[1], json!({ "kind": "Skill", "name": "german" }));
+        assert_eq!(all[1], json!({ "kind": "Skill", "name": "german", "title": "German" }));
+        assert_eq!(all[0]["skills"], json!({ "german": 80 }));
         assert_eq!(
             all[2],
             json!({ "kind": "Team", "name": all[0]["team"], "title": "Früh Schicht" })
