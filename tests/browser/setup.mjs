@@ -26,8 +26,10 @@ async function continueTo(page, next, button = 'Save and continue') {
 
 /** @param {Page} page */
 async function connectCarrier(page) {
+  await field(page, 'Country').selectOption({ label: 'Australia' });
+  assert.equal(await field(page, 'Time zone').inputValue(), '', 'a country with several times gets no proposal');
   await field(page, 'Country').selectOption({ label: 'Germany' });
-  await field(page, 'Time zone').selectOption('Europe/Berlin');
+  assert.equal(await field(page, 'Time zone').inputValue(), 'Europe/Berlin');
   await assertAccessible(page, 'setup-location');
   await continueTo(page, 'SIP trunk');
 

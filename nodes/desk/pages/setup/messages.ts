@@ -79,6 +79,11 @@ export const t = defineMessages({
     'Es läuft kein Gateway, daher kann kein Anruf ankommen. Informieren Sie die Person, die Cordboard installiert hat.',
     'Ни один шлюз не работает, поэтому звонки не поступают. Сообщите тому, кто устанавливал Cordboard.',
   ],
+  acceptsEveryone: [
+    'This trunk accepts calls from every address, which is safe only for a trial on one machine. To connect a carrier, enter its SIP server and replace the addresses with the carrier’s.',
+    'Dieser Trunk nimmt Anrufe von jeder Adresse an. Das ist nur für einen Test auf einem Rechner sicher. Um einen Anbieter anzubinden, tragen Sie seinen SIP-Server ein und ersetzen Sie die Adressen durch seine.',
+    'Этот транк принимает звонки с любого адреса. Это безопасно только при пробном запуске на одном компьютере. Чтобы подключить провайдера, укажите его SIP-сервер и замените адреса на адреса провайдера.',
+  ],
   noAddresses: [
     'Until you enter your carrier’s addresses, every inbound call is rejected. If you do not know them, continue: the test call will show one.',
     'Solange Sie die Adressen Ihres Anbieters nicht eintragen, wird jeder eingehende Anruf abgewiesen. Wenn Sie sie nicht kennen, fahren Sie fort: Der Testanruf zeigt eine an.',

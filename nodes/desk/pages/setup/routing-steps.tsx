@@ -20,6 +20,7 @@ import { Options } from '../ui/field.tsx';
 import type { Choices } from '../ui/names.ts';
 import { t } from './messages.ts';
 import { StepForm, useStepEditor, type StepProps } from './step-form.tsx';
+import { proposedZone, zonesOf } from './time-zones.ts';
 
 /** The languages of the built-in prompts. */
 const PROMPT_LANGUAGES = ['en', 'de', 'fr', 'ru'];
@@ -36,11 +37,16 @@ export function LocationStep({ setup, onNext }: StepProps): VNode {
     // The session contains the time zone.
     onSaved: () => withErrorToast(refreshSession),
   });
+  const country = asText(editor.draft.country);
+  function choose(key: string, value: string): void {
+    editor.setDraft({ ...editor.draft, [key]: value, ...key === 'country' && { zone: proposedZone(value, asText(editor.draft.zone)) } });
+  }
   const choices = useMemo((): [key: string, help: string, options: Choices][] => [
     ['country', t.countryHelp, countries().sort((one, other) => one[1].localeCompare(other[1], locale))],
-    ['zone', t.zoneHelp, Intl.supportedValuesOf('timeZone').map((zone) => [zone, zone.replaceAll('_', ' ')])],
+    // The country's own zones come first.
+    ['zone', t.zoneHelp, [...new Set([...zonesOf(country), ...Intl.supportedValuesOf('timeZone')])].map((zone) => [zone, zone.replaceAll('_', ' ')])],
     ['language', t.languageHelp, PROMPT_LANGUAGES.map((code) => [code, languageName(code)])],
-  ], []);
+  ], [country]);
   return (
     <StepForm editor={editor} onSaved={onNext}>
       <div class="config-fields">
@@ -50,7 +56,7 @@ export function LocationStep({ setup, onNext }: StepProps): VNode {
           return (
             <InputFrame key={key} label={fieldLabel({ section: 'centre', key })} help={help} path={key}>
               {(attributes) => (
-                <select {...attributes} value={value} onChange={(event) => editor.setDraft({ ...editor.draft, [key]: event.currentTarget.value })}>
+                <select {...attributes} value={value} onChange={(event) => choose(key, event.currentTarget.value)}>
                   <Options options={[...unlisted, ...options]} />
                 </select>
               )}

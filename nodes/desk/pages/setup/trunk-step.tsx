@@ -4,7 +4,7 @@ import { IdentityFields } from '../admin/document-form.tsx';
 import { rpc } from '../api/client.ts';
 import { t as editorText } from '../config/messages.ts';
 import { SchemaFields } from '../config/schema-form.tsx';
-import { asMapping, type ConfigDocument } from '../config/values.ts';
+import { asList, asMapping, asText, type ConfigDocument } from '../config/values.ts';
 import { TrunkState } from '../health/trunk-state.tsx';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
@@ -39,6 +39,7 @@ function TrunkForm({ setup, onNext, onChanged }: StepProps): VNode {
   const isSaved = stored && !editor.isDirty;
   return (
     <>
+      {asList(stored?.addresses).some((network) => asText(network).endsWith('/0')) && <p class="warning-box">{t.acceptsEveryone}</p>}
       {stored && <TrunkState trunk={stored} />}
       <StepForm editor={editor} action={isSaved ? editorText.continue : t.saveAndCheck} onSaved={() => isSaved && onNext()}>
         <IdentityFields editor={editor} />

@@ -160,6 +160,8 @@ pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, has_demo:
             line("import contacts", import);
             line("call the contacts", format!("{cordctl} campaign start renewals"));
         }
+    } else if let Some(desk) = children.iter().find_map(|child| child.web) {
+        line("open the desk", format!("http://{desk}"));
     }
     line("watch the queues", format!("{cordctl} top"));
     if args.database.is_none() && !args.no_database {
