@@ -128,6 +128,15 @@ async function staffAnotherQueue(petra) {
   await petra.getByRole('checkbox', { name: /^Carl Berg/ }).check();
   await petra.getByRole('dialog').getByRole('button', { name: 'Add', exact: true }).click();
   await waitVisible(row(petra, 'Queues', /^Complaints/));
+
+  // She learns of an alert in a queue that she may staff, and tells two agents of the same name apart.
+  await waitVisible(row(petra, 'Other queues that need help', /^Repairs.*no agent is ready/));
+  assert.equal(await row(petra, 'Other queues that need help', /Fraud/).count(), 0, 'only another team may staff that queue');
+  await petra.getByRole('button', { name: 'Add agents: Repairs' }).click();
+  await petra.getByRole('checkbox', { name: 'Lena Berg (lena-2)' }).check();
+  await petra.getByRole('dialog').getByRole('button', { name: 'Add', exact: true }).click();
+  await waitVisible(row(petra, 'Queues', /^Repairs/));
+  await region(petra, 'Other queues that need help').waitFor({ state: 'detached' });
 }
 
 /** Without Carl, her agents serve Billing only temporarily, so she can only watch it. @param {Page} petra */

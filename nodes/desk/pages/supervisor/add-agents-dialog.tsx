@@ -16,7 +16,7 @@ import { useNames } from '../ui/names.ts';
 import { useAssignments } from './assignments.ts';
 import { ChangeDialog, loadOptions } from './change-dialog.tsx';
 import { ShortList } from './links.tsx';
-import { PAGE_SIZE, titleOf } from './live-table.tsx';
+import { PAGE_SIZE, distinctTitleOf, titleOf } from './live-table.tsx';
 import { t } from './staffing-messages.ts';
 
 export async function addAgents(live: LiveState, queueName: string): Promise<void> {
@@ -66,14 +66,14 @@ function AddAgentsDialog({ live, queue, onClose }: { live: LiveState, queue: Sta
           <li key={agent.name}>
             <label>
               <input type="checkbox" checked={isChosen(agent)} onChange={() => toggle(agent)} />
-              <b class="supervisor-name">{titleOf(agent)}</b>
+              <b class="supervisor-name">{distinctTitleOf(agent, agents)}</b>
               <span><StateBadge agent={agent} /> {agent.state !== 'logged-out' && <StateTimer agent={agent} />}</span>
               <span class="muted"><ShortList labels={agent.queues.map(names.queue)} /></span>
             </label>
           </li>
         ))}
       </ul>
-      <p class="muted" role="status">{status} {chosen.length > 0 && t.chosen(chosen.map(titleOf).join(', '))}</p>
+      <p class="muted" role="status">{status} {chosen.length > 0 && t.chosen(chosen.map((agent) => distinctTitleOf(agent, [...agents, ...chosen])).join(', '))}</p>
       <label class="checkbox"><input type="checkbox" checked={leavesOthers} onChange={() => setLeavesOthers(!leavesOthers)} />{t.leaveOthers}</label>
     </ChangeDialog>
   );

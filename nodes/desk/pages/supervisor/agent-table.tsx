@@ -14,7 +14,7 @@ import { Timer } from '../ui/timer.tsx';
 import { addToQueue, changeSkills } from './agent-dialogs.tsx';
 import { useAlerts } from './alerts.ts';
 import { AgentLink, QueueList } from './links.tsx';
-import { LiveTable, Measured, RowMenu, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
+import { LiveTable, Measured, RowMenu, distinctTitleOf, titleOf, type LiveColumn, type RowFilter } from './live-table.tsx';
 import { t } from './messages.ts';
 import { ListenButton, monitorMenuItems } from './monitor-actions.tsx';
 import { followAgent } from './monitoring.ts';
@@ -49,7 +49,7 @@ export function AgentTable({ filter, title = common.agents, emptyText = t.noAgen
     <Measured severity={severityOf(agent)}><Timer sinceMs={activitySinceMs(agent, calls())} untilMs={agent.state === 'wrap-up' && !severityOf(agent) ? agent.until_ms : 0} /></Measured>
   );
   const columns: LiveColumn<DeskAgent>[] = [
-    { title: common.agent, order: 'VIEW_COLUMN_TITLE', value: titleOf, render: (agent) => <AgentLink name={agent.name} title={titleOf(agent)} /> },
+    { title: common.agent, order: 'VIEW_COLUMN_TITLE', value: titleOf, render: (agent) => <AgentLink name={agent.name} title={distinctTitleOf(agent, live.view(AGENTS_VIEW).page?.agents)} /> },
     { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateLabel, render: (agent) => <AgentStatus agent={agent} /> },
     { title: common.time, order: 'VIEW_COLUMN_DURATION', value: (agent) => agent.since_ms, render: time, numeric: true },
     { title: common.queues, render: (agent) => <QueueList queues={agent.queues} /> },

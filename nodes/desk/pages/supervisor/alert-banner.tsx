@@ -8,7 +8,7 @@ import { routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { formatNumber } from '../ui/format.ts';
 import { useServerTime } from '../ui/timer.tsx';
-import { alertTexts, t } from './alert-messages.ts';
+import { describeBreach, t } from './alert-messages.ts';
 import { useBrowserAlertSettings } from './alert-settings.ts';
 import { AlertTracker } from './alert-tracker.ts';
 import { useAlerts } from './alerts.ts';
@@ -82,8 +82,8 @@ function useActiveAlerts(): { alerts: Alert[], unlistedCount: number } {
   return { alerts: alerts.sort((left, right) => right.severity - left.severity), unlistedCount: Math.max(0, (all?.total ?? 0) - agents.size) };
 }
 
-function describe({ subject, metric, threshold }: Alert): string {
-  return `${subject}: ${metric === 'ready' && threshold <= 1 ? t.noAgents : alertTexts[metric].replace('#', formatNumber(threshold))}`;
+function describe(alert: Alert): string {
+  return `${alert.subject}: ${describeBreach(alert)}`;
 }
 
 function notify(alerts: Alert[]): void {

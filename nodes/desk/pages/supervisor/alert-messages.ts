@@ -1,5 +1,7 @@
 // The texts of the alert banner and of marked values.
 import { defineMessages } from '../i18n.ts';
+import { formatNumber } from '../ui/format.ts';
+import type { Breach } from './thresholds.ts';
 
 export const t = defineMessages({
   alerts: ['Alerts', 'Alarme', 'Оповещения'],
@@ -21,3 +23,7 @@ export const alertTexts = defineMessages({
   wrapUp: ['in wrap-up for over # min', 'seit über # min in Nachbearbeitung', 'в постобработке дольше # мин'],
   break: ['on a break for over # min', 'seit über # min in Pause', 'на перерыве дольше # мин'],
 });
+
+export function describeBreach({ metric, threshold }: Breach): string {
+  return metric === 'ready' && threshold <= 1 ? t.noAgents : alertTexts[metric].replace('#', formatNumber(threshold));
+}

@@ -2,7 +2,7 @@
 import type { ComponentChildren, RefObject, VNode } from 'preact';
 import { useLayoutEffect, useReducer, useRef } from 'preact/hooks';
 import { queryKey, type LiveQuery, type ViewPage } from '../api/live-view.ts';
-import type { Session, ViewColumn } from '../api/types.ts';
+import type { DeskAgent, Session, ViewColumn } from '../api/types.ts';
 import { useApp } from '../shell/app-context.ts';
 import { useOpenView } from '../shell/live-views.ts';
 import { TablePage, useTablePosition, type Column, type SortOrder } from '../ui/data-table.tsx';
@@ -99,6 +99,12 @@ export function RowMenu({ name, items }: { name: string, items: () => (MenuItem 
 /** Returns the display name of an agent, a queue or a schedule. */
 export function titleOf(row: { name: string, title: string }): string {
   return row.title || row.name;
+}
+
+/** Returns an agent's display name, followed by the login if one of `others` has the same display name. */
+export function distinctTitleOf(agent: DeskAgent, others: readonly DeskAgent[] = []): string {
+  const title = titleOf(agent);
+  return others.some((other) => other.name !== agent.name && titleOf(other) === title) ? `${title} (${agent.name})` : title;
 }
 
 /** Returns the display name of a queue. */

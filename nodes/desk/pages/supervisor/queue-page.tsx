@@ -68,9 +68,9 @@ function Figures({ queue }: { queue: DeskQueue }): VNode {
   const measured = useQueueFigures();
   const figures: [string, ComponentChildren][] = [
     [supervisorTexts.waiting, measured.waiting(queue)],
+    [supervisorTexts.ringing, formatNumber(queue.offered)],
     [supervisorTexts.longestWait, measured.longestWait(queue)],
     [supervisorTexts.ready, measured.ready(queue)],
-    [supervisorTexts.ringing, formatNumber(queue.offered)],
     [stateLabels.talking, formatNumber(queue.talking)],
     [supervisorTexts.callbacks, formatNumber(queue.callbacks)],
     [supervisorTexts.answered, formatNumber(queue.answered)],

@@ -33,6 +33,7 @@ export function QueueTable({ filter }: { filter: RowFilter }): VNode {
   const columns: Column<DeskQueue>[] = [
     { title: common.queue, value: titleOf, render: (queue) => <QueueLink name={queue.name} title={titleOf(queue)} /> },
     { ...count(t.waiting, (queue) => queue.waiting), render: figures.waiting },
+    count(t.ringing, (queue) => queue.offered),
     { ...count(t.longestWait, (queue) => -queue.longest_since_ms || -Number.MAX_SAFE_INTEGER), render: figures.longestWait },
     count(stateLabels.talking, (queue) => queue.talking),
     { ...count(t.ready, (queue) => queue.agents_ready), render: figures.ready },

@@ -53,6 +53,7 @@ export const t = defineMessages({
   aboutTier: ['Calls go to tier 1 first.', 'Anrufe gehen zuerst an Stufe 1.', 'Звонки сначала получают операторы уровня 1.'],
 
   addAgents: ['Add agents', 'Agenten hinzufügen', 'Добавить операторов'],
+  otherQueueAlerts: ['Other queues that need help', 'Andere Warteschlangen, die Hilfe brauchen', 'Другие очереди, которым нужна помощь'],
   staffOtherQueue: ['Staff another queue', 'Andere Warteschlange besetzen', 'Помочь другой очереди'],
   addToQueue: ['Add to a queue', 'Zu einer Warteschlange hinzufügen', 'Добавить в очередь'],
   moveToQueue: ['Move to another queue', 'In eine andere Warteschlange verschieben', 'Перевести в другую очередь'],

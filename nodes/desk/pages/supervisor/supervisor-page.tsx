@@ -17,6 +17,7 @@ import { useAlerts } from './alerts.ts';
 import { BusinessHours, untilField } from './business-hours.tsx';
 import { CallTable } from './call-table.tsx';
 import { t } from './messages.ts';
+import { OtherQueueAlerts } from './other-queue-alerts.tsx';
 import { QueuePage } from './queue-page.tsx';
 import { QueueTable } from './queue-table.tsx';
 import { Summary } from './summary.tsx';
@@ -51,6 +52,7 @@ function Overview(): VNode {
         {can(session, 'Desk/SetNotice') && <Button icon="talk" onClick={sendBroadcast}>{t.broadcast}</Button>}
       </header>
       <Summary />
+      <OtherQueueAlerts />
       <QueueTable filter={filter} />
       {!filter.onlyAlerts && <TemporaryChanges />}
       <div class="supervisor-columns">

@@ -58,7 +58,11 @@ impl alerts_server::Alerts for AlertsService {
             for mut alert in list.alerts {
                 let (is_visible, kind, name) = match alert.metric().is_of_agent() {
                     true => (access.has_agent(&alert.agent), "Agent", &alert.agent),
-                    false => (access.has_queue(&alert.queue), "Queue", &alert.queue),
+                    false => {
+                        // A team supervisor must learn which other queues need their agents.
+                        let may_help = access.may_staff(&alert.queue, false);
+                        (may_help || access.has_queue(&alert.queue), "Queue", &alert.queue)
+                    }
                 };
                 let tenant = row.tenant_name().wire_name().to_owned();
                 alert.title = documents.title(kind, &tenant, name).to_owned();

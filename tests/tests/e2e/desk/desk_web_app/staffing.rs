@@ -27,6 +27,9 @@ const CONFIG: &str = "\
 --- { kind: Queue, name: q3, title: Premium customers and key accounts of all regions }
 --- { kind: Queue, name: q4, title: Returns }
 --- { kind: Queue, name: q5, title: Complaints }
+--- { kind: Queue, name: q6, title: Repairs, alerts: { ready_agents: { warning: 1 } } }
+--- { kind: Queue, name: q7, title: Fraud, alerts: { ready_agents: { warning: 1 } }, staffing_teams: [south] }
+--- { kind: Team, name: south }
 --- { kind: Number, name: '5000', route: { queue: q1 } }
 --- { kind: Number, name: '5001', route: { flow: mailbox } }
 --- { kind: Flow, name: mailbox, steps: [{ voicemail: { queue: q1 } }] }
@@ -35,6 +38,8 @@ const CONFIG: &str = "\
 --- { kind: Agent, name: abel, title: Abel Tesfaye-Wondimu, team: north, queues: [q2, q3, q4], start: not-ready, password: abel-secret }
 --- { kind: Agent, name: carl, title: Carl Berg, team: north, queues: [q1] }
 --- { kind: Agent, name: visitor, team: north, test_caller: true }
+--- { kind: Agent, name: lena, title: Lena Berg, team: north }
+--- { kind: Agent, name: lena-2, title: Lena Berg, team: north }
 --- { kind: Agent, name: zoe, title: Zoe Adler, queues: [q5] }
 --- { kind: Agent, name: petra, title: Petra Voss, password: petra-secret, role: supervisor, leads: [north] }
 ";
