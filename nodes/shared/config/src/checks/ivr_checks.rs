@@ -66,7 +66,8 @@ pub(crate) fn callback_warnings(change: &PendingConfigChange<'_>) -> Vec<Documen
 }
 
 /// Returns warnings for menus after which a caller who makes no choice is disconnected without a
-/// word. `otherwise: hang-up` says that this is intended.
+/// word. `otherwise: hang-up` says that this is intended. A campaign's flow gets no warning, because
+/// its call normally ends when the customer has heard the message.
 pub(crate) fn missing_fallback_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentError> {
     let lacks_fallback = |step: &FlowStep| match &step.kind {
         Some(ActionKind::Ask(ask)) => {
@@ -83,6 +84,10 @@ pub(crate) fn missing_fallback_warnings(change: &PendingConfigChange<'_>) -> Vec
     let mut warnings = Vec::new();
     for sourced in change.incoming {
         let Some(Itself::Flow(flow)) = &sourced.document.kind else { continue };
+        let mut campaigns = documents(&change.after, "Campaign", &sourced.document.tenant);
+        if campaigns.any(|it| matches!(&it.kind, Some(Itself::Campaign(it)) if it.flow == flow.name)) {
+            continue;
+        }
         for (index, step) in flow.steps.iter().enumerate() {
             if lacks_fallback(step) && flow.steps.get(index + 1).is_none_or(hangs_up_silently) {
                 let message =

@@ -267,7 +267,7 @@ fn extension_that_a_menu_cannot_reach_causes_a_warning() {
     let flow = |more: &str| {
         format!("kind: Flow\nname: f\nsteps: [{{ ask: welcome, extensions: 3, {more} }}]\n")
     };
-    let (menu, survey) = (flow("keys: { 2: hang-up }"), flow("csat: 5"));
+    let (menu, survey) = (flow("keys: { 2: hang-up }, otherwise: hang-up"), flow("csat: 5"));
     for (flow, extension, at_flow, at_agent) in [
         (
             &menu,
@@ -293,7 +293,7 @@ fn callback_from_a_queue_without_callbacks_causes_a_warning() {
         "callbacks are not enabled for queue \"q\", so a caller who requests one in Flow f";
     for step in [
         "{ callback: q }",
-        "{ ask: welcome, keys: { 1: { callback: q } } }",
+        "{ ask: welcome, keys: { 1: { callback: q } }, otherwise: hang-up }",
         "{ ask: welcome, csat: 5, otherwise: { callback: q } }",
         "{ bot: wss://bot, intents: { later: { callback: q } } }",
     ] {
