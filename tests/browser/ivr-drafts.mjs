@@ -57,7 +57,14 @@ async function editTogether(otto, olga) {
   await applyFront('1: { queue: sales }, 2: again');
   await button(olga, 'Publish').click();
   await waitVisible(olga.getByRole('dialog').getByText('1. Play message: We have an outage.'));
+  await waitVisible(olga.getByRole('dialog').getByText(/^Key 1: Send to queue Sales → Send to queue Customer Service$/));
   await assertAccessible(olga, 'ivr-publish');
+  // Publishing an unchanged draft does not save it again.
+  const { etag } = await get(olga, 'flow-drafts/front');
+  await button(olga.getByRole('dialog'), 'Cancel').click();
+  await button(olga, 'Publish').click();
+  await waitVisible(olga.getByRole('dialog'));
+  assert.equal((await get(olga, 'flow-drafts/front')).etag, etag);
   await confirmPublish(olga);
   assert.deepEqual(await liveTexts(olga, 'front'), ['We have an outage.', 'Press 1.', 'Goodbye.']);
   assert.deepEqual((await get(olga, 'config/flows/front')).steps[1].keys, { 1: { queue: 'support' }, 2: 'again' });
@@ -111,6 +118,8 @@ async function publishTemplates(page) {
     if (template === 'orderStatus') await dialog.getByLabel('Address of the lookup').fill('http://127.0.0.1:9/orders/{order}');
     if (template === 'mainMenu') await assertAccessible(page, 'ivr-template');
     await button(dialog, 'Add').click();
+    // A template that has not been saved survives a reload.
+    if (template === 'mainMenu') await waitVisible(button(page, 'Publish')).then(() => page.reload());
     await button(page, 'Publish').click();
     await waitVisible(dialog.getByRole('list', { name: 'Unpublished changes' }));
     assert.deepEqual(await dialog.locator('.warning-box').allInnerTexts(), [], `the template ${template} must give no warning`);

@@ -63,6 +63,9 @@ export async function saveDraft(stored: StoredFlow, draft: Documents): Promise<S
   const { flow, live, info } = stored;
   if (!differ(draft, live)) return !info || await discardDraft(info) ? { ...stored, info: undefined, draft: new Map(), bases: new Map() } : undefined;
   const bases = byKey([...draft.keys()].flatMap((key) => live.get(key) ?? []));
+  // Saving an unchanged draft would give it a new author and a new `etag`, which gets in a colleague's way.
+  const isSame = (one: Documents, other: Documents): boolean => one.size === other.size && !differ(one, other);
+  if (info && isSame(draft, stored.draft) && isSame(bases, stored.bases)) return stored;
   const documents = [...draft.values()].map((document) => ({ json: JSON.stringify(document), base_json: JSON.stringify(bases.get(documentKey(document))) }));
   const saved = await rpc('FlowDrafts/SaveFlowDraft', { flow, documents, etag: info?.etag }).catch(unlessOutdated);
   return saved && { ...stored, info: saved, draft, bases };

@@ -13,9 +13,9 @@ import { listChanges, type Change } from './flow-changes.ts';
 import type { DraftConflict } from './flow-documents.ts';
 import type { DraftDialogs } from './flow-draft.ts';
 import { viewOf, type FlowEditor, type FlowView } from './flow-editor-state.ts';
-import { branchesOf, isConditional, promptsOf, stepKind } from './flow-model.ts';
-import { stepNames, t as flowTexts } from './messages.ts';
-import { branchTitle, describeCondition, describePrompt, describeStep, stepTitle, summariseStep } from './step-descriptions.ts';
+import { branchesOf, isConditional, promptsOf } from './flow-model.ts';
+import { t as flowTexts } from './messages.ts';
+import { branchTitle, describeBranch, describeCondition, describePrompt, stepTitle, summariseStep } from './step-descriptions.ts';
 import type { Side } from './step-merge.ts';
 
 const SIDES = ['mine', 'theirs'] as const;
@@ -30,7 +30,9 @@ export function DraftChanges({ editor }: { editor: FlowEditor }): VNode {
   if (!changes.length) return <p class="muted">{t.noVisibleChanges}</p>;
   return (
     <ul class="ivr-changes" aria-label={t.unpublished} tabIndex={0}>
-      {changes.map(({ change, text }, index) => <li key={index}><ChangeBadge change={change} /><span>{text}</span></li>)}
+      {changes.map(({ change, text, details = [] }, index) => (
+        <li key={index}><ChangeBadge change={change} /><div>{text}{details.map((detail) => <p key={detail} class="muted">{detail}</p>)}</div></li>
+      ))}
     </ul>
   );
 }
@@ -104,8 +106,6 @@ function conflictValues(conflict: DraftConflict, views: Record<Side, FlowView>):
 function describeWholeStep(view: FlowView, index: number | undefined): string {
   if (index === undefined) return t.stepDeleted;
   const step = view.steps[index];
-  const branches = branchesOf(step).map((branch) => (
-    `${branchTitle(step, branch)}: ${branch.action === undefined ? flowTexts.nextStep : `${stepNames[stepKind(branch.action)]} ${describeStep(view, branch.action)}`}`
-  ));
+  const branches = branchesOf(step).map((branch) => `${branchTitle(step, branch)}: ${describeBranch(view, branch)}`);
   return [summariseStep(view, index), isConditional(step) && `${flowTexts.onlyIf} ${describeCondition(view, step)}`, ...branches].filter(Boolean).join('\n');
 }

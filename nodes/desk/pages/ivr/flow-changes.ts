@@ -1,11 +1,14 @@
 // Finds out what a draft changes in the published flow.
+import { pathLabel } from '../config/labels.ts';
+import { t as config } from '../config/messages.ts';
 import { asMapping, isEqual } from '../config/values.ts';
 import { t } from './draft-messages.ts';
 import { documentKey } from './flow-documents.ts';
 import { viewOf, type FlowEditor, type FlowView } from './flow-editor-state.ts';
-import { fieldsOf, promptsOf, type Step } from './flow-model.ts';
+import { branchesOf, fieldsOf, promptsOf, speechKey, stepKind, valueOf, type Step } from './flow-model.ts';
+import { t as flowTexts } from './messages.ts';
 import { alignSteps } from './step-alignment.ts';
-import { summariseStep } from './step-descriptions.ts';
+import { branchTitle, describeBranch, describeCondition, describeStep, describeValue, summariseStep } from './step-descriptions.ts';
 
 export type Change = 'added' | 'changed' | 'moved' | 'removed';
 
@@ -28,11 +31,36 @@ export function compareSteps(draft: FlowView, live: FlowView): StepComparison {
   return { origins, changes };
 }
 
-/** Describes each unpublished change in one line. */
-export function listChanges(editor: FlowEditor): { change: Change, text: string }[] {
+/** Returns the settings of a step in words, by their labels. The label of what the step says or does is empty. */
+function settingsOf(view: FlowView, index: number): Map<string, string> {
+  const step = view.steps[index];
+  const described = ['label', 'when', 'keys', 'intents', 'otherwise', speechKey(step), stepKind(step)];
+  const others = Object.entries(fieldsOf(step)).filter(([key]) => !described.includes(key));
+  const phrases = Object.entries(asMapping(valueOf(step, 'intents'))).map(([name, intent]): [string, string] => (
+    [`${flowTexts.intentNamed(name)}, ${flowTexts.phrases}`, describeValue(asMapping(intent)['phrases'])]));
+  return new Map([
+    ['', describeStep(view, step)],
+    [flowTexts.onlyIf.replace(/:$/, ''), describeCondition(view, step)],
+    ...branchesOf(step).map((branch): [string, string] => [branchTitle(step, branch), describeBranch(view, branch)]),
+    ...phrases,
+    ...others.map(([key, value]): [string, string] => [pathLabel('Flow', `steps[${index}].${key}`).split(' › ').at(-1) ?? key, describeValue(value)]),
+  ]);
+}
+
+/** Describes each setting that differs, such as "Key 1: Send to queue Sales → Send to queue Billing". */
+function listDifferences(before: Map<string, string>, after: Map<string, string>): string[] {
+  return [...new Set([...after.keys(), ...before.keys()])].flatMap((label) => {
+    const [from, to] = [before, after].map((settings) => settings.get(label) || config.notSet);
+    return from === to ? [] : [`${label && `${label}: `}${from} → ${to}`];
+  });
+}
+
+/** Describes each unpublished change in one line. A changed step also has the old and the new value of each changed setting. */
+export function listChanges(editor: FlowEditor): { change: Change, text: string, details?: string[] }[] {
   const { changes: documents, stored: { live, flow: name }, edited, flow, liveFlow } = editor.draft;
   const [after, before] = [viewOf(editor, edited, live), viewOf(editor, live)];
   const { origins, changes } = compareSteps(after, before);
+  const detailsOf = (index: number): string[] => (changes[index] === 'changed' ? listDifferences(settingsOf(before, origins[index] ?? 0), settingsOf(after, index)) : []);
   const related = [...documents.values()].flatMap((document) => {
     const [change, title] = [live.has(documentKey(document)) ? 'changed' : 'added', document.title ?? document.name] as const;
     switch (document.kind) {
@@ -44,7 +72,7 @@ export function listChanges(editor: FlowEditor): { change: Change, text: string 
   });
   return [
     ...liveFlow && liveFlow.title !== flow?.title ? [{ change: 'changed' as const, text: t.renamedTo(flow?.title ?? name) }] : [],
-    ...changes.flatMap((change, index) => change ? [{ change, text: summariseStep(after, index) }] : []),
+    ...changes.flatMap((change, index) => change ? [{ change, text: summariseStep(after, index), details: detailsOf(index) }] : []),
     ...before.steps.flatMap((_, index) => origins.includes(index) ? [] : [{ change: 'removed' as const, text: summariseStep(before, index) }]),
     ...related,
   ];

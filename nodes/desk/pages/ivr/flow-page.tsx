@@ -24,12 +24,12 @@ import { TestPanel } from './test-panel.tsx';
 
 const PERIODS = [['1', t.lastHour], ['24', t.lastDay], ['168', t.lastWeek], ['0', t.noCounts]] as const;
 
-/** The documents of the flow that `openNewFlow` has begun. */
-let begun: readonly ConfigDocument[] = [];
+/** The key under which the tab keeps the documents from `openNewFlow` until they are saved, so that a template survives a reload. */
+const NEW_FLOW_KEY = 'new-flow';
 
 /** Opens the editor with a flow that has not been saved yet. The flow is the first of the documents. */
 export function openNewFlow(documents: readonly ConfigDocument[]): void {
-  begun = documents;
+  sessionStorage.setItem(NEW_FLOW_KEY, JSON.stringify(documents));
   navigate(routeTo(['ivr', documents[0]?.name ?? ''], { new: documents[0]?.title }));
 }
 
@@ -38,6 +38,7 @@ export function FlowPage({ name, newTitle, openStep }: { name: string, newTitle:
   // Saving removes the title from the route, which must not load the flow again.
   const [title] = useState(newTitle);
   const query = useQuery(async () => {
+    const begun: ConfigDocument[] = JSON.parse(sessionStorage.getItem(NEW_FLOW_KEY) ?? '[]');
     const initial = title === undefined ? [] : begun[0]?.name === name ? begun : [{ kind: 'Flow', name, title, steps: [] }];
     return new FlowDraft(await loadFlow(name), initial);
   }, [name, title]);
@@ -54,7 +55,9 @@ function LoadedFlow({ draft, openStep }: { draft: FlowDraft, openStep: number })
   const editor = useFlowEditorState(draft);
   const isStored = Boolean(draft.stored.info ?? draft.liveFlow);
   useEffect(() => {
-    if (isStored && location.hash.includes('new=')) replaceRoute(routeTo(['ivr', draft.stored.flow]));
+    if (!isStored || !location.hash.includes('new=')) return;
+    sessionStorage.removeItem(NEW_FLOW_KEY);
+    replaceRoute(routeTo(['ivr', draft.stored.flow]));
   }, [isStored, draft]);
   return <FlowEditorContext.Provider value={editor}><Workspace editor={editor} openStep={openStep} /></FlowEditorContext.Provider>;
 }

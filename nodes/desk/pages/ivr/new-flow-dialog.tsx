@@ -67,7 +67,7 @@ const t = defineMessages({
     'Напишите {order} на месте номера заказа. Ответ должен быть в формате JSON с полем «status»: processing, shipped или delivered.',
   ],
   needsPlaceholder: ['The address must contain {order}.', 'Die Adresse muss {order} enthalten.', 'Адрес должен содержать {order}.'],
-  chooseQueue: ['Choose an existing queue.', 'Wählen Sie eine vorhandene Warteschlange.', 'Выберите существующую очередь.'],
+  chooseQueue: ['Choose a queue from the list.', 'Wählen Sie eine Warteschlange aus der Liste.', 'Выберите очередь из списка.'],
 });
 
 interface NewFlowDialogProps {

@@ -52,7 +52,7 @@ export function describePrompt(view: FlowView, name: string, language = ''): str
   return version.text === undefined ? t.recordingOf(findPrompt(view, name)?.title ?? name) : version.text.trim() || t.noText;
 }
 
-function describeValue(value: ConfigValue | undefined): string {
+export function describeValue(value: ConfigValue | undefined): string {
   if (Array.isArray(value)) return value.map(describeValue).join(', ');
   return isMapping(value) ? Object.entries(value).map(([key, item]) => `${key} = ${describeValue(item)}`).join('; ') : asText(value);
 }
@@ -122,4 +122,9 @@ export function summariseStep(view: FlowView, index: number): string {
 export function branchTitle(step: Step | undefined, { group, name }: Omit<Branch, 'action'>): string {
   if (group !== 'otherwise') return group === 'keys' ? t.keyNamed(name) : t.intentNamed(name);
   return speechKey(step) === 'ask' ? t.noValidInput : t.onFailure;
+}
+
+/** Says where a branch leads. */
+export function describeBranch(view: FlowView, { action }: Branch): string {
+  return action === undefined ? t.nextStep : `${stepNames[stepKind(action)]} ${describeStep(view, action)}`.trim();
 }

@@ -85,7 +85,9 @@ pub(crate) fn missing_fallback_warnings(change: &PendingConfigChange<'_>) -> Vec
     for sourced in change.incoming {
         let Some(Itself::Flow(flow)) = &sourced.document.kind else { continue };
         let mut campaigns = documents(&change.after, "Campaign", &sourced.document.tenant);
-        if campaigns.any(|it| matches!(&it.kind, Some(Itself::Campaign(it)) if it.flow == flow.name)) {
+        if campaigns
+            .any(|it| matches!(&it.kind, Some(Itself::Campaign(it)) if it.flow == flow.name))
+        {
             continue;
         }
         for (index, step) in flow.steps.iter().enumerate() {
