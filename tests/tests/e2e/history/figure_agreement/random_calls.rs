@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use proto::v1::{
     AnswerLeg, CallControl, ClearCall, ConfirmLeg, ConsultCall, ControlCall, EndAnnouncement,
     EndCause, EndLeg, LogOutAgent, Mailbox, MakeAgentReady, OfferCall, Order, PressDigits, Target,
-    TransferCall, command::Kind, order::Want, target,
+    TransferCall, command::Kind, order::LegInstruction, target,
 };
 
 use super::{
@@ -65,7 +65,7 @@ impl RandomCalls {
     fn follow_orders(&mut self) -> anyhow::Result<()> {
         while let Ok(order) = self.gateways.orders.try_recv() {
             let (call, leg, tenure) = (order.call, order.leg, order.tenure);
-            if matches!(order.want, Some(Want::Gone(_))) {
+            if matches!(order.want, Some(LegInstruction::Gone(_))) {
                 let end = self.end_leg(&order, EndCause::Ordered);
                 self.gateways.submit(end)?;
                 continue;
@@ -108,7 +108,7 @@ impl RandomCalls {
             return Some(self.end_leg(&order, EndCause::NoAnswer));
         }
         let (call, leg, tenure) = (order.call, order.leg, order.tenure);
-        if let Some(Want::Ring(ring)) = order.want {
+        if let Some(LegInstruction::Ring(ring)) = order.want {
             self.phones.insert((call, leg), ring.agent);
         }
         self.legs.remove(&(call, leg));
@@ -172,14 +172,14 @@ impl RandomCalls {
 }
 
 fn is_ringing(order: &Order) -> bool {
-    matches!(order.want, Some(Want::Ring(_) | Want::Dial(_)))
+    matches!(order.want, Some(LegInstruction::Ring(_) | LegInstruction::Dial(_)))
 }
 
 /// Returns the number of the announcement that a leg is playing.
 fn announcement(order: &Order) -> Option<u32> {
     match &order.want {
-        Some(Want::Listen(listen)) => listen.announcement.as_ref().map(|it| it.number),
-        Some(Want::Hear(hear)) => hear.announcement.as_ref().map(|it| it.number),
+        Some(LegInstruction::Listen(listen)) => listen.announcement.as_ref().map(|it| it.number),
+        Some(LegInstruction::Hear(hear)) => hear.announcement.as_ref().map(|it| it.number),
         _ => None,
     }
 }
