@@ -116,7 +116,11 @@ async function changeAnnasSkills(petra) {
   await assertAccessible(petra, 'agent-page');
   await assertTablesFit(petra, 'agent-page');
 
+  // Leaving a page closes its dialog.
+  await petra.getByRole('button', { name: 'Change skills' }).click();
+  await waitVisible(petra.getByRole('dialog'));
   await petra.goto(`${home}/#supervisor/agents/zoe`);
+  await petra.getByRole('dialog').waitFor({ state: 'detached' });
   await waitVisible(petra.getByText('This agent does not exist, or is not in your teams.'));
 }
 

@@ -1,6 +1,6 @@
 // The frame of every dialog that changes agents' queues or skills. It asks for the duration, and sends the change.
 import type { ComponentChildren, VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { ApiError, rpc, type Request } from '../api/client.ts';
 import { serverTime } from '../api/server-clock.ts';
 import type { ChangeAssignmentsRequest, StaffingOptions, StaffingQueue } from '../api/types.ts';
@@ -38,12 +38,20 @@ export function ChangeDialog({ request, joined, children, ...dialog }: ChangeDia
   const minutes = chosenMinutes || (mayBePermanent ? 0 : DEFAULT_MINUTES);
   const requiredSkills = joined?.required_skills.map((skill) => skillLabel(names, skill)).join(', ');
 
+  // The dialog belongs to the page that opened it, so the browser's Back button closes it.
+  const { onClose } = dialog;
+  useLayoutEffect(() => {
+    const close = (): void => onClose();
+    addEventListener('hashchange', close);
+    return () => removeEventListener('hashchange', close);
+  }, [onClose]);
+
   async function submit(): Promise<void> {
     if (isSaving) return;
     setProgress({ isSaving: true, error: '' });
     try {
       await changeAssignments({ ...request, minutes, grant_required_skills: Boolean(requiredSkills) && grantsSkills });
-      dialog.onClose();
+      onClose();
     } catch (failure) {
       setProgress({ isSaving: false, error: errorMessage(failure) });
     }

@@ -34,7 +34,7 @@ export function AgentPanel({ page }: { page: ViewPage | undefined }): VNode {
   return (
     <section class="wallboard-side" aria-label={common.agents}>
       <ul class="wallboard-counts">
-        {countAgentStates(page?.stateCounts).map(([state, count]) => (
+        {countAgentStates(page?.stateCounts).filter(([state]) => state !== 'reserved').map(([state, count]) => (
           <li key={state}><b class={count > 99 ? 'wallboard-long' : undefined}>{formatNumber(count)}</b><span>{stateLabels[state]}</span></li>
         ))}
       </ul>
