@@ -46,7 +46,7 @@ export function Toasts(): VNode {
 export function errorMessage(error: unknown): string {
   if (!(error instanceof ApiError)) throw error;
   switch (error.code) {
-    case 'Unavailable': return common.unavailable;
+    case 'Unavailable': return error.message.includes('history database') ? common.databaseUnavailable : common.unavailable;
     case 'Unauthenticated': return common.sessionExpired;
     case 'PermissionDenied': return `${common.permissionDenied} (${error.message})`;
     default: return error.message;

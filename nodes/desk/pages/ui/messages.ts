@@ -10,6 +10,11 @@ export const common = defineMessages({
   none: ['None', 'Keine', 'Нет'],
   error: ['Error:', 'Fehler:', 'Ошибка:'],
   unavailable: ['Cannot reach the server. Try again.', 'Der Server ist nicht erreichbar. Versuchen Sie es erneut.', 'Сервер недоступен. Повторите попытку.'],
+  databaseUnavailable: [
+    'The history database is unavailable. Inbound calls are not affected. Try again later, or ask an administrator to check System health.',
+    'Die Verlaufsdatenbank ist nicht erreichbar. Eingehende Anrufe sind nicht betroffen. Versuchen Sie es später erneut, oder wenden Sie sich an einen Administrator.',
+    'База данных истории недоступна. На входящие звонки это не влияет. Повторите попытку позже или обратитесь к администратору.',
+  ],
   search: ['Search', 'Suchen', 'Поиск'],
   noMatches: ['No matches.', 'Keine Treffer.', 'Ничего не найдено.'],
   typeToSearch: ['Type to search', 'Zum Suchen tippen', 'Начните вводить для поиска'],
