@@ -22,3 +22,8 @@ test('each word must occur in one of the names', () => {
   assert.ok(matchesWords('ПОДДЕРЖ support', 'support', 'Служба поддержки'));
   assert.ok(!matchesWords('support north', 'support', 'Customer Service'));
 });
+
+test('names are found without their accents', () => {
+  assert.ok(matchesWords('jurgen gross Emile yilmaz soren петр', 'Jürgen Groß', 'Émile Yılmaz', 'Søren', 'Пётр'));
+  assert.ok(matchesWords('MÜLLER', 'Muller') && !matchesWords('miller', 'Müller'));
+});

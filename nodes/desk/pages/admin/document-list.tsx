@@ -14,6 +14,7 @@ import { QueryResult, withErrorToast } from '../ui/errors.tsx';
 import { useDebounced } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { useNames } from '../ui/names.ts';
+import { foldForSearch } from '../ui/search-text.ts';
 import { showBulkEditDialog } from './bulk-edit-dialog.tsx';
 import { confirmAndDelete } from './change-dialog.tsx';
 import { NEW_SEGMENT } from './document-form.tsx';
@@ -90,9 +91,9 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
   const isLocal = list.total === list.documents.length;
 
   // The text of each row is built once, rather than for each keystroke.
-  const texts = useMemo(() => list.documents.map((document) => [document.name, ...columns.map((column) => column.value?.(document))].join('\n').toLowerCase()), [list, columns]);
+  const texts = useMemo(() => list.documents.map((document) => foldForSearch([document.name, ...columns.map((column) => column.value?.(document))].join('\n'))), [list, columns]);
   const localRows = useMemo(() => {
-    const words = search.toLowerCase().split(/\s+/);
+    const words = foldForSearch(search).split(/\s+/);
     return list.documents.filter((_document, index) => words.every((word) => texts[index]?.includes(word)));
   }, [list, texts, search]);
 

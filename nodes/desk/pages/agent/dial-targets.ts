@@ -2,6 +2,7 @@
 import { searchTerms, type LiveQuery } from '../api/live-view.ts';
 import type { DeskAgent, Session, Target } from '../api/types.ts';
 import { locale } from '../i18n.ts';
+import { foldForSearch } from '../ui/search-text.ts';
 
 /** The action for which the agent is choosing a target. */
 export type Handover = 'transfer' | 'consult';
@@ -33,8 +34,8 @@ export function colleagueQuery(search: string): LiveQuery {
 
 /** Returns the typed number, then the colleagues that the server has found, then the queues. */
 export function findTargets(search: string, handover: Handover | undefined, session: Session, colleagues: readonly DeskAgent[]): DialTarget[] {
-  const text = search.trim().toLowerCase();
-  const matches = (...names: string[]): boolean => names.some((name) => name.toLowerCase().includes(text));
+  const text = foldForSearch(search.trim());
+  const matches = (...names: string[]): boolean => names.some((name) => foldForSearch(name).includes(text));
   const agents = colleagues.filter((agent) => agent.name !== session.name)
     // Enter chooses the first, which must not be a420 if a42 was typed.
     .sort((left, right) => Number(right.name.toLowerCase() === text) - Number(left.name.toLowerCase() === text))

@@ -1,4 +1,5 @@
 // A view is one page of a live table, which the server filters and sorts. It is sent only while the page shows it.
+import { foldForSearch } from '../ui/search-text.ts';
 import type { DeskAgent, DeskCall, DeskQueue, ViewQuery, ViewSearchTerm, ViewStateCount, ViewUpdate, VoicemailInfo } from './types.ts';
 
 /** A view's query, in which every field but the table may be omitted. */
@@ -36,7 +37,7 @@ export function searchTerms(search: string, ...stateLabels: Readonly<Record<stri
   const words = search.toWellFormed().toLowerCase().split(/\s+/).filter(Boolean).slice(0, SEARCH_TERMS_MAX);
 
   return words.map((word) => {
-    const states = labels.filter(([, label]) => label.toLowerCase().includes(word)).map(([state]) => state);
+    const states = labels.filter(([, label]) => foldForSearch(label).includes(foldForSearch(word))).map(([state]) => state);
     return { text: [...word].slice(0, TERM_CHARS_MAX).join(''), states: [...new Set(states)] };
   });
 }

@@ -1,5 +1,6 @@
 // Computes views in the browser. An open page needs this while it is connected to a desk server of the previous release, during an
 // upgrade or after a rollback. Such a server knows no views, and sends every row instead.
+import { foldForSearch } from '../ui/search-text.ts';
 import { activitySinceMs, isWithCaller, shownState, stateRank } from './agent-states.ts';
 import type { LiveState } from './live-state.ts';
 import type { ViewColumn, ViewQuery, ViewThresholds, ViewUpdate } from './types.ts';
@@ -33,7 +34,7 @@ export function computeView(query: ViewQuery, tables: Tables, nowMs: number): Vi
   for (const { states: [state = ''] } of unfiltered) stateCounts.set(state, (stateCounts.get(state) ?? 0) + 1);
 
   const matchesSearch = (row: Candidate): boolean => query.search.every(({ text, states }) => (
-    row.states.some((state) => states.includes(state)) || [row.title, ...row.texts].some((value) => value.toLowerCase().includes(text))));
+    row.states.some((state) => states.includes(state)) || [row.title, ...row.texts].some((value) => foldForSearch(value).includes(foldForSearch(text)))));
   const hasReachedThreshold = (row: Candidate): boolean => nowMs - row.sinceMs >= ((row.threshold ? query.thresholds?.[row.threshold] : undefined) ?? Infinity);
   const matches = unfiltered.filter((row) => matchesSearch(row) && (!query.thresholds || hasReachedThreshold(row)));
 

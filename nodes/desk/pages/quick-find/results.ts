@@ -15,6 +15,7 @@ import type { ComboboxOption } from '../ui/combobox.tsx';
 import { formatTimestamp } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
+import { foldForSearch } from '../ui/search-text.ts';
 import { t } from './messages.ts';
 import { asCallId, matchesWords, significantDigits } from './search-text.ts';
 
@@ -50,7 +51,7 @@ export function useResults(search: string, sections: Section[]): Results {
     ...contacts.data ?? [],
   ];
   // The server also matches other values, such as an agent's team, so results whose own name matches come first.
-  const rank = ({ label }: ComboboxOption): number => label.toLowerCase() === search.toLowerCase() ? 0 : matchesWords(search, label) ? 1 : 2;
+  const rank = ({ label }: ComboboxOption): number => foldForSearch(label) === foldForSearch(search) ? 0 : matchesWords(search, label) ? 1 : 2;
   return {
     options: options.toSorted((first, second) => rank(first) - rank(second)),
     isLoading: [queues, agents, calls, documents, contacts].some((source) => source.isLoading),

@@ -1,4 +1,5 @@
 // Interprets the text that is typed into Quick find.
+import { foldForSearch } from '../ui/search-text.ts';
 
 /** Returns a call ID in its canonical form, if the text is one. */
 export function asCallId(text: string): string | undefined {
@@ -11,8 +12,8 @@ export function significantDigits(text: string): string | undefined {
   return digits.length >= 3 ? digits : undefined;
 }
 
-/** Returns whether each word of the search occurs in one of the names, ignoring case. */
+/** Returns whether each word of the search occurs in one of the names, ignoring case and accents. */
 export function matchesWords(search: string, ...names: string[]): boolean {
-  const text = names.join('\n').toLowerCase();
-  return search.toLowerCase().split(/\s+/).every((word) => text.includes(word));
+  const text = foldForSearch(names.join('\n'));
+  return foldForSearch(search).split(/\s+/).every((word) => text.includes(word));
 }

@@ -5,6 +5,7 @@ import { locale } from '../i18n.ts';
 import { Button } from './button.tsx';
 import { formatNumber } from './format.ts';
 import { common } from './messages.ts';
+import { foldForSearch } from './search-text.ts';
 
 export interface Column<Row> {
   title: string;
@@ -64,10 +65,10 @@ const collator = new Intl.Collator(locale, { numeric: true });
 
 /** Returns the rows in which each word of the search occurs in some column. */
 export function searchRows<Row>(rows: readonly Row[], columns: readonly Column<Row>[], search: string): readonly Row[] {
-  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
+  const words = foldForSearch(search).split(/\s+/).filter(Boolean);
   if (!words.length) return rows;
   return rows.filter((row) => {
-    const text = columns.map((column) => column.value?.(row)).join('\n').toLowerCase();
+    const text = foldForSearch(columns.map((column) => column.value?.(row)).join('\n'));
     return words.every((word) => text.includes(word));
   });
 }

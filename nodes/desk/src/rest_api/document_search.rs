@@ -2,6 +2,7 @@
 //! thousands of agents. The parameters follow Google's AIP-132 and AIP-158.
 
 use config::DocumentKind;
+use live_views::fold_for_search;
 use proto::v1::Document;
 use serde_json::Value as Json;
 
@@ -18,7 +19,11 @@ const WORDS_MAX: usize = 16;
 
 /// The name, the JSON type and the description of each query parameter.
 pub(super) const PARAMETERS: [(&str, &str, &str); 3] = [
-    (SEARCH, "string", "Words that must all occur in a document's values, ignoring case."),
+    (
+        SEARCH,
+        "string",
+        "Words that must all occur in a document's values, ignoring case and accents.",
+    ),
     (
         ORDER_BY,
         "string",
@@ -38,7 +43,7 @@ pub(super) struct DocumentSearch {
 
 impl DocumentSearch {
     pub(super) fn new(input: &HttpInput) -> Result<Self, ApiError> {
-        let search = input.query_value(SEARCH)?.unwrap_or_default().to_lowercase();
+        let search = fold_for_search(input.query_value(SEARCH)?.unwrap_or_default());
         let words: Vec<String> = search.split_whitespace().map(str::to_owned).collect();
         if words.len() > WORDS_MAX {
             return Err(ApiError::invalid(format!("search must have at most {WORDS_MAX} words")));
@@ -79,7 +84,7 @@ impl DocumentSearch {
         let Json::Object(object) = to_json(document) else { return false };
         // Every document has its kind, and a password digest would match short words by chance.
         let shown = object.iter().filter(|(key, _)| *key != "kind" && !key.starts_with("ha1"));
-        let text: String = shown.map(|(_, value)| text_of(value)).collect();
+        let text = fold_for_search(&shown.map(|(_, value)| text_of(value)).collect::<String>());
         self.words.iter().all(|word| text.contains(word))
     }
 

@@ -335,7 +335,7 @@ async fn documents_are_searched_sorted_and_skipped() {
         let kind = Some(proto::v1::document::Kind::Agent(agent));
         proto::v1::Document { kind, ..proto::v1::Document::default() }
     };
-    let agents = [("cleo", "Day"), ("anna", "night"), ("ben", "day"), ("dan", "late")].map(agent);
+    let agents = [("cleo", "Day"), ("anna", "night"), ("ben", "day"), ("dan", "läte")].map(agent);
     let select = async |query: &str| {
         let (route, input) = read(&format!("GET /config/agents?{query}"), "").await?;
         let search = document_search::DocumentSearch::new(&input)?;
@@ -349,6 +349,8 @@ async fn documents_are_searched_sorted_and_skipped() {
 
     for (query, expected) in [
         ("search=DAY", "ben cleo of 2"),
+        ("search=LATE", "dan of 1"),
+        ("search=n%C3%ADght", "anna of 1"),
         ("search=day+cl", "cleo of 1"),
         ("search=day&page_size=1", "ben... of 2"),
         ("search=fade", " of 0"),

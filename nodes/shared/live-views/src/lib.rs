@@ -11,6 +11,7 @@ mod access;
 mod page;
 mod query;
 mod row;
+mod search_text;
 mod state;
 mod subscriptions;
 #[cfg(test)]
@@ -20,5 +21,6 @@ mod views;
 pub use access::{Access, Scope, Viewer, Visibility};
 pub use query::validate_views;
 pub use row::{Row, RowData};
+pub use search_text::fold_for_search;
 pub use state::{LiveState, RowChange};
 pub use subscriptions::{Delivery, Payload, Subscriptions, TICK_INTERVAL, TabId};

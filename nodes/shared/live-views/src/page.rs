@@ -16,6 +16,7 @@ use api_types::v1::{
 
 use crate::{
     access::{Access, Scope, Visibility},
+    fold_for_search,
     query::SORT_COLUMNS_MAX,
     row::{Row, RowData, Topic, placed_by},
     state::{LiveState, deduplicate},
@@ -69,7 +70,7 @@ impl<'a, A: Access> VisibleRows<'a, A> {
         let mut summary = totals(&rows, query);
 
         for term in &query.search {
-            let text = term.text.to_lowercase();
+            let text = fold_for_search(&term.text);
             rows.retain(|row| self.contains(row, &text) || has_state(row, &term.states));
         }
         if let Some(thresholds) = &query.thresholds {
@@ -167,8 +168,8 @@ impl<'a, A: Access> VisibleRows<'a, A> {
         let related_contains = |(table, name): (ViewTable, &str)| match self.get(table, name) {
             Some(related) if table == ViewTable::Queues => related.search_text().contains(text),
             // An agent's team and reason code are not shown beside a call.
-            Some(related) => related.title().to_lowercase().contains(text),
-            None => name.to_lowercase().contains(text),
+            Some(related) => fold_for_search(related.title()).contains(text),
+            None => fold_for_search(name).contains(text),
         };
         row.search_text().contains(text)
             || [queue_column(row), agent_column(row)].into_iter().flatten().any(related_contains)

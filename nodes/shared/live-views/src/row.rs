@@ -7,6 +7,8 @@ use api_types::v1::{
 };
 use prost::Message as _;
 
+use crate::fold_for_search;
+
 /// The width to which numbers in titles are padded, so that "Agent 9" sorts before "Agent 10".
 const NUMBER_WIDTH: usize = 10;
 
@@ -174,7 +176,7 @@ impl Row {
         })
     }
 
-    /// Returns the row's own searchable values in lower case.
+    /// Returns the row's own searchable values in lower case and without accents.
     pub(crate) fn search_text(&self) -> &str {
         self.search_text.get_or_init(|| {
             let others: &[&str] = match &self.data {
@@ -183,7 +185,7 @@ impl Row {
                 RowData::Call(call) => &[&call.caller],
                 RowData::Voicemail(_) => &[],
             };
-            format!("{}\n{}", self.title(), others.join("\n")).to_lowercase()
+            fold_for_search(&format!("{}\n{}", self.title(), others.join("\n")))
         })
     }
 
