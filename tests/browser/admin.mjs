@@ -135,7 +135,8 @@ async function deriveIdentifiers(page) {
   for (const [title = '', name] of [['Büro Süd', 'buero-sued'], ['Büro Süd', 'buero-sued-2'], ['Служба поддержки', 'sluzhba-podderzhki']]) {
     await go(page, 'configuration/teams/~new');
     await field(page, 'Name').fill(title);
-    await save(page);
+    if (name === 'buero-sued-2') await press(page, 'Save');
+    await save(page, () => press(page, name === 'buero-sued-2' ? 'Use the name anyway' : 'Save'));
     await page.waitForURL(`**/teams/${name}`);
   }
   await press(page, 'Add: Queues');

@@ -122,6 +122,15 @@ async function makeTestCalls(page) {
 }
 
 /** @param {Page} page */
+async function addNumberAgain(page) {
+  await page.goto(`${address}/#setup/number?add=%2B493055500`);
+  await press(page, 'Save and continue');
+  await waitVisible(page.getByRole('dialog').getByText('This is the same phone number as 03055500.'));
+  await press(page.getByRole('dialog'), 'Cancel');
+  assert.equal((await page.request.get(`${address}/api/v1/config/numbers/%2B493055500`)).status(), 404);
+}
+
+/** @param {Page} page */
 async function createTenant(page) {
   await page.goto(`${address}/#configuration/tenants`);
   await press(page, 'Add tenant');
@@ -137,7 +146,7 @@ async function createTenant(page) {
 await runScenario(async () => {
   const browser = await launchWithTone(440);
   const page = await logIn(await visit(browser, address), 'ada');
-  for (const step of [connectCarrier, routeNumber, staffQueue, makeTestCalls, createTenant]) await step(page);
+  for (const step of [connectCarrier, routeNumber, staffQueue, makeTestCalls, addNumberAgain, createTenant]) await step(page);
 
   const tenant = await logIn(await visit(browser, address), 'joerg-weiss@acme-gmbh', 'first-secret');
   await waitVisible(tenant.getByText('0 of 7 steps done'));

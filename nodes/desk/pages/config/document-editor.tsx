@@ -10,6 +10,7 @@ import { common } from '../ui/messages.ts';
 import { resolveConflicts } from './conflict-dialog.tsx';
 import { withIdentifiers } from './derived-identifiers.ts';
 import { ATTEMPTS_MAX, applyDocuments, isStale, loadDocument } from './documents.ts';
+import { confirmNumber, confirmTitle } from './duplicates.ts';
 import { merge } from './merge.ts';
 import { t } from './messages.ts';
 import { fieldErrorsOf, isNameOfOtherTenant } from './server-errors.ts';
@@ -150,6 +151,7 @@ export function useDocumentEditor(kind: string, name: string | undefined, option
           update({ result: latest.current.state.draft === typed ? { reply, isSaved: false } : undefined });
           return true;
         }
+        if (!await confirmNumber(reply)) return false;
         base = reply.version;
       }
       const reply = await applyDocuments([sent, ...related], { base, note });
@@ -185,6 +187,7 @@ export function useDocumentEditor(kind: string, name: string | undefined, option
       const errors = await validateOnServer?.(withIdentifiers(changedDraft));
       if (errors?.size) return fail(errors);
       if (!dryRun && existing && confirmSave && !await confirmSave(changedDraft, existing)) return false;
+      if (!dryRun && changedDraft.title !== existing?.title && !await confirmTitle(changedDraft)) return false;
       return await submit(dryRun);
     } catch (error) {
       return fail(new Map([['', errorMessage(error)]]));

@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { FlowDraftInfo } from '../api/types.ts';
 import { deleteDocuments, useDocuments } from '../config/documents.ts';
+import { confirmTitle } from '../config/duplicates.ts';
 import { nameFromTitle } from '../config/identifiers.ts';
 import { describeError } from '../config/server-errors.ts';
 import { asList, asMapping, asText, type ConfigDocument } from '../config/values.ts';
@@ -43,7 +44,7 @@ async function deleteFlow({ name, title, live, draft }: Row): Promise<void> {
 async function copy(source: Row, isTaken: (name: string) => boolean): Promise<void> {
   const fields = [{ name: 'title', label: t.name, value: t.copyOf(source.title).slice(0, TITLE_CHARS_MAX), max: TITLE_CHARS_MAX }];
   const title = (await showForm({ title: t.copyFlow, text: t.copyFlowHelp, action: t.copy, fields }))?.['title']?.trim();
-  if (!title) return;
+  if (!title || !await confirmTitle({ kind: 'Flow', name: '', title })) return;
   const { origins, changes, stored: { live } } = new FlowDraft(await loadFlow(source.name), []);
   const newHours = [...changes].flatMap(([key, document]) => document.kind === 'Schedule' && !live.has(key) ? [document] : []);
   openNewFlow([...copyFlow(source.name, origins, nameFromTitle(title, 'flow', isTaken), title), ...newHours]);

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { loadDocument, useDocuments } from '../config/documents.ts';
+import { confirmTitle } from '../config/duplicates.ts';
 import { nameFromTitle } from '../config/identifiers.ts';
 import { ReferencePicker } from '../config/reference-picker.tsx';
 import type { ConfigDocument } from '../config/values.ts';
@@ -90,6 +91,7 @@ export function NewFlowDialog({ isTaken, onCreate, onClose }: NewFlowDialogProps
 
   async function create(): Promise<void> {
     const identity = { name: nameFromTitle(title, 'flow', isTaken), title: title.trim() };
+    if (!await confirmTitle({ kind: 'Flow', ...identity })) return undefined;
     if (template === 'empty') return onCreate([{ kind: 'Flow', ...identity, steps: [] }]);
     if (questions.includes('url') && !url.includes(ORDER_PLACEHOLDER)) return setError(t.needsPlaceholder);
     const chosen = [values[questions.includes('queue') ? 'queue' : 'surveyedQueue'], questions.includes('secondQueue') ? values.secondQueue : undefined];
