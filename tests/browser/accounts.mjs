@@ -138,7 +138,7 @@ async function importAndInvite(page) {
   await dialog.locator('input[type=file]').setInputFiles({ name: 'staff.csv', mimeType: 'text/csv', buffer: Buffer.from(csv) });
   await waitVisible(dialog.getByText('These do not exist yet: Skill German, Team Late shift'));
   await dialog.getByLabel('Create the missing teams and skills').check();
-  await waitVisible(dialog.getByText('more permissions than an agent has: Supervisor (1)'));
+  await waitVisible(dialog.getByText('more permissions than an agent has: Supervisor (1). A new supervisor manages everyone'));
   await dialog.getByLabel('Invite the new users (2)').check();
   await assertAccessible(page, 'accounts-import');
   await press(dialog, 'Import');

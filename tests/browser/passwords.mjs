@@ -90,7 +90,7 @@ async function changePasswordDuringCall(password) {
 
   // A reset ends the open page's session.
   await (await apiLogIn('otto', 'a-secret')).call('Desk/SetPassword', { name: 'nora', password: 'battery horse' });
-  await waitVisible(page.getByText('Your session has expired.'));
+  await waitVisible(page.getByText('Your session has ended.'));
   await page.context().close();
 }
 

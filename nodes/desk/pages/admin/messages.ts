@@ -103,6 +103,11 @@ export const t = defineMessages({
   documentKind: ['Type', 'Typ', 'Тип'],
   allKinds: ['All', 'Alle', 'Все'],
   documentName: ['Name contains', 'Name enthält', 'Название содержит'],
+  versionGaps: [
+    'Some version numbers are skipped, because changes such as a temporary queue assignment are not listed here.',
+    'Einige Versionsnummern fehlen, weil Änderungen wie eine befristete Zuordnung zu einer Warteschlange hier nicht aufgeführt werden.',
+    'Некоторые номера версий пропущены: такие изменения, как временное назначение в очередь, здесь не показываются.',
+  ],
   authorOrComment: ['Author or comment', 'Autor oder Kommentar', 'Автор или комментарий'],
   showChanges: ['Show changes', 'Änderungen anzeigen', 'Показать изменения'],
   changesSince: ['Changes since this version', 'Änderungen seit dieser Version', 'Изменения после этой версии'],

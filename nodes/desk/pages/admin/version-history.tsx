@@ -41,6 +41,7 @@ export function VersionHistory(): VNode {
   const [search, setSearch] = useState('');
   const versions = query.data ?? [];
   const isCurrent = (version: ConfigVersion): boolean => !isFiltered && version === versions[0];
+  const hasGaps = !isFiltered && versions.some(({ number }, index) => number !== (versions[0]?.number ?? 0) - index);
   const setFilter = (filter: { kind: string, document: string }): void => replaceRoute(routeTo(route.path, filter));
 
   async function compare(from: number, to: number): Promise<ApplyReply> {
@@ -110,6 +111,7 @@ export function VersionHistory(): VNode {
           )}
         </QueryResult>
       </div>
+      {hasGaps && <p class="muted">{t.versionGaps}</p>}
     </>
   );
 }

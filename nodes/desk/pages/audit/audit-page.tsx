@@ -19,7 +19,7 @@ import type { Cell, Sheet } from '../ui/export.ts';
 import { formatDateTime, formatNumber, formatTimestamp, timeZone } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
-import { actionLabels, areaTitles, t } from './messages.ts';
+import { actionLabels, areaTitles, failureLabels, t } from './messages.ts';
 
 /** `from` and `to` are dates, and `to` is included. */
 type Filters = Record<'search' | 'user' | 'area' | 'result' | 'from' | 'to', string>;
@@ -103,12 +103,13 @@ function roleOf({ role }: AuditEntry): string {
 function actionOf({ method }: AuditEntry): string {
   if (Object.hasOwn(actionLabels, method)) return labelOf(actionLabels, method);
   const [area] = Object.entries(AREA_METHODS).find(([, starts]) => starts.some((start) => method.startsWith(start))) ?? [];
-  return area ? labelOf(areaTitles, area) : method;
+  return area ? `${labelOf(areaTitles, area)} (${method})` : method;
 }
 
 /** The outcome of a configuration change names its documents, which says more than the size of the request. */
 function detailsOf({ method, subject, outcome }: AuditEntry): string {
-  const remark = outcome.replace(/^(done|failed|refused)[:,]? ?/, '');
+  const reason = outcome.replace(/^(done|failed|refused)[:,]? ?/, '');
+  const remark = outcome.startsWith('failed') && Object.hasOwn(failureLabels, reason) ? labelOf(failureLabels, reason) : reason;
   return method === 'Admin.Apply' && remark ? remark : [subject, remark].filter(Boolean).join(' – ');
 }
 

@@ -2,7 +2,7 @@ import { defineMessages } from '../i18n.ts';
 
 export const t = defineMessages({
   user: ['User', 'Benutzer', 'Пользователь'],
-  username: ['Username', 'Benutzername', 'Логин'],
+  username: ['Login', 'Login', 'Логин'],
   role: ['Role', 'Rolle', 'Роль'],
   area: ['Area', 'Bereich', 'Раздел'],
   action: ['Action', 'Aktion', 'Действие'],
@@ -37,7 +37,21 @@ export const areaTitles = defineMessages({
   system: ['System', 'System', 'Система'],
 });
 
-/** The most common methods. Any other is shown as its area. */
+/** The gRPC status codes with which an action can fail. */
+export const failureLabels = defineMessages({
+  InvalidArgument: ['The request was invalid.', 'Die Anfrage war ungültig.', 'Запрос был неверным.'],
+  NotFound: ['It was not found.', 'Es wurde nicht gefunden.', 'Объект не найден.'],
+  AlreadyExists: ['It already existed.', 'Es war bereits vorhanden.', 'Объект уже существовал.'],
+  PermissionDenied: ['The user had no permission.', 'Der Benutzer hatte keine Berechtigung.', 'У пользователя не было прав.'],
+  Unauthenticated: ['The password, link or session was invalid.', 'Passwort, Link oder Sitzung war ungültig.', 'Пароль, ссылка или сеанс были недействительны.'],
+  FailedPrecondition: ['It was not possible at that moment.', 'Es war in diesem Moment nicht möglich.', 'В тот момент это было невозможно.'],
+  Aborted: ['Another change came first.', 'Eine andere Änderung kam zuvor.', 'Другое изменение было сделано раньше.'],
+  ResourceExhausted: ['A limit was reached.', 'Ein Limit wurde erreicht.', 'Был достигнут предел.'],
+  Unavailable: ['A server was unavailable.', 'Ein Server war nicht erreichbar.', 'Сервер был недоступен.'],
+  DeadlineExceeded: ['The request timed out.', 'Die Anfrage hat zu lange gedauert.', 'Время ожидания истекло.'],
+});
+
+/** The most common methods. Any other is shown as its area and its name in the API. */
 export const actionLabels = defineMessages({
   'Admin.Apply': ['Change configuration', 'Konfiguration ändern', 'Изменение настроек'],
   'Admin.Delete': ['Delete configuration', 'Konfiguration löschen', 'Удаление настроек'],
@@ -49,6 +63,20 @@ export const actionLabels = defineMessages({
   'Admin.HangUpCall': ['End a call', 'Anruf beenden', 'Завершение звонка'],
   'Admin.SwitchQueue': ['Close or open a queue', 'Warteschlange schließen oder öffnen', 'Закрытие или открытие очереди'],
   'Staffing.ChangeAssignments': ['Change queues or skills', 'Warteschlangen oder Skills ändern', 'Смена очередей или навыков'],
+  'Staffing.EndTemporaryAssignments': ['End a temporary change early', 'Befristete Änderung vorzeitig beenden', 'Досрочное завершение временного изменения'],
+  'Staffing.Expire': ['End a temporary change', 'Befristete Änderung beenden', 'Завершение временного изменения'],
+  'Alerts.SetAlertSettings': ['Change alert settings', 'Alarmeinstellungen ändern', 'Изменение настроек оповещений'],
+  'Preferences.SaveReport': ['Save a report', 'Bericht speichern', 'Сохранение отчёта'],
+  'Preferences.DeleteSavedReport': ['Delete a saved report', 'Gespeicherten Bericht löschen', 'Удаление сохранённого отчёта'],
+  'Preferences.SetWallboardSettings': ['Change wallboard settings', 'Wallboard-Einstellungen ändern', 'Изменение настроек табло'],
+  'Secrets.Set': ['Set a secret', 'Secret setzen', 'Сохранение секрета'],
+  'Secrets.Remove': ['Delete a secret', 'Secret löschen', 'Удаление секрета'],
+  'Admin.MonitorCall': ['Monitor a call', 'Anruf mithören', 'Прослушивание звонка'],
+  'Admin.FollowAgent': ['Monitor an agent', 'Bei einem Agenten mithören', 'Прослушивание оператора'],
+  'Admin.StopMonitoring': ['Stop monitoring', 'Mithören beenden', 'Завершение прослушивания'],
+  'HistoryDatabase.Rewind': ['Refill a restored history database', 'Wiederhergestellte Verlaufsdatenbank auffüllen', 'Дозапись восстановленной базы истории'],
+  'Recordings.Expire': ['Delete expired recordings', 'Abgelaufene Aufzeichnungen löschen', 'Удаление устаревших записей'],
+  'FlowDrafts.DiscardFlowDraft': ['Discard an IVR draft', 'IVR-Entwurf verwerfen', 'Удаление черновика IVR'],
   'FlowDrafts.SaveFlowDraft': ['Save an IVR draft', 'IVR-Entwurf speichern', 'Сохранение черновика IVR'],
   'FlowDrafts.PublishFlowDraft': ['Publish an IVR flow', 'IVR-Ablauf veröffentlichen', 'Публикация сценария IVR'],
   'Users.InviteUser': ['Invite a user', 'Benutzer einladen', 'Приглашение пользователя'],

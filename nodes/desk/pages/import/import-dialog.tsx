@@ -99,7 +99,7 @@ function ImportDialog({ kind, onClose }: { kind: string, onClose: (isImported: b
         {query.error && <p class="error-box" role="alert"><span>{errorMessage(query.error)}</span><Button onClick={query.reload}>{common.retry}</Button></p>}
         {preview && (
           <>
-            <ColumnMapping preview={preview} choices={choices} onChoose={choose} />
+            <ColumnMapping kind={kind} preview={preview} choices={choices} onChoose={choose} />
             {preview.sheets.some(({ columns }) => columns.some(({ meaning }) => meaning === 'Password')) && <p class="warning-box">{t.passwordWarning}</p>}
             {preview.summary.length > 0 && <ul class="muted">{preview.summary.map((line, index) => <li key={index}>{line}</li>)}</ul>}
             <MissingDocuments preview={preview} isChecked={createsMissing} onChange={setCreatesMissing} />

@@ -43,6 +43,11 @@ export const t = defineMessages({
   missing: ['These do not exist yet:', 'Diese gibt es noch nicht:', 'Их ещё нет:'],
   createMissing: ['Create the missing teams and skills', 'Fehlende Teams und Skills anlegen', 'Создать недостающие команды и навыки'],
   grantedRoles: ['This import grants roles with more permissions than an agent has:', 'Dieser Import vergibt Rollen mit mehr Rechten, als ein Agent hat:', 'Импорт назначает роли с правами шире, чем у оператора:'],
+  unlimitedSupervisors: [
+    'A new supervisor manages everyone, whatever the Team column says. To limit a supervisor, open the user after the import and choose Supervised teams.',
+    'Ein neuer Supervisor betreut alle, unabhängig von der Spalte „Team“. Um das einzuschränken, öffnen Sie den Benutzer nach dem Import und wählen Sie „Betreute Teams“.',
+    'Новый супервизор управляет всеми, независимо от столбца «Команда». Чтобы ограничить его, после импорта откройте пользователя и выберите «Подчинённые команды».',
+  ],
   inviteNewUsers: [(count: number) => `Invite the new users (${count})`, (count: number) => `Neue Benutzer einladen (${count})`, (count: number) => `Пригласить новых пользователей (${count})`],
   reading: ['Checking the file…', 'Die Datei wird geprüft…', 'Проверка файла…'],
   stale: [
@@ -70,7 +75,7 @@ export const titles = defineMessages({
 
 /** The meanings of columns, by the identifiers of `ImportColumnKind` in the crate `spreadsheet-import`. */
 export const meaningLabels = defineMessages({
-  Login: ['Username', 'Benutzername', 'Имя пользователя'],
+  Login: ['Login', 'Login', 'Логин'],
   Name: ['Name', 'Name', 'Имя'],
   Title: ['Display name', 'Anzeigename', 'Отображаемое имя'],
   GivenName: ['First name', 'Vorname', 'Личное имя'],
@@ -101,4 +106,10 @@ export const meaningLabels = defineMessages({
   Destination: ['Destination', 'Ziel', 'Назначение'],
   CallerFilter: ['Caller ID filter', 'Anruferfilter', 'Фильтр по номеру абонента'],
   PhoneType: ['Phone type', 'Telefontyp', 'Тип телефона'],
+});
+
+/** The meanings whose labels differ in an import of users, where they match the user form. */
+export const userMeaningLabels = defineMessages({
+  Name: ['Name or login (automatic)', 'Name oder Login (automatisch)', 'Имя или логин (автоматически)'],
+  Title: ['Name', 'Name', 'Имя'],
 });

@@ -8,17 +8,19 @@ import { DataTable, type Column } from '../ui/data-table.tsx';
 import { Options } from '../ui/field.tsx';
 import { formatNumber } from '../ui/format.ts';
 import { grantedRoles, type ColumnChoice, type ImportPreview, type RowProblem } from './import-preview.ts';
-import { meaningLabels, t } from './messages.ts';
+import { meaningLabels, t, userMeaningLabels } from './messages.ts';
 import { describeProblem } from './problem-messages.ts';
 
 interface ColumnMappingProps {
+  kind: string;
   preview: ImportPreview;
   /** The user's corrections, which the preview does not reflect while it is reloading. */
   choices: readonly ColumnChoice[];
   onChoose: (choice: ColumnChoice) => void;
 }
 
-export function ColumnMapping({ preview: { sheets, meanings }, choices, onChoose }: ColumnMappingProps): VNode {
+export function ColumnMapping({ kind, preview: { sheets, meanings }, choices, onChoose }: ColumnMappingProps): VNode {
+  const labelOfMeaning = (id: string): string => labelOf(kind === 'Agent' && Object.hasOwn(userMeaningLabels, id) ? userMeaningLabels : meaningLabels, id);
   return (
     <>
       {sheets.map(({ name, columns }, sheet) => (
@@ -27,7 +29,7 @@ export function ColumnMapping({ preview: { sheets, meanings }, choices, onChoose
           {columns.map(({ index, letters, header, example, meaning }) => {
             const chosen = choices.find((choice) => choice.sheet === sheet && choice.column === index)?.meaning ?? meaning;
             // A recognised export, such as that of FreePBX, has columns whose meaning cannot be chosen.
-            const options = [...new Set([...meanings, meaning])].filter(Boolean).map((id) => [id, labelOf(meaningLabels, id)] as const);
+            const options = [...new Set([...meanings, meaning])].filter(Boolean).map((id) => [id, labelOfMeaning(id)] as const);
             return (
               <div key={index}>
                 <b title={header}><span class="badge">{letters}</span> {header}</b>
@@ -61,8 +63,9 @@ export function MissingDocuments({ preview: { missing = [] }, isChecked, onChang
 
 /** A column of job titles, such as "Operator", can be mistaken for roles. */
 export function GrantedRoles({ preview }: { preview: ImportPreview }): VNode | null {
-  const counts = [...grantedRoles(preview)].map(([role, count]) => `${valueLabel('role', role)} (${formatNumber(count)})`);
-  return counts.length ? <p class="warning-box">{t.grantedRoles} {counts.join(', ')}</p> : null;
+  const roles = grantedRoles(preview);
+  const counts = [...roles].map(([role, count]) => `${valueLabel('role', role)} (${formatNumber(count)})`);
+  return counts.length ? <p class="warning-box">{t.grantedRoles} {counts.join(', ')}. {roles.has('supervisor') && t.unlimitedSupervisors}</p> : null;
 }
 
 export function Problems({ title, problems, showsSheets }: { title: string, problems: readonly RowProblem[], showsSheets: boolean }): VNode | null {

@@ -27,7 +27,11 @@ export const common = defineMessages({
   loading: ['Loading…', 'Wird geladen…', 'Загрузка…'],
   retry: ['Try again', 'Erneut versuchen', 'Повторить'],
   permissionDenied: ['You do not have permission to do this.', 'Dafür fehlt Ihnen die Berechtigung.', 'У вас нет прав на это действие.'],
-  sessionExpired: ['Your session has expired. Log in again.', 'Ihre Sitzung ist abgelaufen. Melden Sie sich erneut an.', 'Сеанс истёк. Войдите снова.'],
+  sessionExpired: [
+    'Your session has ended. Log in again. If you cannot log in, ask your administrator.',
+    'Ihre Sitzung wurde beendet. Melden Sie sich erneut an. Gelingt das nicht, wenden Sie sich an Ihren Administrator.',
+    'Сеанс завершён. Войдите снова. Если войти не удаётся, обратитесь к администратору.',
+  ],
   previousPage: ['Previous page', 'Vorherige Seite', 'Предыдущая страница'],
   nextPage: ['Next page', 'Nächste Seite', 'Следующая страница'],
   agent: ['Agent', 'Agent', 'Оператор'],
