@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { assertAccessible } from './accessible.mjs';
 import { button, openDesk, region, waitForParties, waitForText } from './agent-desk.mjs';
-import { launchWithTone, runScenario, visit, waitVisible } from './people.mjs';
+import { launchWithTone, requestStep, runScenario, visit, waitVisible } from './people.mjs';
 
 const home = process.argv[2] ?? '';
 const [CUSTOMER, BORIS] = ['Ada Lang', 'Boris Ivanov'];
@@ -52,7 +52,9 @@ await runScenario(async () => {
 
   // Anna waits in Billing until Boris becomes ready. Her wait and her answers survive a reload.
   const boris = await openDesk(browser, home, 'boris', 'en-GB');
+  await requestStep('the queue Refunds is added');
   await button(call, 'Consult').click();
+  await waitVisible(button(anna, 'Consult: Refunds'));
   await button(anna, 'Consult: Billing').click();
   await waitForParties(anna, { [CUSTOMER]: 'On hold' });
   await anna.reload();
@@ -64,7 +66,7 @@ await runScenario(async () => {
   await button(boris, 'Ready').click();
   await button(region(boris, 'Call'), 'Answer').click();
   await waitForParties(anna, { [CUSTOMER]: 'On hold', [BORIS]: 'Talking' });
-  await waitForValue(boris.getByLabel('Order', { exact: true }), /^4711$/);
+  await waitForValue(boris.getByLabel('Order number'), /^4711$/);
 
   await button(call, 'Conference').click();
   await waitForParties(anna, { [CUSTOMER]: 'Talking' });

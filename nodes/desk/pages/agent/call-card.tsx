@@ -68,6 +68,12 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
     else void withErrorToast(() => rpc('Admin/HangUpCall', { call: call.call }));
   }
 
+  // A queue that was added after the login has no display name in the session yet.
+  const unknownQueue = Object.hasOwn(session.queues, call.queue) ? '' : call.queue;
+  useEffect(() => {
+    if (unknownQueue) dispatchEvent(new Event('queueschange'));
+  }, [unknownQueue]);
+
   function warning(): string {
     if (!isRinging) return labelOf(qualityProblemLabels, phone?.call?.qualityProblem ?? '');
     if (!usesBrowserPhone) return t.answerOnPhone;

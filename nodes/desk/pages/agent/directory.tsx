@@ -1,6 +1,6 @@
 // The directory of colleagues, queues and numbers. It receives colleagues from the server only while it lists them.
 import type { RefObject, VNode } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { isWithCaller } from '../api/agent-states.ts';
 import { decimalCallId, rpc } from '../api/client.ts';
 import type { DeskAgent } from '../api/types.ts';
@@ -40,7 +40,13 @@ export function Directory({ agent, handover, onFinished, searchField }: Director
   // The time at which Enter was pressed, while the results for the typed text have not arrived.
   const enterAtMs = useRef(0);
 
-  const isListing = isBrowsing || Boolean(handover) || search.trim() !== '';
+  const listsQueues = Boolean(handover) || search.trim() !== '';
+  // Queues come with the session, which may be older than the newest queue.
+  useEffect(() => {
+    if (listsQueues) dispatchEvent(new Event('queueschange'));
+  }, [listsQueues]);
+
+  const isListing = isBrowsing || listsQueues;
   const debounced = useDebounced(search.trim());
   const view = useView(live, 'directory', isBrowsing || handover || debounced ? colleagueQuery(debounced) : undefined);
   const page = isListing ? view.page : undefined;

@@ -78,7 +78,9 @@ fn agent_consults_a_queue_fills_in_the_script_and_forwards_calls() -> anyhow::Re
 --- { kind: Agent, name: boris, title: Boris Ivanov, password: boris-secret, queues: [billing] }
 ";
     let mut cluster = DevCluster::start(DevClusterOptions::one_node(config))?;
-    run_browser_script(&mut cluster, "warm-transfer", "", |_, _| Ok(()))
+    run_browser_script(&mut cluster, "warm-transfer", "", |cluster, _| {
+        cluster.apply("{ kind: Queue, name: refunds, title: Refunds }")
+    })
 }
 
 #[test]
