@@ -90,7 +90,7 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
   const party = otherParty(call, agent.name, live);
   const path = ivrPath(call, context.data);
   const details = call.campaign ? campaignCallDetails(call, call.campaign, path)
-    : isOutgoing(call, agent.name) ? [] : incomingCallDetails(call, waitMs, session.queues[call.queue], path);
+    : isOutgoing(call, agent.name) ? [] : incomingCallDetails(call, call.waiting_agent ? undefined : waitMs, session.queues[call.queue], path);
   return (
     <section class="card agent-call" data-state={isRinging || isPreview ? 'ringing' : agent.state} aria-label={t.call}>
       <header class="agent-call-header">

@@ -1,12 +1,12 @@
 // The controls of a connected call: hold, mute, DTMF, transfer, consultation, conference and recording.
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { decimalCallId, rpc } from '../api/client.ts';
 import type { DeskAgent, DeskCall } from '../api/types.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
-import { withErrorToast } from '../ui/errors.tsx';
+import { showToast, withErrorToast } from '../ui/errors.tsx';
 import { Icon } from '../ui/icon.tsx';
 import type { Handover } from './dial-targets.ts';
 import { dispositionDrafts } from './disposition-drafts.ts';
@@ -31,6 +31,14 @@ export function CallControls({ call, agent, isDialling, onHandover }: CallContro
   const isWaiting = call.waiting_agent === agent.name;
   const isTwoParty = !isDialling && !call.waiting_agent && call.state !== 'consulting' && call.state !== 'conference';
   const isHost = call.agent === agent.name;
+
+  // A queue can end the agent's wait by itself, and the customer then hears the agent again.
+  const wasWaiting = useRef(false);
+  const isBackWithCustomer = isHost && isTwoParty;
+  useEffect(() => {
+    if (wasWaiting.current && isBackWithCustomer) showToast(t.backFromQueue);
+    wasWaiting.current = isWaiting;
+  }, [isWaiting, isBackWithCustomer]);
 
   const control = (action: 'HOLD' | 'RESUME' | 'COMPLETE' | 'SWAP' | 'CONFERENCE' | 'TAKE_BACK' | 'LEAVE') => () => withErrorToast(async () => {
     // The colleague who continues the call should see the complete note.

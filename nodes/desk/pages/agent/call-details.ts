@@ -76,10 +76,10 @@ export function campaignCallDetails(call: DeskCall, { campaign, data, name: cont
 /** Returns the labelled details of an incoming call, most important first. The wait time is left out if it is unknown. */
 export function incomingCallDetails(call: DeskCall, waitMs: number | undefined, queueTitle: string | undefined, path: string): [label: string, value: string][] {
   const variables = callVariables(call);
-  const speech = new Map([['speech-text', t.callerSaid], ['speech-intent', t.intent]]);
+  const builtIn = new Map([['speech-text', t.callerSaid], ['speech-intent', t.intent], ['forwarded-from', t.forwardedFrom]]);
   const details: [string, string][] = [
-    ...[...speech].map(([variable, label]): [string, string] => [label, variables.find(([name]) => name === variable)?.[1] ?? '']),
-    ...variables.filter(([name]) => !speech.has(name)),
+    ...[...builtIn].map(([variable, label]): [string, string] => [label, variables.find(([name]) => name === variable)?.[1] ?? '']),
+    ...variables.filter(([name]) => !builtIn.has(name)),
     [t.dialledNumber, call.number_title || call.number],
     [common.queue, queueTitle || call.queue],
     [t.waitTime, waitMs === undefined ? '' : formatDuration(waitMs)],

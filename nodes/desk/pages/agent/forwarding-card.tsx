@@ -1,6 +1,6 @@
 // Shows and changes the forwarding of the agent's own calls to a mobile.
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { ApiError, rpc } from '../api/client.ts';
 import type { MobileForwarding, MobileWhen } from '../api/types.ts';
 import { defineMessages, labelOf } from '../i18n.ts';
@@ -9,11 +9,15 @@ import { Button } from '../ui/button.tsx';
 import { FormDialog } from '../ui/dialog.tsx';
 import { errorMessage, withErrorToast } from '../ui/errors.tsx';
 import { SelectField, TextField } from '../ui/field.tsx';
-import { useQuery } from '../ui/hooks.ts';
+import { useQuery, useRefresh } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { dialString } from './dial-targets.ts';
 
 const RING_SECONDS = [5, 10, 15, 20, 30];
+/** The server refuses shorter numbers, such as emergency numbers. */
+const DIGITS_MIN = 7;
+/** Every agent's page asks the same node, so changes that were made elsewhere are looked for rarely. */
+const REFRESH_MS = 120_000;
 
 const t = defineMessages({
   title: ['Call forwarding', 'Rufumleitung', 'Переадресация'],
@@ -30,10 +34,15 @@ const t = defineMessages({
     'Das gilt für Anrufe an Ihre eigene Nummer, von Kollegen und für Weiterleitungen an Sie. Anrufe aus Warteschlangen werden nie umgeleitet.',
     'Это относится к звонкам на ваш номер, от коллег и переведённым на вас. Звонки из очередей не переадресуются.',
   ],
+  incomplete: [
+    'Enter a complete phone number. Calls cannot be forwarded to extensions, short numbers or emergency numbers.',
+    'Geben Sie eine vollständige Rufnummer ein. Zu Durchwahlen, Kurzwahlen und Notrufnummern kann nicht umgeleitet werden.',
+    'Введите полный номер телефона. Переадресация на внутренние, короткие и экстренные номера невозможна.',
+  ],
   notAllowed: [
-    'You may not forward calls to this number. Enter it in full, with its country code, or ask your administrator for the permission to dial it.',
-    'Sie dürfen nicht zu dieser Nummer umleiten. Geben Sie sie vollständig mit Landesvorwahl ein, oder bitten Sie Ihren Administrator um die Wahlberechtigung.',
-    'Переадресация на этот номер не разрешена. Введите его полностью, с кодом страны, или попросите у администратора право звонить на него.',
+    'You may not forward calls to this number. Premium-rate numbers are never allowed. For any other number, ask your administrator for the permission to dial it.',
+    'Sie dürfen nicht zu dieser Nummer umleiten. Mehrwertnummern sind nie erlaubt. Bitten Sie für andere Nummern Ihren Administrator um die Wahlberechtigung.',
+    'Переадресация на этот номер не разрешена. Платные номера запрещены всегда. Для других номеров попросите у администратора право звонить на них.',
   ],
   noLongerAllowed: [
     'No calls are forwarded, because you may no longer dial this number.',
@@ -51,7 +60,13 @@ const whenLabels = defineMessages({
 /** The card is missing for an agent who may dial no external number, and until the cluster supports forwarding. */
 export default function ForwardingCard(): VNode | null {
   const { name } = useApp().session;
-  const { data: forwarding, reload } = useQuery(() => rpc('Agents/GetMobileForwarding', { name }), [name]);
+  const query = useQuery(() => rpc('Agents/GetMobileForwarding', { name }), [name]);
+  const { data: forwarding, reload } = query;
+  useRefresh(query, REFRESH_MS);
+  useEffect(() => {
+    addEventListener('focus', reload);
+    return () => removeEventListener('focus', reload);
+  }, [reload]);
   const [isEditing, setEditing] = useState(false);
   if (!forwarding || !(forwarding.number || forwarding.is_permitted)) return null;
 
@@ -77,8 +92,7 @@ function ForwardingDialog({ forwarding, onClose }: { forwarding: MobileForwardin
   const ringTimes = [...new Set([...RING_SECONDS, forwarding.after_seconds])].sort((left, right) => left - right);
 
   async function save(): Promise<void> {
-    // Text without digits would turn the forwarding off.
-    if (!dialString(number)) return setError(t.notAllowed);
+    if (number.replace(/\D/g, '').length < DIGITS_MIN) return setError(t.incomplete);
     try {
       await rpc('Agents/SetMobileForwarding', { name: forwarding.name, number: dialString(number), when, after_seconds: seconds });
       onClose();

@@ -34,6 +34,12 @@ export const t = defineMessages({
   cancelConsult: ['Cancel consult', 'Rückfrage beenden', 'Вернуться к клиенту'],
   leaveConference: ['Leave conference', 'Konferenz verlassen', 'Покинуть конференцию'],
   waitingIn: ['Waiting in the queue', 'Warten in der Warteschlange', 'Ожидание в очереди'],
+  backFromQueue: [
+    'Nobody in the queue has answered. You are back with the customer.',
+    'In der Warteschlange hat niemand angenommen. Sie sprechen wieder mit dem Kunden.',
+    'В очереди никто не ответил. Вы снова говорите с клиентом.',
+  ],
+  forwardedFrom: ['Forwarded from', 'Weitergeleitet von', 'Переадресован с номера'],
   unknownNumber: ['Unknown number', 'Unbekannte Nummer', 'Неизвестный номер'],
   answerOnPhone: ['Answer on your phone.', 'Nehmen Sie den Anruf am Telefon an.', 'Ответьте на своём телефоне.'],
   connectingAudio: ['Connecting audio…', 'Audio wird verbunden…', 'Подключение звука…'],

@@ -10,6 +10,7 @@ const ANSWER_LENGTH_MAX = 200;
 
 const t = defineMessages({
   required: ['required', 'Pflichtangabe', 'обязательно'],
+  otherQueue: ['from another queue', 'aus anderer Warteschlange', 'из другой очереди'],
   yes: ['Yes', 'Ja', 'Да'],
   no: ['No', 'Nein', 'Нет'],
   notANumber: ['Not saved. Enter a number, such as 42 or 19.90.', 'Nicht gespeichert. Geben Sie eine Zahl ein, etwa 42 oder 19,90.', 'Не сохранено. Введите число, например 42 или 19,90.'],
@@ -28,7 +29,7 @@ export default function ScriptFields({ store, draft }: { store: DispositionDraft
     }
     // A colleague in another queue may have given an answer that this queue does not offer.
     const options = new Map(format === 'ANSWER_FORMAT_YES_NO' ? [['yes', t.yes], ['no', t.no]] : choices.map((choice) => [choice, choice]));
-    if (value && !options.has(value)) options.set(value, value);
+    if (value && !options.has(value)) options.set(value, `${value} (${t.otherQueue})`);
     return (
       <select {...attributes} value={value} aria-required={required} onChange={(event) => edit(event.currentTarget.value, 0)}>
         <Options options={[['', ''], ...options]} />
