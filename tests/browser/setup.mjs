@@ -80,7 +80,7 @@ async function staffQueue(page) {
   await waitVisible(page.getByRole('link', { name: 'Ada Byron' }));
   await field(page, 'Name').fill('Юлия Орлова');
   await press(page, 'Add and invite');
-  await waitVisible(page.getByRole('dialog').getByText('Links to pass on: 1'));
+  await waitVisible(page.getByRole('dialog').getByText('No mail server is set up'));
   await press(page.getByRole('dialog'), 'Close');
   await waitVisible(page.getByRole('link', { name: 'Юлия Орлова' }));
   assert.deepEqual((await stored(page, 'agents/yuliya-orlova'))['queues'], [{ name: 'buero-sued' }]);
