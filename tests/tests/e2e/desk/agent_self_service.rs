@@ -15,7 +15,7 @@ use tests::{
 
 const CONFIG: &str = "\
 --- { kind: Centre, name: main, country: DE, dispositions: [sold] }
---- { kind: Trunk, name: carrier, prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CARRIER }] }
+--- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CARRIER }] }
 --- { kind: Agent, name: dora, password: dora-secret, calls_out: ['+49'] }
 --- { kind: Number, name: '5003', route: { agent: dora, queue: sales } }
 ";
