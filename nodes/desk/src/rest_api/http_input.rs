@@ -86,6 +86,12 @@ impl HttpInput {
         }
     }
 
+    /// Returns every value of a query parameter that may be repeated.
+    pub(super) fn query_values<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        let named = self.query.iter().filter(move |(known, _)| known == name);
+        named.map(|(_, value)| value.as_str())
+    }
+
     /// Parses the body, which must be declared as JSON.
     pub(super) fn json(&self) -> Result<Value, ApiError> {
         if self.content_type != JSON {

@@ -103,6 +103,14 @@ fn parameters(schemas: &Schemas<'_>, route: &Route) -> Vec<Value> {
         if let Some(text) = schema.as_object_mut().and_then(|schema| schema.remove("description")) {
             parameter["description"] = text;
         }
+        if schema["type"] == "array" {
+            // Each item repeats the parameter, as in `agents=anna&agents=boris`.
+            parameter["style"] = "form".into();
+            parameter["explode"] = true.into();
+            if schema["items"]["type"] == "string" {
+                schema["items"]["minLength"] = 1.into();
+            }
+        }
         parameter["schema"] = schema;
         all.push(parameter);
     };

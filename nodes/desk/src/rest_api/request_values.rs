@@ -26,6 +26,9 @@ pub(super) fn build(
         let parse = |text| from_text(field, text).map_err(|cause| invalid(name, &cause));
         let value = match input.location {
             Location::Path => http.path_value(name).map(parse),
+            Location::Query if field.descriptor.is_list() => {
+                list_from_query(field, name, http)?.map(Ok)
+            }
             Location::Query => http.query_value(name)?.map(parse),
             Location::Body => {
                 let json = body.get(name).filter(|json| !json.is_null());
@@ -40,7 +43,7 @@ pub(super) fn build(
             Some(value) => {
                 input.target.set(&mut request, value);
                 // Only a node knows the tenant's time zone, so it also gets the text of a local time.
-                let text = body.get(name).and_then(Json::as_str).or(http.query_value(name)?);
+                let text = body.get(name).and_then(Json::as_str).or(http.query_values(name).next());
                 let is_time = matches!(field.format, Format::Time);
                 if let Some(text) = text.filter(|text| is_time && is_local_time(text)) {
                     input.target.set_time_text(&mut request, text);
@@ -51,6 +54,18 @@ pub(super) fn build(
         }
     }
     Ok(request)
+}
+
+/// Reads a list whose items each repeat the query parameter, as in `agents=anna&agents=boris`.
+fn list_from_query(field: &Field, name: &str, http: &HttpInput) -> Result<Option<Value>, ApiError> {
+    let item = |text: &str| {
+        if text.is_empty() {
+            return Err(invalid(name, "is empty; set it or omit it"));
+        }
+        scalar(field, text).ok_or_else(|| invalid(name, &format!("must be {}", expected(field))))
+    };
+    let items = http.query_values(name).map(item).collect::<Result<Vec<_>, _>>()?;
+    Ok((!items.is_empty()).then_some(Value::List(items)))
 }
 
 /// Parses a single value. The error completes a sentence that starts with the field's name.

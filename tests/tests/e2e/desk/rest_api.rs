@@ -223,6 +223,8 @@ fn change_assignments(api: &CheckedClient) -> anyhow::Result<()> {
     let lend = r#"{"agents": ["boris"], "add_queues": [{"queue": "sales"}], "minutes": 30}"#;
     api.check(&format!("POST /assignments {lend}"), "/agents/0/queues/0/queue", "sales")?;
     api.check("GET /assignments?queue=sales", "/agents/0/temporary_assignments/0/queue", "sales")?;
+    api.check("GET /assignments?agents=boris&agents=sam", "/agents/1/name", "sam")?;
+    api.expect(400, "GET /assignments?agents=boris&agents=")?;
     let page = api.check("GET /assignments?page_size=1", "/agents/0/name", "anna")?;
     let next = format!("GET /assignments?page_token={}", text(&page["next_page_token"])?);
     api.check(&next, "/agents/0/name", "boris")?;
@@ -627,7 +629,7 @@ fn read_as_another_tenant(
         let url = path.replace("{name}", name).replace("{kind}", "queues");
         let url = url.replace("/number-records/{number}", "/number-records/+49305551002");
         let url = url.replace("/sms/messages/{id}", sms);
-        let url = url.replace("{flow}", "night");
+        let url = url.replace("{flow}", "night").replace("{queue}", "support");
         let url = url.replace("/recordings/{id}", &format!("/recordings/{recording}"));
         let reply =
             api.send(&format!("GET {}", url.replace("{call_id}", call).replace("{id}", "1")))?;
