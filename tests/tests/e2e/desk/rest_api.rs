@@ -407,9 +407,9 @@ fn read_history(Centre { api, caller, cluster, .. }: &Centre, call: &str) -> any
     api.wait("GET /rejected-calls?cause=unknown-number", "/rejected_calls/0/number", "4711")?;
     api.expect(400, "GET /rejected-calls?cause=bad-luck")?;
     api.check("GET /reports/contacts?from=yesterday&group_by=day", "/total/contacts", 3)?;
-    // The call that went straight to voicemail was in no queue.
-    api.check("GET /reports/contacts?from=yesterday", "/total/contacts", 2)?;
-    api.check("GET /reports/performance?from=yesterday&interval=30m", "/total/offered", 2)?;
+    // The call that went straight to voicemail was in no queue, and the transferred call was in two.
+    api.check("GET /reports/contacts?from=yesterday", "/total/contacts", 3)?;
+    api.check("GET /reports/performance?from=yesterday&interval=30m", "/total/offered", 3)?;
     api.expect(400, "GET /reports/performance?interval=5m")?;
     api.check("GET /contacts?result=voicemail", "/contacts/0/number", "5001")?;
     api.check(
