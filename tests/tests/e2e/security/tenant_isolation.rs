@@ -68,6 +68,7 @@ const SERVICES: &[&str] = &[
     "Retention",
     "Sms",
     "Sounds",
+    "Staffing",
     "Tokens",
     "Transcripts",
     "Users",
@@ -82,6 +83,10 @@ const STREAMS: [&str; 4] = ["Admin/WatchStatus", "Messages/Record", "Sounds/Keep
 /// `recording` the ID of one of its recordings in decimal.
 fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
     let apply = |text: &str| json!({ "files": [{ "name": "f.yaml", "text": text }] });
+    let lend = |agent: &str, queue: &str| {
+        let queues = json!([{ "queue": queue }]);
+        json!({ "agents": [agent], "add_queues": queues, "minutes": 30 })
+    };
     let mut cases = vec![
         ("Admin/GetQueue", json!({ "name": "zebra-queue" })),
         ("Admin/ListAgents", json!({ "queue": "zebra-queue" })),
@@ -235,6 +240,14 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
             ] }),
         ),
         ("Sounds/ListPrompts", json!({ "tenant": "main" })),
+        ("Staffing/GetStaffingOptions", json!({})),
+        ("Staffing/ListAssignments", json!({})),
+        ("Staffing/ListAssignments", json!({ "agents": ["zebra-agent"] })),
+        ("Staffing/ListAssignments", json!({ "queue": "zebra-queue" })),
+        ("Staffing/ChangeAssignments", lend("zebra-agent", "own")),
+        ("Staffing/ChangeAssignments", lend("zebra-agent", "zebra-other")),
+        ("Staffing/ChangeAssignments", lend("agent", "zebra-queue")),
+        ("Staffing/EndTemporaryAssignments", json!({ "agents": ["zebra-colleague"] })),
         ("Tokens/CreateToken", json!({ "name": "own", "role": "viewer" })),
         ("Tokens/ListTokens", json!({})),
         ("Tokens/RevokeToken", json!({ "name": "zebra-token" })),
@@ -366,6 +379,9 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
     cases.push(("Sms/ReviewSms", json!({ "id": sms.to_string(), "decision": "opt-out" })));
     let draft = json!({ "kind": "Flow", "name": "zebra-flow", "title": "zebra", "steps": [] });
     crate::ivr::flow_drafts::save_draft(&mut cluster, &[draft], &Value::Null)?;
+    let assign =
+        ["agent", "assign", "zebra-colleague", "--add-queue", "zebra-queue", "--for", "1h"];
+    cluster.query(&assign)?;
     create_token(&cluster, "main", "zebra-token")?;
     let token = create_token(&cluster, "acme", "crm")?;
     let (desk, main_token) = (cluster.desk()?, create_token(&cluster, "main", "zebra-campaigns")?);
@@ -389,6 +405,7 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
             agent,
             tokens,
             cluster.query(&["--tenant", "main", "flow", "draft", "list"])?,
+            cluster.query(&["--tenant", "main", "agent", "assignments"])?,
             recordings,
             ask_as_main("ListDoNotCall", json!({}))?,
             cluster.queued_callers("zebra-queue")?,
