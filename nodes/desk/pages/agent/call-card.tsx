@@ -8,6 +8,7 @@ import { useApp } from '../shell/app-context.ts';
 import { Button } from '../ui/button.tsx';
 import { withErrorToast } from '../ui/errors.tsx';
 import { useQuery } from '../ui/hooks.ts';
+import { useNames } from '../ui/names.ts';
 import { Timer } from '../ui/timer.tsx';
 import { CallContext, ColleagueNotes, Participants } from './call-context.tsx';
 import { CallControls, RecordingControls } from './call-controls.tsx';
@@ -29,7 +30,7 @@ interface ActiveCallProps {
 }
 
 export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode {
-  const { session, live, phone } = useApp();
+  const [{ session, live, phone }, names] = [useApp(), useNames()];
   const usesBrowserPhone: boolean = isInThisTab(phone);
   const isPlacedByAgent = placedBy(call) === agent.name;
   const isRinging = isRingingFor(call, agent);
@@ -96,7 +97,7 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
       <header class="agent-call-header">
         <div class="agent-call-party">
           <h2>{party.name}</h2>
-          <p class="muted">{[party.number, call.region, labelOf(directionLabels, call.direction)].filter(Boolean).join(' · ')}</p>
+          <p class="muted">{[party.number, names.of('Region', call.region), labelOf(directionLabels, call.direction)].filter(Boolean).join(' · ')}</p>
         </div>
         <div class="agent-call-clock">
           <Timer sinceMs={isRinging ? agent.since_ms : call.talks_since_ms || call.since_ms} untilMs={call.campaign?.preview_until_ms} />
