@@ -7,7 +7,7 @@ import { waitVisible } from '../people.mjs';
 
 /** The agents leave Support, whose simulated callers would keep them busy. Anna's direct line still uses its script. */
 const CONFIG = `
---- { kind: Agent, name: anna, title: Anna Lindqvist, password: anna-secret, team: north, queues: [billing], calls_out: [national] }
+--- { kind: Agent, name: anna, title: Anna Lindqvist, password: anna-secret, team: north, queues: [billing], calls_out: national }
 --- { kind: Agent, name: boris, title: Boris Petrov, password: boris-secret, team: north, queues: [billing] }
 --- { kind: Caller, name: ada, title: Ada Lang, numbers: '+442079460000' }
 ---
@@ -25,7 +25,7 @@ script_fields:
 /** Sends a REST request as the page's user. @param {Page} page @param {string} method @param {string} path @param {string} [body] */
 function request(page, method, path, body) {
   return page.evaluate(async (sent) => {
-    const response = await fetch(`/api/v1${sent.path}`, { method: sent.method, headers: { 'content-type': 'application/json' }, body: sent.body });
+    const response = await fetch(`/api/v1${sent.path}`, { method: sent.method, headers: { 'content-type': sent.path === '/config' ? 'application/yaml' : 'application/json' }, body: sent.body });
     if (!response.ok) throw new Error(await response.text());
     return response.json();
   }, { method, path, body });

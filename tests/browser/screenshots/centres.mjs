@@ -32,13 +32,19 @@ export async function withCentre(program, browser, kind, use) {
     /** @type {{ web: string | null }[]} */
     const processes = JSON.parse(await readFile(join(folder, 'dev/dev.json'), 'utf8'));
     const home = `http://${processes.find(({ web }) => web)?.web}`;
+    /** Each user logs in once, because logins are rate-limited. @type {Map<string, import('playwright-core').Cookie[]>} */
+    const sessions = new Map();
     await use({
       home,
       visit: (path) => visit(browser, home + path),
       async open(user, route) {
-        const page = await logIn(await visit(browser, `${home}/${route}`), user);
+        const [page, cookies] = [await visit(browser, 'about:blank'), sessions.get(user)];
+        await page.context().addCookies(cookies ?? []);
+        await page.goto(`${home}/${route}`);
+        if (!cookies) await logIn(page, user);
         await page.setViewportSize({ width: 1280, height: 800 });
         await waitVisible(page.locator('.connection.fresh'));
+        sessions.set(user, await page.context().cookies());
         return page;
       },
     });

@@ -9,6 +9,15 @@ import { AGENT_PICTURES } from './agent-pictures.mjs';
 const press = (/** @type {Page} */ page, /** @type {string | RegExp} */ name) => page.getByRole('button', { name, exact: true }).first().click();
 const field = (/** @type {Page} */ page, /** @type {string} */ label) => page.getByLabel(label, { exact: true }).first();
 
+/** Reloads a page until it shows something that the demo produces in its first minute. @param {Page} page @param {import('playwright-core').Locator} locator */
+async function reloadUntil(page, locator) {
+  for (let attempt = 0; attempt < 12; attempt += 1) {
+    if (await locator.first().waitFor({ timeout: 5000 }).then(() => true, () => false)) return;
+    await page.reload();
+  }
+  throw new Error(`the page never showed ${locator}`);
+}
+
 /** @param {string} user @param {string} route @param {(page: Page) => Promise<unknown>} [prepare] @returns {Picture} */
 function picture(user, route, prepare) {
   return async (centre) => {
@@ -27,7 +36,6 @@ export const PICTURES = {
     }),
   },
   demo: {
-    'setup-test-call': picture('admin', '#setup/test'),
     'configuration': picture('admin', '#configuration'),
     'business-hours': picture('admin', '#configuration/schedules/weekdays'),
     'phone-numbers': picture('admin', '#configuration/numbers'),
@@ -55,7 +63,7 @@ export const PICTURES = {
       await press(page, 'Create an invitation link');
       await waitVisible(page.getByRole('dialog').getByRole('textbox'));
     }),
-    'ivr-editor': picture('admin', '#ivr/front', (page) => page.getByText('4. Menu').evaluate((step) => step.scrollIntoView({ block: 'center' }))),
+    'ivr-editor': picture('admin', '#ivr/front', (page) => page.locator('.ivr-canvas').getByText(/^4\. /).first().evaluate((step) => step.scrollIntoView({ block: 'center' }))),
     'speech-menu': picture('admin', '#ivr/speak'),
     'ivr-template': picture('admin', '#ivr', async (page) => {
       await press(page, 'Add flow');
@@ -93,7 +101,13 @@ export const PICTURES = {
       await press(page, /^Listen:/);
       await waitVisible(page.getByRole('button', { name: 'Stop monitoring' }));
     }),
-    'contact': picture('admin', '#contacts', (page) => page.locator('tbody tr').filter({ hasNotText: 'Generated' }).filter({ hasText: 'Answered' }).last().getByRole('link').first().click()),
+    // Only the simulated callers, whose numbers have no plus sign, have recordings.
+    'contact': picture('admin', '#contacts', async (page) => {
+      const call = page.locator('tbody tr').filter({ hasText: /[^+]442079460.*Answered/s }).last().getByRole('link').first();
+      await reloadUntil(page, call);
+      await call.click();
+      await reloadUntil(page, page.getByRole('link', { name: 'Download' }));
+    }),
     'alert-thresholds': picture('petra', '#supervisor/queues/billing', (page) => press(page, 'Edit thresholds')),
     'queue-alerts': picture('petra', '#supervisor/queues/billing', async (page) => {
       await press(page, 'Edit thresholds');
@@ -101,6 +115,7 @@ export const PICTURES = {
       await press(page, 'Save');
       await waitVisible(page.locator('.app-header').getByRole('link', { name: /Billing/ }));
     }),
+    'setup-test-call': picture('admin', '#setup/test', (page) => waitVisible(page.getByText('Up', { exact: true }))),
     'version-history': picture('admin', '#configuration/versions'),
     'audit-log': picture('admin', '#audit'),
     // These come last, because they move two agents to another queue.
