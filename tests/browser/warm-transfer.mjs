@@ -77,8 +77,8 @@ await runScenario(async () => {
   await button(call, `Drop: ${BORIS}`).click();
   await waitVisible(boris.getByRole('heading', { name: 'No active call' }));
 
-  // Wrap-up lasts until the required field has an answer.
-  await form.getByLabel('Order number').fill('');
+  // Wrap-up lasts until the required field has an answer. The call must not end before the server knows that it has none.
+  await Promise.all([anna.waitForResponse('**/Agents/UpdateDisposition'), form.getByLabel('Order number').fill('')]);
   await button(call, 'Hang up').click();
   await waitForText(status, 'Fill in the required fields to finish wrap-up.');
   await form.getByLabel('Order number').fill('4712');
