@@ -5,7 +5,7 @@ ALTER TABLE stored_contacts ADD COLUMN result TEXT COLLATE "C" NOT NULL DEFAULT 
 -- A search for a figure finds here the calls that began long before its period. The duration is `LONG_CALL_MS`.
 CREATE INDEX long_contacts ON stored_contacts (tenant, ended_at, started_at) WHERE duration_ms > 3600000;
 
--- The waiting time that a queue segment counts, if it is longer than the segment.
+-- The waiting time that a queue segment counts, if it differs from the segment's duration.
 ALTER TABLE stored_segments ADD COLUMN wait_ms BIGINT;
 -- The team of a talk segment's agent. For the last agent of a call from schema version 1, only the contact has it.
 ALTER TABLE stored_segments ADD COLUMN team TEXT COLLATE "C";

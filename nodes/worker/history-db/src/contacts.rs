@@ -112,11 +112,11 @@ pub(crate) async fn insert_details(
         for (position, segment) in (1..).zip(contact.segments.iter()) {
             let mut row = segment_row(contact, position, segment);
             if tx.has_journal_tables() {
-                let has_earlier_wait =
-                    segment.wait_ms > segment.until_ms.saturating_sub(segment.from_ms);
+                let wait_ms = counted_wait_ms(segment);
+                let has_own_wait = wait_ms != segment.until_ms.saturating_sub(segment.from_ms);
                 let team = conversations::part_of(contact.call, segment).map(|it| name(&it.team));
                 row.extend([
-                    ("wait_ms", has_earlier_wait.then(|| duration(segment.wait_ms)).into()),
+                    ("wait_ms", has_own_wait.then(|| duration(wait_ms)).into()),
                     ("team", team.into()),
                     ("is_dialled", conversations::is_dialled(contact.call, segment).into()),
                 ]);
@@ -168,6 +168,16 @@ pub(crate) fn timeline(call: &CallRecord) -> Cow<'_, [CallSegment]> {
         segments.to_mut()[at].result = "abandoned".to_owned();
     }
     segments
+}
+
+/// Returns the waiting time that the statistics counted for a queue segment. It is longer than the
+/// segment after an overflow, and shorter if an agent handed over during a warm transfer.
+pub(crate) const fn counted_wait_ms(segment: &CallSegment) -> u64 {
+    match segment.wait_ms {
+        // Records from before cluster version 15 have none.
+        0 => segment.until_ms.saturating_sub(segment.from_ms),
+        wait_ms => wait_ms,
+    }
 }
 
 /// Returns false for a call that began before cluster version 14.

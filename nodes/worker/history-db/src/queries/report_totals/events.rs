@@ -12,7 +12,7 @@ use api_types::{
 
 use super::{Batch, Counters, Totals, VisitCounters, limited};
 use crate::{
-    contacts::{NewContact, conversations, handling_agents::agent_parts},
+    contacts::{NewContact, conversations, counted_wait_ms, handling_agents::agent_parts},
     value::DAY_MS,
 };
 
@@ -80,7 +80,7 @@ impl<'a> Batch<'a> {
             "answered" => {
                 end.visits.answers = 1;
                 end.visits.within_threshold = u64::from(visit.within_threshold);
-                end.visits.answer_wait_ms = limited(visit.wait_ms.max(duration_ms(visit)));
+                end.visits.answer_wait_ms = limited(counted_wait_ms(visit));
             }
             "abandoned" => {
                 end.calls.abandoned = 1;
