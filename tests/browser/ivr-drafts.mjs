@@ -106,10 +106,18 @@ async function copy(page) {
   assert.deepEqual([(await liveTexts(page, 'copy-of-front-desk'))[0], (await liveTexts(page, 'front'))[0]], ['All is well.', 'We have an outage.']);
 }
 
-/** @param {Page} page */
-async function publishTemplates(page) {
-  const dialog = page.getByRole('dialog');
+/** Logs in again, because a script is fast enough to reach one session's rate limit. @param {import('playwright-core').Browser} browser @param {string} user */
+async function newSession(browser, user) {
+  const page = await logIn(await visit(browser, `${address}/#ivr/front`), user);
+  await waitVisible(page.getByRole('link', { name: 'IVR flows' }));
+  return page;
+}
+
+/** Returns a page on which the published templates can be played. @param {import('playwright-core').Browser} browser */
+async function publishTemplates(browser) {
   for (const template of Object.keys(FLOW_TEMPLATES)) {
+    const page = await newSession(browser, 'otto');
+    const dialog = page.getByRole('dialog');
     await page.getByRole('link', { name: 'IVR flows' }).click();
     await button(page, 'Add flow').click();
     await dialog.getByLabel('Name').fill(template);
@@ -125,9 +133,12 @@ async function publishTemplates(page) {
     assert.deepEqual(await dialog.locator('.warning-box').allInnerTexts(), [], `the template ${template} must give no warning`);
     await confirmPublish(page);
     if (template === 'mainMenu') await checkPage(page, 'ivr-main-menu');
+    await page.context().close();
   }
+  const page = await newSession(browser, 'olga');
   const queue = await get(page, 'config/queues/sales');
   assert.deepEqual([Boolean(queue.callback), queue.after_talk], [true, 'survey']);
+  return page;
 }
 
 /** For each template, calls with their inputs, and a pattern for their events. `P` is one of the template's prompts. @type {Record<string, [object[], RegExp, string?][]>} */
@@ -194,7 +205,6 @@ await runScenario(async () => {
   const olga = await logIn(await visit(browser, `${address}/#ivr/front`), 'olga');
   await editTogether(otto, olga);
   await testAndDiscard(olga);
-  await copy(olga);
-  await publishTemplates(olga);
-  await playTemplates(olga);
+  await copy(await newSession(browser, 'olga'));
+  await playTemplates(await publishTemplates(browser));
 });
