@@ -10,7 +10,6 @@ use super::permissions::{
 };
 use super::phone_control::{connect_dialled_leg, find_star_code_call};
 use super::{HasMonitoring, check_can_join, end_session, has_finished_work};
-use crate::call_store::CallState;
 use crate::context::Context;
 use crate::slab_table::{AgentKey, CallKey};
 use crate::timer_queue::TenantTimer;
@@ -119,7 +118,7 @@ pub(super) fn session_change(
         Some(_) => SessionChange::Leave,
         None if call.awaits_callback() => SessionChange::End,
         // The supervisor waits in silence until another agent answers.
-        None if !matches!(call.state, CallState::Talking(_)) => SessionChange::None,
+        None if call.conversation().is_none() => SessionChange::None,
         None => match choose_monitored_agent(cx, supervisor, key) {
             Ok(agent) if *cx.router[agent].name() == session.agent => SessionChange::None,
             Ok(agent) => SessionChange::Monitor(agent),
