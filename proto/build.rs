@@ -26,6 +26,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "history",
         "tokens",
         "users",
+        "scim",
         "audit_log",
         "staffing",
         "recording_api",

@@ -168,6 +168,9 @@ fn message_config() -> prost_build::Config {
         .boxed(".cordboard.v1.Document.kind.trunk")
         .boxed(".cordboard.v1.Document.kind.centre")
         .boxed(".cordboard.v1.Document.kind.campaign")
+        // Only provisioned users have a SCIM record.
+        .boxed(".cordboard.v1.Agent.scim")
+        .boxed(".cordboard.v1.Group.scim")
         // Box the messages of history queries, which are much larger than other tasks and results.
         .boxed(".cordboard.v1.Task.kind.query_history")
         .boxed(".cordboard.v1.TaskResult.output.history_result")

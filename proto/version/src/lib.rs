@@ -249,6 +249,8 @@ features! {
     /// A call stores the answers to its queue's script fields, and concurrent changes of a
     /// disposition are detected.
     ScriptAnswers = 15,
+    /// An identity provider can provision users and groups by SCIM.
+    Scim = 15,
     /// Agents can forward their own calls to a mobile.
     MobileForwarding = 15,
     /// A call stores whether a test caller placed it, so that its caller ID is checked.

@@ -71,6 +71,7 @@ pub use plans::submitted_files::format_error;
 pub use plans::user_status::{is_deactivated, plan_user_status, with_user_status};
 pub use values::address_syntax::{REALM, hash_password, is_host_pattern};
 pub use values::country_dial_plans::{country_of_number, find_country};
+pub use values::generated_names::{comparable, slug};
 pub use values::json_templates::expand_json;
 pub use values::report_schedule::{ReportPeriod, ReportSchedule};
 pub use values::tenant_calendar::{TenantCalendar, format_local_minute};

@@ -1,9 +1,9 @@
-//! Parses the YAML documents of kind `Agent`, `Team` and `Forwarding` (call forwarding), without
-//! checking references to other documents. Passwords are hashed and never stored.
+//! Parses the YAML documents of kind `Agent`, `Team`, `Group` and `Forwarding` (call forwarding),
+//! without checking references to other documents. Passwords are hashed and never stored.
 
 use api_types::v1::{
-    Agent, ForwardRule, ForwardTarget, ForwardWhen, Forwarding, Membership, SkillLevel, Team,
-    UserRole,
+    Agent, ForwardRule, ForwardTarget, ForwardWhen, Forwarding, Group, Membership, SkillLevel,
+    Team, UserRole,
 };
 
 use super::{
@@ -61,15 +61,7 @@ pub(crate) fn parse_agent(
     fields.field_group(2, &mut agent, diagnostics);
     agent.sso_name = parse_sso_name(fields, diagnostics);
     fields.scalar_fields(&mut agent, diagnostics);
-    if agent.role() != UserRole::Supervisor {
-        reject_ineffective(
-            fields,
-            "leads",
-            "only supervisors are limited to teams",
-            "only with role: supervisor",
-            diagnostics,
-        );
-    }
+    reject_leads_unless_supervisor(agent.role(), fields, diagnostics);
     if agent.team.is_empty() {
         agent.calls_out.retain(|prefix| prefix != NO_CALLS_OUT);
     }
@@ -90,6 +82,34 @@ fn parse_sso_name(fields: &mut YamlFieldReader, diagnostics: &mut ParseDiagnosti
         );
     }
     name
+}
+
+fn reject_leads_unless_supervisor(
+    role: UserRole,
+    fields: &YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) {
+    if role != UserRole::Supervisor {
+        reject_ineffective(
+            fields,
+            "leads",
+            "only supervisors are limited to teams",
+            "only with role: supervisor",
+            diagnostics,
+        );
+    }
+}
+
+/// Parses a Group document, which maps an identity provider's group to a team and a role.
+pub(crate) fn parse_group(
+    name: String,
+    fields: &mut YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> Group {
+    let mut group = Group { name, ..Group::default() };
+    fields.scalar_fields(&mut group, diagnostics);
+    reject_leads_unless_supervisor(group.role(), fields, diagnostics);
+    group
 }
 
 /// Parses a Team document, which holds settings that its agents inherit.

@@ -114,6 +114,7 @@ fn parse_kind(
         "Calendar" => Kind::Calendar(business_hours::parse_calendar(name, fields, diagnostics)),
         "Region" => Kind::Region(phone_number_parser::parse_region(name, fields, diagnostics)),
         "Team" => Kind::Team(agent_parser::parse_team(name, fields, diagnostics)),
+        "Group" => Kind::Group(agent_parser::parse_group(name, fields, diagnostics)),
         "Prompt" => Kind::Prompt(audio_prompt_yaml::parse_prompt(name, fields, diagnostics)),
         "Flow" => Kind::Flow(ivr_flow_parser::parse_flow(name, fields, diagnostics)),
         "Report" => Kind::Report(scheduled_report_yaml::parse_report(name, fields, diagnostics)),

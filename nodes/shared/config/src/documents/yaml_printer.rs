@@ -222,6 +222,7 @@ fn print_kind(document: &document::Kind) -> Option<YamlMappingBuilder> {
         document::Kind::Calendar(calendar) => business_hours::print_calendar(calendar),
         document::Kind::Region(region) => print_region(region),
         document::Kind::Team(team) => print_team(team),
+        document::Kind::Group(group) => YamlMappingBuilder::document("Group", &group.name),
         document::Kind::Prompt(prompt) => audio_prompt_yaml::print_prompt(prompt),
         document::Kind::Flow(flow) => ivr_flow_parser::print_flow(flow),
         document::Kind::Report(report) => scheduled_report_yaml::print_report(report),

@@ -48,7 +48,7 @@ const COMMON_FIELDS: [&str; 3] = ["tenant", "title", "standard_keys"];
 
 /// All configuration document kinds. The order must match the other fields of the protobuf message
 /// `Document`, because [`DocumentKind`] indexes both. Each name is also that of the kind's message.
-static KINDS: [DocumentKindInfo; 25] = [
+static KINDS: [DocumentKindInfo; 26] = [
     DocumentKindInfo {
         name: "Number",
         cli_names: ["number", "numbers"],
@@ -225,6 +225,13 @@ static KINDS: [DocumentKindInfo; 25] = [
         description: "The text of an SMS, with placeholders",
         scope: DocumentScope::Tenant,
         max_count: 500,
+    },
+    DocumentKindInfo {
+        name: "Group",
+        cli_names: ["group", "groups"],
+        description: "An identity provider's group, with the team and role of its members",
+        scope: DocumentScope::Tenant,
+        max_count: 10_000,
     },
 ];
 

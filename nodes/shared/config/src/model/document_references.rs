@@ -52,6 +52,10 @@ pub(crate) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
             }
         }
         Some(document::Kind::Team(team)) => collector.queues_and_skills(&team.queues, &team.skills),
+        Some(document::Kind::Group(group)) => {
+            collector.required("team".to_owned(), "Team", &group.team);
+            collector.list("leads", "Team", &group.leads);
+        }
         Some(document::Kind::Caller(caller)) => {
             collector.required("agent".to_owned(), "Agent", &caller.agent);
             collector.required("queue".to_owned(), "Queue", &caller.queue);

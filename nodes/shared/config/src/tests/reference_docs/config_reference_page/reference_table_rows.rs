@@ -15,7 +15,7 @@ use super::{
 use crate::{limits, values::time_syntax::DisplayDuration, yaml::yaml_key_aliases::standard_key};
 
 /// The `says` fields that name other documents, with the kind of those documents.
-const REFERENCES: [(&str, &str); 32] = [
+const REFERENCES: [(&str, &str); 34] = [
     ("Agent.excluded_queues", "Queue"),
     ("Agent.excluded_skills", "Skill"),
     ("Agent.leads", "Team"),
@@ -34,6 +34,8 @@ const REFERENCES: [(&str, &str); 32] = [
     ("Category.queues", "Queue"),
     ("Centre.transfer_prompt", "Prompt"),
     ("Centre.recording_announcement", "Prompt"),
+    ("Group.leads", "Team"),
+    ("Group.team", "Team"),
     ("Queue.after_talk", "Flow"),
     ("Queue.greeting", "Prompt"),
     ("Queue.music", "Prompt"),
