@@ -10,6 +10,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "admin",
         "agents",
         "alerts",
+        "calls",
         "preferences",
         "quality",
         "cluster",

@@ -253,6 +253,9 @@ features! {
     Scim = 15,
     /// Agents can forward their own calls to a mobile.
     MobileForwarding = 15,
+    /// The API can place calls, request callbacks and set call variables. Call events carry the
+    /// variables, and a consulted agent's `answered` event follows their answer.
+    CallData = 15,
     /// A call stores whether a test caller placed it, so that its caller ID is checked.
     TestCallMarker = 15,
     /// A campaign call with a guaranteed agent runs no answering machine detection.

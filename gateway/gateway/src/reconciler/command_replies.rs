@@ -195,6 +195,7 @@ fn sip_status(code: RejectionCode) -> u16 {
         | RejectionCode::WrongState
         | RejectionCode::LimitReached
         | RejectionCode::Stale
+        | RejectionCode::Duplicate
         | RejectionCode::Invalid => 503,
     }
 }

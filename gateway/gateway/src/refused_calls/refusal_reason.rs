@@ -81,6 +81,7 @@ impl RefusalReason {
             | RejectionCode::UnknownLeg
             | RejectionCode::UnknownGateway
             | RejectionCode::WrongState
+            | RejectionCode::Duplicate
             | RejectionCode::Stale => Self::CLUSTER_UNAVAILABLE,
         }
     }

@@ -247,6 +247,7 @@ pub(crate) fn write_call_event(
         agent: text(agent.map(|agent| cx.router[agent].name())),
         direction: timeline.direction().into(),
         sip_call_id: timeline.sip_call_id().to_owned(),
+        variables: Vec::new(),
     };
     cx.write_record(RecordKind::CallEvent(event));
 }

@@ -44,7 +44,7 @@ impl_to_json! { CallRecord as it =>
     closed_by: Nullable, team: Nullable, region: Nullable, skills: Nullable, parts, steps,
     kept = variables(&it.kept), language: Nullable, sip_call_id: Nullable,
     direction: Nullable = it.direction().word(), segments, segments_omitted,
-    recording_missed_reason: Nullable, surveys,
+    recording_missed_reason: Nullable, surveys, requested_by: OmitEmpty,
 }
 
 impl_to_json! { StepRecord =>

@@ -353,7 +353,7 @@ pub(crate) fn change_call(
     cx: &mut Context<impl CallHooks>,
     requested: &ChangeCall,
 ) -> CommandReply {
-    let ChangeCall { call, priority: call_priority, boost_seconds, ref move_to, ref by } =
+    let ChangeCall { call, priority: call_priority, boost_seconds, ref move_to, ref by, .. } =
         *requested;
     let key = cx.calls.live_call_key(call)?;
     cx.check_name("by", by)?;

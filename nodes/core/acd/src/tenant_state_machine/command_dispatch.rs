@@ -52,6 +52,7 @@ impl Tenant {
             Kind::EndSpeech(request) => call_control::end_speech(cx, &request),
 
             // Call control through the API.
+            Kind::OriginateCall(_) => crate::commands::invalid("this node cannot place calls"),
             Kind::ClearCall(request) => calls::clear_call(cx, request.call, &request.by),
             Kind::TransferCall(request) => calls::transfer_call(cx, request),
             Kind::ConsultCall(request) => calls::consult_call(cx, request),

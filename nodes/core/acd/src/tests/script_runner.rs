@@ -301,6 +301,7 @@ impl GoldenScriptRunner {
                     .get("boost")
                     .map_or(0, |time| (milliseconds(time) / 1000) as u32),
                 move_to: setting("move-to").to_owned(),
+                variables: Vec::new(),
                 by: setting("by").to_owned(),
             })),
             ["transfer", call, agent, to] => self.send(Kind::TransferCall(TransferCall {

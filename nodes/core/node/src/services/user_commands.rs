@@ -209,8 +209,12 @@ mod tests {
     use super::*;
 
     fn rejected_field(action: Option<Action>) -> String {
-        let status = call_command(ActOnCallRequest { action }, "", &TenantAccessLevel::All)
-            .expect_err("the request is rejected");
+        let status = call_command(
+            ActOnCallRequest { action, ..Default::default() },
+            "",
+            &TenantAccessLevel::All,
+        )
+        .expect_err("the request is rejected");
         assert_eq!(status.code(), Code::InvalidArgument);
         status.message().split(' ').next().unwrap_or_default().to_owned()
     }
@@ -285,7 +289,8 @@ mod tests {
     fn authenticated_name_overrides_the_claimed_author() {
         let change =
             ChangeCall { call: 7, priority: 1, by: "boss".into(), ..ChangeCall::default() };
-        let request = ActOnCallRequest { action: Some(Action::Change(change.clone())) };
+        let request =
+            ActOnCallRequest { action: Some(Action::Change(change.clone())), ..Default::default() };
         let accepted = call_command(request.clone(), "", &TenantAccessLevel::All)
             .expect("the request is accepted");
         assert_eq!(accepted, (7, Kind::ChangeCall(change.clone())));
@@ -317,8 +322,12 @@ mod tests {
             assert_eq!(refused.code(), tonic::Code::InvalidArgument, "{refused}");
             assert!(refused.message().starts_with("command "), "{refused}");
             let action = Some(Action::Command(Command { kind: Some(kind) }));
-            let refused = call_command(ActOnCallRequest { action }, "kim", &TenantAccessLevel::All)
-                .expect_err("an internal call command is rejected");
+            let refused = call_command(
+                ActOnCallRequest { action, ..Default::default() },
+                "kim",
+                &TenantAccessLevel::All,
+            )
+            .expect_err("an internal call command is rejected");
             assert!(refused.message().contains("is an internal command"), "{refused}");
         }
     }

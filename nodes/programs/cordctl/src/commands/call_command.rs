@@ -219,7 +219,11 @@ pub(crate) async fn run(
     let what = format!("call {verb} {id}");
     show(
         cluster
-            .send_once(&what, ActOnCallRequest { action: Some(action) }, AdminClient::act_on_call)
+            .send_once(
+                &what,
+                ActOnCallRequest { action: Some(action), ..Default::default() },
+                AdminClient::act_on_call,
+            )
             .await?,
         output,
     )

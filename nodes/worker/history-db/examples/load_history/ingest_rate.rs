@@ -187,6 +187,7 @@ fn answer_and_recording(call: &CallRecord) -> Vec<Record> {
         agent: call.agent.clone(),
         direction: call.direction,
         sip_call_id: call.sip_call_id.clone(),
+        variables: Vec::new(),
     };
     let start = RecordingRecord {
         recording: call.call.swap_bytes(),

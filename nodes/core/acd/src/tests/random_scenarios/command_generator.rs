@@ -319,6 +319,7 @@ impl RandomScenario {
             boost_seconds,
             move_to,
             by: self.text(&["", "kim"]),
+            variables: Vec::new(),
         })
     }
 

@@ -207,6 +207,7 @@ impl CallAction {
                     priority: priority.unwrap_or(0),
                     boost_seconds: boost.unwrap_or(0),
                     move_to: move_to.unwrap_or_default(),
+                    variables: Vec::new(),
                     by: current_user(),
                 };
                 ("change", id, Action::Change(change))
