@@ -17,6 +17,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         "sounds",
         "flows",
         "flow_drafts",
+        "document_changes",
+        "idempotency",
         "health",
         "messages",
         "desk",

@@ -33,6 +33,7 @@ const CORE_FILES: &[&str] = &[
     "flows.proto",
     "health.proto",
     "hours.proto",
+    "idempotency.proto",
     "journal.proto",
     "log.proto",
     "messages.proto",

@@ -221,6 +221,8 @@ features! {
     DatabaseJournal = 15,
     /// The directory stores the drafts of IVR flows.
     FlowDrafts = 15,
+    /// The directory stores the idempotency keys of REST requests.
+    IdempotencyKeys = 15,
     /// A call stores the number that forwarded it in the variable `forwarded-from`.
     ForwardedFrom = 15,
     /// Answering machine detection waits for the end of a long greeting.

@@ -220,7 +220,7 @@ impl Directory {
             Some(Kind::AddTombstone(tombstone)) => self.add_tombstone(tombstone),
             Some(Kind::Audit(audit)) => self.write_audit(audit),
             Some(Kind::Restore(restore)) => self.restore_backup(&restore),
-            None => Err(reject(
+            None | Some(Kind::ChangeIdempotencyRecord(_)) => Err(reject(
                 RejectionCode::Invalid,
                 "cannot apply a Raft log entry: the entry contains no command",
             )),

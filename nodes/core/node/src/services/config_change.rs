@@ -189,7 +189,7 @@ impl AdminService {
         }
         let (changes, mut warnings) = (mem::take(&mut plan.changes), mem::take(&mut plan.warnings));
         warnings.extend(self.missing_secrets(mem::take(&mut plan.secrets)).await);
-        let mut reply = ApplyReply { version, changes, warnings, errors: Vec::new() };
+        let mut reply = ApplyReply { version, changes, warnings, ..ApplyReply::default() };
         let is_empty =
             plan.upserts.is_empty() && plan.removals.is_empty() && plan.prune_marks.is_empty();
         let retention = Box::pin(self.retention_warnings(mem::take(&mut plan.shortened_retention)));

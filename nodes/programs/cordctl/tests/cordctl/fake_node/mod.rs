@@ -393,7 +393,7 @@ impl Admin for FakeNode {
             version: 4,
             changes,
             errors: errors.into_iter().collect(),
-            warnings: Vec::new(),
+            ..ApplyReply::default()
         }))
     }
     async fn list_schedules(
