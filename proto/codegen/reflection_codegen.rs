@@ -211,6 +211,7 @@ fn form_code(field: &FieldDescriptor, says: &DynamicMessage) -> GeneratedCode {
                 "AS_TEXT" if max > 0 => &format!("Free {{ max_chars: {max} }}"),
                 "AS_LABEL" => "Label",
                 "AS_URL" => "Url",
+                "AS_ORIGIN" => "Origin",
                 "AS_EMAIL" => "Email",
                 "AS_HOST" => "Host",
                 "AS_DOMAIN" => "Domain",

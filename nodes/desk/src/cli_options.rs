@@ -57,7 +57,7 @@ pub struct DeskConfig {
     #[arg(long, env = "CORDBOARD_TURN_SECRET_FILE", value_name = "FILE", requires = "turn_urls")]
     pub turn_secret_file: Option<PathBuf>,
     /// For development only: serve a test call page at /call, where anyone can place calls with the
-    /// agent credentials given in this flag (NAME:PASSWORD).
+    /// agent credentials given in this flag (NAME:PASSWORD), and the example CRM page at /crm.
     #[arg(long, env = "CORDBOARD_VISITOR")]
     pub visitor: Option<String>,
     /// Listen address for Prometheus metrics (/metrics) and health checks (/health, /ready).

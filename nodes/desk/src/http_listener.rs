@@ -23,7 +23,7 @@ use tokio::{
 };
 
 use crate::{
-    WebServerState, json_api_proxy, live_updates, rest_api, sms_callbacks,
+    WebServerState, embedded_phone, json_api_proxy, live_updates, rest_api, sms_callbacks,
     tls::ReloadingTlsAcceptor,
 };
 
@@ -35,7 +35,7 @@ const HEADER_BYTES_MAX: usize = 16 << 10;
 /// Delay after a failed `accept`, for example when file descriptors run out.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(50);
 
-/// Security headers that are added to every response.
+/// Security headers that are added to every response that does not set them itself.
 const SECURITY_HEADERS: [(&str, &str); 4] = [
     ("x-content-type-options", "nosniff"),
     ("referrer-policy", "no-referrer"),
@@ -151,6 +151,10 @@ async fn route(
         path if path.starts_with(sms_callbacks::PATH_PREFIX) => {
             Box::pin(sms_callbacks::handle(&desk, request, address)).await
         }
+        path if is_get && embedded_phone::serves(path) => {
+            let (parts, _) = request.into_parts();
+            Box::pin(embedded_phone::handle(&desk, &parts, address)).await
+        }
         "/settings" if is_get => (
             [(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "no-store")],
             desk.settings.clone(),
@@ -160,7 +164,10 @@ async fn route(
         _ => StatusCode::METHOD_NOT_ALLOWED.into_response(),
     };
     for (name, value) in SECURITY_HEADERS {
-        response.headers_mut().insert(name, HeaderValue::from_static(value));
+        response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+    }
+    if response.extensions().get::<embedded_phone::MayBeFramed>().is_some() {
+        response.headers_mut().remove(header::X_FRAME_OPTIONS);
     }
     response
 }

@@ -7,6 +7,7 @@
 mod audio_upload;
 mod cli_options;
 mod client_limits;
+mod embedded_phone;
 mod health_endpoints;
 mod http_listener;
 mod json_api_proxy;
@@ -72,6 +73,8 @@ struct WebServerState {
     /// The JSON served at `/settings`, which holds the credentials for the public click-to-call web
     /// page.
     settings: String,
+    /// The example CRM page, which only a development cluster serves.
+    example_crm: Option<String>,
     /// True after a shutdown request, while load balancers may still be sending traffic.
     is_draining: AtomicBool,
 }
@@ -132,6 +135,7 @@ pub async fn run(config: DeskConfig, stop: impl Future<Output = ()>) -> anyhow::
         cluster_tls: config.trust.clone(),
         https: tls.clone(),
         settings: config.settings(),
+        example_crm: embedded_phone::example_crm(&config),
         is_draining: AtomicBool::new(false),
     });
     tokio::spawn(config.trust.clone().watch());

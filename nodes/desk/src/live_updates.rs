@@ -142,8 +142,10 @@ pub(crate) fn open(
     let Some(token) = session_cookies::token(headers) else {
         return StatusCode::UNAUTHORIZED.into_response();
     };
-    let admitted = desk.limits.check_rate(Some(token), address);
-    let admitted = admitted.and_then(|unknown| Ok((unknown, desk.limits.acquire_tab(token)?)));
+    // A subprotocol cannot contain the colons of a session token, so browsers send tildes instead.
+    let token = token.replace('~', ":");
+    let admitted = desk.limits.check_rate(Some(token.as_str()), address);
+    let admitted = admitted.and_then(|unknown| Ok((unknown, desk.limits.acquire_tab(&token)?)));
     let (unknown_token, tab_permit) = match admitted {
         Ok(admitted) => admitted,
         Err(limit) => {
@@ -154,7 +156,7 @@ pub(crate) fn open(
 
     let client = Arc::new(Client {
         desk: Arc::clone(desk),
-        token: token.to_owned(),
+        token,
         address,
         unknown_token: Mutex::new(unknown_token),
     });

@@ -31,7 +31,7 @@ const LOG_IN: &str = "Desk/LogIn";
 /// it.
 const BEGIN_SSO: &str = "Desk/BeginLogIn";
 const END_SSO: &str = "Desk/EndLogIn";
-const LIST_PROVIDERS: &str = "Desk/ListLogIns";
+pub(crate) const LIST_PROVIDERS: &str = "Desk/ListLogIns";
 const LOG_OUT: &str = "Desk/EndSession";
 const REQUEST_RESET: &str = "Users/RequestPasswordReset";
 const GET_LINK: &str = "Users/GetPasswordLink";
@@ -206,10 +206,14 @@ pub(crate) fn prepare_response(
             if let Some(turn) = &desk.turn {
                 turn.add_to(&mut session, SystemTime::now());
             }
-            let token = std::mem::take(&mut session.token);
-            if !token.is_empty() {
-                desk.limits.add_issued_token(&token);
+            if !session.token.is_empty() {
+                desk.limits.add_issued_token(&session.token);
             }
+            // An embedded phone cannot use cookies, so its script keeps the token.
+            if !session.embed_origin.is_empty() {
+                return Ok((session.encode_to_vec().into(), None));
+            }
+            let token = std::mem::take(&mut session.token);
             let cookie = Some(token)
                 .filter(|token| !token.is_empty())
                 .and_then(|token| desk.origins.session_cookie(&token));

@@ -100,8 +100,8 @@ impl OriginPolicy {
 /// section 1.9).
 pub(crate) const PROTOCOL: &str = "cordboard";
 
-/// Returns the request's session token or API token. Programs send a bearer token, wallboards a
-/// bearer token or a WebSocket subprotocol, and all other pages the session cookie.
+/// Returns the request's session token or API token. Programs send a bearer token, wallboards and
+/// embedded phones a bearer token or a WebSocket subprotocol, and all other pages the session cookie.
 pub(crate) fn token(headers: &HeaderMap) -> Option<&str> {
     let protocols = header_text(headers, header::SEC_WEBSOCKET_PROTOCOL)
         .and_then(|value| value.split_once(','));

@@ -22,6 +22,8 @@ const INDEX_PAGE: &str = "index.html";
 /// The public click-to-call web page, from which website visitors call the contact centre. `/call`
 /// serves it only if `--visitor` is set.
 const VISITOR_PAGE: &str = "call.html";
+/// The directive with which the Content-Security-Policy forbids framing.
+const NO_FRAMING: &str = "frame-ancestors 'none'";
 /// The asset path prefix in the HTML sources, which is replaced with the hashed prefix.
 const SOURCE_PREFIX: &str = "/pages/";
 /// Marks the place in an HTML page where the browser softphone's SIP WebSocket URLs are inserted.
@@ -91,7 +93,7 @@ impl StaticAssets {
         let all = all.collect::<anyhow::Result<_>>()?;
         let policy = format!(
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; media-src 'self' blob:; \
-             worker-src 'self'; connect-src 'self' {}; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; \
+             worker-src 'self'; connect-src 'self' {}; form-action 'self'; base-uri 'none'; {NO_FRAMING}; \
              require-trusted-types-for 'script'; trusted-types phone",
             sip_urls.join(" ")
         );
@@ -122,6 +124,24 @@ impl StaticAssets {
             _ => path.get(1..)?.split_once('/').map(|(_, name)| name),
         });
         let Some(name) = name else { return StatusCode::NOT_FOUND.into_response() };
+        let cache_control =
+            if hashed_name.is_some() { "public, max-age=31536000, immutable" } else { "no-cache" };
+        self.file(name, cache_control, headers)
+    }
+
+    /// Returns the Content-Security-Policy of a page that `origins` may frame.
+    pub(crate) fn policy_for_frame(&self, origins: &[String]) -> Option<HeaderValue> {
+        let directive = format!("frame-ancestors {}", origins.join(" "));
+        HeaderValue::from_str(&self.policy.to_str().ok()?.replace(NO_FRAMING, &directive)).ok()
+    }
+
+    /// Returns the response for the embedded file with this name.
+    pub(crate) fn file(
+        &self,
+        name: &str,
+        cache_control: &'static str,
+        headers: &HeaderMap,
+    ) -> Response {
         #[cfg(debug_assertions)]
         if let Some(page) = self.read_from_disk(name) {
             return page;
@@ -130,8 +150,6 @@ impl StaticAssets {
         let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok());
         let use_gzip = accepted.is_some_and(|accepted| accepted.contains("gzip"));
         let body = if use_gzip { &page.gzipped } else { &page.uncompressed };
-        let cache_control =
-            if hashed_name.is_some() { "public, max-age=31536000, immutable" } else { "no-cache" };
         let mut response = self.response(page.content_type, cache_control, body.clone());
         response.headers_mut().insert(header::VARY, HeaderValue::from_static("accept-encoding"));
         if use_gzip {

@@ -94,6 +94,8 @@ pub enum TextFormat {
     Label,
     /// An HTTP or HTTPS URL, which may contain placeholders in braces.
     Url,
+    /// A web origin, such as `https://crm.example.com`.
+    Origin,
     /// An email address.
     Email,
     /// A host name or an IP address.

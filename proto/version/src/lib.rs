@@ -255,6 +255,9 @@ features! {
     Scim = 15,
     /// Agents can forward their own calls to a mobile.
     MobileForwarding = 15,
+    /// One of an agent's browser phones is active. The others cannot replace it by refreshing their
+    /// registration, and an embedded phone never rings together with another browser phone.
+    ActiveBrowserPhone = 15,
     /// The API can place calls, request callbacks and set call variables. Call events carry the
     /// variables, and a consulted agent's `answered` event follows their answer.
     CallData = 15,

@@ -299,14 +299,13 @@ impl Endpoint {
             || self.legs.get(&id).is_some_and(|leg| stale(leg));
         let Some(dialog) = self.dialog_to_recover(id).filter(|_| is_waiting) else { return };
         // Choose the contact that matches the dialog's remote target, because the agent may have
-        // several phones. Use a different contact only if it is the agent's only one.
+        // several phones. Use a different contact only if it is the agent's only one. An embedded phone
+        // keeps its contact across page loads, and the desk in another tab would not know the dialog.
         let same = contacts
             .iter()
             .find(|(contact, _)| is_same_contact(&dialog.target, contact.as_bytes()));
-        let Some((contact, path)) = same.or(contacts.first().filter(|_| contacts.len() == 1))
-        else {
-            return;
-        };
+        let only = contacts.first().filter(|_| contacts.len() == 1 && !is_embedded(&dialog.target));
+        let Some((contact, path)) = same.or(only) else { return };
         // This INVITE is never sent. It is built only to compute the route to the contact, so its
         // media is a placeholder.
         let dummy_media =
@@ -392,6 +391,11 @@ impl Dialog {
             flow_token::is_flow_token(&hop.user) || hop.socket_addr() != Some(self.flow.remote)
         })
     }
+}
+
+/// Returns whether a contact URI is that of Cordboard's embedded browser phone.
+fn is_embedded(contact: &[u8]) -> bool {
+    contact.ends_with(b";embedded")
 }
 
 /// Returns whether two contact URIs have the same user, IP address and port.

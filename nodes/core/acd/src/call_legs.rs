@@ -54,7 +54,10 @@ pub(crate) fn awaits_media(cx: &Context, key: CallKey, leg: u32) -> bool {
 impl VoiceAgent {
     /// Returns the call legs that ring the agent: their registered SIP contacts, or else their
     /// configured SIP URI, or else their external phone number.
-    pub(crate) fn legs_to_ring(&self) -> impl Iterator<Item = DesiredLegState> {
+    pub(crate) fn legs_to_ring(
+        &self,
+        cluster_version: u32,
+    ) -> impl Iterator<Item = DesiredLegState> {
         let max = if self.policy.ring_all_contacts { usize::MAX } else { 1 };
         let static_contact = (self.contacts.is_empty() && !self.policy.contact.is_empty())
             .then_some(&self.policy.contact);
@@ -62,12 +65,14 @@ impl VoiceAgent {
         let first = |at: usize| {
             self.contacts[..at].iter().all(|before| before.uri != self.contacts[at].uri)
         };
+        let active = self.active_browser_phone(cluster_version);
         let phones = self
             .contacts
             .iter()
             .enumerate()
             .filter(move |(at, _)| first(*at))
-            .map(|(_, contact)| contact);
+            .map(|(_, contact)| contact)
+            .filter(move |it| active.is_none_or(|active| active.uri == it.uri || !it.is_browser()));
         let known = phones.map(|contact| (&contact.uri, contact.path.clone()));
         let all = known.chain(static_contact.map(|contact| (contact, None))).take(max);
         let external =

@@ -262,7 +262,7 @@ pub(crate) fn final_prompt_outcome(done: bool) -> CallOutcome {
 /// Adds a ringing leg for each of the agent's phones and returns the leg numbers.
 pub(crate) fn add_agent_legs(cx: &mut Context, key: CallKey, agent: AgentKey) -> Vec<u32> {
     let name = cx.router[agent].name().clone();
-    let phones: Vec<DesiredLegState> = cx.router[agent].legs_to_ring().collect();
+    let phones: Vec<DesiredLegState> = cx.router[agent].legs_to_ring(cx.cluster_version).collect();
     if !phones.is_empty() {
         call_timeline::begin_agent_ring(cx, key, agent);
     }

@@ -87,6 +87,7 @@ impl AuthConfigSnapshot {
                 issued_ms: token.created_at_ms,
                 until_ms: token.expires_at_ms,
                 epoch: 0,
+                embed_origin_digest: None,
             },
             api_token: Some(Arc::clone(token)),
             document: Arc::new(document),

@@ -13,6 +13,7 @@
 mod api_token_rate_limit;
 mod api_token_store;
 mod api_tokens;
+mod embed_sessions;
 mod login_passwords;
 mod login_rate_limit;
 mod notices_and_wallboards;
@@ -255,7 +256,7 @@ impl Authenticator {
         if !is_signed_by_us || snapshot.has_ended(&claims, now_ms) {
             return Err(session_ended());
         }
-        Ok(snapshot.user(claims, found))
+        snapshot.user(claims, found).restrict_if_embedded()
     }
 
     /// Extends a login session and returns it with a new token. Returns `None` if the session is
@@ -318,7 +319,7 @@ impl Authenticator {
         });
         let is_valid = claims.is_valid_at(now_ms) && !snapshot.has_ended(&claims, now_ms);
         let found = found.filter(|_| is_valid).ok_or_else(session_ended)?;
-        Ok(snapshot.user(claims, found))
+        snapshot.user(claims, found).restrict_if_embedded()
     }
 
     /// Returns a tenant's numeric ID.

@@ -30,6 +30,8 @@ pub struct SessionClaims {
     /// The user's revocation epoch at login. Revoking all of the user's sessions raises the epoch,
     /// which invalidates this token. See [`RevokedSessions`](crate::RevokedSessions).
     pub epoch: u64,
+    /// For the token of an embedded phone, a digest of the origin for which it was issued.
+    pub embed_origin_digest: Option<u64>,
 }
 
 impl SessionClaims {
@@ -47,6 +49,7 @@ impl SessionClaims {
             issued_ms: now_ms,
             until_ms: now_ms + SESSION_LIFETIME_MS,
             epoch: known,
+            embed_origin_digest: None,
         })
     }
 
@@ -62,6 +65,7 @@ impl SessionClaims {
             issued_ms: number()?,
             until_ms: number()?,
             epoch: number()?,
+            embed_origin_digest: number(),
         };
         // Accept only the canonical spelling of a token. Formatting the parsed fields must
         // reproduce the input, which rules out variants such as numbers with leading zeros.
@@ -69,8 +73,9 @@ impl SessionClaims {
     }
 
     fn text(&self) -> String {
-        let Self { name, id, issued_ms, until_ms, epoch: known } = self;
-        format!("{name}:{id:x}:{issued_ms:x}:{until_ms:x}:{known:x}")
+        let Self { name, id, issued_ms, until_ms, epoch: known, embed_origin_digest } = self;
+        let origin = embed_origin_digest.map(|digest| format!(":{digest:x}")).unwrap_or_default();
+        format!("{name}:{id:x}:{issued_ms:x}:{until_ms:x}:{known:x}{origin}")
     }
 
     /// Returns whether the session has not expired yet.

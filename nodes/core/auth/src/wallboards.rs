@@ -77,6 +77,7 @@ impl AuthConfigSnapshot {
                 issued_ms: row.at_ms,
                 until_ms: 0,
                 epoch: 0,
+                embed_origin_digest: None,
             },
             api_token: None,
             document: Arc::new(document),

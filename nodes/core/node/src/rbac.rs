@@ -87,6 +87,11 @@ pub fn authorize_session(path: &str, user: &AuthenticatedUser) -> Result<(), ton
              log in or use cordctl"
         )));
     }
+    if user.embed_origin().is_some() && method.is_some_and(|method| method.returns_credentials) {
+        return Err(tonic::Status::permission_denied(format!(
+            "the embedded phone may not call {name}, because it returns a credential; use the desk"
+        )));
+    }
     if method.is_some_and(|method| method.cluster_wide) && !user.tenant.is_default() {
         let why = format!(
             "{name} affects the whole cluster, so only users of tenant {} may call it",

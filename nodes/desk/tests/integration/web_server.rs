@@ -82,7 +82,15 @@ impl Desk for FakeNode {
         &self,
         _: Request<ListLogInsRequest>,
     ) -> Result<Response<LogInList>, Status> {
-        Ok(Response::new(LogInList { providers: vec![ProviderInfo { title: "Acme".into() }] }))
+        let providers = vec![ProviderInfo { title: "Acme".into() }];
+        Ok(Response::new(LogInList { providers, ..LogInList::default() }))
+    }
+
+    async fn create_embed_session(
+        &self,
+        _: Request<proto::v1::CreateEmbedSessionRequest>,
+    ) -> Result<Response<Session>, Status> {
+        Err(Status::unimplemented("the fake node lists no origins"))
     }
 
     async fn begin_log_in(

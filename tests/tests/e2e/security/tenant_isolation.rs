@@ -174,6 +174,7 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Desk/LogIn", json!({ "name": "zebra-agent", "password": "wrong" })),
         ("Desk/ListLogIns", json!({ "tenant": "main" })),
         ("Desk/BeginLogIn", json!({ "tenant": "main" })),
+        ("Desk/CreateEmbedSession", json!({ "tenant": "main", "origin": "https://crm.example" })),
         ("Desk/EndSession", json!({ "name": "zebra-agent" })),
         ("Desk/ResetSso", json!({ "name": "zebra-agent" })),
         ("Desk/SetPassword", json!({ "name": "zebra-agent", "password": "taken-over" })),

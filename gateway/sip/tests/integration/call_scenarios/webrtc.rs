@@ -273,7 +273,10 @@ fn failover_changes_ice_credentials_and_keeps_mid() {
 }
 
 /// Establishes a call to a browser phone and then closes its connection.
-fn establish_then_disconnect(harness: &mut EndpointHarness) -> (TransportFlow, String) {
+fn establish_then_disconnect(
+    harness: &mut EndpointHarness,
+    contact: &str,
+) -> (TransportFlow, String) {
     let flow = |connection| TransportFlow {
         transport: Transport::Ws,
         ..tcp("198.51.100.9:40000", connection)
@@ -281,12 +284,12 @@ fn establish_then_disconnect(harness: &mut EndpointHarness) -> (TransportFlow, S
     harness.endpoint.invite(
         harness.now,
         LEG,
-        InviteParams { destination: Some(flow(7)), ..invite_to(CONTACT) },
+        InviteParams { destination: Some(flow(7)), ..invite_to(contact) },
     );
     harness.drain();
     let sent_invite = harness.expect_sent("INVITE ");
     let ok = response(&sent_invite, "200 OK", "b1", &browser_answer())
-        .replace("sip:bob@192.0.2.50:5070", CONTACT);
+        .replace("sip:bob@192.0.2.50:5070", contact);
     harness.receive_from(flow(7), &ok);
     harness.expect_sent("ACK ");
     harness.effects.clear();
@@ -303,7 +306,7 @@ fn establish_then_disconnect(harness: &mut EndpointHarness) -> (TransportFlow, S
 #[test]
 fn page_reloaded_within_25_seconds_resumes_with_own_offer() {
     let mut harness = gateway(1);
-    let (flow, sent_invite) = establish_then_disconnect(&mut harness);
+    let (flow, sent_invite) = establish_then_disconnect(&mut harness, CONTACT);
     harness.advance(20_000);
     harness.effects.clear();
     harness.expect_nothing_sent();
@@ -337,7 +340,7 @@ fn page_reloaded_within_25_seconds_resumes_with_own_offer() {
 #[test]
 fn reregistered_page_gets_reinvite_and_absent_page_times_out() {
     let mut harness = gateway(1);
-    establish_then_disconnect(&mut harness);
+    establish_then_disconnect(&mut harness, CONTACT);
     let contacts = [(CONTACT.to_owned(), vec!["<sip:x@198.51.100.9:40000;lr>".to_owned()])];
     for _ in 0..2 {
         harness.expect_nothing_sent();
@@ -347,13 +350,25 @@ fn reregistered_page_gets_reinvite_and_absent_page_times_out() {
     line(body(&harness.expect_sent("INVITE ")), "a=setup:actpass");
 
     let mut harness = gateway(1);
-    establish_then_disconnect(&mut harness);
+    establish_then_disconnect(&mut harness, CONTACT);
     harness.advance(24_900);
     harness.effects.retain(|effect| *effect != EndpointEffect::FlowLost { leg: LEG });
     harness.expect_no_effect();
     harness.advance(2_200);
     harness.effects.retain(|effect| *effect != EndpointEffect::FlowLost { leg: LEG });
     harness.expect_ended(LEG, LegEndCause::Failed, 408);
+}
+
+#[test]
+fn call_of_a_loading_embedded_phone_is_not_sent_to_the_desk() {
+    let mut harness = gateway(1);
+    establish_then_disconnect(&mut harness, "sip:crm@crm.invalid;transport=ws;embedded");
+    let desk = [(CONTACT.to_owned(), vec!["<sip:x@198.51.100.9:40000;lr>".to_owned()])];
+    for _ in 0..2 {
+        harness.endpoint.offer_contacts(harness.now, LEG, &desk);
+        harness.drain();
+        harness.expect_nothing_sent();
+    }
 }
 
 #[test]

@@ -54,6 +54,12 @@ pub(crate) fn register_contact(
     }
 
     // The new contact replaces the same phone's old one, and goes first because it is the newest.
+    // A standby browser phone that only refreshes its registration keeps its place.
+    let active = agent.active_browser_phone(cx.cluster_version);
+    let standby_position = agent.contacts.iter().position(|contact| {
+        let is_refresh = *contact.uri == *uri && contact.path.as_deref().unwrap_or("") == path;
+        is_refresh && contact.is_browser() && active.is_some_and(|it| it.uri != contact.uri)
+    });
     let expires = cx.now + u64::from(expires_seconds.min(CONTACT_SECONDS_MAX)) * 1000;
     let uri: Name = uri.into();
     let path: Option<Name> = (!path.is_empty()).then(|| path.into());
@@ -69,8 +75,9 @@ pub(crate) fn register_contact(
             !is_same || (keeps_verbatim_uri && has_other_path)
         });
         if expires_seconds > 0 {
-            contacts
-                .insert(0, SipContact { uri, gateway, expires, path, connection_bound, reg_id });
+            let position = standby_position.unwrap_or(0).min(contacts.len());
+            let contact = SipContact { uri, gateway, expires, path, connection_bound, reg_id };
+            contacts.insert(position, contact);
         }
     });
     Ok(CommandAccepted)

@@ -26,7 +26,7 @@ pub(super) fn ring_supervisor(
     debug_assert!(session_of(cx, supervisor).is_some(), "a leg belongs to a session");
 
     let name = cx.router[supervisor].name().clone();
-    for phone in cx.router[supervisor].legs_to_ring().collect::<Vec<_>>() {
+    for phone in cx.router[supervisor].legs_to_ring(cx.cluster_version).collect::<Vec<_>>() {
         let leg = call_legs::add_leg(cx, key, Some(name.clone()), phone);
         cx.calls[key].leg_mut(leg).expect("the newly added leg exists").is_monitor = true;
     }

@@ -1,5 +1,6 @@
 //! What voice keeps for each agent beside the routing state: phones, dispositions and statistics.
 
+use cluster_version::Feature;
 use router::AgentState;
 
 use crate::call_statistics::{AGENT_STATES, Counts};
@@ -99,6 +100,11 @@ impl SipContact {
     pub(crate) fn is_browser(&self) -> bool {
         self.uri.contains(".invalid") && self.uri.contains(";transport=ws")
     }
+
+    /// Returns true for a browser phone that is embedded in another web application.
+    fn is_embedded(&self) -> bool {
+        self.is_browser() && self.uri.ends_with(";embedded")
+    }
 }
 
 /// A call whose disposition the agent can set.
@@ -126,6 +132,18 @@ impl VoiceAgent {
         !self.contacts.is_empty()
             || !self.policy.contact.is_empty()
             || !self.policy.phone.is_empty()
+    }
+
+    /// Returns the only browser phone that may ring, which is the one that connected last. Returns
+    /// `None` if there is no browser phone, or if all of them may ring.
+    pub(crate) fn active_browser_phone(&self, cluster_version: u32) -> Option<&SipContact> {
+        // An embedded phone and the desk usually run in the same browser, but cannot see each other.
+        let only_one_rings =
+            !self.policy.ring_all_contacts || self.contacts.iter().any(SipContact::is_embedded);
+        if !only_one_rings || !Feature::ActiveBrowserPhone.is_enabled(cluster_version) {
+            return None;
+        }
+        self.contacts.iter().find(|contact| contact.is_browser())
     }
 
     /// Returns true if the URI is still one of the agent's contacts.

@@ -169,6 +169,7 @@ fn hash_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> u64 {
     (&agent.policy.team, not_ready_reason(agent), answered_today(&cx.calls, key, agent))
         .hash(&mut fingerprint);
     agent.policy.is_deactivated.hash(&mut fingerprint);
+    active_browser_phone(cx, agent).hash(&mut fingerprint);
     assigned.for_each(|call| call.hash(&mut fingerprint));
     monitoring::monitor_info(cx, agent.name()).hash(&mut fingerprint);
     (agents::disposition_due(cx, agent), agent.disposition_revision).hash(&mut fingerprint);
@@ -198,12 +199,17 @@ fn desk_agent(cx: &Context<Parts>, key: AgentKey, agent: &Agent) -> DeskAgent {
             .collect(),
         answered: answered_today(&cx.calls, key, agent),
         reachable: agent.reachable(),
+        active_browser_phone: active_browser_phone(cx, agent).to_owned(),
         deactivated: agent.policy.is_deactivated,
         alerts: cx.parts.alerts.active_of(&AlertMetric::OF_AGENT, agent.name()),
         disposition_due: agents::disposition_due(cx, agent).map(id_to_hex).unwrap_or_default(),
         monitoring: monitoring::monitor_info(cx, agent.name()),
         disposition_revision: agent.disposition_revision,
     }
+}
+
+fn active_browser_phone<'a>(cx: &Context<Parts>, agent: &'a Agent) -> &'a str {
+    agent.active_browser_phone(cx.cluster_version).map_or("", |contact| &*contact.uri)
 }
 
 /// Hashes a queue's live statistics to detect changes. The wait estimate is left out, because

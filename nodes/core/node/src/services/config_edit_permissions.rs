@@ -110,6 +110,12 @@ impl ConfigEditPermissions {
                 "a change made by an admin".to_owned(),
             ));
         }
+        if self.is_operator && embed_origins(before) != embed_origins(after) {
+            let message = "only an admin may change which origins embed the phone, because they \
+                           can act as agents";
+            let allowed = "a change made by an admin".to_owned();
+            return Some(("embed_origins", message.to_owned(), allowed));
+        }
         let mut settings = retention_settings(before).into_iter().zip(retention_settings(after));
         if self.is_operator
             && let Some(((field, _), _)) = settings.rfind(|(old, new)| old != new)
@@ -174,6 +180,13 @@ fn public_url(document: Option<&Document>) -> &str {
     match document.and_then(|document| document.kind.as_ref()) {
         Some(document::Kind::Centre(centre)) => &centre.public_url,
         _ => "",
+    }
+}
+
+fn embed_origins(document: Option<&Document>) -> &[String] {
+    match document.and_then(|document| document.kind.as_ref()) {
+        Some(document::Kind::Centre(centre)) => &centre.embed_origins,
+        _ => &[],
     }
 }
 

@@ -31,12 +31,13 @@ use std::{
     time::Duration,
 };
 
+use api_types::TenantName;
 use auth::{AuthenticatedUser, Authenticator};
 use bytes::{BufMut as _, Bytes};
 use mtls::{AccessRole, BROWSER_ADDRESS_HEADER, GrpcCaller};
 use proto::v1::{
-    DeskUpdate, EndSessionRequest, EndSessions, GetSessionRequest, LogInRequest, Session,
-    SessionsEnded, WatchDeskRequest, directory_entry::Kind,
+    CreateEmbedSessionRequest, DeskUpdate, EndSessionRequest, EndSessions, GetSessionRequest,
+    LogInRequest, Session, SessionsEnded, WatchDeskRequest, directory_entry::Kind,
 };
 use tokio::{
     sync::watch,
@@ -128,6 +129,17 @@ impl DeskService {
         self.session(&user, token, until_ms).map(Response::new)
     }
 
+    async fn create_embed_session(
+        self,
+        request: Request<CreateEmbedSessionRequest>,
+    ) -> Result<Response<Session>, Status> {
+        let user = logged_in(&request)?;
+        let CreateEmbedSessionRequest { tenant, origin } = request.into_inner();
+        let (embedded, token) =
+            self.authenticator.begin_embed_session(&user, TenantName::new(&tenant), &origin)?;
+        self.session(&embedded, token, embedded.session.until_ms).map(Response::new)
+    }
+
     fn session(
         &self,
         user: &AuthenticatedUser,
@@ -141,6 +153,7 @@ impl DeskService {
             token,
             name: user.name.clone(),
             tenant: user.tenant.wire_name().to_owned(),
+            embed_origin: user.embed_origin().unwrap_or_default().to_owned(),
             title: user.title().to_owned(),
             role,
             team: user.team().to_owned(),
@@ -215,6 +228,7 @@ impl DeskService {
             "/cordboard.v1.Desk/BeginLogIn" => unary!(begin_log_in),
             "/cordboard.v1.Desk/EndLogIn" => unary!(end_log_in),
             "/cordboard.v1.Desk/GetSession" => unary!(get_session),
+            "/cordboard.v1.Desk/CreateEmbedSession" => unary!(create_embed_session),
             "/cordboard.v1.Desk/EndSession" => unary!(end_session),
             "/cordboard.v1.Desk/ResetSso" => unary!(reset_sso),
             "/cordboard.v1.Desk/ChangePassword" => unary!(change_password),

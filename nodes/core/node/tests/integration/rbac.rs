@@ -413,6 +413,7 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
     ),
     ("[Check the installation]", &["Doctor/RunChecks"]),
     ("Recover a quarantined tenant", &["Cluster/RecoverTenant"]),
+    ("Log in to the [embedded phone]", &["Desk/CreateEmbedSession"]),
     ("Change their own [password]", &["Desk/ChangePassword", "Desk/GetPasswordStatus"]),
     ("Reset a user's password", &["Desk/SetPassword"]),
     (

@@ -16,7 +16,10 @@ use tonic_health::pb::{
     HealthCheckRequest, health_check_response::ServingStatus, health_client::HealthClient,
 };
 
-use super::{child_processes::DevProcesses, demo_config::CONTACTS_FILE};
+use super::{
+    child_processes::DevProcesses,
+    demo_config::{CONTACTS_FILE, example_crm_origin},
+};
 use crate::cli_args::DevArgs;
 
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -136,6 +139,13 @@ pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, has_demo:
             line(
                 "call in a browser",
                 format!("http://localhost:{}/call (5003 is anna's direct number)", desk.port()),
+            );
+            line(
+                "embed in a CRM",
+                format!(
+                    "{}/crm, an example page with the embedded phone",
+                    example_crm_origin(desk)
+                ),
             );
         }
         line(

@@ -1,7 +1,7 @@
 //! Builds the YAML configuration of the demo: all of it for a new cluster, and only the missing
 //! parts for an existing cluster, so that the user's changes are preserved.
 
-use std::{collections::BTreeSet, fs, io, path::Path};
+use std::{collections::BTreeSet, fs, io, net::SocketAddr, path::Path};
 
 use proto::v1::SourceFile;
 
@@ -35,6 +35,21 @@ pub(super) fn for_new_cluster(phones: Option<u16>, can_record: bool) -> Vec<Sour
         .into_iter()
         .chain(phones.map(demo_command::agent_documents))
         .collect()
+}
+
+/// Returns the address of the example CRM page without its path. For a browser, `localhost` is
+/// another site than the desk's 127.0.0.1.
+pub(super) fn example_crm_origin(desk: SocketAddr) -> String {
+    format!("http://localhost:{}", desk.port())
+}
+
+/// Lets the example CRM page embed the phone of a new demo cluster.
+pub(super) fn allow_example_crm(files: &mut [SourceFile], desk: SocketAddr) {
+    let centre = "kind: Centre\nname: main\n";
+    let with_origin = format!("{centre}embed_origins: [\"{}\"]\n", example_crm_origin(desk));
+    for file in files {
+        file.text = file.text.replace(centre, &with_origin);
+    }
 }
 
 /// Returns the YAML files that prepare an existing cluster for the demo. `present` is the cluster's

@@ -1,7 +1,7 @@
 //! Configures a development cluster: applies the user's file at every start, or the demo
 //! configuration at the first start.
 
-use std::{fs, path::Path, time::Duration};
+use std::{fs, net::SocketAddr, path::Path, time::Duration};
 
 use anyhow::{Context as _, bail};
 use mtls::{ClusterTls, ExpectedServerIdentity};
@@ -82,6 +82,7 @@ pub(crate) async fn apply(
     endpoints: &[String],
     file: Option<SourceFile>,
     phones: Option<u16>,
+    desk: Option<SocketAddr>,
     can_record: bool,
 ) -> anyhow::Result<bool> {
     let endpoint = endpoints
@@ -103,7 +104,11 @@ pub(crate) async fn apply(
     let current = get_documents(&mut admin, if phones.is_some() { "" } else { "Centre" }).await?;
     let files = match phones {
         _ if current.version <= BOOTSTRAP_VERSION => {
-            demo_config::for_new_cluster(phones, can_record)
+            let mut files = demo_config::for_new_cluster(phones, can_record);
+            if let Some(desk) = desk {
+                demo_config::allow_example_crm(&mut files, desk);
+            }
+            files
         }
         Some(phones) => demo_config::for_existing_cluster(&current.yaml, phones),
         None => Vec::new(),

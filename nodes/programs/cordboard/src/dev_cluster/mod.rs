@@ -90,6 +90,7 @@ async fn serve(
     // The cluster survives the loss of a node only once all the other nodes are ready.
     let probes = children.iter().filter(|child| matches!(child.role, "node" | "worker"));
     let probes: Vec<_> = probes.map(|child| (child.id.clone(), child.http)).collect();
+    let desk = children.iter().find_map(|child| child.web);
     let start = async {
         cluster_readiness::wait_for_leaders(tls, &nodes).await?;
         let node = nodes.first().context("the development cluster has no nodes")?;
@@ -102,7 +103,8 @@ async fn serve(
             attach().await?;
         }
         let can_record = dev_recording::is_enabled(dir, args);
-        let has_demo = dev_cluster_config::apply(tls, &nodes, file, phones, can_record).await?;
+        let has_demo =
+            dev_cluster_config::apply(tls, &nodes, file, phones, desk, can_record).await?;
         if !args.demo {
             dev_cluster_config::log_out_demo_agents(tls, &nodes).await;
         }

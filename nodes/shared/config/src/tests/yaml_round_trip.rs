@@ -94,6 +94,7 @@ impl RandomConfigGenerator {
             TextFormat::Label => &["sold", "Wrong number", "Продажа", "No: \"a\", [b] #1", "true"],
             TextFormat::Url => &["https://crm.example.net/{number}?phone={caller}#notes"],
             TextFormat::RecordingPolicy => &["always", "mandatory", "never", "on-demand", "25%"],
+            TextFormat::Origin => &["https://crm.example.net", "http://localhost:3000"],
             TextFormat::Email => &["a.b+c@example.com", "no@example.net"],
             TextFormat::Host => &["sip.example.net", "192.0.2.1", "::1"],
             TextFormat::Domain => &["example.net", "192.0.2.1", "true"],

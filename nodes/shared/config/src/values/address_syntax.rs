@@ -183,6 +183,35 @@ pub fn is_host_pattern(text: &str) -> bool {
     is_domain(name) && name.parse::<IpAddr>().is_err()
 }
 
+/// The syntax of a web origin, as shown in error messages.
+pub(crate) const ORIGIN_ALLOWED: &str = "https:// with a host and an optional port, such as \
+    https://crm.example.com, or http:// with localhost or 127.0.0.1";
+
+/// Validates a web origin (RFC 6454), and returns it as browsers write it.
+pub(crate) fn check_origin(text: &str) -> Result<String, String> {
+    let url = url::Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    let url = url.ok_or("is not a web origin")?;
+    let host = url.host_str().unwrap_or_default();
+    // The origin becomes part of a Content-Security-Policy header, which cannot name an IPv6 address.
+    if !is_domain(host) {
+        return Err("needs a domain name without wildcards, or an IPv4 address".to_owned());
+    }
+
+    let origin = url.origin().ascii_serialization();
+    if url.as_str().strip_suffix('/') != Some(origin.as_str()) {
+        return Err(format!("has more than a scheme, a host and a port; use {origin}"));
+    }
+
+    let is_loopback = host.rsplit('.').next() == Some("localhost")
+        || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
+    if url.scheme() == "http" && !is_loopback {
+        return Err(
+            "must use HTTPS, because browsers deny the microphone to other pages".to_owned()
+        );
+    }
+    Ok(origin)
+}
+
 /// The syntax of a SIP server's host name or IP address, as shown in error messages.
 pub(crate) const HOST_ALLOWED: &str =
     "an IP address or a host name, such as 192.0.2.7, 2001:db8::7 or sip.example.net";
@@ -301,4 +330,35 @@ pub(crate) fn from_hex(text: &str, bytes: usize) -> Option<Vec<u8>> {
 /// Encodes bytes as hex digits.
 pub(crate) fn to_hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn origin_is_normalised_and_has_no_path_or_wildcard() {
+        for (text, origin) in [
+            ("HTTPS://CRM.Example.com:443/", "https://crm.example.com"),
+            ("https://b\u{fc}ro.example:8443", "https://xn--bro-hoa.example:8443"),
+            ("http://localhost:3000", "http://localhost:3000"),
+            ("http://127.0.0.1", "http://127.0.0.1"),
+        ] {
+            assert_eq!(check_origin(text).as_deref(), Ok(origin));
+        }
+        for text in [
+            "*",
+            "null",
+            "crm.example.com",
+            "http://crm.example.com",
+            "https://*.example.com",
+            "https://crm.example.com/phone",
+            "https://crm.example.com?a",
+            "https://anna@crm.example.com",
+            "https://a.example;script-src",
+            "https://[::1]",
+        ] {
+            assert!(check_origin(text).is_err(), "{text}");
+        }
+    }
 }

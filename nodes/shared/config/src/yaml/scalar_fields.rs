@@ -154,6 +154,7 @@ pub(crate) fn read_formatted(
             (address_syntax::check_network_or_host, address_syntax::NETWORK_OR_HOST_ALLOWED)
         }
         TextFormat::Url => (check_url, URL_ALLOWED),
+        TextFormat::Origin => (address_syntax::check_origin, address_syntax::ORIGIN_ALLOWED),
         TextFormat::RecordingPolicy => (check_policy, POLICY_ALLOWED),
     };
     let (text, line) = read_text(node, path, diagnostics)?;

@@ -22,10 +22,12 @@ impl DeskService {
         self,
         request: Request<ListLogInsRequest>,
     ) -> Result<Response<LogInList>, Status> {
-        let provider = self.authenticator.provider(TenantName::new(&request.get_ref().tenant))?;
+        let tenant = TenantName::new(&request.get_ref().tenant);
+        let provider = self.authenticator.provider(tenant)?;
         let providers =
             provider.iter().map(|provider| ProviderInfo { title: title(provider) }).collect();
-        Ok(Response::new(LogInList { providers }))
+        let embed_origins = self.authenticator.embed_origins(tenant)?;
+        Ok(Response::new(LogInList { providers, embed_origins }))
     }
 
     pub(super) async fn begin_log_in(

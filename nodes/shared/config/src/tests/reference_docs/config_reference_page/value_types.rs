@@ -172,6 +172,7 @@ impl From<TextFormat> for ValueType {
                 "recording policies",
             ),
             TextFormat::Url => ("url", "URL", "URLs"),
+            TextFormat::Origin => ("origin", "web origin", "web origins"),
             TextFormat::Email => ("email", "email address", "email addresses"),
             TextFormat::Host => ("host", "host name or IP address", "host names or IP addresses"),
             TextFormat::Domain => {
