@@ -237,7 +237,7 @@ mod tests {
     async fn session_of_an_agent_named_like_a_token_is_not_a_token() {
         let (authenticator, ..) = with_token();
         let (_, session) = authenticator
-            .log_in("cbt_1", "secret", None, NOW)
+            .log_in("cbt_1", "", "secret", None, NOW)
             .await
             .expect("the password is correct");
         let user = authenticator.authenticate(&session, NOW).expect("the session is valid");

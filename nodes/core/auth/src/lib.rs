@@ -441,6 +441,11 @@ impl AuthenticatedUser {
         &self.document.title
     }
 
+    /// Returns the `login_name` in the user's document, or an empty string.
+    pub fn login_name(&self) -> &str {
+        self.agent().map_or("", |agent| agent.login_name.as_str())
+    }
+
     /// Returns the user's team, or an empty string.
     pub fn team(&self) -> &str {
         self.agent().map_or("", |agent| agent.team.as_str())
@@ -473,13 +478,10 @@ impl AuthenticatedUser {
 
     /// Returns the agents in the teams that this user supervises.
     pub fn supervised_agents(&self) -> impl Iterator<Item = &str> {
-        let teams = self.supervised_teams();
-        let kind = DocumentKind::from_name("Agent").filter(|_| !teams.is_empty());
-        let all = kind.into_iter().flat_map(|kind| self.documents.of_kind(kind));
-        let own = all.filter(|document| document.tenant == self.tenant.wire_name());
-        own.filter_map(|document| agent_in(document))
-            .filter(move |agent| teams.contains(&agent.team))
-            .map(|agent| agent.name.as_str())
+        let tenant = self.tenant.wire_name();
+        let teams = self.supervised_teams().iter();
+        let members = teams.flat_map(move |team| self.documents.agents_of_team(tenant, team));
+        members.filter_map(|document| agent_in(document)).map(|agent| agent.name.as_str())
     }
 
     /// Returns the role of another agent, or `None` if the user's tenant has no such agent.
@@ -590,11 +592,15 @@ impl AuthenticatedUser {
     /// Returns true if the user is sure to see the same data after a configuration change as
     /// before. `self` and `other` are the same user, loaded before and after the change.
     pub fn has_same_visibility(&self, other: &Self) -> bool {
-        let alike = || self.document == other.document && self.queues() == other.queues();
-        // For a supervisor who is limited to certain teams, require the whole configuration to be
-        // unchanged. Team membership is set on each agent, so a change to any agent could alter
-        // what that supervisor may see.
-        self.has_same_configuration(other) || self.supervised_teams().is_empty() && alike()
+        let alike = || {
+            self.document == other.document
+                && self.queues() == other.queues()
+                && self.permanent_queues() == other.permanent_queues()
+        };
+        // Team membership is set on each agent, so a change to any agent can alter what a
+        // supervisor who is limited to certain teams may see.
+        let same_agents = || self.supervised_agents().eq(other.supervised_agents());
+        self.has_same_configuration(other) || alike() && same_agents()
     }
 }
 

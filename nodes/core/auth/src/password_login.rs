@@ -5,7 +5,6 @@
 
 use std::{net::IpAddr, sync::Arc};
 
-use api_types::TenantName;
 use proto::v1::{Document, LoginPassword, PasswordStatus, SetLoginPassword};
 use sha2::{Digest as _, Sha256};
 use tonic::{Code, Status};
@@ -25,26 +24,32 @@ pub fn password_fingerprint(hash: &str) -> Vec<u8> {
 
 /// What a user has entered to prove who they are.
 struct Credentials<'a> {
+    /// The name under which the login rate limits count the attempt.
     name: &'a str,
-    tenant: &'a str,
+    /// The user's document, or `None` if there is no such user.
+    user: Option<Arc<Document>>,
     password: &'a str,
 }
 
 impl Authenticator {
-    /// Verifies a name and password, and returns the user with a session token. The name may
-    /// include a tenant, as in `anna@acme`.
+    /// Verifies a username and password, and returns the user with a session token. `page_tenant` is
+    /// the tenant whose login page was opened, or empty.
     pub async fn log_in(
         &self,
-        name: &str,
+        username: &str,
+        page_tenant: &str,
         password: &str,
         from: Option<IpAddr>,
         now_ms: u64,
     ) -> Result<(AuthenticatedUser, String), Status> {
         let permit = self.hash_pool.acquire(HashPurpose::Login).await?;
         let snapshot = self.current()?;
-        let (name, tenant) =
-            name.rsplit_once('@').unwrap_or((name, TenantName::DEFAULT.display_name()));
-        let credentials = Credentials { name, tenant, password };
+        let user = snapshot.documents.find_user(username, page_tenant);
+
+        // All usernames of an agent share one limit, so that other spellings give no extra guesses.
+        let folded = config::fold_login_name(username);
+        let name = user.and_then(|user| agent_in(user)).map_or(&folded, |agent| &agent.name);
+        let credentials = Credentials { name, user: user.cloned(), password };
         let found = self.check_password(permit, &snapshot, credentials, from, now_ms).await?;
         snapshot.begin_session(found, name, now_ms)
     }
@@ -66,8 +71,9 @@ impl Authenticator {
                 "you log in with single sign-on and have no password to change",
             ));
         }
-        let tenant = user.tenant.display_name();
-        let credentials = Credentials { name: &user.name, tenant, password: current_password };
+        let current = snapshot.find(&user.name).filter(|it| it.tenant == user.tenant.wire_name());
+        let credentials =
+            Credentials { name: &user.name, user: current, password: current_password };
         let permit = self.hash_pool.acquire(HashPurpose::Change).await?;
         let checked = self.check_password(permit, &snapshot, credentials, from, now_ms);
         // `Unauthenticated` would tell the client that its session has ended.
@@ -126,15 +132,13 @@ impl Authenticator {
         &self,
         permit: HashPermit,
         snapshot: &AuthConfigSnapshot,
-        Credentials { name, tenant, password }: Credentials<'_>,
+        Credentials { name, user, password }: Credentials<'_>,
         from: Option<IpAddr>,
         now_ms: u64,
     ) -> Result<Arc<Document>, Status> {
         let attempt = self.rate_limiter.charge_attempt(name, from, now_ms);
         let attempt = attempt.map_err(|error| self.login_error(error))?;
-        let found = snapshot
-            .find_active(name)
-            .filter(|document| TenantName::new(&document.tenant).display_name() == tenant);
+        let found = user.filter(|user| !config::is_deactivated(user));
         let stored = found.as_deref().and_then(|document| snapshot.login_password(document));
         let hash = stored.map(|stored| stored.hash.clone());
         let sip_account = found.as_deref().and_then(agent_in).filter(|_| hash.is_none());

@@ -3,7 +3,7 @@
 //! 1.0, section 5.7).
 
 use imbl::OrdMap;
-use proto::v1::{DirectorySnapshot, DocumentKey, SsoBinding};
+use proto::v1::{DirectorySnapshot, SsoBinding};
 
 /// Identifies an account at an OIDC provider, as (tenant, issuer, subject).
 type SsoAccountKey = (String, String, String);
@@ -43,12 +43,6 @@ impl SsoBindings {
             .map(String::as_str)
     }
 
-    /// Removes the bindings of deleted agents, because an agent who is recreated under the same
-    /// name is a new person.
-    pub fn remove_agents(&mut self, removals: &[DocumentKey]) {
-        removals.iter().filter(|key| key.kind == "Agent").for_each(|key| self.remove(&key.name));
-    }
-
     /// Returns whether the agent is bound to another account at the same issuer, or the account to
     /// another agent.
     pub fn conflicts_with(
@@ -67,10 +61,9 @@ impl SsoBindings {
         self.by_agent.insert(agent, account);
     }
 
-    /// Removes an agent's binding.
-    pub fn remove(&mut self, agent: &str) {
-        if let Some(account) = self.by_agent.remove(agent) {
-            self.by_account.remove(&account);
-        }
+    /// Removes an agent's binding, and returns whether there was one.
+    pub fn remove(&mut self, agent: &str) -> bool {
+        let account = self.by_agent.remove(agent);
+        account.is_some_and(|account| self.by_account.remove(&account).is_some())
     }
 }

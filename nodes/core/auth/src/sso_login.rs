@@ -27,7 +27,15 @@ impl Authenticator {
     ) -> Result<SsoAgentMatch, Status> {
         let tenant = tenant.wire_name();
         let snapshot = self.current()?;
-        if let Some(agent) = snapshot.sso.agent(tenant, &provider.issuer, &account.subject) {
+
+        // A person who returns may have a new agent, while their account is bound to the old one.
+        let bound = snapshot.sso.agent(tenant, &provider.issuer, &account.subject);
+        let is_replaced = |agent: &str| {
+            let successor = snapshot.documents.agent_by_login_name(tenant, &account.name);
+            snapshot.find_active(agent).is_none()
+                && successor.is_some_and(|name| snapshot.find_active(name).is_some())
+        };
+        if let Some(agent) = bound.filter(|agent| !is_replaced(agent)) {
             return Ok(SsoAgentMatch { agent: agent.to_owned(), binding: None });
         }
         let binds = Feature::SsoBindings.is_enabled(snapshot.cluster_version);
@@ -73,16 +81,20 @@ impl Authenticator {
 }
 
 impl AuthConfigSnapshot {
-    /// Finds the agent for `claim`, the user name in an OIDC ID token. It first looks for an agent
-    /// whose `sso_name` setting matches. Failing that, it matches the names of the agents who have
-    /// no `sso_name`.
+    /// Finds the agent for `claim`, the user name in an OIDC ID token. An agent is matched only by the
+    /// first of `sso_name`, `login_name` and name that they have.
     fn named_by(&self, tenant: &str, claim: &str, domain: &str) -> Option<String> {
-        let is_named = |name: &String| {
-            let document = self.find(name).filter(|document| document.tenant == tenant);
-            document.as_deref().and_then(agent_in).is_some_and(|agent| agent.sso_name.is_empty())
+        let agent = |name: &str| self.documents.find("Agent", tenant, name).and_then(agent_in);
+        let by_login_name = || {
+            let found = agent(self.documents.agent_by_login_name(tenant, claim)?);
+            found.filter(|agent| agent.sso_name.is_empty())
         };
-        let mapped = self.documents.agent_by_sso_name(tenant, claim).map(str::to_owned);
-        mapped.or_else(|| candidate_names(claim, domain).into_iter().find(is_named))
+        let by_name = || {
+            let mut found = candidate_names(claim, domain).into_iter().filter_map(|it| agent(&it));
+            found.find(|agent| agent.sso_name.is_empty() && agent.login_name.is_empty())
+        };
+        let by_sso_name = self.documents.agent_by_sso_name(tenant, claim).and_then(agent);
+        by_sso_name.or_else(by_login_name).or_else(by_name).map(|agent| agent.name.clone())
     }
 }
 

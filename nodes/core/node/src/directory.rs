@@ -20,6 +20,7 @@ mod notices_and_wallboards;
 mod password_links;
 mod prompt_audio;
 mod proposal_deduplication;
+mod provisioned_changes;
 mod recording_keys;
 mod report_deliveries;
 mod retention_changes;
@@ -54,6 +55,7 @@ use proto::v1::{
     BootstrapCluster, CommandId, ConfigVersion, DatabaseCopy, DirectoryEntry, Document,
     PutDocuments, Rejection, RejectionCode, TimeSpan, directory_entry,
 };
+pub use provisioned_changes::ProvisionedChanges;
 pub(crate) use recording_keys::{RecordingTenant, key_version};
 pub(crate) use report_deliveries::{RESEND_NEEDS_UPGRADE, ReportDeliveries};
 pub(crate) use secret_store::SecretAccess;
@@ -78,6 +80,7 @@ pub struct Directory {
     documents: Arc<DocumentStore>,
     prune_marks: PrunableDocuments,
     config_history: ConfigHistory,
+    provisioned: ProvisionedChanges,
     recent_configs: config_version_cache::ConfigVersionCache,
     nodes: node_registry::NodeRegistry,
     tenants: tenant_registry::TenantRegistry,
@@ -293,12 +296,16 @@ impl Directory {
             prune_marks: managed,
             history_entry,
             replaced,
+            provisioning,
             ..
         } = staged.finish();
         self.version += 1;
         let previous = std::mem::replace(&mut self.documents, Arc::new(document_store));
         self.track_retention(&previous, &touching);
         self.prune_marks = managed;
+        if let Some(records) = provisioning {
+            (self.config_history, self.provisioned) = records;
+        }
         if let Some(replaced) = replaced.filter(|replaced| replaced.len() > 0) {
             let documents = u32::try_from(replaced.len()).unwrap_or(u32::MAX);
             let history_entry = ConfigVersion {
@@ -313,7 +320,7 @@ impl Directory {
         // prompts. Earlier releases do not delete them, so this is enabled only after every node is
         // upgraded.
         if !removed.is_empty() && Feature::SsoBindings.is_enabled(self.cluster_version) {
-            self.sso.remove_agents(&removed);
+            self.unbind_removed_agents(&removed);
             self.prune_tts_results();
         }
         self.lock_login_passwords(&removed);
@@ -390,6 +397,12 @@ impl Directory {
     #[must_use]
     pub const fn config_history(&self) -> &ConfigHistory {
         &self.config_history
+    }
+
+    /// Returns what provisioning has changed since the last other configuration change.
+    #[must_use]
+    pub const fn provisioned_changes(&self) -> &ProvisionedChanges {
+        &self.provisioned
     }
 }
 

@@ -30,6 +30,7 @@ use std::{
     time::Instant,
 };
 
+use config::{ConfigKey, DocumentKind, DocumentScope};
 use proto::v1::{
     AgentList, CallDetail, CallExplanation, CallList, CallRecord, CampaignStatusList,
     DirectoryDocuments, Document, DocumentKeys, GatewayList, GetDocumentsRequest,
@@ -575,19 +576,30 @@ fn shard_info(
 pub(crate) fn matches_filter(document: &Document, params: &GetDocumentsRequest) -> bool {
     let GetDocumentsRequest { kind, name } = params;
     (kind.is_empty() && name.is_empty())
-        || config::DocumentKind::of(document).is_some_and(|(known, document_name)| {
+        || DocumentKind::of(document).is_some_and(|(known, document_name)| {
             (kind.is_empty() || kind.eq_ignore_ascii_case(known.name))
                 && (name.is_empty() || name == document_name)
         })
 }
 
+/// Returns the documents that match the request's filters. It scans only the kind that is asked for,
+/// and looks a single agent or number up directly.
+fn find_documents(directory: &Directory, params: &GetDocumentsRequest) -> Vec<Document> {
+    let is_match = |document: &&Document| matches_filter(document, params);
+    let store = directory.document_store();
+    match DocumentKind::from_name(&params.kind) {
+        Some(kind) if kind.scope != DocumentScope::Tenant && !params.name.is_empty() => {
+            let found = store.get(&ConfigKey::new(kind, "", params.name.clone()));
+            found.into_iter().map(|document| Document::clone(document)).collect()
+        }
+        Some(kind) => store.of_kind(kind).map(|it| &**it).filter(is_match).cloned().collect(),
+        None => directory.documents().filter(is_match).cloned().collect(),
+    }
+}
+
 fn query_directory(directory: &Directory, about: &PeerQuery) -> PeerQueryResult {
     let documents = match about {
-        PeerQuery::Documents(params) => directory
-            .documents()
-            .filter(|document| matches_filter(document, params))
-            .cloned()
-            .collect(),
+        PeerQuery::Documents(params) => find_documents(directory, params),
         PeerQuery::Rows(_) => Vec::new(),
         PeerQuery::Audit(params) => return PeerQueryResult::Audit(directory.audit_list(params)),
         PeerQuery::Journal(read) => return PeerQueryResult::Journal(directory.read_journal(read)),

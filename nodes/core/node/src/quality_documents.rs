@@ -1,7 +1,5 @@
 //! Looks up the evaluation forms, sampling rules and evaluators in the configuration.
 
-use std::collections::BTreeMap;
-
 use api_types::TenantName;
 use config::DocumentStore;
 use proto::v1::{Agent, EvaluationForm, HistoryVisibility, QualityUser, SamplingRule, document};
@@ -50,25 +48,12 @@ pub(crate) fn evaluators<'a>(
             _ => None,
         }
     });
-    let users: Vec<&Agent> = users.collect();
-    let teams = users.iter().flat_map(|user| &user.leads);
-    let mut members: BTreeMap<&String, Vec<String>> = teams.map(|it| (it, Vec::new())).collect();
-    if !members.is_empty() {
-        for document in
-            documents.of_kind_named("Agent").filter(|document| document.tenant == tenant)
-        {
-            if let Some(document::Kind::Agent(agent)) = &document.kind
-                && let Some(team) = members.get_mut(&agent.team)
-            {
-                team.push(agent.name.clone());
-            }
-        }
-    }
     let evaluator = |user: &Agent| {
-        let agents = user.leads.iter().filter_map(|team| members.get(team)).flatten();
+        let members = user.leads.iter().flat_map(|team| documents.agents_of_team(tenant, team));
+        let agents = members.filter_map(|member| config::key(member)).map(|key| key.name);
         let limits = HistoryVisibility {
             // Only workers from before cluster version 15 decide by the current members.
-            agents: agents.cloned().collect(),
+            agents: agents.collect(),
             teams: user.leads.clone(),
             user: user.name.clone(),
             queues: Vec::new(),
@@ -76,7 +61,7 @@ pub(crate) fn evaluators<'a>(
         let visibility = (!user.leads.is_empty()).then_some(limits);
         QualityUser { name: user.name.clone(), visibility, is_admin: false }
     };
-    users.into_iter().map(evaluator).collect()
+    users.map(evaluator).collect()
 }
 
 /// Returns the tenant of each sampling rule.

@@ -8,6 +8,7 @@ pub(crate) mod consistency_checks;
 pub(crate) mod evaluator_roles;
 pub(crate) mod ivr_checks;
 pub(crate) mod ivr_extension_checks;
+pub(crate) mod login_name_conflicts;
 pub(crate) mod mandatory_recording;
 pub(crate) mod number_record_checks;
 pub(crate) mod pending_change;
@@ -43,6 +44,7 @@ pub(crate) fn find_errors(
     errors.extend(change.reference_errors());
     errors.extend(change.empty_tier_errors());
     errors.extend(change.hidden_extension_errors());
+    errors.extend(login_name_conflicts::find_errors(change));
     errors.extend(evaluator_roles::evaluator_errors(change));
 
     // Agents may share a phone, so a duplicate SIP contact is only a warning.

@@ -73,6 +73,7 @@ pub use values::address_syntax::{REALM, hash_password, is_host_pattern};
 pub use values::country_dial_plans::{country_of_number, find_country};
 pub use values::generated_names::{comparable, slug};
 pub use values::json_templates::expand_json;
+pub use values::login_names::{check_login_name, fold_login_name};
 pub use values::report_schedule::{ReportPeriod, ReportSchedule};
 pub use values::tenant_calendar::{TenantCalendar, format_local_minute};
 pub use values::time_parser::{TIME_FORMS, is_local_time, parse_duration_ms};

@@ -1,9 +1,11 @@
 //! The kinds of documents, their references and the store that holds them.
 
 pub(crate) mod assignment_index;
+pub(crate) mod document_index;
 pub(crate) mod document_kinds;
 pub(crate) mod document_references;
 pub(crate) mod document_store;
 pub(crate) mod effective_config;
 pub(crate) mod parsed_document;
 pub(crate) mod temporary_assignments;
+pub(crate) mod usernames;

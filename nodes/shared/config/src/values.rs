@@ -5,6 +5,7 @@ pub(crate) mod country_dial_plans;
 pub(crate) mod date_parser;
 pub(crate) mod generated_names;
 pub(crate) mod json_templates;
+pub(crate) mod login_names;
 pub(crate) mod report_schedule;
 pub(crate) mod speech_phrases;
 pub(crate) mod tenant_calendar;

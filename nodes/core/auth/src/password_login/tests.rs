@@ -51,14 +51,14 @@ fn authenticator(snapshot: AuthConfigSnapshot) -> Authenticator {
 async fn login_password_replaces_the_sip_password_and_its_sessions_outlast_it() -> Result<(), Status>
 {
     let auth = authenticator(snapshot("sip", ""));
-    auth.log_in("anna", "sip", None, NOW).await?;
+    auth.log_in("anna", "", "sip", None, NOW).await?;
     let hash = auth.hash_new_password("correct horse").await?;
     auth.update(snapshot("sip", &hash));
     for (name, password) in [("anna", "sip"), ("anna", ""), ("anna@acme", "correct horse")] {
-        let refused = auth.log_in(name, password, None, NOW).await.expect_err(password);
+        let refused = auth.log_in(name, "", password, None, NOW).await.expect_err(password);
         assert_eq!(refused.code(), Code::Unauthenticated);
     }
-    let (user, token) = auth.log_in("anna", "correct horse", None, NOW).await?;
+    let (user, token) = auth.log_in("anna", "", "correct horse", None, NOW).await?;
     auth.update(snapshot("another", &hash));
     auth.authenticate(&token, NOW)?;
     auth.reload(&user, NOW).map(drop)
@@ -71,7 +71,7 @@ async fn no_password_logs_in_to_a_locked_account() -> Result<(), Status> {
     assert!(locked.login_passwords.lock("anna", NOW));
     auth.update(locked);
     for password in ["sip", "correct horse", "!", ""] {
-        let refused = auth.log_in("anna", password, None, NOW).await.expect_err(password);
+        let refused = auth.log_in("anna", "", password, None, NOW).await.expect_err(password);
         assert_eq!(refused.code(), Code::Unauthenticated);
     }
     Ok(())
@@ -80,8 +80,8 @@ async fn no_password_logs_in_to_a_locked_account() -> Result<(), Status> {
 #[tokio::test]
 async fn only_the_changing_session_gets_a_grace_period() -> Result<(), Status> {
     let auth = authenticator(snapshot("sip", ""));
-    let (user, changing) = auth.log_in("anna", "sip", None, NOW).await?;
-    let (_, other) = auth.log_in("anna", "sip", None, NOW).await?;
+    let (user, changing) = auth.log_in("anna", "", "sip", None, NOW).await?;
+    let (_, other) = auth.log_in("anna", "", "sip", None, NOW).await?;
     let change = auth.prepare_password_change(&user, "sip", "correct horse", None, NOW).await?;
     let fingerprint = password_fingerprint(&change.hash);
     assert!(auth.log_in_after_password_change("anna", &fingerprint, NOW)?.is_none());
@@ -107,13 +107,13 @@ async fn only_the_changing_session_gets_a_grace_period() -> Result<(), Status> {
 #[tokio::test]
 async fn wrong_current_passwords_count_as_failed_logins() -> Result<(), Status> {
     let auth = authenticator(snapshot("sip", ""));
-    let (user, _) = auth.log_in("anna", "sip", None, NOW).await?;
+    let (user, _) = auth.log_in("anna", "", "sip", None, NOW).await?;
     let guess = || auth.prepare_password_change(&user, "guess", "correct horse", None, NOW);
     for _ in 0..10 {
         assert_eq!(guess().await.map_err(|status| status.code()), Err(Code::PermissionDenied));
     }
     assert_eq!(guess().await.map_err(|status| status.code()), Err(Code::ResourceExhausted));
-    let refused = auth.log_in("anna", "sip", None, NOW).await.expect_err("the limit is shared");
+    let refused = auth.log_in("anna", "", "sip", None, NOW).await.expect_err("the limit is shared");
     assert_eq!(refused.code(), Code::ResourceExhausted);
     Ok(())
 }
@@ -132,7 +132,7 @@ async fn every_failed_login_takes_the_time_of_a_hash() {
     let auth = authenticator(snapshot("sip", ""));
     for name in ["anna", "nobody"] {
         let started = Instant::now();
-        auth.log_in(name, "wrong", None, NOW).await.expect_err("the password is wrong");
+        auth.log_in(name, "", "wrong", None, NOW).await.expect_err("the password is wrong");
         // No machine makes two passes over 19 MiB in a millisecond; a SIP digest takes microseconds.
         assert!(started.elapsed().as_millis() >= 1, "{name}");
     }
@@ -148,7 +148,7 @@ async fn concurrent_logins(
     for _ in 0..40 {
         let auth = auth.clone();
         logins.spawn(async move {
-            let result = auth.log_in("anna", password, None, NOW).await;
+            let result = auth.log_in("anna", "", password, None, NOW).await;
             result.map_or_else(|status| status.code(), |_| Code::Ok)
         });
     }

@@ -1,5 +1,8 @@
 //! Keeps recent configuration versions for comparison and rollback. To save space, each version
 //! stores only the previous contents of the documents that it changed.
+//!
+//! Changes by provisioning are not versions of the history, however many there are. If one replaces
+//! a document that a version wrote, that version also keeps what it wrote.
 
 mod version_changes;
 
@@ -9,6 +12,7 @@ use std::{
 };
 
 use config::{ConfigKey, DocumentKind, DocumentStore, ShortenedRetention, retention_settings};
+use imbl::OrdMap;
 use prost::Message as _;
 use proto::v1::{ConfigVersion, DirectorySnapshot, Document, DocumentKey, ReplacedDocument};
 
@@ -32,13 +36,17 @@ pub struct ConfigHistory {
 struct ConfigHistoryEntry {
     metadata: ConfigVersion,
     replaced: Arc<ReplacedDocuments>,
+    /// The documents as this version wrote them, if their next change was made by provisioning. `None`
+    /// marks a document that this version removed.
+    superseded: OrdMap<ConfigKey, Option<Arc<Document>>>,
 }
 
-/// The documents as they were before a change, in the order of the change. `None` marks a document
-/// that the change created.
+/// The documents as they were before a change. `None` marks a document that the change created.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct ReplacedDocuments {
     documents: Vec<(ConfigKey, Option<Arc<Document>>)>,
+    /// The keys in `documents`, which is in the order of the change.
+    keys: BTreeSet<ConfigKey>,
     bytes: usize,
 }
 
@@ -47,6 +55,7 @@ impl ReplacedDocuments {
         self.bytes += key.name.len()
             + key.tenant.len()
             + before.as_ref().map_or(0, |before| before.encoded_len());
+        self.keys.insert(key.clone());
         self.documents.push((key, before));
     }
 
@@ -85,15 +94,28 @@ impl ConfigHistory {
             && (self.entries.len() > VERSIONS_MAX || self.bytes > BYTES_MAX)
         {
             self.entries.pop_front();
-            let oldest =
-                self.entries.front_mut().map(|oldest| std::mem::take(&mut oldest.replaced));
-            self.bytes -= oldest.map_or(0, |oldest| oldest.bytes);
+            if let Some(oldest) = self.entries.front_mut() {
+                self.bytes -= std::mem::take(&mut oldest.replaced).bytes;
+                oldest.superseded.clear();
+            }
         }
     }
 
     fn push(&mut self, metadata: ConfigVersion, replaced: ReplacedDocuments) {
         self.bytes += replaced.bytes;
-        self.entries.push_back(ConfigHistoryEntry { metadata, replaced: replaced.into() });
+        let (replaced, superseded) = (replaced.into(), OrdMap::new());
+        self.entries.push_back(ConfigHistoryEntry { metadata, replaced, superseded });
+    }
+
+    /// Records that provisioning has changed a document, whose previous content is `before`. A
+    /// version keeps at most one such document for each that it replaced, and it does not count
+    /// towards [`BYTES_MAX`], so that provisioning pushes no version out.
+    pub(super) fn supersede(&mut self, key: &ConfigKey, before: Option<&Arc<Document>>) {
+        let mut newest_first = self.entries.iter_mut().rev();
+        let latest = newest_first.find(|entry| entry.replaced.keys.contains(key));
+        if let Some(entry) = latest.filter(|entry| !entry.superseded.contains_key(key)) {
+            entry.superseded.insert(key.clone(), before.cloned());
+        }
     }
 
     /// Returns the metadata of all versions, newest first.
@@ -101,21 +123,51 @@ impl ConfigHistory {
         self.entries.iter().rev().map(|version| &version.metadata)
     }
 
-    /// Reconstructs the documents of a version from the current ones. Returns `None` if the version
-    /// is no longer stored.
+    /// Reconstructs the documents of a version from the current ones, by undoing the later versions.
+    /// What provisioning has created or deleted stays as it is now. Returns `None` if the version is no
+    /// longer stored.
     #[must_use]
     pub fn documents_at(&self, number: u64, current: &DocumentStore) -> Option<DocumentStore> {
         self.entries.front().filter(|oldest| oldest.metadata.number <= number)?;
-        let mut document_store = current.clone();
-        let later =
-            self.entries.iter().rev().take_while(|version| version.metadata.number > number);
-        for (key, before) in later.flat_map(|version| version.replaced.documents.iter().rev()) {
-            match before {
-                Some(before) => document_store.put(before),
-                None => document_store.remove(key),
-            };
+        let (mut store, mut provisioned) = (current.clone(), BTreeSet::new());
+        for entry in self.entries.iter().rev().take_while(|it| it.metadata.number > number) {
+            for (key, before) in entry.replaced.documents.iter().rev() {
+                let written = entry.superseded.get(key);
+                if written.is_some_and(|written| written.is_some() != store.get(key).is_some()) {
+                    provisioned.insert(key);
+                }
+                if !provisioned.contains(key) {
+                    restore_document(&mut store, key, before.as_ref());
+                }
+            }
         }
-        Some(document_store)
+        Some(store)
+    }
+
+    /// Returns two sets of documents whose differences are what the versions after `from`, up to and
+    /// including `to`, have changed. Later changes by provisioning are not among them.
+    #[must_use]
+    pub fn changed_between(
+        &self,
+        from: u64,
+        to: u64,
+        current: &DocumentStore,
+    ) -> [DocumentStore; 2] {
+        let (mut before, mut after) = (current.clone(), current.clone());
+        let mut in_range = BTreeSet::new();
+        for entry in self.entries.iter().rev().take_while(|it| it.metadata.number > from) {
+            for (key, replaced) in entry.replaced.documents.iter().rev() {
+                restore_document(&mut before, key, replaced.as_ref());
+                if entry.metadata.number > to {
+                    restore_document(&mut after, key, replaced.as_ref());
+                } else if in_range.insert(key)
+                    && let Some(written) = entry.superseded.get(key)
+                {
+                    restore_document(&mut after, key, written.as_ref());
+                }
+            }
+        }
+        [before, after]
     }
 
     /// Returns the versions since a time that have shortened a tenant's retention, oldest first.
@@ -136,10 +188,7 @@ impl ConfigHistory {
                     continue;
                 }
                 tenants.extend(current.or(before.as_deref()).map(|it| it.tenant.clone()));
-                match before {
-                    Some(before) => store.put(before),
-                    None => store.remove(key),
-                };
+                restore_document(&mut store, key, before.as_ref());
             }
             let shortened =
                 tenants.iter().filter_map(|it| ShortenedRetention::between(&store, &after, it));
@@ -152,12 +201,18 @@ impl ConfigHistory {
     /// Returns the next batch of old configuration documents to write to a Raft snapshot: up to
     /// `limit` of them, skipping the first `after`.
     pub(super) fn snapshot_slice(&self, after: usize, limit: usize) -> Vec<ReplacedDocument> {
-        let all = self.entries.iter().flat_map(|ConfigHistoryEntry { metadata, replaced }| {
-            replaced.documents.iter().map(|(key, before)| (metadata.number, key, before))
+        let all = self.entries.iter().flat_map(|entry| {
+            entry.replaced.documents.iter().map(move |(key, before)| (entry, key, before))
         });
-        let written = all.skip(after).take(limit).map(|(version, key, before)| {
-            let (key, before) = (Some(key_to_proto(key)), before.as_deref().cloned());
-            ReplacedDocument { version, key, before }
+        let written = all.skip(after).take(limit).map(|(entry, key, before)| {
+            let superseded = entry.superseded.get(key);
+            ReplacedDocument {
+                version: entry.metadata.number,
+                key: Some(key_to_proto(key)),
+                before: before.as_deref().cloned(),
+                is_superseded: superseded.is_some(),
+                after: superseded.and_then(|written| written.as_deref().cloned()),
+            }
         });
         written.collect()
     }
@@ -166,16 +221,29 @@ impl ConfigHistory {
         let mut all = std::mem::take(&mut snapshot.replaced).into_iter().peekable();
         let mut versions = Self::default();
         for metadata in std::mem::take(&mut snapshot.versions) {
-            let mut replaced = ReplacedDocuments::default();
+            let (mut replaced, mut superseded) = (ReplacedDocuments::default(), OrdMap::new());
             while let Some(next) = all.next_if(|next| next.version == metadata.number) {
                 if let Some(key) = next.key.and_then(key_from_proto) {
+                    if next.is_superseded {
+                        superseded.insert(key.clone(), next.after.map(Arc::new));
+                    }
                     replaced.push(key, next.before.map(Arc::new));
                 }
             }
-            versions.push(metadata, replaced);
+            versions.bytes += replaced.bytes;
+            let replaced = replaced.into();
+            versions.entries.push_back(ConfigHistoryEntry { metadata, replaced, superseded });
         }
         versions
     }
+}
+
+/// Puts an earlier content of a document into a store, or removes the document if it had none.
+fn restore_document(store: &mut DocumentStore, key: &ConfigKey, content: Option<&Arc<Document>>) {
+    match content {
+        Some(content) => store.put(content),
+        None => store.remove(key),
+    };
 }
 
 /// Converts a document key to its protobuf form.

@@ -284,6 +284,7 @@ impl Directory {
             version: snapshot.version,
             changes: snapshot.changes,
             cluster_version: snapshot.rules,
+            provisioned: super::ProvisionedChanges::default(),
             recent_configs: ConfigVersionCache::starting_at(snapshot.version, &documents),
             documents,
             statistics_gaps: snapshot.statistics_gaps,

@@ -27,7 +27,7 @@ pub(crate) const fn link_lifetime_ms(is_reset: bool) -> u64 {
     if is_reset { HOUR_MS } else { 7 * 24 * HOUR_MS }
 }
 
-/// The latest link of each user, by login name.
+/// The latest link of each user, by agent name.
 #[derive(Debug, Default, Clone, PartialEq)]
 pub(super) struct PasswordLinks(OrdMap<String, PasswordLink>);
 

@@ -1,7 +1,7 @@
 //! Applies the log entries that bind an account at an OIDC provider to an agent.
 
 use cluster_version::Feature;
-use proto::v1::{EndSessions, Rejection, RejectionCode, SsoBinding};
+use proto::v1::{DocumentKey, EndSessions, Rejection, RejectionCode, SsoBinding};
 
 use super::{Directory, reject};
 
@@ -31,12 +31,34 @@ impl Directory {
                 "SSO login failed: the user ID (sub claim) from the identity provider is too long",
             ));
         }
-        if self.sso.conflicts_with(&binding) {
+
+        // The account of a deactivated agent may move to the agent who replaces them.
+        let mut bindings = self.sso.clone();
+        let previous = self.sso.agent(tenant, &binding.issuer, subject);
+        let previous = previous.filter(|name| {
+            self.documents.find("Agent", tenant, name).is_some_and(config::is_deactivated)
+        });
+        if let Some(previous) = previous {
+            bindings.remove(previous);
+        }
+        if bindings.conflicts_with(&binding) {
             let why = "another account already logs in as this agent; an admin can run `cordctl agent reset-sso`";
             return Err(reject(RejectionCode::WrongState, why));
         }
-        self.sso.insert(binding);
+        bindings.insert(binding);
+        self.sso = bindings;
         Ok(())
+    }
+
+    /// Removes the bindings of deleted agents and ends their sessions, because an agent who is
+    /// recreated under the same name is a new person.
+    pub(super) fn unbind_removed_agents(&mut self, removed: &[DocumentKey]) {
+        for key in removed.iter().filter(|key| key.kind == "Agent") {
+            if self.sso.remove(&key.name) && Feature::UserAccounts.is_enabled(self.cluster_version)
+            {
+                self.revoked_sessions.revoke(key.name.clone(), 0, self.at_ms);
+            }
+        }
     }
 }
 
@@ -44,8 +66,7 @@ impl Directory {
 mod tests {
     use auth::SsoBindings;
     use proto::v1::{
-        Agent, DirectoryEntry, Document, DocumentKey, PutDocuments,
-        directory_entry::Kind as EntryKind, document,
+        Agent, DirectoryEntry, Document, PutDocuments, directory_entry::Kind as EntryKind, document,
     };
 
     use super::*;

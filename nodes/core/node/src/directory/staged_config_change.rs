@@ -8,7 +8,7 @@ use config::{ConfigKey, DocumentStore, PrunableDocuments};
 use proto::v1::{ConfigVersion, Document, DocumentKey, PruneMark, PutDocuments, document};
 
 use super::{
-    Directory,
+    ConfigHistory, Directory, ProvisionedChanges,
     config_history::{ReplacedDocuments, key_from_proto},
     document_tenant,
     gateway_config_view::{GatewayConfigPart, changed_part, view_part},
@@ -52,14 +52,25 @@ pub(super) struct ConfigChangeResult {
     /// The previous contents of the changed documents, or `None` if the cluster version has no
     /// configuration history.
     pub(super) replaced: Option<ReplacedDocuments>,
+    /// The records that a change by provisioning updates, or `None` for any other change.
+    pub(super) provisioning: Option<(ConfigHistory, ProvisionedChanges)>,
+    /// The configuration version that the change creates.
+    version: u64,
 }
 
 impl StagedConfigChange {
     /// Prepares to compute a configuration change on a copy of the current configuration. The
     /// changed documents are moved out of `put`.
     pub(super) fn new(directory: &Directory, put: &mut PutDocuments) -> Self {
-        let PutDocuments { removals, upserts, by, note, brought: mut prune_marks, .. } =
-            std::mem::take(put);
+        let PutDocuments {
+            removals,
+            upserts,
+            by,
+            note,
+            brought: mut prune_marks,
+            is_provisioning,
+            ..
+        } = std::mem::take(put);
         let has_history = Feature::ConfigHistory.is_enabled(directory.cluster_version);
         if !has_history {
             prune_marks.clear();
@@ -75,6 +86,9 @@ impl StagedConfigChange {
             prune_marks: directory.prune_marks.clone(),
             history_entry: ConfigVersion { by, note, ..ConfigVersion::default() },
             replaced: has_history.then(ReplacedDocuments::default),
+            provisioning: is_provisioning
+                .then(|| (directory.config_history.clone(), directory.provisioned.clone())),
+            version: directory.version + 1,
         };
         Self {
             removals: removals.into_iter(),
@@ -149,7 +163,10 @@ impl ConfigChangeResult {
     /// Saves a configuration document's previous content, so that the change can be rolled back.
     /// Generated documents, such as time zones, are skipped because they can be recreated.
     fn save_previous(&mut self, key: ConfigKey, before: Option<&Arc<Document>>) {
-        if let Some(replaced) = self.replaced.as_mut().filter(|_| key.kind.is_user_kind()) {
+        if let Some((history, provisioned)) = &mut self.provisioning {
+            history.supersede(&key, before);
+            provisioned.add(key, self.version);
+        } else if let Some(replaced) = self.replaced.as_mut().filter(|_| key.kind.is_user_kind()) {
             replaced.push(key, before.cloned());
         }
     }

@@ -25,10 +25,11 @@ use super::{
     audit_layer::{AuditOutcome, ChangedTenants, sanitise},
     cluster_querier::LEADER_TIMEOUT,
     config_edit_permissions::ConfigEditPermissions,
+    config_validation_limiter::ConfigChangeTurn,
 };
 use crate::{
     config_distributor,
-    directory::{ConfigHistory, Directory, key_to_proto},
+    directory::{ConfigHistory, Directory, ProvisionedChanges, key_to_proto},
     shard_router::ShardRouter,
 };
 
@@ -50,8 +51,8 @@ pub(super) struct ConfigChangeOptions {
     pub(super) editor: ConfigEditPermissions,
     pub(super) note: String,
     pub(super) feature: Option<VersionedFeature>,
-    /// The configuration version that the change is based on. If the current version differs, the
-    /// change is rejected. The value 0 disables this check.
+    /// The configuration version that the change is based on. The change is rejected if there is a
+    /// later version, unless that only provisioned other documents. The value 0 disables this check.
     pub(super) base: u64,
     /// The queues that the request explicitly deletes. They can be checked for waiting callers even
     /// if the change is invalid and has no plan.
@@ -62,6 +63,9 @@ pub(super) struct ConfigChangeOptions {
     /// The name of the queue that takes over the waiting callers of deleted queues. If no name is
     /// given, a queue with waiting callers cannot be deleted.
     pub(super) move_to: String,
+    /// Whether an identity provider makes the change. It then adds no version to the configuration
+    /// history, and the reply does not wait for the tenant's shard. It requires cluster version 15.
+    pub(super) is_provisioning: bool,
 }
 
 /// The configuration against which a change is planned.
@@ -71,6 +75,7 @@ pub(super) struct CurrentConfig {
     pub(super) prune_marks: PrunableDocuments,
     version: u64,
     pub(super) versions: ConfigHistory,
+    provisioned: ProvisionedChanges,
 }
 
 /// The plan for a configuration change, or all of its errors.
@@ -84,7 +89,27 @@ impl CurrentConfig {
             prune_marks: directory.prune_marks().clone(),
             version: directory.version(),
             versions: directory.config_history().clone(),
+            provisioned: directory.provisioned_changes().clone(),
         }
+    }
+
+    /// Plans a change on the condition that no conflicting change was made after the version `base`.
+    fn plan_from(
+        &self,
+        base: u64,
+        plan: impl FnOnce(&Self) -> ConfigPlanResult,
+    ) -> ConfigPlanResult {
+        if base == 0 || base == self.version {
+            return plan(self);
+        }
+        let conflict = || vec![changed_since(base, self.version)];
+        if !self.provisioned.covers(base, self.version) {
+            return Err(conflict());
+        }
+        let plan = plan(self)?;
+        let mut keys = plan.upserts.iter().filter_map(config::key).chain(plan.removals.clone());
+        let has_conflict = keys.any(|key| self.provisioned.has_changed(&key, base));
+        if has_conflict { Err(conflict()) } else { Ok(plan) }
     }
 
     /// Returns the last version before a time, or 0 if none is stored.
@@ -156,6 +181,7 @@ impl AdminService {
         options: ConfigChangeOptions,
         plan: impl FnOnce(&CurrentConfig) -> ConfigPlanResult + Send + 'static,
     ) -> Result<ApplyReply, Status> {
+        let turn = if options.dry_run { None } else { Some(self.validation.take_turn().await?) };
         let (mut version, mut planned) = self.plan_change(&options, plan).await?;
         let mut waiting_errors = Box::pin(self.check_waiting_callers(&options, &planned)).await?;
         if options.may_defer && planned.is_ok() && !waiting_errors.is_empty() {
@@ -196,7 +222,7 @@ impl AdminService {
         if options.dry_run || is_empty {
             reply.warnings.extend(retention.await);
         } else {
-            let commit = Box::pin(self.commit(entry(version, plan, &options)));
+            let commit = Box::pin(self.commit(entry(version, plan, &options), turn));
             let (committed, warnings) = tokio::join!(commit, retention);
             committed?;
             reply.warnings.extend(warnings);
@@ -243,10 +269,8 @@ impl AdminService {
         let base = options.base;
         let plan = move || {
             let version = current.version;
-            if base != 0 && base != version {
-                return (version, Err(vec![changed_since(base, version)]));
-            }
-            let planned = plan(&current).and_then(|it| editor.authorize(&current.documents, it));
+            let planned = current.plan_from(base, plan);
+            let planned = planned.and_then(|it| editor.authorize(&current.documents, it));
             let with_retention = |plan: ConfigChangePlan| ConfigChangePlan {
                 shortened_retention: ShortenedRetention::by_plan(&current.documents, &plan),
                 ..plan
@@ -256,10 +280,17 @@ impl AdminService {
         permit.run(plan).await
     }
 
-    async fn commit(&self, put: PutDocuments) -> Result<(), Status> {
-        let version = put.base_version + 1;
+    async fn commit(
+        &self,
+        put: PutDocuments,
+        turn: Option<ConfigChangeTurn>,
+    ) -> Result<(), Status> {
+        let (version, is_provisioning) = (put.base_version + 1, put.is_provisioning);
         self.querier.commit(directory_entry::Kind::PutDocuments(put)).await?;
-        self.wait_until_configured(version).await;
+        drop(turn);
+        if !is_provisioning {
+            self.wait_until_configured(version).await;
+        }
         Ok(())
     }
 
@@ -295,6 +326,7 @@ fn entry(base_version: u64, plan: ConfigChangePlan, options: &ConfigChangeOption
         by: sanitise(&options.by),
         brought: plan.prune_marks.into_iter().map(mark).collect(),
         note: sanitise(&options.note),
+        is_provisioning: options.is_provisioning,
     }
 }
 

@@ -150,6 +150,9 @@ impl ConfigEditPermissions {
                 Some((old, new)) if old.0 == new.0 && old.5 != new.5 => {
                     ("email", "change the e-mail address of")
                 }
+                Some((old, new)) if old.0 == new.0 && old.7 != new.7 => {
+                    ("login_name", "change the login name of")
+                }
                 _ => ("role", "change the role or password of"),
             };
             let message = format!("only an admin may {what} a supervisor, auditor or admin");
@@ -167,13 +170,14 @@ pub(super) fn submitter_of<T>(request: &Request<T>) -> ConfigSubmitter {
 }
 
 /// The fields that grant a user access: role, supervised teams, password digests, SSO name, the e-mail
-/// address for password resets, and whether the user is deactivated.
-type UserAccessFields<'a> = (UserRole, &'a [String], &'a [u8], &'a [u8], &'a str, &'a str, bool);
+/// address for password resets, whether the user is deactivated, and the login name.
+type UserAccessFields<'a> =
+    (UserRole, &'a [String], &'a [u8], &'a [u8], &'a str, &'a str, bool, &'a str);
 
 fn access_fields(document: &Document) -> Option<UserAccessFields<'_>> {
     let Some(document::Kind::Agent(agent)) = &document.kind else { return None };
-    let Agent { leads, ha1_md5, ha1_sha256, sso_name, email, deactivated, .. } = agent;
-    Some((agent.role(), leads, ha1_md5, ha1_sha256, sso_name, email, *deactivated))
+    let Agent { leads, ha1_md5, ha1_sha256, sso_name, email, deactivated, login_name, .. } = agent;
+    Some((agent.role(), leads, ha1_md5, ha1_sha256, sso_name, email, *deactivated, login_name))
 }
 
 fn public_url(document: Option<&Document>) -> &str {

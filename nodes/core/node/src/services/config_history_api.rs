@@ -65,7 +65,11 @@ impl AdminService {
                 // A tenant cannot look further back than to just before its creation.
                 let oldest = current.version_before(filter.since_ms);
                 let [from, to] = [from, to].map(|it| if it == 0 { 0 } else { it.max(oldest) });
-                let (before, after) = (current.documents_at(from)?, current.documents_at(to)?);
+                let mut stores = [current.documents_at(from)?, current.documents_at(to)?];
+                if 0 < from && from < to {
+                    stores = current.versions.changed_between(from, to, &current.documents);
+                }
+                let [before, after] = stores;
                 let changes = config::compare_visible(&before, &after, |it| filter.is_visible(it));
                 Ok(ConfigChangePlan { changes, ..ConfigChangePlan::default() })
             };

@@ -1,10 +1,13 @@
 //! Runs configuration validation on a separate thread, so that this expensive work does not delay
 //! heartbeats. To bound memory use, only one validation runs at a time.
+//!
+//! Changes also take turns from their validation to their commit, so that none is planned against a
+//! configuration that another is about to replace.
 
 use std::{sync::Arc, thread, time::Duration};
 
 use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore, oneshot},
+    sync::{Mutex, OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, oneshot},
     time::timeout,
 };
 use tonic::Status;
@@ -12,10 +15,18 @@ use tonic::Status;
 /// Maximum time to wait for another configuration validation to finish. It is shorter than the
 /// client's timeout, so that the client gets an explanatory error.
 const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Maximum time to wait for the earlier configuration changes to be committed.
+const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Allows one configuration validation at a time.
+/// Allows one configuration validation and one configuration change at a time.
 #[derive(Clone)]
-pub(super) struct ConfigValidationLimiter(Arc<Semaphore>);
+pub(super) struct ConfigValidationLimiter {
+    validations: Arc<Semaphore>,
+    changes: Arc<Mutex<()>>,
+}
+
+/// The permission to plan and commit one configuration change.
+pub(super) type ConfigChangeTurn = OwnedMutexGuard<()>;
 
 /// The permission to run one configuration validation. Acquire it before loading the configuration,
 /// so that waiting requests do not hold copies of it in memory.
@@ -23,18 +34,29 @@ pub(super) struct ConfigValidationPermit(OwnedSemaphorePermit);
 
 impl Default for ConfigValidationLimiter {
     fn default() -> Self {
-        Self(Arc::new(Semaphore::new(1)))
+        Self { validations: Arc::new(Semaphore::new(1)), changes: Arc::default() }
     }
 }
 
 impl ConfigValidationLimiter {
+    /// Waits until the changes that arrived earlier have been committed or refused.
+    ///
+    /// # Errors
+    ///
+    /// Fails if they take too long.
+    pub(super) async fn take_turn(&self) -> Result<ConfigChangeTurn, Status> {
+        timeout(TURN_TIMEOUT, Arc::clone(&self.changes).lock_owned()).await.map_err(|_| {
+            Status::unavailable("another configuration change is being validated; try again")
+        })
+    }
+
     /// Waits for permission to run a validation.
     ///
     /// # Errors
     ///
     /// Fails if another validation takes too long.
     pub(super) async fn acquire(&self) -> Result<ConfigValidationPermit, Status> {
-        match timeout(ACQUIRE_TIMEOUT, Arc::clone(&self.0).acquire_owned()).await {
+        match timeout(ACQUIRE_TIMEOUT, Arc::clone(&self.validations).acquire_owned()).await {
             Ok(Ok(permit)) => Ok(ConfigValidationPermit(permit)),
             _ => Err(Status::unavailable(
                 "another configuration change is being validated; try again",

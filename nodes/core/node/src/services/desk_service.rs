@@ -110,9 +110,9 @@ impl DeskService {
 
     async fn log_in(self, request: Request<LogInRequest>) -> Result<Response<Session>, Status> {
         let from = browser_address(&request);
-        let LogInRequest { name, password } = request.into_inner();
+        let LogInRequest { name, password, tenant } = request.into_inner();
         let (user, token) =
-            self.authenticator.log_in(name.trim(), &password, from, now_ms()).await?;
+            self.authenticator.log_in(name.trim(), &tenant, &password, from, now_ms()).await?;
         let until_ms = user.session.until_ms;
         self.session(&user, token, until_ms).map(Response::new)
     }
@@ -155,6 +155,7 @@ impl DeskService {
             tenant: user.tenant.wire_name().to_owned(),
             embed_origin: user.embed_origin().unwrap_or_default().to_owned(),
             title: user.title().to_owned(),
+            login_name: user.login_name().to_owned(),
             role,
             team: user.team().to_owned(),
             supervised_teams: user.supervised_teams().to_vec(),

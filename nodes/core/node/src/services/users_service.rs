@@ -89,7 +89,8 @@ impl users_server::Users for UsersService {
         request: Request<GetPasswordLinkRequest>,
     ) -> Result<Response<PasswordLinkUser>, Status> {
         let (_, user) = self.check_link(&request, &request.get_ref().token).await?;
-        Ok(Response::new(link_tokens::link_user(&user)))
+        let documents = self.local_documents().await?;
+        Ok(Response::new(link_tokens::link_user(&documents, &user)))
     }
 
     async fn use_password_link(

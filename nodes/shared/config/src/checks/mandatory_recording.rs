@@ -13,6 +13,7 @@ use cluster_version::Feature;
 use super::{pending_change::PendingConfigChange, recording_retention::MINIMUM_FIELD};
 use crate::limits::NAMES_SHOWN_MAX;
 use crate::model::{
+    document_index::IndexTerm,
     document_kinds::{ConfigKey, DocumentKind},
     parsed_document::{ParsedDocument, field_error},
 };
@@ -66,7 +67,7 @@ pub(crate) fn find_warnings(change: &PendingConfigChange<'_>) -> Vec<DocumentErr
 fn tenant_policies<'a>(change: &'a PendingConfigChange<'_>, tenant: &'a str) -> TenantPolicies<'a> {
     let mut policies = TenantPolicies::default();
     let kinds = KINDS.into_iter().filter_map(DocumentKind::from_name);
-    for (key, document) in kinds.flat_map(|kind| change.after.of_tenant(kind, tenant)) {
+    for (key, document) in kinds.flat_map(|kind| candidates(change, kind, tenant)) {
         let Some(kind) = &document.kind else { continue };
         if is_mandatory(kind) {
             policies.mandatory.push((key, kind));
@@ -77,6 +78,22 @@ fn tenant_policies<'a>(change: &'a PendingConfigChange<'_>, tenant: &'a str) -> 
         }
     }
     policies
+}
+
+/// Returns the tenant's documents of a kind that a warning may name. Of the agents with each policy,
+/// it returns only enough to fill a warning's list of names, which omits the submitted ones.
+fn candidates<'a>(
+    change: &'a PendingConfigChange<'_>,
+    kind: DocumentKind,
+    tenant: &str,
+) -> Vec<(&'a ConfigKey, &'a Document)> {
+    if kind.name != "Agent" {
+        return change.after.of_tenant(kind, tenant).collect();
+    }
+    let limit = change.incoming.len() + NAMES_SHOWN_MAX + 1;
+    let terms = [IndexTerm::AlwaysRecorded, IndexTerm::NeverRecorded].map(|it| it(tenant.into()));
+    let agents = terms.into_iter().flat_map(|term| change.after.indexed(term).take(limit));
+    agents.map(|(key, document)| (key, &**document)).collect()
 }
 
 fn override_warning(

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::model::effective_config::NO_CALLS_OUT;
 use crate::values::address_syntax::{CONTACT_ALLOWED, REALM};
+use crate::values::login_names::check_login_name;
 use crate::yaml::{
     parse_diagnostics::ParseDiagnostics,
     yaml_field_reader::{YamlFieldReader, reject_ineffective},
@@ -59,6 +60,7 @@ pub(crate) fn parse_agent(
     };
     fields.field_group(1, &mut agent, diagnostics);
     fields.field_group(2, &mut agent, diagnostics);
+    agent.login_name = parse_login_name(fields, diagnostics);
     agent.sso_name = parse_sso_name(fields, diagnostics);
     fields.scalar_fields(&mut agent, diagnostics);
     reject_leads_unless_supervisor(agent.role(), fields, diagnostics);
@@ -66,6 +68,20 @@ pub(crate) fn parse_agent(
         agent.calls_out.retain(|prefix| prefix != NO_CALLS_OUT);
     }
     agent
+}
+
+fn parse_login_name(
+    fields: &mut YamlFieldReader,
+    diagnostics: &mut ParseDiagnostics<'_>,
+) -> String {
+    let Some((name, line)) = fields.text("login_name", diagnostics) else { return String::new() };
+    if !name.is_empty()
+        && let Err(problem) = check_login_name(&name)
+    {
+        let allowed = "a username such as anna@example.com";
+        diagnostics.report_input(line, "login_name", &name, &problem, allowed);
+    }
+    name
 }
 
 fn parse_sso_name(fields: &mut YamlFieldReader, diagnostics: &mut ParseDiagnostics<'_>) -> String {

@@ -64,6 +64,7 @@ fn print_agent(agent: &Agent) -> YamlMappingBuilder {
         .calls_out(&agent.calls_out)
         .field_group(1, agent)
         .field_group(2, agent)
+        .text("login_name", &agent.login_name)
         .text("sso_name", &agent.sso_name)
         .text("ha1_md5", &to_hex(&agent.ha1_md5))
         .text("ha1_sha256", &to_hex(&agent.ha1_sha256))

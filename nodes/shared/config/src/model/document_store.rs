@@ -11,6 +11,7 @@ use api_types::v1::{Centre, Document, document};
 use imbl::{HashMap, OrdMap, OrdSet, ordmap::DiffItem};
 
 use super::assignment_index::AssignmentIndex;
+use super::document_index::{DocumentIndex, IndexTerm};
 use super::document_kinds::{ConfigKey, DocumentKind, key};
 use crate::values::country_dial_plans::find_country;
 use crate::values::{country_dial_plans, time_zones};
@@ -25,6 +26,7 @@ pub struct DocumentStore {
     /// The number of agents and teams in each tier of each queue.
     tier_members: HashMap<QueueTier, usize>,
     assignments: AssignmentIndex,
+    index: DocumentIndex,
     unique_values: OrdMap<UniqueFieldValue, String>,
     /// The digits and the name of each Number document whose name has separators.
     separated_numbers: OrdSet<(String, String)>,
@@ -130,6 +132,32 @@ impl DocumentStore {
             .map(|(key, document)| (key, &**document))
     }
 
+    /// Returns the documents that have an indexed property, in key order.
+    pub(crate) fn indexed(
+        &self,
+        term: IndexTerm,
+    ) -> impl Iterator<Item = (&ConfigKey, &Arc<Document>)> + use<'_> {
+        self.index.find(term).filter_map(|key| Some((key, self.get(key)?)))
+    }
+
+    /// Returns the Agent documents of a team's members, including the deactivated ones.
+    pub fn agents_of_team(
+        &self,
+        tenant: &str,
+        team: &str,
+    ) -> impl Iterator<Item = &Arc<Document>> + use<'_> {
+        let term = IndexTerm::TeamMember { tenant: tenant.to_owned(), team: team.to_owned() };
+        self.indexed(term).map(|(_, document)| document)
+    }
+
+    /// Returns the agents of all tenants who have reserved a login, in any case.
+    pub(crate) fn login_owners(
+        &self,
+        login: &str,
+    ) -> impl Iterator<Item = &Arc<Document>> + use<'_> {
+        self.index.find_login(login).filter_map(|key| self.get(key))
+    }
+
     /// Returns the indexes of agents' queue memberships and temporary assignments.
     #[must_use]
     pub const fn assignments(&self) -> &AssignmentIndex {
@@ -159,6 +187,7 @@ impl DocumentStore {
     pub fn put(&mut self, document: &Arc<Document>) -> Option<Arc<Document>> {
         let key = key(document)?;
         let before = self.documents.insert(key, Arc::clone(document));
+        self.index.update(before.as_deref(), Some(&**document));
         if let Some(before) = &before {
             self.remove_from_indexes(before);
         }
@@ -179,6 +208,7 @@ impl DocumentStore {
     /// Removes a document.
     pub fn remove(&mut self, key: &ConfigKey) -> Option<Arc<Document>> {
         let removed = self.documents.remove(key)?;
+        self.index.update(Some(&*removed), None);
         self.remove_from_indexes(&removed);
         Some(removed)
     }
@@ -265,10 +295,7 @@ impl DocumentStore {
     /// Returns whether any agent or team of a tenant serves a queue.
     #[must_use]
     pub fn has_queue_members(&self, tenant: &str) -> bool {
-        let kinds = ["Team", "Agent"].into_iter().filter_map(DocumentKind::from_name);
-        kinds
-            .flat_map(|kind| self.of_tenant(kind, tenant))
-            .any(|(_, document)| memberships(document).next().is_some())
+        self.tier_members.keys().any(|tier| tier.tenant == tenant)
     }
 
     /// Returns a tenant's document of this kind and name.
@@ -362,8 +389,8 @@ impl DocumentStore {
     pub(crate) fn debug_dump(&self) -> String {
         let tier_members: std::collections::BTreeMap<_, _> = self.tier_members.iter().collect();
         format!(
-            "{:?} {:?} {tier_members:?} {:?}",
-            self.documents, self.property_counts, self.unique_values
+            "{:?} {:?} {tier_members:?} {:?} {:?}",
+            self.documents, self.property_counts, self.unique_values, self.index
         )
     }
 }

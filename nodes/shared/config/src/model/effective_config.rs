@@ -8,7 +8,8 @@ use api_types::TenantName;
 use api_types::v1::{Agent, Centre, Condition, Country, Document, Team, document::Kind as Of};
 
 use super::{
-    document_kinds::{ConfigKey, DocumentKind},
+    document_index::IndexTerm,
+    document_kinds::ConfigKey,
     document_store::{DocumentStore, tenant_settings},
     temporary_assignments,
 };
@@ -137,39 +138,36 @@ fn inheriting_documents<'a>(
     let all = || store.after(None).map(|(key, document)| (key, &**document));
     let of = |document: Option<&'a Document>| document.and_then(|document| document.kind.as_ref());
     let tenant = after.or(before).map(|document| document.tenant.as_str()).unwrap_or_default();
-    let (zone, country, team) = match (of(before), of(after)) {
+    let (zone, country) = match (of(before), of(after)) {
         (Some(Of::Country(_)), _) | (_, Some(Of::Country(_))) => {
             // A country's dialling rules have changed, so scan the documents of all tenants. The
             // full scan is acceptable, because these rules change only with a new software release.
-            return all().filter(|(_, document)| depends_on(document, false, true, "")).collect();
+            return all().filter(|(_, document)| depends_on(document, false, true)).collect();
         }
-        (Some(Of::Team(team)), _) | (_, Some(Of::Team(team))) => (false, false, team.name.as_str()),
+        (Some(Of::Team(team)), _) | (_, Some(Of::Team(team))) => {
+            let term = IndexTerm::TeamMember { tenant: tenant.to_owned(), team: team.name.clone() };
+            return store.indexed(term).map(|(key, document)| (key, &**document)).collect();
+        }
         (before @ Some(Of::Centre(_)), after) | (before, after @ Some(Of::Centre(_))) => {
             let zone_and_country = |kind: Option<&'a Of>| match kind {
                 Some(Of::Centre(centre)) => (centre.zone.as_str(), centre.country.as_str()),
                 _ => Default::default(),
             };
             let (before, after) = (zone_and_country(before), zone_and_country(after));
-            (before.0 != after.0, before.1 != after.1, "")
+            (before.0 != after.0, before.1 != after.1)
         }
         _ => return Vec::new(),
     };
-    if !zone && !country && team.is_empty() {
+    if !zone && !country {
         return Vec::new();
     }
-    let is_dependent =
-        |(_, document): &(&ConfigKey, &Document)| depends_on(document, zone, country, team);
-    if let Some(agents) = DocumentKind::from_name("Agent").filter(|_| !team.is_empty()) {
-        return store.of_tenant(agents, tenant).filter(is_dependent).collect();
-    }
-    all().filter(|(_, document)| document.tenant == tenant).filter(is_dependent).collect()
+    all().filter(|(_, it)| it.tenant == tenant && depends_on(it, zone, country)).collect()
 }
 
-fn depends_on(document: &Document, zone: bool, country: bool, team: &str) -> bool {
+fn depends_on(document: &Document, zone: bool, country: bool) -> bool {
     match &document.kind {
         Some(Of::Schedule(schedule)) => zone && schedule.zone.is_empty(),
-        Some(Of::Caller(_) | Of::Region(_)) => country,
-        Some(Of::Agent(agent)) => !agent.team.is_empty() && agent.team == team || country,
+        Some(Of::Caller(_) | Of::Region(_) | Of::Agent(_)) => country,
         Some(kind) => country && tests_forwarding_number(kind),
         None => false,
     }

@@ -2,7 +2,10 @@
 //! refers to it. The exception is that a deleted queue or skill is automatically removed from the
 //! agents and teams that list it, and that an agent's own forwarding is deleted with the agent.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use api_types::TenantName;
 use api_types::v1::{Document, DocumentError, document};
@@ -10,6 +13,7 @@ use api_types::v1::{Document, DocumentError, document};
 use super::{ConfigChangePlan, config_diff};
 use crate::checks::{consistency_checks::list_names, pending_change::RemovedDocuments};
 use crate::model::{
+    document_index::{IndexTerm, REFERENCED_KINDS},
     document_kinds::{ConfigKey, DocumentKind, DocumentScope, kind_noun},
     document_references::{DocumentReference, references},
     document_store::{DocumentStore, UniqueFieldValue, is_draining, memberships},
@@ -117,7 +121,8 @@ pub(crate) fn plan_without(
     let removed_names = DeletedReferenceTargets::new(&removed, &remaining);
     let mut plan = ConfigChangePlan::default();
     let mut errors = Vec::new();
-    for (key, document) in remaining.clone().after(None) {
+    let unchanged = remaining.clone();
+    for (key, document) in removed_names.possible_referrers(&unchanged) {
         let mut broken_references = references(document)
             .into_iter()
             .filter(|it| removed_names.contains(it, &document.tenant))
@@ -192,6 +197,32 @@ impl<'a> DeletedReferenceTargets<'a> {
                 .filter(|agent_extension| !is_reassigned(agent_extension))
                 .collect(),
         }
+    }
+
+    /// Returns the documents that may have a broken reference, in key order.
+    fn possible_referrers<'s>(
+        &self,
+        store: &'s DocumentStore,
+    ) -> BTreeMap<&'s ConfigKey, &'s Arc<Document>> {
+        if !self.removed.keys().all(|key| REFERENCED_KINDS.contains(&key.kind.name)) {
+            return store.after(None).collect();
+        }
+        let reference = |tenant: &str, kind: &'static str, name: &str| IndexTerm::Reference {
+            tenant: tenant.to_owned(),
+            kind,
+            name: name.to_owned(),
+        };
+        let extensions = self.extensions.iter();
+        let mut terms: Vec<_> =
+            extensions.map(|(tenant, number)| reference(tenant, "Number", number)).collect();
+        for (key, document) in self.removed {
+            terms.push(reference(&document.tenant, key.kind.name, &key.name));
+            if key.kind.name == "Team" {
+                let (tenant, team) = (document.tenant.clone(), key.name.clone());
+                terms.push(IndexTerm::TeamMember { tenant, team });
+            }
+        }
+        terms.into_iter().flat_map(|term| store.indexed(term)).collect()
     }
 
     /// Returns whether the deletion would break this reference. That includes a phone number that

@@ -104,7 +104,11 @@ impl FakeGateways {
     pub(super) fn live_queues(&self) -> anyhow::Result<Vec<DeskQueue>> {
         let mut desk = DeskClient::new(self.nodes[self.leader].clone());
         self.runtime.block_on(async {
-            let login = LogInRequest { name: "root".into(), password: "root-secret".into() };
+            let login = LogInRequest {
+                name: "root".into(),
+                password: "root-secret".into(),
+                tenant: String::new(),
+            };
             let session = desk.log_in(login).await?.into_inner();
             let mut request = tonic::Request::new(WatchDeskRequest::default());
             request.metadata_mut().insert(mtls::SESSION_HEADER, session.token.parse()?);

@@ -53,7 +53,8 @@ impl ConfigHistory {
             let (mut wanted, mut visible) = (Vec::new(), 0_u32);
             for (key, before) in entry.replaced.documents.iter().rev() {
                 let before = before.as_ref();
-                let after = written.insert(key, before).unwrap_or_else(|| current.get(key));
+                let next = written.insert(key, before).unwrap_or_else(|| current.get(key));
+                let after = entry.superseded.get(key).map_or(next, Option::as_ref);
                 let [before, after] =
                     [before, after].map(|it| it.filter(|it| filter.is_visible(it)));
                 let (action, document) = match (before, after) {

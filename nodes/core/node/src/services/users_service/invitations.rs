@@ -116,7 +116,7 @@ impl UsersService {
             to: email_of(user).to_owned(),
             tenant: TenantName::new(&user.tenant).display_name().to_owned(),
             language: documents.language_of(&user.tenant),
-            user: Some(link_user(user)),
+            user: Some(link_user(documents, user)),
             link: link.to_owned(),
             is_reset,
             id: getrandom::u64().unwrap_or_else(|_| now_ms()),

@@ -1,9 +1,8 @@
 //! Creates and parses the tokens in invitations and password reset links. A token is a random secret,
-//! a dot and the user's login name.
+//! a dot and the agent's name.
 
-use api_types::TenantName;
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use config::DocumentKind;
+use config::{DocumentKind, DocumentStore};
 use proto::v1::{Document, PasswordLinkUser};
 use sha2::{Digest as _, Sha256};
 use tonic::Status;
@@ -28,7 +27,7 @@ impl LinkToken {
         Self(text.to_owned())
     }
 
-    /// Returns the login name that the token claims, or an empty string if it is malformed.
+    /// Returns the agent's name that the token claims, or an empty string if it is malformed.
     pub(super) fn agent(&self) -> String {
         let hex = self.0.split_once('.').map_or("", |(_, agent)| agent);
         let byte = |at: usize| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok();
@@ -60,12 +59,8 @@ pub(super) fn user_name(user: &Document) -> &str {
 }
 
 /// Returns what a user enters to log in, and their display name.
-pub(super) fn link_user(user: &Document) -> PasswordLinkUser {
-    let login = match TenantName::new(&user.tenant).is_default() {
-        true => user_name(user).to_owned(),
-        false => format!("{}@{}", user_name(user), user.tenant),
-    };
-    PasswordLinkUser { login, title: user.title.clone() }
+pub(super) fn link_user(documents: &DocumentStore, user: &Document) -> PasswordLinkUser {
+    PasswordLinkUser { login: documents.username_of(user), title: user.title.clone() }
 }
 
 #[cfg(test)]

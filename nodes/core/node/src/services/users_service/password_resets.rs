@@ -57,10 +57,10 @@ impl UsersService {
         let permit = Arc::clone(&self.resets).try_acquire_owned().map_err(|_| {
             Status::resource_exhausted("too many password resets are in progress; try again")
         })?;
-        let (service, account) = (self.clone(), request.into_inner().account);
+        let (service, reset) = (self.clone(), request.into_inner());
         tokio::spawn(async move {
             let all = Arc::clone(&documents);
-            let users = spawn_blocking(move || find_accounts(&all, account.trim())).await;
+            let users = spawn_blocking(move || find_accounts(&all, &reset)).await;
             for user in users.unwrap_or_default() {
                 if let Err(status) = Box::pin(service.send_reset(&documents, &user, from)).await {
                     tracing::debug!(why = status.message(), "no password reset link was sent");
@@ -120,6 +120,7 @@ impl UsersService {
         request: Request<UsePasswordLinkRequest>,
     ) -> Result<PasswordLinkUser, Status> {
         let (token, user) = self.check_link(&request, &request.get_ref().token).await?;
+        let documents = self.local_documents().await?;
         let set = SetLoginPassword {
             tenant: user.tenant.clone(),
             agent: token.agent(),
@@ -143,7 +144,7 @@ impl UsersService {
             let why = status.message();
             tracing::error!(why, "cannot write the use of a password link to the audit log");
         }
-        result.map(|_| link_user(&user))
+        result.map(|_| link_user(&documents, &user))
     }
 }
 
@@ -151,19 +152,17 @@ fn has_public_url(centre: &Document) -> bool {
     matches!(&centre.kind, Some(document::Kind::Centre(it)) if !it.public_url.is_empty())
 }
 
-/// Returns the active users who have an e-mail address, and whose address or login name is `account`.
-fn find_accounts(documents: &DocumentStore, account: &str) -> Vec<Arc<Document>> {
-    let (name, tenant) = account.rsplit_once('@').unwrap_or((account, ""));
-    let tenant = TenantName::new(tenant).wire_name();
-    let is_match = |user: &&Arc<Document>| {
-        let email = email_of(user);
-        let is_named = user_name(user) == name && user.tenant == tenant;
-        !email.is_empty()
-            && !config::is_deactivated(user)
-            && (is_named || email.eq_ignore_ascii_case(account))
-    };
-    let users = documents.of_kind_named("Agent").filter(is_match);
-    users.take(ACCOUNTS_PER_ADDRESS_MAX).cloned().collect()
+/// Returns the active users who have an e-mail address, and whose username or address was entered.
+fn find_accounts(documents: &DocumentStore, reset: &PasswordResetRequest) -> Vec<Arc<Document>> {
+    let account = reset.account.trim();
+    let named = documents.find_user(account, &reset.tenant);
+    let by_address = documents
+        .of_kind_named("Agent")
+        .filter(|user| email_of(user).eq_ignore_ascii_case(account) && Some(*user) != named);
+    let users = named.into_iter().chain(by_address);
+    let reachable =
+        users.filter(|user| !email_of(user).is_empty() && !config::is_deactivated(user));
+    reachable.take(ACCOUNTS_PER_ADDRESS_MAX).cloned().collect()
 }
 
 fn audit_record(method: &str, user: &Document, action: &str, from: Option<IpAddr>) -> AuditLine {

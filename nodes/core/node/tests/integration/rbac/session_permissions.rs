@@ -43,7 +43,7 @@ impl MtlsTestNode {
 
     async fn log_in(&self, name: &str) -> String {
         let password = format!("{}-secret", name.split('@').next().unwrap_or_default());
-        let asked = LogInRequest { name: name.into(), password };
+        let asked = LogInRequest { name: name.into(), password, tenant: String::new() };
         DeskClient::new(self.desk().await)
             .log_in(asked)
             .await

@@ -95,7 +95,11 @@ pub(super) fn with_session<T>(session: &Session, message: T) -> Request<T> {
 }
 
 async fn log_in(cluster: &ThreeNodeCluster, index: usize, name: &str) -> Session {
-    let message = LogInRequest { name: name.into(), password: format!("{name}-secret") };
+    let message = LogInRequest {
+        name: name.into(),
+        password: format!("{name}-secret"),
+        tenant: String::new(),
+    };
     desk(cluster, index).await.log_in(message).await.expect("the login succeeds").into_inner()
 }
 
@@ -194,7 +198,8 @@ async fn desk_updates_respect_permissions_across_failover() {
     apply_and_sync(&cluster, CONFIG_YAML, "known").await;
     let leader = cluster.leader(&[0, 1, 2]).await;
     let others: Vec<usize> = (0..3).filter(|index| *index != leader).collect();
-    let wrong_login = LogInRequest { name: "anna".into(), password: "ben-secret".into() };
+    let wrong_login =
+        LogInRequest { name: "anna".into(), password: "ben-secret".into(), tenant: String::new() };
     let refused = desk(&cluster, others[0])
         .await
         .log_in(wrong_login)

@@ -23,7 +23,8 @@ async fn log_in(
     name: &str,
     password: &str,
 ) -> Result<Session, Code> {
-    let request = LogInRequest { name: name.into(), password: password.into() };
+    let request =
+        LogInRequest { name: name.into(), password: password.into(), tenant: String::new() };
     let reply = desk(cluster, index).await.log_in(request).await;
     reply.map(tonic::Response::into_inner).map_err(|status| status.code())
 }

@@ -285,6 +285,7 @@ pub(super) fn agent(page: &mut ConfigReferencePage, kind: DocumentKind) {
     );
     let rest = vec![
         row("contact", "Agent.contact", formatted("sip-uri", "SIP URI")),
+        row("login_name", "Agent.login_name", formatted("free", "text")),
         row("sso_name", "Agent.sso_name", formatted("free", "text")),
     ];
     page.kind(kind, &[login, membership("Agent"), scalar_rows("Agent"), rest].concat());

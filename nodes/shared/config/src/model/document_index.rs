@@ -1,0 +1,106 @@
+//! Finds agents by their login name, team or recording policy, and the documents that refer to an
+//! agent, a team or a phone number. A change to one agent then needs no scan of all agents.
+
+use api_types::RecordingPolicy;
+use api_types::v1::{Agent, Document, document::Kind};
+use imbl::OrdSet;
+
+use super::{
+    document_kinds::{ConfigKey, key},
+    document_references::references,
+};
+use crate::values::login_names::fold_login_name;
+
+/// The kinds of documents to which references are indexed. Queues and skills are left out, because
+/// most agents refer to several, and deleting one changes all of those agents anyway.
+pub(crate) const REFERENCED_KINDS: [&str; 4] = ["Agent", "Team", "Number", "Forwarding"];
+
+/// A property by which documents are found.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum IndexTerm {
+    /// The agents whose [`reserved_login`] has this case-folded form.
+    Login { folded: String, tenant: String },
+    /// The agents in a team.
+    TeamMember { tenant: String, team: String },
+    /// The documents that refer to another one, except for the members of a team.
+    Reference { tenant: String, kind: &'static str, name: String },
+    /// A tenant's agents who have `recording: mandatory`.
+    AlwaysRecorded(String),
+    /// A tenant's agents who have `recording: never`.
+    NeverRecorded(String),
+}
+
+/// The keys of the documents that have each [`IndexTerm`]. A clone is cheap.
+#[derive(Debug, Default, Clone)]
+pub(crate) struct DocumentIndex(OrdSet<(IndexTerm, Option<ConfigKey>)>);
+
+impl DocumentIndex {
+    /// Updates the index for a document that was created, changed or removed.
+    pub(super) fn update(&mut self, before: Option<&Document>, after: Option<&Document>) {
+        let [old, new] = [before, after].map(|it| it.map(terms).unwrap_or_default());
+        if old == new {
+            return;
+        }
+        let key = after.or(before).and_then(key);
+        for term in old {
+            self.0.remove(&(term, key.clone()));
+        }
+        self.0.extend(new.into_iter().map(|term| (term, key.clone())));
+    }
+
+    /// Returns the keys of the documents that have a term, in key order.
+    pub(crate) fn find(&self, term: IndexTerm) -> impl Iterator<Item = &ConfigKey> + use<'_> {
+        let entries = self.0.range((term.clone(), None::<ConfigKey>)..);
+        entries.take_while(move |(found, _)| *found == term).filter_map(|(_, key)| key.as_ref())
+    }
+
+    /// Returns the keys of the agents of all tenants who have reserved a login, in any case.
+    pub(super) fn find_login(&self, login: &str) -> impl Iterator<Item = &ConfigKey> + use<'_> {
+        let wanted = fold_login_name(login);
+        let first = IndexTerm::Login { folded: wanted.clone(), tenant: String::new() };
+        let entries = self.0.range((first, None::<ConfigKey>)..).take_while(
+            move |(term, _)| matches!(term, IndexTerm::Login { folded, .. } if *folded == wanted),
+        );
+        entries.filter_map(|(_, key)| key.as_ref())
+    }
+}
+
+/// Returns the username that no other agent of the tenant may have as their `login_name`. A
+/// deactivated agent does not reserve their name, so that a person who returns can be given it.
+pub(crate) fn reserved_login(agent: &Agent) -> Option<&str> {
+    match agent.login_name.as_str() {
+        "" if agent.deactivated => None,
+        "" => Some(&agent.name),
+        login_name => Some(login_name),
+    }
+}
+
+fn terms(document: &Document) -> Vec<IndexTerm> {
+    let tenant = || document.tenant.clone();
+    let reference = |kind: &'static str, name: &str| IndexTerm::Reference {
+        tenant: tenant(),
+        kind,
+        name: name.to_owned(),
+    };
+    let Some(Kind::Agent(agent)) = &document.kind else {
+        let all = references(document).into_iter();
+        let indexed = all.filter(|it| REFERENCED_KINDS.contains(&it.kind));
+        return indexed.map(|it| reference(it.kind, it.name)).collect();
+    };
+
+    let mut terms: Vec<_> = agent.leads.iter().map(|team| reference("Team", team)).collect();
+    if let Some(login) = reserved_login(agent) {
+        terms.push(IndexTerm::Login { folded: fold_login_name(login), tenant: tenant() });
+    }
+    if !agent.team.is_empty() {
+        terms.push(IndexTerm::TeamMember { tenant: tenant(), team: agent.team.clone() });
+    }
+    for policy in document.kind.iter().flat_map(Kind::recording_policies) {
+        if policy == RecordingPolicy::Mandatory {
+            terms.push(IndexTerm::AlwaysRecorded(tenant()));
+        } else if policy == RecordingPolicy::Never {
+            terms.push(IndexTerm::NeverRecorded(tenant()));
+        }
+    }
+    terms
+}
