@@ -1,5 +1,6 @@
 use std::{collections::BTreeMap, time::Instant};
 
+use api_types::TenantName;
 use proto::v1::{Agent, document};
 
 use super::*;
