@@ -35,5 +35,9 @@ impl std::fmt::Debug for v1::CreatedToken {
     }
 }
 
+/// The gRPC metadata that marks the error for a cursor that is no longer valid. The REST API answers
+/// it with status 410.
+pub const GONE_METADATA: &str = "cordboard-gone";
+
 /// The encoded `FileDescriptorSet` of all `.proto` files, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));

@@ -248,6 +248,8 @@ features! {
     TransferPermissions = 15,
     /// An agent can consult a queue (a warm transfer), and hold or drop each conference participant.
     WarmTransfers = 15,
+    /// The history database has the change feed of contacts, and searches can return variables.
+    ContactChanges = 15,
     /// A call stores the answers to its queue's script fields, and concurrent changes of a
     /// disposition are detected.
     ScriptAnswers = 15,

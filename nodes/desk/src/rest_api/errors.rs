@@ -11,7 +11,7 @@ use super::{OPENAPI_PATH, PATH_PREFIX, body_response, http_input::JSON};
 use crate::node_client::retry_after_seconds;
 
 /// Each error status with the `code` in its body and its description in the OpenAPI document.
-pub(super) const ERROR_KINDS: [(u16, &str, &str); 15] = [
+pub(super) const ERROR_KINDS: [(u16, &str, &str); 16] = [
     (400, "invalid_argument", "A parameter or the body is unknown, missing or malformed."),
     (401, "unauthenticated", "The token is missing, invalid, expired or revoked."),
     (403, "permission_denied", "The role does not allow this, or the `Origin` header is wrong."),
@@ -19,6 +19,7 @@ pub(super) const ERROR_KINDS: [(u16, &str, &str); 15] = [
     (405, "method_not_allowed", "The path does not support this HTTP method."),
     (408, "request_timeout", "The body did not arrive in time."),
     (409, "conflict", "The current state does not allow this, or a feature is not configured."),
+    (410, "gone", "The cursor is no longer valid. Start again without it."),
     (413, "body_too_large", "The body is too large."),
     (415, "unsupported_media_type", "The `Content-Type` header is missing or not supported."),
     (416, "range_not_satisfiable", "The `Range` header lies outside the file."),
@@ -115,6 +116,9 @@ impl From<Status> for ApiError {
         let retry_later =
             |code| error(code).with_header("retry-after", retry_after_seconds(&status).to_string());
         match status.code() {
+            Code::OutOfRange if status.metadata().contains_key(api_types::GONE_METADATA) => {
+                error(StatusCode::GONE)
+            }
             Code::InvalidArgument | Code::OutOfRange => error(StatusCode::BAD_REQUEST),
             Code::Unauthenticated => error(StatusCode::UNAUTHORIZED)
                 .with_header("www-authenticate", format!(r#"{CHALLENGE}, error="invalid_token""#)),

@@ -2,6 +2,7 @@
 
 pub(crate) mod agent_teams;
 pub(crate) mod call_result;
+pub(crate) mod change_feed;
 pub(crate) mod conversations;
 pub(crate) mod dispositions;
 pub(crate) mod handling_agents;

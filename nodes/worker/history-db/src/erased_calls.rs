@@ -1,13 +1,15 @@
 //! The table `erased_calls`, which keeps late records from bringing erased data back.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use api_types::v1::ErasedCall;
+use api_types::v1::{ContactRecord, ErasedCall};
 
 use crate::{
-    Error, Transaction, columns,
+    Database, Error, Transaction, columns,
     row::{self, NamedValues},
 };
+
+const ERASURES_OF_CALL: &str = "SELECT @columns FROM erased_calls WHERE call_id = $1";
 
 sql_row! {
     impl ErasedCall: Encode {
@@ -50,9 +52,29 @@ pub(crate) async fn stored_erasures(
     calls: BTreeSet<u64>,
 ) -> Result<Vec<(String, ErasedCall)>, Error> {
     let keys = calls.into_iter().map(|call| vec![columns::call_id(call).into()]).collect();
-    let sql = "SELECT @columns FROM erased_calls WHERE call_id = $1";
-    let rows: Vec<Erasure> = tx.fetch_each(sql, keys).await?;
+    let rows: Vec<Erasure> = tx.fetch_each(ERASURES_OF_CALL, keys).await?;
     Ok(rows.into_iter().map(|row| (row.tenant, row.erased)).collect())
+}
+
+/// Returns the IDs of those contacts of a tenant from which personal data has been erased.
+pub(crate) async fn erased_contacts(
+    db: &Database,
+    contacts: &[ContactRecord],
+) -> Result<BTreeSet<u64>, Error> {
+    let calls: BTreeSet<&str> = contacts.iter().map(|contact| contact.call_id.as_str()).collect();
+    let keys = calls.into_iter().map(|call| vec![call.into()]).collect();
+    let rows: Vec<Erasure> = db.fetch_each(ERASURES_OF_CALL, keys).await?;
+
+    let mut periods = BTreeMap::<_, Vec<_>>::new();
+    for Erasure { tenant, erased } in rows {
+        let key = (tenant, columns::call_id(erased.call));
+        periods.entry(key).or_default().push(erased.from_ms..=erased.until_ms);
+    }
+    let is_erased = |contact: &&ContactRecord| {
+        let periods = periods.get(&(contact.tenant.clone(), contact.call_id.clone()));
+        periods.into_iter().flatten().any(|period| period.contains(&contact.started_at_ms))
+    };
+    Ok(contacts.iter().filter(is_erased).map(|contact| contact.contact_id).collect())
 }
 
 fn to_row(tenant: &str, call: &ErasedCall) -> NamedValues {

@@ -23,7 +23,8 @@ use api_types::{
 };
 
 use crate::{
-    Database, Dialect, Error, Transaction,
+    Database, Dialect, Error, Transaction, columns,
+    contacts::change_feed,
     erased_calls::{self, stored_erasures},
 };
 
@@ -127,6 +128,8 @@ pub(crate) async fn erase_calls(
     crate::transcripts::erase_voicemails(tx, tenant, &calls).await?;
     crate::sms::erase(tx, tenant, &calls).await?;
     row_redaction::redact(tx, tenant, &calls).await?;
+    let call_ids = calls.iter().map(|erased| columns::call_id(erased.call)).collect();
+    change_feed::record_calls(tx, tenant, call_ids).await?;
     tx.record(
         tenant,
         journal_change::Kind::Erasure(JournalErasure { calls, ..Default::default() }),

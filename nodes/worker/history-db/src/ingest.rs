@@ -49,6 +49,7 @@ impl Database {
         crate::transcript_queries::unmatched_speech::insert(&mut tx, &new_contacts).await?;
         dispositions.insert(&mut tx, &new_contacts).await?;
         contacts::script_answers::insert(&mut tx, &task.records).await?;
+        contacts::change_feed::record_batch(&mut tx, &task.records, &new_contacts).await?;
         crate::sms::store_requests(&mut tx, &task.records).await?;
         audit_log::insert(&mut tx, &task.cluster, &task.records).await?;
         Box::pin(crate::campaigns::store(&mut tx, task, &gap_tenants, &new_contacts)).await?;

@@ -64,6 +64,7 @@ pub(crate) const MIGRATIONS: &[Migration] = &[
         Script::Portable(include_str!("../migrations/0002_queue_visits.sql")),
         Script::Portable(include_str!("../migrations/0002_queue_visits_backfill.sql")),
         Script::Portable(include_str!("../migrations/0002_script_answers.sql")),
+        Script::Portable(include_str!("../migrations/0002_contact_changes.sql")),
         Script::Sqlite("DROP VIEW agent_states"),
         Script::Sqlite("DROP VIEW contacts; DROP VIEW recordings"),
         Script::Portable(include_str!("../migrations/0002_views.sql")),

@@ -7,10 +7,12 @@
 mod agent_activity;
 mod agent_report;
 mod audit_entries;
+mod contact_changes;
 mod contact_details;
 mod contact_notes;
 mod contact_report;
 mod contact_search;
+mod contact_variables;
 mod figure_calls;
 mod missed_recordings;
 mod participants;
@@ -28,6 +30,9 @@ use api_types::{
 use crate::{Database, Error, Transaction, contacts::NewContact};
 pub(crate) use report_totals::{WrapUp, expire};
 
+/// A page with long variables or notes ends early, because gRPC clients accept 4 MiB by default.
+const PAGE_BYTES_MAX: usize = 3 << 20;
+
 impl Database {
     /// Runs a query that a node has validated.
     pub async fn answer(&self, task: &HistoryQueryTask) -> Result<HistoryQueryResult, Error> {
@@ -41,6 +46,9 @@ impl Database {
             }
             Request::Contact(query, responder) => {
                 responder.reply(contact_details::run(self, task, &query).await?)
+            }
+            Request::Changes(_, responder) => {
+                responder.reply(contact_changes::run(self, task).await?)
             }
             Request::Activity(query, responder) => {
                 responder.reply(agent_activity::run(self, task, &query).await?)
@@ -87,4 +95,14 @@ fn cut_page<'a, T>(rows: &'a mut Vec<T>, task: &HistoryQueryTask) -> Option<&'a 
     let has_more = rows.len() > task.page_size as usize;
     rows.truncate(task.page_size as usize);
     rows.last().filter(|_| has_more)
+}
+
+/// Returns how many of the first rows fit into a response, which is at least one if there is any.
+fn rows_that_fit(rows: &[impl prost::Message]) -> usize {
+    let mut bytes = 0;
+    let first_excess = rows.iter().position(|row| {
+        bytes += row.encoded_len();
+        bytes > PAGE_BYTES_MAX
+    });
+    first_excess.map_or(rows.len(), |count| count.max(1))
 }

@@ -74,6 +74,7 @@ async fn expire_tenant(
     progress.add(tx.delete_some("stored_dispositions", old, &params, ROWS_PER_STEP).await?);
     if tx.has_journal_tables() {
         progress.add(tx.delete_some("stored_script_answers", old, &params, ROWS_PER_STEP).await?);
+        progress.add(crate::contacts::change_feed::expire(tx, tenant, before_ms).await?);
     }
 
     progress.add(crate::sms::expire(tx, tenant, before_ms).await?);

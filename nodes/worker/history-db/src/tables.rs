@@ -43,6 +43,7 @@ pub(crate) const TABLES: &[(&str, TableClass)] = &[
     ("team_members", Rebuilt),
     ("webhook_deliveries", Rebuilt),
     ("contact_categories", Recomputed),
+    ("contact_changes", Recomputed),
     ("cordboard_migrations", Recomputed),
     ("database_identity", Recomputed),
     ("database_successor", Recomputed),

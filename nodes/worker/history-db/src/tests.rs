@@ -3,6 +3,7 @@
 mod agent_report;
 mod audit_entries;
 mod campaigns;
+mod change_feed;
 mod copy;
 mod failures;
 mod fair_shares;

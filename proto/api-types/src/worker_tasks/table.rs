@@ -180,6 +180,8 @@ pub mod history {
 
         Search(ContactSearchQuery) -> (reply.Contacts: SearchContactsResponse, next: NextPage) => QUERY;
         Contact(GetContactRequest) -> (reply.Contact: Option<ContactRecord>) => QUERY;
+        Changes(ListContactChangesRequest)
+            -> (reply.Changes: Option<ListContactChangesResponse>, next: NextPage) => QUERY;
         Activity(ListAgentActivityRequest) -> (reply.Activity: ListAgentActivityResponse, next: NextPage) => QUERY;
         AuditEntries(ListAuditEntriesRequest) -> (reply.AuditEntries: AuditEntryList, next: NextPage) => QUERY;
         Report(ContactReportQuery) -> (reply.Report: ContactReport, next: NextPage) => REPORT;

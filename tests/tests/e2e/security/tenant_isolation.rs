@@ -153,6 +153,7 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ),
         ("History/SearchContacts", json!({})),
         ("History/SearchContacts", json!({ "queue": "zebra-queue" })),
+        ("History/ListContactChanges", json!({})),
         ("History/ListAgentActivity", json!({})),
         ("History/ListMissedRecordings", json!({})),
         ("History/GetAgentReport", json!({ "from": "yesterday" })),

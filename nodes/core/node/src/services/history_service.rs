@@ -2,6 +2,7 @@
 //!
 //! The node decides what a user may see and validates the request. A worker runs the SQL.
 
+mod change_cursors;
 pub(super) mod page_tokens;
 mod performance_planning;
 pub(super) mod query_planning;
@@ -11,8 +12,9 @@ use cluster_version::Feature;
 use proto::v1::{
     AgentReport, ContactRecord, ContactReport, GetAgentReportRequest, GetContactReportRequest,
     GetContactRequest, GetPerformanceReportRequest, HistoryVisibility, ListAgentActivityRequest,
-    ListAgentActivityResponse, ListMissedRecordingsRequest, ListMissedRecordingsResponse,
-    PerformanceReport, SearchContactsRequest, SearchContactsResponse, history_server,
+    ListAgentActivityResponse, ListContactChangesRequest, ListContactChangesResponse,
+    ListMissedRecordingsRequest, ListMissedRecordingsResponse, PerformanceReport,
+    SearchContactsRequest, SearchContactsResponse, history_server,
 };
 use tonic::{Request, Response, Status};
 
@@ -57,6 +59,9 @@ impl history_server::History for HistoryService {
         if [&request.result, &request.figure, &request.team].iter().any(|it| !it.is_empty()) {
             self.require_queue_visits("a search by result, figure or team").await?;
         }
+        if request.include_variables {
+            self.require_contact_changes("include_variables").await?;
+        }
         let planner = self.contact_planner(scope, access).await?;
         let (page, next) = self.run(planner.search(request)).await?;
         Ok(Response::new(SearchContactsResponse {
@@ -79,6 +84,20 @@ impl history_server::History for HistoryService {
                 planner.tenant, request.call_id
             ))
         })
+    }
+
+    async fn list_contact_changes(
+        &self,
+        request: Request<ListContactChangesRequest>,
+    ) -> Result<Response<ListContactChangesResponse>, Status> {
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let (planner, request) = (self.contact_planner(scope, access).await?, request.into_inner());
+        self.require_contact_changes("the change feed").await?;
+        let (page, next) = self.run(planner.changes(&request)).await?;
+
+        let page = page.ok_or_else(|| planner.lost_cursor_status(&request))?;
+        let next_cursor = planner.encode_cursor(&next.unwrap_or_default());
+        Ok(Response::new(ListContactChangesResponse { next_cursor, ..page }))
     }
 
     async fn list_agent_activity(
@@ -211,6 +230,12 @@ impl HistoryService {
     async fn require_queue_visits(&self, what: &'static str) -> Result<(), Status> {
         let version = self.queries.read_local_directory(Directory::cluster_version).await;
         require_feature(version.unwrap_or(0), VersionedFeature(what, Feature::QueueVisits))
+    }
+
+    /// Refuses a request that the workers of the previous release would not understand.
+    async fn require_contact_changes(&self, what: &'static str) -> Result<(), Status> {
+        let version = self.queries.read_local_directory(Directory::cluster_version).await;
+        require_feature(version.unwrap_or(0), VersionedFeature(what, Feature::ContactChanges))
     }
 
     /// Returns the planner for reports. Like the statistics, they include the queues to which a

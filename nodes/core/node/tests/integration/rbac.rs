@@ -220,6 +220,7 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
         ],
     ),
     ("Search and export the history", &["History/SearchContacts", "History/GetContact"]),
+    ("Read the [change feed]", &["History/ListContactChanges"]),
     (
         "View the activity and reports of all agents",
         &["History/ListAgentActivity", "History/GetAgentReport"],

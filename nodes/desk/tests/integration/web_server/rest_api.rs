@@ -76,6 +76,15 @@ impl History for FakeHistory {
         Err(Status::unavailable("the database is down"))
     }
 
+    async fn list_contact_changes(
+        &self,
+        _: Request<proto::v1::ListContactChangesRequest>,
+    ) -> Result<Response<proto::v1::ListContactChangesResponse>, Status> {
+        let mut status = Status::out_of_range("the database has gone back in time");
+        status.metadata_mut().insert(api_types::GONE_METADATA, 1.into());
+        Err(status)
+    }
+
     async fn list_missed_recordings(
         &self,
         _: Request<ListMissedRecordingsRequest>,
@@ -144,6 +153,7 @@ async fn failures_have_the_right_status_and_headers() {
         ("GET /contacts/", BEARER, "", 404, "openapi.json lists them all"),
         ("GET /config/queue", BEARER, "", 404, "(allowed: numbers, queues, "),
         ("POST /config/queues/a", BEARER, "", 405, "allow: delete, get, head, put\r"),
+        ("GET /contact-changes?cursor=1", BEARER, "", 410, "\"code\":\"gone\""),
         ("POST /config", too_long.as_str(), "", 413, "larger than 256 kib"),
         ("POST /config", BEARER, "kind: Queue", 415, "must be application/yaml or"),
         ("POST /agents/a/not-ready", BEARER, "{}", 415, "must be application/json"),

@@ -1,5 +1,6 @@
 //! Implements `cordctl contact`, which searches the history database and reports from it.
 
+mod contact_changes;
 mod contact_report;
 mod contact_views;
 mod performance_report;
@@ -42,6 +43,7 @@ pub(crate) enum ContactCommand {
         #[arg(long, value_name = "N")]
         contact_id: Option<u64>,
     },
+    Changes(contact_changes::ChangesArgs),
     Report(Box<contact_report::ContactReportArgs>),
     Performance(Box<performance_report::PerformanceArgs>),
 }
@@ -101,6 +103,7 @@ cordctl contact get 5f0c1d2e3a4b6978
 cordctl contact report --from 2026-05-01 --until 2026-06-01
 cordctl contact list --agent anna --date yesterday --min-duration 10m
 cordctl contact list --from 2026-05-01 --all -o csv > contacts.csv
+cordctl contact changes --from yesterday -o json
 cordctl contact report --group-by agent --from monday --sort-by=-fcr
 cordctl contact report --group-by day --queue support --from=-4w
 cordctl contact performance --queue support --interval 30m --date yesterday
@@ -121,6 +124,7 @@ pub(crate) async fn run(
             let contact = cluster.send(&what, request, HistoryClient::get_contact).await?;
             contact_views::show(&contact, output)
         }
+        ContactCommand::Changes(args) => contact_changes::run(args, cluster, output).await,
         ContactCommand::Report(args) => contact_report::run(*args, cluster, output).await,
         ContactCommand::Performance(args) => performance_report::run(*args, cluster, output).await,
     }

@@ -1,14 +1,18 @@
 //! Stores and reads the answers to the fields of call scripts.
 
+use std::collections::BTreeMap;
+
 use api_types::v1::{AnswerFormat, ContactRecord, Record, ScriptAnswer, record::Kind};
 
 use crate::{
     Database, Error, Transaction, Value,
     columns::{self, name, signed, text},
+    statement::key_equals,
 };
 
 sql_row! {
     struct AnswerRow {
+        contact_id: u64,
         field: String,
         value: String,
         label: String as OrDefault,
@@ -43,30 +47,33 @@ pub(crate) async fn insert(tx: &mut Transaction, records: &[Record]) -> Result<(
     tx.insert("stored_script_answers", rows, "ON CONFLICT DO NOTHING").await
 }
 
-/// Returns the latest answer to each field of a contact, oldest first.
-pub(crate) async fn of_contact(
-    db: &Database,
-    contact: &ContactRecord,
-) -> Result<Vec<ScriptAnswer>, Error> {
+/// Fills in the latest answer to each field of contacts, oldest first.
+pub(crate) async fn add_answers(db: &Database, contacts: &mut [ContactRecord]) -> Result<(), Error> {
     if !db.has_journal_tables().await? {
-        return Ok(Vec::new());
+        return Ok(());
     }
-    let sql = "SELECT @columns FROM script_answers
-        WHERE tenant = $1 AND call_id = $2 AND contact_id = $3 ORDER BY set_at, field";
-    let id = Value::Int(signed(contact.contact_id));
-    let params = [contact.tenant.as_str().into(), contact.call_id.as_str().into(), id];
-    let rows: Vec<AnswerRow> = db.fetch_all(sql, &params).await?;
-
-    let answer = |AnswerRow { field, value, label, format, agent, set_at_ms }| {
-        let format = AnswerFormat::WORDS.iter().find(|known| known.word == format);
-        ScriptAnswer {
-            field,
-            value,
-            label,
-            format: format.map_or(0, |it| it.value),
-            agent,
-            set_at_ms,
-        }
+    let sql = format!(
+        "SELECT @columns FROM script_answers WHERE tenant = $1 AND {} AND contact_id = $3
+        ORDER BY call_id",
+        key_equals(db.dialect(), "call_id", "$2")
+    );
+    let key = |contact: &ContactRecord| {
+        let id = Value::Int(signed(contact.contact_id));
+        vec![contact.tenant.as_str().into(), contact.call_id.as_str().into(), id]
     };
-    Ok(rows.into_iter().map(answer).collect())
+    let keys = contacts.iter().map(key).collect();
+    let mut rows: Vec<AnswerRow> = db.fetch_each(&sql, keys).await?;
+    rows.sort_by(|a, b| (a.set_at_ms, &a.field).cmp(&(b.set_at_ms, &b.field)));
+
+    let mut answers = BTreeMap::<u64, Vec<ScriptAnswer>>::new();
+    for AnswerRow { contact_id, field, value, label, format, agent, set_at_ms } in rows {
+        let format = AnswerFormat::WORDS.iter().find(|known| known.word == format);
+        let format = format.map_or(0, |it| it.value);
+        let answer = ScriptAnswer { field, value, label, format, agent, set_at_ms };
+        answers.entry(contact_id).or_default().push(answer);
+    }
+    for contact in contacts {
+        contact.script_answers = answers.remove(&contact.contact_id).unwrap_or_default();
+    }
+    Ok(())
 }

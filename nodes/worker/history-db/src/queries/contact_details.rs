@@ -82,7 +82,7 @@ pub(super) async fn run(
     };
     contact_speech::add_categories(db, std::slice::from_mut(&mut contact)).await?;
     contact.conversation = contact_speech::conversation(db, &contact).await?;
-    contact.script_answers = crate::contacts::script_answers::of_contact(db, &contact).await?;
+    crate::contacts::script_answers::add_answers(db, std::slice::from_mut(&mut contact)).await?;
     let id = [Value::Int(signed(contact.contact_id))];
     let call = [
         task.tenant.as_str().into(),

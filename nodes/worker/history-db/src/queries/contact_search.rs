@@ -93,15 +93,23 @@ pub(super) async fn run(
     }
     contacts.sort_unstable_by_key(|contact| Reverse((contact.started_at_ms, contact.contact_id)));
     contacts.dedup_by_key(|contact| contact.contact_id);
-    let next = cut_page(&mut contacts, task).map(|last| HistoryPagePosition {
-        started_ms: last.started_at_ms,
-        contact_id: last.contact_id,
-        ..HistoryPagePosition::default()
-    });
+    let mut has_more = cut_page(&mut contacts, task).is_some();
     contact_speech::add_categories(db, &mut contacts).await?;
     if filter.include_notes {
         super::contact_notes::add_notes(db, &mut contacts).await?;
     }
+    if filter.include_variables {
+        super::contact_variables::add_variables(db, &mut contacts).await?;
+    }
+
+    let count = super::rows_that_fit(&contacts);
+    has_more |= count < contacts.len();
+    contacts.truncate(count);
+    let next = contacts.last().filter(|_| has_more).map(|last| HistoryPagePosition {
+        started_ms: last.started_at_ms,
+        contact_id: last.contact_id,
+        ..HistoryPagePosition::default()
+    });
     let page = SearchContactsResponse { contacts, next_page_token: String::new() };
     Ok((page, next))
 }

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::TranscriptJob;
 use crate::{
-    Database, Error, Transaction, Value, columns, transcript_queries::text_index, value::time_text,
+    Database, Error, Transaction, Value, columns, contacts::change_feed, transcript_queries::text_index, value::time_text,
     webhook_outbox,
 };
 
@@ -49,6 +49,9 @@ impl Database {
         for row in tx.fetch_all::<PublishedRow>(sql, &params).await? {
             insert_text(&mut tx, job, transcript, row.started_at_ms).await?;
             text_index::insert(&mut tx, job.transcript_id).await?;
+            if !transcript.categories.is_empty() {
+                change_feed::record_calls(&mut tx, &job.tenant, vec![row.call_id.clone()]).await?;
+            }
             let event = (WebhookEventType::TranscriptReady, event_data(&row, transcript));
             webhook_outbox::enqueue_worker_event(
                 &mut tx,

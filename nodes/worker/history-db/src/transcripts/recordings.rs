@@ -5,7 +5,8 @@ use api_types::erasure::is_external_party;
 use super::{delete, queue_jobs};
 use crate::{
     Error, Transaction,
-    statement::{hex_id_list, with_key},
+    contacts::change_feed,
+    statement::{hex_id_list, id_list, with_key},
 };
 
 /// Replaces a recording's transcript with a pending one, because its audio is new. A recording whose
@@ -37,7 +38,16 @@ pub(crate) async fn delete_for_recordings(
         "SELECT transcript_id FROM stored_transcripts WHERE tenant = $1 AND recording_id IN {}",
         hex_id_list(recordings)
     );
-    let ids = tx.fetch_all(&sql, &[tenant.into()]).await?;
+    let ids: Vec<i64> = tx.fetch_all(&sql, &[tenant.into()]).await?;
+    if ids.is_empty() {
+        return Ok(());
+    }
+
+    // The contacts lose the transcripts' categories.
+    let sql =
+        format!("SELECT call_id FROM contact_categories WHERE transcript_id IN {}", id_list(&ids));
+    let calls: Vec<String> = tx.fetch_all(&sql, &[]).await?;
+    change_feed::record_calls(tx, tenant, calls).await?;
     delete(tx, &ids).await
 }
 

@@ -174,6 +174,30 @@ async fn a_transcript_is_deleted_with_its_recording_unless_it_is_held() {
 }
 
 #[tokio::test]
+async fn change_feed_reports_the_categories_of_a_transcript_and_their_deletion() {
+    use crate::tests::{answered_call, cdr, change_feed::FeedClient};
+
+    for test in TestDatabase::both() {
+        let db = test.open();
+        let mut client = FeedClient::default();
+        let mut categories = async || -> Vec<Vec<String>> {
+            client.sync(&db).await.into_iter().map(|contact| contact.categories).collect()
+        };
+        store(&db, "", [ended(1)]).await;
+        append(&db, "c", vec![cdr("", answered_call(1, START_MS))]).await;
+        publish_all(&db).await;
+        assert_eq!(categories().await, [names(&[])]);
+
+        let job = claim_transcript(&db, LATER_MS).await.expect("the job is due");
+        assert!(finish(&db, &job, "anna").await);
+        assert_eq!(categories().await, [names(&["refunds"])]);
+
+        assert!(db.delete_recording("main", None, 1).await.expect("it succeeds").is_some());
+        assert_eq!(categories().await, [names(&[])]);
+    }
+}
+
+#[tokio::test]
 async fn a_transcript_is_deleted_with_its_voicemail_and_stays_deleted() {
     for test in TestDatabase::both() {
         let db = test.open();
