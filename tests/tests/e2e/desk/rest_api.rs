@@ -673,7 +673,11 @@ fn manage_tokens(Centre { api, token, .. }: &Centre) -> anyhow::Result<()> {
 
 fn delete_personal_data(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
     api.check("DELETE /voicemails/1", "/state", "deleted")?;
+    let head = api.check("GET /contact-changes?from=now", "/changes", json!([]))?;
     api.check(&format!(r#"POST /erasures {{"number": "{CALLER_ID}"}}"#), "/complete", true)?;
+    let changes = format!("GET /contact-changes?cursor={}", text(&head["next_cursor"])?);
+    api.check(&changes, "/changes/0/erased", true)?;
+    api.expect(400, "GET /contact-changes?cursor=12ab")?;
     api.check(&format!("GET /contacts?caller={CALLER_ID}"), "/contacts", json!([]))?;
     api.check("GET /evaluations/1", "/details/notes", json!([]))?;
     let contact = api.send(&format!("GET /contacts/{call}"))?;
@@ -683,7 +687,11 @@ fn delete_personal_data(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
 
 #[test]
 fn examples_in_the_manual_work() -> anyhow::Result<()> {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/http-api.md");
+    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
+    let mut pages = String::new();
+    for page in ["http-api.md", "change-feed.md"] {
+        pages += &fs::read_to_string(docs.join(page))?;
+    }
     let binary = binary("cordboard")?;
     let mut shell =
         DocCommandShell::open(binary.parent().context("the binary has no parent")?, &[])?;
@@ -692,7 +700,7 @@ $ export HOME=$PWD no_proxy=127.0.0.1; unset XDG_CONFIG_HOME CORDCTL_CONFIG
 $ cordboard dev --dir dev --nodes 1 --gateways 1 > dev.log 2>&1 &
 $ grep -x ready dev.log
 ```\n";
-    let steps = steps(&(start.to_owned() + &fs::read_to_string(page)?))?;
+    let steps = steps(&(start.to_owned() + &pages))?;
     steps.iter().try_for_each(|step| shell.run_step(step))
 }
 

@@ -73,8 +73,19 @@ pub(crate) fn restore_and_check(
     database: &TestDatabase,
 ) -> anyhow::Result<()> {
     let prepared = fixture.prepare_changes()?;
-    restore_after(fixture, database, |fixture| fixture.make_changes(prepared))?;
-    check_automatic_recovery(fixture)
+    let mut cursor = String::new();
+    restore_after(fixture, database, |fixture| {
+        fixture.make_changes(prepared)?;
+        let feed = fixture.cordctl(&["contact", "changes", "--from", "+1h"])?;
+        feed["next_cursor"].as_str().context("the feed has no cursor")?.clone_into(&mut cursor);
+        Ok(())
+    })?;
+    check_automatic_recovery(fixture)?;
+
+    let feed = fixture.cluster.cordctl(&["contact", "changes", "--cursor", &cursor])?;
+    let feed = combined_output(&feed);
+    ensure!(feed.contains("gone back in time"), "the cursor survived the restore: {feed}");
+    Ok(())
 }
 
 /// Checks that the cluster recovers from a rewind without an admin, and reports what it has done.

@@ -644,6 +644,10 @@ fn search_contacts(cli: &Cli, call: &str) -> anyhow::Result<()> {
     let csv = cli.text("contact list --number 5000 --limit 2 -o csv")?;
     ensure!(csv.starts_with("TENANT,CALL,") && csv.lines().count() == 3, "{csv}");
     ensure!(cli.run("contact list --tenant acme --all")? == json!([]));
+    let feed = cli.run("contact changes --limit 1")?;
+    ensure!(feed["has_more"] == true && feed["changes"][0]["call_id"].is_string(), "{feed}");
+    let cursor = feed["next_cursor"].as_str().unwrap_or_default();
+    ensure!(cli.text(&format!("contact changes --cursor {cursor}"))?.contains("No more changes"));
     let report = cli.run("contact report --group-by day --from yesterday")?;
     ensure!(report["total"]["answered"].as_u64() > Some(0), "{report}");
     let report = cli.run("contact performance --interval hour --from yesterday")?;

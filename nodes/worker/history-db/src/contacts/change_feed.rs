@@ -9,8 +9,8 @@ use api_types::v1::{Record, record::Kind};
 
 use super::NewContact;
 use crate::{
-    Error, Transaction, Value, columns, database::transaction::ROWS_PER_STEP, statement::key_equals,
-    value::system_time_ms,
+    Error, Transaction, Value, columns, database::transaction::ROWS_PER_STEP,
+    statement::key_equals, value::system_time_ms,
 };
 
 sql_row! {

@@ -48,7 +48,10 @@ pub(crate) async fn insert(tx: &mut Transaction, records: &[Record]) -> Result<(
 }
 
 /// Fills in the latest answer to each field of contacts, oldest first.
-pub(crate) async fn add_answers(db: &Database, contacts: &mut [ContactRecord]) -> Result<(), Error> {
+pub(crate) async fn add_answers(
+    db: &Database,
+    contacts: &mut [ContactRecord],
+) -> Result<(), Error> {
     if !db.has_journal_tables().await? {
         return Ok(());
     }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use api_types::v1::{
-    CallRecord, ContactChange, ContactRecord, DispositionRecord, EraseHistoryTask, ErasedCall,
-    ExpireHistoryTask, GetContactRequest, HistoryPagePosition, HistoryQueryTask, HistoryVisibility,
-    ListContactChangesRequest, Record, ScriptAnswer, Tombstone, CallVariable, erase_history_task::Step,
-    history_query_result::Reply, history_query_task::Query, record::Kind,
+    CallRecord, CallVariable, ContactChange, ContactRecord, DispositionRecord, EraseHistoryTask,
+    ErasedCall, ExpireHistoryTask, GetContactRequest, HistoryPagePosition, HistoryQueryTask,
+    HistoryVisibility, ListContactChangesRequest, Record, ScriptAnswer, Tombstone,
+    erase_history_task::Step, history_query_result::Reply, history_query_task::Query, record::Kind,
 };
 
 use super::{START_MS, answered_call, append, cdr, disposition, record, select};
@@ -62,7 +62,8 @@ impl FeedClient {
 
     /// Compares the copy with each contact as `GetContact` returns it.
     async fn assert_complete(&self, db: &Database, context: &str) {
-        let calls = select(db, "SELECT call_id FROM contacts WHERE tenant = 'main' ORDER BY 1").await;
+        let calls =
+            select(db, "SELECT call_id FROM contacts WHERE tenant = 'main' ORDER BY 1").await;
         assert!(self.copy.keys().eq(&calls), "{context}: {:?} is not {calls:?}", self.copy.keys());
         for (call_id, change) in &self.copy {
             let request = GetContactRequest { call_id: call_id.clone(), contact_id: 0 };
@@ -128,7 +129,8 @@ async fn copy_equals_the_history_after_random_changes_by_concurrent_shards() {
         for round in 0..40_u64 {
             let mut batch = |shard: u64| -> Vec<Record> {
                 let change = |index: u64| {
-                    let (call, at_ms) = (rng.u64(1..=40), START_MS + round * 10 + shard * 4 + index);
+                    let (call, at_ms) =
+                        (rng.u64(1..=40), START_MS + round * 10 + shard * 4 + index);
                     match rng.u8(..5) {
                         0 => disposition("", call, at_ms, &format!("code{round}")),
                         1 => note_and_answer(call, at_ms),
@@ -214,7 +216,8 @@ async fn feed_has_older_contacts_and_follows_visibility_and_retention() {
             ..answered_call(3, system_time_ms())
         };
         append(&db, "test", vec![cdr("", night)]).await;
-        let visibility = Some(HistoryVisibility { teams: vec!["day".into()], ..Default::default() });
+        let visibility =
+            Some(HistoryVisibility { teams: vec!["day".into()], ..Default::default() });
         let mut supervisor = FeedClient { visibility, ..FeedClient::default() };
         assert_eq!(supervisor.synced_calls(&db).await, [2, 1]);
 
@@ -232,10 +235,8 @@ async fn page_of_large_contacts_ends_early_and_loses_none() {
     let test = TestDatabase::sqlite();
     let db = test.open();
     let large = |call: u64| {
-        let variable = |index: u64| CallVariable {
-            name: format!("v{index}"),
-            value: "x".repeat(1_000),
-        };
+        let variable =
+            |index: u64| CallVariable { name: format!("v{index}"), value: "x".repeat(1_000) };
         let kept = (0..100).map(variable).collect();
         cdr("", CallRecord { kept, ..answered_call(call, START_MS) })
     };

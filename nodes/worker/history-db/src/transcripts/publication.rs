@@ -8,8 +8,8 @@ use serde_json::{Value as Json, json};
 
 use super::TranscriptJob;
 use crate::{
-    Database, Error, Transaction, Value, columns, contacts::change_feed, transcript_queries::text_index, value::time_text,
-    webhook_outbox,
+    Database, Error, Transaction, Value, columns, contacts::change_feed,
+    transcript_queries::text_index, value::time_text, webhook_outbox,
 };
 
 sql_row! {

@@ -49,7 +49,8 @@ pub(super) async fn run(
         from: args.from.unwrap_or_default(),
         page_size: args.limit,
     };
-    let feed = cluster.send("contact changes", request, HistoryClient::list_contact_changes).await?;
+    let feed =
+        cluster.send("contact changes", request, HistoryClient::list_contact_changes).await?;
 
     let json = json_object! { feed => changes, next_cursor, has_more };
     let contacts: Vec<_> = feed.changes.iter().filter_map(|it| it.contact.clone()).collect();
