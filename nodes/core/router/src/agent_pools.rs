@@ -18,8 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::keys::ChannelSet;
 use crate::skills::level_of;
 use crate::{
-    Agent, AgentKey, AgentPresence, ItemKey, Membership, QueueConfig, QueueKey, RequirementsId,
-    Router, SkillLevel, Strategy, Timestamp,
+    AgentKey, AgentPresence, ItemKey, Membership, QueueKey, RequirementsId, Router, Strategy, Timestamp,
 };
 
 /// An upper bound for the sum of an agent's skill levels.
@@ -153,15 +152,15 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
     }
 
     fn add_to_pool(&mut self, key: AgentKey, member: Membership, index: usize, now: Timestamp) {
-        let agent = &mut self.agents[key];
-        let queue = &mut self.queues[member.queue];
-        let pool = &mut queue.pools[index];
-        if !agent.meets(pool.requirements) {
+        let requirements = self.queues[member.queue].pools[index].requirements;
+        if !self.agents[key].meets(requirements) {
             return;
         }
 
-        let required = self.skills.levels(pool.requirements);
-        let mut rank = rank_of(agent, Some(&member), &queue.config, required, now);
+        let mut rank = self.rank_of(key, member.queue, requirements, now);
+        let agent = &mut self.agents[key];
+        let queue = &mut self.queues[member.queue];
+        let pool = &mut queue.pools[index];
         let weight = match queue.config.strategy {
             Strategy::Random => Some(1),
             Strategy::WeightedRandom => Some(member.weight),
@@ -228,24 +227,25 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
             }
         }
     }
-}
 
-/// Returns an agent's rank in a queue, without the sample of a random strategy. `member` is `None`
-/// for an agent who takes an item from somebody else's queue.
-pub(crate) fn rank_of<A>(
-    agent: &Agent<A>,
-    member: Option<&Membership>,
-    config: &QueueConfig,
-    required: &[SkillLevel],
+/// Returns an agent's rank in a queue, without the sample of a random strategy. The agent need not
+/// be a member, because an agent can take an item from somebody else's queue.
+pub(crate) fn rank_of(
+    &self,
+    agent_key: AgentKey,
+    queue: QueueKey,
+    requirements: RequirementsId,
     now: Timestamp,
 ) -> AgentRank {
+    let (agent, config) = (&self.agents[agent_key], &self.queues[queue].config);
+    let (member, required) = (agent.membership(queue), self.skills.levels(requirements));
     let key = match (config.strategy, member) {
         (Strategy::MostSkilled, _) => {
             let levels = required.iter().map(|(skill, _)| level_of(&agent.config.skills, *skill));
             LEVELS_MAX - levels.map(u64::from).sum::<u64>()
         }
         (Strategy::LongestIdle | Strategy::Random | Strategy::WeightedRandom, _) | (_, None) => 0,
-        (Strategy::RoundRobin | Strategy::Linear, Some(member)) => u64::from(member.position),
+        (Strategy::RoundRobin | Strategy::Linear, Some(_)) => self.member_position(queue, agent_key).map_or(0, u64::from),
         (Strategy::FewestItems, Some(member)) => {
             u64::from(agent.load(member, config.window, now).items)
         }
@@ -268,4 +268,5 @@ pub(crate) fn rank_of<A>(
 
     let tier = member.map_or(1, |member| member.tier);
     AgentRank { tier, key, since, sequence: status.ready_order.sequence }
+}
 }

@@ -1,6 +1,6 @@
 //! Explains why an item went to an agent, and why not to the queue's other members.
 
-use crate::agent_pools::{AgentPool, rank_of};
+use crate::agent_pools::AgentPool;
 use crate::{
     AgentAvailability, AgentKey, Assignment, AssignmentCause, ItemKey, QueueKey, Router, Strategy,
     Timestamp,
@@ -57,10 +57,8 @@ impl Explanation {
 impl<A: Clone, Q: Clone> Router<A, Q> {
     /// Returns the figure by which a queue's strategy ranks an agent for a queued item.
     pub fn figure(&self, item: ItemKey, queue: QueueKey, agent: AgentKey, now: Timestamp) -> u64 {
-        let agent = &self.agents[agent];
-        let config = &self.queues[queue].config;
-        let required = self.skills.levels(self.items[item].requirements);
-        rank_of(agent, agent.membership(queue), config, required, now).figure(config.strategy, now)
+        let rank = self.rank_of(agent, queue, self.items[item].requirements, now);
+        rank.figure(self.queues[queue].config.strategy, now)
     }
 
     /// Explains an assignment. It must be called before the agents are reserved.

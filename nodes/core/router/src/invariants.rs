@@ -78,6 +78,8 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
             listed.sort_unstable();
             ensure!(self.queues.find(name) == Some(key), "queue {name}: wrong name index entry");
             ensure!(listed == members, "queue {name}: the member list is wrong");
+            let is_sorted = queue.members.is_sorted_by_key(|it| self.member_order(key, *it));
+            ensure!(is_sorted, "queue {name}: the member list is not sorted");
             ensure!(queue.member_counts == counts, "queue {name}: the member counts are wrong");
         }
         Ok(())

@@ -10,6 +10,9 @@ use crate::{
     Name, QueueKey, ReadyOrder, Router, Strategy, Timestamp, Workload,
 };
 
+/// The most agents who are inserted into a member list one by one. For more, sorting is faster.
+const INSERTIONS_MAX: usize = 64;
+
 /// An agent's membership in a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Membership {
@@ -21,8 +24,6 @@ pub struct Membership {
     pub weight: u8,
     /// The load with which the agent was credited on logging in or joining the queue.
     pub baseline: Load,
-    /// The agent's index in the queue's member list.
-    pub(crate) position: u32,
 }
 
 impl Membership {
@@ -33,7 +34,6 @@ impl Membership {
             tier: tier.clamp(1, 9) as u8,
             weight: weight.clamp(1, 100) as u8,
             baseline: Load::default(),
-            position: 0,
         }
     }
 
@@ -48,6 +48,15 @@ impl Membership {
 /// them lets the router sort each member list only once.
 #[derive(Debug, Default)]
 pub struct AgentChanges(BTreeMap<AgentKey, Vec<Membership>>);
+
+/// How a configuration change affects one member list. An agent whose tier or weight has changed
+/// both leaves and joins.
+#[derive(Default)]
+struct MemberListChange {
+    /// The agents who leave, in key order.
+    left: Vec<AgentKey>,
+    joined: Vec<AgentKey>,
+}
 
 impl AgentChanges {
     /// Returns the affected agents in key order.
@@ -100,7 +109,6 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
         for member in &mut memberships {
             if let Some(previous) = agent.membership(member.queue) {
                 member.baseline = previous.baseline;
-                member.position = previous.position;
             }
         }
         let previous = std::mem::replace(&mut agent.status.memberships, memberships);
@@ -122,22 +130,23 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
     /// Updates the member lists that a configuration change affects, and schedules the changed
     /// agents and queues for distribution.
     pub fn apply_agent_changes(&mut self, changes: &AgentChanges, now: Timestamp) {
-        let mut new_members: BTreeMap<QueueKey, Vec<AgentKey>> = BTreeMap::new();
+        let mut lists: BTreeMap<QueueKey, MemberListChange> = BTreeMap::new();
         for (key, before) in &changes.0 {
             let agent = &self.agents[*key];
             for left in before.iter().filter(|it| !it.is_among(agent.memberships())) {
-                new_members.entry(left.queue).or_default();
+                lists.entry(left.queue).or_default().left.push(*key);
             }
             for joined in agent.memberships().iter().filter(|it| !it.is_among(before)) {
-                new_members.entry(joined.queue).or_default().push(*key);
+                lists.entry(joined.queue).or_default().joined.push(*key);
             }
             if agent.has_free_capacity() {
                 self.worklist.agents.push(*key);
             }
         }
 
-        for (queue, agents) in new_members {
-            self.update_member_list(queue, &agents, now);
+        for (queue, change) in lists {
+            self.change_members(queue, &change);
+            self.review_members(queue, now);
         }
     }
 
@@ -196,7 +205,7 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
     }
 
     /// Ends all memberships of an agent, who may still finish their items. Afterwards, call
-    /// [`Router::update_member_list`] for the queues that the agent was in.
+    /// [`Router::review_members`] for the queues that the agent was in.
     pub fn retire_agent(&mut self, key: AgentKey) {
         self.leave_pools(key, ChannelSet::default());
         self.move_member_counts(key, Some(self.agents[key].availability), None);
@@ -290,17 +299,14 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
         }
     }
 
-    /// Sorts a queue's member list after agents have left it or `new_members` have joined.
-    pub fn update_member_list(&mut self, key: QueueKey, new_members: &[AgentKey], now: Timestamp) {
+    /// Reviews a queue's waiting items and its agents' ranks after agents have left it or joined.
+    pub fn review_members(&mut self, key: QueueKey, now: Timestamp) {
         // A tier may have lost its last member, or gained its first.
         self.worklist.queues.insert(key);
-
         let Some(queue) = self.queues.get(key) else { return };
-        let members: Vec<AgentKey> = queue.members.iter().chain(new_members).copied().collect();
-        self.set_members(key, &members);
 
         // These strategies rank agents by their position in the list.
-        if matches!(self.queues[key].config.strategy, Strategy::RoundRobin | Strategy::Linear) {
+        if matches!(queue.config.strategy, Strategy::RoundRobin | Strategy::Linear) {
             self.rerank_agents(key, now);
         }
     }
@@ -319,36 +325,74 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
         }
     }
 
+    /// Returns an agent's index in a queue's member list, or `None` if the agent is not a member.
+    pub(crate) fn member_position(&self, queue: QueueKey, agent: AgentKey) -> Option<u32> {
+        let (members, order) = (&self.queues[queue].members, self.member_order(queue, agent)?);
+        let position = members.partition_point(|it| self.member_order(queue, *it) < Some(order));
+        debug_assert_eq!(members.get(position), Some(&agent), "the list is up to date");
+        Some(position as u32)
+    }
+
+    /// Returns the key by which a queue's member list is sorted, or `None` for a non-member.
+    pub(crate) fn member_order(&self, queue: QueueKey, agent: AgentKey) -> Option<(u8, u8, &str)> {
+        let row = self.agents.get(agent)?;
+        let member = row.membership(queue)?;
+        Some((member.tier, u8::MAX - member.weight, &**row.name()))
+    }
+
+    /// Updates a queue's member list without reading the rows of all members. The member counts are
+    /// already up to date.
+    fn change_members(&mut self, key: QueueKey, MemberListChange { left, joined }: &MemberListChange) {
+        let Some(queue) = self.queues.get(key) else { return };
+        if joined.len() > INSERTIONS_MAX {
+            let members: Vec<AgentKey> = queue.members.iter().chain(joined).copied().collect();
+            return self.set_members(key, &members);
+        }
+
+        let last_chosen = self.last_chosen_member(key);
+        let mut members = std::mem::take(&mut self.queues[key].members);
+        if !left.is_empty() {
+            members.retain(|agent| left.binary_search(agent).is_err());
+        }
+        for agent in joined {
+            let order = self.member_order(key, *agent);
+            let position = members.partition_point(|it| self.member_order(key, *it) < order);
+            members.insert(position, *agent);
+        }
+
+        self.queues[key].members = members;
+        self.queues[key].cursor = last_chosen.and_then(|agent| self.member_position(key, agent));
+    }
+
+    /// Returns the agent after whom round robin continues. That is the one who was chosen last or, if
+    /// that agent has left the queue, the nearest earlier one who remains.
+    fn last_chosen_member(&self, key: QueueKey) -> Option<AgentKey> {
+        let queue = &self.queues[key];
+        let earlier = queue.members.iter().take(queue.cursor? as usize + 1);
+        earlier.rev().copied().find(|agent| self.member_order(key, *agent).is_some())
+    }
+
     /// Sets a queue's member list to those of `agents` who are members, without duplicates.
     fn set_members(&mut self, key: QueueKey, agents: &[AgentKey]) {
-        let sort_key = |agent: &AgentKey| {
-            let row = self.agents.get(*agent)?;
-            let member = row.membership(key)?;
-            Some((member.tier, u8::MAX - member.weight, &**row.name(), *agent))
-        };
-        let mut order: Vec<(u8, u8, &str, AgentKey)> = agents.iter().filter_map(sort_key).collect();
+        let with_order = |agent: &AgentKey| Some((self.member_order(key, *agent)?, *agent));
+        let mut order: Vec<_> = agents.iter().filter_map(with_order).collect();
         // The stable sort is fast here, because only the new members are out of order.
         order.sort();
         order.dedup();
-        let members: Vec<AgentKey> = order.into_iter().map(|(.., agent)| agent).collect();
+        let members: Vec<AgentKey> = order.into_iter().map(|(_, agent)| agent).collect();
 
-        // Round robin continues after the agent who was chosen last or, if that agent has left,
-        // after the nearest earlier agent who remains.
+        // A restored queue has its cursor before it has members.
+        let last_chosen = self.last_chosen_member(key);
         let queue = &mut self.queues[key];
-        if let Some(last) = queue.cursor
-            && !queue.members.is_empty()
-        {
-            let mut earlier = queue.members.iter().take(last as usize + 1).rev();
-            let position = earlier.find_map(|agent| members.iter().position(|it| it == agent));
+        if !queue.members.is_empty() {
+            let position = last_chosen.and_then(|agent| members.iter().position(|it| *it == agent));
             queue.cursor = position.map(|at| at as u32);
         }
 
         queue.member_counts = MemberCounts::default();
-        for (position, agent) in (0..).zip(&members) {
-            let agent = &mut self.agents[*agent];
+        for agent in members.iter().map(|agent| &self.agents[*agent]) {
             let availability = agent.availability.of(queue.channel);
-            if let Some(member) = agent.status.memberships.iter_mut().find(|it| it.queue == key) {
-                member.position = position;
+            if let Some(member) = agent.membership(key) {
                 queue.member_counts[usize::from(member.tier)][availability as usize] += 1;
             }
         }

@@ -127,15 +127,12 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
         agent: AgentKey,
         cause: AssignmentCause,
     ) -> Assignment {
-        let row = &mut self.queues[queue];
-
         // Any offer counts as the agent's turn in round robin, even if another rule chose the agent.
-        if let Some(member) = self.agents[agent].membership(queue) {
-            debug_assert!((member.position as usize) < row.members.len(), "the list is up to date");
-            row.cursor = Some(member.position);
+        if let Some(position) = self.member_position(queue, agent) {
+            self.queues[queue].cursor = Some(position);
         }
 
-        let timeout_ms = row.config.offer_timeout_ms;
+        let timeout_ms = self.queues[queue].config.offer_timeout_ms;
         let other_agents = Vec::new();
         Assignment { item, queue, agent, other_agents, is_group: false, timeout_ms, cause }
     }

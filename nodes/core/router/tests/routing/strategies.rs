@@ -50,7 +50,7 @@ fn round_robin_continues_after_a_member_has_left() {
     client.run(|router, now| {
         router.retire_agent(ben);
         router.remove_agent(ben);
-        router.update_member_list(queue, &[], now);
+        router.review_members(queue, now);
     });
     assert_eq!(serve_all(&mut client, queue, [1; 2]), [cleo, anna]);
 }
