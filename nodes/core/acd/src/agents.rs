@@ -65,8 +65,7 @@ pub(crate) fn log_out_agent(cx: &mut Context<impl AgentHooks>, name: &str) -> Co
 }
 
 /// Logs a deactivated agent out and removes their SIP registrations. A connected call finishes first.
-pub(crate) fn deactivate_agent(cx: &mut Context<impl AgentHooks>, name: &str) {
-    let Ok(key) = cx.agent_key(name) else { return };
+pub(crate) fn deactivate_agent(cx: &mut Context<impl AgentHooks>, key: AgentKey) {
     if !cx.router[key].is_logged_out() {
         stop_taking_calls(cx, key, NextPresence::LoggedOut, "logged-out");
     }

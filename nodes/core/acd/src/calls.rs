@@ -15,7 +15,7 @@ mod transfer_targets;
 mod transfers;
 mod warm_transfers;
 
-pub(crate) use call_forwarding::{forward, forward_direct, no_answer_rule};
+pub(crate) use call_forwarding::{forward, forward_direct, no_answer_rule, stop_ringing_mobile};
 pub(crate) use call_hooks::CallHooks;
 pub(crate) use call_refusals::{report_refusal, report_release};
 pub(crate) use conference_participants::control_participant;

@@ -29,7 +29,7 @@ use agent_config::{
     agent_policy, has_agent_document, remove_agents, routing_config, update_agents,
 };
 use config_references::ConfigReferenceChecker;
-use config_removals::remove_queues;
+use config_removals::{deactivate_agent, remove_queues};
 use config_validation::check_partial_change;
 use live_call_updates::{capture_previous_config, reconcile_calls, reconcile_legs};
 use queue_config::{refresh_changed_queues, set_queue_policy, update_queues, update_sticky_window};
@@ -159,7 +159,7 @@ fn apply_config_change(cx: &mut Context<Parts>, change: &ConfigChange) {
     reconcile_legs(cx, &previous);
 
     for document in change.upserted(config_document::agent).filter(|agent| agent.deactivated) {
-        crate::agents::deactivate_agent(cx, &document.name);
+        deactivate_agent(cx, &document.name);
     }
 
     // Removals come last, so that calls and agents have already moved to what replaces them.

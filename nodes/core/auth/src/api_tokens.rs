@@ -120,18 +120,6 @@ impl Authenticator {
         self.current().is_ok_and(|snapshot| snapshot.api_tokens.contains(tenant.wire_name(), name))
     }
 
-    /// Checks that the user's API token is still valid. Users without one always pass.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the token has expired or was revoked.
-    pub fn check_api_token(&self, user: &AuthenticatedUser, now_ms: u64) -> Result<(), Status> {
-        if let Some(token) = &user.api_token {
-            self.current()?.valid_api_token(&token.sha256, now_ms)?;
-        }
-        Ok(())
-    }
-
     /// Counts a request against the rate limit of the user's API token. Users without one always
     /// pass.
     ///
@@ -267,14 +255,13 @@ mod tests {
             [
                 authenticator.authenticate(&value, now_ms).is_ok(),
                 authenticator.reload(&user, now_ms).is_ok(),
-                authenticator.check_api_token(&user, now_ms).is_ok(),
             ]
         };
-        assert_eq!((accepted(EXPIRY - 1), accepted(EXPIRY)), ([true; 3], [false; 3]));
+        assert_eq!((accepted(EXPIRY - 1), accepted(EXPIRY)), ([true; 2], [false; 2]));
 
         let (other, token) = new_token();
         update(&authenticator, vec![ApiToken { expires_at_ms: 0, ..token }]);
-        assert_eq!(accepted(NOW), [false; 3], "a new token of the same name revives nothing");
+        assert_eq!(accepted(NOW), [false; 2], "a new token of the same name revives nothing");
         assert!(authenticator.authenticate(&other, u64::MAX).is_ok(), "0 means no expiry");
     }
 

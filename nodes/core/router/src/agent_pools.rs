@@ -18,7 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::keys::ChannelSet;
 use crate::skills::level_of;
 use crate::{
-    AgentKey, AgentPresence, ItemKey, Membership, QueueKey, RequirementsId, Router, Strategy, Timestamp,
+    AgentKey, AgentPresence, ItemKey, Membership, QueueKey, RequirementsId, Router, Strategy,
+    Timestamp,
 };
 
 /// An upper bound for the sum of an agent's skill levels.
@@ -228,45 +229,49 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
         }
     }
 
-/// Returns an agent's rank in a queue, without the sample of a random strategy. The agent need not
-/// be a member, because an agent can take an item from somebody else's queue.
-pub(crate) fn rank_of(
-    &self,
-    agent_key: AgentKey,
-    queue: QueueKey,
-    requirements: RequirementsId,
-    now: Timestamp,
-) -> AgentRank {
-    let (agent, config) = (&self.agents[agent_key], &self.queues[queue].config);
-    let (member, required) = (agent.membership(queue), self.skills.levels(requirements));
-    let key = match (config.strategy, member) {
-        (Strategy::MostSkilled, _) => {
-            let levels = required.iter().map(|(skill, _)| level_of(&agent.config.skills, *skill));
-            LEVELS_MAX - levels.map(u64::from).sum::<u64>()
-        }
-        (Strategy::LongestIdle | Strategy::Random | Strategy::WeightedRandom, _) | (_, None) => 0,
-        (Strategy::RoundRobin | Strategy::Linear, Some(_)) => self.member_position(queue, agent_key).map_or(0, u64::from),
-        (Strategy::FewestItems, Some(member)) => {
-            u64::from(agent.load(member, config.window, now).items)
-        }
-        (Strategy::LeastActiveTime, Some(member)) => {
-            agent.load(member, config.window, now).active_ms
-        }
-        (Strategy::LeastOccupied, Some(_)) => agent.occupancy(config.window, now),
-    };
+    /// Returns an agent's rank in a queue, without the sample of a random strategy. The agent need not
+    /// be a member, because an agent can take an item from somebody else's queue.
+    pub(crate) fn rank_of(
+        &self,
+        agent_key: AgentKey,
+        queue: QueueKey,
+        requirements: RequirementsId,
+        now: Timestamp,
+    ) -> AgentRank {
+        let (agent, config) = (&self.agents[agent_key], &self.queues[queue].config);
+        let (member, required) = (agent.membership(queue), self.skills.levels(requirements));
+        let key = match (config.strategy, member) {
+            (Strategy::MostSkilled, _) => {
+                let levels =
+                    required.iter().map(|(skill, _)| level_of(&agent.config.skills, *skill));
+                LEVELS_MAX - levels.map(u64::from).sum::<u64>()
+            }
+            (Strategy::LongestIdle | Strategy::Random | Strategy::WeightedRandom, _)
+            | (_, None) => 0,
+            (Strategy::RoundRobin | Strategy::Linear, Some(_)) => {
+                self.member_position(queue, agent_key).map_or(0, u64::from)
+            }
+            (Strategy::FewestItems, Some(member)) => {
+                u64::from(agent.load(member, config.window, now).items)
+            }
+            (Strategy::LeastActiveTime, Some(member)) => {
+                agent.load(member, config.window, now).active_ms
+            }
+            (Strategy::LeastOccupied, Some(_)) => agent.occupancy(config.window, now),
+        };
 
-    let status = &agent.status;
-    let has_worked = status.last_item_end > 0 && status.last_item_end >= status.shift.from;
-    let since = if status.presence != AgentPresence::Ready {
-        // An agent who takes an item while not ready has no idle time.
-        now
-    } else if config.idle_since_last_item && has_worked {
-        status.last_item_end
-    } else {
-        status.ready_order.since
-    };
+        let status = &agent.status;
+        let has_worked = status.last_item_end > 0 && status.last_item_end >= status.shift.from;
+        let since = if status.presence != AgentPresence::Ready {
+            // An agent who takes an item while not ready has no idle time.
+            now
+        } else if config.idle_since_last_item && has_worked {
+            status.last_item_end
+        } else {
+            status.ready_order.since
+        };
 
-    let tier = member.map_or(1, |member| member.tier);
-    AgentRank { tier, key, since, sequence: status.ready_order.sequence }
-}
+        let tier = member.map_or(1, |member| member.tier);
+        AgentRank { tier, key, since, sequence: status.ready_order.sequence }
+    }
 }

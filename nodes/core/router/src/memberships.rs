@@ -342,7 +342,11 @@ impl<A: Clone, Q: Clone> Router<A, Q> {
 
     /// Updates a queue's member list without reading the rows of all members. The member counts are
     /// already up to date.
-    fn change_members(&mut self, key: QueueKey, MemberListChange { left, joined }: &MemberListChange) {
+    fn change_members(
+        &mut self,
+        key: QueueKey,
+        MemberListChange { left, joined }: &MemberListChange,
+    ) {
         let Some(queue) = self.queues.get(key) else { return };
         if joined.len() > INSERTIONS_MAX {
             let members: Vec<AgentKey> = queue.members.iter().chain(joined).copied().collect();

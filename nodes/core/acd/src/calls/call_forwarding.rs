@@ -1,13 +1,14 @@
 //! Applies agents' call forwarding rules: always, busy, unreachable and no answer. A rule for an
-//! agent's mobile applies only while the agent may dial that number.
+//! agent's mobile applies only while the agent may dial that number, and no rule applies to a
+//! deactivated agent.
 
 use router::AgentPreference;
 
 use super::dial_permissions::may_dial_mobile;
-use super::transfer_targets::{ring_group, try_next_target};
+use super::transfer_targets::{ring_group, stop_ringing_targets, try_next_target};
 use super::transfers::begin_transfer;
 use super::{CallHooks, transfer_to};
-use crate::call_store::{Call, TransferKind};
+use crate::call_store::{Call, CallState, ConnectedParty, ReleaseReason, TransferKind};
 use crate::calls::transfers::TimedTargets;
 use crate::commands::DiversionInfo;
 use crate::config_document::{ForwardWhen, Target};
@@ -53,6 +54,22 @@ pub(crate) fn forward(
     let mut reason = "unreachable";
     if !ring_group(cx, key, targets, &mut reason) {
         try_next_target(cx, key, reason);
+    }
+}
+
+/// Stops the calls that are ringing an agent's mobile, which continue with their next target. Scans all
+/// calls.
+pub(crate) fn stop_ringing_mobile(cx: &mut Context<impl CallHooks>, agent: AgentKey) {
+    let name = cx.router[agent].name().clone();
+    let forwarded = cx.calls.iter().filter(|(_, call)| call.mobile_owner() == Some(&*name));
+    for key in forwarded.map(|(key, _)| key).collect::<Vec<_>>() {
+        let CallState::Transferring(transfer) = &mut cx.calls[key].state else { continue };
+        if transfer.ringing.iter().any(|(party, _)| matches!(party, ConnectedParty::External(_))) {
+            let ringing = std::mem::take(&mut transfer.ringing);
+            cx.calls[key].is_forwarded_to_mobile = false;
+            stop_ringing_targets(cx, key, &ringing, None, ReleaseReason::Withdrawn, "withdrawn");
+            try_next_target(cx, key, "unreachable");
+        }
     }
 }
 
@@ -107,5 +124,6 @@ pub(super) fn is_forwarders_mobile(cx: &Context, call: &Call, number: &str) -> b
 }
 
 fn is_permitted(cx: &Context, agent: AgentKey, rule: &ForwardingRule) -> bool {
-    rule.mobile().is_none_or(|number| may_dial_mobile(cx, agent, number))
+    !cx.router[agent].policy.is_deactivated
+        && rule.mobile().is_none_or(|number| may_dial_mobile(cx, agent, number))
 }

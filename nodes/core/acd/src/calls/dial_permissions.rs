@@ -108,7 +108,11 @@ pub(crate) fn check_transfer_allowed(
     agent: AgentKey,
     target: &Target,
 ) -> Result<(), CommandRejection> {
-    let is_restricted = cx.centre.restrict_transfers || cx.calls[key].is_internal();
+    // A deactivated or deleted agent may pass their last customer on, but not to an external number.
+    let row = &cx.router[agent];
+    let has_left = (row.policy.is_deactivated || row.is_retired())
+        && Feature::UserAccounts.is_enabled(cx.cluster_version);
+    let is_restricted = cx.centre.restrict_transfers || cx.calls[key].is_internal() || has_left;
     if is_restricted && !may_transfer_to(cx, agent, target) {
         return wrong_state("the agent is not allowed to call this destination");
     }

@@ -191,7 +191,7 @@ fn try_agent(
     name: &str,
     ring_ms: u64,
 ) -> TransferTargetResult {
-    let Ok(agent) = cx.agent_key(name) else {
+    let Ok(agent) = cx.active_agent_key(name) else {
         return TransferTargetResult::Unavailable("unreachable");
     };
     if let Some((targets, is_ring_group, reason)) = active_forwarding(cx, agent) {

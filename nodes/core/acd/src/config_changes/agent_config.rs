@@ -202,7 +202,7 @@ pub(super) fn remove_agents(
         return cx.router.rebuild_member_lists();
     }
     for queue in affected_queues {
-        cx.router.update_member_list(queue, &[], cx.now);
+        cx.router.review_members(queue, cx.now);
     }
 }
 

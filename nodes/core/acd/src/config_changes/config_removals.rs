@@ -1,7 +1,10 @@
-//! Removes the agents and queues that were deleted from the configuration. Their waiting and
-//! ringing calls are handled at once, and their connected calls are allowed to finish.
+//! Removes the agents and queues that were deleted from the configuration, and stops routing calls to
+//! deactivated agents. Their waiting and ringing calls are handled at once, and their connected calls
+//! are allowed to finish.
 
 use std::collections::BTreeSet;
+
+use cluster_version::Feature;
 
 use super::ConfigChange;
 use super::live_call_updates::names_of_kind;
@@ -11,8 +14,18 @@ use crate::parts::{self, Parts};
 use crate::slab_table::{AgentKey, QueueKey};
 use crate::{agents, calls, queues, statistics, waiting_calls};
 
+pub(super) fn deactivate_agent(cx: &mut Context<Parts>, name: &str) {
+    let Ok(key) = cx.agent_key(name) else { return };
+    agents::deactivate_agent(cx, key);
+    calls::stop_ringing_mobile(cx, key);
+    clear_agent_references(cx, key);
+}
+
 pub(super) fn remove_agent(cx: &mut Context<Parts>, key: AgentKey) {
     statistics::flush_team_statistics(cx, key);
+    if Feature::UserAccounts.is_enabled(cx.cluster_version) {
+        calls::stop_ringing_mobile(cx, key);
+    }
 
     let reserved = cx.router[key].reserved_item();
     let id = reserved.map_or(0, |call| cx.calls[call].id());
@@ -31,7 +44,7 @@ pub(super) fn remove_agent(cx: &mut Context<Parts>, key: AgentKey) {
     }
 }
 
-/// Clears every reference that calls have to a removed agent. Scans all calls.
+/// Clears every reference that calls have to a removed or deactivated agent. Scans all calls.
 fn clear_agent_references(cx: &mut Context, agent: AgentKey) {
     for key in cx.calls.keys() {
         let call = &mut cx.calls[key];

@@ -200,7 +200,7 @@ fn preferred_agent(
     if let Some(number) = number.filter(|number| !number.agent.is_empty())
         && call.parts.is_empty()
         && call.history.is_empty()
-        && let Ok(agent) = cx.agent_key(&number.agent)
+        && let Ok(agent) = cx.active_agent_key(&number.agent)
     {
         let until =
             (number.direct_seconds > 0).then(|| joined + u64::from(number.direct_seconds) * 1000);

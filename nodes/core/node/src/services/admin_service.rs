@@ -21,7 +21,6 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::{
     access_control::TenantAccessLevel,
-    api_token_guard::ApiTokenGuard,
     call_monitoring_api,
     call_record_stream::{CallRecordStreams, RecordBatchStream},
     cluster_querier::{ClusterQuerier, validate_call_id},
@@ -33,6 +32,7 @@ use super::{
     remote_record_reader::RemoteRecordReader,
     request_times::RequestTimes,
     scheduled_reports_api,
+    stream_guard::StreamGuard,
     tenant_scope::TenantScope,
 };
 use crate::{
@@ -518,7 +518,7 @@ impl admin_server::Admin for AdminService {
         let from = std::mem::take(&mut wanted.from);
         let times = RequestTimes::of(&self.querier.shards, &scope);
         wanted.from_ms = times.past("from", &from, wanted.from_ms).await?;
-        let guard = ApiTokenGuard::of(&request);
+        let guard = StreamGuard::of(&request);
         Ok(self.streams.open(request).await?.map(|batches| guard.apply(batches)))
     }
 

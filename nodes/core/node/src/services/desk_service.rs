@@ -54,8 +54,8 @@ use tonic_prost::ProstCodec;
 use tower::{Service, service_fn};
 
 use super::{
-    access_control::TenantAccessLevel, api_token_guard::ApiTokenGuard,
-    cluster_querier::ClusterQuerier, grpc_errors::not_found_status,
+    access_control::TenantAccessLevel, cluster_querier::ClusterQuerier,
+    grpc_errors::not_found_status, stream_guard::StreamGuard,
 };
 use crate::{
     monotonic_clock::now_ms, rbac::requester_name, shard_router::ShardRouter, sso_client::SsoClient,
@@ -212,7 +212,7 @@ impl DeskService {
         request: Request<WatchDeskRequest>,
     ) -> Result<Response<browser_update_streams::EncodedUpdateStream>, Status> {
         let updates = self.streams.open(&request)?;
-        Ok(Response::new(ApiTokenGuard::of(&request).apply(updates)))
+        Ok(Response::new(StreamGuard::of(&request).apply(updates)))
     }
 
     async fn dispatch(self, request: http::Request<Body>) -> http::Response<Body> {

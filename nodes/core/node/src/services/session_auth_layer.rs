@@ -11,7 +11,7 @@ use tonic::{
     codegen::http::{HeaderValue, Request},
 };
 
-use super::{api_token_guard::ApiTokenGuard, tenant_scope::TENANT_HEADER};
+use super::{stream_guard::StreamGuard, tenant_scope::TENANT_HEADER};
 use crate::{
     grpc_metadata::{FORWARDED_HEADER, FROM_NODE_HEADER, STATS_SHARD_HEADER},
     monotonic_clock::now_us,
@@ -88,9 +88,7 @@ impl SessionAuthenticator for SessionAuthLayer {
             auth_required: true,
             proxy_role: Some(connection.role()),
         });
-        if user.is_api_token() {
-            request.extensions_mut().insert(ApiTokenGuard::new(self.0.clone(), Arc::clone(&user)));
-        }
+        request.extensions_mut().insert(StreamGuard::new(self.0.clone(), Arc::clone(&user)));
         request.extensions_mut().insert(user);
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Ends a response stream when the API token that opened it expires or is revoked.
+//! Ends a response stream when the session or the API token that opened it has ended.
 
 use std::{pin::Pin, sync::Arc, time::Duration};
 
@@ -9,17 +9,17 @@ use tonic::{Request, Status};
 
 use crate::monotonic_clock::now_us;
 
-/// How often an idle stream checks its token.
+/// How often an idle stream checks its session.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 type ResponseStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
-/// The API token of a request, if it has one. `SessionAuthLayer` attaches it to the request, and
+/// The user or the API token of a request, if it has one. `SessionAuthLayer` attaches it to the request, and
 /// every handler whose stream can stay open must apply it.
 #[derive(Clone, Default)]
-pub(super) struct ApiTokenGuard(Option<(Authenticator, Arc<AuthenticatedUser>)>);
+pub(super) struct StreamGuard(Option<(Authenticator, Arc<AuthenticatedUser>)>);
 
-impl ApiTokenGuard {
+impl StreamGuard {
     pub(super) const fn new(authenticator: Authenticator, user: Arc<AuthenticatedUser>) -> Self {
         Self(Some((authenticator, user)))
     }
@@ -28,14 +28,14 @@ impl ApiTokenGuard {
         request.extensions().get::<Self>().cloned().unwrap_or_default()
     }
 
-    /// Returns a stream that checks the token before each message, and fails once it is invalid.
+    /// Returns a stream that checks the session before each message, and fails once it has ended.
     pub(super) fn apply<T: Send + 'static>(self, messages: ResponseStream<T>) -> ResponseStream<T> {
         let Some((authenticator, user)) = self.0 else { return messages };
         Box::pin(stream::unfold(Some((authenticator, user, messages)), |state| async move {
             let (authenticator, user, mut messages) = state?;
             loop {
                 let next = timeout(CHECK_INTERVAL, messages.next()).await;
-                if let Err(status) = authenticator.check_api_token(&user, now_us() / 1_000) {
+                if let Err(status) = authenticator.reload(&user, now_us() / 1_000) {
                     return Some((Err(status), None));
                 }
                 if let Ok(message) = next {
