@@ -29,7 +29,8 @@ mod transcription_policy;
 pub use caller_id_spellings::caller_id_spellings;
 pub use phone_extensions::split_extension;
 pub use phone_numbers::{
-    number_key, number_spellings, strip_formatting, with_plus_sign, without_separators,
+    dialled_digits, number_key, number_spellings, strip_formatting, with_plus_sign,
+    without_separators,
 };
 pub use proto_reflection::{
     EnumValue, Field, Fields, Form, TextFormat, Value, fill_defaults, required_version,

@@ -209,7 +209,8 @@ fn complement_prefixes(prefixes: &[String], start: &str) -> Vec<String> {
 
 /// Returns a number's digits with an optional leading plus sign, or `None` if it contains other
 /// characters.
-pub(crate) fn dialled_digits(written: &str) -> Option<String> {
+#[must_use]
+pub fn dialled_digits(written: &str) -> Option<String> {
     let compact = strip_formatting(written).replace(['-', '.'], "");
     let digits = compact.strip_prefix('+').unwrap_or(&compact);
     (!digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())).then_some(compact)
