@@ -67,6 +67,7 @@ pub use plans::document_deletion::{draining_queues, plan_queue_drain, plan_remov
 pub use plans::flow_drafts::{DraftSummary, check_draft, draft_bytes, plan_draft};
 pub use plans::mobile_forwarding::{is_mobile_change, plan_mobile_forwarding};
 pub use plans::shortened_retention::ShortenedRetention;
+pub use plans::single_document::{etag, etag_after, merge_patch};
 pub use plans::submitted_files::format_error;
 pub use plans::user_status::{is_deactivated, plan_user_status, with_user_status};
 pub use values::address_syntax::{REALM, hash_password, is_host_pattern};

@@ -9,6 +9,7 @@ pub(crate) mod document_deletion;
 pub(crate) mod flow_drafts;
 pub(crate) mod mobile_forwarding;
 pub(crate) mod shortened_retention;
+pub(crate) mod single_document;
 pub(crate) mod submitted_files;
 pub(crate) mod user_status;
 
@@ -40,4 +41,6 @@ pub struct ConfigChangePlan {
     /// The retention policies that the change shortens. The node fills this in for every kind of
     /// plan, with [`ShortenedRetention::by_plan`].
     pub shortened_retention: Vec<ShortenedRetention>,
+    /// The new ETag of the only document, which the node fills in with [`crate::etag_after`].
+    pub etag: String,
 }
