@@ -6,6 +6,8 @@
 //! Some types have two names: the one in the `.proto` file, such as `Kept`, and a standard one,
 //! such as [`v1::CallVariable`]. Both keep working. `cordboard/v1/standard-names.txt` lists them.
 
+pub mod rest_metadata;
+
 pub use api_types::{
     DESCRIPTORS, INTER_DIGIT_TIMEOUT_MS, MEDIA_CONNECT_TIMEOUT_MS, REFUSAL_RETENTION_MS,
     RefusalCause, SOUND_FILE_BYTES_MAX, TenantName, UNCOMMITTED_PAUSE_TONE_MS, call_statistics,

@@ -104,6 +104,7 @@ async fn embed_origins(
         is_mutating: false,
         session: None,
         browser: Some(address),
+        metadata: Vec::new(),
     };
     let response = login::send_anonymous(desk, login::LIST_PROVIDERS, &request, address).await?;
     let list = LogInList::decode(response.into_single_message().await?)

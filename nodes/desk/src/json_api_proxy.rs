@@ -158,6 +158,7 @@ async fn proxy(
         is_mutating: is_mutating(&method),
         session,
         browser: Some(address),
+        metadata: Vec::new(),
     };
 
     let query = parts.uri.query().unwrap_or_default();

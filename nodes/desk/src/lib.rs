@@ -99,6 +99,7 @@ impl WebServerState {
             is_mutating: false,
             session: request.session.clone(),
             browser: request.browser,
+            metadata: Vec::new(),
         };
         self.nodes.send(&probe).await?.into_single_message().await?;
         self.limits.acquire_large_request().map_err(|limit| self.too_many_requests(limit))

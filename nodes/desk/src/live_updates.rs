@@ -103,6 +103,7 @@ impl Client {
             is_mutating: false,
             session: self.token.parse().ok(),
             browser: Some(self.address),
+            metadata: Vec::new(),
         }
     }
 

@@ -17,7 +17,7 @@ use tonic::{
     Code, ConnectError, Request, Status, Streaming,
     client::Grpc,
     codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
-    metadata::AsciiMetadataValue,
+    metadata::{AsciiMetadataValue, MetadataMap},
     transport::{Channel, Endpoint},
 };
 
@@ -76,11 +76,14 @@ pub(crate) struct GrpcRequest {
     pub(crate) session: Option<AsciiMetadataValue>,
     /// The IP address of the user's browser.
     pub(crate) browser: Option<IpAddr>,
+    /// Further metadata, such as an idempotency key.
+    pub(crate) metadata: Vec<(&'static str, AsciiMetadataValue)>,
 }
 
 /// A node's gRPC response. Its first message has already been read, so that an error status is
 /// detected before anything is sent to the browser.
 pub(crate) struct GrpcResponse {
+    pub(crate) metadata: MetadataMap,
     pub(crate) first: Option<Bytes>,
     pub(crate) rest: Streaming<Bytes>,
 }
@@ -174,6 +177,7 @@ impl NodeConnectionPool {
             is_mutating: false,
             session: None,
             browser: None,
+            metadata: Vec::new(),
         };
         self.send(&grpc_request).await.map(drop)
     }
@@ -215,6 +219,7 @@ impl NodeConnectionPool {
             is_mutating: false,
             session: None,
             browser: None,
+            metadata: Vec::new(),
         };
         let channel = self.all[turn % self.all.len()].streams.clone();
         let opened =
@@ -333,15 +338,18 @@ async fn send(
     {
         request.metadata_mut().insert(BROWSER_ADDRESS_HEADER, address);
     }
+    for (name, value) in &grpc_request.metadata {
+        request.metadata_mut().insert(*name, value.clone());
+    }
     let method = grpc_request.path.path().trim_start_matches('/');
     let span = telemetry::start_rpc_client(method, "", request.metadata_mut());
 
     let sending = async {
         let mut client = Grpc::new(channel).max_decoding_message_size(RESPONSE_BYTES_MAX);
         client.ready().await.map_err(|error| Status::unavailable(error.to_string()))?;
-        let mut rest =
-            client.streaming(request, grpc_request.path.clone(), RawBytesCodec).await?.into_inner();
-        Ok::<_, Status>(GrpcResponse { first: rest.message().await?, rest })
+        let (metadata, mut rest, _) =
+            client.streaming(request, grpc_request.path.clone(), RawBytesCodec).await?.into_parts();
+        Ok::<_, Status>(GrpcResponse { metadata, first: rest.message().await?, rest })
     };
     let result = sending.await;
     telemetry::set_rpc_result(&span, &result);

@@ -9,9 +9,11 @@ mod documents;
 mod errors;
 mod fields;
 mod http_input;
+mod idempotency;
 mod lists;
 mod openapi;
 mod paging;
+mod preconditions;
 mod recording_audio;
 mod request_values;
 mod response_json;
@@ -37,6 +39,7 @@ use crate::{WebServerState, metrics::UNKNOWN_OPERATION};
 use errors::ApiError;
 use fields::FieldTable;
 use http_input::{HttpInput, JSON};
+use idempotency::IdempotencyKey;
 use routes::{Route, Shape};
 use rpc_caller::RpcCaller;
 
@@ -122,7 +125,27 @@ async fn respond(
     let path = route.path_values(path)?;
     let is_head = parts.method == Method::HEAD;
     let input = HttpInput::read(route, path, parts, body).await?;
-    let request = request_values::build(&api.fields, route, &input)?;
+    let mut request = request_values::build(&api.fields, route, &input)?;
+    let key = IdempotencyKey::read(route, &input, &mut request);
+    caller.idempotency_key.clone_from(&key);
+
+    let result = call(api, caller, &input, request, is_head).await;
+    let mut response = result.unwrap_or_else(ApiError::into_response);
+    if let Some(key) = key {
+        key.add_header(&mut response);
+    }
+    Ok(response)
+}
+
+/// Calls the route's RPC, and converts its response.
+async fn call(
+    api: &'static RestApi,
+    mut caller: RpcCaller,
+    input: &HttpInput,
+    request: DynamicMessage,
+    is_head: bool,
+) -> Result<Response, ApiError> {
+    let route = caller.route;
     match &route.shape {
         Shape::Object => {
             let reply = caller.call(&request).await?;
@@ -136,8 +159,8 @@ async fn respond(
             let first = items.as_list().and_then(|items| items.first()?.as_message());
             Ok(object_response(api, first.ok_or_else(ApiError::no_such_resource)?))
         }
-        Shape::List(list) => lists::serve(api, caller, list, &input, request).await,
-        Shape::Documents => documents::serve(api, caller, &input, request).await,
+        Shape::List(list) => lists::serve(api, caller, list, input, request).await,
+        Shape::Documents => documents::serve(api, caller, input, request).await,
         Shape::Audio => audio::serve(caller, &request).await,
         Shape::RecordingAudio => {
             recording_audio::serve(caller, &request, &input.headers, is_head).await

@@ -90,6 +90,7 @@ async fn forward(
         is_mutating: true,
         session: None,
         browser: Some(address),
+        metadata: Vec::new(),
     };
     let result = match desk.nodes.send(&grpc_request).await {
         Ok(response) => response.into_single_message().await.map(drop),

@@ -116,6 +116,7 @@ async fn is_supervisor(desk: &WebServerState, request: &GrpcRequest) -> Result<b
         is_mutating: false,
         session: request.session.clone(),
         browser: request.browser,
+        metadata: Vec::new(),
     };
     let reply = desk.nodes.send(&get_session).await?.into_single_message().await?;
     Ok(Session::decode(reply).is_ok_and(|session| session.role == "supervisor"))

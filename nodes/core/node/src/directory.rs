@@ -14,6 +14,7 @@ mod directory_state_machine;
 mod flow_drafts;
 mod gateway_config_view;
 mod history_database;
+mod idempotency_records;
 mod login_passwords;
 mod node_registry;
 mod notices_and_wallboards;
@@ -46,6 +47,7 @@ pub use directory_state_machine::DirectoryStateMachine;
 pub(crate) use flow_drafts::DRAFT_CHANGED;
 pub use gateway_config_view::GatewayConfigRevision;
 use gateway_config_view::{GatewayConfigChangeLog, GatewayConfigPart};
+pub(crate) use idempotency_records::can_resume;
 pub(crate) use login_passwords::{OPERATOR_REFUSAL, is_privileged};
 pub use node_registry::{disk_rejection_reason, removed_node_message};
 pub(crate) use password_links::{INVALID_LINK, link_lifetime_ms};
@@ -107,6 +109,7 @@ pub struct Directory {
     statistics_gaps: Vec<TimeSpan>,
     last_backup_ms: u64,
     tombstones: Tombstones,
+    idempotency: idempotency_records::IdempotencyRecords,
     /// The ID of the history database, or empty if the cluster has none.
     history_database: String,
     database_copy: Option<DatabaseCopy>,
@@ -148,6 +151,7 @@ impl Directory {
         self.revoked_sessions.expire(self.at_ms);
         self.desk_displays.expire(self.at_ms);
         self.journal.expire(self.at_ms);
+        self.idempotency.expire(self.at_ms);
         if let Some(first) = self.proposal_results.get(entry.id.as_ref()) {
             return first;
         }
@@ -191,6 +195,9 @@ impl Directory {
         }
         match kind {
             Some(Kind::PutDocuments(put)) => return self.put_documents(put, staged),
+            Some(Kind::ChangeIdempotencyRecord(change)) => {
+                return self.change_idempotency_record(change, staged);
+            }
             Some(Kind::NoteSounds(results)) => return self.record_tts_results(results),
             Some(Kind::Found(bootstrap_entry)) => {
                 self.bootstrap(bootstrap_entry)?;
@@ -223,7 +230,7 @@ impl Directory {
             Some(Kind::AddTombstone(tombstone)) => self.add_tombstone(tombstone),
             Some(Kind::Audit(audit)) => self.write_audit(audit),
             Some(Kind::Restore(restore)) => self.restore_backup(&restore),
-            None | Some(Kind::ChangeIdempotencyRecord(_)) => Err(reject(
+            None => Err(reject(
                 RejectionCode::Invalid,
                 "cannot apply a Raft log entry: the entry contains no command",
             )),

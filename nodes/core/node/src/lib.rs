@@ -15,7 +15,7 @@
 //! 1. **Foundations**, which know nothing of replicas: [`monotonic_clock`], [`resource_limits`],
 //!    [`metrics`], [`cluster_members`], [`rbac`], [`grpc_metadata`], [`acd_proto_conversion`],
 //!    [`refused_calls`], [`gateway_spools`], `gateway_relay`, `sip_trace_relay`, `disk_failure`,
-//!    `audio_transfer` and `task_dispatcher`.
+//!    `audio_transfer`, `idempotent_attempt` and `task_dispatcher`.
 //! 2. **Replicated state**, which is deterministic, and views of it: [`shard_tenants`],
 //!    [`directory`], [`state_machine`], [`tenant_move_protocol`], [`membership_view`],
 //!    `quality_documents` and [`tenant_placement`].
@@ -62,6 +62,7 @@ pub mod gateway_spools;
 pub mod grpc_metadata;
 mod health_server;
 mod history_export;
+mod idempotent_attempt;
 mod ivr_http_lookups;
 mod job_coordinator;
 mod local_erasure;

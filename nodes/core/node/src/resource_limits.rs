@@ -39,6 +39,8 @@ pub enum ResourceLimit {
     FailedLogins,
     /// The request rate of an API token.
     ApiTokenRequests,
+    /// A tenant's share of the stored idempotency keys.
+    IdempotencyKeys,
     /// The concurrent TLS handshakes, in total and per address.
     Handshakes,
     /// The connections without a client certificate.
@@ -50,7 +52,7 @@ pub enum ResourceLimit {
 }
 
 impl ResourceLimit {
-    const ALL: [Self; 17] = [
+    const ALL: [Self; 18] = [
         Self::Mailbox,
         Self::SubmitReplies,
         Self::WatchOrders,
@@ -64,6 +66,7 @@ impl ResourceLimit {
         Self::DeskUpdates,
         Self::FailedLogins,
         Self::ApiTokenRequests,
+        Self::IdempotencyKeys,
         Self::Handshakes,
         Self::UnauthenticatedConnections,
         Self::Disk,
@@ -85,6 +88,7 @@ impl ResourceLimit {
             Self::DeskUpdates => "desk_news",
             Self::FailedLogins => "log_ins",
             Self::ApiTokenRequests => "api_token_requests",
+            Self::IdempotencyKeys => "idempotency_keys",
             Self::Handshakes => "handshakes",
             Self::UnauthenticatedConnections => "strangers",
             Self::Disk => "disk",

@@ -33,6 +33,7 @@ use crate::{
     actor::{CloseSubmitStream, SubmitCommands},
     cluster_members::{ClusterMember, ClusterMembers},
     grpc_metadata::{FROM_NODE_HEADER, STATS_SHARD_HEADER, leader_hint, set_flag},
+    idempotent_attempt,
     local_queries::{LocalReplicaQueries, StatsQueryError},
     shard_actor_map::ShardActorMap,
 };
@@ -148,10 +149,14 @@ impl ShardRouter {
         let traceparent = kind.call().and_then(|_| span.traceparent());
 
         let numbered = self.numbers.next();
-        let (number, settled_below) = (numbered.number, numbered.settled_below);
+        let number = numbered.number;
+        let repeatable_id = idempotent_attempt::command_id(&kind)
+            .map_err(|why| ShardUnavailable { shard, waited_ms: 0, detail: why.to_owned() })?;
+        // The outcome for an idempotent request is never settled, because a retry may ask for it.
+        let settled_below = if repeatable_id.is_some() { 0 } else { numbered.settled_below };
         let submission = Submission {
             shard,
-            id: Some(CommandId { sender: self.sender, number }),
+            id: repeatable_id.or(Some(CommandId { sender: self.sender, number })),
             settled_below,
             command: Some(Command { kind: Some(kind) }),
             trace: traceparent.map(|traceparent| TraceContext { traceparent }),
@@ -177,6 +182,9 @@ impl ShardRouter {
         let outcome =
             self.retry_at_leader(shard, wait.max(attempt_limit), attempt_limit, attempt).await;
         submit_spans::record_outcome(&span, &outcome);
+        if let Ok(answer) = &outcome {
+            idempotent_attempt::note_command_outcome(answer.is_ok());
+        }
         outcome
     }
 

@@ -49,6 +49,7 @@ pub(crate) use self::{
     worker_streams::WorkerStreamHandle,
 };
 use self::{worker_requests::RequestQueues, worker_streams::WorkerStream};
+use crate::idempotent_attempt;
 
 /// Maximum number of workers that one task is sent to, in case the task is what crashes them.
 const ATTEMPTS_MAX: usize = 3;
@@ -227,6 +228,9 @@ impl TaskDispatcher {
         deadline: Instant,
     ) -> Result<TaskResult, WorkerTaskError> {
         let _permit = self.0.budgets[properties.budget as usize].acquire(tenant).await?;
+        idempotent_attempt::record_task()
+            .await
+            .map_err(|status| WorkerTaskError::Temporary(status.message().to_owned()))?;
 
         let attempts = if properties.is_repeatable { ATTEMPTS_MAX } else { 1 };
         for attempt in 0..attempts {

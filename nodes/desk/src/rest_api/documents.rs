@@ -5,14 +5,15 @@
 
 use axum::{
     http::{HeaderValue, Method, StatusCode},
-    response::Response,
+    response::{IntoResponse as _, Response},
 };
 use bytes::Bytes;
 use config::DocumentKind;
 use prost::Message as _;
 use prost_reflect::{DynamicMessage, MessageDescriptor};
 use proto::v1::{
-    ApplyReply, ApplyRequest, DeleteRequest, DocumentList, GetDocumentsRequest, SourceFile,
+    ApplyReply, ApplyRequest, ChangeDocumentRequest, DeleteRequest, DocumentList,
+    GetDocumentsRequest, SourceFile, change_document_request::Change,
 };
 use serde_json::Value as Json;
 
@@ -22,6 +23,7 @@ use super::{
     errors::ApiError,
     http_input::{HttpInput, JSON, YAML, unsupported_media_type},
     paging::{self, PageRequest},
+    preconditions::{Preconditions, set_etag},
     response_json,
     rpc_caller::RpcCaller,
 };
@@ -31,6 +33,7 @@ pub(super) const VERSION_HEADER: &str = "config-version";
 /// The media types that clients use for YAML. RFC 9512 registers the first.
 const YAML_TYPES: [&str; 4] = [YAML, "application/x-yaml", "text/yaml", "text/x-yaml"];
 const GET_DOCUMENTS: &str = "/cordboard.v1.Admin/GetDocuments";
+const CHANGE_DOCUMENT: &str = "/cordboard.v1.DocumentChanges/ChangeDocument";
 
 /// Answers a request for documents. `request` holds the query parameters.
 pub(super) async fn serve(
@@ -46,7 +49,9 @@ pub(super) async fn serve(
     if caller.route.method == Method::GET {
         get(caller, input, selection).await
     } else if caller.route.method == Method::DELETE {
-        delete(api, caller, request, &selection).await
+        delete(api, caller, input, request, &selection).await
+    } else if caller.route.method == Method::PATCH {
+        patch(api, caller, input, request, &selection).await
     } else {
         apply(api, caller, input, request, &selection).await
     }
@@ -74,9 +79,10 @@ async fn get(
     let (page, is_yaml) = (PageRequest::new(caller.route, input)?, input.wants_other_format);
     let search = DocumentSearch::new(input)?;
     let reply = caller.read(GET_DOCUMENTS, selection.encode_to_vec()).await?;
-    let (body, token, version) = convert(move || {
+    let (body, token, version, etag) = convert(move || {
         let DocumentList { version, documents, .. } = decode_completely(reply)?;
         let (documents, token, total) = search.select(documents, &page);
+        let etag = documents.first().filter(|_| !selection.name.is_empty()).map(config::etag);
         let mut objects = documents.iter().filter_map(config::to_json);
         let body = if is_yaml {
             config::to_yaml(&documents)
@@ -89,10 +95,16 @@ async fn get(
         } else {
             objects.next().ok_or_else(ApiError::no_such_resource)?
         };
-        Ok((body, token, version))
+        Ok((body, token, version, etag))
     })
     .await?;
     let mut response = body_response(if is_yaml { YAML } else { JSON }, body);
+    if let Some(etag) = etag {
+        if Preconditions::read(&input.headers)?.is_not_modified(&etag)? {
+            response = StatusCode::NOT_MODIFIED.into_response();
+        }
+        set_etag(&mut response, &etag, is_yaml);
+    }
     response.headers_mut().insert(VERSION_HEADER, HeaderValue::from(version));
     Ok(paging::with_next_link(response, &input.uri, &token))
 }
@@ -109,6 +121,7 @@ pub(super) fn decode_completely(reply: Bytes) -> Result<DocumentList, ApiError> 
     Ok(list)
 }
 
+/// Answers `POST` for any number of documents, and `PUT` for one.
 async fn apply(
     api: &RestApi,
     mut caller: RpcCaller,
@@ -118,38 +131,97 @@ async fn apply(
 ) -> Result<Response, ApiError> {
     let is_single = !selection.name.is_empty();
     let text = if is_single { single_document(input, selection)? } else { documents(input)? };
-    let files = vec![SourceFile { name: "body".to_owned(), text }];
-    let options: ApplyRequest = request.transcode_to()?;
-    request.transcode_from(&ApplyRequest { files, ..ApplyRequest::default() })?;
-    let outcome = Outcome::new(api, &caller.call(&request).await?, caller.route.rpc.output())?;
-    if !outcome.reply.errors.is_empty() {
-        let is_stale = options.base != 0 && options.base != outcome.reply.version;
-        let status = if is_stale { StatusCode::CONFLICT } else { StatusCode::UNPROCESSABLE_ENTITY };
-        return Err(outcome.into_error(status));
-    }
+    let ApplyRequest { dry_run, note, base, .. } = request.transcode_to()?;
+    let reply = match preconditions(input, selection)? {
+        Some(conditional) => {
+            let change = Some(Change::Replace(text));
+            let request = ChangeDocumentRequest { change, dry_run, note, base, ..conditional };
+            caller.change(CHANGE_DOCUMENT, request.encode_to_vec()).await?
+        }
+        None => {
+            let files = vec![SourceFile { name: "body".to_owned(), text }];
+            request.transcode_from(&ApplyRequest { files, ..ApplyRequest::default() })?;
+            caller.call(&request).await?
+        }
+    };
+
+    let outcome = Outcome::new(api, &reply, caller.route.rpc.output())?;
     let is_new = outcome.reply.changes.first().is_some_and(|change| change.action == "created");
-    let mut response = body_response(JSON, outcome.json.to_string());
-    if is_single && is_new && !options.dry_run {
+    let mut response = outcome.into_response(base, is_single)?;
+    if is_single && is_new && !dry_run {
         *response.status_mut() = StatusCode::CREATED;
     }
     Ok(response)
 }
 
+async fn patch(
+    api: &RestApi,
+    mut caller: RpcCaller,
+    input: &HttpInput,
+    request: DynamicMessage,
+    selection: &GetDocumentsRequest,
+) -> Result<Response, ApiError> {
+    let ChangeDocumentRequest { dry_run, note, base, .. } = request.transcode_to()?;
+    let request = ChangeDocumentRequest {
+        kind: selection.kind.clone(),
+        name: selection.name.clone(),
+        change: Some(Change::Patch(input.merge_patch()?)),
+        dry_run,
+        note,
+        base,
+        ..preconditions(input, selection)?.unwrap_or_default()
+    };
+    let reply = caller.change(CHANGE_DOCUMENT, request.encode_to_vec()).await?;
+    Outcome::new(api, &reply, caller.route.rpc.output())?.into_response(base, true)
+}
+
 async fn delete(
     api: &RestApi,
     mut caller: RpcCaller,
+    input: &HttpInput,
     mut request: DynamicMessage,
     selection: &GetDocumentsRequest,
 ) -> Result<Response, ApiError> {
-    let (kind, names) = (selection.kind.clone(), vec![selection.name.clone()]);
-    request.transcode_from(&DeleteRequest { kind, names, ..DeleteRequest::default() })?;
-    let outcome = Outcome::new(api, &caller.call(&request).await?, caller.route.rpc.output())?;
+    let reply = match preconditions(input, selection)? {
+        Some(conditional) => {
+            let DeleteRequest { dry_run, note, move_to, .. } = request.transcode_to()?;
+            let change = Some(Change::Delete(true));
+            let request = ChangeDocumentRequest { change, dry_run, note, move_to, ..conditional };
+            caller.change(CHANGE_DOCUMENT, request.encode_to_vec()).await?
+        }
+        None => {
+            let (kind, names) = (selection.kind.clone(), vec![selection.name.clone()]);
+            request.transcode_from(&DeleteRequest { kind, names, ..DeleteRequest::default() })?;
+            caller.call(&request).await?
+        }
+    };
+
+    let outcome = Outcome::new(api, &reply, caller.route.rpc.output())?;
     if outcome.reply.errors.is_empty() {
         return Ok(body_response(JSON, outcome.json.to_string()));
     }
     // The RPC reports a missing document in the same way as one that is in use.
     caller.read(GET_DOCUMENTS, selection.encode_to_vec()).await?;
     Err(outcome.into_error(StatusCode::CONFLICT))
+}
+
+/// Returns a request with the document and the conditions, if there are conditions. They need an
+/// RPC of their own, because a node of an earlier release would ignore new fields of `Apply`.
+fn preconditions(
+    input: &HttpInput,
+    selection: &GetDocumentsRequest,
+) -> Result<Option<ChangeDocumentRequest>, ApiError> {
+    if selection.name.is_empty() {
+        return Ok(None);
+    }
+    let conditions = Preconditions::read(&input.headers)?;
+    Ok((!conditions.is_empty()).then(|| ChangeDocumentRequest {
+        kind: selection.kind.clone(),
+        name: selection.name.clone(),
+        if_match: conditions.if_match,
+        if_none_match: conditions.if_none_match,
+        ..ChangeDocumentRequest::default()
+    }))
 }
 
 /// Returns the text of a body with any number of documents.
@@ -199,6 +271,21 @@ impl Outcome {
     fn new(api: &RestApi, reply: &[u8], descriptor: MessageDescriptor) -> Result<Self, ApiError> {
         let json = response_json::message(&api.fields, &DynamicMessage::decode(descriptor, reply)?);
         Ok(Self { reply: ApplyReply::decode(reply)?, json })
+    }
+
+    /// Returns the response to a change that was based on the version `base`, or on none if it is 0.
+    fn into_response(self, base: u64, has_etag: bool) -> Result<Response, ApiError> {
+        if !self.reply.errors.is_empty() {
+            let is_stale = base != 0 && base != self.reply.version;
+            let status =
+                if is_stale { StatusCode::CONFLICT } else { StatusCode::UNPROCESSABLE_ENTITY };
+            return Err(self.into_error(status));
+        }
+        let mut response = body_response(JSON, self.json.to_string());
+        if has_etag && !self.reply.etag.is_empty() {
+            set_etag(&mut response, &self.reply.etag, false);
+        }
+        Ok(response)
     }
 
     fn into_error(self, status: StatusCode) -> ApiError {

@@ -4,6 +4,10 @@ use axum::{
     http::{HeaderValue, Method, StatusCode},
     response::Response,
 };
+use proto::rest_metadata::{
+    ERROR_CODE, IDEMPOTENCY_KEY_REUSED, OUTCOME_UNKNOWN, PRECONDITION_FAILED, REQUEST_IN_PROGRESS,
+    RESPONSE_UNAVAILABLE,
+};
 use serde_json::{Value, json};
 use tonic::{Code, Status};
 
@@ -11,7 +15,7 @@ use super::{OPENAPI_PATH, PATH_PREFIX, body_response, http_input::JSON};
 use crate::node_client::retry_after_seconds;
 
 /// Each error status with the `code` in its body and its description in the OpenAPI document.
-pub(super) const ERROR_KINDS: [(u16, &str, &str); 16] = [
+pub(super) const ERROR_KINDS: [(u16, &str, &str); 18] = [
     (400, "invalid_argument", "A parameter or the body is unknown, missing or malformed."),
     (401, "unauthenticated", "The token is missing, invalid, expired or revoked."),
     (403, "permission_denied", "The role does not allow this, or the `Origin` header is wrong."),
@@ -20,6 +24,12 @@ pub(super) const ERROR_KINDS: [(u16, &str, &str); 16] = [
     (408, "request_timeout", "The body did not arrive in time."),
     (409, "conflict", "The current state does not allow this, or a feature is not configured."),
     (410, "gone", "The cursor is no longer valid. Start again without it."),
+    (
+        410,
+        RESPONSE_UNAVAILABLE,
+        "The request with this `Idempotency-Key` has run, but its response is gone.",
+    ),
+    (412, PRECONDITION_FAILED, "`If-Match` or `If-None-Match` is false, and nothing was changed."),
     (413, "body_too_large", "The body is too large."),
     (415, "unsupported_media_type", "The `Content-Type` header is missing or not supported."),
     (416, "range_not_satisfiable", "The `Range` header lies outside the file."),
@@ -30,12 +40,29 @@ pub(super) const ERROR_KINDS: [(u16, &str, &str); 16] = [
     (503, "unavailable", "The cluster or the history database is temporarily unavailable."),
 ];
 
+/// The errors whose `code` is not the usual one of their status.
+pub(super) const SPECIFIC_ERRORS: [(u16, &str, &str); 3] = [
+    (
+        409,
+        REQUEST_IN_PROGRESS,
+        "The request with this `Idempotency-Key` is still running. Retry it.",
+    ),
+    (
+        410,
+        OUTCOME_UNKNOWN,
+        "The request with this `Idempotency-Key` was interrupted. Check its effect.",
+    ),
+    (422, IDEMPOTENCY_KEY_REUSED, "This `Idempotency-Key` was used with another URL or body."),
+];
+
 const CHALLENGE: &str = r#"Bearer realm="cordboard""#;
 
 /// A request's failure.
 #[derive(Debug)]
 pub(super) struct ApiError {
     pub(super) status: StatusCode,
+    /// Replaces the usual `code` of the status.
+    code: Option<&'static str>,
     pub(super) message: String,
     /// The errors in configuration documents.
     details: Vec<Value>,
@@ -44,7 +71,7 @@ pub(super) struct ApiError {
 
 impl ApiError {
     pub(super) fn new(status: StatusCode, message: impl Into<String>) -> Self {
-        Self { status, message: message.into(), details: Vec::new(), header: None }
+        Self { status, code: None, message: message.into(), details: Vec::new(), header: None }
     }
 
     pub(super) fn invalid(message: impl Into<String>) -> Self {
@@ -97,7 +124,7 @@ impl ApiError {
 
     pub(super) fn into_response(self) -> Response {
         let kind = ERROR_KINDS.iter().find(|(status, ..)| *status == self.status.as_u16());
-        let code = kind.map_or("internal", |(_, code, _)| *code);
+        let code = self.code.or(kind.map(|(_, code, _)| *code)).unwrap_or("internal");
         let body = json!({ "code": code, "message": self.message, "details": self.details });
         let mut response = body_response(JSON, body.to_string());
         *response.status_mut() = self.status;
@@ -115,6 +142,14 @@ impl From<Status> for ApiError {
         let error = |code| Self::new(code, status.message());
         let retry_later =
             |code| error(code).with_header("retry-after", retry_after_seconds(&status).to_string());
+        if let Some(wanted) = status.metadata().get(ERROR_CODE)
+            && let Some((http, code, _)) =
+                SPECIFIC_ERRORS.iter().chain(&ERROR_KINDS).find(|(_, code, _)| wanted == *code)
+            && let Ok(http) = StatusCode::from_u16(*http)
+        {
+            let error = if *code == REQUEST_IN_PROGRESS { retry_later(http) } else { error(http) };
+            return Self { code: Some(*code), ..error };
+        }
         match status.code() {
             Code::OutOfRange if status.metadata().contains_key(api_types::GONE_METADATA) => {
                 error(StatusCode::GONE)

@@ -17,6 +17,7 @@ use super::{
 use crate::client_limits::{BODY_TIMEOUT, REQUEST_BYTES_MAX};
 
 pub(super) const JSON: &str = "application/json";
+pub(super) const MERGE_PATCH: &str = "application/merge-patch+json";
 pub(super) const YAML: &str = "application/yaml";
 pub(super) const CSV: &str = "text/csv";
 
@@ -97,6 +98,23 @@ impl HttpInput {
         if self.content_type != JSON {
             return Err(unsupported_media_type(JSON));
         }
+        self.parse_json()
+    }
+
+    /// Returns the body of a `PATCH` request, which must be a JSON Merge Patch.
+    pub(super) fn merge_patch(&self) -> Result<String, ApiError> {
+        if ![MERGE_PATCH, JSON].contains(&self.content_type.as_str()) {
+            return Err(unsupported_media_type(&format!("{MERGE_PATCH} or {JSON}")));
+        }
+        if !self.parse_json()?.is_object() {
+            return Err(ApiError::invalid(
+                "the body must be a JSON object with the settings to change",
+            ));
+        }
+        Ok(String::from_utf8_lossy(&self.body).into_owned())
+    }
+
+    fn parse_json(&self) -> Result<Value, ApiError> {
         serde_json::from_slice(&self.body)
             .map_err(|error| ApiError::invalid(format!("the body is not valid JSON: {error}")))
     }

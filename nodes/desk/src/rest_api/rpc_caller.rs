@@ -9,7 +9,7 @@ use prost_reflect::DynamicMessage;
 use tokio::{sync::OwnedSemaphorePermit, time::sleep};
 use tonic::{Code, Status, metadata::AsciiMetadataValue};
 
-use super::{errors::ApiError, routes::Route};
+use super::{errors::ApiError, idempotency::IdempotencyKey, routes::Route};
 use crate::{
     WebServerState,
     client_limits::UnknownToken,
@@ -29,6 +29,8 @@ pub(super) struct RpcCaller {
     token: AsciiMetadataValue,
     address: IpAddr,
     unknown_token: Option<UnknownToken>,
+    /// The key that accompanies the RPC that makes the change.
+    pub(super) idempotency_key: Option<IdempotencyKey>,
 }
 
 impl RpcCaller {
@@ -52,7 +54,17 @@ impl RpcCaller {
         let too_many = |limit| desk.too_many_requests(limit);
         let unknown_token = desk.limits.check_rate(Some(text), address).map_err(too_many)?;
         let permit = desk.limits.acquire_request().map_err(too_many)?;
-        Ok((Self { desk: Arc::clone(desk), route, token, address, unknown_token }, permit))
+        Ok((
+            Self {
+                desk: Arc::clone(desk),
+                route,
+                token,
+                address,
+                unknown_token,
+                idempotency_key: None,
+            },
+            permit,
+        ))
     }
 
     /// Calls the route's unary RPC and returns the encoded response.
@@ -73,6 +85,16 @@ impl RpcCaller {
         request: Vec<u8>,
     ) -> Result<Bytes, Status> {
         let response = self.send(PathAndQuery::from_static(path), request, false).await?;
+        response.into_single_message().await
+    }
+
+    /// Calls another RPC, which is unary and makes the request's change.
+    pub(super) async fn change(
+        &mut self,
+        path: &'static str,
+        request: Vec<u8>,
+    ) -> Result<Bytes, Status> {
+        let response = self.send(PathAndQuery::from_static(path), request, true).await?;
         response.into_single_message().await
     }
 
@@ -106,14 +128,19 @@ impl RpcCaller {
         message: Vec<u8>,
         is_mutating: bool,
     ) -> Result<GrpcResponse, Status> {
+        let key = self.idempotency_key.as_ref().filter(|_| is_mutating);
         let request = GrpcRequest {
             path,
             message: message.into(),
-            is_mutating,
+            is_mutating: is_mutating && !key.is_some_and(IdempotencyKey::allows_failover),
             session: Some(self.token.clone()),
             browser: Some(self.address),
+            metadata: key.map(IdempotencyKey::metadata).unwrap_or_default(),
         };
         let result = Box::pin(self.desk.nodes.send_within(&request, self.route.timeout)).await;
+        if let Some(key) = key {
+            key.note_answer(result.as_ref().map_or_else(Status::metadata, |it| &it.metadata));
+        }
         let (token, unknown) = (self.token.to_str().ok(), self.unknown_token.take());
         self.desk.limits.note_token_result(token, unknown, result.as_ref().err());
         result

@@ -17,6 +17,7 @@ use super::{
     config_version_cache::ConfigVersionCache,
     flow_drafts::FlowDrafts,
     gateway_config_view::GatewayConfigChangeLog,
+    idempotency_records::IdempotencyRecords,
     node_registry,
     password_links::PasswordLinks,
     prompt_audio::TtsResults,
@@ -47,6 +48,8 @@ pub struct DirectorySnapshotWriter {
     tombstones: Vec<Arc<Tombstone>>,
     /// The preferences that have not been written yet.
     preferences: Vec<Arc<UserPreferences>>,
+    /// The idempotency records that have not been written yet.
+    idempotency: IdempotencyRecords,
     journal: JournalParts,
     /// Where the next batch resumes. The tuple holds:
     ///
@@ -67,6 +70,7 @@ impl DirectorySnapshotWriter {
             .or_else(|| self.next_flow_draft())
             .or_else(|| self.next_tombstones())
             .or_else(|| self.next_preferences())
+            .or_else(|| self.next_idempotency_records())
             .or_else(|| self.next_journal_part())
         else {
             return Some(std::mem::take(&mut self.bytes));
@@ -129,6 +133,13 @@ impl DirectorySnapshotWriter {
         (size > 0).then(|| DirectorySnapshot { preferences, ..DirectorySnapshot::default() })
     }
 
+    fn next_idempotency_records(&mut self) -> Option<DirectorySnapshot> {
+        let idempotency_records: Vec<_> =
+            std::iter::from_fn(|| self.idempotency.pop()).take(DOCUMENTS_PER_SLICE).collect();
+        (!idempotency_records.is_empty())
+            .then(|| DirectorySnapshot { idempotency_records, ..DirectorySnapshot::default() })
+    }
+
     fn next_journal_part(&mut self) -> Option<DirectorySnapshot> {
         Some(DirectorySnapshot {
             journal: vec![self.journal.next()?],
@@ -153,6 +164,7 @@ impl Directory {
     pub fn begin_save(&self) -> DirectorySnapshotWriter {
         let mut writer = self.begin_common(self.journal.save());
         writer.tombstones = self.tombstones.list().iter().rev().cloned().collect();
+        writer.idempotency = self.idempotency.clone();
         for section in [
             self.secrets.save(),
             self.revoked_sessions.save(),
@@ -230,6 +242,7 @@ impl Directory {
             versions: self.config_history.clone(),
             flow_drafts: self.flow_drafts.all().cloned().collect(),
             tombstones: Vec::new(),
+            idempotency: IdempotencyRecords::default(),
             preferences: self.preferences.rows(),
             journal,
             progress: Default::default(),
@@ -290,6 +303,7 @@ impl Directory {
             statistics_gaps: snapshot.statistics_gaps,
             last_backup_ms: snapshot.last_backup_ms,
             tombstones: Tombstones::restore(snapshot.tombstones),
+            idempotency: IdempotencyRecords::restore(snapshot.idempotency_records),
             history_database: snapshot.history_database,
             database_copy: snapshot.database_copy,
             journal: Journal::restore(snapshot.journal),

@@ -39,6 +39,9 @@ impl DirectoryStateMachine {
                     Some(directory_entry::Kind::PutDocuments(put)) => {
                         self.state.stage_change(entry.id.as_ref(), put)
                     }
+                    Some(directory_entry::Kind::ChangeIdempotencyRecord(change)) => {
+                        self.state.stage_idempotent_change(entry.id.as_ref(), change)
+                    }
                     _ => None,
                 };
                 (index, entry, staged)

@@ -85,6 +85,7 @@ impl Directory {
         self.journal.erase_buffered_sms(TenantName::new(&tenant).display_name(), &tombstone.calls);
         self.tombstones.push(Arc::new(Tombstone { at_ms, ..tombstone }));
         self.tombstones.trim(&tenant);
+        self.erase_idempotent_results(&tenant);
         Ok(())
     }
 }

@@ -11,11 +11,13 @@ use proto::v1::{
     audit_log_server::AuditLogServer, audit_trail_server::AuditTrailServer,
     backup_server::BackupServer, campaigns_server::CampaignsServer, cluster_server::ClusterServer,
     dependency_reports_server::DependencyReportsServer, doctor_server::DoctorServer,
-    erasure_server::ErasureServer, flow_drafts_server::FlowDraftsServer, flows_server::FlowsServer,
+    document_changes_server::DocumentChangesServer, erasure_server::ErasureServer,
+    flow_drafts_server::FlowDraftsServer, flows_server::FlowsServer,
     history_database_server::HistoryDatabaseServer, history_server::HistoryServer,
-    live_server::LiveServer, messages_server::MessagesServer,
-    node_erasure_server::NodeErasureServer, preferences_server::PreferencesServer,
-    quality_server::QualityServer, query_server::QueryServer, recordings_server::RecordingsServer,
+    idempotency_server::IdempotencyServer, live_server::LiveServer,
+    messages_server::MessagesServer, node_erasure_server::NodeErasureServer,
+    preferences_server::PreferencesServer, quality_server::QualityServer,
+    query_server::QueryServer, recordings_server::RecordingsServer,
     retention_server::RetentionServer, secrets_server::SecretsServer, shard_server::ShardServer,
     sms_server::SmsServer, sounds_server::SoundsServer,
     speech_recognition_server::SpeechRecognitionServer, staffing_server::StaffingServer,
@@ -56,11 +58,13 @@ use crate::{
         dependency_reports_service::DependencyReportsService,
         desk_service::DeskService,
         doctor_service::DoctorService,
+        document_changes_service::DocumentChangesService,
         erasure_service::ErasureService,
         flow_drafts_service::FlowDraftsService,
         flows_service::FlowsService,
         gateway_config_streams::GatewayConfigStreams,
         history_service::HistoryService,
+        idempotency_layer::IdempotencyLayer,
         internal_query_service::InternalQueryService,
         join_identity_guard::JoinIdentityGuard,
         preferences_service::PreferencesService,
@@ -106,13 +110,16 @@ pub(super) async fn open(
     add_admin_services(&mut routes, config, context, tasks);
     add_audio_services(&mut routes, context);
     add_worker_services(&mut routes, config, context);
+    let idempotency = IdempotencyLayer::new(context.shards.clone(), context.authenticator.clone());
+    routes.add_service(IdempotencyServer::new(idempotency.clone()));
 
     // Authorization comes first, so that the audit layer sees only permitted requests.
     let authorization = AuthorizationLayer::new(rbac::allowed_roles)
         .with_denial_auditor(Arc::new(RefusalAudit::new(context.shards.clone())))
         .with_authenticator(Arc::new(SessionAuthLayer(context.authenticator.clone())));
     let audit = AuditLayer::new(context.shards.clone(), MESSAGE_BYTES_MAX);
-    let service = TracedService(authorization.layer(audit.layer(routes.routes().prepare())));
+    let handlers = idempotency.layer(routes.routes().prepare());
+    let service = TracedService(authorization.layer(audit.layer(handlers)));
 
     Ok(GrpcServer::start(config.trust.accept(listener), service, context.io_runtime.clone()))
 }
@@ -232,6 +239,7 @@ fn add_admin_services(
     tasks.spawn(admin.clone().delete_emptied_queues());
     routes.add_service(AgentsServer::new(AgentsService(admin.clone())));
     routes.add_service(AlertsServer::new(AlertsService(admin.clone())));
+    routes.add_service(DocumentChangesServer::new(DocumentChangesService(admin.clone())));
     routes.add_service(FlowDraftsServer::new(FlowDraftsService(admin.clone())));
     let staffing = StaffingService { admin: admin.clone() };
     tasks.spawn(staffing.clone().end_expired_assignments());

@@ -25,11 +25,13 @@ use super::{
     audit_layer::{AuditOutcome, ChangedTenants, sanitise},
     cluster_querier::LEADER_TIMEOUT,
     config_edit_permissions::ConfigEditPermissions,
+    config_precondition::ConfigPrecondition,
     config_validation_limiter::ConfigChangeTurn,
 };
 use crate::{
     config_distributor,
     directory::{ConfigHistory, Directory, ProvisionedChanges, key_to_proto},
+    idempotent_attempt,
     shard_router::ShardRouter,
 };
 
@@ -54,6 +56,7 @@ pub(super) struct ConfigChangeOptions {
     /// The configuration version that the change is based on. The change is rejected if there is a
     /// later version, unless that only provisioned other documents. The value 0 disables this check.
     pub(super) base: u64,
+    pub(super) precondition: Option<ConfigPrecondition>,
     /// The queues that the request explicitly deletes. They can be checked for waiting callers even
     /// if the change is invalid and has no plan.
     pub(super) queues: Vec<ConfigKey>,
@@ -181,6 +184,10 @@ impl AdminService {
         options: ConfigChangeOptions,
         plan: impl FnOnce(&CurrentConfig) -> ConfigPlanResult + Send + 'static,
     ) -> Result<ApplyReply, Status> {
+        if let Some(reply) = idempotent_attempt::saved_result::<ApplyReply>()? {
+            self.wait_until_configured(reply.version).await;
+            return Ok(reply);
+        }
         let turn = if options.dry_run { None } else { Some(self.validation.take_turn().await?) };
         let (mut version, mut planned) = self.plan_change(&options, plan).await?;
         let mut waiting_errors = Box::pin(self.check_waiting_callers(&options, &planned)).await?;
@@ -215,18 +222,21 @@ impl AdminService {
         }
         let (changes, mut warnings) = (mem::take(&mut plan.changes), mem::take(&mut plan.warnings));
         warnings.extend(self.missing_secrets(mem::take(&mut plan.secrets)).await);
-        let mut reply = ApplyReply { version, changes, warnings, ..ApplyReply::default() };
+        let etag = if options.dry_run { String::new() } else { mem::take(&mut plan.etag) };
+        let mut reply = ApplyReply { version, changes, warnings, etag, errors: Vec::new() };
         let is_empty =
             plan.upserts.is_empty() && plan.removals.is_empty() && plan.prune_marks.is_empty();
         let retention = Box::pin(self.retention_warnings(mem::take(&mut plan.shortened_retention)));
+        let retention = idempotent_attempt::repeatable(retention);
         if options.dry_run || is_empty {
             reply.warnings.extend(retention.await);
         } else {
+            reply.version += 1;
+            save_for_retry(&reply);
             let commit = Box::pin(self.commit(entry(version, plan, &options), turn));
             let (committed, warnings) = tokio::join!(commit, retention);
             committed?;
             reply.warnings.extend(warnings);
-            reply.version += 1;
         }
         Ok(reply)
     }
@@ -265,17 +275,21 @@ impl AdminService {
         let current = current
             .map_err(|_| Status::unavailable("a leader election is in progress; try again"))?;
         options.feature.map_or(Ok(()), |what| require_feature(current.cluster_version, what))?;
+        if let Some(precondition) = &options.precondition {
+            precondition.check(&current.documents)?;
+        }
         let editor = options.editor.clone();
         let base = options.base;
         let plan = move || {
             let version = current.version;
             let planned = current.plan_from(base, plan);
             let planned = planned.and_then(|it| editor.authorize(&current.documents, it));
-            let with_retention = |plan: ConfigChangePlan| ConfigChangePlan {
+            let complete = |plan: ConfigChangePlan| ConfigChangePlan {
+                etag: config::etag_after(&current.documents, &plan),
                 shortened_retention: ShortenedRetention::by_plan(&current.documents, &plan),
                 ..plan
             };
-            (version, planned.map(with_retention))
+            (version, planned.map(complete))
         };
         permit.run(plan).await
     }
@@ -312,6 +326,20 @@ impl AdminService {
                 sleep(Duration::from_millis(10)).await;
             }
         }
+    }
+}
+
+/// Saves a change's reply for the retry of an interrupted request, if necessary without its lists.
+fn save_for_retry(reply: &ApplyReply) {
+    if !idempotent_attempt::save_result(reply) {
+        let message = "the change was applied, but the request was interrupted; the configuration \
+                       history lists what has changed";
+        idempotent_attempt::save_result(&ApplyReply {
+            version: reply.version,
+            etag: reply.etag.clone(),
+            warnings: vec![DocumentError { message: message.to_owned(), ..Default::default() }],
+            ..ApplyReply::default()
+        });
     }
 }
 

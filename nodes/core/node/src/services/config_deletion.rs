@@ -13,6 +13,7 @@ use super::{
         ConfigChangeOptions, CurrentConfig, VersionedFeature, leader_client, with_audit_outcome,
     },
     config_edit_permissions::ConfigEditPermissions,
+    config_precondition::ConfigPrecondition,
     tenant_scope::TenantScope,
 };
 use crate::shard_router::ELECTION_WAIT;
@@ -32,8 +33,9 @@ impl AdminService {
         if params.tenant.is_empty() {
             scope.record_name().unwrap_or_default().clone_into(&mut params.tenant);
         }
-        let local =
-            |request| async { self.delete_as_leader(request, editor).await.map(Response::new) };
+        let local = |request| async {
+            self.delete_as_leader(request, editor, None).await.map(Response::new)
+        };
         let remote = |channel, request| async move { leader_client(channel).delete(request).await };
         self.querier
             .shards
@@ -42,10 +44,11 @@ impl AdminService {
             .map(with_audit_outcome)
     }
 
-    async fn delete_as_leader(
+    pub(super) async fn delete_as_leader(
         &self,
         request: DeleteRequest,
         editor: ConfigEditPermissions,
+        precondition: Option<ConfigPrecondition>,
     ) -> Result<ApplyReply, Status> {
         let DeleteRequest { kind, names, dry_run, by, tenant, move_to, note } = request;
         let kind = DocumentKind::from_name(&kind)
@@ -78,6 +81,7 @@ impl AdminService {
             queues,
             may_defer,
             move_to,
+            precondition,
             ..ConfigChangeOptions::default()
         };
         let plan = move |current: &CurrentConfig| {

@@ -28,6 +28,7 @@ use super::{
     access_control::TenantAccessLevel,
     cluster_querier::ClusterQuerier,
     config_change::{VersionedFeature, require_feature},
+    idempotency_layer::ErasureReport,
     tenant_scope::TenantScope,
     voicemail_service::VoicemailService,
 };
@@ -91,9 +92,9 @@ impl erasure_server::Erasure for ErasureService {
         let search = NumberSearch { until_ms: state.at_ms, ..search };
         let subject = DataSubject { tenant, search, state };
         let (stores, recordings) = self.erase(&subject, dry_run).await?;
-        Ok(Response::new(ErasureReply {
+        let report = ErasureReply {
             tenant: subject.tenant.name,
-            number: subject.search.number,
+            number: String::new(),
             complete: stores.iter().all(|store| store.state() != ErasureState::Incomplete),
             stores,
             documents,
@@ -101,7 +102,11 @@ impl erasure_server::Erasure for ErasureService {
             warning,
             deleted_recordings: recordings.deleted,
             kept_recordings: recordings.kept,
-        }))
+        };
+        let without_number = ErasureReport::new(&report);
+        let mut response = Response::new(ErasureReply { number: subject.search.number, ..report });
+        response.extensions_mut().insert(without_number);
+        Ok(response)
     }
 }
 

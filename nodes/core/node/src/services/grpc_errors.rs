@@ -11,6 +11,14 @@ pub(super) fn not_found_status(what: &str, name: &str, list: &str) -> Status {
     ))
 }
 
+/// Gives an error its own `code` in the REST API.
+pub(super) fn with_error_code(mut status: Status, code: &str) -> Status {
+    if let Ok(code) = code.parse() {
+        status.metadata_mut().insert(proto::rest_metadata::ERROR_CODE, code);
+    }
+    status
+}
+
 pub(super) fn not_loaded_status() -> Status {
     Status::unavailable("this node has not loaded the cluster configuration yet; try again")
 }

@@ -32,6 +32,7 @@ use super::{
 };
 use crate::{
     directory::Directory,
+    idempotent_attempt,
     monotonic_clock::now_us,
     sms_delivery::{SmsTasks, SmsTenant},
 };
@@ -69,9 +70,12 @@ impl sms_server::Sms for SmsService {
         if request.dry_run {
             return Ok(Response::new(message));
         }
-        let message = Some(SmsMessage { id: random_id()?, ..message });
+        // The outbox and the journal recognise a repeated message by its ID.
+        let id = idempotent_attempt::stable_id().map_or_else(random_id, Ok)?;
+        let message = Some(SmsMessage { id, ..message });
         let enqueue = SmsEnqueue { message, idempotency_key: request.idempotency_key };
-        self.run(&tenant, sms::Enqueue(enqueue)).await.map(Response::new)
+        let sending = Box::pin(self.run(&tenant, sms::Enqueue(enqueue)));
+        idempotent_attempt::repeatable(sending).await.map(Response::new)
     }
 
     async fn list_sms(

@@ -27,6 +27,7 @@ use super::{
 use crate::{
     directory::Directory,
     grpc_metadata::{call_with_timeout, forwarded_not_leader_status},
+    idempotent_attempt,
     monotonic_clock::now_ms,
     rbac::requester_name,
     shard_router::{ELECTION_WAIT, ShardRouter},
@@ -54,6 +55,9 @@ impl tokens_server::Tokens for TokensService {
         mut request: Request<CreateTokenRequest>,
     ) -> Result<Response<CreatedToken>, Status> {
         let tenant = TenantScope::wire_name_of(&request)?;
+        if let Some(created) = idempotent_attempt::saved_result()? {
+            return Ok(Response::new(created));
+        }
         let wanted = request.get_mut();
         let times = RequestTimes::new(&self.shards, &tenant);
         wanted.expires_at_ms =
@@ -71,12 +75,14 @@ impl tokens_server::Tokens for TokensService {
             ..settings
         };
         let info = token_info(&token);
+        let created = CreatedToken { token: value, info: Some(info.clone()) };
+        idempotent_attempt::save_result(&created);
         self.commit(Kind::CreateApiToken(token))
             .await?
             .map_err(|rejection| rejection_status(&rejection))?;
         // The client may use the token on any node with its next request.
         self.await_all_nodes(&info.tenant, &info.name, true).await;
-        Ok(Response::new(CreatedToken { token: value, info: Some(info) }))
+        Ok(Response::new(created))
     }
 
     async fn list_tokens(

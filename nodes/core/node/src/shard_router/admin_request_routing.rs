@@ -18,6 +18,7 @@ use super::{RETRY_PAUSE, ShardRouter, ShardUnavailable, attempt_timeout};
 use crate::{
     actor::ProposeDirectory,
     grpc_metadata::{FORWARDED_HEADER, forwarded_not_leader_status, is_safe_to_retry, set_flag},
+    idempotent_attempt,
 };
 
 /// Maximum time that a client waits for an election before it is told that there is no leader.
@@ -46,7 +47,8 @@ impl ShardRouter {
             detail: error.to_string(),
         })?;
         let id = Some(CommandId { sender: self.sender, number });
-        let entry = DirectoryEntry { at_ms: 0, id, kind: Some(kind) };
+        let entry =
+            DirectoryEntry { at_ms: 0, id, kind: Some(idempotent_attempt::wrap_entry(kind)) };
         let attempt_limit = attempt_timeout(entry.encoded_len());
         let entry = &entry;
         let attempt = |endpoint: Option<String>| async move {
@@ -128,6 +130,7 @@ impl ShardRouter {
                 let mut request = Request::new(message.clone());
                 *request.metadata_mut() = metadata.clone();
                 set_flag(&mut request, FORWARDED_HEADER);
+                idempotent_attempt::note_possible_effect();
                 match remote(self.channels.channel(&leader.endpoint), request).await {
                     Err(status) if is_safe_to_retry(&status) => {}
                     answer => return answer,

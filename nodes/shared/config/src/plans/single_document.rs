@@ -39,7 +39,10 @@ pub fn etag_after(stored: &DocumentStore, plan: &ConfigChangePlan) -> String {
     let Some(kind) = DocumentKind::from_name(&change.kind) else { return String::new() };
     let wanted = ConfigKey::new(kind, &change.tenant, change.name.clone());
     let changed = plan.upserts.iter().find(|document| key(document).as_ref() == Some(&wanted));
-    changed.or_else(|| stored.get(&wanted).map(|document| &**document)).map(etag).unwrap_or_default()
+    changed
+        .or_else(|| stored.get(&wanted).map(|document| &**document))
+        .map(etag)
+        .unwrap_or_default()
 }
 
 /// Applies a JSON Merge Patch to a document, and returns the JSON of the result. The result has no

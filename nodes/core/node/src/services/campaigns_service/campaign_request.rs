@@ -16,6 +16,7 @@ use super::CampaignsService;
 use crate::{
     campaign_tasks::TenantCampaignConfig,
     directory::Directory,
+    idempotent_attempt,
     monotonic_clock::now_us,
     rbac,
     services::{
@@ -127,13 +128,13 @@ impl<'a> CampaignRequest<'a> {
         let CampaignsService { querier, dispatcher } = self.service.clone();
         let task = Box::new(self.task(operation));
         let tenant = self.config.number;
-        let change = tokio::spawn(Box::pin(async move {
+        let change = tokio::spawn(idempotent_attempt::inherit(Box::pin(async move {
             let (reply, numbers) = dispatcher.run(*task).await.map_err(database_status)?;
             if let Some(revoke) = revocation(numbers) {
                 revoke_permits(&querier, tenant, revoke).await?;
             }
             Ok::<_, Status>(reply)
-        }));
+        })));
         change
             .await
             .map_err(|_| Status::unavailable("this node is stopping; repeat the request"))?
