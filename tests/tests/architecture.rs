@@ -172,6 +172,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         "tests",
         &[
             "history-db",
+            "config",
             "proto",
             "acd",
             "cluster",

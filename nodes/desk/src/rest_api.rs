@@ -37,7 +37,7 @@ use prost_reflect::{DescriptorPool, DynamicMessage};
 
 use crate::{WebServerState, metrics::UNKNOWN_OPERATION};
 use errors::ApiError;
-use fields::FieldTable;
+use fields::{Field, FieldTable};
 use http_input::{HttpInput, JSON};
 use idempotency::IdempotencyKey;
 use routes::{Route, Shape};
@@ -57,7 +57,7 @@ struct RestApi {
     pool: DescriptorPool,
     fields: FieldTable,
     routes: Vec<Route>,
-    openapi: OnceLock<Bytes>,
+    openapi: OnceLock<anyhow::Result<Bytes>>,
 }
 
 impl RestApi {
@@ -72,6 +72,21 @@ impl RestApi {
         LazyLock::force(&API)
             .as_ref()
             .map_err(|error| ApiError::internal(format!("cannot load the REST API: {error:#}")))
+    }
+
+    /// Finds a visible field by a path such as `CallInfo.state`.
+    fn field(&self, path: &str) -> Option<&Field> {
+        let (message, name) = path.split_once('.')?;
+        let message = self.pool.get_message_by_name(&format!("cordboard.v1.{message}"))?;
+        self.fields.find(&message, name).ok()
+    }
+
+    /// Returns the OpenAPI document, which is generated at its first request.
+    fn openapi_json(&self) -> Result<Bytes, ApiError> {
+        let generate = || openapi::document(self).map(|json| Bytes::from(json.to_string()));
+        self.openapi.get_or_init(generate).as_ref().cloned().map_err(|error| {
+            ApiError::internal(format!("cannot generate the OpenAPI document: {error:#}"))
+        })
     }
 }
 
@@ -114,9 +129,7 @@ async fn respond(
         if method != Method::GET {
             return Err(ApiError::method_not_allowed(&method, &[&Method::GET]));
         }
-        let build = move || openapi::document(api).to_string().into();
-        let document = convert(move || Ok(api.openapi.get_or_init(build).clone())).await?;
-        return Ok(body_response(JSON, document));
+        return Ok(body_response(JSON, convert(move || api.openapi_json()).await?));
     }
     let route = routes::find(&api.routes, &method, path)?;
     *operation = route.id.as_str();

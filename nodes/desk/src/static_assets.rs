@@ -19,6 +19,8 @@ use crate::session_cookies::REDIRECT_PATH;
 static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));
 
 const INDEX_PAGE: &str = "index.html";
+/// The browsable reference of the REST API.
+const API_REFERENCE_PAGE: &str = "api-docs.html";
 /// The public click-to-call web page, from which website visitors call the contact centre. `/call`
 /// serves it only if `--visitor` is set.
 const VISITOR_PAGE: &str = "call.html";
@@ -120,6 +122,7 @@ impl StaticAssets {
         // files that `app.js` imports have their own hash in their names, so they are never mixed.
         let name = hashed_name.or_else(|| match path {
             "/" | "/index.html" | REDIRECT_PATH => Some(INDEX_PAGE),
+            "/api-docs" => Some(API_REFERENCE_PAGE),
             "/call" if self.has_visitor_page => Some(VISITOR_PAGE),
             _ => path.get(1..)?.split_once('/').map(|(_, name)| name),
         });

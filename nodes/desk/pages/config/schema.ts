@@ -11,7 +11,8 @@ export type ValueType =
   | { type: 'text', format: string, max?: number }
   /** The name of a document of this kind. */
   | { type: 'reference', kind: string }
-  | { type: 'list', item: ValueType, max?: number }
+  /** If `allowsSingle` is true, a single item may be written without brackets. */
+  | { type: 'list', item: ValueType, max?: number, allowsSingle?: boolean }
   | { type: 'mapping', key: ValueType, value: ValueType, max?: number }
   /** A nested mapping with the fields of a section. */
   | { type: 'section', id: string }

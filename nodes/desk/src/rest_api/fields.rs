@@ -68,6 +68,10 @@ pub(super) struct Field {
     /// The format of the value, or of each value of a list or map.
     pub(super) format: Format,
     pub(super) is_inline: bool,
+    /// If the field is deprecated, the name under which responses also have its usual form.
+    pub(super) replaced_by: Option<String>,
+    /// True for call variables that were released as a list instead of an object.
+    pub(super) is_released_as_list: bool,
 }
 
 /// How a value is written.
@@ -93,6 +97,8 @@ pub(super) enum Format {
 /// A property of a JSON object.
 pub(super) enum Property<'a> {
     Field(&'a Field),
+    /// The property that replaces a deprecated field, with its name.
+    Replacement(&'a Field, &'a str),
     Computed(&'static ComputedMetric),
 }
 
@@ -100,6 +106,7 @@ impl Property<'_> {
     pub(super) fn name(&self) -> &str {
         match self {
             Self::Field(field) => &field.name,
+            Self::Replacement(_, name) => name,
             Self::Computed(metric) => metric.name,
         }
     }
@@ -150,8 +157,12 @@ impl FieldTable {
                 }
                 _ => properties.push(Property::Field(field)),
             }
+            let replacement = field.replaced_by.as_deref();
+            properties.extend(replacement.map(|name| Property::Replacement(field, name)));
         }
         properties.extend(computed_metrics(message).iter().map(Property::Computed));
+        // Replacements come last, so that the released columns of CSV files keep their positions.
+        properties.sort_by_key(|property| matches!(property, Property::Replacement(..)));
         properties
     }
 }
@@ -187,13 +198,36 @@ impl Field {
             _ => name,
         };
         let name = if option.name.is_empty() { default_name.to_owned() } else { option.name };
-        Self { descriptor, name, format, is_inline: option.inline }
+        Self {
+            descriptor,
+            name,
+            format,
+            is_inline: option.inline,
+            replaced_by: Some(option.replaced_by).filter(|name| !name.is_empty()),
+            is_released_as_list: option.as_list,
+        }
+    }
+
+    /// Returns the message of one call variable, if the field is a list of them.
+    pub(super) fn variable_message(&self) -> Option<&MessageDescriptor> {
+        let Format::Object(message) = &self.format else { return None };
+        (self.descriptor.is_list() && message.full_name() == "cordboard.v1.Kept").then_some(message)
+    }
+
+    /// Returns whether the field lists the time in each agent state.
+    pub(super) fn is_state_durations(&self) -> bool {
+        self.descriptor.is_list() && self.descriptor.name() == "state_ms"
     }
 }
 
 /// Returns the metrics that are added to a message's JSON object.
 pub(super) fn computed_metrics(message: &MessageDescriptor) -> &'static [ComputedMetric] {
     if message.full_name() == "cordboard.v1.Counts" { &COMPUTED_METRICS } else { &[] }
+}
+
+/// Returns the property of `state_durations` for an agent state, such as `wrap_up_ms`.
+pub(super) fn state_duration_name(state: &str) -> String {
+    format!("{}_ms", state.replace('-', "_"))
 }
 
 /// Returns an enum value's name, such as `called-back`, or `None` for UNSPECIFIED.

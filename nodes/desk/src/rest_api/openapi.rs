@@ -2,7 +2,13 @@
 //! `.proto` files.
 
 mod descriptions;
+mod documents;
+mod enums;
+mod examples;
 mod schemas;
+#[cfg(test)]
+mod tests;
+mod webhooks;
 
 use api_types::rpc_policies::{self, Role};
 use axum::http::Method;
@@ -24,10 +30,16 @@ use schemas::{Schemas, object, reference};
 const INTRODUCTION: &str = "The REST API of the Cordboard contact centre. Each token belongs to \
     one tenant and has one role. Times are RFC 3339. Requests also accept days and local times in the \
     tenant's time zone, such as `today` or `2026-05-04T09:00`, and relative times such as `-2h`. \
-    Fields that end in `_ms` are durations in milliseconds. Later releases may add operations, fields and enum values.";
+    Fields that end in `_ms` are durations in milliseconds. \n\n\
+    Later releases may add operations, fields and enum values, and remove none. In responses and \
+    webhook events, each enum also allows any other string, so a generated client accepts later \
+    values. Such a field is empty or null if it has no value. Requests and configuration documents \
+    allow only the listed values, so generate the client again before you use a later one.";
 
-pub(super) fn document(api: &RestApi) -> Value {
+pub(super) fn document(api: &RestApi) -> anyhow::Result<Value> {
     let mut schemas = Schemas::new(api);
+    documents::define(&mut schemas)?;
+    let webhooks = webhooks::describe(api, &mut schemas)?;
     let mut paths = json!({});
     for route in &api.routes {
         let method = route.method.as_str().to_lowercase();
@@ -47,7 +59,7 @@ pub(super) fn document(api: &RestApi) -> Value {
         "scheme": "bearer",
         "description": "An API token from `cordctl token create NAME --role ROLE`.",
     });
-    json!({
+    let mut document = json!({
         "openapi": "3.1.0",
         "info": {
             "title": "Cordboard REST API",
@@ -56,12 +68,15 @@ pub(super) fn document(api: &RestApi) -> Value {
         },
         "security": [{ "bearer": [] }],
         "paths": paths,
+        "webhooks": webhooks,
         "components": {
             "securitySchemes": { "bearer": bearer },
             "responses": error_responses(),
             "schemas": schemas.finish(),
         },
-    })
+    });
+    examples::add(&mut document)?;
+    Ok(document)
 }
 
 fn operation(schemas: &mut Schemas<'_>, route: &Route) -> Value {
@@ -93,7 +108,7 @@ fn operation(schemas: &mut Schemas<'_>, route: &Route) -> Value {
     operation
 }
 
-fn parameters(schemas: &Schemas<'_>, route: &Route) -> Vec<Value> {
+fn parameters(schemas: &mut Schemas<'_>, route: &Route) -> Vec<Value> {
     let mut all = Vec::new();
     let mut add = |name: &str, location: &str, is_required: bool, mut schema: Value| {
         if schema["type"] == "string" && name != PAGE_TOKEN {
@@ -162,11 +177,17 @@ fn parameters(schemas: &Schemas<'_>, route: &Route) -> Vec<Value> {
     all
 }
 
-fn request_body(schemas: &Schemas<'_>, route: &Route) -> Option<Value> {
+fn request_body(schemas: &mut Schemas<'_>, route: &Route) -> Option<Value> {
     if route.is_documents() {
         let types = if route.method == Method::PUT {
             let text = "The document. `kind` and `name` may be omitted.";
-            content(JSON, json!({ "type": "object", "description": text }))
+            let partial = json!({ "type": "object", "not": { "required": ["kind", "name"] } });
+            content(JSON, json!({ "anyOf": [reference("Document"), partial], "description": text }))
+        } else if route.method == Method::PATCH {
+            let text = "The keys of the document to change. Null removes a key.";
+            let mut types = content(JSON, json!({ "type": "object", "description": text }));
+            types["application/merge-patch+json"] = types[JSON].clone();
+            types
         } else {
             let list = json!({ "type": "array", "items": reference("Document") });
             let mut types = content(JSON, json!({ "anyOf": [reference("Document"), list] }));
@@ -260,7 +281,8 @@ fn responses(schemas: &mut Schemas<'_>, route: &Route) -> Value {
 fn error_responses() -> Map<String, Value> {
     let mut responses = Map::new();
     for (status, code, description) in ERROR_KINDS {
-        let types = content(JSON, reference("Error"));
+        let mut types = content(JSON, reference("Error"));
+        types[JSON]["example"] = json!({ "code": code, "message": description, "details": [] });
         let mut response = json!({ "description": description, "content": types });
         let extra = match status {
             401 => Some(("WWW-Authenticate", header("The bearer challenge.", "string"))),

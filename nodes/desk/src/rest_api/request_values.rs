@@ -4,6 +4,7 @@ use std::time::SystemTime;
 
 use config::{TIME_FORMS, TenantCalendar, is_local_time};
 use prost_reflect::{DynamicMessage, Kind, MapKey, MessageDescriptor, Value};
+use proto::v1::CallVariable;
 use serde_json::{Map, Value as Json};
 
 use super::{
@@ -145,6 +146,10 @@ fn from_json(
     if field.descriptor.is_map() {
         return text_map_from_json(field, path, json);
     }
+    let is_released_list = field.is_released_as_list && json.is_array();
+    if let Some(variable) = field.variable_message().filter(|_| !is_released_list) {
+        return variables_from_json(variable, path, json);
+    }
     let item = |json: &Json| {
         let value = match (&field.format, json) {
             (Format::Object(message), Json::Object(object)) => {
@@ -170,11 +175,34 @@ fn text_map_from_json(field: &Field, path: &str, json: &Json) -> Result<Value, A
     if !matches!(field.format, Format::Text) {
         return Err(invalid(path, "cannot be set in the REST API"));
     }
+    let entries = text_entries(path, json)?.into_iter();
+    Ok(Value::Map(entries.map(|(key, text)| (MapKey::String(key), Value::String(text))).collect()))
+}
+
+/// Converts a JSON object of strings to a list of call variables.
+fn variables_from_json(
+    variable: &MessageDescriptor,
+    path: &str,
+    json: &Json,
+) -> Result<Value, ApiError> {
+    let mut list = Vec::new();
+    for (name, value) in text_entries(path, json)? {
+        let mut message = DynamicMessage::new(variable.clone());
+        message.transcode_from(&CallVariable { name, value })?;
+        list.push(Value::Message(message));
+    }
+    Ok(Value::List(list))
+}
+
+/// Reads a JSON object of strings. Null means an empty string, which removes a call variable as in
+/// a JSON Merge Patch.
+fn text_entries(path: &str, json: &Json) -> Result<Vec<(String, String)>, ApiError> {
     let entry = |(key, value): (&String, &Json)| {
-        Some((MapKey::String(key.clone()), Value::String(value.as_str()?.to_owned())))
+        let text = if value.is_null() { "" } else { value.as_str()? };
+        Some((key.clone(), text.to_owned()))
     };
     let entries = json.as_object().and_then(|object| object.iter().map(entry).collect());
-    entries.map(Value::Map).ok_or_else(|| invalid(path, "must be an object of strings"))
+    entries.ok_or_else(|| invalid(path, "must be an object of strings"))
 }
 
 fn message_from_json(

@@ -1,14 +1,14 @@
 //! Converts protobuf messages to the JSON of the REST API. Every field is present, and a message or
 //! optional value that is not set is null.
 
-use api_types::TenantName;
+use api_types::{TenantName, call_statistics::AGENT_STATES};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use jiff::Timestamp;
 use prost_reflect::{DynamicMessage, MapKey, ReflectMessage as _, Value};
 use proto::v1::Counts;
 use serde_json::{Map, Value as Json};
 
-use super::fields::{FieldTable, Format, computed_metrics, enum_name};
+use super::fields::{Field, FieldTable, Format, computed_metrics, enum_name, state_duration_name};
 
 pub(super) fn message(fields: &FieldTable, message: &DynamicMessage) -> Json {
     let mut object = Map::new();
@@ -22,17 +22,49 @@ fn add_properties(fields: &FieldTable, message: &DynamicMessage, object: &mut Ma
         let value = message.get_field(&field.descriptor);
         if let Some(inner) = value.as_message().filter(|_| field.is_inline) {
             add_properties(fields, inner, object);
-        } else if field.descriptor.supports_presence() && !message.has_field(&field.descriptor) {
-            object.insert(field.name.clone(), Json::Null);
-        } else {
-            object.insert(field.name.clone(), to_json(fields, &field.format, &value));
+            continue;
         }
+        let is_unset =
+            field.descriptor.supports_presence() && !message.has_field(&field.descriptor);
+        let json = if is_unset {
+            Json::Null
+        } else if field.variable_message().is_some() && !field.is_released_as_list {
+            variables(&value)
+        } else {
+            to_json(fields, &field.format, &value)
+        };
+        if let Some(name) = &field.replaced_by {
+            object.insert(name.clone(), replacement(field, &value, &json));
+        }
+        object.insert(field.name.clone(), json);
     }
     let metrics = computed_metrics(&descriptor);
     if !metrics.is_empty() {
         let counts: Counts = message.transcode_to().unwrap_or_default();
         object.extend(metrics.iter().map(|it| (it.name.to_owned(), (it.compute)(&counts))));
     }
+}
+
+/// Returns the usual form of a deprecated field, whose released form is `json`.
+fn replacement(field: &Field, value: &Value, json: &Json) -> Json {
+    if field.variable_message().is_some() {
+        return variables(value);
+    }
+    if !field.is_state_durations() {
+        return json.clone();
+    }
+    let duration = |index: usize| json[index].as_u64().unwrap_or(0);
+    let states = AGENT_STATES.iter().enumerate();
+    states.map(|(index, state)| (state_duration_name(state), duration(index))).collect()
+}
+
+/// Converts a list of call variables to an object of strings.
+fn variables(list: &Value) -> Json {
+    let entry = |item: &Value| {
+        let text = |name| Some(item.as_message()?.get_field_by_name(name)?.as_str()?.to_owned());
+        text("name").zip(text("value"))
+    };
+    list.as_list().unwrap_or_default().iter().filter_map(entry).collect()
 }
 
 fn to_json(fields: &FieldTable, format: &Format, value: &Value) -> Json {

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use api_types::rpc_policies;
 use prost::Message;
 use proto::v1::{
-    ActOnCallRequest, CallControl, CallDetail, CallInfo, CallOutcome, CallRecord,
-    ChangeVoicemailRequest, Counts, DocumentList, GetDocumentsRequest, IntervalRecord, QueueInfo,
-    QueueList, SearchContactsRequest, StatsReply, StatsRequest, VoicemailInfo, VoicemailList,
-    VoicemailState, act_on_call_request::Action, target,
+    ActOnCallRequest, AgentInfo, CallControl, CallDetail, CallInfo, CallOutcome, CallRecord,
+    CallSegment, CallVariable, ChangeVoicemailRequest, Counts, DocumentList, GetDocumentsRequest,
+    IntervalRecord, QueueInfo, QueueList, SearchContactsRequest, SendSmsRequest, StatsReply,
+    StatsRequest, VoicemailInfo, VoicemailList, VoicemailState, act_on_call_request::Action,
+    target,
 };
 use serde_json::{Value, json};
 
@@ -16,7 +17,7 @@ use super::{fields::Format, paging::PageRequest, routes::List, *};
 
 const CALL: &str = "00ab000000000001";
 
-fn api() -> &'static RestApi {
+pub(super) fn api() -> &'static RestApi {
     RestApi::get().expect("the routes in the .proto files are valid")
 }
 
@@ -31,7 +32,7 @@ async fn read(line: &str, body: &str) -> Result<(&'static Route, HttpInput), Api
     Ok((route, HttpInput::read(route, path, parts, body).await?))
 }
 
-async fn build(line: &str, body: &str) -> Result<DynamicMessage, ApiError> {
+pub(super) async fn build(line: &str, body: &str) -> Result<DynamicMessage, ApiError> {
     let (route, input) = read(line, body).await?;
     if route.is_paged_by_desk() {
         PageRequest::new(route, &input)?;
@@ -69,7 +70,7 @@ fn queues(names: &[&str]) -> QueueList {
     QueueList { queues: names.iter().map(queue).collect() }
 }
 
-fn column<'a>(items: &'a Value, name: &str) -> Vec<&'a str> {
+pub(super) fn column<'a>(items: &'a Value, name: &str) -> Vec<&'a str> {
     let items = items.as_array().expect("the value is a list");
     items.iter().filter_map(|item| item[name].as_str()).collect()
 }
@@ -110,26 +111,6 @@ fn routes_are_unambiguous_and_open_to_users() {
                 }
             }
         }
-    }
-}
-
-#[test]
-fn openapi_document_has_descriptions_roles_and_errors() {
-    let document = openapi::document(api());
-    let search = &document["paths"]["/api/v1/contacts"]["get"];
-    assert_eq!(search["summary"], "Searches the ended calls, newest first.");
-    assert!(column(&search["parameters"], "name").starts_with(&["caller", "number"]));
-    assert!(column(&search["parameters"], "description")[0].contains("caller ID"));
-    assert_eq!(search["responses"]["429"]["$ref"], "#/components/responses/limit_reached");
-    let put = &document["paths"]["/api/v1/config/{kind}/{name}"]["put"];
-    assert_eq!(put["x-roles"], json!(["operator", "admin"]));
-    assert_eq!(document["components"]["securitySchemes"]["bearer"]["scheme"], "bearer");
-    let ended = &document["components"]["schemas"]["CallInfo"]["properties"]["ended_at"];
-    assert_eq!(ended["description"], "When the call ended. Null if it is still active.");
-    let text = document.to_string();
-    for reference in text.split(r##""$ref":"#"##).skip(1) {
-        let pointer = reference.split('"').next().unwrap_or_default();
-        assert!(document.pointer(pointer).is_some_and(Value::is_object), "{pointer}");
     }
 }
 
@@ -255,6 +236,43 @@ fn responses_have_standard_names_formats_and_defaults() {
     let voicemail =
         to_json("MessageInfo", &VoicemailInfo { id: u64::MAX, ..VoicemailInfo::default() });
     assert_eq!(voicemail["id"], "18446744073709551615");
+}
+
+#[test]
+fn deprecated_fields_stay_beside_their_replacements() {
+    let kept = vec![CallVariable { name: "ticket".into(), value: "T-9".into() }];
+    let segments = vec![CallSegment { from_ms: 1_000, until_ms: 2_000, ..CallSegment::default() }];
+    let record = Some(CallRecord { kept: kept.clone(), segments, ..CallRecord::default() });
+    let call = to_json("CallDetail", &CallDetail { record, kept, ..CallDetail::default() });
+    for object in [&call, &call["record"]] {
+        assert_eq!(object["variables"], json!([{ "name": "ticket", "value": "T-9" }]));
+        assert_eq!(object["variables_by_name"], json!({ "ticket": "T-9" }));
+    }
+    let segment = &call["record"]["segments"][0];
+    assert_eq!([&segment["from"], &segment["started_at"]], ["1970-01-01T00:00:01.000Z"; 2]);
+    assert_eq!([&segment["until"], &segment["ended_at"]], ["1970-01-01T00:00:02.000Z"; 2]);
+
+    let agent = AgentInfo { state_ms: vec![1, 2, 3, 4, 5, 6, 7, 8], ..AgentInfo::default() };
+    let agent = to_json("AgentInfo", &agent);
+    assert_eq!(agent["state_ms"], json!([1, 2, 3, 4, 5, 6, 7, 8]));
+    let durations = ["not_ready_ms", "wrap_up_ms", "other_ms"];
+    assert_eq!(json!(durations.map(|name| &agent["state_durations"][name])), json!([2, 8, 0]));
+
+    let row = api().pool.get_message_by_name("cordboard.v1.IntervalRecord");
+    let columns = api().fields.properties(&row.expect("the message exists"));
+    assert_eq!(columns.last().map(fields::Property::name), Some("state_durations"));
+}
+
+#[tokio::test]
+async fn sms_variables_are_an_object_or_the_released_list() {
+    for variables in [r#"{"name": "Maria"}"#, r#"[{"name": "name", "value": "Maria"}]"#] {
+        let body = format!(r#"{{"to": "+4930123", "variables": {variables}}}"#);
+        let sms: SendSmsRequest = rpc_request("POST /sms/messages", &body).await;
+        assert_eq!(sms.variables, [CallVariable { name: "name".into(), value: "Maria".into() }]);
+    }
+    let number = build("POST /sms/messages", r#"{"to": "1", "variables": {"a": 1}}"#).await;
+    let error = number.expect_err("a variable is text");
+    assert_eq!(error.message, "variables must be an object of strings");
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use prost_reflect::{FileDescriptor, MessageDescriptor, MethodDescriptor};
+use prost_reflect::{EnumDescriptor, FileDescriptor, MessageDescriptor, MethodDescriptor};
 
 use crate::rest_api::{
     RestApi,
@@ -52,17 +52,27 @@ impl<'a> Descriptions<'a> {
             Format::Time if is_input => text.replace(". 0 means ", ". The default is "),
             Format::Time => text.replace(". 0 ", ". Null "),
             Format::Enum(enumeration) => {
-                text.push('\n');
-                for value in enumeration.values() {
-                    let comment = self.comment(&value.parent_file(), value.path());
-                    if let Some(name) = enum_name(&value).filter(|_| !comment.is_empty()) {
-                        text += &format!("\n- `{name}`: {comment}");
-                    }
-                }
-                text.trim().to_owned()
+                format!("{text}\n{}", self.of_values(enumeration)).trim().to_owned()
             }
             _ => text,
         }
+    }
+
+    pub(super) fn of_enum(&self, enumeration: &EnumDescriptor) -> String {
+        let text = self.comment(&enumeration.parent_file(), enumeration.path());
+        format!("{text}\n{}", self.of_values(enumeration)).trim().to_owned()
+    }
+
+    /// Returns a Markdown list of the values that have a comment.
+    fn of_values(&self, enumeration: &EnumDescriptor) -> String {
+        let mut list = String::new();
+        for value in enumeration.values() {
+            let comment = self.comment(&value.parent_file(), value.path());
+            if let Some(name) = enum_name(&value).filter(|_| !comment.is_empty()) {
+                list += &format!("\n- `{name}`: {comment}");
+            }
+        }
+        list
     }
 
     fn comment(&self, file: &FileDescriptor, path: &[i32]) -> String {

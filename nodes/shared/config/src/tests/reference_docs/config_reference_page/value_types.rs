@@ -133,8 +133,9 @@ impl ValueType {
                 json!({"type": "text", "format": format, "max": max_chars})
             }
             Self::Reference(kind) => json!({"type": "reference", "kind": kind}),
-            Self::List { item, max, .. } => {
-                json!({"type": "list", "item": item.to_json(), "max": max})
+            Self::List { item, max, allows_single } => {
+                let allows_single = allows_single.then_some(true);
+                json!({"type": "list", "item": item.to_json(), "max": max, "allowsSingle": allows_single})
             }
             Self::Mapping { key, value, max } => {
                 json!({"type": "mapping", "key": key.to_json(), "value": value.to_json(), "max": max})
