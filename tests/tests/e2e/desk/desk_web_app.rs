@@ -8,6 +8,7 @@ mod alerts;
 mod campaigns;
 mod codecs;
 mod contacts;
+mod embedded_phone;
 mod health;
 mod ivr;
 mod large_tenant;
