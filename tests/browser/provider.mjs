@@ -38,6 +38,8 @@ export async function serve(port, redirectUri, secret) {
   });
   const handleRequest = provider.callback();
   const server = createServer(async (request, response) => {
+    // Like many providers, this one separates its window from the page that opened it.
+    response.setHeader('cross-origin-opener-policy', 'same-origin');
     if (!request.url?.startsWith('/who/')) return handleRequest(request, response);
     if (request.method !== 'POST') return response.setHeader('content-type', 'text/html').end(PAGE);
     const accountId = new URLSearchParams(await text(request)).get('name') ?? '';

@@ -9,15 +9,18 @@ import { LoginForm } from './shell/login-form.tsx';
 import { t } from './shell/messages.ts';
 import { applyTheme } from './shell/preferences.ts';
 import { replaceRoute, useRoute } from './shell/router.ts';
-import { completeSsoLogin, ssoErrorMessage } from './shell/sso.ts';
+import { completeSsoLogin, SSO_WINDOW_HASH, ssoErrorMessage } from './shell/sso.ts';
 import { Toasts } from './ui/errors.tsx';
 import { useQuery } from './ui/hooks.ts';
+import { lazy } from './ui/lazy.tsx';
 import { common } from './ui/messages.ts';
 import { handleShortcut } from './ui/shortcuts.ts';
 
 /** The average retry interval while no node responds. Retries are automatic because a caller may be waiting and wallboard displays are unattended. */
 const RETRY_MS = 2000;
 const ICON_URL = new URL('./icon.svg', import.meta.url).href;
+
+const SsoWindowDone = lazy(() => import('./embed/sso-window-done.tsx'));
 
 const wallboardToken = /^#tv=([\w-]+)/.exec(location.hash)?.[1];
 /** Returns the token if the address is that of an invitation or a password reset link. */
@@ -43,6 +46,7 @@ function Root({ initial }: { initial: Login }): VNode {
     setLogin(hasExpired ? common.sessionExpired : '');
   }, []);
   useRoute();
+  if (typeof login !== 'string' && location.hash === SSO_WINDOW_HASH) return <SsoWindowDone />;
   // A link that is pasted into a logged-in tab must not end its call.
   const token = typeof login === 'string' || passwordToken() === initialPasswordToken ? passwordToken() : undefined;
   if (typeof login !== 'string' && token === undefined) return <LoggedInApp key={`${login.name}@${login.tenant}`} session={login} onSession={setLogin} onEnded={onEnded} />;

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 /** @satisfies {import('esbuild').BuildOptions} */
 export const ESBUILD_OPTIONS = {
   absWorkingDir: fileURLToPath(new URL('..', import.meta.url)),
-  entryPoints: ['pages/app.tsx', 'pages/caller.tsx', 'pages/phone/timer-worker.js', 'pages/style.css'],
+  entryPoints: ['pages/app.tsx', 'pages/caller.tsx', 'pages/embed.tsx', { in: 'pages/embed/host-script.ts', out: 'cordboard-phone' }, 'pages/phone/timer-worker.js', 'pages/style.css'],
   entryNames: '[name]',
   // With the hash in its name, a page that was opened before an upgrade can never load a section of another release.
   chunkNames: '[name]-[hash]',

@@ -12,7 +12,7 @@ import { useNames } from '../ui/names.ts';
 import { Timer } from '../ui/timer.tsx';
 import { CallContext, ColleagueNotes, Participants } from './call-context.tsx';
 import { CallControls, RecordingControls } from './call-controls.tsx';
-import { campaignCallDetails, customerOf, incomingCallDetails, isOutgoing, isRingingFor, ivrPath, otherParty, placedBy } from './call-details.ts';
+import { campaignCallDetails, canServerHangUp, customerOf, incomingCallDetails, isDiallingFor, isOutgoing, isRingingFor, ivrPath, otherParty, placedBy } from './call-details.ts';
 import { campaignStageLabels, campaignTexts } from './campaign-messages.ts';
 import { PreviewButtons } from './campaign-preview.tsx';
 import type { Handover } from './dial-targets.ts';
@@ -36,9 +36,7 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
   const isRinging = isRingingFor(call, agent);
   const stage = call.campaign?.stage ?? 'answered';
   const isPreview = stage === 'preview';
-  const isDialling = stage !== 'answered' || (isPlacedByAgent && !call.talks_since_ms && call.state !== 'in-flow');
-  // A consulted agent hangs up only their own leg, which the server cannot do for an external phone.
-  const isConsulted = ['conference', 'consulting'].includes(call.state) && call.agent !== agent.name;
+  const isDialling = isDiallingFor(call, agent);
   const hasCustomer = call.direction === 'outbound' || !isPlacedByAgent;
 
   // Time in the IVR is not wait time. The server says when a call joined its queue only until it is answered.
@@ -77,7 +75,7 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
 
   function warning(): string {
     if (!isRinging) return labelOf(qualityProblemLabels, phone?.call?.qualityProblem ?? '');
-    if (!usesBrowserPhone) return t.answerOnPhone;
+    if (!usesBrowserPhone) return phone?.canAnswer ? '' : t.answerOnPhone;
     // An answered call counts as ringing until its audio has connected.
     return phone?.call?.answered ? t.connectingAudio : '';
   }
@@ -104,9 +102,9 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
           <p class="muted">{stateText()}</p>
         </div>
         <div class="buttons">
-          {isRinging && phone?.state === 'ringing' && <Button key="answer" icon="phone" variant="primary" shortcut="a" onClick={answer}>{phoneTexts.answer}</Button>}
+          {isRinging && phone?.canAnswer && <Button key="answer" icon="phone" variant="primary" shortcut="a" onClick={answer}>{phoneTexts.answer}</Button>}
           {isPreview && <PreviewButtons callId={call.call} onDial={openScreenPop} />}
-          {!isPreview && (usesBrowserPhone || !(isRinging || isConsulted)) && (
+          {!isPreview && (phone?.call || canServerHangUp(call, agent)) && (
             <Button key="hang-up" icon="hangUp" variant="danger" shortcut="e" onClick={hangUp}>{isRinging && !isPlacedByAgent ? phoneTexts.decline : phoneTexts.hangUp}</Button>
           )}
         </div>

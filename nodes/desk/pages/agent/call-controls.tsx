@@ -12,7 +12,6 @@ import type { Handover } from './dial-targets.ts';
 import { dispositionDrafts } from './disposition-drafts.ts';
 import { Keypad } from './keypad.tsx';
 import { recordingStateLabels, t } from './messages.ts';
-import { isInThisTab } from './microphone-permission.ts';
 import { phoneTexts } from './phone-messages.ts';
 
 interface CallControlsProps {
@@ -26,7 +25,7 @@ interface CallControlsProps {
 export function CallControls({ call, agent, isDialling, onHandover }: CallControlsProps): VNode {
   const { session, live, phone } = useApp();
   const [isKeypadOpen, setKeypadOpen] = useState(false);
-  const browserPhone = isInThisTab(phone) ? phone : undefined;
+  const browserPhone = phone?.call ? phone : undefined;
   const [isHeld, isMuted] = [agent.state === 'held', Boolean(phone?.call?.muted)];
   const isWaiting = call.waiting_agent === agent.name;
   const isTwoParty = !isDialling && !call.waiting_agent && call.state !== 'consulting' && call.state !== 'conference';

@@ -31,6 +31,22 @@ export function isRingingFor(call: DeskCall, agent: DeskAgent): boolean {
   return agent.state === 'reserved' && !(call.talks_since_ms && (call.waiting_agent || call.agent) === agent.name);
 }
 
+/** Returns true until the party that the agent or a campaign has dialled answers. */
+export function isDiallingFor(call: DeskCall, agent: DeskAgent): boolean {
+  return (call.campaign?.stage ?? 'answered') !== 'answered' || (placedBy(call) === agent.name && !call.talks_since_ms && call.state !== 'in-flow');
+}
+
+/** The server can only end a whole call. A ringing or consulted agent ends just their own leg, which only their phone can do. */
+export function canServerHangUp(call: DeskCall, agent: DeskAgent): boolean {
+  const isConsulted = ['conference', 'consulting'].includes(call.state) && call.agent !== agent.name;
+  return !isRingingFor(call, agent) && !isConsulted;
+}
+
+/** Returns the calls that the agent handles, or that ring on their phone. */
+export function callsOf(name: string, live: Pick<LiveState, 'agents' | 'calls'>): DeskCall[] {
+  return [...live.calls.values()].filter((call) => call.agent === name || live.agents.get(name)?.calls.includes(call.call));
+}
+
 /** Returns the caller's name from the configuration or a lookup, or else the one that came with the caller ID. */
 export function callerName({ caller, caller_name: name, caller_title: title }: DeskCall): string {
   return title || (/^\+?\d*$/.test(name) || name === caller ? '' : name);

@@ -1,7 +1,6 @@
 // The agent's page: status, active calls, dispositions, callbacks, voicemail, call history, dial pad and directory.
 import type { VNode } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { isWithCaller } from '../api/agent-states.ts';
+import { useLayoutEffect } from 'preact/hooks';
 import { can } from '../api/client.ts';
 import type { DeskAgent } from '../api/types.ts';
 import { useApp, useLiveState, usePhone } from '../shell/app-context.ts';
@@ -10,11 +9,10 @@ import { lazy } from '../ui/lazy.tsx';
 import { common } from '../ui/messages.ts';
 import { CAN_PICK_UP } from './agent-state.tsx';
 import { ActiveCall } from './call-card.tsx';
-import { isRingingFor, otherParty } from './call-details.ts';
+import { callsOf, isRingingFor, otherParty } from './call-details.ts';
 import { campaignStageLabels } from './campaign-messages.ts';
 import { DialPad } from './dial-pad.tsx';
-import type { Handover } from './dial-targets.ts';
-import { Directory } from './directory.tsx';
+import { Directory, useHandover } from './directory.tsx';
 import { DispositionForms } from './disposition-forms.tsx';
 import { Callbacks, Voicemails } from './inbox.tsx';
 import { t } from './messages.ts';
@@ -40,20 +38,13 @@ export default function DeskPage(): VNode {
 function Desk(): VNode {
   const [{ session }, live, phone, isMicrophoneDenied] = [useApp(), useLiveState(), usePhone(), useMicrophoneDenied()];
   const agent = live.agents.get(session.name);
-  const calls = [...live.calls.values()].filter((call) => call.agent === session.name || agent?.calls.includes(call.call));
+  const calls = callsOf(session.name, live);
   const recentCalls = useRecentCalls(calls.length, `${agent?.state} ${phone?.state === 'ready'}`);
   const canWork = can(session, 'Admin/ChangeAgent');
   const canBecomeReady = canWork && !isMicrophoneDenied && !agent?.disposition_due;
   const canPickUp = canBecomeReady && CAN_PICK_UP.includes(agent?.state ?? '');
 
-  const [handover, setHandover] = useState<Handover>();
-  const searchField = useRef<HTMLInputElement>(null);
-  const isConnected = isWithCaller(agent);
-  useLayoutEffect(() => setHandover(undefined), [isConnected]);
-  const startHandover = (chosen: Handover): void => {
-    setHandover(chosen);
-    searchField.current?.focus();
-  };
+  const { startHandover, ...directory } = useHandover(agent);
 
   const campaignStage = calls.map((call) => call.campaign?.stage).find((stage) => stage && stage !== 'answered');
   const offeredCall = agent && calls.find((call) => isRingingFor(call, agent) || call.campaign?.stage === 'preview');
@@ -77,7 +68,7 @@ function Desk(): VNode {
       </div>
       <div class="stack">
         {isInThisTab(phone) && <DialPad phone={phone} isHidden={calls.length > 0} />}
-        <Directory agent={agent} handover={handover} onFinished={() => setHandover(undefined)} searchField={searchField} />
+        <Directory agent={agent} {...directory} />
       </div>
     </>
   );

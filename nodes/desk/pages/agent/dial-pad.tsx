@@ -9,15 +9,22 @@ import { t } from './messages.ts';
 
 const NUMBER_LENGTH_MAX = 40;
 
+interface DialPadProps {
+  phone: Phone;
+  isHidden: boolean;
+  /** Replaces dialling by the phone itself. */
+  onDial?: (number: string) => void;
+}
+
 /** It is hidden rather than removed during a call, so that an incoming call does not discard a half-typed number. */
-export function DialPad({ phone, isHidden }: { phone: Phone, isHidden: boolean }): VNode {
+export function DialPad({ phone, isHidden, onDial = (number) => phone.dial(number) }: DialPadProps): VNode {
   const [number, setNumber] = useState('');
   const canDial = phone.state === 'ready' && dialString(number) !== '';
 
   function dial(event: Event): void {
     event.preventDefault();
     if (!canDial) return;
-    phone.dial(dialString(number));
+    onDial(dialString(number));
     setNumber('');
   }
 

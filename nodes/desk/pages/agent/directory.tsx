@@ -33,6 +33,19 @@ interface DirectoryProps {
   searchField: RefObject<HTMLInputElement | null>;
 }
 
+/** Returns the directory's props, and the function with which a call's buttons let the agent choose a target. */
+export function useHandover(agent: DeskAgent | undefined): Omit<DirectoryProps, 'agent'> & { startHandover: (handover: Handover) => void } {
+  const [handover, setHandover] = useState<Handover>();
+  const searchField = useRef<HTMLInputElement>(null);
+  const isConnected = isWithCaller(agent);
+  useLayoutEffect(() => setHandover(undefined), [isConnected]);
+  const startHandover = (chosen: Handover): void => {
+    setHandover(chosen);
+    searchField.current?.focus();
+  };
+  return { handover, onFinished: () => setHandover(undefined), searchField, startHandover };
+}
+
 export function Directory({ agent, handover, onFinished, searchField }: DirectoryProps): VNode {
   const { session, live, phone } = useApp();
   const [search, setSearch] = useState('');

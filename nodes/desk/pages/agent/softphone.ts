@@ -31,7 +31,7 @@ export function startSoftphone(session: Session): Phone | undefined {
     showError(t.needsHttps);
     return undefined;
   }
-  const phone = new Phone({ ...session.phone, agent: session.name, urls: GATEWAY_URLS });
+  const phone = new Phone({ ...session.phone, agent: session.name, urls: GATEWAY_URLS, isEmbedded: Boolean(session.embed_origin) });
   phone.addEventListener('mediafailed', () => showError(t.noAudio));
   phone.addEventListener('callfailed', (event) => {
     const { number, status } = (event as CustomEvent<{ number: string, status: number }>).detail;

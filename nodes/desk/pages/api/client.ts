@@ -20,7 +20,7 @@ const HTTP_STATUS_CODES: Record<number, string> = {
   400: 'InvalidArgument', 401: 'Unauthenticated', 403: 'PermissionDenied', 404: 'NotFound', 409: 'FailedPrecondition', 422: 'InvalidArgument', 429: 'ResourceExhausted',
 };
 
-/** The token from a wallboard link, which is sent instead of a session cookie. */
+/** The token of a wallboard link or an embedded phone, which is sent instead of a session cookie. */
 let bearerToken = '';
 
 export function setBearerToken(token: string): void {
@@ -35,13 +35,15 @@ export function can(session: Session, method: keyof typeof METHOD_ROLES): boolea
 /** Opens a WebSocket for live updates. */
 export function openSocket(path: string): WebSocket {
   const url = `${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}${path}`;
-  return bearerToken ? new WebSocket(url, ['cordboard', bearerToken]) : new WebSocket(url);
+  // A subprotocol cannot contain colons.
+  return bearerToken ? new WebSocket(url, ['cordboard', bearerToken.replaceAll(':', '~')]) : new WebSocket(url);
 }
 
 /** Like `fetch`, but every failure is an `ApiError`. */
 export async function send(path: string, options: RequestInit & { headers?: Record<string, string> } = {}): Promise<Response> {
   const headers = { ...options.headers, ...(bearerToken && { authorization: `Bearer ${bearerToken}` }) };
-  const response = await fetch(path, { ...options, headers }).catch(connectionLost);
+  // The response to a bearer token must not change the session cookie of the desk in another tab.
+  const response = await fetch(path, { ...options, headers, ...(bearerToken && { credentials: 'omit' }) }).catch(connectionLost);
   if (response.ok) return response;
   const body = await response.json().catch(() => ({}));
   const isRest = path.startsWith('/api/v1/');

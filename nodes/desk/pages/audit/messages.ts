@@ -86,6 +86,7 @@ export const actionLabels = defineMessages({
   'Users.UsePasswordLink': ['Set a password by link', 'Passwort per Link setzen', 'Установка пароля по ссылке'],
   'Desk.SetPassword': ['Reset a password', 'Passwort zurücksetzen', 'Сброс пароля'],
   'Desk.ChangePassword': ['Change own password', 'Eigenes Passwort ändern', 'Смена своего пароля'],
+  'Desk.CreateEmbedSession': ['Log in to the embedded phone', 'Im eingebetteten Telefon anmelden', 'Вход во встроенный телефон'],
   'Desk.EndSession': ['Log out', 'Abmelden', 'Выход'],
   'Tokens.CreateToken': ['Create an API token', 'API-Token erstellen', 'Создание токена API'],
   'Tokens.RevokeToken': ['Revoke an API token', 'API-Token widerrufen', 'Отзыв токена API'],

@@ -143,6 +143,7 @@ export const FIELD_LABELS: Record<string, Translations> = {
   sso_name: ['SSO identity', 'SSO-Kennung', 'Идентификатор SSO'],
   'agent.email': ['E-mail address', 'E-Mail-Adresse', 'Адрес эл. почты'],
   deactivated: ['Deactivated', 'Deaktiviert', 'Деактивирован'],
+  embed_origins: ['Sites that may embed the phone', 'Websites, die das Telefon einbetten dürfen', 'Сайты, которым разрешено встраивать телефон'],
   public_url: ['Public URL', 'Öffentliche URL', 'Публичный URL'],
   test_caller: ['Test caller', 'Testanrufer', 'Тестовый абонент'],
   'queue-membership.name': ['Queue', 'Warteschlange', 'Очередь'],

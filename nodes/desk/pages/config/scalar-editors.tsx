@@ -13,7 +13,7 @@ import { asText } from './values.ts';
 /** Text that may be at least this long gets a text area. */
 const MULTILINE_CHARS_MIN = 2001;
 const INPUT_TYPES: Record<string, string> = { password: 'password', 'time-of-day': 'time', 'phone-number': 'tel' };
-const PLACEHOLDERS: Record<string, string> = { url: 'https://', 'sip-uri': 'sip:', season: '06-01..08-31', 'star-code': '*21' };
+const PLACEHOLDERS: Record<string, string> = { url: 'https://', origin: 'https://', 'sip-uri': 'sip:', season: '06-01..08-31', 'star-code': '*21' };
 
 /** Returns the code and the name of each country. */
 export function countries(): [string, string][] {
@@ -89,7 +89,7 @@ export function TextEditor(props: EditorProps<TypeOf<'integer' | 'decimal' | 'du
   const isMultiline = type.type === 'text' && (type.max ?? 0) >= MULTILINE_CHARS_MIN;
   const example = type.type === 'text' ? PLACEHOLDERS[format] : type.type === 'duration' ? '30s, 5m' : `${type.min}–${type.max}`;
   const onInput = ({ currentTarget }: { currentTarget: { value: string } }): void => {
-    const text = type.type === 'text' && !['name', 'email', 'url', 'sip-uri', 'host'].includes(format) ? currentTarget.value : currentTarget.value.trim();
+    const text = type.type === 'text' && !['name', 'email', 'url', 'origin', 'sip-uri', 'host'].includes(format) ? currentTarget.value : currentTarget.value.trim();
     const isNumber = (type.type === 'integer' || type.type === 'decimal') && String(Number(text)) === text && Number.isFinite(Number(text));
     onChange(isNumber ? Number(text) : text || emptied(props));
   };

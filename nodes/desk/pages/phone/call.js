@@ -1,7 +1,7 @@
 // One call: its audio and its SIP dialog, which survives a page reload and a gateway failover.
 
 import { matchesDialog, dialogFromResponse, dialogFromInvite, refreshTarget, inDialogRequest } from './dialog.js';
-import { parseAddress, uriUser } from './message.js';
+import { headerParam, parseAddress, uriUser } from './message.js';
 import { ALLOW, rejectUnsupported } from './methods.js';
 import { QualityMonitor } from './quality.js';
 import { RtcSession } from './rtc-session.js';
@@ -41,6 +41,8 @@ export class Call {
   #rtc;
   /** The initial INVITE of an incoming call. @type {ServerTransaction | undefined} */
   #incomingInvite;
+  /** The text of the initial INVITE, until the remote party is known to have received its answer. @type {string | undefined} */
+  #unconfirmedInvite;
   /** The initial INVITE of an outgoing call. @type {Message | undefined} */
   #outgoingInvite;
   /** @type {MediaStreamTrack | null | undefined} */
@@ -59,20 +61,20 @@ export class Call {
   constructor(context, saved) {
     this.context = context;
     if (!saved?.dialog) return;
-    this.#dialog = saved.dialog;
+    [this.#dialog, this.#unconfirmedInvite] = [saved.dialog, saved.invite];
     Object.assign(this, { state: 'talking', confirmed: false, caller: saved.caller, muted: saved.muted });
   }
 
   /** @returns {SavedCall | undefined} */
   get snapshot() {
     const { caller, muted, state } = this;
-    if (state === 'talking') return { caller, muted, dialog: this.#dialog };
-    return state === 'ringing' ? { invite: String(this.#incomingInvite?.request) } : undefined;
+    if (state === 'talking') return { caller, muted, dialog: this.#dialog, invite: this.#unconfirmedInvite };
+    return state === 'ringing' ? { invite: this.#unconfirmedInvite } : undefined;
   }
 
   /** Starts ringing for an incoming call. @param {ServerTransaction} transaction */
   ring(transaction) {
-    this.#incomingInvite = transaction;
+    [this.#incomingInvite, this.#unconfirmedInvite] = [transaction, String(transaction.request)];
     this.#dialog = dialogFromInvite(transaction.request, transaction.tag);
     transaction.onCancel = () => {
       transaction.respond(487, 'Cancelled');
@@ -100,6 +102,18 @@ export class Call {
     this.state = 'talking';
     this.context.onChange();
     if (!await this.#acceptInvite(this.#incomingInvite)) this.terminate();
+  }
+
+  /**
+   * Answers a call again whose page was unloaded while it was being answered. The first answer may have been sent, in which case the remote
+   * party ignores this one, so the call is then resumed like any other.
+   * @param {ServerTransaction} transaction the initial INVITE
+   */
+  async repeatAnswer(transaction) {
+    transaction.tag = headerParam(this.#dialog?.local ?? '', 'tag');
+    await this.#acceptInvite(transaction);
+    this.#stopRetransmitting();
+    await this.resume(true);
   }
 
   hangUp() {
@@ -153,6 +167,8 @@ export class Call {
     if (!this.#dialog) return;
     if (method === 'ACK') {
       this.#stopRetransmitting();
+      this.#unconfirmedInvite = undefined;
+      this.context.onChange();
       // If the INVITE had no offer, the ACK carries the answer to ours (RFC 3261 13.2.1).
       if (body) await this.#applyAnswer(body);
       return;
@@ -188,7 +204,7 @@ export class Call {
       if (status === 481 || Date.now() > deadline) return this.terminate();
       if (status >= 500) await sleep(T1_MS);
     }
-    this.confirmed = true;
+    [this.confirmed, this.#unconfirmedInvite] = [true, undefined];
     this.context.onChange();
     if (this.#rtc) await sleep(REMOTE_OFFER_WAIT_MS);
     if (reconnects === this.#reconnects && remoteOffers === this.#remoteOffers) await this.#renegotiate('connection');

@@ -49,6 +49,8 @@ export class Devices {
     const stream = (exact && await open({ deviceId: { exact } })) || await open({});
     const track = this.#track = stream?.getAudioTracks()[0] ?? null;
     if (track) track.onended = () => this.#reapplySelection();
+    // After a page load without a user gesture, browsers allow playback only once the microphone is open.
+    for (const player of this.#players.keys()) if (player.paused) player.play().catch(() => {});
     return track;
   }
 

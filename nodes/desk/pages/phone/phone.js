@@ -9,6 +9,7 @@ import { NetworkRating } from './network-rating.js';
 import { TabLock } from './tab-lock.js';
 import { startTimer } from './timers.js';
 import { Tones } from './tones.js';
+import { ServerTransaction } from './transactions.js';
 
 const STORAGE_KEY = 'cordboard-phone';
 const QUALITY_POLL_MS = 2_000;
@@ -16,8 +17,10 @@ const QUALITY_POLL_MS = 2_000;
 const ALARM_DELAY_MS = 1_000;
 /** A phone that has not connected to a gateway within this time is reported as lost. */
 const CONNECT_TIMEOUT_MS = 5_000;
+/** A new registration makes a phone active. For this long, live updates may still name the previous one. */
+const ACTIVATION_MS = 1_500;
 
-/** @import { DeviceSelection, MediaFailure, SavedCall, PhoneLogin, SavedPhone, ServerTransaction, PhoneState } from './types.d.ts' */
+/** @import { DeviceSelection, MediaFailure, SavedCall, PhoneLogin, SavedPhone, PhoneState } from './types.d.ts' */
 
 /**
  * The browser phone. It emits `change` when its visible state changes, `callfailed` with the number and SIP status when an outgoing
@@ -35,6 +38,12 @@ export class Phone extends EventTarget {
   /** @type {UserAgent | null} */
   #userAgent = null;
   #address = '';
+  #isEmbedded;
+  /** The contact of the agent's active browser phone, as the cluster reports it. */
+  #activeContact = '';
+  #isActivating = false;
+  /** Whether the user has answered a call that is still ringing in another tab. */
+  #answersAfterMove = false;
   /** Whether the phone has connected before or its initial connection timeout has passed. */
   #startupOver = false;
   #alarmOn = false;
@@ -45,20 +54,22 @@ export class Phone extends EventTarget {
   #stopRemoteAudio = () => {};
   #stopAlert = () => {};
 
-  /** @param {{ agent: string, urls: string[] } & PhoneLogin} config */
-  constructor({ agent, user, password, ice_servers = [], urls }) {
+  /** @param {{ agent: string, urls: string[], isEmbedded?: boolean } & PhoneLogin} config */
+  constructor({ agent, user, password, ice_servers = [], urls, isEmbedded = false }) {
     super();
     this.agent = agent;
     this.urls = urls;
     this.credentials = { user, password };
     this.#iceServers = ice_servers;
+    this.#isEmbedded = isEmbedded;
     // Browsers allow audio playback and notification permission requests only after a user gesture.
     const onGesture = () => {
-      void this.#tones.context.resume().then(() => this.#update());
-      if (globalThis.Notification?.permission === 'default') void Notification.requestPermission();
+      this.enableAudio();
+      if (!isEmbedded && globalThis.Notification?.permission === 'default') void Notification.requestPermission();
     };
     for (const event of ['pointerdown', 'keydown']) addEventListener(event, onGesture, { once: true });
     addEventListener('online', () => { if (this.#userAgent?.registered) this.#userAgent.transport.keepAlive(); });
+    addEventListener('storage', ({ key }) => { if (key === STORAGE_KEY && !this.#userAgent) this.#update(); });
   }
 
   /** The current call, or null. */
@@ -74,6 +85,18 @@ export class Phone extends EventTarget {
     return this.#call !== null && this.#call.state !== 'ringing';
   }
 
+  /** Whether this tab runs the phone for all tabs of its origin. Another origin or browser may still have the active phone. */
+  get hasTabLock() {
+    return this.#userAgent !== null;
+  }
+
+  /** Whether a call rings in this tab, or in another tab from which `answer` can take it. */
+  get canAnswer() {
+    if (this.hasTabLock || this.state === 'off') return this.state === 'ringing';
+    const { call } = this.#load();
+    return Boolean(call?.invite && !call.dialog);
+  }
+
   /** Whether the ringtone is blocked until the user interacts with the page. */
   get autoplayBlocked() {
     return this.#tones.context.state !== 'running';
@@ -81,7 +104,25 @@ export class Phone extends EventTarget {
 
   /** @param {{ take?: boolean }} [options] `take` moves the phone and its call here from another tab */
   start({ take = false } = {}) {
-    if (this.state === 'off' || take) void this.#tabLock.acquire(take);
+    if (!this.hasTabLock) {
+      if (this.state === 'off' || take) void this.#tabLock.acquire(take);
+    } else if (take && !this.#call) {
+      // The cluster makes the phone active that connected last.
+      this.#close('connecting');
+      this.#open();
+    }
+  }
+
+  /** Allows the ringtone to play. Call it after a user gesture. */
+  enableAudio() {
+    void this.#tones.context.resume().then(() => this.#update());
+  }
+
+  /** Records which of the agent's browser phones receives calls. Any other one is `elsewhere`. @param {string} contact */
+  setActiveContact(contact) {
+    if (contact === this.#activeContact) return;
+    this.#activeContact = contact;
+    this.#update();
   }
 
   async stop() {
@@ -100,7 +141,12 @@ export class Phone extends EventTarget {
     this.#userAgent?.setCredentials(this.credentials);
   }
 
-  answer() { void this.#call?.answer(); }
+  answer() {
+    if (this.hasTabLock || !this.canAnswer) return void this.#call?.answer();
+    this.#answersAfterMove = true;
+    this.start({ take: true });
+  }
+
   hangUp() { this.#call?.hangUp(); }
   /** @param {boolean} muted */
   mute(muted) { this.#call?.mute(muted); }
@@ -119,23 +165,34 @@ export class Phone extends EventTarget {
   testMicrophone(onLevel) { return this.#devices.monitorLevel(onLevel).finally(() => this.#update()); }
   testSpeaker() { this.#tones.play('test'); }
 
-  #open() {
+  /** Returns the saved state, without the call of another agent. */
+  #load() {
     /** @type {SavedPhone} */
     const { agent, address = randomToken(), url = '', call } = JSON.parse(localStorage.getItem(STORAGE_KEY) ?? '{}');
-    const saved = agent === this.agent ? call : undefined;
-    this.#address = address;
-    // The INVITE that was ringing before the page was reloaded.
+    return { address, url, call: agent === this.agent ? call : undefined };
+  }
+
+  #open() {
+    const { address, url, call: saved } = this.#load();
+    const answers = this.#answersAfterMove;
+    [this.#address, this.#answersAfterMove] = [address, false];
+    // The INVITE that was ringing, or was being answered, before the page was reloaded.
     let pendingInvite = parse(saved?.invite ?? '');
-    const userAgent = this.#userAgent = new UserAgent({ ...this, url, address }, {
+    const userAgent = this.#userAgent = new UserAgent({ ...this, url, address, isEmbedded: this.#isEmbedded }, {
       onChange: () => this.#update(),
       onRegistered: (sameGateway) => {
-        if (pendingInvite && sameGateway) userAgent.transactions.handleRequest(pendingInvite);
+        const invite = sameGateway ? pendingInvite : null;
         pendingInvite = null;
+        this.#activate();
+        if (invite && saved?.dialog) return void this.#call?.repeatAnswer(new ServerTransaction(invite, userAgent.transactions.send));
+        if (invite) userAgent.transactions.handleRequest(invite);
         void this.#call?.resume(sameGateway);
+        if (invite && answers) this.answer();
       },
       onRequest: (transaction) => this.#handleRequest(transaction),
     });
-    if (saved?.dialog) this.#newCall(saved);
+    // The microphone opens while the phone connects, which shortens the gap in the audio.
+    if (saved?.dialog) void this.#newCall(saved)?.attachMicrophone();
     userAgent.transport.open();
     startTimer(CONNECT_TIMEOUT_MS, () => {
       if (this.#userAgent !== userAgent || this.#startupOver) return;
@@ -143,6 +200,15 @@ export class Phone extends EventTarget {
       this.#update();
     });
     this.#update();
+  }
+
+  #activate() {
+    this.#isActivating = true;
+    this.#update();
+    startTimer(ACTIVATION_MS, () => {
+      this.#isActivating = false;
+      if (this.#activeContact) this.#update();
+    });
   }
 
   /** @param {PhoneState} state */
@@ -214,7 +280,8 @@ export class Phone extends EventTarget {
     const [call, userAgent] = [this.#call, this.#userAgent];
     if (!userAgent) return this.state;
     if (call?.confirmed) return call.state === 'ringing' ? 'ringing' : 'talking';
-    if (userAgent.registered) return call ? 'connecting' : 'ready';
+    const isStandby = !this.#isActivating && this.#activeContact !== '' && `<${this.#activeContact}>` !== userAgent.contact;
+    if (userAgent.registered) return call ? 'connecting' : isStandby ? 'elsewhere' : 'ready';
     return this.#startupOver || userAgent.authFailed ? 'lost' : 'connecting';
   }
 

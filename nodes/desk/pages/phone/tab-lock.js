@@ -23,7 +23,8 @@ export class TabLock {
       steal = false;
       if (held || generation !== this.#generation) continue;
       this.onChange(false);
-      await navigator.locks.request(LOCK_NAME, () => {});
+      // This request is rejected if another tab steals the lock at the moment when it is granted.
+      await navigator.locks.request(LOCK_NAME, () => {}).catch(() => {});
       await sleep(RELOAD_GRACE_MS);
     }
   }

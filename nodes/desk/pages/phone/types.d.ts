@@ -78,6 +78,8 @@ export interface UserAgentConfig {
   url: string;
   /** The identifier by which gateways recognize this phone across connections. */
   address: string;
+  /** Marks the contact, so that the cluster never rings it together with another browser phone. */
+  isEmbedded: boolean;
 }
 
 export interface UserAgentCallbacks {
@@ -101,12 +103,12 @@ export interface CallContext {
 /** Why the phone sends a re-INVITE: to restore the media connection with an ICE restart, or only to change the codec. */
 export type OfferPurpose = 'connection' | 'codec';
 
-/** The call state that is saved across a reload: the dialog, or the INVITE of a ringing call. */
+/** The call state that is saved across a reload: the dialog, the INVITE of a ringing call, or both until the answer is acknowledged. */
 export interface SavedCall {
   caller?: string;
   muted?: boolean;
   dialog?: Dialog | undefined;
-  invite?: string;
+  invite?: string | undefined;
 }
 
 /** The phone state that is saved in local storage. */

@@ -30,11 +30,11 @@ export class UserAgent {
   #cancelTimer = () => {};
 
   /** @param {UserAgentConfig} config @param {UserAgentCallbacks} callbacks */
-  constructor({ agent, credentials, urls, url, address }, callbacks) {
+  constructor({ agent, credentials, urls, url, address, isEmbedded }, callbacks) {
     this.agent = agent;
     this.credentials = credentials;
     this.callbacks = callbacks;
-    this.contact = `<sip:${address}@${address}.invalid;transport=ws>`;
+    this.contact = `<sip:${address}@${address}.invalid;transport=ws${isEmbedded ? ';embedded' : ''}>`;
     /** @type {Transport} */
     this.transport = new Transport(urls, {
       onOpen: () => {

@@ -20,9 +20,11 @@ interface LoginFormProps {
   /** The only username that the form accepts, if it is set. */
   fixedName?: string | undefined;
   onLogin: (session: Session) => void;
+  /** Replaces the redirect of this page to the SSO provider. */
+  onSso?: () => Promise<void>;
 }
 
-export function LoginForm({ message, fixedName, onLogin }: LoginFormProps): VNode {
+export function LoginForm({ message, fixedName, onLogin, onSso = startSsoLogin }: LoginFormProps): VNode {
   const [error, setError] = useState(message);
   const [isBusy, setBusy] = useState(false);
   const [name, password] = [useRef<HTMLInputElement>(null), useRef<HTMLInputElement>(null)];
@@ -61,7 +63,7 @@ export function LoginForm({ message, fixedName, onLogin }: LoginFormProps): VNod
       </Field>
       <Button type="submit" variant="primary" disabled={isBusy}>{t.logIn}</Button>
       {providers.map((title) => (
-        <Button key={title} onClick={() => startSsoLogin().catch((failure: ApiError) => setError(ssoErrorMessage(failure)))}>{t.logInWith} {title}</Button>
+        <Button key={title} onClick={() => onSso().catch((failure: ApiError) => setError(ssoErrorMessage(failure)))}>{t.logInWith} {title}</Button>
       ))}
       <Button variant="plain" onClick={resetPassword}>{t.forgotPassword}</Button>
     </form>

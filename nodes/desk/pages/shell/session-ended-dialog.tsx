@@ -1,13 +1,12 @@
 // Covers the page when the session ends during a call or with unsaved work, so that the user can log in again and lose neither.
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { phoneStateLabels, phoneTexts } from '../agent/phone-messages.ts';
 import { startUnlessExternal } from '../agent/softphone.ts';
 import type { Session } from '../api/types.ts';
-import { Button } from '../ui/button.tsx';
 import { Dialog } from '../ui/dialog.tsx';
 import { common } from '../ui/messages.ts';
 import { loginName, useApp, usePhone } from './app-context.ts';
+import { ContinuingCall } from './continuing-call.tsx';
 import { LoginForm } from './login-form.tsx';
 import { t } from './messages.ts';
 import { hasUnsavedChanges } from './unsaved-changes.ts';
@@ -41,16 +40,7 @@ export function SessionEndedDialog({ onLogin, onNothingToKeep }: SessionEndedDia
   return (
     <Dialog title={t.logIn} onClose={() => undefined}>
       <div class="stack">
-        {phone && isInCall && (
-          <section class="stack" aria-label={phoneStateLabels.talking}>
-            <p><strong>{phoneStateLabels.talking}: {phone.call?.caller}</strong></p>
-            <p>{t.callContinues}</p>
-            <div class="buttons">
-              <Button icon="mute" aria-pressed={Boolean(phone.call?.muted)} onClick={() => phone.mute(!phone.call?.muted)}>{phoneTexts.mute}</Button>
-              <Button icon="hangUp" variant="danger" onClick={() => phone.hangUp()}>{phoneTexts.hangUp}</Button>
-            </div>
-          </section>
-        )}
+        {phone && isInCall && <ContinuingCall phone={phone} />}
         {/* Another user's login would replace the phone, and so end the call. */}
         <LoginForm message={common.sessionExpired} fixedName={isInCall ? loginName(session) : undefined} onLogin={logIn} />
       </div>

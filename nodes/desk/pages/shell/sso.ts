@@ -9,6 +9,8 @@ import { replaceRoute } from './router.ts';
 const REDIRECT_PATH = '/log-in';
 /** The storage key for the page that the user requested before logging in. */
 const RETURN_PAGE_KEY = 'wanted';
+/** The page to which an SSO login for the embedded phone returns, and the name of the channel on which it reports its success. */
+export const SSO_WINDOW_HASH = '#sso-window';
 
 /** Returns the tenant to log in to. The browser remembers it after one visit with `?tenant=acme`. */
 function tenant(): string {

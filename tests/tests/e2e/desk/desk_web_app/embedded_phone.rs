@@ -62,7 +62,8 @@ fn run_with_crm(script: &str, browser: &str) -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let (crm_port, sso_port) = (ports.next_port()?, ports.next_port()?);
     let rtp = RtpPeer::new(ports.socket()?)?;
-    let carrier = SipTestPhone::new(ports.socket()?, rtp.address, &[LAW], CallAnswerPolicy::Answer)?;
+    let carrier =
+        SipTestPhone::new(ports.socket()?, rtp.address, &[LAW], CallAnswerPolicy::Answer)?;
     let config = CONFIG
         .replace("CRM_PORT", &crm_port.to_string())
         .replace("SSO_PORT", &sso_port.to_string())
@@ -81,8 +82,8 @@ fn run_with_crm(script: &str, browser: &str) -> anyhow::Result<()> {
         match request.split_once(": ").unwrap_or((request, "")) {
             ("a customer calls", _) => {
                 call = carrier.call(cluster.sip(1), "5000", "+4930123");
-                let up =
-                    carrier.wait(&call, "the call is queued", |it| it.state == TestCallState::Up)?;
+                let up = carrier
+                    .wait(&call, "the call is queued", |it| it.state == TestCallState::Up)?;
                 let media = up.media.context("the call has no RTP address")?;
                 rtp.play(media, LAW, test_tones::sine_second(CUSTOMER_HZ, 8_000.0, LAW));
             }

@@ -1,0 +1,18 @@
+// Logs the user out, after asking about a call in progress and unsaved work.
+import { changeAgent } from '../agent/agent-state.tsx';
+import { isWithCaller } from '../api/agent-states.ts';
+import { rpc } from '../api/client.ts';
+import { confirmAction } from '../ui/dialog.tsx';
+import type { App } from './app-context.ts';
+import { t } from './messages.ts';
+import { confirmDiscard, hasUnsavedChanges } from './unsaved-changes.ts';
+
+export async function logOut({ session, live, phone }: App, onLoggedOut: () => void): Promise<void> {
+  if (hasUnsavedChanges() && !await confirmDiscard()) return;
+  const agent = live.agents.get(session.name);
+  if (isWithCaller(agent) && phone?.call && !await confirmAction({ title: t.logOut, action: t.logOut, text: t.logOutInCall, danger: true })) return;
+  // Log the agent out too, so that no calls are offered to an unattended desk.
+  if (agent && agent.state !== 'logged-out') await changeAgent(agent.name, 'LOG_OUT').catch(() => undefined);
+  await rpc('Desk/EndSession').catch(() => undefined);
+  onLoggedOut();
+}

@@ -1,0 +1,211 @@
+// Tests the embedded phone in the example CRM: node embed.mjs http://127.0.0.1:PORT 'CRM_PORT SSO_PORT'. Anna is an admin.
+import assert from 'node:assert/strict';
+import { assertAccessible } from './accessible.mjs';
+import { ANNA_HZ, assertCookiesBlocked, EXAMPLE, listenInFrame, serveCrm, STRICT_CHROMIUM } from './crm.mjs';
+import { launchWithTone, logIn, requestStep, runScenario } from './people.mjs';
+import { serve } from './provider.mjs';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+const [home = '', settings = ''] = process.argv.slice(2);
+const [crmPort = '', ssoPort] = settings.split(' ');
+const crm = await serveCrm(home, crmPort);
+const stopProvider = await serve(Number(ssoPort), `${home}/log-in`, 'hush');
+const context = await (await launchWithTone(ANNA_HZ, STRICT_CHROMIUM)).newContext({ locale: 'en-GB', permissions: ['microphone'], reducedMotion: 'reduce' });
+await context.addInitScript(listenInFrame);
+context.on('weberror', (error) => { throw error.error(); });
+
+/** @param {string} url */
+async function openTab(url) {
+  const page = await context.newPage();
+  await page.goto(url);
+  return page;
+}
+
+const frameOf = (/** @type {Page} */ page) => page.frameLocator('iframe');
+/** @param {Page} page @param {string} condition a condition that begins with a field of the phone's state */
+const waitForState = (page, condition) => page.waitForFunction(`globalThis.phone?.state?.${condition}`, undefined, { polling: 50 });
+/** Calls a method of the phone, and returns the code of its error. @param {Page} page @param {string} call */
+const errorOf = (page, call) => page.evaluate(`phone.${call}.then(() => 'none', (error) => error.code)`);
+/** @param {Page} page @param {string} state */
+const waitForDeskPhone = (page, state) => page.locator(`[data-phone="${state}"]`).waitFor();
+/** @param {string} method @param {string} token */
+const callApi = (method, token, body = {}) => fetch(`${home}/api/${method}`, {
+  method: 'POST', headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` }, body: JSON.stringify(body),
+});
+
+/** Clicks a button that opens a window, and returns that window. @param {import('playwright-core').Locator} button */
+async function openWindow(button) {
+  const [opened] = await Promise.all([context.waitForEvent('page'), button.click()]);
+  return opened;
+}
+
+/** Logs in with SSO, at a provider that separates its window from the opener. Returns the frame's token. @param {Page} page */
+async function logsInWithSso(page) {
+  await waitForState(page, 'agent === null');
+  await assertCookiesBlocked(page.frames()[1]);
+  assert.equal(await errorOf(page, 'dial("+442079460101")'), 'Unauthenticated');
+
+  const popup = await openWindow(frameOf(page).getByRole('button', { name: 'Log in' }));
+  await logIn(popup, 'otto');
+  await popup.getByRole('alert').getByText('This account cannot use the phone').waitFor();
+  await assertAccessible(popup, 'embed-login');
+  const provider = await openWindow(popup.getByRole('button', { name: 'Log in with Acme' }));
+  await provider.getByLabel('Who are you?').fill('anna');
+  const request = page.waitForRequest('**/api/Desk/GetDisposition');
+  await Promise.all([provider.waitForEvent('close'), popup.waitForEvent('close'), provider.getByRole('button', { name: 'Continue' }).click({ noWaitAfter: true })]);
+  await waitForState(page, 'phone === "ready"');
+  return (await request).headers()['authorization']?.replace('Bearer ', '') ?? '';
+}
+
+/** @param {string} token */
+async function tokenHasOnlyTheAgentRole(token) {
+  const session = await callApi('Desk/GetSession', token);
+  assert.equal(session.headers.get('set-cookie'), null);
+  assert.equal((await session.json()).role, 'agent');
+  assert.equal((await callApi('Admin/GetDocuments', token)).status, 403);
+  assert.equal((await callApi('Desk/CreateEmbedSession', token, { origin: crm.url })).status, 403);
+}
+
+async function otherOriginsGetNothing() {
+  const headers = async (/** @type {string} */ path) => (await fetch(home + path)).headers;
+  assert.match((await headers('/embed')).get('content-security-policy') ?? '', new RegExp(`frame-ancestors ${crm.url};`));
+  for (const path of ['/', '/embed/login', '/x/embed.html', '/embed?tenant=nobody']) assert.equal((await headers(path)).get('x-frame-options'), 'DENY', path);
+
+  // Only the tenant acme lists this origin.
+  const acmeUrl = `http://acme.localhost:${crmPort}`;
+  const page = await context.newPage();
+  await Promise.all([page.waitForEvent('console', (message) => message.text().includes('frame-ancestors')), page.goto(acmeUrl)]);
+  assert.equal(await page.evaluate('phone.state'), null);
+
+  // It may frame its own tenant's phone, but gets no session of anna, who is logged in to the desk.
+  await page.goto(`${acmeUrl}/?tenant=acme`);
+  const popup = await openWindow(frameOf(page).getByRole('button', { name: 'Log in' }));
+  await popup.getByRole('alert').getByText('This account cannot use the phone').waitFor();
+  // Nor does it if it has the pop-up ask for the origin that anna's tenant lists.
+  const forged = `/embed/login?${new URLSearchParams({ tenant: 'main', origin: crm.url })}`;
+  await Promise.all([popup.waitForEvent('close'), popup.evaluate((url) => location.assign(url), forged)]);
+  assert.equal(await errorOf(page, 'setStatus("ready")'), 'Unauthenticated');
+
+  // A window that has opened the CRM can post to the phone's frame, which ignores it.
+  const [opened] = await Promise.all([context.waitForEvent('page'), page.evaluate((url) => void Reflect.set(window, 'crm', open(url)), crm.url)]);
+  await waitForState(opened, 'agent?.name === "anna"');
+  await page.evaluate(() => {
+    const { port1, port2 } = new MessageChannel();
+    port1.onmessage = () => Reflect.set(window, 'hasReply', true);
+    const command = { type: 'command', id: 1, name: 'setStatus', values: ['not-ready', 'intruder'] };
+    Reflect.get(window, 'crm').frames[0].postMessage({ type: 'cordboard-welcome', storage: { localStorage: {}, sessionStorage: {} } }, '*', [port2]);
+    Reflect.get(window, 'crm').frames[0].postMessage(command, '*');
+    port1.postMessage(command);
+  });
+  await opened.evaluate('phone.setStatus("ready")');
+  await waitForState(opened, 'agent.status === "ready"');
+  assert.equal(await page.evaluate('window.hasReply'), undefined);
+  await page.close();
+  return opened;
+}
+
+/** Checks that a call rings in `ringing`, and in none of the other tabs. @param {Page} ringing @param {Page[]} tabs */
+async function onlyOneRings(ringing, tabs) {
+  const view = (/** @type {Page} */ page) => page.url().startsWith(home) ? page : frameOf(page);
+  await view(ringing).locator('[data-phone="ringing"]').waitFor();
+  for (const page of tabs) await view(page).locator('.agent-call[data-state="ringing"]').waitFor();
+  const states = await Promise.all(tabs.map((page) => view(page).locator('[data-phone]').getAttribute('data-phone')));
+  assert.deepEqual(states, tabs.map((page) => page === ringing ? 'ringing' : 'elsewhere'));
+}
+
+/** @param {Page} page */
+async function controlsTheCall(page) {
+  await page.evaluate('phone.hold()');
+  await waitForState(page, 'calls[0].state === "held"');
+  await page.evaluate('phone.hold(false)');
+  await page.evaluate('phone.mute()');
+  await waitForState(page, 'muted && phone.state.calls[0].state === "connected"');
+  await page.evaluate('phone.mute(false)');
+  await page.evaluate('phone.setVariables({ ticket: "T-9" })');
+  await waitForState(page, 'calls[0].variables.ticket === "T-9"');
+  await page.evaluate('phone.setDisposition("Solved", { note: "Sent a new router." })');
+  await frameOf(page).getByRole('button', { name: 'Solved', pressed: true }).waitFor();
+  for (const call of ['setStatus("asleep")', 'sendDtmf("x")', 'transfer()', 'setVariables({ ticket: {} })']) assert.equal(await errorOf(page, call), 'InvalidArgument', call);
+}
+
+await runScenario(async () => {
+  assert.ok(EXAMPLE.trimEnd().split('\n').length <= 30, 'the example has at most 30 lines');
+  const first = await openTab(crm.url);
+  const token = await logsInWithSso(first);
+  await tokenHasOnlyTheAgentRole(token);
+  const second = await otherOriginsGetNothing();
+
+  // The desk has connected last, so it rings.
+  const desk = await openTab(`${home}/#desk`);
+  await waitForDeskPhone(desk, 'ready');
+  const third = await openTab(crm.url);
+  const tabs = [first, second, third, desk];
+  await requestStep('a customer calls');
+  await onlyOneRings(desk, tabs);
+  await requestStep('the customer hangs up');
+  await waitForState(first, 'calls.length === 0');
+
+  // The agent moves the phone to the CRM. Its screen pop loads a page while the call rings.
+  await frameOf(first).getByRole('button', { name: 'Use browser phone' }).click();
+  await waitForDeskPhone(desk, 'elsewhere');
+  await first.goto(crm.url);
+  await waitForState(first, 'phone === "ready"');
+  crm.callEvents.length = 0;
+  await requestStep('a customer calls');
+  await first.getByText('Record of +4930123').waitFor();
+  await onlyOneRings(first, tabs);
+  assert.deepEqual([second.url(), third.url()], [`${crm.url}/`, `${crm.url}/`], 'only one tab gets the screen pop');
+
+  // Answering in another tab moves the phone there, but a new tab does not.
+  await frameOf(second).getByRole('button', { name: 'Answer' }).click();
+  await waitForState(second, 'calls[0]?.state === "connected"');
+  await third.reload();
+  await desk.reload();
+  await waitForState(third, 'phone === "elsewhere"');
+  await crm.measurePageLoads(second, 3);
+  await waitForState(second, 'phone === "talking"');
+  await controlsTheCall(second);
+  await second.screenshot({ path: '/tmp/embed-call.png' });
+
+  // Another tab continues the call when its tab is closed.
+  await Promise.all([second.close(), third.close()]);
+  await waitForState(first, 'phone === "talking"');
+  await requestStep('the customer hears anna');
+  await first.evaluate('phone.transfer({ queue: "billing" })');
+  await waitForState(first, 'calls.length === 0');
+  await requestStep('the customer hangs up');
+
+  // Click to call. The example's screen pop loads a page at about the time at which the phone answers.
+  await first.getByRole('button', { name: '+442079460101' }).click();
+  await first.getByText('Record of 4711').waitFor();
+  await waitForState(first, 'calls[0]?.state === "connected" && phone.state.phone === "talking"');
+  await requestStep('the customer hears anna');
+  const events = crm.callEvents.map(({ name, call }) => [name, call.direction, call.number, call.variables['ticket'] ?? call.variables['customer']].join(' ').trim());
+  assert.deepEqual(events, [
+    'call inbound +4930123', 'connected inbound +4930123', 'ended inbound +4930123 T-9', 'call outbound +442079460101 4711', 'connected outbound +442079460101 4711',
+  ]);
+
+  // A logout in the desk ends the token, but not the call.
+  await desk.evaluate(() => fetch('/api/Desk/EndSession', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }));
+  await frameOf(first).getByText('Your call is still connected.').waitFor();
+  assert.equal((await callApi('Desk/GetSession', token)).status, 401);
+  await requestStep('the customer hears anna');
+  await logIn(await openWindow(frameOf(first).getByRole('button', { name: 'Log in' })), 'anna');
+  await waitForState(first, 'calls.length === 1');
+  await first.evaluate('phone.hangUp()');
+  await waitForState(first, 'calls.length === 0');
+
+  // The desk takes over when the last tab of the CRM is closed.
+  await desk.reload();
+  await waitForDeskPhone(desk, 'ready');
+  await first.reload();
+  await waitForDeskPhone(desk, 'elsewhere');
+  await first.screenshot({ path: '/tmp/embed-idle.png' });
+  await first.close();
+  await waitForDeskPhone(desk, 'ready');
+  await requestStep('a customer calls');
+  await onlyOneRings(desk, [desk]);
+}).finally(stopProvider);
+// Exit explicitly, because nodes keep their connections to the provider open for a while.
+process.exit();
