@@ -40,6 +40,7 @@ const PUBLIC_SERVICES: &[&str] = &[
     "Agents",
     "Alerts",
     "AuditLog",
+    "Calls",
     "Campaigns",
     "Desk",
     "Erasure",

@@ -6,6 +6,9 @@
 mod agent_dialling;
 mod call_merging;
 mod call_timeouts;
+mod call_variables;
+mod click_to_call;
+mod destinations;
 mod dispositions;
 mod dtmf_dispatch;
 mod in_call_star_codes;
@@ -17,6 +20,9 @@ mod phone_requests;
 mod script_answers;
 
 pub(crate) use call_timeouts::expire_call;
+pub(crate) use call_variables::change_call;
+pub use call_variables::check_variables;
+pub(crate) use click_to_call::originate_call;
 pub(crate) use dispositions::{set_disposition, set_latest_disposition};
 pub(crate) use dtmf_dispatch::press_digits;
 pub(crate) use leg_events::{answer_leg, confirm_leg, end_leg, end_speech};

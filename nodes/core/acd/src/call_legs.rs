@@ -82,15 +82,17 @@ impl VoiceAgent {
                     replaces: None,
                     caller_id: None,
                 });
-        let sip_legs = all.map(|(contact, path)| {
-            let srtp = self.policy.srtp;
-            DesiredLegState::Ring(PhoneRingTarget {
-                contact: contact.clone(),
-                path,
-                replaces: None,
-                srtp,
-            })
-        });
-        sip_legs.chain(external)
+        all.map(|(contact, path)| self.ring_leg(contact, path)).chain(external)
+    }
+
+    /// Returns the call leg that rings the agent's newest browser phone, if one is registered.
+    pub(crate) fn browser_leg(&self) -> Option<DesiredLegState> {
+        let browser = self.contacts.iter().find(|contact| contact.is_browser())?;
+        Some(self.ring_leg(&browser.uri, browser.path.clone()))
+    }
+
+    fn ring_leg(&self, contact: &Name, path: Option<Name>) -> DesiredLegState {
+        let (contact, srtp) = (contact.clone(), self.policy.srtp);
+        DesiredLegState::Ring(PhoneRingTarget { contact, path, replaces: None, srtp })
     }
 }

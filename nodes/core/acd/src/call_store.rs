@@ -25,8 +25,8 @@ pub(crate) use call_leg::{
     AudioMix, CALLER_LEG, CallLeg, DesiredLegState, PhoneRingTarget, PromptKind,
 };
 pub(crate) use call_state::{
-    CallState, ConnectedParty, Consultation, ConsultationStage, Conversation, PendingTransfer,
-    RingingLeg, TransferKind,
+    CallState, ConnectedParty, Consultation, ConsultationStage, Conversation, Origination,
+    PendingTransfer, RingingLeg, TransferKind,
 };
 #[cfg(test)]
 pub(crate) use call_timeline::SEGMENTS_MAX;

@@ -130,7 +130,7 @@ pub(crate) fn end_ring(
     }
 }
 
-/// Begins a conversation, and writes the `answered` event if an agent takes part in it.
+/// Begins a conversation between the caller and `party`.
 pub(crate) fn begin_talk_segment(cx: &mut Context, key: CallKey, party: &ConnectedParty) {
     let (agent, target) = match party {
         ConnectedParty::Agent(agent) => (Some(*agent), None),
@@ -138,8 +138,20 @@ pub(crate) fn begin_talk_segment(cx: &mut Context, key: CallKey, party: &Connect
     };
     let name = agent.map(|agent| cx.router[agent].name().clone());
     begin_segment(cx, key, SegmentKind::Talk, name, target);
-    if agent.is_some() {
-        write_call_event(cx, key, CallEventKind::Answered, agent);
+}
+
+/// Writes the `answered` event of a conversation with `party`, if an agent takes part in it.
+pub(crate) fn write_answered_event(cx: &mut Context, key: CallKey, party: &ConnectedParty) {
+    if let Some(agent) = party.agent().or(cx.calls[key].calling_agent) {
+        write_call_event(cx, key, CallEventKind::Answered, Some(agent));
+    }
+}
+
+/// Writes the `answered` event of a consulted agent. Before [`Feature::CallData`], it is written only
+/// if the transfer is completed.
+pub(crate) fn write_consulted_event(cx: &mut Context, key: CallKey, agent: AgentKey) {
+    if Feature::CallData.is_enabled(cx.cluster_version) {
+        write_call_event(cx, key, CallEventKind::Answered, Some(agent));
     }
 }
 
@@ -247,7 +259,10 @@ pub(crate) fn write_call_event(
         agent: text(agent.map(|agent| cx.router[agent].name())),
         direction: timeline.direction().into(),
         sip_call_id: timeline.sip_call_id().to_owned(),
-        variables: Vec::new(),
+        variables: match call.attributes {
+            Some(_) if Feature::CallData.is_enabled(cx.cluster_version) => call.public_variables(),
+            _ => Vec::new(),
+        },
     };
     cx.write_record(RecordKind::CallEvent(event));
 }

@@ -29,6 +29,7 @@ pub(crate) fn call_deadline(cx: &Context, call: &Call) -> Option<Timestamp> {
         | CallState::FinalPrompt { until, .. } => Some(*until),
         CallState::Offered(offer) => Some(offer.terms.until),
         CallState::Dialling(dialling) => Some(dialling.until),
+        CallState::Originating(origination) => Some(origination.until),
         CallState::Transferring(transfer) => Some(transfer.until),
         CallState::Talking(_) => match call.consultation_stage() {
             Some(ConsultationStage::Ringing { until }) => Some(until),
@@ -94,6 +95,9 @@ pub(crate) fn extend_call_deadlines(cx: &mut Context, key: CallKey, ms: u64) {
             }
             CallState::Transferring(transfer) => transfer.until = transfer.until.saturating_add(ms),
             CallState::Dialling(dialling) => dialling.extend_timeout(ms),
+            CallState::Originating(origination) => {
+                origination.until = origination.until.saturating_add(ms);
+            }
             CallState::Talking(conversation) => {
                 postpone(&mut conversation.star_code.last_key_at);
                 if let Some(consultation) = &mut conversation.consultation

@@ -27,13 +27,14 @@ pub(crate) fn caller_title<'a>(cx: &'a Context, call: &Call) -> Option<&'a str> 
     Some(caller.title.as_str()).filter(|title| !title.is_empty())
 }
 
-/// Returns the display name of the campaign contact or configured `Caller` whom an outbound call
-/// has dialled.
+/// Returns the display name of the party whom an outbound call has dialled: the name of a campaign's
+/// contact, the variable `caller-name` of a click to call, or else the matching `Caller`.
 pub(crate) fn called_party_title<'a>(cx: &'a Context, call: &'a Call) -> Option<&'a str> {
     if !call.is_outbound() {
         return None;
     }
-    if let Some(name) = call.contact_name() {
+    let requested = || call.requested_by.as_ref().and(call.attributes.as_ref())?.value(CALLER_NAME);
+    if let Some(name) = call.contact_name().or_else(requested) {
         return Some(name);
     }
     let name = cx.callers.caller_of(&call.number, call.dialled_e164(), cx.cluster_version)?;

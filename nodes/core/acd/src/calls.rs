@@ -29,7 +29,8 @@ pub(crate) use consultations::{
 };
 pub use dial_permissions::may_forward_to;
 pub(crate) use dial_permissions::{
-    check_transfer_allowed, dial_refusal, external_address, is_internal_number, restrict_redirect,
+    check_transfer_allowed, dial_refusal, external_address, is_internal_number, outbound_caller_id,
+    restrict_redirect, tenant_caller_id,
 };
 pub(crate) use static_contact_calls::{free_static_contact_agent, occupy_static_contact_agent};
 pub(crate) use transfer_targets::{
@@ -145,6 +146,7 @@ fn call_record(
             .unwrap_or_default(),
         waited_ms: call.waited_ms,
         made_by: call.placed_by.as_deref().unwrap_or_default().to_owned(),
+        requested_by: call.requested_by.as_deref().unwrap_or_default().to_owned(),
         caller_normal: call.caller_e164.as_deref().unwrap_or_default().to_owned(),
         closed_by: call.closed_by.as_deref().unwrap_or_default().to_owned(),
         team: call.parts.last().map(|part| part.team.clone()).unwrap_or_default(),
@@ -172,6 +174,7 @@ pub(crate) fn clear_call(
         | CallState::ExternalRouting { .. }
         | CallState::Offered(_)
         | CallState::CallingBack { .. }
+        | CallState::Originating(_)
         | CallState::Transferring(_) => CallOutcome::Abandoned,
         CallState::Dialling(_) => CallOutcome::Refused,
         CallState::FinalPrompt { done, .. } => final_prompt_outcome(done),
@@ -218,7 +221,7 @@ pub(crate) fn end_call(
         CallState::Dialling(_) => CallHooks::stop_dialling(cx, key, release),
         CallState::Transferring(_) => cancel_transfer(cx, key, "caller-left"),
         CallState::Talking(_) => end_conversation(cx, key),
-        CallState::InFlow | CallState::FinalPrompt { .. } => {}
+        CallState::InFlow | CallState::Originating(_) | CallState::FinalPrompt { .. } => {}
         CallState::Ended { .. } => panic!("a call must not be ended twice"),
     }
 
@@ -303,6 +306,10 @@ fn free_calling_agent(cx: &mut Context, key: CallKey) {
 
 /// Ends an agent's call that no target accepted. A busy target is reported as SIP 486.
 fn reject_agent_call(cx: &mut Context<impl CallHooks>, key: CallKey, reason: &str) {
+    // The phone of a click to call has answered, so it can no longer play a busy tone by itself.
+    if cx.calls[key].requested_by.is_some() {
+        return play_code_result(cx, key, false);
+    }
     if reason == "busy" {
         let busy = DesiredLegState::Released { release: ReleaseReason::NotTaken, status: 486 };
         call_legs::set_caller_leg_state(cx, key, busy);

@@ -15,6 +15,7 @@ use crate::commands::{CommandRejection, RejectionCode, invalid};
 use crate::config_document::{self, Document, Documents};
 use crate::gateway_store::GatewayStore;
 use crate::phone_numbers::PhoneNumberStore;
+use crate::recent_requests::RecentRequests;
 use crate::router_state::{AgentDirectory, Router, StickyAgentHistory};
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
 use crate::state_machine_output::{Record, RecordKind, StateMachineOutput};
@@ -58,6 +59,7 @@ pub(crate) struct Context<P: ?Sized = dyn Any> {
     pub(crate) statistics: StatisticsStore,
     /// The last agent of each caller, for sticky-agent routing.
     pub(crate) sticky_agents: StickyAgentHistory,
+    pub(crate) recent_requests: RecentRequests,
 
     pub(crate) timers: TimerQueue,
     /// An empty `Name` that is cloned wherever one is needed, to avoid allocating a new string each
@@ -98,6 +100,7 @@ impl<P> Context<P> {
             schedules: ScheduleStore::default(),
             statistics: StatisticsStore::default(),
             sticky_agents: StickyAgentHistory::default(),
+            recent_requests: RecentRequests::default(),
             timers: TimerQueue::default(),
             empty_name: "".into(),
             recording_worklist: Vec::new(),

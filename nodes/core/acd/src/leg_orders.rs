@@ -10,13 +10,15 @@ use core_types::v1::{
     SourceLeg,
 };
 
-use crate::call_store::{AudioMix, Call, CallLeg, DesiredLegState, PhoneRingTarget, PromptKind};
+use crate::call_store::{
+    AudioMix, Call, CallLeg, CallState, DesiredLegState, PhoneRingTarget, PromptKind, TransferKind,
+};
 use crate::config_document::{AnswerMode, Presentation};
 use crate::context::Context;
 use crate::ivr::{self, bot_for_leg};
 use crate::monitoring::without_call_routing;
 use crate::parts::Parts;
-use crate::{Name, campaigns};
+use crate::{Name, caller_details, calls, campaigns};
 
 /// Appends the latest desired state of each changed leg to the output, addressed to the leg's
 /// gateway.
@@ -135,14 +137,21 @@ fn encode_leg_state(
 }
 
 fn ring_order(cx: &Context, call: &Call, leg: &CallLeg, phone: &PhoneRingTarget) -> RingPhone {
+    // For a click to call, the phone shows whom the agent is about to call.
+    let (caller, caller_name) = match call.state {
+        CallState::Originating(_) => {
+            (&call.number, caller_details::called_party_title(cx, call).unwrap_or_default())
+        }
+        _ => (call.caller(), &*call.caller_name),
+    };
     RingPhone {
         contact: phone.contact.to_string(),
         path: text(&phone.path),
         replaces: text(&phone.replaces),
         history: call.history.to_vec(),
         agent: text(&leg.party),
-        caller: call.caller().to_string(),
-        caller_name: call.caller_name.to_string(),
+        caller: caller.to_string(),
+        caller_name: caller_name.to_owned(),
         number: call.number.to_string(),
         queue: call.queue().map_or_else(String::new, |queue| cx.router[queue].name().to_string()),
         srtp: phone.srtp.into(),
@@ -157,6 +166,10 @@ fn hear_order(cx: &Context<Parts>, call: &Call, leg: &CallLeg, mix: &AudioMix) -
     let bot = bot_for_leg(call, leg);
     let prompt = match call.queue() {
         _ if mix.prompt != PromptKind::Music || bot.is_some() => "",
+        // The agent of a click to call has answered already, and hears ringback from the gateway.
+        _ if matches!(&call.state, CallState::Transferring(it) if it.kind == TransferKind::Dialled) => {
+            "ringing"
+        }
         Some(queue) => &cx.router[queue].policy.document.music,
         None => "music",
     };
@@ -193,15 +206,19 @@ fn dial_order(cx: &Context, call: &Call, leg: &CallLeg, target: &str) -> DialOut
     let centre = &cx.centre;
     let to_caller = leg.party.is_none();
     let presentation = if to_caller { Presentation::Company } else { centre.outside() };
-    let main_number = if centre.number.is_empty() { &*call.number } else { &centre.number };
+    let main_number = match (centre.number.as_str(), &*call.number) {
+        // A callback that the API has requested came through no DID.
+        ("", "") => calls::tenant_caller_id(cx).to_string(),
+        ("", number) | (number, _) => number.to_owned(),
+    };
     let (caller, caller_name) = match presentation {
         Presentation::Unspecified | Presentation::Caller => {
             (call.caller().to_string(), call.caller_name.to_string())
         }
-        Presentation::Company => (main_number.to_owned(), String::new()),
+        Presentation::Company => (main_number, String::new()),
         // Set the main number even though the caller ID is hidden, because trusted trunks still
         // receive it in P-Asserted-Identity (RFC 3325).
-        Presentation::Hidden => (main_number.to_owned(), String::new()),
+        Presentation::Hidden => (main_number, String::new()),
     };
     let hidden = presentation == Presentation::Hidden;
     let passes_on_caller = matches!(presentation, Presentation::Unspecified | Presentation::Caller);

@@ -84,6 +84,7 @@ mod monitoring;
 mod parts;
 mod phone_numbers;
 mod queues;
+mod recent_requests;
 mod router_state;
 mod slab_table;
 mod snapshot;
@@ -101,6 +102,7 @@ mod waiting_calls;
 mod tests;
 
 pub use business_hours::holidays_around;
+pub use call_control::check_variables;
 pub use calls::may_forward_to;
 pub use campaigns::DIAL_ORDER_VALID_MS_MAX;
 pub use cluster_version::{BASE_VERSION, LATEST_VERSION};

@@ -13,6 +13,7 @@ use crate::context::Context;
 use crate::ivr::{self, HasIvr, IvrHooks, IvrStore};
 use crate::monitoring::{self, HasMonitoring, MonitorStore};
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
+use crate::state_machine_output::CallOutcome;
 use crate::voicemail::{self, HasVoicemail, VoicemailStore};
 use crate::{call_legs, call_recording, call_timeline, queues, waiting_calls};
 
@@ -199,6 +200,10 @@ pub(crate) fn stop_ringing_agent(
             waiting_calls::requeue(cx, key);
         }
         CallState::Dialling(_) => campaigns::withdraw_campaign_agent(cx, key, release),
+        CallState::Originating(_) => {
+            cx.calls[key].calling_agent = None;
+            calls::end_call(cx, key, CallOutcome::Refused, "system", release);
+        }
         CallState::InFlow
         | CallState::Waiting
         | CallState::ExternalRouting { .. }

@@ -22,12 +22,13 @@ pub(crate) use call_offers::{
     ring_failed,
 };
 pub(crate) use call_queueing::{
-    REDIRECTS_MAX, change_call, clear_preferred_agent, enter_queue, new_queue_entry, open_tiers,
-    priority_and_boost, pull_call, rejects_new_call, transfer_to_queue,
+    REDIRECTS_MAX, apply_call_change, check_call_change, clear_preferred_agent, enter_queue,
+    new_queue_entry, open_tiers, priority_and_boost, pull_call, rejects_new_call,
+    transfer_to_queue,
 };
 pub(crate) use callbacks::{
     abort_callback_attempt, begin_callback, callback_answered, callback_missed, cancel_callback,
-    expire_callback, request_callback, restore_callback,
+    check_new_callback, enqueue_new_callback, expire_callback, request_callback, restore_callback,
 };
 pub(crate) use manual_closing::{close_by_code, close_queue, close_schedule};
 pub(crate) use opening_hours::{defer_callbacks, expire_queue, set_queue_timer, update_open_state};

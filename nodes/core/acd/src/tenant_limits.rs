@@ -42,6 +42,16 @@ pub const ESTIMATE_CALLS_MIN: u64 = 5;
 pub const TRANSFER_EXCLUSION_MS: u64 = 15_000;
 /// The maximum ring time in milliseconds of a call that an agent places.
 pub const OUTBOUND_RING_MS: u64 = 180_000;
+/// How long, in milliseconds, the idempotency key of a call that the API has started is remembered.
+pub const REQUEST_RETENTION_MS: u64 = 24 * 3_600_000;
+/// The maximum number of such keys. The oldest is forgotten first.
+pub const RECENT_REQUESTS_MAX: usize = 100_000;
+/// The maximum number of variables of a call, apart from those of a campaign's contact.
+pub const VARIABLES_MAX: usize = 32;
+/// The maximum length of the name of a variable that the API sets.
+pub const VARIABLE_NAME_CHARS_MAX: usize = 64;
+/// The maximum size of the value of a variable that the API sets.
+pub const VARIABLE_VALUE_BYTES_MAX: usize = 1_024;
 /// The time in milliseconds allowed for the success or failure prompt that plays after a user dials
 /// a feature code (star code). The call is then hung up.
 pub const STAR_CODE_RESULT_MS: u64 = 2_000;

@@ -12,6 +12,7 @@ pub(crate) mod backup_service;
 mod business_hours_api;
 mod call_monitoring_api;
 mod call_record_stream;
+pub(crate) mod calls_service;
 pub(crate) mod campaigns_service;
 mod cluster_overview;
 mod cluster_querier;

@@ -35,6 +35,7 @@ impl_grpc_client! {
     v1::alerts_client::AlertsClient<Channel> => 64 * MIB,
     v1::audit_log_client::AuditLogClient<Channel> => 16 * MIB,
     v1::audit_trail_client::AuditTrailClient<Channel> => 64 * MIB,
+    v1::calls_client::CallsClient<Channel> => 4 * MIB,
     v1::campaigns_client::CampaignsClient<Channel> => usize::MAX,
     v1::cluster_client::ClusterClient<Channel> => 4 * MIB,
     v1::desk_client::DeskClient<Channel> => 4 * MIB,

@@ -69,6 +69,7 @@ impl_to_json! { SurveyAnswer => queue: Nullable, agent: Nullable, score, at_ms }
 impl_to_json! { CallEventRecord as it =>
     call: Hex, kind = it.kind().word(), caller, caller_normal: Nullable, number, queue: Nullable,
     agent: Nullable, direction = it.direction().word(), sip_call_id: Nullable,
+    variables = variables(&it.variables),
 }
 
 impl_to_json! { RecordingRecord =>

@@ -56,6 +56,9 @@ impl ErasedCall {
                 clear_if(self.number, &mut event.number);
                 clear_if(self.caller || self.number, &mut event.sip_call_id);
                 clear_external_if(self.connected_party, &mut event.agent);
+                if self.variables {
+                    event.variables.clear();
+                }
             }
             Kind::Recording(recording) => {
                 clear_if(self.caller, &mut recording.caller);

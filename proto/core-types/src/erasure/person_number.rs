@@ -143,6 +143,7 @@ impl PersonNumber {
                 found.caller = self.is_caller(&event.caller, &event.caller_normal);
                 found.number =
                     event.direction() != CallDirection::Inbound && self.is(&event.number);
+                found.variables = event.variables.iter().any(|it| self.occurs_in(&it.value));
             }
             Kind::Recording(recording) => {
                 found.caller = self.is_caller(&recording.caller, &recording.caller_normal);

@@ -55,6 +55,7 @@ const SERVICES: &[&str] = &[
     "Agents",
     "Alerts",
     "AuditLog",
+    "Calls",
     "Campaigns",
     "Desk",
     "Erasure",

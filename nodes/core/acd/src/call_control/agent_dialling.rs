@@ -63,14 +63,24 @@ pub(super) fn place_call(
             u64::from(release == ReleaseReason::OutboundLimit);
         return calls::reject_call(cx, key, None, release, 0);
     }
+    keep_dialled_e164(cx, key, e164);
+    connect_to_target(cx, key, agent, target);
+}
+
+/// Calls a target that the agent on the caller's leg may dial.
+pub(super) fn connect_to_target(
+    cx: &mut Context<Parts>,
+    key: CallKey,
+    agent: AgentKey,
+    target: Target,
+) {
     cx.router[agent].counts.calls_made += 1;
     cx.calls[key].calling_agent = Some(agent);
-    keep_dialled_e164(cx, key, e164);
     agents::assign_call(cx, agent, key, AssignmentStage::Handling);
     calls::transfer_to(cx, key, &[(target, 0)], TransferKind::Dialled, None);
 }
 
-fn dialled_target(cx: &Context, dialled: &str, emergency: bool) -> Target {
+pub(super) fn dialled_target(cx: &Context, dialled: &str, emergency: bool) -> Target {
     match dialled.get(..4).is_some_and(|scheme| scheme.eq_ignore_ascii_case("sip:")) {
         true => Target::Sip(dialled.to_owned()),
         // An emergency number is always dialled externally, even if it equals an extension or
@@ -195,9 +205,12 @@ fn find_call_to_pick_up(cx: &Context, agent: AgentKey, colleague_name: &str) -> 
 
 impl Call {
     /// Returns true if the call's caller ID came from a trunk, and not from the tenant's own
-    /// configuration or contact lists.
+    /// configuration, contact lists or API requests.
     pub(crate) const fn has_original_caller(&self) -> bool {
-        self.placed_by.is_none() && self.campaign.is_none() && !self.is_test_call
+        self.placed_by.is_none()
+            && self.requested_by.is_none()
+            && self.campaign.is_none()
+            && !self.is_test_call
     }
 
     fn is_ringing(&self) -> bool {

@@ -1,6 +1,7 @@
 //! Moves legs between calls, for attended transfers from a phone (RFC 3515 with RFC 3891) and call
 //! pickup. A moved leg keeps the ID by which its gateway knows it.
 
+use cluster_version::Feature;
 use router::AssignmentStage;
 
 use crate::call_store::{CallState, CallStore, ConnectedParty, ReleaseReason, RingingLeg};
@@ -42,6 +43,9 @@ pub(super) fn join_calls(
             agents::assign_call(cx, colleague, kept_call, AssignmentStage::Handling)
         }
         ConnectedParty::External(_) => call_recording::merge_recordings(cx, merged_call, kept_call),
+    }
+    if Feature::CallData.is_enabled(cx.cluster_version) {
+        cx.calls.inherit_variables(merged_call, kept_call);
     }
     calls::end_call(cx, merged_call, CallOutcome::Completed, "agent", ReleaseReason::Transferred);
     calls::transfer_caller_to(cx, kept_call, agent, (&party, joined), "consult");

@@ -1,5 +1,6 @@
 //! Handles the deadlines of a call that are due.
 
+use super::click_to_call::expire_origination;
 use crate::call_store::{CallState, ReleaseReason};
 use crate::context::Context;
 use crate::parts::Parts;
@@ -25,6 +26,9 @@ pub(crate) fn expire_call(cx: &mut Context<Parts>, key: CallKey) {
         }
         &CallState::Dialling(dialling) if dialling.until <= now => {
             campaigns::expire_dialling(cx, key, dialling)
+        }
+        CallState::Originating(origination) if origination.until <= now => {
+            expire_origination(cx, key)
         }
         CallState::Talking(_) => calls::expire_consultation(cx, key),
         CallState::FinalPrompt { until, done } if *until <= now => {

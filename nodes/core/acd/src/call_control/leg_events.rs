@@ -4,6 +4,7 @@
 use cluster_version::Feature;
 use core_types::v1::{AnswerLeg, ConfirmLeg, EndAnnouncement, EndLeg, SegmentKind};
 
+use super::click_to_call::{agent_phone_failed, dial_destination};
 use super::expire_call;
 use super::media_connection::wait_for_media;
 use super::phone_requests::redirect_targets;
@@ -66,6 +67,7 @@ pub(super) fn leg_accepted(cx: &mut Context<Parts>, key: CallKey, leg: u32) {
             queues::callback_answered(cx, key)
         }
         &CallState::Dialling(dialling) => campaigns::campaign_leg_answered(cx, key, dialling, leg),
+        CallState::Originating(_) => dial_destination(cx, key, leg),
         CallState::Transferring(transfer)
             if transfer.ringing.iter().any(|(_, ringing)| *ringing == leg) =>
         {
@@ -216,6 +218,7 @@ fn active_leg_ended(
         &CallState::Dialling(dialling) => {
             campaigns::campaign_leg_ended(cx, key, dialling, leg, end)
         }
+        CallState::Originating(_) => agent_phone_failed(cx, key, leg, cause),
         CallState::Talking(_) if is_caller => {
             let ended_by = call.caller_side_name(cause);
             let outcome = match cause {

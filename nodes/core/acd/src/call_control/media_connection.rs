@@ -28,6 +28,7 @@ pub(super) fn wait_for_media(cx: &mut Context<Parts>, key: CallKey, leg: u32) {
     let until = match &mut cx.calls[key].state {
         CallState::Offered(offer) => &mut offer.terms.until,
         CallState::Transferring(transfer) => &mut transfer.until,
+        CallState::Originating(origination) => &mut origination.until,
         CallState::Dialling(dialling) if dialling.stage == DialStage::ConnectingAgent => {
             &mut dialling.until
         }

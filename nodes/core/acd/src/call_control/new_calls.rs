@@ -286,7 +286,7 @@ fn route_to_flow(cx: &mut Context<Parts>, key: CallKey, number: &Name) {
 
 /// Replaces the caller ID that a phone sent with the agent's extension or name, which colleagues
 /// can call back. A test caller presents their `number` instead, if they have one.
-fn set_agent_caller_id(
+pub(super) fn set_agent_caller_id(
     cx: &Context,
     agent: AgentKey,
     is_test_call: bool,

@@ -4,7 +4,8 @@ use cluster_version::Feature;
 use core_types::v1::{CallDirection, TraceContext};
 
 use super::{
-    Call, CallState, CallStore, ConnectedParty, Consultation, ConsultationStage, Conversation,
+    Call, CallLeg, CallState, CallStore, ConnectedParty, Consultation, ConsultationStage,
+    Conversation,
 };
 use crate::slab_table::{AgentKey, CallKey};
 
@@ -40,6 +41,15 @@ impl Call {
                 self.calling_agent.is_none()
                     || matches!(conversation.party, ConnectedParty::External(_))
             }
+            _ => false,
+        }
+    }
+
+    /// Returns true if the leg rings an agent's phone that should answer by itself.
+    pub(crate) fn answers_automatically(&self, leg: &CallLeg) -> bool {
+        match &self.state {
+            CallState::Dialling(dialling) => dialling.rings_agent_on(leg.number()),
+            CallState::Originating(origination) => origination.auto_answer,
             _ => false,
         }
     }

@@ -55,10 +55,11 @@ stored! {
         campaign: optional message<SavedAttempt> = 200, // Since cluster version 14.
         warm_transfer: optional message<SavedWarmTransfer> = 470, // Since cluster version 15.
         is_forwarded_to_mobile: bool = 471, // Since cluster version 15.
+        requested_by: optional string = 500, // Since cluster version 15.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `save_call` replaces with the call's table index.
-        state: oneof(SavedCallState) in "12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 23, 42, 201" =>
+        state: oneof(SavedCallState) in "12, 13, 14, 15, 17, 18, 19, 20, 21, 22, 23, 42, 201, 501" =>
             Some(save_state(&row.state)),
         caller_leg: uint32 = 25 => row.caller_leg,
         history: repeated string = 28 => row.history.to_vec(),

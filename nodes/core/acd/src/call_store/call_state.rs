@@ -125,6 +125,16 @@ pub(crate) struct PendingTransfer {
     pub(crate) remaining_targets: Vec<(Target, u64)>,
 }
 
+/// A click to call whose agent, the call's `calling_agent`, has not answered yet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Origination {
+    /// The legs that ring the agent's phones.
+    pub(crate) legs: Vec<u32>,
+    pub(crate) until: Timestamp,
+    /// True if the phone is asked to answer by itself.
+    pub(crate) auto_answer: bool,
+}
+
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum CallState {
     /// The call is in an IVR flow and not in a queue.
@@ -146,6 +156,8 @@ pub(crate) enum CallState {
     },
     /// A campaign call whose contact has not reached an agent or an IVR flow yet.
     Dialling(Dialling),
+    /// The agent's phones ring for a click to call. The call has no caller's leg yet.
+    Originating(Box<Origination>),
     Transferring(Box<PendingTransfer>),
     Talking(Box<Conversation>),
     /// The caller is hearing a last announcement before being disconnected. `done` selects the CDR

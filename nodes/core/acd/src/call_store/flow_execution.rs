@@ -9,6 +9,7 @@ use super::{Call, CallState, CallStore};
 use crate::config_document::Document;
 use crate::dtmf_rules::{PreviousAnswer, is_placeholder};
 use crate::slab_table::CallKey;
+use crate::tenant_limits::VARIABLES_MAX;
 use crate::{Name, Timestamp};
 
 /// A call's progress through an IVR flow.
@@ -143,7 +144,6 @@ pub(crate) struct MaskedSecret {
 impl CallAttributes {
     /// Sets a flow variable, replacing any previous value.
     pub(crate) fn set_variable(&mut self, name: &str, value: &str, secret: bool) {
-        const VARIABLES_MAX: usize = 32;
         // Remove the characters that serve as placeholders for secret DTMF digits, so that text
         // from an external service cannot be used to reveal those digits.
         let value: String =
@@ -151,11 +151,13 @@ impl CallAttributes {
         let value = FlowVariable { name: name.to_owned(), value, secret, masked: None };
         match self.variables.iter().position(|variable| variable.name == name) {
             Some(at) => self.variables[at] = value,
-            None if self.variables.len() < VARIABLES_MAX + self.contact_variables as usize => {
-                self.variables.push(value)
-            }
+            None if self.variables.len() < self.variables_max() => self.variables.push(value),
             None => {}
         }
+    }
+
+    pub(crate) fn variables_max(&self) -> usize {
+        VARIABLES_MAX + self.contact_variables as usize
     }
 
     /// Returns a CDR that contains these attributes, with secret values masked.
@@ -232,6 +234,17 @@ impl SpokenAnswer {
 }
 
 impl CallStore {
+    /// Copies the variables that are not secret to a call that continues another one. The variables
+    /// that it has already stay unchanged.
+    pub(crate) fn inherit_variables(&mut self, from: CallKey, to: CallKey) {
+        for CallVariable { name, value } in self[from].public_variables() {
+            let attributes = self[to].attributes.get_or_insert_default();
+            if attributes.value(&name).is_none() {
+                attributes.set_variable(&name, &value, false);
+            }
+        }
+    }
+
     /// Returns true if the call is executing an IVR flow.
     pub(crate) fn is_in_flow(&self, key: CallKey) -> bool {
         self.get(key).is_some_and(Call::is_in_flow)
@@ -284,6 +297,12 @@ impl Call {
 
     pub(crate) fn variables(&self) -> impl Iterator<Item = &FlowVariable> {
         self.attributes.iter().flat_map(|attributes| &attributes.variables)
+    }
+
+    /// Returns the variables that are not secret, which is what call events carry.
+    pub(crate) fn public_variables(&self) -> Vec<CallVariable> {
+        let public = self.variables().filter(|variable| !variable.secret);
+        public.map(|it| CallVariable { name: it.name.clone(), value: it.value.clone() }).collect()
     }
 
     /// Returns the speech recognition state of the current IVR step, if it has any.

@@ -53,8 +53,20 @@ pub(crate) fn start_conversation(
     connect_party(cx, key, &ConnectedParty::Agent(agent), leg, ring_ms);
 }
 
-/// Connects the caller to this party.
+/// Connects the caller to a party who has just answered.
 pub(crate) fn connect_party(
+    cx: &mut Context<impl AgentHooks>,
+    key: CallKey,
+    party: &ConnectedParty,
+    leg: u32,
+    ring_ms: u64,
+) {
+    call_timeline::write_answered_event(cx, key, party);
+    begin_talking(cx, key, party, leg, ring_ms);
+}
+
+/// Connects the caller to a party without writing an `answered` event.
+pub(super) fn begin_talking(
     cx: &mut Context<impl AgentHooks>,
     key: CallKey,
     party: &ConnectedParty,

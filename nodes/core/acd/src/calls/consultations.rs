@@ -6,11 +6,11 @@ use cluster_version::Feature;
 use core_types::v1::{ConsultCall, SegmentKind};
 use router::AssignmentStage;
 
+use super::connected_calls::begin_talking;
 use super::transfers::{cancel_transfer, connected_call, return_from_transfer, write_transfer};
 use super::warm_transfers::{control_warm_transfer, forget_warm_transfer};
 use super::{
-    CallHooks, add_agent_legs, check_target, check_transfer_allowed, connect_party, end_call_part,
-    hold, resume,
+    CallHooks, add_agent_legs, check_target, check_transfer_allowed, end_call_part, hold, resume,
 };
 use crate::agents::{self, AgentHooks};
 use crate::call_store::{
@@ -266,8 +266,12 @@ pub(crate) fn consultation_answered(cx: &mut Context<impl AgentHooks>, key: Call
         consultation.legs.iter().copied().filter(|other| *other != leg).collect();
     consultation.legs = vec![leg];
     consultation.since = now;
+    let consulted_agent = consultation.party.agent();
     let party = conversation.party.clone();
     call_timeline::end_segments(cx, key, SegmentKind::Ring, SegmentResult::Answered);
+    if let Some(consulted_agent) = consulted_agent {
+        call_timeline::write_consulted_event(cx, key, consulted_agent);
+    }
     for other in others {
         call_legs::release_leg(cx, key, other, ReleaseReason::AnsweredElsewhere);
     }
@@ -417,7 +421,11 @@ pub(crate) fn complete_consultation(
 
     // After a warm transfer, the call belongs to the queue whose member has answered.
     cx.calls.set_entry_aside(key);
-    connect_party(cx, key, &consultation.party, leg, 0);
+    // A consulted agent's answer has had its event already.
+    if consultation.party.agent().is_none() || !Feature::CallData.is_enabled(cx.cluster_version) {
+        call_timeline::write_answered_event(cx, key, &consultation.party);
+    }
+    begin_talking(cx, key, &consultation.party, leg, 0);
     forget_warm_transfer(cx, key);
 }
 

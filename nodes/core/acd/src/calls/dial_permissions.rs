@@ -14,21 +14,21 @@ use crate::tenant_limits::CAPACITY_MAX;
 /// The minimum length of a mobile's number. Emergency and service numbers are shorter.
 const MOBILE_DIGITS_MIN: usize = 7;
 
-/// Returns the caller ID for an agent's external calls: the agent's own number, the tenant's
-/// main number, or else the lowest DID.
-pub(super) fn outbound_caller_id(cx: &Context, agent: AgentKey) -> Name {
-    let is_agent_call = &cx.router[agent].policy.number;
-    match [is_agent_call, &cx.centre.number].into_iter().find(|number| !number.is_empty()) {
-        Some(number) => number.as_str().into(),
-        None => cx
-            .numbers
-            .values()
-            .filter(|row| !row.removed)
-            .map(|row| &row.name)
-            .min()
-            .unwrap_or(&cx.empty_name)
-            .clone(),
+/// Returns the caller ID for an agent's external calls: the agent's own number, or else the tenant's.
+pub(crate) fn outbound_caller_id(cx: &Context, agent: AgentKey) -> Name {
+    match cx.router[agent].policy.number.as_str() {
+        "" => tenant_caller_id(cx),
+        number => number.into(),
     }
+}
+
+/// Returns the tenant's main number, or else its lowest DID.
+pub(crate) fn tenant_caller_id(cx: &Context) -> Name {
+    if !cx.centre.number.is_empty() {
+        return cx.centre.number.as_str().into();
+    }
+    let dids = cx.numbers.values().filter(|row| !row.removed).map(|row| &row.name);
+    dids.min().unwrap_or(&cx.empty_name).clone()
 }
 
 /// Returns the reason why the agent may not call the target, or `None` if the call is allowed.

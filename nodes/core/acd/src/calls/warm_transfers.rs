@@ -44,6 +44,8 @@ pub(super) fn consult_member(
     agent: AgentKey,
     (member, leg): (AgentKey, u32),
 ) {
+    // The event names the member's queue, which the call is about to leave.
+    call_timeline::write_consulted_event(cx, key, member);
     cx.calls.restore_conversation(key, &mut cx.router);
     cx.router[member].reset_missed_offers();
     let name = cx.router[member].name().clone();

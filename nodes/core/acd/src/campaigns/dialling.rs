@@ -309,9 +309,4 @@ impl Call {
         leg.number() == self.caller_leg
             && matches!(stage, Some(DialStage::Detecting | DialStage::AwaitingBeep))
     }
-
-    /// Returns true if the leg rings an agent's phone that should answer by itself.
-    pub(crate) fn answers_automatically(&self, leg: &CallLeg) -> bool {
-        self.dialling().is_some_and(|dialling| dialling.rings_agent_on(leg.number()))
-    }
 }

@@ -174,6 +174,10 @@ fn ring_again(cx: &mut Context, key: CallKey, number: u32) {
             swap(leg);
             extend(until);
         }
+        CallState::Originating(origination) => {
+            origination.legs.iter_mut().for_each(swap);
+            extend(&mut origination.until);
+        }
         CallState::Transferring(transfer) => {
             transfer.ringing.iter_mut().for_each(|(_, leg)| swap(leg));
             extend(&mut transfer.until);
@@ -235,6 +239,10 @@ fn drop_phone(cx: &mut Context<Parts>, key: CallKey, agent: AgentKey, contact: &
                 transfer.ringing.retain(|(_, ringing)| *ringing != leg);
             }
             phone_count > 1
+        }
+        CallState::Originating(origination) => {
+            origination.legs.retain(|ringing| *ringing != leg);
+            !origination.legs.is_empty()
         }
         CallState::Talking(conversation) => {
             conversation.consultation.as_mut().is_some_and(|consultation| {

@@ -167,6 +167,12 @@ fn check_legs(cx: &Context, key: CallKey, call: &Call) -> Result<(), String> {
         CallState::Dialling(dialling) => {
             campaigns::dialling_is_consistent(cx, key, call, *dialling, &desired_states)
         }
+        CallState::Originating(origination) => {
+            call.calling_agent.is_some_and(|agent| has_stage(agent, &[AssignmentStage::Reserved]))
+                && origination.legs.iter().all(rings)
+                && !origination.legs.is_empty()
+                && desired_states.len() == origination.legs.len()
+        }
         CallState::Transferring(transfer) => {
             let all = transfer.ringing.iter().all(|(party, leg)| match party {
                 ConnectedParty::Agent(agent) => {

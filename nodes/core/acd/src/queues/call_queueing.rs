@@ -11,7 +11,7 @@ use super::callbacks::inherit_callback;
 use super::{condition_holds, execute_action, update_caller_audio};
 use crate::call_store::{CallState, QueueEntry, ReleaseReason};
 use crate::calls::{self, CallHooks};
-use crate::commands::{CommandAccepted, CommandReply, invalid, wrong_state};
+use crate::commands::{CommandAccepted, CommandRejection, CommandReply, invalid, wrong_state};
 use crate::config_document::{self, Action};
 use crate::context::Context;
 use crate::queues::routing_actions::RoutingActionContext;
@@ -349,31 +349,35 @@ pub(super) fn reprioritise(
     });
 }
 
-pub(crate) fn change_call(
-    cx: &mut Context<impl CallHooks>,
-    requested: &ChangeCall,
-) -> CommandReply {
-    let ChangeCall { call, priority: call_priority, boost_seconds, ref move_to, ref by, .. } =
-        *requested;
-    let key = cx.calls.live_call_key(call)?;
-    cx.check_name("by", by)?;
-    if call_priority > 9 || boost_seconds > 86_400 {
+/// Checks a change of a waiting call's priority or queue, and returns the new queue, if any.
+pub(crate) fn check_call_change(
+    cx: &Context,
+    key: CallKey,
+    change: &ChangeCall,
+) -> Result<Option<QueueKey>, CommandRejection> {
+    if change.priority > 9 || change.boost_seconds > 86_400 {
         return invalid("priority must be 1 to 9, and boost_seconds at most 86400");
     }
     if cx.calls[key].active_queue_entry().is_none() {
         return wrong_state("the call is not waiting in a queue");
     }
-    let queue = match move_to.as_str() {
-        "" => None,
-        name => Some(cx.queue_key(name)?),
-    };
-    if call_priority > 0 || boost_seconds > 0 {
-        reprioritise(cx, key, (call_priority > 0).then_some(call_priority as u8), boost_seconds);
+    (!change.move_to.is_empty()).then(|| cx.queue_key(&change.move_to)).transpose()
+}
+
+/// Applies a change that [`check_call_change`] has accepted.
+pub(crate) fn apply_call_change(
+    cx: &mut Context<impl CallHooks>,
+    key: CallKey,
+    change: &ChangeCall,
+    queue: Option<QueueKey>,
+) {
+    let ChangeCall { priority, boost_seconds, .. } = *change;
+    if priority > 0 || boost_seconds > 0 {
+        reprioritise(cx, key, (priority > 0).then_some(priority as u8), boost_seconds);
     }
     if let Some(queue) = queue {
         move_to_queue(cx, key, queue);
     }
-    Ok(CommandAccepted)
 }
 
 /// Clears the call's preferred agent, so that any eligible agent can take it.

@@ -5,17 +5,18 @@ use cluster_version::Feature;
 use core_types::v1::SegmentKind;
 use router::{AssignmentStage, Offer};
 
+use super::call_queueing::{is_full, new_queue_entry};
 use crate::agents::{self, AgentHooks};
 use crate::call_store::{
     CallState, CallbackRequest, ConnectedParty, DesiredLegState, ReleaseReason, RingingLeg,
     SegmentResult,
 };
 use crate::calls::{self, CallHooks};
-use crate::commands::{CommandAccepted, CommandReply, invalid, wrong_state};
+use crate::commands::{CommandAccepted, CommandRejection, CommandReply, invalid, wrong_state};
 use crate::context::Context;
 use crate::slab_table::{AgentKey, CallKey, QueueKey};
 use crate::state_machine_output::CallOutcome;
-use crate::{CallId, Name, call_legs, call_timeline, call_timers, waiting_calls};
+use crate::{CallId, Name, call_legs, call_timeline, call_timers, statistics, waiting_calls};
 
 pub(crate) fn request_callback(
     cx: &mut Context<impl CallHooks>,
@@ -34,10 +35,7 @@ pub(crate) fn begin_callback(
     key: CallKey,
     number: &str,
 ) -> CommandReply {
-    let digits = number.bytes().filter(u8::is_ascii_digit).count();
-    if digits < cx.centre.callback_digits_min.max(1) as usize {
-        return invalid("the callback number is missing or too short");
-    }
+    check_length(cx, number)?;
     let Some(entry) = cx.calls[key].active_queue_entry() else {
         return wrong_state("the call is not waiting in a queue");
     };
@@ -65,6 +63,63 @@ pub(crate) fn begin_callback(
     cx.router[queue].counts.callbacks_asked += 1;
     convert_to_callback(cx, key, queue, Box::new(request));
     Ok(CommandAccepted)
+}
+
+/// Checks that a queue accepts a callback for a customer who has not called, and returns the request.
+pub(crate) fn check_new_callback(
+    cx: &Context,
+    queue: QueueKey,
+    number: &str,
+    e164: Option<&str>,
+) -> Result<Box<CallbackRequest>, CommandRejection> {
+    check_length(cx, number)?;
+    let row = &cx.router[queue];
+    let Some(policy) = row.policy.callback() else {
+        return wrong_state("callbacks are not enabled for this queue; set the queue's callback");
+    };
+    if let Some(refusal) = core_types::dial_policy::rejection_reason(&cx.centre, number, e164) {
+        return invalid(refusal);
+    }
+    if row.policy.document.going {
+        return wrong_state("the queue is being deleted; choose another queue");
+    }
+    if is_full(cx, queue) {
+        return wrong_state("the queue is full; try again later");
+    }
+
+    let expires = cx.now.saturating_add(policy.expiry_ms);
+    if row.next_opening(cx.now).is_none_or(|opens| opens >= expires) {
+        return wrong_state(
+            "the queue is closed, and the callback would expire before it opens; try again later",
+        );
+    }
+    let number = number.to_owned();
+    Ok(Box::new(CallbackRequest { number, attempts: 0, deferred_until: None, expires }))
+}
+
+/// Adds a new call without legs to a queue as a callback. The queue's `join` rules do not apply,
+/// because there is no caller whom they could redirect.
+pub(crate) fn enqueue_new_callback(
+    cx: &mut Context<impl CallHooks>,
+    key: CallKey,
+    queue: QueueKey,
+    request: Box<CallbackRequest>,
+) {
+    statistics::count_offered(cx, key, queue);
+    cx.router[queue].counts.callbacks_asked += 1;
+    let now = cx.now;
+    let entry = new_queue_entry(cx, key, queue, now);
+    cx.calls.set_queue_entry(key, Some(entry), &mut cx.router);
+    waiting_calls::enqueue(cx, key);
+    convert_to_callback(cx, key, queue, request);
+}
+
+fn check_length(cx: &Context, number: &str) -> Result<(), CommandRejection> {
+    let digits = number.bytes().filter(u8::is_ascii_digit).count();
+    if digits < cx.centre.callback_digits_min.max(1) as usize {
+        return invalid("the callback number is missing or too short");
+    }
+    Ok(())
 }
 
 /// Returns the reason why this number may not be called back, or `None` if it may.
@@ -142,7 +197,7 @@ pub(crate) fn cancel_callback(
 }
 
 /// Cancels the pending callbacks of a caller who has rung in again, and gives their queue
-/// position to the new call.
+/// position and their variables to the new call.
 pub(super) fn inherit_callback(cx: &mut Context<impl CallHooks>, key: CallKey, queue: QueueKey) {
     let caller = cx.calls[key].caller().clone();
     if caller.is_empty() {
@@ -160,6 +215,9 @@ pub(super) fn inherit_callback(cx: &mut Context<impl CallHooks>, key: CallKey, q
             .callback
             .clone()
             .filter(|_| Feature::DurableCallbacks.is_enabled(cx.cluster_version));
+        if Feature::CallData.is_enabled(cx.cluster_version) {
+            cx.calls.inherit_variables(old, key);
+        }
         calls::end_call(cx, old, CallOutcome::Abandoned, "caller", ReleaseReason::CallerLeft);
         let entry = cx.calls.dequeued_entry_mut(key, &cx.router);
         entry.sort_key = entry.sort_key.min(sort_key);

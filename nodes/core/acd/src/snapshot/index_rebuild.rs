@@ -58,6 +58,7 @@ pub(super) fn check_keys(cx: &Context) -> Result<()> {
             CallState::InFlow
             | CallState::Waiting
             | CallState::ExternalRouting { .. }
+            | CallState::Originating(_)
             | CallState::FinalPrompt { .. }
             | CallState::Ended { .. } => {}
         }

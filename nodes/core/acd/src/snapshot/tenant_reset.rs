@@ -11,13 +11,13 @@ use crate::campaigns::CampaignStore;
 use crate::commands::{CommandEntry, CommandId, configuration};
 use crate::router_state::Router;
 use crate::slab_table::SlabTable;
-use crate::snapshot_encoding::{Corrupt, TenantRestoreError};
+use crate::snapshot_encoding::{Corrupt, SnapshotValue, TenantRestoreError};
 use crate::state_machine_output::StateMachineOutput;
 use crate::tenant_state_machine::Tenant;
 use crate::voicemail::voicemail_snapshot_format::restore_store;
 
 impl Tenant {
-    /// Restores only the configuration, the stored voicemails and the campaign state that prevents
+    /// Restores only the configuration, the stored voicemails and the state that prevents
     /// repeated calls. Calls, registrations, agent states and statistics start afresh.
     ///
     /// # Errors
@@ -31,6 +31,7 @@ impl Tenant {
         tenant.cx.router = Router::new(Counters { sequence: saved.sequence, rng: saved.rng });
         tenant.cx.set_cluster_version(saved.cluster_version);
         tenant.cx.last_request_id = saved.last_request_id;
+        tenant.cx.recent_requests = SnapshotValue::restore(saved.recent_requests)?;
         // The alerts stay, so that those who were told about one also learn that it is resolved.
         tenant.cx.parts.alerts = AlertStore::restore(saved.alerts.unwrap_or_default());
         tenant.cx.calls = CallStore::restore(SlabTable::default(), saved.revision);

@@ -17,6 +17,7 @@ use crate::gateway_store::GatewayStore;
 use crate::gateway_store::gateway_snapshot_format::SavedGateway;
 use crate::ivr::IvrStore;
 use crate::monitoring::{MonitorStore, SavedMonitorStore};
+use crate::recent_requests::SavedRecentRequest;
 use crate::router_state::Router;
 use crate::router_state::agent_snapshot_format::{SavedAgent, restore_agent};
 use crate::router_state::queue_snapshot_format::{
@@ -44,6 +45,8 @@ stored! {
         /// queue and agent contains its own settings.
         documents_as_json: bytes = 12,
         last_request_id: uint64 = 13,
+        /// The idempotency keys of `PlaceCall`, from cluster version 15 on.
+        recent_requests: repeated message<SavedRecentRequest> = 500,
     }
     save(tenant) {
         sequence: uint64 = 3 => tenant.cx.router.counters().sequence,

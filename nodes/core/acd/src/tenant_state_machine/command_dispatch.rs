@@ -52,7 +52,8 @@ impl Tenant {
             Kind::EndSpeech(request) => call_control::end_speech(cx, &request),
 
             // Call control through the API.
-            Kind::OriginateCall(_) => crate::commands::invalid("this node cannot place calls"),
+            Kind::OriginateCall(request) => call_control::originate_call(cx, &request),
+            Kind::ChangeCall(request) => call_control::change_call(cx, &request),
             Kind::ClearCall(request) => calls::clear_call(cx, request.call, &request.by),
             Kind::TransferCall(request) => calls::transfer_call(cx, request),
             Kind::ConsultCall(request) => calls::consult_call(cx, request),
@@ -84,7 +85,6 @@ impl Tenant {
             // Queues.
             Kind::CloseSchedule(request) => queues::close_schedule(cx, &request),
             Kind::CloseQueue(request) => queues::close_queue(cx, &request),
-            Kind::ChangeCall(request) => queues::change_call(cx, &request),
             Kind::PullCall(request) => {
                 queues::pull_call(cx, request.call, &request.agent, &request.by)
             }

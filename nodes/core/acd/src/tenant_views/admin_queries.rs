@@ -366,7 +366,9 @@ impl TenantView<'_> {
             CallState::Talking(conversation) => {
                 call.parts.first().map_or(conversation.since, |part| part.from_ms)
             }
-            CallState::InFlow | CallState::Dialling(_) => call.arrived_at,
+            CallState::InFlow | CallState::Dialling(_) | CallState::Originating(_) => {
+                call.arrived_at
+            }
             // The caller is only hearing a final prompt before the hang-up, so the reported wait
             // time should not grow with the wall clock. Use the time of the last applied command
             // instead.
@@ -425,7 +427,9 @@ pub(super) fn call_state_name(call: &Call) -> &'static str {
         CallState::Waiting => "waiting",
         CallState::ExternalRouting { .. } => "asking",
         CallState::Offered(_) => "offered",
-        CallState::CallingBack { .. } | CallState::Dialling(_) => "calling",
+        CallState::CallingBack { .. } | CallState::Dialling(_) | CallState::Originating(_) => {
+            "calling"
+        }
         CallState::Transferring(_) => "moving",
         CallState::Talking(conversation) => {
             match conversation.consultation.as_ref().map(|consultation| consultation.stage) {
@@ -447,6 +451,7 @@ pub(super) fn current_party_name(cx: &Context, call: &Call) -> Name {
         CallState::Offered(offer) => offer.ringing.first().map(|ringing| name(ringing.agent)),
         CallState::CallingBack { agent, .. } => Some(name(*agent)),
         CallState::Dialling(dialling) => dialling.agent.map(name),
+        CallState::Originating(_) => call.calling_agent.map(name),
         CallState::Transferring(transfer) => {
             transfer.ringing.first().map(|(ringing, _)| cx.party_name(ringing))
         }

@@ -56,7 +56,7 @@ pub(super) fn visit_parties<'a>(
     let caller_state = match &call.state {
         _ if call.conversation().is_some_and(|it| it.held_since.is_some()) => "held",
         CallState::Talking(_) => "talking",
-        CallState::CallingBack { .. } => "ringing",
+        CallState::CallingBack { .. } | CallState::Originating(_) => "ringing",
         CallState::Dialling(dialling) if dialling.stage == DialStage::Ringing => "ringing",
         _ => "waiting",
     };
@@ -77,6 +77,10 @@ pub(super) fn visit_parties<'a>(
         CallState::CallingBack { agent: key, .. } => visit("target", agent(*key), "waiting"),
         CallState::Dialling(dialling) => {
             dialling.agent.into_iter().for_each(|key| visit("agent", agent(key), "waiting"));
+        }
+        CallState::Originating(_) => {
+            let role = if call.is_outbound() { CUSTOMER } else { "target" };
+            visit(role, Identity::External(&call.number), "waiting");
         }
         CallState::Transferring(transfer) => {
             let is_dialling_out = call.is_outbound() && call.calling_agent.is_some();

@@ -1,6 +1,7 @@
 //! Applies seeded random sequences of valid and invalid commands to a tenant, and checks all
 //! invariants after every command.
 
+mod api_scenarios;
 mod campaign_scenarios;
 mod command_generator;
 mod config_generator;
@@ -66,6 +67,8 @@ struct RandomScenario {
     has_monitoring: bool,
     /// True if agents make warm transfers and conferences, once the cluster version allows it.
     has_consultations: bool,
+    /// True if a CRM places calls and sets call variables.
+    has_api_calls: bool,
     /// True if campaigns dial.
     has_campaigns: bool,
     attempt_outcomes: BTreeSet<core_types::v1::AttemptOutcome>,
@@ -105,6 +108,7 @@ impl RandomScenario {
             verbose: false,
             has_monitoring: false,
             has_consultations: seed % 3 == 1,
+            has_api_calls: false,
             has_campaigns: false,
             attempt_outcomes: BTreeSet::new(),
             expected_snapshot: None,
@@ -336,7 +340,9 @@ impl RandomScenario {
             // Dropping the customer from a conference starts a call for the other two parties.
             let drops_customer = matches!(&entry.command, Kind::ControlParticipant(it)
                 if it.participant() == Participant::Customer && it.control() == ParticipantControl::Drop);
-            self.calls_created += u64::from(self.is_new(before, entry) || drops_customer);
+            let is_originated = matches!(entry.command, Kind::OriginateCall(_));
+            self.calls_created +=
+                u64::from(self.is_new(before, entry) || drops_customer || is_originated);
         }
         self.count_attempts(&out.records);
         let records =

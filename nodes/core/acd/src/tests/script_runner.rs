@@ -7,6 +7,7 @@
 //! - `hold c1 a1` and `transfer c1 a1 agent:a2` are agent commands.
 //! - `monitor c1 sam whisper`, `follow a1 sam listen` and `stop-monitoring sam` are a supervisor's.
 //! - `permit c1 renewals +4930111` offers a dial permit. See `campaign_commands.rs`.
+//! - `place c1 +4930111 agent=a1` and `set c1 ticket=T-9` are a CRM's. See `api_commands.rs`.
 //! - `fill c1 a1 order=4711` answers script fields.
 //! - `record c1 pause by=kim` controls the recording of a call.
 //! - `recording-code c1.2 pause delay=6s resumed=yes` is a gateway's report of a star code.
@@ -21,6 +22,7 @@
 //! `config_commands.rs` describes the lines that edit the configuration.
 
 mod alert_commands;
+mod api_commands;
 mod campaign_commands;
 mod config_commands;
 mod record_formatting;
@@ -301,7 +303,11 @@ impl GoldenScriptRunner {
                     .get("boost")
                     .map_or(0, |time| (milliseconds(time) / 1000) as u32),
                 move_to: setting("move-to").to_owned(),
-                variables: Vec::new(),
+                variables: settings
+                    .get("ticket")
+                    .map(|value| flow_variable("ticket", value))
+                    .into_iter()
+                    .collect(),
                 by: setting("by").to_owned(),
             })),
             ["transfer", call, agent, to] => self.send(Kind::TransferCall(TransferCall {
@@ -438,6 +444,8 @@ impl GoldenScriptRunner {
                 }));
             }
             ["permit", call, campaign, number] => self.permit(call, campaign, number, &settings),
+            ["place", call, to @ ..] => self.place(call, to, &settings),
+            ["set", call] => self.set_variables(call, &settings),
             ["alerts", name] => self.set_alerts(name, &settings),
             ["evaluate"] => self.evaluate_alerts(),
             ["evaluate", "late"] => self.repeat_alert_update(),

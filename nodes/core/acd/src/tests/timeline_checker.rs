@@ -136,7 +136,9 @@ fn check_segments_in_progress(tenant: &Tenant, call: &Call, so_far: &CallRecord)
             ringing
                 .extend(offer.ringing.iter().map(|it| tenant.cx.router[it.agent].name().clone()));
         }
-        CallState::CallingBack { .. } => expected.push(SegmentKind::Ring),
+        CallState::CallingBack { .. } | CallState::Originating(_) => {
+            expected.push(SegmentKind::Ring)
+        }
         CallState::Dialling(dialling) => {
             let rings_agent = dialling.agent_leg.is_some_and(|leg| dialling.rings_agent_on(leg));
             let is_ringing = rings_agent || dialling.stage == DialStage::Ringing;

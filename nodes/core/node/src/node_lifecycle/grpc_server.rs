@@ -9,10 +9,10 @@ use mtls::AuthorizationLayer;
 use proto::v1::{
     admin_server::AdminServer, agents_server::AgentsServer, alerts_server::AlertsServer,
     audit_log_server::AuditLogServer, audit_trail_server::AuditTrailServer,
-    backup_server::BackupServer, campaigns_server::CampaignsServer, cluster_server::ClusterServer,
-    dependency_reports_server::DependencyReportsServer, doctor_server::DoctorServer,
-    document_changes_server::DocumentChangesServer, erasure_server::ErasureServer,
-    flow_drafts_server::FlowDraftsServer, flows_server::FlowsServer,
+    backup_server::BackupServer, calls_server::CallsServer, campaigns_server::CampaignsServer,
+    cluster_server::ClusterServer, dependency_reports_server::DependencyReportsServer,
+    doctor_server::DoctorServer, document_changes_server::DocumentChangesServer,
+    erasure_server::ErasureServer, flow_drafts_server::FlowDraftsServer, flows_server::FlowsServer,
     history_database_server::HistoryDatabaseServer, history_server::HistoryServer,
     idempotency_server::IdempotencyServer, live_server::LiveServer,
     messages_server::MessagesServer, node_erasure_server::NodeErasureServer,
@@ -52,6 +52,7 @@ use crate::{
         audit_layer::{AuditLayer, AuditTrailService},
         audit_log_service::AuditLogService,
         backup_service::BackupService,
+        calls_service::CallsService,
         campaigns_service::CampaignsService,
         cluster_service::ClusterService,
         database_service::DatabaseService,
@@ -239,6 +240,7 @@ fn add_admin_services(
     tasks.spawn(admin.clone().delete_emptied_queues());
     routes.add_service(AgentsServer::new(AgentsService(admin.clone())));
     routes.add_service(AlertsServer::new(AlertsService(admin.clone())));
+    routes.add_service(CallsServer::new(CallsService(admin.clone())));
     routes.add_service(DocumentChangesServer::new(DocumentChangesService(admin.clone())));
     routes.add_service(FlowDraftsServer::new(FlowDraftsService(admin.clone())));
     let staffing = StaffingService { admin: admin.clone() };

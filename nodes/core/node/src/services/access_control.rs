@@ -171,6 +171,17 @@ impl TenantAccessLevel {
         self.require(self.controls_queue(name), "a queue that their agents serve only temporarily")
     }
 
+    /// Requires that the client may add a callback to a queue. An agent may not, because the callback
+    /// would not be subject to their dial permissions.
+    ///
+    /// # Errors
+    ///
+    /// Returns `PermissionDenied` otherwise.
+    pub(super) fn require_callback_request(&self, queue: &str) -> Result<(), Status> {
+        self.require(!matches!(self, Self::Own(_)), "requesting callbacks")?;
+        self.require_queue_control(queue)
+    }
+
     /// Requires access to the statistics of the queue, agent or team called `name`.
     ///
     /// # Errors

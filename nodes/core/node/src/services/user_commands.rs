@@ -5,8 +5,8 @@
 
 use api_types::{Field, Value};
 use proto::v1::{
-    ActOnCallRequest, AgentChange, AgentInfo, CallDetail, ChangeAgentRequest, ExtendWrapUp,
-    GetCallRequest, LogInAgent, LogOutAgent, MakeAgentNotReady, MakeAgentReady,
+    ActOnCallRequest, AgentChange, AgentInfo, CallDetail, CallVariable, ChangeAgentRequest,
+    ExtendWrapUp, GetCallRequest, LogInAgent, LogOutAgent, MakeAgentNotReady, MakeAgentReady,
     SetAgentDisposition, SetDisposition, act_on_call_request::Action, command::Kind,
 };
 use tonic::Status;
@@ -88,10 +88,12 @@ fn call_command(
     let (name, mut kind) = match action {
         Action::Pull(pull) => ("pull", Kind::PullCall(pull)),
         Action::Change(change) => {
-            if change.priority == 0 && change.boost_seconds == 0 && change.move_to.is_empty() {
+            let changes_routing =
+                change.priority > 0 || change.boost_seconds > 0 || !change.move_to.is_empty();
+            if !changes_routing && change.variables.is_empty() {
                 return Err(invalid_field(
                     "change",
-                    "is empty: set priority, boost_seconds or move_to",
+                    "is empty: set priority, boost_seconds, move_to or variables",
                 ));
             }
             ("change", Kind::ChangeCall(change))
@@ -108,11 +110,19 @@ fn call_command(
         }
     };
     access.authorize_command(&mut kind)?;
+    if let Kind::ChangeCall(change) = &kind {
+        check_variables(&change.variables)?;
+    }
     let kind = validate_command(name, kind, user)?;
     match kind.inner().get_by_name("call") {
         Value::Number(call) => Ok((call, kind)),
         _ => Err(invalid_field(name, "must be a command that acts on a call")),
     }
+}
+
+/// Checks call variables as the shard does, so that an oversized value never enters the Raft log.
+pub(super) fn check_variables(variables: &[CallVariable]) -> Result<(), Status> {
+    acd::check_variables(variables).map_err(|rejection| Status::invalid_argument(rejection.detail))
 }
 
 fn agent_command(request: ChangeAgentRequest, user: &str) -> Result<Kind, Status> {
@@ -209,12 +219,8 @@ mod tests {
     use super::*;
 
     fn rejected_field(action: Option<Action>) -> String {
-        let status = call_command(
-            ActOnCallRequest { action, ..Default::default() },
-            "",
-            &TenantAccessLevel::All,
-        )
-        .expect_err("the request is rejected");
+        let status = call_command(ActOnCallRequest { action }, "", &TenantAccessLevel::All)
+            .expect_err("the request is rejected");
         assert_eq!(status.code(), Code::InvalidArgument);
         status.message().split(' ').next().unwrap_or_default().to_owned()
     }
@@ -289,8 +295,7 @@ mod tests {
     fn authenticated_name_overrides_the_claimed_author() {
         let change =
             ChangeCall { call: 7, priority: 1, by: "boss".into(), ..ChangeCall::default() };
-        let request =
-            ActOnCallRequest { action: Some(Action::Change(change.clone())), ..Default::default() };
+        let request = ActOnCallRequest { action: Some(Action::Change(change.clone())) };
         let accepted = call_command(request.clone(), "", &TenantAccessLevel::All)
             .expect("the request is accepted");
         assert_eq!(accepted, (7, Kind::ChangeCall(change.clone())));
@@ -322,12 +327,8 @@ mod tests {
             assert_eq!(refused.code(), tonic::Code::InvalidArgument, "{refused}");
             assert!(refused.message().starts_with("command "), "{refused}");
             let action = Some(Action::Command(Command { kind: Some(kind) }));
-            let refused = call_command(
-                ActOnCallRequest { action, ..Default::default() },
-                "kim",
-                &TenantAccessLevel::All,
-            )
-            .expect_err("an internal call command is rejected");
+            let refused = call_command(ActOnCallRequest { action }, "kim", &TenantAccessLevel::All)
+                .expect_err("an internal call command is rejected");
             assert!(refused.message().contains("is an internal command"), "{refused}");
         }
     }

@@ -258,6 +258,7 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
         ],
     ),
     ("View and change an agent's", &["Agents/GetMobileForwarding", "Agents/SetMobileForwarding"]),
+    ("[Place calls]", &["Calls/PlaceCall"]),
     ("[Monitor calls]", &["Admin/MonitorCall", "Admin/FollowAgent", "Admin/StopMonitoring"]),
     ("Open and close schedules", &["Admin/SwitchSchedule", "Admin/SwitchQueue"]),
     ("View [alerts]", &["Alerts/ListAlerts", "Alerts/GetAlertSettings"]),

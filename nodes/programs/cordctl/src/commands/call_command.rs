@@ -5,6 +5,7 @@ mod call_list;
 pub(crate) mod call_monitoring;
 mod call_view;
 mod ended_call_search;
+mod place_call;
 
 use std::path::PathBuf;
 
@@ -20,6 +21,7 @@ use call_list::CallFilter;
 use call_monitoring::MonitorCommand;
 pub(super) use call_view::draw_summary;
 use call_view::show;
+use place_call::PlaceArgs;
 
 /// List, inspect, trace and control calls.
 ///
@@ -157,6 +159,12 @@ pub(crate) enum CallCommand {
         #[arg(long, value_name = "FILE")]
         pcap: Option<PathBuf>,
     },
+    /// Place a call for an agent (click to call), or request a callback in a queue.
+    ///
+    /// The agent's phone rings first. When the agent has answered, the number is dialled with the
+    /// agent's permissions and caller ID. The command does not wait for that, and prints the new call
+    /// in the format of `cordctl call show`. Emergency numbers and star codes are refused.
+    Place(PlaceArgs),
     /// Hang up a call.
     Hangup {
         /// Call ID (16 hex digits), as shown by `cordctl call list`.
@@ -182,6 +190,8 @@ cordctl call show 3c3c5d98088d03c8
 cordctl call explain 3c3c5d98088d03c8
 cordctl call trace 3c3c5d98088d03c8 --full
 cordctl call trace 3c3c5d98088d03c8 --pcap call.pcap
+cordctl call place +4930555123 --agent anna --set lead=4711
+cordctl call place +4930555123 --queue support          # request a callback
 cordctl call hangup 3c3c5d98088d03c8
 ";
 
@@ -205,6 +215,7 @@ pub(crate) async fn run(
                 .await?;
             return show(detail, output);
         }
+        CallCommand::Place(args) => return place_call::run(args, cluster, output).await,
         CallCommand::Monitoring(command) => {
             return call_monitoring::run(command, cluster, output).await;
         }
@@ -219,11 +230,7 @@ pub(crate) async fn run(
     let what = format!("call {verb} {id}");
     show(
         cluster
-            .send_once(
-                &what,
-                ActOnCallRequest { action: Some(action), ..Default::default() },
-                AdminClient::act_on_call,
-            )
+            .send_once(&what, ActOnCallRequest { action: Some(action) }, AdminClient::act_on_call)
             .await?,
         output,
     )
@@ -238,4 +245,10 @@ pub(super) fn call_id(text: &str) -> Result<String, String> {
                 .to_owned())
         }
     }
+}
+
+pub(super) fn parse_variable(text: &str) -> Result<(String, String), String> {
+    let (name, value) =
+        text.split_once('=').ok_or("use NAME=VALUE, or NAME= to remove the variable")?;
+    Ok((name.to_owned(), value.to_owned()))
 }

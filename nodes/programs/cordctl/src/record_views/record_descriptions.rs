@@ -214,14 +214,24 @@ pub(crate) fn describe_call(call: &CallRecord) -> Vec<String> {
     let required_skills = non_empty(&call.skills).map(|skills| format!("required skills {skills}"));
     let callback_label = call.callback.then(|| "callback".to_owned());
     let placed_by = non_empty(&call.made_by).map(|agent| format!("placed by {agent}"));
+    let requested_by =
+        non_empty(&call.requested_by).map(|name| format!("requested through the API by {name}"));
     let closed =
         non_empty(&call.closed_by).map(|schedule| format!("queue closed by schedule {schedule}"));
     let region = non_empty(&call.region).map(|region| format!("region {region}"));
-    let attributes: Vec<String> =
-        [region, waited, priority, required_skills, callback_label, placed_by, closed]
-            .into_iter()
-            .flatten()
-            .collect();
+    let attributes: Vec<String> = [
+        region,
+        waited,
+        priority,
+        required_skills,
+        callback_label,
+        placed_by,
+        requested_by,
+        closed,
+    ]
+    .into_iter()
+    .flatten()
+    .collect();
     if !attributes.is_empty() {
         lines.push(attributes.join(", "));
     }

@@ -1,9 +1,9 @@
 //! Stores the agents, teams and queues that took part in a contact before the last ones, which the
-//! contact's own row names, so that searches and supervisors find transferred calls.
+//! contact's own row names, so that searches and supervisors find transfers and consultations.
 
 use std::collections::BTreeSet;
 
-use api_types::v1::SegmentKind;
+use api_types::v1::{CallSegment, SegmentKind};
 
 use crate::{
     Error, Transaction, Value,
@@ -49,8 +49,20 @@ fn other_participants(contact: &NewContact<'_>) -> BTreeSet<(&'static str, Strin
         add("agent", &part.agent, agent);
         add("queue", &part.queue, &call.queue);
     }
+    for name in consulted_agents(&contact.segments) {
+        add("agent", name, agent);
+    }
     for stay in contact.segments.iter().filter(|segment| segment.kind() == SegmentKind::Queue) {
         add("queue", &stay.queue, &call.queue);
     }
     others
+}
+
+/// Returns the agents who answered a consultation. Unless the transfer was completed, the call has no
+/// part for them.
+fn consulted_agents(segments: &[CallSegment]) -> impl Iterator<Item = &str> {
+    let of_kind = move |kind| segments.iter().filter(move |segment| segment.kind() == kind);
+    let answers = of_kind(SegmentKind::Ring).filter(|ring| ring.result == "answered");
+    let agents = answers.map(|ring| ring.agent.as_str());
+    agents.filter(move |agent| of_kind(SegmentKind::Consult).any(|it| it.target == *agent))
 }

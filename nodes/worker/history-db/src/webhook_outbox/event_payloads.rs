@@ -162,6 +162,8 @@ fn type_of(record: &Record) -> Option<WebhookEventType> {
 }
 
 fn call_event_data(event: &CallEventRecord) -> Json {
+    let variables: serde_json::Map<String, Json> =
+        event.variables.iter().map(|it| (it.name.clone(), it.value.as_str().into())).collect();
     json!({
         "call_id": call_id(event.call),
         "direction": event.direction().word(),
@@ -171,6 +173,7 @@ fn call_event_data(event: &CallEventRecord) -> Json {
         "queue": event.queue,
         "agent": event.agent,
         "sip_call_id": event.sip_call_id,
+        "variables": variables,
     })
 }
 

@@ -10,7 +10,7 @@ use crate::call_store::call_state::CallOffer;
 use crate::call_store::campaign_attempt::SavedDialling;
 use crate::call_store::{
     CallAttributes, CallState, ConnectedParty, Consultation, ConsultationStage, Conversation,
-    PendingTransfer, RingingLeg, TransferKind,
+    Origination, PendingTransfer, RingingLeg, TransferKind,
 };
 use crate::config_document::Target;
 use crate::dtmf_rules::StarCodeEntry;
@@ -51,6 +51,9 @@ pub(crate) enum SavedCallState {
     /// A campaign call is being dialled, since cluster version 14.
     #[prost(message, tag = "201")]
     Dialling(SavedDialling),
+    /// A click to call rings its agent, since cluster version 15.
+    #[prost(message, tag = "501")]
+    Originating(SavedOrigination),
 }
 
 message! {
@@ -111,6 +114,7 @@ pub(crate) fn save_state(state: &CallState) -> SavedCallState {
         CallState::FinalPrompt { until, .. } => SavedCallState::FinalPrompt(*until),
         CallState::InFlow => SavedCallState::InFlow(()),
         CallState::Dialling(dialling) => SavedCallState::Dialling(dialling.save()),
+        CallState::Originating(origination) => SavedCallState::Originating(origination.save()),
         CallState::Ended { record } => SavedCallState::Ended(SavedCallRecord {
             queue: record.queue.clone(),
             agent: record.agent.clone(),
@@ -143,6 +147,9 @@ pub(crate) fn restore_state(state: SavedCallState, call: &SavedCall) -> Result<C
         SavedCallState::FinalPrompt(until) => CallState::FinalPrompt { until, done: call.done },
         SavedCallState::InFlow(()) => CallState::InFlow,
         SavedCallState::Dialling(saved) => CallState::Dialling(SnapshotValue::restore(saved)?),
+        SavedCallState::Originating(saved) => {
+            CallState::Originating(SnapshotValue::restore(saved)?)
+        }
         SavedCallState::Ended(record) => {
             CallState::Ended { record: Arc::new(restore_record(record, call)?) }
         }
@@ -178,12 +185,21 @@ fn restore_record(record: SavedCallRecord, call: &SavedCall) -> Result<CallRecor
         skills: record.skills,
         waited_ms: call.waited_ms,
         made_by: call.placed_by.clone().unwrap_or_default(),
+        requested_by: call.requested_by.clone().unwrap_or_default(),
         caller_normal: call.caller_e164.clone().unwrap_or_default(),
         closed_by: call.closed_by.clone().unwrap_or_default(),
         team: call.parts.last().map(|part| part.team.clone()).unwrap_or_default(),
         region: call.region.clone().unwrap_or_default(),
         ..attributes.as_ref().map(CallAttributes::to_call_record).unwrap_or_default()
     })
+}
+
+stored! {
+    Origination as SavedOrigination {
+        legs: repeated uint32 = 1,
+        until: uint64 = 2,
+        auto_answer: bool = 3,
+    }
 }
 
 stored! {

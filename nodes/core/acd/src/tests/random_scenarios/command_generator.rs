@@ -51,6 +51,9 @@ impl RandomScenario {
         {
             command = self.add_consultations(command);
         }
+        if self.has_api_calls {
+            command = self.add_api_calls(command);
+        }
         // `self.clock` sometimes goes backwards, like a real leader's clock. The state machine's
         // own clock must never follow it.
         CommandEntry {
@@ -407,7 +410,7 @@ impl RandomScenario {
         })
     }
 
-    fn random_leg(&mut self) -> (CallId, u32) {
+    pub(super) fn random_leg(&mut self) -> (CallId, u32) {
         let calls: Vec<CallId> = self.tenant.cx.calls.iter().map(|(_, call)| call.id()).collect();
         if self.rng.u8(..) < 8 || calls.is_empty() {
             return (self.rng.u64(1..80), self.rng.u32(0..5));

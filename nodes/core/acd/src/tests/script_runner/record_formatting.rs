@@ -1,7 +1,9 @@
 //! Formats CDRs, agent events, routing decisions and other records as output lines of golden test
 //! scripts.
 
-use core_types::v1::{RecordingChannel, RecordingRecord, RecordingSpan, RecordingSpanKind};
+use core_types::v1::{
+    CallVariable, RecordingChannel, RecordingRecord, RecordingSpan, RecordingSpanKind,
+};
 
 use super::{GoldenScriptRunner, START, campaign_commands, seconds};
 use crate::call_store::CallState;
@@ -27,6 +29,7 @@ impl GoldenScriptRunner {
                             CallState::Offered(offer) => Some(offer.terms.until),
                             CallState::Transferring(moving) => Some(moving.until),
                             CallState::CallingBack { until, .. } => Some(*until),
+                            CallState::Originating(origination) => Some(origination.until),
                             _ => None,
                         }
                     });
@@ -226,6 +229,7 @@ impl GoldenScriptRunner {
                 &labelled("in", &event.queue),
                 &labelled("agent", &event.agent),
                 &labelled("Call-ID", &event.sip_call_id),
+                &format_variables(&event.variables),
             ]),
             RecordKind::Recording(recording) => format_recording(recording),
             RecordKind::CampaignAttempt(attempt) => campaign_commands::format_attempt(attempt),
@@ -284,6 +288,12 @@ fn format_recording(record: &RecordingRecord) -> String {
     ])
 }
 
+fn format_variables(variables: &[CallVariable]) -> String {
+    let pairs: Vec<String> =
+        variables.iter().map(|it| format!("{}={}", it.name, it.value)).collect();
+    labelled("with", &pairs.join(" "))
+}
+
 /// Formats the direction, segments and survey answers of a CDR.
 pub(super) fn format_timeline(call: &CallRecord) -> Vec<String> {
     let at = |ms: u64| seconds(ms - START);
@@ -292,6 +302,8 @@ pub(super) fn format_timeline(call: &CallRecord) -> Vec<String> {
         "CDR",
         call.direction().word(),
         &labelled("Call-ID", &call.sip_call_id),
+        &labelled("requested by", &call.requested_by),
+        &format_variables(&call.kept),
     ])];
     lines.extend(call.segments.iter().map(|segment| {
         join_words(&[

@@ -288,8 +288,7 @@ mod tests {
     fn summaries_contain_no_phone_numbers() {
         let target = Some(Target { kind: Some(target::Kind::Number("015112345".into())) });
         let transfer = TransferCall { call: 0xa1, agent: "anna".into(), target };
-        let request =
-            ActOnCallRequest { action: Some(Action::Transfer(transfer)), ..Default::default() };
+        let request = ActOnCallRequest { action: Some(Action::Transfer(transfer)) };
         let recorded =
             summary_of("Admin/ActOnCall", &request).expect("the request has an audit summary");
         assert_eq!(recorded.subject, "call 00000000000000a1, agent anna: transfer");
@@ -297,7 +296,7 @@ mod tests {
         let command = Command { kind: Some(Kind::PullCall(pull)) };
         let recorded = summary_of(
             "Admin/ActOnCall",
-            &ActOnCallRequest { action: Some(Action::Command(command)), ..Default::default() },
+            &ActOnCallRequest { action: Some(Action::Command(command)) },
         );
         let recorded = recorded.map(|recorded| (recorded.subject, recorded.by));
         assert_eq!(
@@ -317,7 +316,7 @@ mod tests {
         let pause = proto::v1::ControlRecording { call: 0xa1, control, ..Default::default() };
         let command = Command { kind: Some(Kind::ControlRecording(pause.clone())) };
         for action in [Action::Recording(pause), Action::Command(command)] {
-            let request = ActOnCallRequest { action: Some(action), ..Default::default() };
+            let request = ActOnCallRequest { action: Some(action) };
             let subject = summary_of("Admin/ActOnCall", &request).map(|it| it.subject);
             assert_eq!(subject.as_deref(), Some("call 00000000000000a1: pause recording"));
         }

@@ -60,14 +60,7 @@ impl Centre {
 
     async fn act(&self, user: &Session, action: Action) -> Code {
         let mut admin = self.cluster.admin(0).await.expect("the node is reachable");
-        code(
-            admin
-                .act_on_call(with_session(
-                    user,
-                    ActOnCallRequest { action: Some(action), ..Default::default() },
-                ))
-                .await,
-        )
+        code(admin.act_on_call(with_session(user, ActOnCallRequest { action: Some(action) })).await)
     }
 
     async fn change(&self, user: &Session, change: ChangeAgentRequest) -> Code {

@@ -47,7 +47,7 @@ async fn supervisor_reorders_queue_and_statistics_match() {
         gateway.submit_accepted(offer(call)).await;
     }
     assert_eq!(waiting_callers(&cluster, other).await, ["caller1", "caller2", "caller3"]);
-    let act = |action| ActOnCallRequest { action: Some(action), ..Default::default() };
+    let act = |action| ActOnCallRequest { action: Some(action) };
     let first = ChangeCall { call: 3, priority: 1, by: "boss".into(), ..ChangeCall::default() };
     let response = admin
         .act_on_call(act(Action::Change(first)))

@@ -3,12 +3,13 @@
 
 use clap::{Args, Subcommand, ValueEnum};
 use proto::v1::{
-    CallControl, CancelCallback, ChangeCall, ConsultCall, ControlCall, ControlParticipant,
-    ControlRecording, Participant, ParticipantControl, PullCall, RecordingControl, RequestCallback,
-    Target, TransferCall, act_on_call_request::Action, target::Kind,
+    CallControl, CallVariable, CancelCallback, ChangeCall, ConsultCall, ControlCall,
+    ControlParticipant, ControlRecording, Participant, ParticipantControl, PullCall,
+    RecordingControl, RequestCallback, Target, TransferCall, act_on_call_request::Action,
+    target::Kind,
 };
 
-use super::call_id;
+use super::{call_id, parse_variable};
 use crate::{cluster_connection::current_user, time_formats::parse_seconds};
 
 /// The subcommands that control a call on behalf of a supervisor or an agent.
@@ -23,7 +24,7 @@ pub(crate) enum CallAction {
         /// Agent who should receive the call.
         agent: String,
     },
-    /// Change a waiting call's priority, position or queue.
+    /// Change a call's variables, or a waiting call's priority, position or queue.
     #[command(group = clap::ArgGroup::new("change").required(true).multiple(true))]
     Change {
         /// Call ID (16 hex digits), as shown by `cordctl call list`.
@@ -39,6 +40,9 @@ pub(crate) enum CallAction {
         /// wait time.
         #[arg(long, group = "change", value_name = "QUEUE")]
         move_to: Option<String>,
+        /// Set a call variable, or remove it with NAME=. Repeat it for each.
+        #[arg(long = "set", group = "change", value_name = "NAME=VALUE", value_parser = parse_variable)]
+        variables: Vec<(String, String)>,
     },
     /// Transfer an agent's call without consulting the target (blind transfer).
     Transfer {
@@ -171,6 +175,7 @@ pub(crate) const EXAMPLES: &str = "\
 cordctl call pull 3c3c5d98088d03c8 anna
 cordctl call change 3c3c5d98088d03c8 --priority 1
 cordctl call change 3c3c5d98088d03c8 --move-to sales
+cordctl call change 3c3c5d98088d03c8 --set ticket=T-9
 cordctl call transfer 3c3c5d98088d03c8 anna queue:sales
 cordctl call consult 3c3c5d98088d03c8 anna agent:ben
 cordctl call complete 3c3c5d98088d03c8 anna
@@ -201,13 +206,15 @@ impl CallAction {
                 id.clone(),
                 Action::Pull(PullCall { call: call(&id), agent, by: current_user() }),
             ),
-            Self::Change { id, priority, boost, move_to } => {
+            Self::Change { id, priority, boost, move_to, variables } => {
+                let variables =
+                    variables.into_iter().map(|(name, value)| CallVariable { name, value });
                 let change = ChangeCall {
                     call: call(&id),
                     priority: priority.unwrap_or(0),
                     boost_seconds: boost.unwrap_or(0),
                     move_to: move_to.unwrap_or_default(),
-                    variables: Vec::new(),
+                    variables: variables.collect(),
                     by: current_user(),
                 };
                 ("change", id, Action::Change(change))

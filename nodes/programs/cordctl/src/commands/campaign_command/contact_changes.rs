@@ -8,7 +8,8 @@ use serde_json::json;
 
 use super::CampaignName;
 use crate::{
-    cli_error::CliError, cluster_connection::ClusterConnection, json_output::ToJson as _,
+    cli_error::CliError, cluster_connection::ClusterConnection,
+    commands::call_command::parse_variable, json_output::ToJson as _,
     output_rendering::OutputRenderer,
 };
 
@@ -72,10 +73,4 @@ pub(super) async fn remove(
     output.show(&json!({ "removed": contact }), |page| {
         page.line(format!("removed contact {contact}"))
     })
-}
-
-fn parse_variable(text: &str) -> Result<(String, String), String> {
-    let (name, value) =
-        text.split_once('=').ok_or("use NAME=VALUE, or NAME= to remove the variable")?;
-    Ok((name.to_owned(), value.to_owned()))
 }
