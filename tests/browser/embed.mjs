@@ -1,5 +1,6 @@
 // Tests the embedded phone in the example CRM: node embed.mjs http://127.0.0.1:PORT 'CRM_PORT SSO_PORT'. Anna is an admin.
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { assertAccessible } from './accessible.mjs';
 import { ANNA_HZ, assertCookiesBlocked, EXAMPLE, listenInFrame, serveCrm, STRICT_CHROMIUM } from './crm.mjs';
 import { launchWithTone, logIn, requestStep, runScenario } from './people.mjs';
@@ -130,6 +131,7 @@ async function controlsTheCall(page) {
 }
 
 await runScenario(async () => {
+  assert.ok((await readFile(new URL('../../docs/embedded-phone.md', import.meta.url), 'utf8')).includes(EXAMPLE), 'the manual shows the example');
   assert.ok(EXAMPLE.trimEnd().split('\n').length <= 30, 'the example has at most 30 lines');
   const first = await openTab(crm.url);
   const token = await logsInWithSso(first);

@@ -288,6 +288,24 @@ test('a ringing call keeps ringing in another tab', async () => {
   await waitForState('ready');
 });
 
+test('the next page repeats an answer that was not acknowledged, and resumes the call', async () => {
+  const gateway = activeGateway();
+  gateway.request('INVITE', 1, { call: 'answered' }, sdp('caller'));
+  await waitForState('ringing');
+  phone.answer();
+  const dialog = { call: 'answered', to: (await gateway.waitFor('200 INVITE')).get('to') };
+  const old = phone;
+  phone = new Phone(config);
+  phone.start({ take: true });
+  assert.equal((await gateway.waitFor('200 INVITE')).get('to'), dialog.to);
+  gateway.respond(await gateway.waitFor('UPDATE'), 200);
+  await waitForState('talking');
+  await hangUpRemotely(dialog);
+  await done(phone.stop());
+  phone = old;
+  await waitForState('ready');
+});
+
 test('a call continues after a gateway failover', async () => {
   const dialog = await answerIncomingCall();
   const [failed, next, before] = [activeGateway(), standbyGateway(), peers.at(-1)];

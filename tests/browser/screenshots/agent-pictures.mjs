@@ -99,5 +99,17 @@ export const AGENT_PICTURES = {
     await anna.getByLabel('Mobile number').fill('+44 7700 900123');
     await anna.getByRole('dialog').getByRole('combobox').selectOption('MOBILE_WHEN_UNANSWERED');
   }),
+  'embedded-phone': atDesk(async (anna, centre) => {
+    await anna.goto(`http://localhost:${new URL(anna.url()).port}/crm`);
+    const phone = anna.frameLocator('iframe');
+    await phone.getByRole('button', { name: 'Log in' }).click();
+    await phone.locator('[data-phone="ready"]').waitFor();
+    const customer = await centre.visit('/call');
+    await waitForText(customer, 'Connected');
+    await button(customer, 'Call').click();
+    await waitForText(anna, 'Record of');
+    await phone.getByRole('button', { name: 'Answer' }).click();
+    await phone.getByRole('button', { name: 'Hold' }).waitFor();
+  }),
   'external-phone': atDesk((anna) => button(anna, 'Use external phone').click()),
 };

@@ -56,7 +56,7 @@ export function commandsOf(app: App): Commands {
       await rpc('Admin/ActOnCall', { transfer: { ...subject(), target: typeof number === 'string' ? { number: dialString(number) } : target } });
     },
     async setVariables(variables) {
-      await rpc('Admin/ActOnCall', { change: { call: subject().call }, variables });
+      await rpc('Admin/ActOnCall', { change: { call: subject().call, variables: Object.entries(variables).map(([name, value]) => ({ name, value })) } });
     },
     async setDisposition(disposition, options) {
       await rpc('Agents/UpdateDisposition', { name: session.name, call: options?.callId, disposition, note: options?.note });
