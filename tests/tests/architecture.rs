@@ -121,6 +121,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         "desk",
         &[
             "telemetry",
+            "recording",
             "proto",
             "mtls",
             "api-types",

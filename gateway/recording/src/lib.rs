@@ -8,8 +8,8 @@
 //! (ADR 0084). [`SharedObjectBuilder`] combines the chunks of several calls in one object (ADR 0110).
 //!
 //! [`Assembler`] turns the chunks into a stereo file and lists its gaps (ADR 0109). [`WavDecoder`]
-//! converts an Ogg Opus file to PCM, and [`OpusConverter`] a G.711 file to Ogg Opus. The module
-//! [`conversation`] prepares recordings for transcription.
+//! converts an Ogg Opus file to PCM, [`WavRangeDecoder`] a part of one, and [`OpusConverter`] a G.711
+//! file to Ogg Opus. The module [`conversation`] prepares recordings for transcription.
 
 mod assembly;
 mod chunk_encryption;
@@ -31,6 +31,7 @@ mod shared_object_names;
 mod shared_objects;
 mod tenant_keys;
 mod wav_decoder;
+mod wav_range_decoder;
 
 pub use assembly::{
     Assembler, Assembly, AssemblyError, CLOCK_SKEW_TOLERANCE_MS, DURATION_MS_MAX,
@@ -51,3 +52,4 @@ pub use shared_objects::{
 };
 pub use tenant_keys::TenantKeys;
 pub use wav_decoder::{DecodeError, WavDecoder};
+pub use wav_range_decoder::WavRangeDecoder;

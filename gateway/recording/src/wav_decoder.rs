@@ -8,7 +8,7 @@ use crate::opus_file::{CHANNEL_MAPPING, PRE_SKIP_SAMPLES, identification_header}
 
 const CHANNELS: u16 = 2;
 /// The size of one sample of both channels.
-const BLOCK_BYTES: u16 = 2 * CHANNELS;
+pub(crate) const BLOCK_BYTES: u16 = 2 * CHANNELS;
 /// The audio that is decoded and dropped before a later start, so that the decoder has converged.
 /// RFC 7845, section 4.6, asks for at least 80 ms.
 const PRE_ROLL_SAMPLES: usize = 3 * FRAME_SAMPLES;
@@ -105,9 +105,7 @@ impl WavDecoder {
                 return Err(DecodeError::UnknownFormat);
             }
             0 => {
-                let decoder = ChannelMappingTable::parse(1, CHANNELS as u8, &CHANNEL_MAPPING)
-                    .and_then(|table| MultistreamDecoder::new(SAMPLE_RATE_HZ as i32, table).ok());
-                self.decoder = decoder.map(Box::new);
+                self.decoder = new_opus_decoder();
                 write_header(self.remaining_samples, wav);
             }
             // The second page holds only comments.
@@ -124,26 +122,38 @@ impl WavDecoder {
             self.samples_to_skip -= FRAME_SAMPLES;
             return Ok(());
         }
-        let mut audio = [[0.0; CHANNELS as usize]; FRAME_SAMPLES];
-        if decoder.decode(packet, FRAME_SAMPLES, audio.as_flattened_mut()) != Ok(FRAME_SAMPLES) {
-            return Err(DecodeError::Damaged);
-        }
+        let audio = decode_frame(decoder, packet)?;
         let skipped = self.samples_to_skip.min(FRAME_SAMPLES);
         self.samples_to_skip -= skipped;
         let audio = &audio[skipped..];
         let length = self.remaining_samples.min(audio.len() as u64);
         self.remaining_samples -= length;
-        for sample in audio[..length as usize].as_flattened() {
-            // The cast from float to integer saturates.
-            wav.extend_from_slice(&((sample * 32_768.0) as i16).to_le_bytes());
-        }
+        wav.extend_from_slice(audio[..length as usize].as_flattened().as_flattened());
         Ok(())
     }
 }
 
+pub(crate) fn new_opus_decoder() -> Option<Box<MultistreamDecoder>> {
+    let table = ChannelMappingTable::parse(1, CHANNELS as u8, &CHANNEL_MAPPING)?;
+    MultistreamDecoder::new(SAMPLE_RATE_HZ as i32, table).ok().map(Box::new)
+}
+
+/// Decodes a packet to the bytes of each channel's samples, in the order of a WAV file.
+pub(crate) fn decode_frame(
+    decoder: &mut MultistreamDecoder,
+    packet: &[u8],
+) -> Result<[[[u8; 2]; CHANNELS as usize]; FRAME_SAMPLES], DecodeError> {
+    let mut audio = [[0.0_f32; CHANNELS as usize]; FRAME_SAMPLES];
+    if decoder.decode(packet, FRAME_SAMPLES, audio.as_flattened_mut()) != Ok(FRAME_SAMPLES) {
+        return Err(DecodeError::Damaged);
+    }
+    // The cast from float to integer saturates.
+    Ok(audio.map(|pair| pair.map(|sample| ((sample * 32_768.0) as i16).to_le_bytes())))
+}
+
 /// Writes the RIFF header. Beyond 4 GiB, about 18 hours, the sizes have their highest value, which
 /// tells players to read to the end of the file.
-fn write_header(samples: u64, wav: &mut Vec<u8>) {
+pub(crate) fn write_header(samples: u64, wav: &mut Vec<u8>) {
     const PCM: u16 = 1;
     let data_bytes = u32::try_from(samples.saturating_mul(BLOCK_BYTES.into())).unwrap_or(u32::MAX);
     wav.extend(b"RIFF");

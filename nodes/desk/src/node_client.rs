@@ -80,6 +80,21 @@ pub(crate) struct GrpcRequest {
     pub(crate) metadata: Vec<(&'static str, AsciiMetadataValue)>,
 }
 
+impl GrpcRequest {
+    /// Returns the path of the method to call. A node of an earlier release would ignore the scopes
+    /// of a new API token and create it with its whole role, but it refuses `CreateScopedToken`.
+    fn path_to_send(&self) -> PathAndQuery {
+        let has_scopes = || {
+            let request = <proto::v1::CreateTokenRequest as prost::Message>::decode(&*self.message);
+            request.is_ok_and(|request| !request.scopes.is_empty())
+        };
+        if self.path.path() == "/cordboard.v1.Tokens/CreateToken" && has_scopes() {
+            return PathAndQuery::from_static("/cordboard.v1.Tokens/CreateScopedToken");
+        }
+        self.path.clone()
+    }
+}
+
 /// A node's gRPC response. Its first message has already been read, so that an error status is
 /// detected before anything is sent to the browser.
 pub(crate) struct GrpcResponse {
@@ -341,14 +356,15 @@ async fn send(
     for (name, value) in &grpc_request.metadata {
         request.metadata_mut().insert(*name, value.clone());
     }
-    let method = grpc_request.path.path().trim_start_matches('/');
+    let path = grpc_request.path_to_send();
+    let method = path.path().trim_start_matches('/');
     let span = telemetry::start_rpc_client(method, "", request.metadata_mut());
 
     let sending = async {
         let mut client = Grpc::new(channel).max_decoding_message_size(RESPONSE_BYTES_MAX);
         client.ready().await.map_err(|error| Status::unavailable(error.to_string()))?;
         let (metadata, mut rest, _) =
-            client.streaming(request, grpc_request.path.clone(), RawBytesCodec).await?.into_parts();
+            client.streaming(request, path.clone(), RawBytesCodec).await?.into_parts();
         Ok::<_, Status>(GrpcResponse { metadata, first: rest.message().await?, rest })
     };
     let result = sending.await;

@@ -121,7 +121,7 @@ async fn respond(
     // Building the API on a runtime thread can delay the reply to a node's ping, and the node then
     // closes the connection that this request needs.
     let api = convert(RestApi::get).await?;
-    let (parts, body) = request.into_parts();
+    let (mut parts, body) = request.into_parts();
     let method = if parts.method == Method::HEAD { Method::GET } else { parts.method.clone() };
     let path = parts.uri.path().strip_prefix(PATH_PREFIX).unwrap_or_default();
     if path == OPENAPI_PATH {
@@ -134,15 +134,16 @@ async fn respond(
     let route = routes::find(&api.routes, &method, path)?;
     *operation = route.id.as_str();
     telemetry::Span::current().set_http_route(&parts.method, PATH_PREFIX, &route.template);
+    let path = route.path_values(path);
+    recording_audio::links::use_as_token(route, &mut parts);
     let (mut caller, _permit) = RpcCaller::admit(desk, route, &parts.headers, address)?;
-    let path = route.path_values(path)?;
     let is_head = parts.method == Method::HEAD;
-    let input = HttpInput::read(route, path, parts, body).await?;
+    let input = HttpInput::read(route, path?, parts, body).await?;
     let mut request = request_values::build(&api.fields, route, &input)?;
     let key = IdempotencyKey::read(route, &input, &mut request);
     caller.idempotency_key.clone_from(&key);
 
-    let result = call(api, caller, &input, request, is_head).await;
+    let result = call(api, desk, caller, &input, request, is_head).await;
     let mut response = result.unwrap_or_else(ApiError::into_response);
     if let Some(key) = key {
         key.add_header(&mut response);
@@ -153,6 +154,7 @@ async fn respond(
 /// Calls the route's RPC, and converts its response.
 async fn call(
     api: &'static RestApi,
+    desk: &WebServerState,
     mut caller: RpcCaller,
     input: &HttpInput,
     request: DynamicMessage,
@@ -162,7 +164,8 @@ async fn call(
     match &route.shape {
         Shape::Object => {
             let reply = caller.call(&request).await?;
-            let reply = DynamicMessage::decode(route.rpc.output(), reply)?;
+            let mut reply = DynamicMessage::decode(route.rpc.output(), reply)?;
+            recording_audio::links::complete_url(&mut reply, &desk.origins, &input.headers);
             Ok(object_response(api, &reply))
         }
         Shape::Single(list) => {

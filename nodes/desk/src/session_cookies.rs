@@ -52,14 +52,15 @@ impl OriginPolicy {
     /// with every request except plain page loads.
     pub(crate) fn is_same_origin(&self, headers: &HeaderMap) -> bool {
         let Some(origin) = header_text(headers, header::ORIGIN) else { return false };
-        match &self.public_origin {
-            Some(proxied) => origin == proxied,
-            None => {
-                let scheme = if self.secure { "https://" } else { "http://" };
-                let host = header_text(headers, header::HOST);
-                origin.strip_prefix(scheme).is_some_and(|from| Some(from) == host)
-            }
-        }
+        self.own_origin(headers).is_some_and(|own| own == origin)
+    }
+
+    /// Returns the origin at which the client of a request reaches this web server.
+    pub(crate) fn own_origin(&self, headers: &HeaderMap) -> Option<String> {
+        self.public_origin.clone().or_else(|| {
+            let scheme = if self.secure { "https" } else { "http" };
+            Some(format!("{scheme}://{}", header_text(headers, header::HOST)?))
+        })
     }
 
     /// Returns true if another site cannot have forged the request (CSRF). Browsers add cookies to

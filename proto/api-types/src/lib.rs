@@ -10,6 +10,7 @@ pub mod history_csv;
 pub mod proto_docs;
 pub mod rpc_policies;
 pub mod sms;
+pub mod token_scopes;
 mod webhook_events;
 pub mod worker_tasks;
 

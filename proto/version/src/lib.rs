@@ -223,6 +223,12 @@ features! {
     FlowDrafts = 15,
     /// The directory stores the idempotency keys of REST requests.
     IdempotencyKeys = 15,
+    /// API tokens can have scopes, and can create links to recordings.
+    TokenScopes = 15,
+    /// The directory stores the `Authorization` headers of webhooks, and sets their signing keys.
+    WebhookSecrets = 15,
+    /// A disposition's record names the call's queue, so that webhooks can filter by it.
+    DispositionQueue = 15,
     /// A call stores the number that forwarded it in the variable `forwarded-from`.
     ForwardedFrom = 15,
     /// Answering machine detection waits for the end of a long greeting.

@@ -42,6 +42,12 @@ impl ApiTokenStore {
         self.by_hash.get(sha256)
     }
 
+    /// Returns the tokens whose hashes begin with these bytes.
+    pub(crate) fn with_hash_prefix(&self, prefix: [u8; 8]) -> impl Iterator<Item = &ApiToken> {
+        let tokens = self.by_hash.range(prefix.to_vec()..).map(|(_, token)| &**token);
+        tokens.take_while(move |token| token.sha256.starts_with(&prefix))
+    }
+
     /// Adds a token, replacing any token of the same tenant and name.
     pub fn insert(&mut self, token: ApiToken) {
         self.remove(&token.tenant, &token.name);

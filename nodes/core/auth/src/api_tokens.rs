@@ -43,6 +43,12 @@ pub fn is_api_token_name(name: &str) -> bool {
     config::limits::is_name(name) && !name.contains(API_TOKEN_PREFIX)
 }
 
+/// Returns the name of a token's role, which a token with scopes stores in a field of its own.
+#[must_use]
+pub fn api_token_role(token: &ApiToken) -> &str {
+    if token.scopes.is_empty() { &token.role } else { &token.scoped_role }
+}
+
 /// Returns whether a credential is meant to be an API token, without verifying it.
 pub(crate) fn is_api_token(credential: &str) -> bool {
     // A session token starts with the agent's name, which may have the same prefix. Only session
@@ -80,7 +86,7 @@ impl AuthConfigSnapshot {
         Ok(AuthenticatedUser {
             name: format!("{API_TOKEN_USER_PREFIX}{}", token.name),
             tenant: TenantName::new(&token.tenant).into_owned(),
-            role: AccessRole::parse_user_role(&token.role).ok_or_else(invalid_token)?,
+            role: AccessRole::parse_user_role(api_token_role(token)).ok_or_else(invalid_token)?,
             session: SessionClaims {
                 name: String::new(),
                 id: 0,
@@ -90,6 +96,7 @@ impl AuthConfigSnapshot {
                 embed_origin_digest: None,
             },
             api_token: Some(Arc::clone(token)),
+            recording_link: None,
             document: Arc::new(document),
             documents: Arc::clone(&self.documents),
             queues: OnceLock::new(),
@@ -112,6 +119,11 @@ impl AuthenticatedUser {
     pub const fn is_api_token(&self) -> bool {
         self.api_token.is_some()
     }
+
+    /// Returns the scopes to which the user's API token is limited. An empty list means no limit.
+    pub fn token_scopes(&self) -> &[String] {
+        self.api_token.as_ref().map_or(&[], |token| token.scopes.as_slice())
+    }
 }
 
 impl Authenticator {
@@ -128,7 +140,15 @@ impl Authenticator {
     /// Returns `ResourceExhausted`, with the seconds to wait in the metadata `retry-after`.
     pub fn count_api_request(&self, user: &AuthenticatedUser, now_ms: u64) -> Result<(), Status> {
         let Some(token) = &user.api_token else { return Ok(()) };
-        self.api_token_rate_limiter.acquire(token, now_ms).map_err(|seconds| {
+
+        // A token's links share a second bucket, so that their users cannot block the token.
+        let links = user.recording_link.map(|_| ApiToken {
+            sha256: [token.sha256.as_slice(), b"links".as_slice()].concat(),
+            requests_per_minute: token.requests_per_minute,
+            ..ApiToken::default()
+        });
+        let bucket: &ApiToken = links.as_ref().unwrap_or(&**token);
+        self.api_token_rate_limiter.acquire(bucket, now_ms).map_err(|seconds| {
             let mut status = Status::resource_exhausted(format!(
                 "the API token has exceeded its rate limit of {} requests per minute; try again in {seconds} s",
                 token.requests_per_minute
@@ -154,7 +174,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        ApiTokenStore, NoticesAndWallboards, RevokedSessions, SsoBindings, TokenSigningKeys,
+        ApiTokenStore, NoticesAndWallboards, RecordingLinkClaims, RevokedSessions, SsoBindings,
+        TokenSigningKeys,
     };
 
     const NOW: u64 = 1_766_620_800_000;
@@ -263,6 +284,33 @@ mod tests {
         update(&authenticator, vec![ApiToken { expires_at_ms: 0, ..token }]);
         assert_eq!(accepted(NOW), [false; 2], "a new token of the same name revives nothing");
         assert!(authenticator.authenticate(&other, u64::MAX).is_ok(), "0 means no expiry");
+    }
+
+    #[test]
+    fn recording_link_is_valid_only_unchanged_and_while_its_token_is() {
+        let (authenticator, _, user) = with_token();
+        let claims = RecordingLinkClaims::new(7, 8, NOW + 1_000).expect("random bytes exist");
+        let link = authenticator.sign_recording_link(&user, &claims).expect("the user is a token");
+        let holder = authenticator.authenticate(&link, NOW).expect("the link is valid");
+        assert_eq!((holder.name.as_str(), holder.recording_link), ("token:crm", Some(claims)));
+
+        // The link's requests leave the token's rate limit untouched.
+        assert!((0..2).all(|_| authenticator.count_api_request(&holder, NOW).is_ok()));
+        assert!(authenticator.count_api_request(&holder, NOW).is_err());
+        assert!(authenticator.count_api_request(&user, NOW).is_ok());
+
+        for at in 0..link.len() {
+            let other = if link.as_bytes()[at] == b'0' { "1" } else { "0" };
+            let changed = format!("{}{other}{}", &link[..at], &link[at + 1..]);
+            assert!(authenticator.authenticate(&changed, NOW).is_err(), "{changed}");
+            assert!(authenticator.authenticate(&link[..at], NOW).is_err(), "{at}");
+        }
+        let expired = authenticator.authenticate(&link, NOW + 1_000).expect_err("it has expired");
+        assert!(expired.message().contains("link has expired"), "{expired}");
+
+        update(&authenticator, vec![new_token().1]);
+        let revoked = authenticator.authenticate(&link, NOW);
+        assert!(revoked.is_err(), "a new token of the same name revives no link");
     }
 
     #[test]

@@ -19,6 +19,7 @@ mod login_rate_limit;
 mod notices_and_wallboards;
 mod password_hashing;
 mod password_login;
+mod recording_links;
 mod revoked_sessions;
 mod session_tokens;
 mod sso_bindings;
@@ -45,12 +46,15 @@ use tonic::Status;
 
 use api_token_rate_limit::ApiTokenRateLimiter;
 pub use api_token_store::ApiTokenStore;
-pub use api_tokens::{API_TOKEN_USER_PREFIX, generate_api_token, is_api_token_name};
+pub use api_tokens::{
+    API_TOKEN_USER_PREFIX, api_token_role, generate_api_token, is_api_token_name,
+};
 pub use login_passwords::LoginPasswords;
 use login_rate_limit::{LoginError, LoginRateLimiter};
 pub use notices_and_wallboards::NoticesAndWallboards;
 use password_hashing::PasswordHashPool;
 pub use password_login::password_fingerprint;
+pub use recording_links::RecordingLinkClaims;
 pub use revoked_sessions::{
     CLOCK_SKEW_MS, RevokedSessions, SESSION_LIFETIME_MS, SINGLE_REVOCATIONS_MAX,
 };
@@ -108,6 +112,8 @@ pub struct AuthenticatedUser {
     pub session: SessionClaims,
     /// The API token that acts as this user, if it is not a person.
     api_token: Option<Arc<ApiToken>>,
+    /// The recording link through which the client uses that token, if it has only a link.
+    pub recording_link: Option<RecordingLinkClaims>,
     document: Arc<Document>,
     documents: Arc<DocumentStore>,
     queues: OnceLock<UserQueues>,
@@ -226,13 +232,17 @@ impl Authenticator {
         self.rate_limiter.record_sso_success(agent, from, now_ms);
     }
 
-    /// Returns the user that a session token, a wallboard token or an API token belongs to.
+    /// Returns the user that a session token, a wallboard token, an API token or a recording link
+    /// belongs to.
     ///
     /// # Errors
     ///
     /// Fails if the token is invalid, expired or revoked.
     pub fn authenticate(&self, token: &str, now_ms: u64) -> Result<AuthenticatedUser, Status> {
         let snapshot = self.current()?;
+        if recording_links::is_link(token) {
+            return snapshot.authenticate_recording_link(token, now_ms);
+        }
         if api_tokens::is_api_token(token) {
             return snapshot.authenticate_api_token(token, now_ms);
         }
@@ -399,6 +409,7 @@ impl AuthConfigSnapshot {
             role: role_in(&document),
             session: claims,
             api_token: None,
+            recording_link: None,
             document,
             documents: Arc::clone(&self.documents),
             queues: OnceLock::new(),

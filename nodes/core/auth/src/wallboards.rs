@@ -80,6 +80,7 @@ impl AuthConfigSnapshot {
                 embed_origin_digest: None,
             },
             api_token: None,
+            recording_link: None,
             document: Arc::new(document),
             documents: Arc::clone(&self.documents),
             queues: OnceLock::new(),

@@ -33,6 +33,7 @@ mod tenant_registry;
 mod tombstones;
 mod user_preferences;
 mod webhook_registry;
+mod webhook_secrets;
 
 use std::sync::Arc;
 
@@ -209,6 +210,7 @@ impl Directory {
             Some(Kind::CreateShard(create)) => self.create_shard(create),
             Some(Kind::MoveTenant(step)) => self.move_tenant(&step),
             Some(Kind::SetSecret(set)) => self.set_secret(set),
+            Some(Kind::SetWebhookSecret(set)) => self.set_webhook_secret(set),
             Some(Kind::ChangeFlowDraft(change)) => self.change_flow_draft(change),
             Some(Kind::EndSessions(end)) => self.end_sessions(end),
             Some(Kind::SetNotice(notice)) => self.set_notice(notice),

@@ -4,8 +4,11 @@
 //! methods are denied to everyone. It is up to each service to check that a node or gateway does
 //! not use another's name.
 
+use std::sync::Arc;
+
 use api_types::TenantName;
 use api_types::rpc_policies::{self, METHODS, Method, Role};
+use api_types::token_scopes::{self, Scope, ScopeAccess};
 use auth::AuthenticatedUser;
 use mtls::{AccessRole, AccessRoleSet, GrpcCaller};
 
@@ -20,6 +23,9 @@ const CALLER_ID_READERS: AccessRoleSet = AccessRoleSet::of(&[
 /// The roles that may see why a dependency fails.
 const DEPENDENCY_ERROR_READERS: AccessRoleSet =
     AccessRoleSet::of(&[AccessRole::Operator, AccessRole::Admin, AccessRole::Node]);
+
+/// The only RPC that the holder of a recording link may call.
+const RECORDING_LINK_METHOD: &str = "Recordings/GetRecordingAudio";
 
 /// The roles for the standard gRPC services, whose `.proto` files have no `policy` option.
 const STANDARD_METHODS: [(&str, AccessRoleSet); 4] = [
@@ -63,7 +69,7 @@ fn declared_roles(method: &Method) -> AccessRoleSet {
 ///
 /// In addition to the role check, some methods require a client certificate, some are closed to
 /// wallboard links or API tokens, and cluster-wide methods are limited to users of the default
-/// tenant.
+/// tenant. An API token with scopes also needs the method's scope.
 ///
 /// # Errors
 ///
@@ -79,6 +85,11 @@ pub fn authorize_session(path: &str, user: &AuthenticatedUser) -> Result<(), ton
     if user.is_wallboard() && !method.is_some_and(|method| method.wallboard) {
         return Err(tonic::Status::permission_denied(
             "a wallboard link gives access only to the wallboard",
+        ));
+    }
+    if user.recording_link.is_some() && name != RECORDING_LINK_METHOD {
+        return Err(tonic::Status::permission_denied(
+            "a recording link gives access only to the audio of its recording",
         ));
     }
     if user.is_api_token() && method.is_some_and(|method| method.returns_credentials) {
@@ -99,7 +110,71 @@ pub fn authorize_session(path: &str, user: &AuthenticatedUser) -> Result<(), ton
         );
         return Err(tonic::Status::permission_denied(why));
     }
-    Ok(())
+    // If the role is refused too, that error is reported, because no scope would help.
+    match method.filter(|method| declared_roles(method).contains(user.role)) {
+        Some(method) => require_method_scope(user.token_scopes(), method.name),
+        None => Ok(()),
+    }
+}
+
+fn require_method_scope(scopes: &[String], method: &str) -> Result<(), tonic::Status> {
+    if scopes.is_empty() {
+        return Ok(());
+    }
+    let action = format!("call {method}");
+    match token_scopes::access_of(method) {
+        ScopeAccess::AnyToken => Ok(()),
+        ScopeAccess::AnyOf(any) if any.iter().any(|scope| scope.is_granted(scopes)) => Ok(()),
+        ScopeAccess::AnyOf(any) => {
+            let names: Vec<&str> = any.iter().map(|scope| scope.name()).collect();
+            Err(scope_refusal(scopes, &action, &format!("the scope {}", names.join(" or "))))
+        }
+        ScopeAccess::UnscopedOnly => require_no_scopes(scopes, &action),
+    }
+}
+
+/// Returns the scopes of the request's API token. An empty list means that no scope limits the
+/// client.
+pub(crate) fn scopes_of<T>(request: &tonic::Request<T>) -> &[String] {
+    let user = request.extensions().get::<Arc<AuthenticatedUser>>();
+    user.map_or(&[], |user| user.token_scopes())
+}
+
+/// Requires all of the `needed` scopes for an action, such as `read voicemail`. The error names the
+/// missing ones.
+pub(crate) fn require_scopes(
+    scopes: &[String],
+    needed: &[Scope],
+    action: &str,
+) -> Result<(), tonic::Status> {
+    let is_implied = |scope: Scope| needed.iter().any(|it| *it != scope && it.includes(scope));
+    let is_missing = |scope: &&Scope| {
+        needed.contains(scope) && !scope.is_granted(scopes) && !is_implied(**scope)
+    };
+    let missing: Vec<&str> = Scope::ALL.iter().filter(is_missing).map(|it| it.name()).collect();
+    match missing.as_slice() {
+        [] => Ok(()),
+        [one] => Err(scope_refusal(scopes, action, &format!("the scope {one}"))),
+        all => Err(scope_refusal(scopes, action, &format!("the scopes {}", all.join(", ")))),
+    }
+}
+
+/// Refuses an action to every API token that has scopes.
+pub(crate) fn require_no_scopes(scopes: &[String], action: &str) -> Result<(), tonic::Status> {
+    if scopes.is_empty() {
+        return Ok(());
+    }
+    Err(tonic::Status::permission_denied(format!(
+        "an API token with scopes may not {action}, because that would reach beyond its scopes; \
+         use a token without scopes"
+    )))
+}
+
+fn scope_refusal(scopes: &[String], action: &str, missing: &str) -> tonic::Status {
+    tonic::Status::permission_denied(format!(
+        "the API token needs {missing} to {action}, but has only {}; create a new token",
+        scopes.join(", ")
+    ))
 }
 
 /// Returns the roles that may call the method at this gRPC path.

@@ -24,6 +24,7 @@ mod config_deletion;
 mod config_edit_permissions;
 mod config_history_api;
 mod config_precondition;
+mod config_scopes;
 mod config_validation_limiter;
 pub(crate) mod database_service;
 pub(crate) mod dependency_reports_service;

@@ -31,7 +31,7 @@ impl WebhookTasks {
     }
 
     /// Collects what a worker needs to send a webhook's events. The error is `Permanent` if the
-    /// signing secret is missing or invalid.
+    /// webhook is misconfigured.
     pub(crate) async fn endpoint(
         &self,
         webhook: &ConfiguredWebhook,
@@ -56,7 +56,12 @@ impl WebhookTasks {
         context.secrets.extend(value.map(|value| (name.clone(), value)));
         let mut document = webhook.document.clone();
         api_types::fill_defaults(&mut document);
-        Ok(WebhookEndpoint { document: Some(document), context: Some(context), sending_ms })
+        Ok(WebhookEndpoint {
+            document: Some(document),
+            context: Some(context),
+            authorization: webhook.authorization.as_ref().and_then(|row| row.value.clone()),
+            sending_ms,
+        })
     }
 
     /// Records the outcome of an attempt in the webhook's health. The error is empty for a success.
@@ -69,15 +74,37 @@ impl WebhookTasks {
     }
 }
 
-/// Returns why a webhook cannot sign with this value of its secret, and what to do about it.
+/// Returns why a webhook cannot send with this value of its signing secret, and what to do about it.
 pub(crate) fn secret_error(webhook: &ConfiguredWebhook, value: Option<&str>) -> Option<String> {
+    signing_key_error(webhook, value).or_else(|| authorization_error(webhook))
+}
+
+/// Keeps the `Authorization` header from any host other than the one for which it was entered.
+fn authorization_error(webhook: &ConfiguredWebhook) -> Option<String> {
+    let entered_for = &webhook.authorization.as_ref()?.origin;
+    let origin = config::webhook_origin(&webhook.document);
+    (*entered_for != origin).then(|| {
+        format!(
+            "the Authorization header was entered for {entered_for}, so it is not sent to \
+             {origin}; enter it again, or remove it"
+        )
+    })
+}
+
+pub(crate) fn signing_key_error(
+    webhook: &ConfiguredWebhook,
+    value: Option<&str>,
+) -> Option<String> {
     let problem = match value {
         Some(value) => config::signing_keys(value).err()?,
         None => "does not exist".to_owned(),
     };
     let (tenant, secret) = (&webhook.subscription.tenant, &webhook.document.secret);
     let flag = if tenant.is_empty() { String::new() } else { format!("--tenant {tenant} ") };
-    Some(format!("the secret {secret} {problem}; set it with `cordctl {flag}secret set {secret}`"))
+    Some(format!(
+        "the secret {secret} {problem}; generate a signing key for the webhook, or set it with \
+         `cordctl {flag}secret set {secret}`"
+    ))
 }
 
 /// Returns the webhooks of these tenants (empty for `main`), for a batch of their records.

@@ -18,7 +18,7 @@ use crate::node_client::retry_after_seconds;
 pub(super) const ERROR_KINDS: [(u16, &str, &str); 18] = [
     (400, "invalid_argument", "A parameter or the body is unknown, missing or malformed."),
     (401, "unauthenticated", "The token is missing, invalid, expired or revoked."),
-    (403, "permission_denied", "The role does not allow this, or the `Origin` header is wrong."),
+    (403, "permission_denied", "The role or the scopes do not allow this, or `Origin` is wrong."),
     (404, "not_found", "The resource does not exist."),
     (405, "method_not_allowed", "The path does not support this HTTP method."),
     (408, "request_timeout", "The body did not arrive in time."),

@@ -4,6 +4,9 @@
 //! A block is requested from a node only when the client has read the previous one. A paused player
 //! therefore holds one block, and no stream that could stall the connection to the node.
 
+pub(super) mod links;
+mod wav_download;
+
 use std::ops::Range;
 
 use axum::{
@@ -14,9 +17,11 @@ use axum::{
 use futures::{StreamExt as _, stream};
 use prost::Message as _;
 use prost_reflect::DynamicMessage;
-use proto::v1::{GetRecordingAudioRequest, RecordingAudioBlock};
+use proto::v1::{GetRecordingAudioRequest, RecordingAudioBlock, RecordingAudioFormat};
+use recording::WavRangeDecoder;
 
 use super::{audio::WAV, errors::ApiError, rpc_caller::RpcCaller};
+use wav_download::WavDownload;
 
 pub(super) const OGG: &str = "audio/ogg";
 /// The size of the blocks in which the file is read.
@@ -32,17 +37,34 @@ struct Download {
 }
 
 pub(super) async fn serve(
-    mut caller: RpcCaller,
+    caller: RpcCaller,
     request: &DynamicMessage,
     headers: &HeaderMap,
     is_head: bool,
 ) -> Result<Response, ApiError> {
-    let GetRecordingAudioRequest { id, original, .. } = request.transcode_to()?;
-    // The request has no length yet, so the reply only describes the file.
-    let RecordingAudioBlock { size_bytes, sha256, format, .. } =
-        RecordingAudioBlock::decode(caller.call(request).await?)?;
-    let (media_type, extension) = if format == "wav" { (WAV, "wav") } else { (OGG, "ogg") };
-    let etag = format!("\"{sha256}\"");
+    let wanted: GetRecordingAudioRequest = request.transcode_to()?;
+    if wanted.original && wanted.format() != RecordingAudioFormat::Unspecified {
+        return Err(ApiError::invalid("format cannot be combined with original; remove one"));
+    }
+    let wants_wav = wanted.format() == RecordingAudioFormat::Wav;
+    let (id, original) = (wanted.id, wanted.original || wants_wav);
+
+    // This request has no length, so the reply only describes the file.
+    let mut download = Download { caller, id, original, sha256: String::new(), remaining: 0..0 };
+    let request = download.next_request(false)?;
+    let file = RecordingAudioBlock::decode(download.caller.call(&request).await?)?;
+    let decoded_ms = match wants_wav && file.format != "wav" {
+        true => Some(file.duration_ms.ok_or_else(wav_download::unsupported)?),
+        false => None,
+    };
+    let (size_bytes, etag) = match decoded_ms {
+        Some(ms) => (WavRangeDecoder::file_bytes(ms), format!("\"{}-wav\"", file.sha256)),
+        None => (file.size_bytes, format!("\"{}\"", file.sha256)),
+    };
+    let is_wav = wants_wav || file.format == "wav";
+    let (media_type, extension) = if is_wav { (WAV, "wav") } else { (OGG, "ogg") };
+    download.sha256 = file.sha256;
+
     let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     if text(header::IF_NONE_MATCH).is_some_and(|tags| matches_any(tags, &etag)) {
         return Ok((StatusCode::NOT_MODIFIED, [(header::ETAG, etag)]).into_response());
@@ -68,12 +90,13 @@ pub(super) async fn serve(
     response = response.header(header::CONTENT_LENGTH, remaining.end - remaining.start);
     let body = if is_head || remaining.is_empty() {
         Body::empty()
+    } else if let Some(duration_ms) = decoded_ms {
+        download.remaining = 0..file.size_bytes;
+        let ogg = download.read_first(is_whole_file).await?;
+        WavDownload::new(download, ogg, WavRangeDecoder::new(duration_ms, remaining)).into_body()
     } else {
-        let mut download = Download { caller, id, original, sha256, remaining };
-        // The first block is read now, so that a failure can still become an HTTP status.
-        let request = download.next_request(is_whole_file)?;
-        let reply = download.caller.call(&request).await?;
-        let first = download.advance(&reply)?;
+        download.remaining = remaining;
+        let first = download.read_first(is_whole_file).await?;
         let rest = stream::try_unfold(download, Download::next_block);
         Body::from_stream(stream::iter([Ok(first)]).chain(rest))
     };
@@ -81,19 +104,20 @@ pub(super) async fn serve(
 }
 
 impl Download {
+    /// Reads the first block before the response begins, so that a failure becomes an HTTP status.
+    async fn read_first(&mut self, starts_download: bool) -> Result<Vec<u8>, ApiError> {
+        let request = self.next_request(starts_download)?;
+        let reply = self.caller.call(&request).await?;
+        self.advance(&reply)
+    }
+
     /// Returns the next block. After an error, the connection is closed before the body is complete.
     async fn next_block(mut self) -> anyhow::Result<Option<(Vec<u8>, Self)>> {
         if self.remaining.is_empty() {
             return Ok(None);
         }
-        match self.read_with_retries().await {
-            Ok(block) => Ok(Some((block, self))),
-            Err(error) => {
-                let status = error.status.as_u16();
-                tracing::warn!(status, "the download of a recording failed before its end");
-                Err(anyhow::Error::msg(error.message))
-            }
-        }
+        let block = self.read_with_retries().await.map_err(abort)?;
+        Ok(Some((block, self)))
     }
 
     async fn read_with_retries(&mut self) -> Result<Vec<u8>, ApiError> {
@@ -113,6 +137,7 @@ impl Download {
             sha256,
             starts_download,
             original: self.original,
+            ..GetRecordingAudioRequest::default()
         })?;
         Ok(request)
     }
@@ -131,6 +156,13 @@ impl Download {
         self.remaining.start += u64::from(length);
         Ok(data)
     }
+}
+
+/// Logs an error after the response has begun, and returns it for the body's stream.
+fn abort(error: ApiError) -> anyhow::Error {
+    let status = error.status.as_u16();
+    tracing::warn!(status, "the download of a recording failed before its end");
+    anyhow::Error::msg(error.message)
 }
 
 /// Returns whether an `If-None-Match` header names the entity tag.

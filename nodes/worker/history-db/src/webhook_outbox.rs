@@ -22,6 +22,7 @@ mod delivery_log;
 mod event_payloads;
 mod leases;
 mod message_id;
+mod queue_filter;
 mod retry_policy;
 mod webhook_row;
 
@@ -94,9 +95,11 @@ pub(crate) async fn enqueue_worker_events(
 ) -> Result<(), Error> {
     for webhook in in_lock_order(webhooks) {
         let mut subscribed = Vec::new();
-        for WorkerEvent { event_type, subject, at_ms, data } in &events {
+        for event in &events {
+            let WorkerEvent { event_type, subject, at_ms, data } = event;
             if TenantName::new(&webhook.tenant).display_name() == tenant
                 && webhook.events.iter().any(|name| name == event_type.name())
+                && queue_filter::accepts_event(transaction, webhook, event).await?
             {
                 subscribed.push(Event::from_worker(
                     *event_type,
@@ -132,7 +135,8 @@ async fn enqueue_at(
         let records = task
             .records
             .iter()
-            .filter(|record| record.tenant == webhook.tenant && record.at_ms >= webhook.created_ms);
+            .filter(|record| record.tenant == webhook.tenant && record.at_ms >= webhook.created_ms)
+            .filter(|record| queue_filter::accepts_record(webhook, record));
         let events: Vec<_> = records.filter_map(|it| Event::of(it, &webhook.events)).collect();
         if !events.is_empty() {
             enqueue_for(transaction, webhook, &events, now_ms).await?;

@@ -114,7 +114,9 @@ fn write_disposition(cx: &mut Context<Parts>, key: AgentKey, record: Disposition
     }
 
     let (agent, team) = (agent.to_string(), statistics::team_of(cx, key));
-    cx.write_record(RecordKind::Result(DispositionRecord { agent, team, ..record }));
+    let has_queue = Feature::DispositionQueue.is_enabled(cx.cluster_version);
+    let queue = if has_queue { cx.router[key].queue_of_recent_call(*call) } else { "" }.to_owned();
+    cx.write_record(RecordKind::Result(DispositionRecord { agent, team, queue, ..record }));
 }
 
 /// Notes which script fields have an answer, also for the call's other agents while it lasts.

@@ -44,12 +44,16 @@ impl SecretStore {
         secrets
     }
 
-    fn get(&self, tenant: &str, name: &str) -> Option<&SecretRow> {
+    pub(super) fn get(&self, tenant: &str, name: &str) -> Option<&SecretRow> {
         self.0.get(&(tenant.to_owned(), name.to_owned()))
     }
 
     fn insert(&mut self, row: SecretRow) {
         self.0.insert((row.tenant.clone(), row.name.clone()), row);
+    }
+
+    pub(super) fn remove(&mut self, tenant: &str, name: &str) {
+        self.0.remove(&(tenant.to_owned(), name.to_owned()));
     }
 
     fn count(&self, tenant: &str) -> usize {
@@ -105,11 +109,26 @@ impl Directory {
                 )
             });
         };
-        if let Some(why) = validation_error(&name, &value) {
+        if !is_name(&name) {
+            let why = format!("invalid secret name (allowed: {NAME_ALLOWED})");
             return Err(reject(RejectionCode::Invalid, &why));
         }
-        if self.secrets.count(&tenant) >= SECRETS_MAX && self.secrets.get(&tenant, &name).is_none()
-        {
+        self.store_secret(SecretRow {
+            name,
+            value: Some(value),
+            by,
+            tenant,
+            ..SecretRow::default()
+        })
+    }
+
+    /// Stores a secret with the current time, if its value is valid and its tenant has room.
+    pub(super) fn store_secret(&mut self, row: SecretRow) -> Result<(), Rejection> {
+        if let Some(why) = row.value.as_ref().and_then(validation_error) {
+            return Err(reject(RejectionCode::Invalid, &why));
+        }
+        let is_new = self.secrets.get(&row.tenant, &row.name).is_none();
+        if is_new && self.secrets.count(&row.tenant) >= SECRETS_MAX {
             return Err(reject(
                 RejectionCode::LimitReached,
                 &format!(
@@ -117,14 +136,7 @@ impl Directory {
                 ),
             ));
         }
-        self.secrets.insert(SecretRow {
-            name,
-            value: Some(value),
-            at_ms: self.at_ms,
-            by,
-            tenant,
-            inherited: false,
-        });
+        self.secrets.insert(SecretRow { at_ms: self.at_ms, ..row });
         Ok(())
     }
 
@@ -151,10 +163,7 @@ impl Directory {
 }
 
 /// Returns why a secret is invalid. The message never contains the value.
-fn validation_error(name: &str, SecretValue { text }: &SecretValue) -> Option<String> {
-    if !is_name(name) {
-        return Some(format!("invalid secret name (allowed: {NAME_ALLOWED})"));
-    }
+fn validation_error(SecretValue { text }: &SecretValue) -> Option<String> {
     let fits = (1..=SECRET_BYTES_MAX).contains(&text.len());
     let is_plain = text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
     (!fits || !is_plain).then(|| {

@@ -5,7 +5,9 @@
 use std::collections::BTreeMap;
 
 use api_types::TenantName;
-use proto::v1::{DirectorySnapshot, Document, Webhook, WebhookRow, WebhookSubscription, document};
+use proto::v1::{
+    DirectorySnapshot, Document, SecretRow, Webhook, WebhookRow, WebhookSubscription, document,
+};
 
 use super::Directory;
 
@@ -18,6 +20,8 @@ pub(super) struct WebhookRegistry(BTreeMap<(TenantName, String), u64>);
 pub(crate) struct ConfiguredWebhook {
     pub(crate) subscription: WebhookSubscription,
     pub(crate) document: Webhook,
+    /// The `Authorization` header, which may have been entered for an earlier URL.
+    pub(crate) authorization: Option<SecretRow>,
 }
 
 impl WebhookRegistry {
@@ -61,10 +65,11 @@ impl Directory {
         let document = self.webhook_document(tenant.wire_name(), name)?.clone();
         let key = (tenant.into_owned(), name.to_owned());
         let created_ms = *self.webhooks.0.get(&key)?;
-        let events = document.events.clone();
+        let (events, queues) = (document.events.clone(), document.queues.clone());
+        let authorization = self.webhook_authorization(tenant.wire_name(), name).cloned();
         let tenant = tenant.wire_name().to_owned();
-        let subscription = WebhookSubscription { tenant, name: key.1, events, created_ms };
-        Some(ConfiguredWebhook { subscription, document })
+        let subscription = WebhookSubscription { tenant, name: key.1, events, queues, created_ms };
+        Some(ConfiguredWebhook { subscription, document, authorization })
     }
 
     /// Records the creation or the deletion of a document, if it is a Webhook.
@@ -75,10 +80,11 @@ impl Directory {
             self.webhooks.0.entry(key).or_insert(self.at_ms);
         } else {
             self.webhooks.0.remove(&key);
+            self.remove_webhook_authorization(&changed.tenant, &webhook.name);
         }
     }
 
-    fn webhook_document(&self, tenant: &str, name: &str) -> Option<&Webhook> {
+    pub(super) fn webhook_document(&self, tenant: &str, name: &str) -> Option<&Webhook> {
         match &self.documents.find("Webhook", tenant, name)?.kind {
             Some(document::Kind::Webhook(webhook)) => Some(webhook),
             _ => None,

@@ -320,7 +320,8 @@ fn add_worker_services(routes: &mut RoutesBuilder, config: &NodeConfig, context:
 
     let recordings = RecordingTasks { shards: shards.clone(), dispatcher: dispatcher.clone() };
     routes.add_service(RetentionServer::new(RetentionService::new(recordings.clone())));
-    routes.add_service(RecordingsServer::new(RecordingsService::new(recordings)));
+    let recordings = RecordingsService::new(recordings, context.authenticator.clone());
+    routes.add_service(RecordingsServer::new(recordings));
 
     let campaigns = CampaignsService::new(shards.clone(), dispatcher.clone());
     routes

@@ -384,6 +384,8 @@ impl admin_server::Admin for AdminService {
     ) -> Result<Response<DocumentList>, Status> {
         let scope = TenantScope::of(&request)?;
         let reader = super::config_edit_permissions::submitter_of(&request);
+        let token_scopes = crate::rbac::scopes_of(&request);
+        super::config_scopes::authorize_read(token_scopes, &request.get_ref().kind)?;
         let filter = request.into_inner();
         let directory = self.querier.documents(filter.clone()).await?;
         let is_visible = |document: &Document| {

@@ -3,6 +3,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use api_types::token_scopes::Scope;
 use api_types::worker_tasks::{Budget, DecodeAudio, SynthesizeSpeech, TaskRequest};
 use auth::AuthenticatedUser;
 use futures::{StreamExt as _, stream};
@@ -20,6 +21,7 @@ use crate::{
     audio_store::AudioStore,
     audio_transfer::{AudioChunkStream, STORED_BYTES_MAX, audio_response, collect_chunks},
     directory::Directory,
+    rbac,
     task_dispatcher::{TaskDispatcher, WorkerTaskError},
 };
 
@@ -73,7 +75,7 @@ impl sounds_server::Sounds for AudioService {
         let user = request.extensions().get::<Arc<AuthenticatedUser>>().cloned();
         let sound = request.into_inner().sound;
         let is_allowed = match user {
-            Some(user) => self.belongs_to(user.tenant.wire_name(), &sound).await?,
+            Some(user) => self.may_fetch(&user, &sound).await?,
             None => true,
         };
         let bytes = if is_allowed { self.audio_store.read_local(&sound).await } else { None };
@@ -169,7 +171,8 @@ impl AudioService {
     }
 
     /// Returns whether the audio is one of the tenant's live or drafted prompts, or a voicemail.
-    async fn belongs_to(&self, tenant: &str, sound: &str) -> Result<bool, Status> {
+    async fn may_fetch(&self, user: &AuthenticatedUser, sound: &str) -> Result<bool, Status> {
+        let tenant = user.tenant.wire_name();
         let (own_tenant, hash) = (tenant.to_owned(), sound.to_owned());
         let is_prompt = move |directory: &Directory| {
             directory.prompt_rows(&own_tenant).iter().any(|row| row.sound == hash)
@@ -181,6 +184,8 @@ impl AudioService {
         if self.audio_store.shards.queries().read_local_directory(is_prompt).await == Some(true) {
             return Ok(true);
         }
+        let action = "fetch audio that is not a prompt";
+        rbac::require_scopes(user.token_scopes(), &[Scope::VoicemailRead], action)?;
         let voicemails = VoicemailService::new(self.audio_store.clone())
             .in_scope(&TenantScope::for_tenant(tenant))
             .await?;

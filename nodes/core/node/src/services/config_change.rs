@@ -283,15 +283,19 @@ impl AdminService {
         let plan = move || {
             let version = current.version;
             let planned = current.plan_from(base, plan);
+            if let Ok(plan) = &planned {
+                let scopes = &editor.token_scopes;
+                super::config_scopes::authorize_change(scopes, &current.documents, plan)?;
+            }
             let planned = planned.and_then(|it| editor.authorize(&current.documents, it));
             let complete = |plan: ConfigChangePlan| ConfigChangePlan {
                 etag: config::etag_after(&current.documents, &plan),
                 shortened_retention: ShortenedRetention::by_plan(&current.documents, &plan),
                 ..plan
             };
-            (version, planned.map(complete))
+            Ok::<_, Status>((version, planned.map(complete)))
         };
-        permit.run(plan).await
+        permit.run(plan).await?
     }
 
     async fn commit(

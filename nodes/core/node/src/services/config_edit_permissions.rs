@@ -12,7 +12,7 @@ use proto::v1::{
 };
 use tonic::{Request, metadata::MetadataValue};
 
-use crate::{directory, grpc_metadata::ROLE_HEADER};
+use crate::{directory, grpc_metadata::ROLE_HEADER, rbac};
 
 /// The permissions of a user who changes the configuration. The default value may change every
 /// configuration document.
@@ -20,6 +20,8 @@ use crate::{directory, grpc_metadata::ROLE_HEADER};
 pub(super) struct ConfigEditPermissions {
     pub(super) author: ConfigSubmitter,
     is_operator: bool,
+    /// The scopes of the API token, which `config_scopes` checks.
+    pub(super) token_scopes: Vec<String>,
 }
 
 impl ConfigEditPermissions {
@@ -43,7 +45,7 @@ impl ConfigEditPermissions {
                 .metadata_mut()
                 .insert(ROLE_HEADER, MetadataValue::from_static(AccessRole::Operator.as_str()));
         }
-        Self { author, is_operator }
+        Self { author, is_operator, token_scopes: rbac::scopes_of(request).to_vec() }
     }
 
     /// Checks a planned configuration change against the user's permissions. Returns the plan, or
@@ -390,6 +392,7 @@ mod tests {
         let editor = |tenant: &str, is_operator| ConfigEditPermissions {
             author: ConfigSubmitter::Tenant(tenant.into()),
             is_operator,
+            token_scopes: Vec::new(),
         };
         let tenant = Tenant { name: "acme".into(), ..Tenant::default() };
         let tenant =
@@ -413,6 +416,7 @@ mod tests {
         let of = |tenant: &str| ConfigEditPermissions {
             author: ConfigSubmitter::Tenant(tenant.into()),
             is_operator: false,
+            token_scopes: Vec::new(),
         };
         let foreign = agent("anna", UserRole::Unspecified, 1, "acme");
         let own_agent = agent("ben", UserRole::Unspecified, 1, "");

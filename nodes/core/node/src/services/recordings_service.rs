@@ -6,19 +6,22 @@
 
 mod conversion;
 mod key_management;
+mod links;
 mod playback_audit;
 mod reindex;
 mod search;
 
 use api_types::worker_tasks::{WorkerTask, recordings};
+use auth::Authenticator;
 use proto::v1::{
-    CallRecording, DeleteRecordingRequest, GetRecordingAudioRequest, GetRecordingRequest,
-    GetRecordingStatusRequest, HistoryVisibility, LegalHoldChange, ListRecordingKeysRequest,
-    ListRecordingsRequest, ListRecordingsResponse, RecordingAudioBlock, RecordingKeyInfo,
-    RecordingKeyList, RecordingPage, RecordingRange, RecordingState, RecordingStatus,
-    RecordingTask, ReencryptRecordingKeysRequest, ReindexRecordingsRequest,
-    ReindexRecordingsResponse, ReleaseLegalHoldRequest, RotateRecordingKeyRequest,
-    SetLegalHoldRequest, recordings_client::RecordingsClient, recordings_server,
+    CallRecording, CreateRecordingLinkRequest, DeleteRecordingRequest, GetRecordingAudioRequest,
+    GetRecordingRequest, GetRecordingStatusRequest, HistoryVisibility, LegalHoldChange,
+    ListRecordingKeysRequest, ListRecordingsRequest, ListRecordingsResponse, RecordingAudioBlock,
+    RecordingKeyInfo, RecordingKeyList, RecordingLink, RecordingPage, RecordingRange,
+    RecordingState, RecordingStatus, RecordingTask, ReencryptRecordingKeysRequest,
+    ReindexRecordingsRequest, ReindexRecordingsResponse, ReleaseLegalHoldRequest,
+    RotateRecordingKeyRequest, SetLegalHoldRequest, recordings_client::RecordingsClient,
+    recordings_server,
 };
 use tonic::{Request, Response, Status};
 
@@ -41,6 +44,7 @@ const BLOCK_BYTES_MAX: u32 = 1 << 20;
 /// The implementation of the `Recordings` gRPC service.
 pub(crate) struct RecordingsService {
     tasks: RecordingTasks,
+    authenticator: Authenticator,
     history: HistoryService,
     playbacks: PlaybackAudit,
     refusals: RefusalAudit,
@@ -98,9 +102,22 @@ impl recordings_server::Recordings for RecordingsService {
             let why = format!("length: a block has at most {BLOCK_BYTES_MAX} bytes");
             return Err(Status::invalid_argument(why));
         }
+        if request.get_ref().format != 0 || !request.get_ref().link.is_empty() {
+            let why = "only the REST API accepts `format` and `link`; use GET /recordings/ID/audio";
+            return Err(Status::invalid_argument(why));
+        }
         let access = self.access(&request).await?;
         let attempt = Attempt::of_audio(request.get_ref());
-        let mut recording = self.get_or_refuse(&request, &access, id, attempt).await?;
+        let link = links::link_of(&request);
+        if link.is_some_and(|link| link.recording != id) {
+            self.refusals.record(&request, attempt, Cause::Credential);
+            return Err(Status::permission_denied("the link belongs to another recording"));
+        }
+        let found = self.get_or_refuse(&request, &access, id, attempt).await;
+        let mut recording = match link {
+            Some(link) => links::linked_recording(&link, found)?,
+            None => found?,
+        };
 
         let converted = !original && conversion::is_wav(&recording);
         if converted {
@@ -114,14 +131,22 @@ impl recordings_server::Recordings for RecordingsService {
         }
         check_playable(&recording, sha256)?;
 
-        let CallRecording { size_bytes, sha256, format, .. } = recording;
+        let CallRecording { size_bytes, sha256, format, duration_ms, .. } = recording;
         let mut data = Vec::new();
         if length > 0 && offset < size_bytes {
             self.playbacks.record(&request, &access.tenant.name).await?;
             let range = RecordingRange { id, offset, length, sha256: sha256.clone(), converted };
             data = self.run(&access, recordings::Read(range)).await?;
         }
-        Ok(Response::new(RecordingAudioBlock { size_bytes, sha256, data, format }))
+        let duration_ms = Some(duration_ms);
+        Ok(Response::new(RecordingAudioBlock { size_bytes, sha256, data, format, duration_ms }))
+    }
+
+    async fn create_recording_link(
+        &self,
+        request: Request<CreateRecordingLinkRequest>,
+    ) -> Result<Response<RecordingLink>, Status> {
+        Box::pin(self.create_link(request)).await
     }
 
     async fn delete_recording(
@@ -229,11 +254,12 @@ impl recordings_server::Recordings for RecordingsService {
 }
 
 impl RecordingsService {
-    pub(crate) fn new(tasks: RecordingTasks) -> Self {
+    pub(crate) fn new(tasks: RecordingTasks, authenticator: Authenticator) -> Self {
         let (queries, dispatcher) = (tasks.shards.queries().clone(), tasks.dispatcher.clone());
         let playbacks = PlaybackAudit::new(tasks.shards.clone());
         let refusals = RefusalAudit::new(tasks.shards.clone());
-        Self { tasks, history: HistoryService { queries, dispatcher }, playbacks, refusals }
+        let history = HistoryService { queries, dispatcher };
+        Self { tasks, authenticator, history, playbacks, refusals }
     }
 
     async fn access<T>(&self, request: &Request<T>) -> Result<RecordingAccess, Status> {

@@ -11,6 +11,7 @@ use std::{
 };
 
 use api_types::TenantName;
+use auth::AuthenticatedUser;
 use axum::body::to_bytes;
 use futures::future::BoxFuture;
 use mtls::{DenialAuditor, GrpcCaller};
@@ -27,7 +28,7 @@ use super::{
     audit_layer::{client_address, sanitise, unary_message, write_record},
     tenant_scope::TENANT_HEADER,
 };
-use crate::shard_router::ShardRouter;
+use crate::{rbac, shard_router::ShardRouter};
 
 /// The period within which a repeated refusal gets no further record.
 const WINDOW: Duration = Duration::from_secs(300);
@@ -53,6 +54,8 @@ pub(super) enum Attempt {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cause {
     Role,
+    /// The role would do, but the scopes of the API token or the limits of a link do not.
+    Credential,
     OtherTeam,
     NoSuchRecording,
 }
@@ -148,7 +151,12 @@ impl DenialAuditor for RefusalAudit {
                 }
                 _ => return,
             };
-            audit.write(head.extensions.get(), &head.headers, attempt, Cause::Role);
+            let user = head.extensions.get::<Arc<AuthenticatedUser>>();
+            let has_role = user.is_some_and(|user| {
+                rbac::allowed_roles(head.uri.path()).is_some_and(|roles| roles.contains(user.role))
+            });
+            let cause = if has_role { Cause::Credential } else { Cause::Role };
+            audit.write(head.extensions.get(), &head.headers, attempt, cause);
         })
     }
 }
@@ -193,6 +201,7 @@ impl Cause {
     const fn text(self) -> &'static str {
         match self {
             Self::Role => "the role does not allow it",
+            Self::Credential => "the scopes of the token or link do not allow it",
             Self::OtherTeam => "the call is outside the user's teams",
             Self::NoSuchRecording => "the tenant has no such recording",
         }

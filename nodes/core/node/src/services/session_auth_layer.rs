@@ -64,7 +64,6 @@ impl SessionAuthenticator for SessionAuthLayer {
                 .count_api_request(&user, now_ms)
                 .inspect_err(|_| resource_limits::reached(ResourceLimit::ApiTokenRequests))?;
         }
-        rbac::authorize_session(&path, &user)?;
         let tenant = HeaderValue::from_str(user.tenant.display_name()).map_err(|_| {
             Status::internal(
                 "the tenant name contains characters that are not allowed in an HTTP header",
@@ -89,7 +88,8 @@ impl SessionAuthenticator for SessionAuthLayer {
             proxy_role: Some(connection.role()),
         });
         request.extensions_mut().insert(StreamGuard::new(self.0.clone(), Arc::clone(&user)));
-        request.extensions_mut().insert(user);
-        Ok(())
+        // The audit record of a refusal needs the user, so the request gets it first.
+        request.extensions_mut().insert(Arc::clone(&user));
+        rbac::authorize_session(&path, &user)
     }
 }

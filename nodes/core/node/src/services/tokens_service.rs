@@ -3,8 +3,11 @@
 
 use std::time::Duration;
 
-use api_types::TenantName;
-use auth::{Authenticator, generate_api_token, is_api_token_name};
+use api_types::{
+    TenantName,
+    token_scopes::{self, Scope},
+};
+use auth::{Authenticator, api_token_role, generate_api_token, is_api_token_name};
 use cluster_version::Feature;
 use config::limits::NAME_ALLOWED;
 use futures::future::join_all;
@@ -67,6 +70,10 @@ impl tokens_server::Tokens for TokensService {
         let caller = request.extensions().get::<GrpcCaller>().filter(|caller| caller.auth_required);
         let creator = caller.map_or(AccessRole::Admin, GrpcCaller::role);
         let settings = validate(request.get_ref(), creator, now_ms())?;
+        if !settings.scopes.is_empty() {
+            let feature = VersionedFeature("an API token with scopes", Feature::TokenScopes);
+            require_cluster_feature(&self.shards, feature).await?;
+        }
         let (value, sha256) = generate_api_token()?;
         let token = ApiToken {
             tenant,
@@ -83,6 +90,16 @@ impl tokens_server::Tokens for TokensService {
         // The client may use the token on any node with its next request.
         self.await_all_nodes(&info.tenant, &info.name, true).await;
         Ok(Response::new(created))
+    }
+
+    async fn create_scoped_token(
+        &self,
+        request: Request<CreateTokenRequest>,
+    ) -> Result<Response<CreatedToken>, Status> {
+        if request.get_ref().scopes.is_empty() {
+            return Err(Status::invalid_argument("scopes: give at least one scope"));
+        }
+        self.create_token(request).await
     }
 
     async fn list_tokens(
@@ -189,14 +206,32 @@ fn validate(
             )));
         }
     };
+    let scopes = validate_scopes(&request.scopes)?;
+    let (role, scoped_role) = match scopes.is_empty() {
+        true => (role.to_string(), String::new()),
+        false => (String::new(), role.to_string()),
+    };
     Ok(ApiToken {
         name: request.name.clone(),
-        role: role.to_string(),
+        role,
+        scoped_role,
+        scopes,
         created_at_ms: now_ms,
         expires_at_ms: request.expires_at_ms,
         requests_per_minute,
         ..ApiToken::default()
     })
+}
+
+/// Returns the names of the requested scopes in their usual order, each once.
+fn validate_scopes(names: &[String]) -> Result<Vec<String>, Status> {
+    if let Some(at) = names.iter().position(|name| Scope::parse(name).is_none()) {
+        let allowed = token_scopes::names().join(", ");
+        let why = format!("scopes[{at}]: there is no such scope (allowed: {allowed})");
+        return Err(Status::invalid_argument(why));
+    }
+    let all = token_scopes::names().into_iter().map(str::to_owned);
+    Ok(all.filter(|name| names.contains(name)).collect())
 }
 
 /// Checks a token's name. The error does not repeat it, because it may be a token's value.
@@ -231,7 +266,8 @@ fn token_info(token: &ApiToken) -> TokenInfo {
     TokenInfo {
         name: token.name.clone(),
         tenant: token.tenant.clone(),
-        role: token.role.clone(),
+        role: api_token_role(token).to_owned(),
+        scopes: token.scopes.clone(),
         created_at_ms: token.created_at_ms,
         created_by: token.created_by.clone(),
         expires_at_ms: token.expires_at_ms,
@@ -271,6 +307,18 @@ mod tests {
     }
 
     #[test]
+    fn scoped_token_has_no_role_that_an_earlier_release_accepts() {
+        let scopes = ["history:read", "calls", "calls"].map(str::to_owned).into();
+        let request = CreateTokenRequest { scopes, ..request("crm", "admin") };
+        let token = validate(&request, AccessRole::Admin, NOW).expect("the request is valid");
+        assert_eq!(AccessRole::parse_user_role(&token.role), None);
+
+        let info = token_info(&token);
+        assert_eq!(info.role, "admin");
+        assert_eq!(info.scopes, ["calls", "history:read"]);
+    }
+
+    #[test]
     fn invalid_settings_are_refused_with_the_name_of_the_field() {
         let valid = || request("crm", "viewer");
         let (value, _) = generate_api_token().expect("random bytes are available");
@@ -281,6 +329,8 @@ mod tests {
             ("role", request("crm", "")),
             ("role", request("crm", "agent")),
             ("role", request("crm", "node")),
+            ("scopes[0]", CreateTokenRequest { scopes: vec![value.clone()], ..valid() }),
+            ("scopes[0]", CreateTokenRequest { scopes: vec![String::new()], ..valid() }),
             ("expires_at_ms", CreateTokenRequest { expires_at_ms: NOW, ..valid() }),
             (
                 "requests_per_minute",

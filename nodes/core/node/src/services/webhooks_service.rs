@@ -1,13 +1,18 @@
 //! The `Webhooks` gRPC service: the status of webhooks, their delivery logs, replay and tests.
 
+mod secrets;
+
 use std::collections::BTreeMap;
 
+use api_types::token_scopes::Scope;
 use api_types::worker_tasks::{WorkerTask, webhooks};
 use proto::v1::{
-    EnableWebhookReply, EnableWebhookRequest, ListWebhookDeliveriesRequest, ListWebhooksRequest,
-    ReplayWebhookReply, ReplayWebhookRequest, TestWebhookRequest, WebhookDeliveryList,
-    WebhookDeliveryState, WebhookList, WebhookReplayBatch, WebhookState, WebhookStatus,
-    WebhookTask, WebhookTestResult, webhooks_server,
+    DeleteWebhookAuthorizationRequest, EnableWebhookReply, EnableWebhookRequest,
+    ListWebhookDeliveriesRequest, ListWebhooksRequest, ReplayWebhookReply, ReplayWebhookRequest,
+    SetWebhookAuthorizationRequest, SetWebhookSigningKeyRequest, TestWebhookRequest,
+    WebhookAuthorization, WebhookDeliveryList, WebhookDeliveryState, WebhookList,
+    WebhookReplayBatch, WebhookSigningKey, WebhookState, WebhookStatus, WebhookTask,
+    WebhookTestResult, webhooks_server,
 };
 use tonic::{Request, Response, Status};
 
@@ -20,8 +25,9 @@ use super::{
 use crate::{
     directory::{ConfiguredWebhook, Directory, SecretAccess},
     monotonic_clock::now_us,
+    rbac,
     task_dispatcher::WorkerTaskError,
-    webhook_delivery::{WebhookTasks, secret_error},
+    webhook_delivery::{WebhookTasks, secret_error, signing_key_error},
 };
 
 const PAGE_SIZE_DEFAULT: u32 = 100;
@@ -59,6 +65,9 @@ impl webhooks_server::Webhooks for WebhooksService {
                 (status.state, status.error) = (WebhookState::Misconfigured.into(), error);
             }
             webhooks.push(WebhookStatus {
+                has_signing_key: signing_key_error(&webhook, secret.as_deref()).is_none(),
+                authorization_origin: webhook.authorization.map(|it| it.origin).unwrap_or_default(),
+                queues: webhook.document.queues,
                 tenant: webhook.subscription.tenant,
                 name: webhook.subscription.name,
                 url: webhook.document.url,
@@ -75,8 +84,15 @@ impl webhooks_server::Webhooks for WebhooksService {
         request: Request<ListWebhookDeliveriesRequest>,
     ) -> Result<Response<WebhookDeliveryList>, Status> {
         let webhook = self.find(&request, &request.get_ref().name).await?;
+        let scopes = rbac::scopes_of(&request).to_vec();
         let filter = validate_filter(request.into_inner())?;
-        self.run(&webhook, webhooks::ListDeliveries(filter)).await.map(Response::new)
+        let mut list = self.run(&webhook, webhooks::ListDeliveries(filter)).await?;
+        for delivery in list.deliveries.iter_mut().filter(|_| !scopes.is_empty()) {
+            if !Scope::of_event(&delivery.event).is_some_and(|scope| scope.is_granted(&scopes)) {
+                delivery.body.clear();
+            }
+        }
+        Ok(Response::new(list))
     }
 
     async fn replay_webhook(
@@ -84,6 +100,7 @@ impl webhooks_server::Webhooks for WebhooksService {
         request: Request<ReplayWebhookRequest>,
     ) -> Result<Response<ReplayWebhookReply>, Status> {
         let webhook = self.find(&request, &request.get_ref().name).await?;
+        require_event_scopes(&request, &webhook)?;
         let mut request = request.into_inner();
         let times = RequestTimes::new(&self.tasks.shards, &webhook.subscription.tenant);
         request.from_ms = times.past("from", &request.from, request.from_ms).await?;
@@ -111,6 +128,36 @@ impl webhooks_server::Webhooks for WebhooksService {
             )));
         }
         Ok(Response::new(ReplayWebhookReply { replayed }))
+    }
+
+    async fn set_webhook_signing_key(
+        &self,
+        request: Request<SetWebhookSigningKeyRequest>,
+    ) -> Result<Response<WebhookSigningKey>, Status> {
+        let key = self.set_signing_key(&request).await?;
+        Ok(Response::new(WebhookSigningKey { key }))
+    }
+
+    async fn set_webhook_authorization(
+        &self,
+        request: Request<SetWebhookAuthorizationRequest>,
+    ) -> Result<Response<WebhookAuthorization>, Status> {
+        let SetWebhookAuthorizationRequest { name, value, by } = request.get_ref();
+        if value.trim().is_empty() {
+            let why = "value: the header is empty; give its whole value, such as `Bearer TOKEN`";
+            return Err(Status::invalid_argument(why));
+        }
+        let origin = self.set_authorization(&request, name, by, value.trim()).await?;
+        Ok(Response::new(WebhookAuthorization { origin }))
+    }
+
+    async fn delete_webhook_authorization(
+        &self,
+        request: Request<DeleteWebhookAuthorizationRequest>,
+    ) -> Result<Response<WebhookAuthorization>, Status> {
+        let DeleteWebhookAuthorizationRequest { name, by } = request.get_ref();
+        self.set_authorization(&request, name, by, "").await?;
+        Ok(Response::new(WebhookAuthorization::default()))
     }
 
     async fn test_webhook(
@@ -187,6 +234,16 @@ impl WebhooksService {
             .await
             .ok_or_else(not_loaded_status)?
     }
+}
+
+/// Requires that an API token may read every event that a webhook sends.
+fn require_event_scopes<T>(
+    request: &Request<T>,
+    webhook: &ConfiguredWebhook,
+) -> Result<(), Status> {
+    let events = webhook.document.events.iter();
+    let needed: Vec<Scope> = events.filter_map(|event| Scope::of_event(event)).collect();
+    rbac::require_scopes(rbac::scopes_of(request), &needed, "act on the events of this webhook")
 }
 
 /// Checks a request for deliveries, and gives its fields the form that the database expects.

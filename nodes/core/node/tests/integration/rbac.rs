@@ -305,13 +305,16 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
         ],
     ),
     (
-        "Inspect, test and replay webhooks",
+        "Inspect, test and replay webhooks, and set their secrets",
         &[
             "Webhooks/ListWebhooks",
             "Webhooks/ListWebhookDeliveries",
             "Webhooks/ReplayWebhook",
             "Webhooks/TestWebhook",
             "Webhooks/EnableWebhook",
+            "Webhooks/SetWebhookSigningKey",
+            "Webhooks/SetWebhookAuthorization",
+            "Webhooks/DeleteWebhookAuthorization",
         ],
     ),
     (
@@ -329,7 +332,10 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
     ("Download prompt", &["Sounds/Fetch"]),
     ("Search [call recordings]", &["Recordings/ListRecordings", "Recordings/GetRecording"]),
     ("Report [missed recordings]", &["History/ListMissedRecordings"]),
-    ("Play and export call recordings", &["Recordings/GetRecordingAudio"]),
+    (
+        "Play and export call recordings",
+        &["Recordings/GetRecordingAudio", "Recordings/CreateRecordingLink"],
+    ),
     (
         "Search and read the [transcripts]",
         &["Transcripts/SearchTranscripts", "Transcripts/GetRecordingTranscript"],
@@ -397,7 +403,12 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
     ("Set, list and remove secrets", &["Secrets/Set", "Secrets/List", "Secrets/Remove"]),
     (
         "Create, list and revoke [API tokens]",
-        &["Tokens/CreateToken", "Tokens/ListTokens", "Tokens/RevokeToken"],
+        &[
+            "Tokens/CreateToken",
+            "Tokens/CreateScopedToken",
+            "Tokens/ListTokens",
+            "Tokens/RevokeToken",
+        ],
     ),
     (
         "Back up and restore",

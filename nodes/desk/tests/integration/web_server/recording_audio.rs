@@ -53,8 +53,15 @@ impl Recordings for FakeRecordings {
             size_bytes: SIZE,
             sha256,
             data,
-            format: String::new(),
+            ..RecordingAudioBlock::default()
         }))
+    }
+
+    async fn create_recording_link(
+        &self,
+        _: Request<proto::v1::CreateRecordingLinkRequest>,
+    ) -> Reply<proto::v1::RecordingLink> {
+        not_used()
     }
 
     async fn list_recordings(

@@ -124,7 +124,7 @@ pub(super) async fn warn_of_inherited(cluster: &mut ClusterConnection) {
 }
 
 /// Reads a secret's value and removes the trailing newline that editors and `echo` add.
-fn read_value(file: Option<&Path>) -> Result<String, CliError> {
+pub(super) fn read_value(file: Option<&Path>) -> Result<String, CliError> {
     let read = match file {
         Some(path) => fs::read_to_string(path).map_err(|error| (path.display().to_string(), error)),
         None if is_interactive() => {

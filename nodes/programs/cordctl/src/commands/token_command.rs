@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use api_types::TenantName;
+use api_types::{TenantName, token_scopes};
 use clap::{Subcommand, builder::PossibleValuesParser, value_parser};
 use mtls::AccessRole;
 use proto::v1::{
@@ -42,6 +42,10 @@ pub(crate) enum TokenCommand {
         /// `operator`.
         #[arg(long, value_parser = PossibleValuesParser::new(AccessRole::USER_ROLES.map(AccessRole::as_str)))]
         role: String,
+        /// Limit the token to this part of its role. Repeat the flag, or separate scopes with commas.
+        /// A scope includes its `:read` form. Without a scope, the token has its whole role.
+        #[arg(long = "scope", value_name = "SCOPE", value_delimiter = ',', value_parser = PossibleValuesParser::new(token_scopes::names()))]
+        scopes: Vec<String>,
         /// Time after which the token expires, such as 12h, 90d or 52w. By default, the token is
         /// valid until you revoke it.
         #[arg(long, value_name = "DURATION", value_parser = parse_lifetime_ms)]
@@ -56,6 +60,8 @@ pub(crate) enum TokenCommand {
     /// JSON output is an array with one object for each token, with these fields:
     ///
     /// - `tenant`, `name`, `role`: The token's tenant, name and role.
+    ///
+    /// - `scopes`: The parts of the role to which the token is limited. Empty means the whole role.
     ///
     /// - `state`: `active` or `expired`.
     ///
@@ -77,7 +83,7 @@ pub(crate) enum TokenCommand {
 }
 
 pub(crate) const EXAMPLES: &str = "\
-cordctl token create crm --role supervisor
+cordctl token create crm --role supervisor --scope calls,history:read
 cordctl token create reports --role viewer --expires-in 90d --rate-limit 600
 cordctl token list
 cordctl token revoke crm
@@ -85,7 +91,7 @@ cordctl token revoke crm
 
 impl_to_json! { TokenInfo as it =>
     tenant: Tenant, name, role, state = state(it), created_at_ms, created_by: Nullable,
-    expires_at_ms: Nullable, requests_per_minute,
+    expires_at_ms: Nullable, requests_per_minute, scopes,
 }
 
 pub(crate) async fn run(
@@ -94,17 +100,22 @@ pub(crate) async fn run(
     output: OutputRenderer,
 ) -> Result<String, CliError> {
     match command {
-        TokenCommand::Create { name, role, expires_in, rate_limit } => {
+        TokenCommand::Create { name, role, scopes, expires_in, rate_limit } => {
             let request = CreateTokenRequest {
                 name,
                 role,
+                scopes,
                 expires_at_ms: expires_in.map_or(0, |ms| now_ms().saturating_add(ms)),
                 requests_per_minute: rate_limit.unwrap_or_default(),
                 by: current_user(),
                 ..CreateTokenRequest::default()
             };
             cluster.extend_timeout(CONFIRMATION_TIMEOUT);
-            let created = cluster.send("token create", request, TokensClient::create_token).await?;
+            let what = "token create";
+            let created = match request.scopes.is_empty() {
+                true => cluster.send(what, request, TokensClient::create_token).await?,
+                false => cluster.send(what, request, TokensClient::create_scoped_token).await?,
+            };
             let info = created.info.unwrap_or_default();
             let json = json_object! { created => token, info: Flatten = info };
             output.show(&json, |page| page.line(&created.token))
@@ -166,6 +177,7 @@ impl TableRow for TokenInfo {
         TableColumn::count("RATE LIMIT", |it| Some(it.requests_per_minute.into())),
         TableColumn::timestamp("CREATED", |it| Some(it.created_at_ms)),
         TableColumn::text("BY", |it| it.created_by.clone()),
+        TableColumn::text("SCOPES", |it| it.scopes.join(",")),
     ];
     const HAS_TENANT: bool = true;
 

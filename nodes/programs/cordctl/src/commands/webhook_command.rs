@@ -1,9 +1,10 @@
-//! Implements `cordctl webhook`, which shows the status and the delivery log of webhooks, replays
-//! events and sends test events.
+//! Implements `cordctl webhook`, which shows the status and the delivery log of webhooks, sets
+//! their secrets, replays events and sends test events.
 
+mod webhook_secrets;
 mod webhook_views;
 
-use std::time::Duration;
+use std::{path::PathBuf, time::Duration};
 
 use clap::{ArgGroup, Subcommand, ValueEnum};
 use proto::v1::{
@@ -23,17 +24,21 @@ use crate::{
 /// The extra time for a request that reads the history database or waits for an endpoint.
 const EXTRA_TIMEOUT: Duration = Duration::from_secs(35);
 
-/// Check, test and replay webhooks. A Webhook document configures each one.
+/// Check, test and replay webhooks, and set their secrets. A Webhook document configures each one.
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhookCommand {
     /// List webhooks with their state and backlog.
     ///
     /// JSON output is an array with one object for each webhook, with these fields:
     ///
-    /// - `tenant`, `name`, `url`, `events`: The webhook's configuration.
+    /// - `tenant`, `name`, `url`, `events`, `queues`: The webhook's configuration.
+    ///
+    /// - `has_signing_key`: True if the webhook's secret holds a valid key.
+    ///
+    /// - `authorization_origin`: The host for which the Authorization header was entered, or null.
     ///
     /// - `state`: `active`, `failing`, `disabled` (by HTTP status 410) or `misconfigured` (the
-    ///   signing secret is missing or invalid).
+    ///   signing secret is missing or invalid, or the Authorization header belongs to another host).
     ///
     /// - `error`: Why the webhook is not active.
     ///
@@ -85,6 +90,35 @@ pub(crate) enum WebhookCommand {
         #[arg(long, value_name = "TIME", group = "selection", value_parser = parse_time, allow_hyphen_values = true)]
         from: Option<TimeArg>,
     },
+    /// Generate a signing key for a webhook and print it. It cannot be shown again.
+    ///
+    /// JSON output is an object with the webhook's `name` and the `key`.
+    SetSigningKey {
+        /// Name of the webhook.
+        name: String,
+        /// Store the key in this file instead of generating one.
+        #[arg(long, value_name = "FILE")]
+        from_file: Option<PathBuf>,
+        /// Also keep signing with the current key, until you set the new key again without this flag.
+        #[arg(long)]
+        keep_current: bool,
+    },
+    /// Set the Authorization header of a webhook's requests, reading its value from stdin or a file.
+    ///
+    /// The header is sent only to the scheme, host and port of the webhook's current URL.
+    ///
+    /// JSON output is an object with the webhook's `name` and that `origin`, which is null after
+    /// --remove.
+    SetAuthorization {
+        /// Name of the webhook.
+        name: String,
+        /// Read the value, such as `Bearer 4f9a`, from this file instead of stdin.
+        #[arg(long, value_name = "FILE")]
+        from_file: Option<PathBuf>,
+        /// Stop sending the header.
+        #[arg(long, conflicts_with = "from_file")]
+        remove: bool,
+    },
     /// Send a signed `webhook.test` event now. The command fails unless the response has a 2xx status.
     ///
     /// JSON output is an object with the webhook's `name`, the event's `id`, the `http_status` and
@@ -122,6 +156,8 @@ pub(crate) enum DeliveryStateArg {
 
 pub(crate) const EXAMPLES: &str = "\
 cordctl webhook list
+cordctl webhook set-signing-key crm
+cordctl webhook set-authorization crm --from-file crm.header
 cordctl webhook test crm
 cordctl webhook deliveries crm --state retrying
 cordctl webhook replay crm --failed
@@ -165,6 +201,16 @@ pub(crate) async fn run(
             output.show(&json!({ "name": name, "replayed": replayed }), |page| {
                 page.line(format!("queued {events} again for webhook {name}"));
             })
+        }
+        WebhookCommand::SetSigningKey { name, from_file, keep_current } => {
+            let file = from_file.as_deref();
+            webhook_secrets::set_signing_key(cluster, output, &name, file, keep_current).await
+        }
+        WebhookCommand::SetAuthorization { name, remove: true, .. } => {
+            webhook_secrets::remove_authorization(cluster, output, &name).await
+        }
+        WebhookCommand::SetAuthorization { name, from_file, remove: false } => {
+            webhook_secrets::set_authorization(cluster, output, &name, from_file.as_deref()).await
         }
         WebhookCommand::Test { name } => test(cluster, output, name).await,
         WebhookCommand::Enable { name } => {

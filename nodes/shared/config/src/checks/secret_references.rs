@@ -63,12 +63,11 @@ pub(crate) fn find_uses(incoming: &[ParsedDocument]) -> Vec<SecretReference> {
             );
             let flag =
                 if tenant.is_empty() { String::new() } else { format!("--tenant {tenant} ") };
-            let warning = field_error(
-                sourced,
-                &field,
-                message,
-                format!("a secret created with `cordctl {flag}secret set {name}`"),
-            );
+            let mut allowed = format!("a secret created with `cordctl {flag}secret set {name}`");
+            if sourced.key.kind.name == "Webhook" {
+                allowed += ", or a signing key generated for the webhook";
+            }
+            let warning = field_error(sourced, &field, message, allowed);
             uses.push(SecretReference {
                 tenant: tenant.clone(),
                 name: name.to_owned(),

@@ -2,7 +2,10 @@
 
 use api_types::WebhookEventType;
 use api_types::v1::{Document, Webhook, document::Kind};
-use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
+use base64::{
+    Engine as _,
+    engine::general_purpose::{STANDARD, STANDARD_NO_PAD},
+};
 use cluster_version::Feature;
 use url::Url;
 
@@ -44,13 +47,25 @@ pub fn signing_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     }
 }
 
+/// Returns the scheme, host and port of a webhook's URL, to which its `Authorization` header is bound.
+#[must_use]
+pub fn webhook_origin(webhook: &Webhook) -> String {
+    Url::parse(&webhook.url).map(|url| url.origin().ascii_serialization()).unwrap_or_default()
+}
+
+/// Returns the signing key that consists of these random bytes.
+#[must_use]
+pub fn format_signing_key(bytes: &[u8]) -> String {
+    format!("{KEY_PREFIX}{}", STANDARD.encode(bytes))
+}
+
 pub(crate) fn parse_webhook(
     name: String,
     fields: &mut YamlFieldReader,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Webhook {
     let url = parse_url(fields, diagnostics).unwrap_or_default();
-    let secret = parse_secret_name(fields, diagnostics).unwrap_or_default();
+    let secret = parse_secret_name(&name, fields, diagnostics).unwrap_or_default();
     Webhook { name, url, secret, events: parse_events(fields, diagnostics), ..Webhook::default() }
 }
 
@@ -66,7 +81,7 @@ fn parse_url(
         _ if text.contains(['{', '}']) => "a webhook's URL cannot contain placeholders",
         _ if text.contains(char::is_whitespace) => "the URL contains a space; write it as %20",
         Ok(url) if !url.username().is_empty() || url.password().is_some() => {
-            "the URL cannot contain credentials; let the receiver verify the signature instead"
+            "the URL cannot contain credentials; set an Authorization header for the webhook instead"
         }
         Ok(url) if matches!(url.scheme(), "http" | "https") => return Some(text),
         _ => "the value is not an HTTP or HTTPS URL",
@@ -76,10 +91,17 @@ fn parse_url(
 }
 
 fn parse_secret_name(
+    webhook: &str,
     fields: &mut YamlFieldReader,
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Option<String> {
-    let node = fields.require("secret", SECRET_ALLOWED, diagnostics)?;
+    // A webhook whose name is too long for the default must name its secret.
+    let default = format!("webhook-{webhook}");
+    let node = match default.len() <= limits::NAME_CHARS_MAX {
+        true => fields.take("secret", diagnostics),
+        false => Some(fields.require("secret", SECRET_ALLOWED, diagnostics)?),
+    };
+    let Some(node) = node else { return Some(default) };
     let (name, line) = read_text(node, "secret", diagnostics)?;
     let problem = if signing_keys(&name).is_ok() {
         "the value is a signing key, which does not belong in a document"

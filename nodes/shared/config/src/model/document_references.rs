@@ -95,6 +95,9 @@ pub(crate) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
         Some(document::Kind::Category(category)) => {
             collector.list("queues", "Queue", &category.queues);
         }
+        Some(document::Kind::Webhook(webhook)) => {
+            collector.list("queues", "Queue", &webhook.queues)
+        }
         Some(document::Kind::Campaign(campaign)) => collector.campaign(campaign),
         Some(document::Kind::Centre(centre)) => collector.centre(centre),
         Some(
@@ -105,7 +108,6 @@ pub(crate) fn references(document: &Document) -> Vec<DocumentReference<'_>> {
             | document::Kind::Region(_)
             | document::Kind::Country(_)
             | document::Kind::Prompt(_)
-            | document::Kind::Webhook(_)
             | document::Kind::SmsProvider(_)
             | document::Kind::SmsTemplate(_)
             | document::Kind::EvaluationForm(_)

@@ -24,7 +24,7 @@ fn invalid_webhook_is_rejected_without_quoting_credentials() {
         ("https://", "https://me:hush@", "cannot contain credentials"),
         ("/calls", "/{caller}", "cannot contain placeholders"),
         ("crm-signing", KEY, "is a signing key"),
-        ("secret: crm-signing\n", "", "secret: required field is missing"),
+        ("secret: crm-signing", "queues: [sales]", "sales"),
         ("call.ended", "call.end", "unknown event \"call.end\" (allowed: call.offered, "),
         ("call.ended", "call.offered", "is listed twice"),
         ("call.offered, call.answered, call.ended", "", "at least one event"),
@@ -44,6 +44,12 @@ fn secret_holds_one_key_or_several_during_a_rotation() {
         assert!(signing_keys(invalid).is_err(), "{invalid:?}");
     }
     assert!(signing_keys(&[KEY; 4].join(" ")).is_err());
+}
+
+#[test]
+fn secret_is_named_after_the_webhook_by_default() {
+    let plan = check_text(&[], &WEBHOOK.replace("secret: crm-signing\n", ""));
+    assert_eq!(plan.expect("the webhook is valid").secrets[0].name, "webhook-crm");
 }
 
 #[test]

@@ -31,6 +31,7 @@ impl Outbox {
             name: "crm".into(),
             created_ms: START_MS,
             events: vec!["call.offered".into()],
+            queues: Vec::new(),
         };
         Self { database: database.clone(), webhook, now_ms: START_MS }
     }

@@ -30,6 +30,8 @@ pub(super) struct SigningEndpoint {
     context: OutboundRequestContext,
     url: Url,
     keys: Vec<hmac::Key>,
+    /// The value of the `Authorization` header. No redirect is followed, so only `url` receives it.
+    authorization: Option<String>,
     pub(super) timeout: Duration,
     pub(super) concurrency_max: u32,
 }
@@ -51,6 +53,7 @@ impl SigningEndpoint {
             context,
             url: Url::parse(&document.url).map_err(|error| format!("invalid URL: {error}"))?,
             keys: keys.iter().map(|key| hmac::Key::new(hmac::HMAC_SHA256, key)).collect(),
+            authorization: endpoint.authorization.map(|value| value.text),
             timeout: Duration::from_secs(document.timeout_seconds.into()),
             concurrency_max: document.concurrency_max,
         })
@@ -84,10 +87,13 @@ impl SigningEndpoint {
     async fn send(&self, id: &str, body: String) -> Result<Response<Incoming>, HttpError> {
         let timestamp = (now_ms() / 1_000).to_string();
         let signature = signatures(&self.keys, id, &timestamp, &body);
-        let request = OutboundHttpRequest::post_json(self.url.clone(), body)
+        let mut request = OutboundHttpRequest::post_json(self.url.clone(), body)
             .with_header("webhook-id", id)?
             .with_header("webhook-timestamp", &timestamp)?
             .with_header("webhook-signature", &signature)?;
+        if let Some(value) = &self.authorization {
+            request = request.with_header("authorization", value)?;
+        }
         self.client.send_once(&request, &self.context).await
     }
 }

@@ -49,8 +49,19 @@ impl TestWebhook {
         Self {
             database: database.clone(),
             sender: Arc::new(WebhookSender::new(&direct_transport(), None)),
-            webhook: WebhookSubscription { tenant, name, created_ms: 1, events },
-            endpoint: WebhookEndpoint { document: Some(document), context, sending_ms: 60_000 },
+            webhook: WebhookSubscription {
+                tenant,
+                name,
+                created_ms: 1,
+                events,
+                queues: Vec::new(),
+            },
+            endpoint: WebhookEndpoint {
+                document: Some(document),
+                context,
+                authorization: None,
+                sending_ms: 60_000,
+            },
             batches: 0,
         }
     }

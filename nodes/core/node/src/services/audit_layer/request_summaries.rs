@@ -49,9 +49,16 @@ pub(super) fn summarise(request: &AuditedRequest) -> Option<AuditRequestSummary>
         }
         AuditedRequest::MessagesChange(request) => change_voicemail(request),
         AuditedRequest::ClusterChangeNode(request) => change_node(request),
-        AuditedRequest::TokensCreateToken(request) => {
+        AuditedRequest::TokensCreateToken(request)
+        | AuditedRequest::TokensCreateScopedToken(request) => {
             let role = AccessRole::parse_user_role(&request.role).map_or("?", AccessRole::as_str);
-            change_token(&request.name, &format!("create with role {role}"), &request.by)
+            let mut scopes = api_types::token_scopes::names();
+            scopes.retain(|name| request.scopes.iter().any(|scope| scope == name));
+            let action = match scopes.is_empty() {
+                true => format!("create with role {role}"),
+                false => format!("create with role {role} and scopes {}", scopes.join(", ")),
+            };
+            change_token(&request.name, &action, &request.by)
         }
         AuditedRequest::TokensRevokeToken(request) => {
             change_token(&request.name, "revoke", &request.by)

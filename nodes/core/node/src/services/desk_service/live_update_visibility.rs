@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use api_types::token_scopes;
 use auth::AuthenticatedUser;
 use live_views::{Access, Row, RowData, Scope, Viewer, Visibility};
 use mtls::AccessRole;
@@ -57,7 +58,9 @@ impl LiveUpdateFilter {
                     || self.calls && self.access.has_call(agents, &call.queue)
             }
             RowData::Voicemail(voicemail) => {
-                self.access.has_voicemail(&voicemail.queue, &voicemail.agent)
+                let scopes = self.user.as_ref().map_or(&[][..], |user| user.token_scopes());
+                token_scopes::Scope::VoicemailRead.is_granted(scopes)
+                    && self.access.has_voicemail(&voicemail.queue, &voicemail.agent)
             }
         };
         if is_visible { Visibility::Full } else { Visibility::Hidden }

@@ -33,6 +33,8 @@ pub(super) struct PlaybackAudit {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Playback {
     recording: u64,
+    /// The ID of the recording link, if the client uses one.
+    link: Option<u64>,
     tenant: String,
     user: String,
     role: String,
@@ -62,6 +64,7 @@ impl PlaybackAudit {
         let identity = caller.and_then(|caller| caller.identity.as_ref());
         let playback = Playback {
             recording: id,
+            link: super::links::link_of(request).map(|link| link.id),
             tenant: tenant.to_owned(),
             user: identity.map_or_else(|| "somebody".to_owned(), |it| it.name.clone()),
             role: identity.map_or_else(|| "none".to_owned(), |it| it.role.to_string()),
@@ -71,11 +74,12 @@ impl PlaybackAudit {
             return Ok(());
         }
         let action = if starts_download { "download" } else { "play" };
+        let link = playback.link.map(|id| format!(" with link {id:016x}")).unwrap_or_default();
         let record = AuditLine {
             who: playback.user.clone(),
             role: playback.role.clone(),
             method: "Recordings.GetRecordingAudio".to_owned(),
-            subject: format!("tenant {tenant}, recording {id:016x}: {action}"),
+            subject: format!("tenant {tenant}, recording {id:016x}: {action}{link}"),
             outcome: "done".to_owned(),
             from: playback.address.clone(),
             ..AuditLine::default()
@@ -120,7 +124,7 @@ mod tests {
 
     fn playback(recording: u64, user: &str) -> Playback {
         let [tenant, user, role, address] = ["main", user, "admin", "::1"].map(str::to_owned);
-        Playback { recording, tenant, user, role, address }
+        Playback { recording, link: None, tenant, user, role, address }
     }
 
     #[test]

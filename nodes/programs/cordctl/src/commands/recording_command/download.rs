@@ -144,6 +144,7 @@ impl AudioFile {
                 sha256: recording.sha256.clone(),
                 starts_download: offset == 0,
                 original,
+                ..GetRecordingAudioRequest::default()
             };
             let data =
                 cluster.send(what, request, RecordingsClient::get_recording_audio).await?.data;

@@ -13,6 +13,7 @@ impl_to_json! { WebhookStatus as it =>
     tenant: Tenant, name, url, events, state = it.state().word(), error: Nullable, backlog,
     oldest_queued_at_ms: Nullable = it.oldest_queued_ms,
     last_success_at_ms: Nullable = it.last_success_ms,
+    queues, has_signing_key, authorization_origin: Nullable,
 }
 
 impl_to_json! { WebhookDelivery as it =>

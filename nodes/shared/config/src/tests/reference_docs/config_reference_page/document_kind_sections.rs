@@ -103,7 +103,7 @@ pub(super) fn flat_kind(kind_name: &str) -> Vec<ReferenceTableRow> {
 
             vec![
                 row("url", "Webhook.url", url()).required(),
-                row("secret", "Webhook.secret", name()).required(),
+                row("secret", "Webhook.secret", name()),
                 row("events", "Webhook.events", one_or_more(words(events), None)).required(),
             ]
         }
