@@ -19,6 +19,8 @@ use config::TimeZone;
 pub struct ExistingDocuments {
     /// The resources of the imported kind.
     by_name: HashMap<String, Document>,
+    /// The names of the tenant's agents, by case-folded login name.
+    by_login_name: HashMap<String, String>,
     /// The resources of the other kinds, by tenant and kind.
     references: HashMap<String, HashMap<&'static str, ReferenceIndex>>,
     /// The tenant in which the import creates new resources. It is empty for the default tenant.
@@ -51,6 +53,10 @@ impl ExistingDocuments {
             let Some(key) = config::key(&document) else { continue };
             let is_in_tenant = document.tenant == existing.tenant;
             if key.kind.name == import_kind.document_kind() {
+                if let Some(login_name) = login_name(&document).filter(|_| is_in_tenant) {
+                    let folded = config::fold_login_name(login_name);
+                    existing.by_login_name.insert(folded, key.name.clone());
+                }
                 // Names of per-tenant resources, such as callers, can repeat across tenants, so
                 // only those of the selected tenant are used.
                 if is_in_tenant || key.kind.scope != DocumentScope::Tenant {
@@ -87,6 +93,17 @@ impl ExistingDocuments {
     /// Returns the name and title of each resource of the imported kind.
     pub(super) fn titles(&self) -> impl Iterator<Item = (&str, &str)> {
         self.by_name.iter().map(|(name, document)| (name.as_str(), document.title.as_str()))
+    }
+
+    /// Returns the name of the tenant's agent who has this login name, in any case.
+    pub(super) fn agent_by_login_name(&self, login_name: &str) -> Option<&str> {
+        self.by_login_name.get(&config::fold_login_name(login_name)).map(String::as_str)
+    }
+
+    /// Returns whether the named agent has a login name or belongs to another tenant.
+    pub(super) fn is_another_user(&self, name: &str) -> bool {
+        let user = self.by_name.get(name);
+        user.is_some_and(|user| login_name(user).is_some() || user.tenant != self.tenant)
     }
 
     /// Returns the phone numbers, prefixes or extension of the named resource.
@@ -135,6 +152,13 @@ impl ExistingDocuments {
             let entries = fields.filter(|(_, value)| !value.is_empty());
             entries.map(|(field, value)| (field.to_owned(), value.into())).collect()
         })
+    }
+}
+
+fn login_name(document: &Document) -> Option<&str> {
+    match &document.kind {
+        Some(Kind::Agent(agent)) if !agent.login_name.is_empty() => Some(&agent.login_name),
+        _ => None,
     }
 }
 

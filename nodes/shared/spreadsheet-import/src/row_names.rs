@@ -90,7 +90,9 @@ impl<'a> RowNames<'a> {
     /// Returns the name of the resource that a row describes, and removes the cells that hold names
     /// from the row.
     pub(super) fn take(&mut self, row: &mut RowTexts<'_>) -> Result<RowName, CellError> {
-        let [login, name, title, company] = [Login, Name, Title, Company].map(|it| row.take(it));
+        let login_name = self.mark_login_name(row);
+        let login = if login_name.is_none() { row.take(Login) } else { None };
+        let [name, title, company] = [Name, Title, Company].map(|it| row.take(it));
         let parts = [GivenName, MiddleName, FamilyName].map(|column| row.take(column));
         let stated = |name, title| RowName { name, title, instead_of: None };
         let title = match self.import_kind {
@@ -102,9 +104,12 @@ impl<'a> RowNames<'a> {
             ImportKind::Agents if self.has_logins && name.is_some() => {
                 return Ok(stated(name.unwrap_or_default(), title));
             }
-            ImportKind::Agents => match (login, title.or_else(|| full_name(name, parts))) {
-                (Some(login), title) => return Ok(stated(login, title)),
-                (None, title) => title,
+            ImportKind::Agents => match (login, login_name, title.or_else(|| full_name(name, parts))) {
+                (Some(login), _, title) => return Ok(stated(login, title)),
+                (None, Some(login_name), title) => {
+                    return Ok(stated(self.agent_for(&login_name, title.as_deref()), title));
+                }
+                (None, None, title) => title,
             },
             ImportKind::Calendars => match (&self.existing.explicit_name, name) {
                 (None, Some(name)) => Some(name),
@@ -122,6 +127,31 @@ impl<'a> RowNames<'a> {
             ImportKind::Regions => name,
         };
         Ok(title.map(|title| self.derive(title, row)).unwrap_or_default())
+    }
+
+    /// Makes a login that is an e-mail address, or an existing `login_name`, fill that field instead of
+    /// naming the agent. Returns that login.
+    fn mark_login_name(&self, row: &mut RowTexts<'_>) -> Option<String> {
+        let cell = row.get_mut(Login).filter(|cell| {
+            cell.text.contains('@') || self.existing.agent_by_login_name(&cell.text).is_some()
+        })?;
+        cell.field = "login_name";
+        Some(cell.text.clone())
+    }
+
+    /// Returns the name of the agent who has a login name, or else derives one from the person's name.
+    fn agent_for(&mut self, login_name: &str, title: Option<&str>) -> String {
+        if let Some(name) = self.existing.agent_by_login_name(login_name) {
+            return name.to_owned();
+        }
+        let person = title.or_else(|| login_name.split('@').next()).unwrap_or_default();
+        loop {
+            // A namesake who has another login name is another person.
+            let name = self.generator.generate(person, |_| false).name;
+            if !self.existing.is_another_user(&name) {
+                return name;
+            }
+        }
     }
 
     /// Derives a resource's name from its title.

@@ -503,3 +503,14 @@ fn amazon_connect_users_are_recognised() {
     assert_eq!(imported.documents, expected);
     assert_mentions(&imported.warnings, "no team was set for \"Basic Routing Profile\"");
 }
+
+#[test]
+fn email_logins_become_login_names_and_find_their_agents_again() {
+    let existing = "{kind: Agent, name: a17, login_name: Ben@example.com}
+--- {kind: Agent, name: anna-meyer, title: Anna Meyer, login_name: anna@example.com}";
+    let text = "Login,Full name\nben@example.com,Ben Roth\nanna.m@example.com,Anna Meyer\ncleo@example.com,\n";
+    let imported = import_into(ImportKind::Agents, text, existing).documents;
+    assert_eq!(names(&imported), ["a17", "anna-meyer-2", "cleo"]);
+    assert_eq!(imported[0]["title"], "Ben Roth");
+    assert_eq!(imported[1]["login_name"], "anna.m@example.com");
+}
