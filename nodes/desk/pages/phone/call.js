@@ -218,10 +218,10 @@ export class Call {
     const problem = this.#quality.evaluate(stats, !this.muted);
     network.update(stats);
     const [previous, { disconnected, askedForOpus }] = [this.qualityProblem, this.#rtc];
-    this.qualityProblem = disconnected || !userAgent.registered ? 'disconnected' : problem;
+    this.qualityProblem = disconnected || !userAgent.connected ? 'disconnected' : problem;
     if (this.qualityProblem !== previous) onChange();
 
-    if (!userAgent.registered || !this.confirmed) return;
+    if (!userAgent.connected || !this.confirmed) return;
     if (disconnected) await this.#renegotiate('connection');
     else if (askedForOpus !== network.isPoor) await this.#renegotiate('codec');
   }

@@ -68,7 +68,7 @@ export class Phone extends EventTarget {
       if (!isEmbedded && globalThis.Notification?.permission === 'default') void Notification.requestPermission();
     };
     for (const event of ['pointerdown', 'keydown']) addEventListener(event, onGesture, { once: true });
-    addEventListener('online', () => { if (this.#userAgent?.registered) this.#userAgent.transport.keepAlive(); });
+    addEventListener('online', () => { if (this.#userAgent?.connected) this.#userAgent.transport.keepAlive(); });
     addEventListener('storage', ({ key }) => { if (key === STORAGE_KEY && !this.#userAgent) this.#update(); });
   }
 
@@ -180,10 +180,10 @@ export class Phone extends EventTarget {
     let pendingInvite = parse(saved?.invite ?? '');
     const userAgent = this.#userAgent = new UserAgent({ ...this, url, address, isEmbedded: this.#isEmbedded }, {
       onChange: () => this.#update(),
-      onRegistered: (sameGateway) => {
+      onConnected: (sameGateway) => {
         const invite = sameGateway ? pendingInvite : null;
         pendingInvite = null;
-        this.#activate();
+        if (userAgent.registered) this.#activate();
         if (invite && saved?.dialog) return void this.#call?.repeatAnswer(new ServerTransaction(invite, userAgent.transactions.send));
         if (invite) userAgent.transactions.handleRequest(invite);
         void this.#call?.resume(sameGateway);

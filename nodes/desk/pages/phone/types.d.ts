@@ -84,8 +84,8 @@ export interface UserAgentConfig {
 
 export interface UserAgentCallbacks {
   onChange: () => void;
-  /** Called after registering over a new connection. `sameGateway` is true if the gateway is the same as before. */
-  onRegistered: (sameGateway: boolean) => void;
+  /** Called when the phone becomes registered, or is refused on a new connection. `sameGateway` is true if the gateway is the same as before. */
+  onConnected: (sameGateway: boolean) => void;
   onRequest: (transaction: ServerTransaction) => void;
 }
 

@@ -19,12 +19,14 @@ const AUTH_RETRY_MS = 30_000;
 export class UserAgent {
   /** Whether the phone is registered and can make and receive calls. */
   registered = false;
+  /** Whether a gateway has responded on the current connection. That is enough to continue a call. */
+  connected = false;
   authFailed = false;
   #callId = randomToken();
   #tag = randomToken();
   #cseq = 0;
-  /** The URL of the gateway at which the phone last registered. */
-  #registeredUrl = '';
+  /** The URL of the gateway that last responded to a REGISTER. */
+  #connectedUrl = '';
   /** A counter that is used to ignore responses to superseded REGISTER requests. */
   #generation = 0;
   #cancelTimer = () => {};
@@ -41,7 +43,7 @@ export class UserAgent {
         this.transactions.secure = this.transport.url.startsWith('wss:');
         void this.#register();
       },
-      onClose: () => this.#setRegistered(false),
+      onClose: () => this.#setDisconnected(),
       onMessage: (text) => {
         const message = parse(text);
         if (message?.status) this.transactions.handleResponse(message);
@@ -49,7 +51,7 @@ export class UserAgent {
       },
       createProbe: () => this.transactions.serializeWithVia(this.#createRequest('OPTIONS', ++this.#cseq)),
     });
-    this.#registeredUrl = this.transport.url = url;
+    this.#connectedUrl = this.transport.url = url;
     this.transactions = new TransactionLayer((text) => this.transport.send(text), callbacks.onRequest);
   }
 
@@ -68,7 +70,7 @@ export class UserAgent {
   /** Closes the connection without unregistering, because another tab now uses the same contact address. */
   close() {
     this.transport.close();
-    this.#setRegistered(false);
+    this.#setDisconnected();
   }
 
   /**
@@ -126,18 +128,27 @@ export class UserAgent {
       // The response lists all of the agent's bindings, so find this phone's (RFC 3261 10.2.4).
       const binding = response.getAll('contact').find((value) => value.startsWith(this.contact)) ?? '';
       this.#cancelTimer = startTimer((+headerParam(binding, 'expires') || EXPIRES_SECONDS) * 800, () => void this.#register());
-      this.transport.failures = 0;
       if (this.registered) return;
-      const sameGateway = this.#registeredUrl === this.transport.url;
-      this.#registeredUrl = this.transport.url;
-      this.transactions.resendPending();
       this.#setRegistered(true);
-      this.callbacks.onRegistered(sameGateway);
-    } else {
-      if (!this.authFailed) this.transport.failOver();
+    } else if (this.authFailed) {
       this.#setRegistered(false);
-      if (this.authFailed) this.#cancelTimer = startTimer(AUTH_RETRY_MS, () => void this.#register());
+      this.#cancelTimer = startTimer(AUTH_RETRY_MS, () => void this.#register());
+      // A deactivated user cannot register, but their dialog needs no credentials, so their call continues on a new connection.
+      if (this.connected) return;
+    } else {
+      this.transport.failOver();
+      return this.#setDisconnected();
     }
+
+    const sameGateway = this.#connectedUrl === this.transport.url;
+    [this.connected, this.#connectedUrl, this.transport.failures] = [true, this.transport.url, 0];
+    this.transactions.resendPending();
+    this.callbacks.onConnected(sameGateway);
+  }
+
+  #setDisconnected() {
+    this.connected = false;
+    this.#setRegistered(false);
   }
 
   /** @param {boolean} registered */
