@@ -91,7 +91,7 @@ function DocumentTable({ kind, listRoute, list }: { kind: string, listRoute: str
   const isLocal = list.total === list.documents.length;
 
   // The text of each row is built once, rather than for each keystroke.
-  const texts = useMemo(() => list.documents.map((document) => foldForSearch([document.name, ...columns.map((column) => column.value?.(document))].join('\n'))), [list, columns]);
+  const texts = useMemo(() => list.documents.map((document) => foldForSearch([document.name, document.login_name, ...columns.map((column) => column.value?.(document))].join('\n'))), [list, columns]);
   const localRows = useMemo(() => {
     const words = foldForSearch(search).split(/\s+/);
     return list.documents.filter((_document, index) => words.every((word) => texts[index]?.includes(word)));

@@ -15,13 +15,13 @@ export interface FormLayout {
 
 export const FORM_LAYOUTS: Record<string, FormLayout> = {
   Agent: {
-    primary: ['email', 'role', 'team', 'extension', 'leads', 'queues', 'skills'],
+    primary: ['email', 'login_name', 'role', 'team', 'extension', 'leads', 'queues', 'skills'],
     groups: {
       phone: ['password', 'phone', 'contact', 'srtp', 'ring_all_contacts', 'capacity'],
       externalCalls: ['calls_out', 'number', 'calls_out_max', 'minutes_out_max'],
       voicemailAndRecording: ['mail_to', 'recording'],
     },
-    notCopied: ['ha1_md5', 'ha1_sha256', 'extension', 'phone', 'contact', 'sso_name', 'email', 'deactivated', 'mail_to', 'number'],
+    notCopied: ['ha1_md5', 'ha1_sha256', 'extension', 'phone', 'contact', 'login_name', 'sso_name', 'email', 'deactivated', 'mail_to', 'number'],
   },
   Queue: {
     primary: ['strategy', 'ring_seconds', 'wrap_up_seconds', 'service_level_seconds', 'schedule', 'closed', 'skills'],

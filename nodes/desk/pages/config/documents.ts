@@ -189,5 +189,5 @@ export async function deleteDocuments(kind: string, names: readonly string[], { 
 
 /** Returns whether a change was refused because the configuration is no longer at version `base`. */
 export function isStale(reply: ApplyReply, base: number): boolean {
-  return reply.errors.length > 0 && reply.version !== base;
+  return reply.errors.some(({ document }) => document === `version ${base}`);
 }

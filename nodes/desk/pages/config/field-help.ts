@@ -3,6 +3,11 @@ import type { Translations } from '../i18n.ts';
 /** Short help for the commonly used fields, by `section.key` or by key. The other fields show their description from the reference, which `reference-help/` translates. */
 export const FIELD_HELP: Record<string, Translations> = {
   'agent.email': ['Receives the invitation and password reset links.', 'Erhält die Einladung und Links zum Zurücksetzen des Passworts.', 'Сюда приходят приглашение и ссылки для сброса пароля.'],
+  'agent.login_name': [
+    'Another name to log in with, such as the e-mail address. You can change it at any time.',
+    'Ein weiterer Name für die Anmeldung, etwa die E-Mail-Adresse. Sie können ihn jederzeit ändern.',
+    'Ещё одно имя для входа, например адрес эл. почты. Его можно изменить в любое время.',
+  ],
   'centre.embed_origins': [
     'The origins of your CRM, such as https://crm.example.com. They can act as every agent who logs in to the embedded phone.',
     'Die Origins Ihres CRM, etwa https://crm.example.com. Sie können als jeder Agent handeln, der sich im eingebetteten Telefon anmeldet.',

@@ -140,6 +140,7 @@ export const FIELD_LABELS: Record<string, Translations> = {
   staffing_teams: ['Teams that may staff the queue', 'Teams, die die Warteschlange besetzen dürfen', 'Команды, которым можно обслуживать очередь'],
   leads: ['Supervised teams', 'Betreute Teams', 'Подчинённые команды'],
   contact: ['Static SIP URI', 'Feste SIP-URI', 'Постоянный SIP URI'],
+  login_name: ['Username', 'Benutzername', 'Имя пользователя'],
   sso_name: ['SSO identity', 'SSO-Kennung', 'Идентификатор SSO'],
   'agent.email': ['E-mail address', 'E-Mail-Adresse', 'Адрес эл. почты'],
   deactivated: ['Deactivated', 'Deaktiviert', 'Деактивирован'],

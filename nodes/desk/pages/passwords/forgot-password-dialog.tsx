@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { ApiError, rpc } from '../api/client.ts';
+import { loginTenant } from '../shell/sso.ts';
 import { Button } from '../ui/button.tsx';
 import { Dialog, FormDialog, showDialog } from '../ui/dialog.tsx';
 import { errorMessage } from '../ui/errors.tsx';
@@ -26,7 +27,7 @@ function ForgotPasswordDialog({ initialAccount, onClose }: { initialAccount: str
   async function request(): Promise<void> {
     setState({ isBusy: true });
     try {
-      await rpc('Users/RequestPasswordReset', { account });
+      await rpc('Users/RequestPasswordReset', { account, tenant: loginTenant() || undefined });
       setState({ isRequested: true });
     } catch (error) {
       setState({ error: (error instanceof ApiError && ERRORS[error.code]) || errorMessage(error) });

@@ -46,7 +46,7 @@ function ChangePasswordDialog({ session, onClose }: { session: Session, onClose:
   return (
     <FormDialog title={t.changePassword} action={t.changePassword} error={errors.form} disabled={isBusy} onClose={onClose} onSubmit={submit}>
       {/* Password managers read this field to find the entry that they should update. */}
-      <input hidden readOnly autocomplete="username" value={loginName(session)} />
+      <input hidden readOnly autocomplete="username" value={session.login_name || loginName(session)} />
       <PasswordField label={t.currentPassword} autocomplete="current-password" value={current} onChange={setCurrent} error={errors.current} isVisible={isVisible} />
       <PasswordField label={t.newPassword} help={t.lengthHelp(PASSWORD_LENGTH_MIN)} value={password} onChange={setPassword} error={errors.password} isVisible={isVisible} />
       <PasswordField label={t.repeatPassword} value={repeated} onChange={setRepeated} error={errors.repeated} isVisible={isVisible} />

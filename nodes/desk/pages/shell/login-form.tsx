@@ -8,7 +8,7 @@ import { errorMessage } from '../ui/errors.tsx';
 import { Field } from '../ui/field.tsx';
 import { useQuery } from '../ui/hooks.ts';
 import { t } from './messages.ts';
-import { ssoErrorMessage, ssoProviders, startSsoLogin } from './sso.ts';
+import { loginTenant, ssoErrorMessage, ssoProviders, startSsoLogin } from './sso.ts';
 
 /** SSO users cannot log in without their button, so a failed request for the providers is repeated. */
 const PROVIDERS_RETRY_MS = 5000;
@@ -39,7 +39,7 @@ export function LoginForm({ message, fixedName, onLogin, onSso = startSsoLogin }
     event.preventDefault();
     setBusy(true);
     try {
-      onLogin(await rpc('Desk/LogIn', { name: name.current?.value.trim(), password: password.current?.value }));
+      onLogin(await rpc('Desk/LogIn', { name: name.current?.value.trim(), password: password.current?.value, tenant: loginTenant() || undefined }));
     } catch (failure) {
       setError((failure instanceof ApiError && LOGIN_ERRORS[failure.code]) || errorMessage(failure));
       password.current?.select();

@@ -13,7 +13,7 @@ const RETURN_PAGE_KEY = 'wanted';
 export const SSO_WINDOW_HASH = '#sso-window';
 
 /** Returns the tenant to log in to. The browser remembers it after one visit with `?tenant=acme`. */
-function tenant(): string {
+export function loginTenant(): string {
   const fromUrl = new URLSearchParams(location.search).get('tenant');
   if (fromUrl !== null) localStorage.setItem('tenant', fromUrl);
   return localStorage.getItem('tenant') ?? '';
@@ -21,12 +21,12 @@ function tenant(): string {
 
 /** Returns the titles of the available SSO providers. */
 export async function ssoProviders(): Promise<string[]> {
-  return (await rpc('Desk/ListLogIns', { tenant: tenant() })).providers.map((provider) => provider.title);
+  return (await rpc('Desk/ListLogIns', { tenant: loginTenant() })).providers.map((provider) => provider.title);
 }
 
 /** Redirects the browser to the SSO provider. */
 export async function startSsoLogin(): Promise<void> {
-  const { url } = await rpc('Desk/BeginLogIn', { tenant: tenant() });
+  const { url } = await rpc('Desk/BeginLogIn', { tenant: loginTenant() });
   sessionStorage.setItem(RETURN_PAGE_KEY, location.hash);
   location.assign(url);
 }
