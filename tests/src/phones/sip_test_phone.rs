@@ -261,15 +261,20 @@ impl SipTestPhone {
     /// Registers as this user and stores the password for later digest challenges. Fails if the
     /// registration is not accepted.
     pub fn register(&self, gateway: SocketAddr, user: &str, password: &str) -> anyhow::Result<()> {
-        let mut agent = self.agent();
-        let id = agent.register(gateway, user, password);
-        agent.outbox.flush(&self.socket);
-        drop(agent);
+        let id = self.send_register(gateway, user, password);
         self.wait(&id, "the phone is registered", |call| {
             call.response_to("REGISTER") == Some(200)
         })?;
         self.remove_call(&id);
         Ok(())
+    }
+
+    /// Sends a REGISTER without waiting for its response, and returns its Call-ID.
+    pub fn send_register(&self, gateway: SocketAddr, user: &str, password: &str) -> String {
+        let mut agent = self.agent();
+        let id = agent.register(gateway, user, password);
+        agent.outbox.flush(&self.socket);
+        id
     }
 
     /// Performs an attended transfer that connects the remote parties of two calls (RFC 3515 with

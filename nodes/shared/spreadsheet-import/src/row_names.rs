@@ -104,13 +104,15 @@ impl<'a> RowNames<'a> {
             ImportKind::Agents if self.has_logins && name.is_some() => {
                 return Ok(stated(name.unwrap_or_default(), title));
             }
-            ImportKind::Agents => match (login, login_name, title.or_else(|| full_name(name, parts))) {
-                (Some(login), _, title) => return Ok(stated(login, title)),
-                (None, Some(login_name), title) => {
-                    return Ok(stated(self.agent_for(&login_name, title.as_deref()), title));
+            ImportKind::Agents => {
+                match (login, login_name, title.or_else(|| full_name(name, parts))) {
+                    (Some(login), _, title) => return Ok(stated(login, title)),
+                    (None, Some(login_name), title) => {
+                        return Ok(stated(self.agent_for(&login_name, title.as_deref()), title));
+                    }
+                    (None, None, title) => title,
                 }
-                (None, None, title) => title,
-            },
+            }
             ImportKind::Calendars => match (&self.existing.explicit_name, name) {
                 (None, Some(name)) => Some(name),
                 (explicit, _) => Some(explicit.as_ref().unwrap_or(&self.existing.file).clone()),

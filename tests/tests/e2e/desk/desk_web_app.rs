@@ -8,6 +8,7 @@ mod alerts;
 mod campaigns;
 mod codecs;
 mod contacts;
+mod deactivation;
 mod embedded_phone;
 mod health;
 mod ivr;
@@ -57,8 +58,20 @@ fn run_browser_script(
     cluster: &mut DevCluster,
     name: &str,
     argument: &str,
-    mut on_request: impl FnMut(&mut DevCluster, &str) -> anyhow::Result<()>,
+    on_request: impl FnMut(&mut DevCluster, &str) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
+    run_script_with_fixture(cluster, |cluster| cluster, name, argument, on_request)
+}
+
+/// Runs a browser test script like [`run_browser_script`], for a fixture that contains the cluster.
+fn run_script_with_fixture<F>(
+    fixture: &mut F,
+    cluster_of: fn(&mut F) -> &mut DevCluster,
+    name: &str,
+    argument: &str,
+    mut on_request: impl FnMut(&mut F, &str) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let cluster = cluster_of(fixture);
     let output = cluster.dir().join("story.out");
     let mut script = Command::new("node")
         .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("browser/{name}.mjs")))
@@ -75,7 +88,7 @@ fn run_browser_script(
         // Lines without the `please: ` prefix are log output from the script's libraries and
         // are ignored.
         if let Some(request) = line?.strip_prefix("please: ") {
-            on_request(cluster, request)?;
+            on_request(fixture, request)?;
             writeln!(
                 script
                     .stdin
@@ -90,7 +103,7 @@ fn run_browser_script(
         script.wait()?.success() && done.is_ok(),
         "{done:?}\n{}\n{}",
         fs::read_to_string(output)?,
-        cluster.logs()
+        cluster_of(fixture).logs()
     );
     Ok(())
 }

@@ -168,3 +168,51 @@ async fn waiting_logins_use_up_no_limit_and_concurrent_guesses_do() -> Result<()
     assert_eq!(wrong.await, [10, 30]);
     Ok(())
 }
+
+/// Returns a snapshot in which `anna` has the SIP password `sip` and this login name.
+fn with_login_name(login_name: &str) -> AuthConfigSnapshot {
+    let snapshot = snapshot("sip", "");
+    let mut anna = snapshot.documents.find("Agent", "", "anna").cloned();
+    if let Some(document::Kind::Agent(agent)) = anna.as_mut().and_then(|it| it.kind.as_mut()) {
+        login_name.clone_into(&mut agent.login_name);
+    }
+    AuthConfigSnapshot { documents: Arc::new(anna.into_iter().collect()), ..snapshot }
+}
+
+#[tokio::test]
+async fn login_name_can_change_without_ending_the_session() -> Result<(), Status> {
+    let auth = authenticator(with_login_name("Anna@example.com"));
+    let (user, token) = auth.log_in("anna@EXAMPLE.com", "", "sip", None, NOW).await?;
+    assert_eq!(user.name, "anna");
+
+    auth.update(with_login_name("berg@example.com"));
+    assert_eq!(auth.authenticate(&token, NOW)?.login_name(), "berg@example.com");
+    auth.log_in("anna@example.com", "", "sip", None, NOW).await.expect_err("the name has changed");
+    auth.log_in("berg@example.com", "", "sip", None, NOW).await?;
+    auth.log_in("anna", "", "sip", None, NOW).await.map(drop)
+}
+
+#[tokio::test]
+async fn all_usernames_of_a_user_share_one_rate_limit() {
+    let auth = authenticator(with_login_name("anna@example.com"));
+    let mut code = Code::Unauthenticated;
+    while code == Code::Unauthenticated {
+        let refused = auth.log_in("ANNA@example.com", "", "wrong", None, NOW).await;
+        code = refused.expect_err("the password is wrong").code();
+    }
+    let refused = auth.log_in("anna", "", "sip", None, NOW).await.expect_err("anna must wait");
+    assert_eq!(refused.code(), Code::ResourceExhausted);
+}
+
+#[test]
+fn sso_claim_matches_the_login_name_instead_of_the_name() {
+    let auth = authenticator(with_login_name("a.berg@example.com"));
+    let provider = proto::v1::Provider { domain: "example.com".into(), ..Default::default() };
+    let matched = |claim: &str| {
+        let (name, subject) = (claim.to_owned(), "1".to_owned());
+        let account = proto::v1::OidcAccount { name, subject, is_verified: true };
+        auth.match_account(TenantName::DEFAULT, &provider, &account).ok().map(|it| it.agent)
+    };
+    assert_eq!(matched("A.Berg@example.com").as_deref(), Some("anna"));
+    assert_eq!(matched("anna@example.com"), None);
+}

@@ -148,4 +148,32 @@ mod tests {
         bind(&mut with_anna(Feature::SsoBindings.since() - 1), "", "https://a", "1")
             .expect_err("the entry is rejected at an older cluster version");
     }
+
+    #[test]
+    fn account_moves_to_a_new_agent_only_from_a_deactivated_one() {
+        let user = |name: &str, deactivated: bool| {
+            let agent = Agent { name: name.into(), deactivated, ..Agent::default() };
+            vec![Document { kind: Some(document::Kind::Agent(agent)), ..Document::default() }]
+        };
+        let binding = |agent: &str| SsoBinding {
+            agent: agent.into(),
+            issuer: "issuer".into(),
+            subject: "1".into(),
+            ..SsoBinding::default()
+        };
+        let mut directory = with_anna(Feature::UserAccounts.since());
+        directory.apply(put(directory.version(), user("anna-2", false))).expect("it is accepted");
+        directory.bind_sso(binding("anna")).expect("the first login binds the account");
+        directory.bind_sso(binding("anna-2")).expect_err("anna is still active");
+
+        directory.apply(put(directory.version(), user("anna", true))).expect("it is accepted");
+        directory.bind_sso(binding("anna-2")).expect("anna has left");
+        assert_eq!(directory.sso.agent("", "issuer", "1"), Some("anna-2"));
+
+        // A user who has no password must not get their session back when the name is used again.
+        let key =
+            DocumentKey { kind: "Agent".into(), name: "anna-2".into(), tenant: String::new() };
+        directory.unbind_removed_agents(&[key]);
+        assert!(directory.revoked_sessions.is_revoked("anna-2", 0, 7));
+    }
 }

@@ -251,3 +251,49 @@ fn restored_backup_starts_a_new_history() {
     assert_eq!(listed, [(directory.version(), "boris", 2)]);
     assert_eq!(directory.prune_marks(), saved.prune_marks());
 }
+
+fn provision(directory: &mut Directory, upserts: Vec<Document>, removals: Vec<DocumentKey>) {
+    let put = PutDocuments { upserts, removals, is_provisioning: true, ..PutDocuments::default() };
+    change(directory, put);
+}
+
+#[test]
+fn provisioning_adds_no_version_and_is_not_attributed_to_one() {
+    let mut directory = at_cluster_version(Feature::UserAccounts.since());
+    put(&mut directory, &["1", "2", "3"]);
+    let created = directory.version();
+    set_priority(&mut directory, "1", 3);
+    set_priority(&mut directory, "2", 3);
+    remove(&mut directory, "3");
+    let (latest, filter) = (directory.version(), VersionFilter::default());
+    let listed = described(&directory, &filter);
+
+    let titled = |name: &str| Document { title: "Provisioned".into(), ..number(name) };
+    provision(&mut directory, vec![titled("1"), titled("3")], vec![key_of("2")]);
+    for name in 10..2 * VERSIONS_MAX {
+        provision(&mut directory, vec![number(&name.to_string())], Vec::new());
+    }
+    assert_eq!(described(&directory, &filter), listed);
+    assert_eq!(Directory::restore(&directory.save()).expect("the snapshot is valid"), directory);
+
+    let (history, current) = (directory.config_history(), directory.document_store());
+    let [before, after] = history.changed_between(created, created + 1, current);
+    let changes = config::compare(&before, &after);
+    let fields: Vec<_> = changes.iter().flat_map(|it| &it.fields).map(|it| &it.field).collect();
+    assert_eq!((changes.len(), fields.len()), (1, 1), "only the priority changed: {fields:?}");
+
+    // A rollback neither deletes what was provisioned nor restores what was deprovisioned.
+    let then = history.documents_at(created, current).expect("the version is stored");
+    assert_eq!(then.len(), current.len());
+    assert_eq!(
+        (then.find("Number", "", "2"), then.title("Number", "", "3")),
+        (None, "Provisioned")
+    );
+
+    let provisioned = directory.provisioned_changes();
+    assert!(provisioned.covers(latest, directory.version()));
+    assert!(!provisioned.covers(latest - 1, directory.version()));
+    let has_changed =
+        |base| key_from_proto(key_of("1")).map(|it| provisioned.has_changed(&it, base));
+    assert_eq!([latest, latest + 1].map(has_changed), [Some(true), Some(false)]);
+}
