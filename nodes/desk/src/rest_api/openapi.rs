@@ -4,23 +4,27 @@
 mod descriptions;
 mod documents;
 mod enums;
+mod error_responses;
 mod examples;
 mod schemas;
 #[cfg(test)]
 mod tests;
 mod webhooks;
 
-use api_types::rpc_policies::{self, Role};
+use api_types::{
+    rpc_policies::{self, Role},
+    token_scopes::{self, ScopeAccess},
+};
 use axum::http::Method;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::{
     OPENAPI_OPERATION, OPENAPI_PATH, PATH_PREFIX, RestApi,
     audio::WAV,
     document_search,
     documents::{VERSION_HEADER, kinds_in_paths},
-    errors::ERROR_KINDS,
-    http_input::{JSON, YAML},
+    http_input::{JSON, MERGE_PATCH, YAML},
+    idempotency,
     paging::{NEXT_PAGE_TOKEN, PAGE_SIZE, PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX, PAGE_TOKEN},
     recording_audio::OGG,
     routes::{Input, Location, Route, Shape},
@@ -57,7 +61,9 @@ pub(super) fn document(api: &RestApi) -> anyhow::Result<Value> {
     let bearer = json!({
         "type": "http",
         "scheme": "bearer",
-        "description": "An API token from `cordctl token create NAME --role ROLE`.",
+        "description": "An API token from `cordctl token create NAME --role ROLE`. A token with \
+                        scopes also needs the scope that an operation names. A scope such as \
+                        `calls` includes `calls:read`.",
     });
     let mut document = json!({
         "openapi": "3.1.0",
@@ -71,7 +77,7 @@ pub(super) fn document(api: &RestApi) -> anyhow::Result<Value> {
         "webhooks": webhooks,
         "components": {
             "securitySchemes": { "bearer": bearer },
-            "responses": error_responses(),
+            "responses": error_responses::components(),
             "schemas": schemas.finish(),
         },
     });
@@ -93,10 +99,14 @@ fn operation(schemas: &mut Schemas<'_>, route: &Route) -> Value {
     let roles: Vec<String> = roles.map(|role| role.as_str_name().to_lowercase()).collect();
     let is_cluster_wide = policy.is_some_and(|policy| policy.cluster_wide);
     let tenant = if is_cluster_wide { ", only in the tenant `main`" } else { "" };
+    let method = format!("{}/{}", route.rpc.parent_service().name(), route.rpc.name());
+    let access = token_scopes::access_of(&method);
+    let scopes = scope_text(&access);
     let mut operation = json!({
         "operationId": route.id,
         "summary": summary,
-        "description": format!("{text}\n\nRoles: {}{tenant}.", roles.join(", ")),
+        "description": format!("{text}\n\nRoles: {}{tenant}.\n\n{scopes}", roles.join(", ")),
+        "security": security(route, &access),
         "tags": [route.template.split('/').nth(1)],
         "x-roles": roles,
         "parameters": parameters(schemas, route),
@@ -106,6 +116,30 @@ fn operation(schemas: &mut Schemas<'_>, route: &Route) -> Value {
         operation["requestBody"] = body;
     }
     operation
+}
+
+fn scope_text(access: &ScopeAccess) -> String {
+    match access {
+        ScopeAccess::AnyOf(scopes) => {
+            let names: Vec<String> = scopes.iter().map(|scope| format!("`{scope}`")).collect();
+            format!("Token scope: {}.", names.join(" or "))
+        }
+        ScopeAccess::AnyToken => "It needs no token scope.".to_owned(),
+        ScopeAccess::UnscopedOnly => "A token with scopes cannot call it.".to_owned(),
+    }
+}
+
+/// Returns an operation's security requirements, of which a request must meet one.
+fn security(route: &Route, access: &ScopeAccess) -> Vec<Value> {
+    let mut requirements = match access {
+        ScopeAccess::AnyOf(scopes) => {
+            scopes.iter().map(|scope| json!({ "bearer": [scope.name()] })).collect()
+        }
+        ScopeAccess::AnyToken | ScopeAccess::UnscopedOnly => vec![json!({ "bearer": [] })],
+    };
+    // A recording link replaces the token.
+    requirements.extend(route.query_names().contains(&"link").then(|| json!({})));
+    requirements
 }
 
 fn parameters(schemas: &mut Schemas<'_>, route: &Route) -> Vec<Value> {
@@ -165,16 +199,39 @@ fn parameters(schemas: &mut Schemas<'_>, route: &Route) -> Vec<Value> {
         let format = json!({ "type": "string", "enum": ["json", name], "description": text });
         add("format", "query", false, format);
     }
+    for (name, text) in request_headers(route) {
+        add(name, "header", false, json!({ "type": "string", "description": text }));
+    }
+    all
+}
+
+/// Returns the name and the description of each optional request header.
+fn request_headers(route: &Route) -> Vec<(&'static str, &'static str)> {
+    let mut headers = Vec::new();
     if matches!(route.shape, Shape::RecordingAudio) {
-        for (name, text) in [
+        headers.extend([
             ("Range", "One range of bytes, such as `bytes=0-65535`."),
             ("If-Range", "An ETag. If the file has changed, `Range` is ignored."),
             ("If-None-Match", "An ETag. If the file has not changed, the status is 304."),
-        ] {
-            add(name, "header", false, json!({ "type": "string", "description": text }));
-        }
+        ]);
     }
-    all
+    if route.is_one_document() {
+        let if_none_match = if route.method == Method::GET {
+            "An ETag. If the document has not changed, the status is 304."
+        } else {
+            "`*` or an ETag. If the document exists or has this ETag, the status is 412."
+        };
+        headers.extend([
+            ("If-Match", "An ETag. If the document has changed since, the status is 412."),
+            ("If-None-Match", if_none_match),
+        ]);
+    }
+    if idempotency::applies_to(route) {
+        let text = "A unique text, such as a UUID. For 24 hours, a retry with the same key gets \
+                    the first response and has no further effect.";
+        headers.push(("Idempotency-Key", text));
+    }
+    headers
 }
 
 fn request_body(schemas: &mut Schemas<'_>, route: &Route) -> Option<Value> {
@@ -186,7 +243,7 @@ fn request_body(schemas: &mut Schemas<'_>, route: &Route) -> Option<Value> {
         } else if route.method == Method::PATCH {
             let text = "The keys of the document to change. Null removes a key.";
             let mut types = content(JSON, json!({ "type": "object", "description": text }));
-            types["application/merge-patch+json"] = types[JSON].clone();
+            types[MERGE_PATCH] = types[JSON].clone();
             types
         } else {
             let list = json!({ "type": "array", "items": reference("Document") });
@@ -249,7 +306,16 @@ fn responses(schemas: &mut Schemas<'_>, route: &Route) -> Value {
     }
     let is_recording = matches!(route.shape, Shape::RecordingAudio);
     if is_recording {
-        success["headers"]["ETag"] = header("The file's SHA-256 hash, in quotes.", "string");
+        success["headers"]["ETag"] = header("The file's version, for `If-Range`.", "string");
+    }
+    if route.is_one_document() && route.method != Method::DELETE {
+        success["headers"]["ETag"] = header("The document's version, for `If-Match`.", "string");
+    }
+    if idempotency::applies_to(route) {
+        let text = "True if this is the stored response to an earlier request with the same key.";
+        success["headers"][idempotency::REPLAYED_HEADER] = header(text, "boolean");
+        let text = "Why the `Idempotency-Key` does not protect this request, if it does not.";
+        success["headers"][idempotency::IGNORED_HEADER] = header(text, "string");
     }
     let mut responses = json!({ "200": success });
     if is_recording {
@@ -262,40 +328,10 @@ fn responses(schemas: &mut Schemas<'_>, route: &Route) -> Value {
         success["description"] = "The document was created.".into();
         responses["201"] = success;
     }
-    for (status, code, _) in ERROR_KINDS {
-        let is_possible = match status {
-            405 => false,
-            408 | 413 | 415 => route.has_body(),
-            416 => is_recording,
-            422 => route.has_body() && route.is_documents(),
-            _ => true,
-        };
-        if is_possible {
-            responses[status.to_string()] =
-                json!({ "$ref": format!("#/components/responses/{code}") });
-        }
+    if is_document_read && route.is_one_document() {
+        responses["304"] = json!({ "description": "The document has not changed." });
     }
-    responses
-}
-
-fn error_responses() -> Map<String, Value> {
-    let mut responses = Map::new();
-    for (status, code, description) in ERROR_KINDS {
-        let mut types = content(JSON, reference("Error"));
-        types[JSON]["example"] = json!({ "code": code, "message": description, "details": [] });
-        let mut response = json!({ "description": description, "content": types });
-        let extra = match status {
-            401 => Some(("WWW-Authenticate", header("The bearer challenge.", "string"))),
-            405 => Some(("Allow", header("The methods that the path supports.", "string"))),
-            416 => Some(("Content-Range", header("The size of the file.", "string"))),
-            429 | 503 => Some(("Retry-After", header("The seconds to wait.", "integer"))),
-            _ => None,
-        };
-        if let Some((name, header)) = extra {
-            response["headers"][name] = header;
-        }
-        responses.insert(code.to_owned(), response);
-    }
+    error_responses::add(&mut responses, route);
     responses
 }
 

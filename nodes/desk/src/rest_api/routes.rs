@@ -228,6 +228,10 @@ impl Route {
         matches!(self.shape, Shape::Documents)
     }
 
+    pub(super) fn is_one_document(&self) -> bool {
+        self.is_documents() && self.template.contains("{name}")
+    }
+
     pub(super) fn is_paged_by_desk(&self) -> bool {
         match &self.shape {
             Shape::List(list) => matches!(list.paging, Paging::Desk(_)),

@@ -1,6 +1,8 @@
 //! Tests the REST API against a real cluster, and checks its responses against the OpenAPI document.
 
 mod checked_client;
+mod description_checks;
+mod schema_validator;
 
 use std::{fs, path::Path, process::Command, sync::Arc, time::Duration};
 
@@ -113,6 +115,7 @@ fn text(value: &Value) -> anyhow::Result<&str> {
 #[test]
 fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()> {
     let mut centre = Centre::start()?;
+    description_checks::subscribe_to_all_events(&centre)?;
     change_configuration(&centre.api)?;
     manage_flow_drafts(&centre.api)?;
     open_and_close(&centre.api)?;
@@ -129,6 +132,8 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     run_campaign(&centre.api)?;
     let sms = send_sms(&centre.api)?;
     review_sms(&mut centre, &sms)?;
+    description_checks::check_all_events(&centre.api)?;
+    description_checks::check_filter_enums(&centre.api)?;
     read_as_another_tenant(&centre, &call, &recording, &sms)?;
     delete_recording(&centre.api, &recording)?;
     manage_tokens(&centre)?;
@@ -262,6 +267,8 @@ fn manage_alerts(api: &CheckedClient) -> anyhow::Result<()> {
 
     api.expect(200, &put(path, json!({ "ready_agents": { "warning": 1 } })))?;
     api.wait("GET /alerts", "/alerts/0/metric", "ready-agents")?;
+    api.expect(200, &put(path, json!({ "ready_agents": { "warning": 2, "critical": 1 } })))?;
+    api.wait("GET /alerts", "/alerts/0/severity", "critical")?;
     api.expect(200, &put(path, json!({})))?;
     api.wait("GET /alerts", "/alerts", json!([])).map(drop)
 }

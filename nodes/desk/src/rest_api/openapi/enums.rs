@@ -7,6 +7,7 @@ use api_types::{
     RefusalCause, WebhookEventType,
     call_statistics::AGENT_STATES,
     contact_filters::{ContactResult, Figure},
+    token_scopes,
 };
 use prost_reflect::EnumDescriptor;
 
@@ -123,6 +124,7 @@ const STRING_ENUMS: &[(Source, &str)] = &[
     ),
     (Comment("DocumentAction"), "DocumentChange.action VersionChange.action"),
     (Comment("TokenRole"), "TokenInfo.role CreateTokenRequest.role"),
+    (Code("TokenScope", token_scopes::names), "TokenInfo.scopes CreateTokenRequest.scopes"),
     (
         Code("WebhookEventType", || WebhookEventType::ALL.map(WebhookEventType::name).into()),
         "WebhookStatus.events WebhookDelivery.event",

@@ -4,10 +4,9 @@ use api_types::call_statistics::AGENT_STATES;
 use prost_reflect::{Kind, MessageDescriptor};
 use serde_json::{Map, Value, json};
 
-use super::{descriptions::Descriptions, enums};
+use super::{descriptions::Descriptions, enums, error_responses::all_errors};
 use crate::rest_api::{
     RestApi,
-    errors::ERROR_KINDS,
     fields::{Field, Format, Property, state_duration_name},
 };
 
@@ -27,7 +26,7 @@ impl<'a> Schemas<'a> {
     pub(super) fn finish(mut self) -> Map<String, Value> {
         let detail = self.api.pool.get_message_by_name("cordboard.v1.DocumentError");
         let detail = detail.map(|message| self.output_reference(&message));
-        let codes: Vec<&str> = ERROR_KINDS.iter().map(|(_, code, _)| *code).collect();
+        let codes: Vec<&str> = all_errors().map(|(_, code, _)| code).collect();
         let code = open_enum(self.define("ErrorCode", json!({ "type": "string", "enum": codes })));
         let details = "The errors in configuration documents.";
         let error = object(map([

@@ -42,6 +42,9 @@ fn document_has_descriptions_roles_and_errors() {
     assert_eq!(search["responses"]["429"]["$ref"], "#/components/responses/limit_reached");
     let put = &document["paths"]["/api/v1/config/{kind}/{name}"]["put"];
     assert_eq!(put["x-roles"], json!(["operator", "admin"]));
+    assert_eq!(search["security"], json!([{ "bearer": ["history:read"] }]));
+    assert!(column(&put["parameters"], "name").ends_with(&["If-Match", "If-None-Match"]));
+    assert_eq!(put["responses"]["412"]["$ref"], "#/components/responses/precondition_failed");
     assert_eq!(document["components"]["securitySchemes"]["bearer"]["scheme"], "bearer");
     let ended = &document["components"]["schemas"]["CallInfo"]["properties"]["ended_at"];
     assert_eq!(ended["description"], "When the call ended. Null if it is still active.");

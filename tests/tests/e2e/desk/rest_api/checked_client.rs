@@ -2,9 +2,15 @@
 
 use std::{cell::RefCell, collections::BTreeSet, net::SocketAddr};
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, ensure};
 use serde_json::Value;
 use tests::{condition_polling::wait_for, http_client};
+
+use super::schema_validator::{resolve, validate};
+
+/// The headers of successful responses that the document must mention.
+const API_HEADERS: [&str; 5] =
+    ["config-version", "etag", "idempotency-key-ignored", "idempotent-replayed", "link"];
 
 /// A response that matches the OpenAPI document.
 #[derive(Debug)]
@@ -18,7 +24,7 @@ pub(super) struct Reply {
 
 pub(super) struct CheckedClient {
     pub(super) desk: SocketAddr,
-    document: Value,
+    pub(super) document: Value,
     /// The header lines that authenticate the requests.
     credentials: RefCell<String>,
     /// The IDs of the operations that have succeeded.
@@ -59,7 +65,7 @@ impl CheckedClient {
         let json = serde_json::from_slice(&bytes).unwrap_or_default();
         let reply =
             Reply { status, head, text: String::from_utf8_lossy(&bytes).into_owned(), json };
-        self.check_reply(method, url, &reply).with_context(|| format!("{request}: {reply:?}"))?;
+        self.check_exchange(method, url, body, &reply).with_context(|| format!("{request}: {reply:?}"))?;
         Ok(reply)
     }
 
@@ -111,7 +117,7 @@ impl CheckedClient {
         ids.filter(|id| !self.succeeded.borrow().contains(*id)).collect()
     }
 
-    fn check_reply(&self, method: &str, url: &str, reply: &Reply) -> anyhow::Result<()> {
+    fn check_exchange(&self, method: &str, url: &str, body: &str, reply: &Reply) -> anyhow::Result<()> {
         let segments: Vec<&str> = url.split('?').next().unwrap_or_default().split('/').collect();
         let is_match = |template: &str| {
             let fits =
@@ -121,7 +127,7 @@ impl CheckedClient {
         };
         let found = self.operations().into_iter().find(|it| it.0 == method && is_match(it.1));
         let (.., operation) = found.context("the operation is not documented")?;
-        let response = self.resolve(&operation["responses"][reply.status.to_string()]);
+        let response = resolve(&self.document, &operation["responses"][reply.status.to_string()]);
         let content_type = reply
             .head
             .lines()
@@ -129,9 +135,14 @@ impl CheckedClient {
         let content = content_type.and_then(|content_type| response["content"].get(content_type));
         let content = content.context("the status or the content type is not documented")?;
         if content_type == Some("application/json") {
-            self.validate(&content["schema"], &reply.json)?;
+            validate(&self.document, &content["schema"], &reply.json)?;
         }
         if reply.status < 300 {
+            self.check_request(operation, body).context("the request is not documented")?;
+            let documented = response["headers"].to_string().to_lowercase();
+            for name in API_HEADERS.iter().filter(|it| reply.head.contains(&format!("\n{it}: "))) {
+                ensure!(documented.contains(&format!("\"{name}\":")), "{name} is not documented");
+            }
             self.succeeded
                 .borrow_mut()
                 .extend(operation["operationId"].as_str().map(str::to_owned));
@@ -139,53 +150,12 @@ impl CheckedClient {
         Ok(())
     }
 
-    fn resolve<'a>(&'a self, value: &'a Value) -> &'a Value {
-        let target = value["$ref"].as_str().and_then(|it| self.document.pointer(it.get(1..)?));
-        target.unwrap_or(value)
+    /// Checks that the document allows a JSON body that the desk has accepted.
+    fn check_request(&self, operation: &Value, body: &str) -> anyhow::Result<()> {
+        let schema = &operation["requestBody"]["content"]["application/json"]["schema"];
+        match serde_json::from_str(body) {
+            Ok(json) if schema.is_object() => validate(&self.document, schema, &json),
+            _ => Ok(()),
+        }
     }
-
-    /// Checks types, enums and properties. Unlike in JSON Schema, an undocumented property is an
-    /// error unless `additionalProperties` allows it.
-    fn validate(&self, schema: &Value, value: &Value) -> anyhow::Result<()> {
-        let schema = self.resolve(schema);
-        if let Some(choices) = schema["anyOf"].as_array() {
-            let results = choices.iter().map(|choice| self.validate(choice, value));
-            return results.reduce(|first, second| second.or(first)).context("anyOf is empty")?;
-        }
-        let allows = |name: &str| match &schema["type"] {
-            Value::Array(types) => types.iter().any(|known| known == name),
-            single => single == name,
-        };
-        let has_type = match value {
-            Value::Null => allows("null"),
-            Value::Bool(_) => allows("boolean"),
-            Value::Number(number) => allows("number") || allows("integer") && !number.is_f64(),
-            Value::String(_) => allows("string"),
-            Value::Array(_) => allows("array"),
-            Value::Object(_) => allows("object"),
-        };
-        let is_listed = schema["enum"].as_array().is_none_or(|values| values.contains(value));
-        ensure!(has_type && is_listed, "{value} does not match {schema}");
-        for item in value.as_array().into_iter().flatten() {
-            self.validate(&schema["items"], item)?;
-        }
-        let (Some(object), false) = (value.as_object(), is_any_object(schema)) else {
-            return Ok(());
-        };
-        for name in schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-            ensure!(object.contains_key(name), "{name} is missing");
-        }
-        for (name, value) in object {
-            match schema["properties"].get(name).or_else(|| schema.get("additionalProperties")) {
-                Some(Value::Bool(true)) => {}
-                Some(property) => self.validate(property, value).with_context(|| name.clone())?,
-                None => bail!("{name} is not documented"),
-            }
-        }
-        Ok(())
-    }
-}
-
-fn is_any_object(schema: &Value) -> bool {
-    schema.get("properties").is_none() && schema.get("additionalProperties").is_none()
 }
