@@ -6,7 +6,7 @@ import { basename, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { generateApiTypes } from './api-types.mjs';
-import { ESBUILD_OPTIONS } from './esbuild-options.mjs';
+import { API_REFERENCE_OPTIONS, ESBUILD_OPTIONS } from './esbuild-options.mjs';
 
 /** The limit of the compressed scripts and styles that an agent's first page downloads. */
 const FIRST_PAGE_BYTES_MAX = 148_000;
@@ -32,9 +32,10 @@ async function thirdPartyLicenses() {
 for (const [name, text] of Object.entries(generateApiTypes())) await update(join(root, 'pages/api', name), text);
 
 const { outputFiles, metafile } = await build({ ...ESBUILD_OPTIONS, write: false, metafile: true });
+const apiReference = await build({ ...API_REFERENCE_OPTIONS, write: false });
 const folder = join(root, ESBUILD_OPTIONS.outdir);
 const files = new Map((await readdir(folder)).map((name) => [join(folder, name), '']));
-for (const { path, text } of outputFiles) files.set(path, text);
+for (const { path, text } of [...outputFiles, ...apiReference.outputFiles]) files.set(path, text);
 files.set(join(folder, 'third-party-licenses.txt'), await thirdPartyLicenses());
 for (const [path, text] of files) await update(path, text);
 

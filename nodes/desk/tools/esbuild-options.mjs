@@ -19,3 +19,6 @@ export const ESBUILD_OPTIONS = {
   jsx: /** @type {const} */ ('automatic'),
   jsxImportSource: 'preact',
 };
+
+/** The API reference shares no chunk with the other pages, so that it adds nothing to what they download. */
+export const API_REFERENCE_OPTIONS = { ...ESBUILD_OPTIONS, entryPoints: ['pages/api-docs.tsx', 'pages/api-docs.css'], splitting: false };

@@ -50,6 +50,10 @@ export const PICTURES = {
       await field(page, 'Full name').fill('Dora Lang');
     }),
     'health': picture('admin', '#health'),
+    'api-reference': picture('admin', '#configuration', async (page) => {
+      await page.goto(new URL('/api-docs#place_call', page.url()).href);
+      await waitVisible(page.getByRole('heading', { name: 'POST /api/v1/calls' }));
+    }),
     'quick-find': picture('admin', '#configuration', async (page) => {
       await page.getByRole('combobox', { name: 'Quick find' }).fill('s');
       await page.keyboard.type('upport');

@@ -5,6 +5,7 @@ mod accounts;
 mod admin;
 mod agent;
 mod alerts;
+mod api_reference;
 mod campaigns;
 mod codecs;
 mod contacts;
