@@ -11,6 +11,7 @@ install_tools() {
     tests/packages.sh
     # Otherwise the first test that needs one of these Python environments would spend its timeout on pip.
     k8s/python.sh --version
+    tests/python.sh clients
     tests/python.sh robot
     tests/python.sh servers
 }

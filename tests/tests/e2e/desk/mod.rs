@@ -3,6 +3,7 @@
 mod agent_self_service;
 mod alerts;
 mod desk_web_app;
+mod generated_clients;
 mod office_logins;
 mod rest_api;
 mod staffing;

@@ -27,7 +27,8 @@ pub(super) fn components() -> Map<String, Value> {
     let mut responses = Map::new();
     for (status, code, message) in usual_errors() {
         let errors = all_errors().filter(|(other, ..)| *other == status);
-        let lines: Vec<String> = errors.map(|(_, code, text)| format!("- `{code}`: {text}")).collect();
+        let lines: Vec<String> =
+            errors.map(|(_, code, text)| format!("- `{code}`: {text}")).collect();
         let mut types = content(JSON, reference("Error"));
         types[JSON]["example"] = json!({ "code": code, "message": message, "details": [] });
 

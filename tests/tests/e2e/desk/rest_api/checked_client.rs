@@ -65,7 +65,8 @@ impl CheckedClient {
         let json = serde_json::from_slice(&bytes).unwrap_or_default();
         let reply =
             Reply { status, head, text: String::from_utf8_lossy(&bytes).into_owned(), json };
-        self.check_exchange(method, url, body, &reply).with_context(|| format!("{request}: {reply:?}"))?;
+        self.check_exchange(method, url, body, &reply)
+            .with_context(|| format!("{request}: {reply:?}"))?;
         Ok(reply)
     }
 
@@ -117,7 +118,13 @@ impl CheckedClient {
         ids.filter(|id| !self.succeeded.borrow().contains(*id)).collect()
     }
 
-    fn check_exchange(&self, method: &str, url: &str, body: &str, reply: &Reply) -> anyhow::Result<()> {
+    fn check_exchange(
+        &self,
+        method: &str,
+        url: &str,
+        body: &str,
+        reply: &Reply,
+    ) -> anyhow::Result<()> {
         let segments: Vec<&str> = url.split('?').next().unwrap_or_default().split('/').collect();
         let is_match = |template: &str| {
             let fits =

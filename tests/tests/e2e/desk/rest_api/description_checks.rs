@@ -33,7 +33,8 @@ pub(super) fn subscribe_to_all_events(Centre { api, crm, .. }: &Centre) -> anyho
 pub(super) fn check_all_events(api: &CheckedClient) -> anyhow::Result<()> {
     let mut missing = event_types(api);
     let deliveries = wait_for("the webhook has had every type of event", || {
-        let mut page = api.expect(200, "GET /webhooks/everything/deliveries?page_size=1000").ok()?;
+        let mut page =
+            api.expect(200, "GET /webhooks/everything/deliveries?page_size=1000").ok()?;
         for delivery in page["deliveries"].as_array()? {
             missing.remove(delivery["event"].as_str()?);
         }
