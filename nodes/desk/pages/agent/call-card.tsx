@@ -12,7 +12,7 @@ import { useNames } from '../ui/names.ts';
 import { Timer } from '../ui/timer.tsx';
 import { CallContext, ColleagueNotes, Participants } from './call-context.tsx';
 import { CallControls, RecordingControls } from './call-controls.tsx';
-import { campaignCallDetails, canServerHangUp, customerOf, incomingCallDetails, isDiallingFor, isOutgoing, isRingingFor, ivrPath, otherParty, placedBy } from './call-details.ts';
+import { campaignCallDetails, canServerHangUp, customerOf, incomingCallDetails, isDiallingFor, isOutgoing, isRingingFor, ivrPath, otherParty, outgoingCallDetails, placedBy } from './call-details.ts';
 import { campaignStageLabels, campaignTexts } from './campaign-messages.ts';
 import { PreviewButtons } from './campaign-preview.tsx';
 import type { Handover } from './dial-targets.ts';
@@ -52,6 +52,14 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
     if (failedAtMs) reloadContext();
   }, [failedAtMs, reloadContext]);
 
+  // The screen pop URL can contain call variables. A reload keeps the old context on the card meanwhile.
+  const variables = call.kept.join('\n');
+  const loadedVariables = useRef(variables);
+  useEffect(() => {
+    if (loadedVariables.current !== variables) reloadContext();
+    loadedVariables.current = variables;
+  }, [variables, reloadContext]);
+
   // Browsers open a window only in response to a user action. Nodes accept only web URLs as screen pops.
   function openScreenPop(): void {
     if (context.data?.screen_pop) open(context.data.screen_pop, '_blank', 'noopener,noreferrer');
@@ -59,7 +67,8 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
 
   function answer(): void {
     phone?.answer();
-    openScreenPop();
+    // An agent who has clicked to call has the customer's record open already.
+    if (!isPlacedByAgent) openScreenPop();
   }
 
   function hangUp(): void {
@@ -89,7 +98,7 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
   const party = otherParty(call, agent.name, live);
   const path = ivrPath(call, context.data);
   const details = call.campaign ? campaignCallDetails(call, call.campaign, path)
-    : isOutgoing(call, agent.name) ? [] : incomingCallDetails(call, call.waiting_agent ? undefined : waitMs, session.queues[call.queue], path);
+    : isOutgoing(call, agent.name) ? outgoingCallDetails(call) : incomingCallDetails(call, call.waiting_agent ? undefined : waitMs, session.queues[call.queue], path);
   return (
     <section class="card agent-call" data-state={isRinging || isPreview ? 'ringing' : agent.state} aria-label={t.call}>
       <header class="agent-call-header">

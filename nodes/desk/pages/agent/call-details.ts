@@ -31,15 +31,20 @@ export function isRingingFor(call: DeskCall, agent: DeskAgent): boolean {
   return agent.state === 'reserved' && !(call.talks_since_ms && (call.waiting_agent || call.agent) === agent.name);
 }
 
+/** Returns true while a click to call rings its agent, before the customer is dialled. */
+export function isClickToCallRinging(call: DeskCall): boolean {
+  return call.state === 'calling' && call.placed_by !== '';
+}
+
 /** Returns true until the party that the agent or a campaign has dialled answers. */
 export function isDiallingFor(call: DeskCall, agent: DeskAgent): boolean {
   return (call.campaign?.stage ?? 'answered') !== 'answered' || (placedBy(call) === agent.name && !call.talks_since_ms && call.state !== 'in-flow');
 }
 
-/** The server can only end a whole call. A ringing or consulted agent ends just their own leg, which only their phone can do. */
+/** The server can only end a whole call. An agent who is offered a call or consulted ends just their own leg, which only their phone can do. */
 export function canServerHangUp(call: DeskCall, agent: DeskAgent): boolean {
   const isConsulted = ['conference', 'consulting'].includes(call.state) && call.agent !== agent.name;
-  return !isRingingFor(call, agent) && !isConsulted;
+  return isClickToCallRinging(call) || (!isRingingFor(call, agent) && !isConsulted);
 }
 
 /** Returns the calls that the agent handles, or that ring on their phone. */
@@ -87,6 +92,11 @@ export function campaignCallDetails(call: DeskCall, { campaign, data, name: cont
   for (const variable of ['name', 'caller-name']) if (values.get(variable) === contactName) values.delete(variable);
   const details: [string, string][] = [...values, [campaignTexts.campaign, campaign], [t.ivrPath, path]];
   return details.filter(([, value]) => value);
+}
+
+/** Returns the variables of a call that an agent has dialled, apart from the name that the card's heading shows. */
+export function outgoingCallDetails(call: DeskCall): [label: string, value: string][] {
+  return callVariables(call).filter(([name, value]) => name !== 'caller-name' || value !== call.number_title);
 }
 
 /** Returns the labelled details of an incoming call, most important first. The wait time is left out if it is unknown. */

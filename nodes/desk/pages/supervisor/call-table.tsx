@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { placedBy } from '../agent/call-details.ts';
+import { isClickToCallRinging, placedBy } from '../agent/call-details.ts';
 import { campaignStageLabels } from '../agent/campaign-messages.ts';
 import { decimalCallId, rpc, type Request } from '../api/client.ts';
 import type { LiveState } from '../api/live-state.ts';
@@ -43,7 +43,7 @@ export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scop
   const queueOf = (call: DeskCall): string => queueTitle(session, call.queue);
   const agentOf = (call: DeskCall): string => placedBy(call) && call.hands.includes(placedBy(call)) ? placedBy(call) : call.agent;
   const stateOf = (call: DeskCall): string => (
-    call.campaign && call.campaign.stage !== 'answered' ? labelOf(campaignStageLabels, call.campaign.stage) : labelOf(callStateLabels, call.state));
+    call.campaign && call.campaign.stage !== 'answered' ? labelOf(campaignStageLabels, call.campaign.stage) : labelOf(callStateLabels, isClickToCallRinging(call) ? 'offered' : call.state));
   const columns: LiveColumn<DeskCall>[] = [
     { title: common.caller, order: 'VIEW_COLUMN_TITLE', value: partyOf, render: (call) => <>{isDialled(call) && <span role="img" aria-label={t.outbound}><Icon name="outbound" /></span>}{partyOf(call)}</> },
     { title: common.status, order: 'VIEW_COLUMN_STATE', value: stateOf },
@@ -57,7 +57,7 @@ export function CallTable({ filter, title = t.calls, emptyText = t.noCalls, scop
       <ListenButton app={app} call={call} name={partyOf(call)} />
       <RowMenu name={partyOf(call)} items={() => [
         ...monitorMenuItems(app, call),
-        ...call.talks_since_ms || (call.campaign && call.state === 'calling') ? [] : waitingCallItems(live, call),
+        ...call.talks_since_ms || (call.campaign && call.state === 'calling') || isClickToCallRinging(call) ? [] : waitingCallItems(live, call),
         { label: t.hangUp, danger: true, onSelect: () => hangUp(call) },
       ]} />
     </>

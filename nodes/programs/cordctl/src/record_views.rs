@@ -230,7 +230,7 @@ fn attempt_outcome(attempt: &CampaignAttemptRecord) -> Option<&'static str> {
     (attempt.stage() == AttemptStage::Ended).then(|| attempt.outcome().word())
 }
 
-/// Returns IVR variables sorted by name.
-fn variables(variables: &[CallVariable]) -> BTreeMap<&str, &str> {
+/// Returns call variables sorted by name.
+pub(crate) fn variables(variables: &[CallVariable]) -> BTreeMap<&str, &str> {
     variables.iter().map(|it| (it.name.as_str(), it.value.as_str())).collect()
 }

@@ -183,6 +183,18 @@ fn outbound_call_loses_the_number_in_every_record() {
 }
 
 #[test]
+fn event_loses_a_variable_that_was_removed_before_the_call_ended() {
+    let event = |variables| {
+        let event = CallEventRecord { call: 7, variables, ..Default::default() };
+        record(2_000, Kind::CallEvent(event))
+    };
+    let mobile = crate::v1::CallVariable { name: "mobile".into(), value: "030 555123".into() };
+    let with_number = event(vec![mobile]);
+    let erased = search(std::slice::from_ref(&with_number), None);
+    assert_eq!(erased.redacted(&with_number), Some(event(Vec::new())));
+}
+
+#[test]
 fn campaign_call_loses_the_number_and_the_answers_but_an_opt_out_is_kept() {
     use crate::v1::{CallDirection, CallVariable, CampaignAttemptRecord, DoNotCallRecord};
     let number = || "030555123".to_owned();

@@ -6,6 +6,7 @@ mod call_forwarding;
 mod call_monitoring;
 mod call_signalling;
 mod call_transfers;
+mod click_to_call;
 mod conferences;
 mod forwarded_calls;
 mod phone_number_formats;

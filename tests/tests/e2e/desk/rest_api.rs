@@ -313,6 +313,11 @@ fn control_calls(centre: &Centre) -> anyhow::Result<String> {
     })?;
     api.wait("GET /queues/support", "/callbacks", 1)?;
     api.expect(200, &format!("DELETE {call}/callback"))?;
+    let placed = api.expect(200, r#"POST /calls {"queue": "support", "to": "030 5551234"}"#)?;
+    let call = format!("/calls/{}", text(&placed["call_id"])?);
+    let patch = format!(r#"PATCH {call} {{"variables": {{"ticket": "T-9"}}}}"#);
+    api.check(&patch, "/variables/0/value", "T-9")?;
+    api.expect(200, &format!("DELETE {call}/callback"))?;
     api.wait("GET /calls", "/calls", json!([]))?;
 
     let (_, call) = centre.queue_call()?;

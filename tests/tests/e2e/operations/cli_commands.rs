@@ -433,6 +433,11 @@ fn handle_waiting_calls(cli: &Cli, phones: &Phones) -> anyhow::Result<String> {
     cli.wait("queue show support", json!({ "callbacks": 1 }))?;
     cli.run(&format!("call cancel-callback {call}"))?;
     cli.wait("queue show support", json!({ "callbacks": 0 }))?;
+    let placed = cli.run("call place +49305551234 --queue support --set lead=4711")?;
+    let call = placed["call"].as_str().context("the callback has no ID")?;
+    let changed = cli.text(&format!("call change {call} --set lead= --set ticket=T-9"))?;
+    ensure!(changed.contains("T-9") && !changed.contains("lead"), "{changed}");
+    cli.run(&format!("call cancel-callback {call}"))?;
 
     let (_, call) = cli.queue_call(&phones.caller)?;
     cli.run(&format!("call change {call} --priority 1"))?;

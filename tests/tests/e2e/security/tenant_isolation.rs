@@ -123,6 +123,8 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Agents/GetMobileForwarding", json!({ "name": "zebra-agent" })),
         ("Agents/SetMobileForwarding", json!({ "name": "zebra-agent", "number": "+491715550123" })),
         ("Agents/UpdateDisposition", json!({ "name": "zebra-agent", "note": "mine" })),
+        ("Calls/PlaceCall", json!({ "agent": "zebra-agent", "to": "+491715550123" })),
+        ("Calls/PlaceCall", json!({ "queue": "zebra-queue", "to": "+491715550123" })),
         ("Alerts/ListAlerts", json!({})),
         ("Alerts/GetAlertSettings", json!({})),
         ("Alerts/GetAlertSettings", json!({ "queue": "zebra-other" })),

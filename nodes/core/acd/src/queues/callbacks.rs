@@ -197,7 +197,7 @@ pub(crate) fn cancel_callback(
 }
 
 /// Cancels the pending callbacks of a caller who has rung in again, and gives their queue
-/// position and their variables to the new call.
+/// position to the new call, together with the variables of an API request.
 pub(super) fn inherit_callback(cx: &mut Context<impl CallHooks>, key: CallKey, queue: QueueKey) {
     let caller = cx.calls[key].caller().clone();
     if caller.is_empty() {
@@ -215,7 +215,8 @@ pub(super) fn inherit_callback(cx: &mut Context<impl CallHooks>, key: CallKey, q
             .callback
             .clone()
             .filter(|_| Feature::DurableCallbacks.is_enabled(cx.cluster_version));
-        if Feature::CallData.is_enabled(cx.cluster_version) {
+        // What an earlier caller has entered in the IVR must not pass to whoever uses their caller ID.
+        if cx.calls[old].requested_by.is_some() {
             cx.calls.inherit_variables(old, key);
         }
         calls::end_call(cx, old, CallOutcome::Abandoned, "caller", ReleaseReason::CallerLeft);

@@ -34,6 +34,13 @@ impl AdminService {
         if !matches!(kind, Kind::PullCall(_)) || !access.has_callback(detail.callback, queue) {
             access.require_call(&detail)?;
         }
+        let has_ended = detail.info.as_ref().is_some_and(|info| info.state == "ended");
+        if has_ended && matches!(&kind, Kind::ChangeCall(change) if !change.variables.is_empty()) {
+            return Err(Status::failed_precondition(
+                "the call has ended, so its variables are final; store later data as a script \
+                 answer with the call's disposition",
+            ));
+        }
         self.querier.submit(shard, kind).await?;
         self.querier.call(scope, request).await.map(|(_, call)| access.filter_monitors(call))
     }

@@ -81,6 +81,7 @@ pub(crate) enum CallCommand {
     /// The JSON field `traceparent` holds the call's OpenTelemetry trace context, and `record`
     /// holds the CDR of an ended call. For an active call, `recording_state` is `recording`,
     /// `paused`, `stopped`, `refused` or `null`, and `recording_id` identifies its recording.
+    /// `variables` holds the call variables by name.
     ///
     /// The JSON field `monitors` lists the supervisors who monitor the call, each with the fields
     /// `supervisor`, `mode`, `state`, `call`, `agent`, `following` and `muted`.

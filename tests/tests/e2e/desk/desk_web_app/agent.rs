@@ -84,6 +84,27 @@ fn agent_consults_a_queue_fills_in_the_script_and_forwards_calls() -> anyhow::Re
 }
 
 #[test]
+fn agent_sees_the_data_of_a_click_to_call() -> anyhow::Result<()> {
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let rtp = RtpPeer::new(ports.socket()?)?;
+    let carrier =
+        SipTestPhone::new(ports.socket()?, rtp.address, &[G711Law::Mu], CallAnswerPolicy::Answer)?;
+    let config = "\
+--- { kind: Centre, name: main, country: DE, screen_pop: 'https://crm.example/tickets/{ticket_id}' }
+--- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CARRIER }] }
+--- { kind: Queue, name: support, wrap_up_seconds: 0 }
+--- { kind: Number, name: '5000', route: { queue: support } }
+--- { kind: Agent, name: anna, title: Anna Lindqvist, password: anna-secret, queues: [support], calls_out: ['+49'] }
+";
+    let config = config.replace("CARRIER", &carrier.address.port().to_string());
+    let mut cluster = DevCluster::start_on(ports, DevClusterOptions::one_node(&config))?;
+    run_browser_script(&mut cluster, "click-to-call", "", |_, _| Ok(()))?;
+    let dialled = carrier.calls().len();
+    ensure!(dialled == 2, "the two answered clicks must dial, but {dialled} calls arrived");
+    Ok(())
+}
+
+#[test]
 #[ignore = "needs Firefox; `make nightly` installs it and runs this test"]
 fn agent_logs_in_and_talks_in_firefox() -> anyhow::Result<()> {
     let config = "kind: Centre\nname: main\ndispositions: [Solved]\n---\nkind: Queue\nname: support\n---\n\

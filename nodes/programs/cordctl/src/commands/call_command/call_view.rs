@@ -12,6 +12,7 @@ use crate::{
         text_cell,
     },
     record_views::describe_call,
+    record_views::variables,
     table_columns::TableColumn,
     time_zone,
 };
@@ -31,7 +32,7 @@ pub(super) fn show(detail: CallDetail, output: OutputRenderer) -> Result<String,
     let info = detail.info.unwrap_or_default();
     let json = json_object! { detail =>
         info: Flatten = info, legs, monitors, traceparent: Nullable, recording_state: Nullable,
-        recording_id: Nullable, record,
+        recording_id: Nullable, variables = variables(&detail.kept), record,
     };
 
     output.show_rows(&json, std::slice::from_ref(&info), |page| {
@@ -41,6 +42,10 @@ pub(super) fn show(detail: CallDetail, output: OutputRenderer) -> Result<String,
             let id =
                 non_empty(&detail.recording_id).map(|id| format!(" ({id})")).unwrap_or_default();
             page.pairs([("recording", text_cell(format!("{state}{id}")))]);
+        }
+        // The CDR below lists the variables of a call that has ended.
+        for variable in detail.kept.iter().filter(|_| detail.record.is_none()) {
+            page.pairs([("variable", text_cell(format!("{}={}", variable.name, variable.value)))]);
         }
         page.line("");
         page.table(
