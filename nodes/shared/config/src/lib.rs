@@ -55,6 +55,8 @@ pub use model::effective_config::{
     permanent_agent, tenant_zone,
 };
 pub use model::parsed_document::{ParsedDocument, SourceLocation};
+pub use model::scim_index::{ScimIndex, ScimKey};
+pub use model::scim_rules::{follow_groups, is_protected_from_scim, scim_access, scim_record};
 pub use model::temporary_assignments::is_temporary_change;
 pub use plans::ConfigChangePlan;
 pub use plans::assignment_changes::{
@@ -70,7 +72,7 @@ pub use plans::shortened_retention::ShortenedRetention;
 pub use plans::single_document::{etag, etag_after, merge_patch};
 pub use plans::submitted_files::format_error;
 pub use plans::user_status::{is_deactivated, plan_user_status, with_user_status};
-pub use values::address_syntax::{REALM, hash_password, is_host_pattern};
+pub use values::address_syntax::{REALM, hash_password, is_host_pattern, is_mail_address};
 pub use values::country_dial_plans::{country_of_number, find_country};
 pub use values::generated_names::{comparable, slug};
 pub use values::json_templates::expand_json;

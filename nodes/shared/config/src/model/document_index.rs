@@ -8,6 +8,7 @@ use imbl::OrdSet;
 use super::{
     document_kinds::{ConfigKey, key},
     document_references::references,
+    scim_index::{self, ScimKey},
 };
 use crate::values::login_names::fold_login_name;
 
@@ -28,6 +29,8 @@ pub(crate) enum IndexTerm {
     AlwaysRecorded(String),
     /// A tenant's agents who have `recording: never`.
     NeverRecorded(String),
+    /// The documents that a SCIM request finds by this value.
+    Scim { tenant: String, key: ScimKey, value: String },
 }
 
 /// The keys of the documents that have each [`IndexTerm`]. A clone is cheap.
@@ -37,7 +40,8 @@ pub(crate) struct DocumentIndex(OrdSet<(IndexTerm, Option<ConfigKey>)>);
 impl DocumentIndex {
     /// Updates the index for a document that was created, changed or removed.
     pub(super) fn update(&mut self, before: Option<&Document>, after: Option<&Document>) {
-        let [old, new] = [before, after].map(|it| it.map(terms).unwrap_or_default());
+        let all_terms = |document: &Document| [terms(document), scim_index::terms(document)].concat();
+        let [old, new] = [before, after].map(|it| it.map(all_terms).unwrap_or_default());
         if old == new {
             return;
         }
@@ -48,9 +52,17 @@ impl DocumentIndex {
         self.0.extend(new.into_iter().map(|term| (term, key.clone())));
     }
 
+    /// Returns all entries in order, beginning with those of a term.
+    pub(super) fn entries_from(
+        &self,
+        first: IndexTerm,
+    ) -> impl Iterator<Item = &(IndexTerm, Option<ConfigKey>)> + use<'_> {
+        self.0.range((first, None::<ConfigKey>)..)
+    }
+
     /// Returns the keys of the documents that have a term, in key order.
     pub(crate) fn find(&self, term: IndexTerm) -> impl Iterator<Item = &ConfigKey> + use<'_> {
-        let entries = self.0.range((term.clone(), None::<ConfigKey>)..);
+        let entries = self.entries_from(term.clone());
         entries.take_while(move |(found, _)| *found == term).filter_map(|(_, key)| key.as_ref())
     }
 
@@ -58,7 +70,7 @@ impl DocumentIndex {
     pub(super) fn find_login(&self, login: &str) -> impl Iterator<Item = &ConfigKey> + use<'_> {
         let wanted = fold_login_name(login);
         let first = IndexTerm::Login { folded: wanted.clone(), tenant: String::new() };
-        let entries = self.0.range((first, None::<ConfigKey>)..).take_while(
+        let entries = self.entries_from(first).take_while(
             move |(term, _)| matches!(term, IndexTerm::Login { folded, .. } if *folded == wanted),
         );
         entries.filter_map(|(_, key)| key.as_ref())

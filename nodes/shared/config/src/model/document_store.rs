@@ -13,6 +13,7 @@ use imbl::{HashMap, OrdMap, OrdSet, ordmap::DiffItem};
 use super::assignment_index::AssignmentIndex;
 use super::document_index::{DocumentIndex, IndexTerm};
 use super::document_kinds::{ConfigKey, DocumentKind, key};
+use super::scim_index::ScimIndex;
 use crate::values::country_dial_plans::find_country;
 use crate::values::{country_dial_plans, time_zones};
 
@@ -162,6 +163,12 @@ impl DocumentStore {
     #[must_use]
     pub const fn assignments(&self) -> &AssignmentIndex {
         &self.assignments
+    }
+
+    /// Returns the index of the users and groups that an identity provider has provisioned.
+    #[must_use]
+    pub const fn scim(&self) -> ScimIndex<'_> {
+        ScimIndex(&self.index)
     }
 
     /// Returns the number of documents.
@@ -317,7 +324,7 @@ impl DocumentStore {
     }
 
     /// Returns the number of documents of a kind that a tenant has.
-    pub(crate) fn count(&self, kind: DocumentKind, tenant: &str) -> usize {
+    pub fn count(&self, kind: DocumentKind, tenant: &str) -> usize {
         self.property_counts
             .get(&CountedDocumentProperty::KindInTenant(kind, tenant.to_owned()))
             .copied()

@@ -43,9 +43,10 @@ pub fn effective_document(store: &DocumentStore, document: &Arc<Document>) -> Ar
         Some(Of::Agent(agent))
             if !agent.team.is_empty()
                 || agent.calls_out == [NATIONAL]
-                || !agent.temporary_assignments.is_empty() =>
+                || !agent.temporary_assignments.is_empty()
+                || agent.scim.is_some() =>
         {
-            Of::Agent(effective_agent(store, tenant, agent))
+            Of::Agent(Agent { scim: None, ..effective_agent(store, tenant, agent) })
         }
         // Only the default tenant lists the emergency numbers, but they apply to every tenant.
         Some(Of::Centre(centre)) if !tenant.is_empty() => {

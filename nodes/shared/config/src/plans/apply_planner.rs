@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use api_types::v1::{Country, Document, DocumentError, document};
 
-use super::{ConfigChangePlan, config_diff, user_status};
+use super::{ConfigChangePlan, config_diff, scim_ownership, user_status};
 use crate::checks::{
     self, config_submitter::ConfigSubmitter, pending_change::PendingConfigChange, secret_references,
 };
@@ -28,6 +28,7 @@ pub(crate) fn plan(
     author: &ConfigSubmitter,
 ) -> Result<ConfigChangePlan, Vec<DocumentError>> {
     incoming.iter_mut().for_each(|document| temporary_assignments::keep(before, document));
+    let set_by_scim = scim_ownership::keep(before, &mut incoming);
     let still_deactivated = user_status::keep_deactivated(before, &mut incoming);
     let (mut change, duplicates) = PendingConfigChange::new(before, &incoming);
     errors.extend(duplicates);
@@ -42,6 +43,7 @@ pub(crate) fn plan(
     }
     let mut warnings = checks::find_warnings(&change, author, early_warnings);
     warnings.extend(still_deactivated);
+    warnings.extend(set_by_scim);
 
     // `change` shares the submitted documents. Without it, they move into the plan uncopied.
     drop(change);

@@ -10,6 +10,7 @@ use super::{
     ConfigChangePlan, apply_planner,
     document_deletion::{is_deletable, plan_without},
     mobile_forwarding::with_mobile_of,
+    scim_ownership::is_provisioned,
     submitted_files::sort_diagnostics,
 };
 use crate::checks::{config_submitter::ConfigSubmitter, pending_change::RemovedDocuments};
@@ -72,7 +73,7 @@ pub fn plan_rollback(
                     source: source.clone(),
                 });
             }
-            (Some(now), None) if is_deletable(key.kind) => {
+            (Some(now), None) if is_deletable(key.kind) && !is_provisioned(now) => {
                 drop(removed.insert(key.clone(), Arc::clone(now)))
             }
             (_, None) => {}

@@ -10,7 +10,7 @@ use std::{
 use api_types::TenantName;
 use api_types::v1::{Document, DocumentError, document};
 
-use super::{ConfigChangePlan, config_diff};
+use super::{ConfigChangePlan, config_diff, scim_ownership};
 use crate::checks::{consistency_checks::list_names, pending_change::RemovedDocuments};
 use crate::model::{
     document_index::{IndexTerm, REFERENCED_KINDS},
@@ -118,8 +118,8 @@ pub(crate) fn plan_without(
         removed.values().filter_map(|it| own_forwarding(it, &remaining)).collect();
     removed.extend(forwardings);
     removed.keys().for_each(|key| drop(remaining.remove(key)));
+    let mut plan = scim_ownership::plan_leaving(&removed, &mut remaining);
     let removed_names = DeletedReferenceTargets::new(&removed, &remaining);
-    let mut plan = ConfigChangePlan::default();
     let mut errors = Vec::new();
     let unchanged = remaining.clone();
     for (key, document) in removed_names.possible_referrers(&unchanged) {

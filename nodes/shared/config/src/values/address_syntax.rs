@@ -245,7 +245,7 @@ pub(crate) const MAIL_ALLOWED: &str = "an email address, such as support@example
 /// Returns whether `text` is a plain e-mail address such as `anna@example.com`. The local part must
 /// be an RFC 5321 `Dot-string`. Quoted and non-ASCII addresses are rejected, because few mail
 /// servers accept them.
-pub(crate) fn is_mail_address(text: &str) -> bool {
+pub fn is_mail_address(text: &str) -> bool {
     let Some((name, domain)) = text.rsplit_once('@') else { return false };
     let is_part = |part: &str| {
         !part.is_empty()
