@@ -128,6 +128,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "config",
             "live-views",
             "fair-share",
+            "scim",
             "spreadsheet-import",
             "test-loopback",
         ],

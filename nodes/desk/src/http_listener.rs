@@ -23,7 +23,7 @@ use tokio::{
 };
 
 use crate::{
-    WebServerState, embedded_phone, json_api_proxy, live_updates, rest_api, sms_callbacks,
+    WebServerState, embedded_phone, json_api_proxy, live_updates, rest_api, scim_endpoint, sms_callbacks,
     tls::ReloadingTlsAcceptor,
 };
 
@@ -142,6 +142,10 @@ async fn route(
         "/live" if is_get => live_updates::open(&desk, request, address, permit),
         path if rest_api::serves(path) => {
             let handler = Box::pin(rest_api::handle(&desk, request, address));
+            desk.metrics.rest_latency.measure(handler).await
+        }
+        path if scim_endpoint::serves(path) => {
+            let handler = Box::pin(scim_endpoint::handle(&desk, request, address));
             desk.metrics.rest_latency.measure(handler).await
         }
         path if path.starts_with(json_api_proxy::PATH_PREFIX) => {

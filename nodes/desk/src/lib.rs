@@ -18,6 +18,7 @@ mod node_client;
 mod protobuf_json;
 mod request_spans;
 mod rest_api;
+mod scim_endpoint;
 mod session_cookies;
 mod sms_callbacks;
 mod spreadsheet_upload;

@@ -58,6 +58,7 @@ mod request_times;
 pub(crate) mod retention_service;
 mod retention_warnings;
 mod scheduled_reports_api;
+pub(crate) mod scim_service;
 pub(crate) mod secrets_service;
 pub(crate) mod session_auth_layer;
 pub mod shard_service;

@@ -22,7 +22,7 @@ use proto::v1::{
     sms_server::SmsServer, sounds_server::SoundsServer,
     speech_recognition_server::SpeechRecognitionServer, staffing_server::StaffingServer,
     steward_server::StewardServer, tenancy_server::TenancyServer, tokens_server::TokensServer,
-    transcripts_server::TranscriptsServer, users_server::UsersServer,
+    transcripts_server::TranscriptsServer, users_server::UsersServer, scim_server::ScimServer,
     webhooks_server::WebhooksServer, workers_server::WorkersServer,
 };
 use tokio::{net::TcpListener, task::JoinSet};
@@ -85,6 +85,7 @@ use crate::{
         tracing_layer::TracedService,
         transcripts_service::TranscriptsService,
         users_service::UsersService,
+        scim_service::ScimService,
         voicemail_service::VoicemailService,
         webhooks_service::WebhooksService,
         workers_service::WorkersService,
@@ -262,6 +263,7 @@ fn add_admin_services(
     let desk = DeskService::new(authenticator.clone(), shards.clone(), sso, records.stopping());
     routes.add_service(LiveServer::new(desk.live_service()));
     routes.add_service(desk.clone());
+    routes.add_service(ScimServer::new(ScimService::new(admin.clone())));
     routes.add_service(UsersServer::new(UsersService::new(admin, desk, authenticator.clone())));
 
     let tokens = TokensService { shards: shards.clone(), authenticator: authenticator.clone() };

@@ -8,7 +8,7 @@ use auth::AuthenticatedUser;
 use config::{ConfigChangePlan, ConfigSubmitter, DocumentStore, retention_settings};
 use mtls::{AccessRole, GrpcCaller};
 use proto::v1::{
-    Agent, Document, DocumentError, Provider, TranscriptionPolicy, UserRole, document,
+    Agent, Document, DocumentError, Provider, ScimAccess, TranscriptionPolicy, UserRole, document,
 };
 use tonic::{Request, metadata::MetadataValue};
 
@@ -46,6 +46,11 @@ impl ConfigEditPermissions {
                 .insert(ROLE_HEADER, MetadataValue::from_static(AccessRole::Operator.as_str()));
         }
         Self { author, is_operator, token_scopes: rbac::scopes_of(request).to_vec() }
+    }
+
+    /// Returns the permissions of a tenant's SCIM client. The `scim` crate limits what it changes.
+    pub(super) fn of_identity_provider(tenant: &str) -> Self {
+        Self { author: ConfigSubmitter::Tenant(tenant.to_owned()), ..Self::default() }
     }
 
     /// Checks a planned configuration change against the user's permissions. Returns the plan, or
@@ -102,6 +107,11 @@ impl ConfigEditPermissions {
                 "only an admin may change SSO settings, because they control who can log in"
                     .to_owned();
             return Some(("sso", message, "a change made by an admin".to_owned()));
+        }
+        if let Some(field) = changed_scim_setting(before, after).filter(|_| self.is_operator) {
+            let message = "only an admin may change what an identity provider controls, because its \
+                           groups grant roles";
+            return Some((field, message.to_owned(), "a change made by an admin".to_owned()));
         }
         if self.is_operator && public_url(before) != public_url(after) {
             let message =
@@ -180,6 +190,22 @@ fn access_fields(document: &Document) -> Option<UserAccessFields<'_>> {
     let Some(document::Kind::Agent(agent)) = &document.kind else { return None };
     let Agent { leads, ha1_md5, ha1_sha256, sso_name, email, deactivated, login_name, .. } = agent;
     Some((agent.role(), leads, ha1_md5, ha1_sha256, sso_name, email, *deactivated, login_name))
+}
+
+/// Returns the field that a change touches, if it decides what an identity provider controls.
+fn changed_scim_setting(before: Option<&Document>, after: Option<&Document>) -> Option<&'static str> {
+    let setting = |document: Option<&Document>| match document?.kind.as_ref()? {
+        document::Kind::Agent(agent) if agent.ignore_groups => Some(("ignore_groups", 1)),
+        document::Kind::Centre(centre) if centre.scim_access() > ScimAccess::ExceptAdmins => {
+            Some(("scim_access", centre.scim_access))
+        }
+        _ => None,
+    };
+    if matches!(before.or(after)?.kind, Some(document::Kind::Group(_))) {
+        return Some("kind");
+    }
+    let (old, new) = (setting(before), setting(after));
+    old.or(new).filter(|_| old != new).map(|(field, _)| field)
 }
 
 fn public_url(document: Option<&Document>) -> &str {
@@ -311,6 +337,23 @@ mod tests {
             denied_fields(&operator, &current, vec![centre("https://login.example", "UTC")])
                 .is_empty()
         );
+    }
+
+    #[test]
+    fn operator_cannot_change_what_an_identity_provider_controls() {
+        let changes = "{kind: Group, name: admins, role: admin}\n---\n\
+                       {kind: Centre, name: main, scim_access: all-users}\n---\n\
+                       {kind: Agent, name: anna, ignore_groups: true}";
+        let files = [proto::v1::SourceFile { name: "scim.yaml".into(), text: changes.into() }];
+        let plan = config::check(&DocumentStore::default(), cluster_version::LATEST_VERSION, &files);
+        let upserts = plan.expect("the documents are valid").upserts;
+        let operator =
+            ConfigEditPermissions { is_operator: true, ..ConfigEditPermissions::default() };
+        assert_eq!(
+            denied_fields(&operator, &[], upserts.clone()),
+            ["Group admins: kind", "Centre main: scim_access", "Agent anna: ignore_groups"]
+        );
+        assert!(denied_fields(&ConfigEditPermissions::default(), &[], upserts).is_empty());
     }
 
     #[test]

@@ -433,6 +433,7 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
         "[Invite, deactivate and reactivate]",
         &["Users/InviteUser", "Users/DeactivateUser", "Users/ReactivateUser"],
     ),
+    ("Provision users by [SCIM]", &["Scim/ReadScim", "Scim/WriteScim"]),
     ("Reset a user's SSO binding", &["Desk/ResetSso"]),
     ("Erase a person's data", &["Erasure/Forget"]),
     ("Read the [audit log]", &["AuditTrail/List", "AuditLog/ListAuditEntries"]),
