@@ -1,4 +1,4 @@
-// The three pages that edit parts of the tenant's one Centre document.
+// The pages that edit parts of the tenant's one Centre document.
 import type { ComponentChildren, VNode } from 'preact';
 import { useDocumentEditor, type DocumentEditor } from '../config/document-editor.tsx';
 import { loadDocuments, type ConfigDocument } from '../config/documents.ts';
@@ -18,6 +18,7 @@ const DISPOSITION_KEYS = ['dispositions', 'opt_out_dispositions', 'breaks', 'req
 const PAUSE_KEYS = ['recording_auto_resume_seconds', 'recording_dtmf_masking'];
 const CONSENT_KEYS = ['recording_announcement', 'recording_after_external_transfer'];
 const RECORDING_KEYS = ['recording_retention_days', 'recording_minimum_retention_days', 'recording_retention_grace_days', 'recording_format', 'recording_code', 'transcription', 'transcripts_keep_phone_numbers', 'transcripts_keep_order_numbers'];
+export const SCIM_KEYS = ['scim_access'];
 /** The settings of the whole cluster, which only the default tenant has. */
 const CLUSTER_KEYS = ['egress_deny', 'egress_allow', 'emergency', 'names'];
 
@@ -33,14 +34,14 @@ function CentreEditor({ title, name, children }: CentrePageProps & { name: strin
   return <EditorLayout editor={editor} title={title}>{children(editor)}</EditorLayout>;
 }
 
-function CentrePage(props: CentrePageProps): VNode {
+export function CentrePage(props: CentrePageProps): VNode {
   const query = useQuery(() => loadDocuments('Centre'), []);
   if (query.data) return <CentreEditor {...props} name={query.data.documents[0]?.name} />;
   return <><h1>{props.title}</h1><QueryResult query={query}>{() => null}</QueryResult></>;
 }
 
 export function CentreSettingsPage(): VNode {
-  const omit = [...DISPOSITION_KEYS, ...RECORDING_KEYS, ...PAUSE_KEYS, ...CONSENT_KEYS, 'recording', ...useApp().session.tenant ? CLUSTER_KEYS : []];
+  const omit = [...DISPOSITION_KEYS, ...RECORDING_KEYS, ...PAUSE_KEYS, ...CONSENT_KEYS, ...SCIM_KEYS, 'recording', ...useApp().session.tenant ? CLUSTER_KEYS : []];
   return <CentrePage title={pageTitles.centres}>{(editor) => <KindFields editor={editor} omit={omit} />}</CentrePage>;
 }
 

@@ -11,6 +11,8 @@ import { DocumentPages } from './document-pages.tsx';
 import { t } from './messages.ts';
 import { PromptForm } from './prompt-form.tsx';
 import { RetentionPage } from './retention-page.tsx';
+import { GroupForm } from './scim-documents.tsx';
+import { ScimPage } from './scim-page.tsx';
 import { SmsProviderForm } from './sms-provider-form.tsx';
 import { TenantForm } from './tenant-form.tsx';
 import { groupTitles, pageSummaries, pageTitles } from './titles.ts';
@@ -30,7 +32,10 @@ const GROUPS: [title: string, pages: Page[]][] = [
     { id: 'numbers', kind: 'Number' }, { id: 'queues', kind: 'Queue' }, { id: 'schedules', kind: 'Schedule' }, { id: 'calendars', kind: 'Calendar' },
     { id: 'prompts', kind: 'Prompt', Form: PromptForm }, { id: 'callers', kind: 'Caller' }, { id: 'regions', kind: 'Region' },
   ]],
-  [groupTitles.agents, [{ id: 'teams', kind: 'Team' }, { id: 'skills', kind: 'Skill' }, { id: 'dispositions', View: DispositionsPage }, { id: 'forwardings', kind: 'Forwarding' }]],
+  [groupTitles.agents, [
+    { id: 'teams', kind: 'Team' }, { id: 'groups', kind: 'Group', Form: GroupForm }, { id: 'skills', kind: 'Skill' },
+    { id: 'dispositions', View: DispositionsPage }, { id: 'forwardings', kind: 'Forwarding' },
+  ]],
   [groupTitles.quality, [
     { id: 'recording', View: RecordingPolicyPage }, { id: 'retention', View: RetentionPage },
     { id: 'categories', kind: 'Category' }, { id: 'evaluation-forms', kind: 'EvaluationForm' },
@@ -40,7 +45,7 @@ const GROUPS: [title: string, pages: Page[]][] = [
   [groupTitles.system, [
     { id: 'centres', View: CentreSettingsPage }, { id: 'trunks', kind: 'Trunk', Form: TrunkForm, isClusterWide: true }, { id: 'webhooks', kind: 'Webhook', Form: WebhookForm },
     { id: 'tenants', kind: 'Tenant', Form: TenantForm, isClusterWide: true },
-    { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory },
+    { id: 'scim', View: ScimPage }, { id: 'tokens', View: TokensPage }, { id: 'yaml', View: ApplyYamlPage }, { id: 'versions', View: VersionHistory },
   ]],
 ];
 

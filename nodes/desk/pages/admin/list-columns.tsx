@@ -13,6 +13,7 @@ const CELL_CHARS_MAX = 70;
 const COLUMN_KEYS: Record<string, string[]> = {
   Agent: ['role', 'team', 'extension', 'queues', 'skills'],
   Team: ['queues', 'skills'],
+  Group: ['team', 'priority', 'role'],
   Queue: ['strategy', 'schedule', 'skills'],
   Number: ['route', 'priority'],
   Schedule: ['hours', 'zone', 'calendars'],

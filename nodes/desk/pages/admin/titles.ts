@@ -5,6 +5,7 @@ import { defineMessages } from '../i18n.ts';
 export const pageTitles = defineMessages({
   agents: ['Users', 'Benutzer', 'Пользователи'],
   teams: ['Teams', 'Teams', 'Команды'],
+  groups: ['Groups', 'Gruppen', 'Группы'],
   skills: ['Skills', 'Skills', 'Навыки'],
   forwardings: ['Call forwarding', 'Rufumleitungen', 'Переадресация'],
   dispositions: ['Dispositions and breaks', 'Ergebniscodes und Pausen', 'Результаты и перерывы'],
@@ -28,6 +29,7 @@ export const pageTitles = defineMessages({
   trunks: ['SIP trunks', 'SIP-Trunks', 'SIP-транки'],
   tenants: ['Tenants', 'Mandanten', 'Арендаторы'],
   webhooks: ['Webhooks', 'Webhooks', 'Вебхуки'],
+  scim: ['SCIM provisioning', 'SCIM-Bereitstellung', 'Синхронизация по SCIM'],
   tokens: ['API tokens', 'API-Token', 'Токены API'],
   yaml: ['Apply YAML', 'YAML anwenden', 'Применить YAML'],
   versions: ['Version history', 'Versionsverlauf', 'История версий'],
@@ -35,6 +37,7 @@ export const pageTitles = defineMessages({
 
 export const pageSummaries = defineMessages({
   teams: ['Queues and skills that agents share', 'Gemeinsame Warteschlangen und Skills', 'Общие очереди и навыки операторов'],
+  groups: ['Teams and roles for an identity provider’s groups', 'Teams und Rollen für die Gruppen eines Identitätsanbieters', 'Команды и роли для групп поставщика учётных записей'],
   skills: ['Languages and expertise, for routing', 'Sprachen und Fachwissen für das Routing', 'Языки и знания для распределения звонков'],
   forwardings: ['Where an agent’s direct calls go', 'Wohin direkte Anrufe eines Agenten gehen', 'Куда уходят прямые звонки оператору'],
   dispositions: ['What agents choose after a call or for a break', 'Auswahl nach einem Anruf oder für eine Pause', 'Что оператор выбирает после звонка и на перерыве'],
@@ -57,6 +60,7 @@ export const pageSummaries = defineMessages({
   trunks: ['Connections to telephone providers', 'Verbindungen zu Telefonanbietern', 'Подключения к провайдерам телефонии'],
   tenants: ['Separate companies on this cluster', 'Getrennte Unternehmen in diesem Cluster', 'Отдельные компании в этом кластере'],
   webhooks: ['Events for other systems', 'Ereignisse für andere Systeme', 'События для других систем'],
+  scim: ['Users from Okta or Microsoft Entra ID', 'Benutzer aus Okta oder Microsoft Entra ID', 'Пользователи из Okta или Microsoft Entra ID'],
   tokens: ['Access for other programs', 'Zugriff für andere Programme', 'Доступ для других программ'],
   yaml: ['Change several documents at once', 'Mehrere Dokumente auf einmal ändern', 'Изменить несколько документов сразу'],
   versions: ['Who changed what, and rollback', 'Wer was geändert hat, mit Wiederherstellung', 'Кто что изменил, и откат'],
@@ -65,6 +69,7 @@ export const pageSummaries = defineMessages({
 export const addLabels = defineMessages({
   agents: ['Add user', 'Benutzer hinzufügen', 'Добавить пользователя'],
   teams: ['Add team', 'Team hinzufügen', 'Добавить команду'],
+  groups: ['Add group', 'Gruppe hinzufügen', 'Добавить группу'],
   skills: ['Add skill', 'Skill hinzufügen', 'Добавить навык'],
   forwardings: ['Add forwarding', 'Rufumleitung hinzufügen', 'Добавить переадресацию'],
   numbers: ['Add phone number', 'Rufnummer hinzufügen', 'Добавить номер'],

@@ -22,7 +22,7 @@ import { pageTitles } from './titles.ts';
 const REQUESTS_PER_MINUTE = { type: 'integer', min: 1, max: 1_000_000 } as const;
 const [nameLabel = '', roleLabel = ''] = ['name', 'role'].map((key) => fieldLabel({ section: '', key }));
 
-function CreatedToken({ token, onClose }: { token: string, onClose: () => void }): VNode {
+export function CreatedToken({ token, onClose }: { token: string, onClose: () => void }): VNode {
   const [isCopied, setCopied] = useState(false);
   return (
     <div class="stack">

@@ -21,6 +21,7 @@ import { DocumentPages } from './document-pages.tsx';
 import { KindFields } from './editor-layout.tsx';
 import { t } from './messages.ts';
 import { confirmOwnRoleChange, useOwnAccount } from './own-account.ts';
+import { ProvisionedUserNotice } from './scim-documents.tsx';
 import { changeUserStatus } from './user-actions.tsx';
 import { t as users } from './user-messages.ts';
 
@@ -106,6 +107,7 @@ function UserForm(props: DocumentFormProps): VNode {
   return (
     <DocumentFrame editor={editor} basePath={props.basePath} actions={account.actions}>
       {account.notice}
+      <ProvisionedUserNotice stored={editor.stored} />
       <KindFields editor={editor} omit={draft.role === 'supervisor' || draft.leads ? [] : ['leads']}>
         <IdentityFields editor={editor}>
           {editor.isNew && (

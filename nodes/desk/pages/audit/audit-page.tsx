@@ -27,7 +27,7 @@ type Filters = Record<'search' | 'user' | 'area' | 'result' | 'from' | 'to', str
 /** How the methods of each area start. */
 const AREA_METHODS: Record<keyof typeof areaTitles, string[]> = {
   configuration: ['Admin.Apply', 'Admin.Delete', 'Admin.RestoreVersion', 'FlowDrafts.', 'Alerts.', 'Preferences.', 'Webhooks.', 'Secrets.'],
-  access: ['Users.', 'Tokens.', 'Desk.EndSession', 'Desk.CreateEmbedSession', 'Desk.ResetSso', 'Desk.ChangePassword', 'Desk.SetPassword', 'Desk.SetScreen'],
+  access: ['Users.', 'Scim.', 'Tokens.', 'Desk.EndSession', 'Desk.CreateEmbedSession', 'Desk.ResetSso', 'Desk.ChangePassword', 'Desk.SetPassword', 'Desk.SetScreen'],
   recordings: ['Recording', 'Retention.', 'Transcripts.', 'Erasure.', 'Messages.'],
   monitoring: ['Admin.MonitorCall', 'Admin.FollowAgent', 'Admin.StopMonitoring', 'Monitoring.'],
   calls: ['Admin.ChangeAgent', 'Admin.ActOnCall', 'Admin.HangUpCall', 'Admin.Switch', 'Agents.', 'Staffing.', 'Desk.SetNotice'],

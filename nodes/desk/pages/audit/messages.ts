@@ -79,6 +79,7 @@ export const actionLabels = defineMessages({
   'FlowDrafts.DiscardFlowDraft': ['Discard an IVR draft', 'IVR-Entwurf verwerfen', 'Удаление черновика IVR'],
   'FlowDrafts.SaveFlowDraft': ['Save an IVR draft', 'IVR-Entwurf speichern', 'Сохранение черновика IVR'],
   'FlowDrafts.PublishFlowDraft': ['Publish an IVR flow', 'IVR-Ablauf veröffentlichen', 'Публикация сценария IVR'],
+  'Scim.WriteScim': ['Provision by SCIM', 'Per SCIM bereitstellen', 'Синхронизация по SCIM'],
   'Users.InviteUser': ['Invite a user', 'Benutzer einladen', 'Приглашение пользователя'],
   'Users.DeactivateUser': ['Deactivate a user', 'Benutzer deaktivieren', 'Деактивация пользователя'],
   'Users.ReactivateUser': ['Reactivate a user', 'Benutzer reaktivieren', 'Активация пользователя'],

@@ -36,6 +36,27 @@ export const FIELD_HELP: Record<string, Translations> = {
     'Niedrigere Stufen erhalten Anrufe zuerst. Die Warteschlange mit dem höchsten Gewicht wird zuerst bedient.',
     'Меньший уровень получает звонки раньше. Сначала обслуживается очередь с наибольшим весом.',
   ],
+  'agent.ignore_groups': [
+    'Keeps the team and the role that you choose here, whichever groups the user is in at the identity provider.',
+    'Behält das hier gewählte Team und die Rolle, unabhängig von den Gruppen des Benutzers beim Identitätsanbieter.',
+    'Сохраняет выбранные здесь команду и роль независимо от групп пользователя у поставщика учётных записей.',
+  ],
+  'group.team': ['The members join this team. Without one, the group does not affect teams.', 'Die Mitglieder kommen in dieses Team. Ohne Team hat die Gruppe keinen Einfluss darauf.', 'Участники входят в эту команду. Без команды группа на это не влияет.'],
+  'group.priority': [
+    'A user in several groups gets the team of the highest priority. With 0, a team that was assigned by hand stays.',
+    'Ein Benutzer in mehreren Gruppen erhält das Team mit der höchsten Priorität. Bei 0 bleibt ein von Hand zugewiesenes Team.',
+    'Пользователь из нескольких групп получает команду с наибольшим приоритетом. При 0 назначенная вручную команда сохраняется.',
+  ],
+  'group.role': [
+    'All members get this role. A user in several groups gets the most powerful one.',
+    'Alle Mitglieder erhalten diese Rolle. Ein Benutzer in mehreren Gruppen erhält die mit den meisten Rechten.',
+    'Эту роль получают все участники. Пользователь из нескольких групп получает роль с наибольшими правами.',
+  ],
+  'centre.scim_access': [
+    'Whoever has the SCIM token can take over the accounts that SCIM manages. A role that comes from a group does not protect its user.',
+    'Wer das SCIM-Token hat, kann die von SCIM verwalteten Konten übernehmen. Eine Rolle aus einer Gruppe schützt ihren Benutzer nicht.',
+    'Владелец токена SCIM может завладеть учётными записями, которыми управляет SCIM. Роль, полученная от группы, пользователя не защищает.',
+  ],
   'team.queues': ['The queues that all members serve.', 'Die Warteschlangen, die alle Mitglieder bedienen.', 'Очереди, которые обслуживают все участники.'],
   'agent.skills': ['The agent’s level in each skill.', 'Die Stufe des Agenten je Skill.', 'Уровень оператора по каждому навыку.'],
   'team.skills': ['The skill levels that all members have.', 'Die Skill-Stufen aller Mitglieder.', 'Уровни навыков всех участников.'],

@@ -138,6 +138,8 @@ export const FIELD_LABELS: Record<string, Translations> = {
   excluded_queues: ['Team queues not served', 'Nicht bediente Warteschlangen des Teams', 'Исключённые очереди команды'],
   excluded_skills: ['Team skills not held', 'Ausgenommene Skills des Teams', 'Исключённые навыки команды'],
   staffing_teams: ['Teams that may staff the queue', 'Teams, die die Warteschlange besetzen dürfen', 'Команды, которым можно обслуживать очередь'],
+  ignore_groups: ['Ignore groups', 'Gruppen ignorieren', 'Не учитывать группы'],
+  scim_access: ['Users that SCIM may manage', 'Benutzer, die SCIM verwalten darf', 'Кого может изменять SCIM'],
   leads: ['Supervised teams', 'Betreute Teams', 'Подчинённые команды'],
   contact: ['Static SIP URI', 'Feste SIP-URI', 'Постоянный SIP URI'],
   login_name: ['Username', 'Benutzername', 'Имя пользователя'],

@@ -4,6 +4,7 @@ import type { Translations } from '../i18n.ts';
 export const KIND_LABELS: Record<string, Translations> = {
   Agent: ['User', 'Benutzer', 'Пользователь'],
   Team: ['Team', 'Team', 'Команда'],
+  Group: ['Group', 'Gruppe', 'Группа'],
   Skill: ['Skill', 'Skill', 'Навык'],
   Queue: ['Queue', 'Warteschlange', 'Очередь'],
   Number: ['Phone number', 'Rufnummer', 'Номер телефона'],
@@ -119,6 +120,9 @@ export const VALUE_LABELS: Record<string, Translations> = {
   own: ['Dedicated shard', 'Eigener Shard', 'Выделенный шард'],
   queue: ['Queue', 'Warteschlange', 'Очередь'],
   team: ['Team', 'Team', 'Команда'],
+  'scim_access.except-admins': ['All except admins', 'Alle außer Administratoren', 'Всех, кроме администраторов'],
+  'scim_access.all-users': ['All, including admins', 'Alle, auch Administratoren', 'Всех, включая администраторов'],
+  'scim_access.disabled': ['None (SCIM is off)', 'Keine (SCIM ist aus)', 'Никого (SCIM выключен)'],
   region: ['Region', 'Region', 'Регион'],
   'of.number': ['Phone number', 'Rufnummer', 'Номер телефона'],
   inbound: ['Inbound', 'Eingehend', 'Входящие'],

@@ -17,6 +17,7 @@ mod large_tenant;
 mod monitoring;
 mod passwords;
 mod reports;
+mod scim_setup;
 mod session_end;
 mod setup;
 mod shell;
