@@ -13,6 +13,7 @@ install_tools() {
     k8s/python.sh --version
     tests/python.sh clients
     tests/python.sh robot
+    tests/python.sh scim
     tests/python.sh servers
 }
 

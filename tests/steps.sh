@@ -35,8 +35,8 @@ print_timings() {
 trap print_timings EXIT
 
 check_python() {
-    k8s/python.sh -m ruff check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/servers tests/speech
-    k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/servers tests/speech
+    k8s/python.sh -m ruff check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech
+    k8s/python.sh -m ruff format --check --config k8s/ruff.toml k8s nodes/whisper tests/clients tests/openapi tests/robot tests/scim tests/servers tests/speech
     k8s/python.sh -m mypy --strict --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" k8s
     # The Whisper runtime is not installed for these checks.
     k8s/python.sh -m mypy --strict --ignore-missing-imports --cache-dir "${CARGO_TARGET_DIR:-target}/mypy" nodes/whisper

@@ -6,5 +6,6 @@ mod desk_web_app;
 mod generated_clients;
 mod office_logins;
 mod rest_api;
+pub(crate) mod scim;
 mod staffing;
 mod user_accounts;

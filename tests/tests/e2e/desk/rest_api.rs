@@ -701,7 +701,7 @@ fn delete_personal_data(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
 fn examples_in_the_manual_work() -> anyhow::Result<()> {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     let mut pages = String::new();
-    for page in ["http-api.md", "change-feed.md"] {
+    for page in ["http-api.md", "change-feed.md", "scim.md"] {
         pages += &fs::read_to_string(docs.join(page))?;
     }
     let binary = binary("cordboard")?;

@@ -1,6 +1,8 @@
 //! Tests that a tenant is a security boundary: neither its users nor its YAML configuration can
 //! access another tenant.
 
+mod scim_routes;
+
 use std::{
     collections::BTreeSet,
     fs,
@@ -389,6 +391,7 @@ fn no_role_reads_or_changes_another_tenant_by_any_method() -> anyhow::Result<()>
     cluster.query(&assign)?;
     create_token(&cluster, "main", "zebra-token")?;
     let token = create_token(&cluster, "acme", "crm")?;
+    scim_routes::check(&mut cluster)?;
     let (desk, main_token) = (cluster.desk()?, create_token(&cluster, "main", "zebra-campaigns")?);
     let ask_as_main = |method: &str, request: Value| {
         let path = format!("/api/Campaigns/{method}");
