@@ -23,8 +23,8 @@ use tokio::{
 };
 
 use crate::{
-    WebServerState, embedded_phone, json_api_proxy, live_updates, rest_api, scim_endpoint, sms_callbacks,
-    tls::ReloadingTlsAcceptor,
+    WebServerState, embedded_phone, json_api_proxy, live_updates, rest_api, scim_endpoint,
+    sms_callbacks, tls::ReloadingTlsAcceptor,
 };
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);

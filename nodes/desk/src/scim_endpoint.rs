@@ -109,8 +109,11 @@ async fn forward(
 impl ScimCaller<'_> {
     async fn call(&mut self, request: &ScimRequest) -> Result<Bytes, Status> {
         let is_mutating = !scim::is_read(request);
-        let path =
-            if is_mutating { "/cordboard.v1.Scim/WriteScim" } else { "/cordboard.v1.Scim/ReadScim" };
+        let path = if is_mutating {
+            "/cordboard.v1.Scim/WriteScim"
+        } else {
+            "/cordboard.v1.Scim/ReadScim"
+        };
         let request = GrpcRequest {
             path: PathAndQuery::from_static(path),
             message: request.encode_to_vec().into(),

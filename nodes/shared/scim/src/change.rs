@@ -89,7 +89,8 @@ impl<'a> Change<'a> {
             stem = config::slug(&format!("{noun} {stem}"));
         }
         let numbered = (2..=NAME_SUFFIX_MAX).map(|number| format!("{stem}-{number}"));
-        let random = (0..5).map(|part| format!("{stem}-{:06x}", (self.random >> (24 * part)) & 0xff_ffff));
+        let random =
+            (0..5).map(|part| format!("{stem}-{:06x}", (self.random >> (24 * part)) & 0xff_ffff));
         let is_free = |name: &String| {
             let is_login = kind_name == "Agent" && store.login_owner(tenant, name).is_some();
             !is_login && store.get(&ConfigKey::new(kind, tenant, name.clone())).is_none()
@@ -122,7 +123,11 @@ impl<'a> Change<'a> {
         }
         attributes.remove(of.unique_name);
         let external_id = attributes.remove("externalId");
-        external_id.as_ref().and_then(Value::as_str).unwrap_or_default().clone_into(&mut record.external_id);
+        external_id
+            .as_ref()
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+            .clone_into(&mut record.external_id);
         record.unique_name = unique_name;
         record.attributes = Value::Object(attributes).to_string();
         record.modified_at_ms = self.now_ms;
@@ -189,7 +194,8 @@ impl<'a> Change<'a> {
 fn access_changes(old: &Agent, new: &Agent) -> Vec<String> {
     let group_count = |agent: &Agent| agent.scim.as_ref().map_or(0, |record| record.groups.len());
     let role = if new.role() == UserRole::Unspecified { UserRole::Agent } else { new.role() };
-    let team = if new.team.is_empty() { "no team".to_owned() } else { format!("team {}", new.team) };
+    let team =
+        if new.team.is_empty() { "no team".to_owned() } else { format!("team {}", new.team) };
     let changes = [
         (new.deactivated && !old.deactivated, "deactivated".to_owned()),
         (old.deactivated && !new.deactivated, "reactivated".to_owned()),

@@ -253,11 +253,13 @@ impl Parser<'_> {
             return self.comparison(path);
         }
 
-        let inner = Scope::ValueOf(path.last().copied().ok_or_else(|| expected("an attribute name"))?);
+        let inner =
+            Scope::ValueOf(path.last().copied().ok_or_else(|| expected("an attribute name"))?);
         let mut filter = self.until_bracket(inner, ']')?;
 
         // Microsoft Entra ID sends `emails[type eq "work"].value eq "anna@example.com"`.
-        let is_sub_attribute = |token: &Token<'_>| matches!(token, Token::Word(word) if word.starts_with('.'));
+        let is_sub_attribute =
+            |token: &Token<'_>| matches!(token, Token::Word(word) if word.starts_with('.'));
         if let Some(Token::Word(name)) = self.0.next_if(is_sub_attribute) {
             filter = Filter::And(vec![filter, self.comparison(inner.resolve(&name[1..])?)?]);
         }

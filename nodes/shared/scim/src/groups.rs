@@ -126,9 +126,9 @@ fn save<'a>(
             members.users.entry(name_of(member)).or_insert((member, false));
         }
     }
-    members.users.retain(|_, (user, is_member)| {
-        record_of(user).groups.contains(&group.name) != *is_member
-    });
+    members
+        .users
+        .retain(|_, (user, is_member)| record_of(user).groups.contains(&group.name) != *is_member);
 
     let mut record = change.record(&GROUP, stored, attributes)?;
     if !members.users.is_empty() {
@@ -197,7 +197,9 @@ impl<'a> MemberChanges<'a> {
 
         for item in operation.items(attribute)? {
             let Some(id) = item["value"].as_str() else {
-                return Err(ScimError::invalid_value("each member needs a user's id as its `value`"));
+                return Err(ScimError::invalid_value(
+                    "each member needs a user's id as its `value`",
+                ));
             };
             match context.by_id(&USER, id) {
                 Some(user) => {

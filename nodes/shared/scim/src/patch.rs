@@ -225,7 +225,8 @@ impl Operation {
         }
         let mut written = Vec::new();
         for item in added {
-            let is_same = |known: &Value| is_same_item(known, &item) && known["type"] == item["type"];
+            let is_same =
+                |known: &Value| is_same_item(known, &item) && known["type"] == item["type"];
             let position = items.iter().position(is_same);
             written.push(position.unwrap_or(items.len()));
             match position {

@@ -47,7 +47,10 @@ impl ScimClient {
     /// Sends a request that must succeed, and returns the body of the response.
     pub(crate) fn request(&self, line: &str, body: &Value) -> anyhow::Result<Value> {
         let (head, body) = self.send(line, body)?;
-        ensure!(head.split(' ').nth(1).is_some_and(|it| it.starts_with('2')), "{line}: {head} {body}");
+        ensure!(
+            head.split(' ').nth(1).is_some_and(|it| it.starts_with('2')),
+            "{line}: {head} {body}"
+        );
         Ok(body)
     }
 
@@ -85,12 +88,18 @@ fn scim2_tester_passes_and_http_errors_are_scim_errors() -> anyhow::Result<()> {
     members.push(json!({ "value": user["id"] }));
     let group = client.create("/Groups", &json!({ "displayName": "Sales" }))?;
     let whole = json!({ "displayName": "Sales", "members": members });
-    ensure!(client.request(&format!("PUT /Groups/{group}"), &whole)?["members"][0]["value"] == user["id"]);
+    ensure!(
+        client.request(&format!("PUT /Groups/{group}"), &whole)?["members"][0]["value"]
+            == user["id"]
+    );
 
     let create = ["token", "create", "crm", "--role", "admin", "--scope", "calls"];
     let other_scope = cluster.query(&create)?["token"].as_str().unwrap_or_default().to_owned();
-    for (token, status) in [(String::new(), "401"), (format!("{}x", client.token), "401"), (other_scope, "403")] {
-        let (head, error) = ScimClient { desk: client.desk, token }.send("GET /Users", &Value::Null)?;
+    for (token, status) in
+        [(String::new(), "401"), (format!("{}x", client.token), "401"), (other_scope, "403")]
+    {
+        let (head, error) =
+            ScimClient { desk: client.desk, token }.send("GET /Users", &Value::Null)?;
         ensure!(error["status"] == status && head.contains(status), "{head} {error}");
     }
     let bearer = format!("Authorization: Bearer {}", client.token);
@@ -137,7 +146,8 @@ fn deleted_user_finishes_the_call_and_provisioning_outlasts_a_failover() -> anyh
     ensure!(members[0]["value"] == tom, "{members}");
 
     client.request(&format!("DELETE /Users/{tom}"), &Value::Null)?;
-    let agent = cluster.query_until(&["agent", "show", "tom"], |tom| tom["contacts"] == json!([]))?;
+    let agent =
+        cluster.query_until(&["agent", "show", "tom"], |tom| tom["contacts"] == json!([]))?;
     ensure!(agent["state"] == "talking" && agent["deactivated"] == true, "{agent}");
     ensure!(caller.phone.get_call(&call).is_some_and(|call| call.state == TestCallState::Up));
     caller.phone.hang_up(&call);

@@ -193,7 +193,10 @@ fn access_fields(document: &Document) -> Option<UserAccessFields<'_>> {
 }
 
 /// Returns the field that a change touches, if it decides what an identity provider controls.
-fn changed_scim_setting(before: Option<&Document>, after: Option<&Document>) -> Option<&'static str> {
+fn changed_scim_setting(
+    before: Option<&Document>,
+    after: Option<&Document>,
+) -> Option<&'static str> {
     let setting = |document: Option<&Document>| match document?.kind.as_ref()? {
         document::Kind::Agent(agent) if agent.ignore_groups => Some(("ignore_groups", 1)),
         document::Kind::Centre(centre) if centre.scim_access() > ScimAccess::ExceptAdmins => {
@@ -345,7 +348,8 @@ mod tests {
                        {kind: Centre, name: main, scim_access: all-users}\n---\n\
                        {kind: Agent, name: anna, ignore_groups: true}";
         let files = [proto::v1::SourceFile { name: "scim.yaml".into(), text: changes.into() }];
-        let plan = config::check(&DocumentStore::default(), cluster_version::LATEST_VERSION, &files);
+        let plan =
+            config::check(&DocumentStore::default(), cluster_version::LATEST_VERSION, &files);
         let upserts = plan.expect("the documents are valid").upserts;
         let operator =
             ConfigEditPermissions { is_operator: true, ..ConfigEditPermissions::default() };

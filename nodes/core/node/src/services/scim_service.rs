@@ -97,8 +97,8 @@ impl ScimService {
         let permit = Arc::clone(&self.reads).acquire_owned().await;
         let documents = |directory: &Directory| Arc::clone(directory.document_store());
         let store = self.admin.querier.shards.queries().read_directory_as_leader(documents).await;
-        let store =
-            store.map_err(|_| Status::unavailable("a leader election is in progress; try again"))?;
+        let store = store
+            .map_err(|_| Status::unavailable("a leader election is in progress; try again"))?;
         let work = tokio::task::spawn_blocking(move || {
             let (response, _) = respond(&store, &tenant, &request, 0);
             drop(permit);

@@ -40,7 +40,8 @@ pub(crate) struct DocumentIndex(OrdSet<(IndexTerm, Option<ConfigKey>)>);
 impl DocumentIndex {
     /// Updates the index for a document that was created, changed or removed.
     pub(super) fn update(&mut self, before: Option<&Document>, after: Option<&Document>) {
-        let all_terms = |document: &Document| [terms(document), scim_index::terms(document)].concat();
+        let all_terms =
+            |document: &Document| [terms(document), scim_index::terms(document)].concat();
         let [old, new] = [before, after].map(|it| it.map(all_terms).unwrap_or_default());
         if old == new {
             return;

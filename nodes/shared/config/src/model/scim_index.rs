@@ -50,10 +50,9 @@ impl<'a> ScimIndex<'a> {
 
     /// Returns the names of all of a tenant's documents that have this key, ordered by its value.
     pub fn all(self, tenant: &str, key: ScimKey) -> Vec<&'a str> {
-        let is_wanted = |term: &IndexTerm| {
-            matches!(term, IndexTerm::Scim { tenant: owner, key: found, .. } if owner == tenant && *found == key)
-        };
-        let entries = self.0.entries_from(term(tenant, key, "")).take_while(|(term, _)| is_wanted(term));
+        let is_wanted = |term: &IndexTerm| matches!(term, IndexTerm::Scim { tenant: owner, key: found, .. } if owner == tenant && *found == key);
+        let entries =
+            self.0.entries_from(term(tenant, key, "")).take_while(|(term, _)| is_wanted(term));
         entries.filter_map(|(_, key)| Some(key.as_ref()?.name.as_str())).collect()
     }
 }

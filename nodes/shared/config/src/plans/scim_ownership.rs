@@ -85,7 +85,8 @@ fn keep_group(stored: &DocumentStore, parsed: &mut ParsedDocument) -> Option<Doc
     if let Some(Kind::Group(group)) = &mut document.kind {
         group.scim = before.and_then(|before| scim_record(before)).cloned().map(Box::new);
     }
-    let before = before.filter(|_| scim_access(stored, &document.tenant) != ScimAccess::Disabled)?;
+    let before =
+        before.filter(|_| scim_access(stored, &document.tenant) != ScimAccess::Disabled)?;
     let is_overruled = restore(&mut document.title, &before.title);
     is_overruled.then(|| field_error(parsed, "title", SET_BY_PROVIDER, ""))
 }
@@ -111,7 +112,8 @@ fn keep_user(
     else {
         return Vec::new();
     };
-    let Some(before @ Document { kind: Some(Kind::Agent(old)), .. }) = before.map(|it| &**it) else {
+    let Some(before @ Document { kind: Some(Kind::Agent(old)), .. }) = before.map(|it| &**it)
+    else {
         agent.scim = None;
         return Vec::new();
     };

@@ -97,13 +97,20 @@ fn priority_then_the_order_of_joining_decides_the_team() {
 fn most_powerful_role_applies_and_ends_with_the_membership() {
     let mut server = Server::new(CENTRE);
     let (anna, sue) = (server.user("anna"), server.user("sue"));
-    let (leads, heads) = (server.group("Team Leads", &[&anna, &sue]), server.group("Heads", &[&anna]));
+    let (leads, heads) =
+        (server.group("Team Leads", &[&anna, &sue]), server.group("Heads", &[&anna]));
     server.apply("{kind: Group, name: heads, role: supervisor, leads: [south]}");
     assert_eq!(server.agent("anna").leads, ["north", "south"]);
     server.apply("{kind: Group, name: heads, role: admin}");
-    assert_eq!((server.agent("anna").role(), server.agent("anna").leads.len()), (UserRole::Admin, 0));
+    assert_eq!(
+        (server.agent("anna").role(), server.agent("anna").leads.len()),
+        (UserRole::Admin, 0)
+    );
     server.change_member(&heads, "remove", &anna);
-    assert_eq!(server.audit_outcome, "done: changed Group heads; changed Agent anna (left, role supervisor)");
+    assert_eq!(
+        server.audit_outcome,
+        "done: changed Group heads; changed Agent anna (left, role supervisor)"
+    );
 
     // The group has taken over the role that Sue had before.
     server.change_member(&leads, "remove", &sue);
@@ -131,7 +138,10 @@ fn token_cannot_take_over_an_admin_unless_the_tenant_allows_it() {
     }
     assert_eq!(server.fail(&format!("DELETE /Users/{boss}"), &Value::Null), "403");
     let agent = server.agent("boss");
-    assert_eq!((agent.role(), &*agent.email, &*agent.login_name), (UserRole::Admin, "boss@example.com", ""));
+    assert_eq!(
+        (agent.role(), &*agent.email, &*agent.login_name),
+        (UserRole::Admin, "boss@example.com", "")
+    );
 
     // A supervisor who leaves is deactivated, but only an admin lets them back in.
     let sue = format!("/Users/{}", server.user("sue"));
@@ -143,7 +153,9 @@ fn token_cannot_take_over_an_admin_unless_the_tenant_allows_it() {
     assert!(server.agent("boss").deactivated && server.agent("boss").login_name == "thief");
     server.apply("{kind: Centre, name: main, scim_access: disabled}");
     assert_eq!(server.fail("GET /Users", &Value::Null), "403");
-    assert!(server.apply("{kind: Agent, name: boss, login_name: boss, deactivated: true}").is_empty());
+    assert!(
+        server.apply("{kind: Agent, name: boss, login_name: boss, deactivated: true}").is_empty()
+    );
     assert_eq!(server.agent("boss").login_name, "boss");
 }
 
@@ -161,7 +173,9 @@ fn deleted_user_stays_as_a_deactivated_agent_and_frees_the_user_name() {
     assert_ne!(server.user("tom@example.com"), tom);
     server.apply(&before);
     let (old, new) = (server.agent("tom"), server.agent("tom-2"));
-    assert!(old.deactivated && old.login_name.is_empty() && old.role == 0 && old.extension == "101");
+    assert!(
+        old.deactivated && old.login_name.is_empty() && old.role == 0 && old.extension == "101"
+    );
     assert!(new.login_name == "tom@example.com" && new.team.is_empty());
 }
 
@@ -171,7 +185,8 @@ fn old_file_prune_and_rollback_keep_what_scim_has_set() {
     let mut marks = PrunableDocuments::default();
     let mut prune = |server: &mut Server, yaml: &str| {
         let author = ConfigSubmitter::Cluster;
-        let plan = config::prune(&author, &server.store, &marks, LATEST_VERSION, &files(yaml), None);
+        let plan =
+            config::prune(&author, &server.store, &marks, LATEST_VERSION, &files(yaml), None);
         for (key, digest) in plan.iter().flat_map(|plan| plan.prune_marks.clone()) {
             marks.mark(key, digest);
         }
@@ -179,7 +194,8 @@ fn old_file_prune_and_rollback_keep_what_scim_has_set() {
     };
     let first_version = server.store.clone();
     let (anna, boris) = (server.user("anna@example.com"), server.user("boris@example.com"));
-    let (leads, north) = (server.group("Team Leads", &[&anna]), server.group("Sales North", &[&anna]));
+    let (leads, north) =
+        (server.group("Team Leads", &[&anna]), server.group("Sales North", &[&anna]));
     server.patch(&format!("/Users/{boris}"), &[replace("active", false)]);
     let (old_file, old_version) = (server.yaml(), server.store.clone());
     assert!(prune(&mut server, &old_file).is_empty());
@@ -187,7 +203,8 @@ fn old_file_prune_and_rollback_keep_what_scim_has_set() {
 
     server.change_member(&leads, "remove", &anna);
     server.change_member(&north, "remove", &anna);
-    server.patch(&format!("/Users/{anna}"), &[replace("userName", "berg"), replace("active", false)]);
+    server
+        .patch(&format!("/Users/{anna}"), &[replace("userName", "berg"), replace("active", false)]);
     server.patch(&format!("/Users/{boris}"), &[replace("active", true)]);
     server.user("carla@example.com");
     let current = server.store.clone();

@@ -10,8 +10,14 @@ const CENTRE: &str = "{kind: Queue, name: support}";
 fn okta_creates_updates_deactivates_and_reactivates_a_user() {
     let mut server = Server::new(CENTRE);
     let connection_test = server.get("/Users?startIndex=1&count=2");
-    assert_eq!((&connection_test["totalResults"], &connection_test["Resources"]), (&json!(0), &json!([])));
-    assert_eq!(server.search("/Users", r#"userName eq "J.Gross+cc@example.com""#)["totalResults"], 0);
+    assert_eq!(
+        (&connection_test["totalResults"], &connection_test["Resources"]),
+        (&json!(0), &json!([]))
+    );
+    assert_eq!(
+        server.search("/Users", r#"userName eq "J.Gross+cc@example.com""#)["totalResults"],
+        0
+    );
 
     // Okta sends a random password and the read-only `groups`.
     let new_user = json!({
@@ -29,9 +35,15 @@ fn okta_creates_updates_deactivates_and_reactivates_a_user() {
     assert_eq!((status, &user["userName"]), (201, &new_user["userName"]));
     assert_eq!(server.audit_outcome, "done: created Agent juergen-gross");
     let agent = server.agent("juergen-gross");
-    assert_eq!((&*agent.login_name, &*agent.email), ("J.Gross+cc@example.com", "juergen@example.com"));
+    assert_eq!(
+        (&*agent.login_name, &*agent.email),
+        ("J.Gross+cc@example.com", "juergen@example.com")
+    );
     assert!(agent.ha1_md5.is_empty() && !format!("{agent:?}").contains("not-to-be-stored"));
-    assert_eq!(server.fail("POST /Users", &json!({ "userName": "j.gross+CC@example.com" })), "409 uniqueness");
+    assert_eq!(
+        server.fail("POST /Users", &json!({ "userName": "j.gross+CC@example.com" })),
+        "409 uniqueness"
+    );
     let found = server.search("/Users", r#"USERNAME Eq "j.gross+cc@EXAMPLE.com""#);
     assert_eq!(found["Resources"], json!([user]));
 
@@ -45,10 +57,14 @@ fn okta_creates_updates_deactivates_and_reactivates_a_user() {
     assert_eq!(server.succeed(&format!("PUT {path}"), &user)["id"], user["id"]);
     assert_eq!(server.store.title("Agent", "", "juergen-gross"), "Jürgen Klein");
     let agent = server.agent("juergen-gross");
-    assert_eq!((&*agent.login_name, &*agent.phone, agent.queues.len()), ("j.klein@example.com", "+4930123", 1));
+    assert_eq!(
+        (&*agent.login_name, &*agent.phone, agent.queues.len()),
+        ("j.klein@example.com", "+4930123", 1)
+    );
 
     for active in [false, true] {
-        let patched = server.patch(&path, &[json!({ "op": "replace", "value": { "active": active } })]);
+        let patched =
+            server.patch(&path, &[json!({ "op": "replace", "value": { "active": active } })]);
         assert_eq!(patched["active"], active);
         assert_eq!(server.agent("juergen-gross").deactivated, !active);
     }
@@ -73,17 +89,30 @@ fn okta_pushes_renames_empties_and_deletes_a_group() {
     assert_eq!(column(&server.get(&format!("/Users/{anna}"))["groups"], "value"), [&group]);
 
     // A new name comes without a path, and with the read-only `id`.
-    server.patch(&path, &[json!({ "op": "replace", "value": { "id": group, "displayName": "Sales" } })]);
+    server.patch(
+        &path,
+        &[json!({ "op": "replace", "value": { "id": group, "displayName": "Sales" } })],
+    );
     assert_eq!(server.store.title("Team", "", "sales-north"), "Sales");
     assert_eq!(column(&server.get(&path)["members"], "value"), [&anna, &boris]);
 
-    server.patch(&path, &[json!({ "op": "remove", "path": format!("members[value eq \"{anna}\"]") })]);
-    assert_eq!(server.audit_outcome, "done: changed Group sales-north; changed Agent anna (left, no team)");
+    server.patch(
+        &path,
+        &[json!({ "op": "remove", "path": format!("members[value eq \"{anna}\"]") })],
+    );
+    assert_eq!(
+        server.audit_outcome,
+        "done: changed Group sales-north; changed Agent anna (left, no team)"
+    );
     assert_eq!(column(&server.get(&path)["members"], "value"), [&boris]);
 
     // A complete list may still have a user who was deleted.
-    let whole = json!({ "displayName": "Sales", "members": [{ "value": anna }, { "value": "gone" }] });
-    assert_eq!(column(&server.succeed(&format!("PUT {path}"), &whole)["members"], "value"), [&anna]);
+    let whole =
+        json!({ "displayName": "Sales", "members": [{ "value": anna }, { "value": "gone" }] });
+    assert_eq!(
+        column(&server.succeed(&format!("PUT {path}"), &whole)["members"], "value"),
+        [&anna]
+    );
     server.patch(&path, &[replace("members", json!([]))]);
     assert_eq!(server.get(&path)["members"], json!([]));
 
@@ -98,18 +127,24 @@ fn okta_pushes_renames_empties_and_deletes_a_group() {
 fn entra_updates_a_user_in_its_former_and_its_current_format() {
     let mut server = Server::new(CENTRE);
     let boss = server.user("boss@example.com");
-    assert_eq!(server.get("/Users?aadOptscim062020&filter=externalId+eq+ameyer")["totalResults"], 0);
-    let user = server.succeed("POST /Users", &json!({
-        "externalId": "ameyer",
-        "userName": "anna_gmail.com#EXT#@corp.example",
-        "active": "True",
-        "displayName": "Meyer, Anna",
-        "name": { "givenName": "Anna", "familyName": "Meyer" },
-        "addresses": null,
-        "roles": [],
-        "meta": { "resourceType": "User" },
-        ENTERPRISE: { "department": "Sales" },
-    }));
+    assert_eq!(
+        server.get("/Users?aadOptscim062020&filter=externalId+eq+ameyer")["totalResults"],
+        0
+    );
+    let user = server.succeed(
+        "POST /Users",
+        &json!({
+            "externalId": "ameyer",
+            "userName": "anna_gmail.com#EXT#@corp.example",
+            "active": "True",
+            "displayName": "Meyer, Anna",
+            "name": { "givenName": "Anna", "familyName": "Meyer" },
+            "addresses": null,
+            "roles": [],
+            "meta": { "resourceType": "User" },
+            ENTERPRISE: { "department": "Sales" },
+        }),
+    );
     let path = format!("/Users/{}", id_of(&user));
     assert_eq!(server.search("/Users", "externalId eq ameyer")["totalResults"], 1);
     assert_eq!(server.search("/Users", r#"externalId eq "AMEYER""#)["totalResults"], 0);
@@ -134,18 +169,23 @@ fn entra_updates_a_user_in_its_former_and_its_current_format() {
         assert_eq!(server.search("/Users", &filter)["totalResults"], 1, "{filter}");
     }
 
-    let dotted = json!({ "name.familyName": "Berg", format!("{ENTERPRISE}:department"): "Support" });
+    let dotted =
+        json!({ "name.familyName": "Berg", format!("{ENTERPRISE}:department"): "Support" });
     let user = server.patch(&path, &[
         json!({ "op": "replace", "value": dotted }),
         json!({ "op": "Add", "path": "manager", "value": [{ "$ref": null, "value": "other" }] }),
         json!({ "op": "Remove", "path": "emails[type eq \"work\"].value" }),
     ]);
     assert_eq!(user["name"], json!({ "givenName": "Anna", "familyName": "Berg" }));
-    assert_eq!(user[ENTERPRISE], json!({ "department": "Support", "manager": { "value": "other" } }));
+    assert_eq!(
+        user[ENTERPRISE],
+        json!({ "department": "Support", "manager": { "value": "other" } })
+    );
     assert!(user["emails"].is_null() && server.agent("anna-meyer").email.is_empty());
 
     // A soft-deleted user is renamed and disabled, and must still be found.
-    server.patch(&path, &[replace("active", "False"), replace("userName", "1f2eanna@corp.example")]);
+    server
+        .patch(&path, &[replace("active", "False"), replace("userName", "1f2eanna@corp.example")]);
     assert!(server.agent("anna-meyer").deactivated);
     let found = server.search("/Users", r#"userName eq "1f2eanna@corp.example""#);
     assert_eq!(found["Resources"][0]["active"], false);
@@ -155,11 +195,17 @@ fn entra_updates_a_user_in_its_former_and_its_current_format() {
 fn entra_checks_and_changes_members_without_listing_them() {
     let mut server = Server::new(CENTRE);
     let (anna, boris) = (server.user("anna@example.com"), server.user("boris@example.com"));
-    let group = id_of(&server.succeed("POST /Groups", &json!({ "displayName": "Sales", "externalId": "8aa1" })));
+    let group = id_of(
+        &server.succeed("POST /Groups", &json!({ "displayName": "Sales", "externalId": "8aa1" })),
+    );
     let path = format!("/Groups/{group}");
     for user in [&anna, &boris] {
-        let add = json!({ "op": "Add", "path": "members", "value": [{ "$ref": null, "value": user }] });
-        assert_eq!(server.send(&format!("PATCH {path}"), &json!({ "Operations": [add] })), (204, Value::Null));
+        let add =
+            json!({ "op": "Add", "path": "members", "value": [{ "$ref": null, "value": user }] });
+        assert_eq!(
+            server.send(&format!("PATCH {path}"), &json!({ "Operations": [add] })),
+            (204, Value::Null)
+        );
     }
 
     // Removing a member by value must not remove the others.
@@ -173,6 +219,9 @@ fn entra_checks_and_changes_members_without_listing_them() {
             assert!(found["Resources"][0]["members"].is_null());
         }
     }
-    assert_eq!(server.search("/Groups", r#"displayName eq "sales""#)["Resources"][0]["externalId"], "8aa1");
+    assert_eq!(
+        server.search("/Groups", r#"displayName eq "sales""#)["Resources"][0]["externalId"],
+        "8aa1"
+    );
     assert_eq!(server.fail("POST /Groups", &json!({ "displayName": "SALES" })), "409 uniqueness");
 }

@@ -36,7 +36,10 @@ fn filters_follow_the_grammar_and_its_precedence() {
         ("title eq null", "bC"),
         (r#"meta.created ge "2027-01-15T09:00:00.002+01:00""#, "bC"),
         (r#"urn:ietf:params:scim:schemas:core:2.0:User:userName lt "b""#, "a"),
-        (r#"urn:ietf:params:scim:schemas:extension:enterprise:2.0:User:department eq "sales""#, "b"),
+        (
+            r#"urn:ietf:params:scim:schemas:extension:enterprise:2.0:User:department eq "sales""#,
+            "b",
+        ),
     ] {
         let found = server.search("/Users", filter);
         let names = column(&found["Resources"], "userName");
@@ -45,8 +48,18 @@ fn filters_follow_the_grammar_and_its_precedence() {
 
     let nested = format!("{}title pr{}", "(".repeat(5_000), ")".repeat(5_000));
     for filter in [
-        "", "userName", "userName eq", "userName is 1", "colour pr", "(title pr", "title pr)",
-        r#"userName eq "open"#, "active gt true", "name eq x", "meta.created gt today", &nested,
+        "",
+        "userName",
+        "userName eq",
+        "userName is 1",
+        "colour pr",
+        "(title pr",
+        "title pr)",
+        r#"userName eq "open"#,
+        "active gt true",
+        "name eq x",
+        "meta.created gt today",
+        &nested,
     ] {
         let line = format!("GET /Users?filter={}", encode(filter));
         assert_eq!(server.fail(&line, &Value::Null), "400 invalidFilter", "{filter}");
@@ -70,7 +83,10 @@ fn pages_keep_the_order_of_creation() {
         assert_eq!(page["itemsPerPage"], names.len());
     }
     assert_eq!(server.succeed("POST /.search", &json!({ "count": 1 }))["totalResults"], 5);
-    assert_eq!(server.succeed("POST /.search", &json!({ "filter": "title pr" }))["totalResults"], 1);
+    assert_eq!(
+        server.succeed("POST /.search", &json!({ "filter": "title pr" }))["totalResults"],
+        1
+    );
     assert_eq!(server.fail("GET /Users?count=many", &Value::Null), "400 invalidValue");
 }
 
@@ -85,7 +101,8 @@ fn responses_have_only_the_requested_attributes() {
         "emails": [{ "type": "work" }, { "type": "home" }],
     });
     assert_eq!(anna, expected);
-    let carla = server.get("/Users?excludedAttributes=id,meta,name.givenName")["Resources"][2].take();
+    let carla =
+        server.get("/Users?excludedAttributes=id,meta,name.givenName")["Resources"][2].take();
     assert!(carla["id"].is_string() && carla["meta"].is_null() && carla["active"] == true);
     assert_eq!(carla["name"], json!({ "familyName": "O'Neil" }));
 }
@@ -95,9 +112,13 @@ fn patch_keeps_one_primary_value_and_put_clears_what_it_omits() {
     let mut server = with_three_users();
     let path = format!("/Users/{}", id_of(&server.get("/Users")["Resources"][0]));
     let anna = server.patch(&path, &[replace("emails[type eq \"home\"].primary", true)]);
-    assert_eq!((&anna["emails"][0]["primary"], &anna["emails"][1]["primary"]), (&json!(false), &json!(true)));
+    assert_eq!(
+        (&anna["emails"][0]["primary"], &anna["emails"][1]["primary"]),
+        (&json!(false), &json!(true))
+    );
     assert_eq!(server.agent("anna").email, "anna@home.example");
-    let remove = json!({ "op": "remove", "path": "emails", "value": [{ "value": "anna@home.example" }] });
+    let remove =
+        json!({ "op": "remove", "path": "emails", "value": [{ "value": "anna@home.example" }] });
     assert_eq!(column(&server.patch(&path, &[remove])["emails"], "type"), ["work"]);
 
     server.patch(&path, &[replace("active", false)]);
@@ -112,7 +133,8 @@ fn patch_keeps_one_primary_value_and_put_clears_what_it_omits() {
 fn invalid_operation_fails_the_whole_request_with_its_scim_type() {
     let mut server = with_three_users();
     let anna = id_of(&server.get("/Users")["Resources"][0]);
-    let emails: Vec<Value> = (0..21).map(|number| json!({ "value": format!("{number}@a.example") })).collect();
+    let emails: Vec<Value> =
+        (0..21).map(|number| json!({ "value": format!("{number}@a.example") })).collect();
     for (operation, expected) in [
         (json!({ "op": "move", "path": "title" }), "400 invalidSyntax"),
         (json!({ "op": "remove" }), "400 noTarget"),
@@ -137,7 +159,11 @@ fn invalid_operation_fails_the_whole_request_with_its_scim_type() {
     for (line, body, expected) in [
         ("POST /Users", json!([]), "400 invalidSyntax"),
         ("POST /Users", json!({ "displayName": "Dora" }), "400 invalidValue"),
-        ("POST /Groups", json!({ "displayName": "A", "members": [{ "value": "x" }] }), "400 invalidValue"),
+        (
+            "POST /Groups",
+            json!({ "displayName": "A", "members": [{ "value": "x" }] }),
+            "400 invalidValue",
+        ),
         ("DELETE /Users", Value::Null, "405"),
         ("PUT /Schemas", Value::Null, "405"),
         ("GET /Queues", Value::Null, "404"),

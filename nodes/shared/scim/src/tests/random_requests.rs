@@ -61,18 +61,55 @@ fn members_match_a_model_and_old_files_change_nothing() {
 #[test]
 fn malformed_requests_get_scim_errors_and_leave_valid_documents() {
     let words = [
-        "emails", "name", "active", "members", "userName", "displayName", "manager", ENTERPRISE,
-        "value", "type", "primary", ".", ":", "[", "]", "(", ")", " eq ", " pr", " and ", " or ",
-        "not ", "\"work\"", "\"", "\\", "true", "null", "ü", "[type eq \"work\"]", ".value",
+        "emails",
+        "name",
+        "active",
+        "members",
+        "userName",
+        "displayName",
+        "manager",
+        ENTERPRISE,
+        "value",
+        "type",
+        "primary",
+        ".",
+        ":",
+        "[",
+        "]",
+        "(",
+        ")",
+        " eq ",
+        " pr",
+        " and ",
+        " or ",
+        "not ",
+        "\"work\"",
+        "\"",
+        "\\",
+        "true",
+        "null",
+        "ü",
+        "[type eq \"work\"]",
+        ".value",
     ];
     let values = [
-        json!(null), json!(true), json!("False"), json!(7), json!("x@example.com"), json!(" \u{0} "),
-        json!([]), json!([[]]), json!({}), json!([null, "a"]), json!({ "value": { "value": 1 } }),
+        json!(null),
+        json!(true),
+        json!("False"),
+        json!(7),
+        json!("x@example.com"),
+        json!(" \u{0} "),
+        json!([]),
+        json!([[]]),
+        json!({}),
+        json!([null, "a"]),
+        json!({ "value": { "value": 1 } }),
         json!([{ "value": "a", "primary": true }, { "value": "b", "primary": "true" }]),
     ];
     let mut random = fastrand::Rng::with_seed(66);
     let mut server = Server::new("{kind: Queue, name: support}");
-    let paths = [format!("/Users/{}", server.user("anna")), format!("/Groups/{}", server.group("A", &[]))];
+    let paths =
+        [format!("/Users/{}", server.user("anna")), format!("/Groups/{}", server.group("A", &[]))];
 
     let mut accepted = 0;
     for _ in 0..5_000 {

@@ -52,7 +52,8 @@ fn cost_per_user_stays_flat() -> anyhow::Result<()> {
     }
 
     let last = format!("agent-{}", BATCHES * size - 1);
-    cluster.query_until(&["agent", "show", &last], |agent| agent.to_string().contains("support"))?;
+    cluster
+        .query_until(&["agent", "show", &last], |agent| agent.to_string().contains("support"))?;
     ensure!(client.request("GET /Users?count=0", &Value::Null)?["totalResults"] == BATCHES * size);
     ensure!(cluster.query(&["history"])? == history, "provisioning changed the history");
     let growth = costs[BATCHES - 3..].iter().sum::<f64>() / costs[..3].iter().sum::<f64>();
@@ -63,7 +64,8 @@ fn cost_per_user_stays_flat() -> anyhow::Result<()> {
 /// Looks a user up, creates them and adds them to the group.
 fn provision(client: &ScimClient, group: &str, number: usize) -> anyhow::Result<()> {
     let address = format!("user{number}@example.com");
-    let lookup = format!("GET /Users?filter=userName%20eq%20%22{address}%22&startIndex=1&count=100");
+    let lookup =
+        format!("GET /Users?filter=userName%20eq%20%22{address}%22&startIndex=1&count=100");
     ensure!(client.request(&lookup, &Value::Null)?["totalResults"] == 0);
     let user = json!({
         "schemas": ["urn:ietf:params:scim:schemas:core:2.0:User"],

@@ -13,7 +13,8 @@ pub(super) fn check(cluster: &mut DevCluster) -> anyhow::Result<()> {
     let acme = ScimClient::connect(cluster, "acme")?;
     let foreign = json!({ "userName": "zebra-user", "displayName": "zebra", "externalId": "same" });
     let own = json!({ "userName": "mine", "displayName": "mine", "externalId": "same" });
-    let rename = json!({ "Operations": [{ "op": "replace", "path": "displayName", "value": "x" }] });
+    let rename =
+        json!({ "Operations": [{ "op": "replace", "path": "displayName", "value": "x" }] });
 
     let types = acme.request("GET /ResourceTypes", &Value::Null)?;
     let (mut foreign_ids, mut own_ids) = (Vec::new(), Vec::new());
@@ -24,7 +25,8 @@ pub(super) fn check(cluster: &mut DevCluster) -> anyhow::Result<()> {
         let before = main.request(&format!("GET {endpoint}/{id}"), &Value::Null)?;
 
         let none = Value::Null;
-        for (method, body) in [("GET", &none), ("PUT", &own), ("PATCH", &rename), ("DELETE", &none)] {
+        for (method, body) in [("GET", &none), ("PUT", &own), ("PATCH", &rename), ("DELETE", &none)]
+        {
             let (head, _) = acme.send(&format!("{method} {endpoint}/{id}"), body)?;
             ensure!(head.contains(" 404 "), "{method} {endpoint} reaches another tenant: {head}");
         }
@@ -45,7 +47,10 @@ pub(super) fn check(cluster: &mut DevCluster) -> anyhow::Result<()> {
 
     // Users come before groups. Another tenant's user can be neither a member nor linked.
     ensure!(acme.add_member(&own_ids[1], &foreign_ids[0]).is_err());
-    acme.create("/Users", &json!({ "userName": "zebra-agent", "displayName": "Tom", "active": false }))?;
+    acme.create(
+        "/Users",
+        &json!({ "userName": "zebra-agent", "displayName": "Tom", "active": false }),
+    )?;
     ensure!(cluster.query(&["agent", "show", "zebra-agent"])?["deactivated"] != true);
     let namesake = acme.request("GET /Users?filter=displayName+eq+Tom", &Value::Null)?;
     let id = namesake["Resources"][0]["id"].as_str().unwrap_or_default();
