@@ -142,7 +142,7 @@ export const FIELD_LABELS: Record<string, Translations> = {
   scim_access: ['Users that SCIM may manage', 'Benutzer, die SCIM verwalten darf', 'Кого может изменять SCIM'],
   leads: ['Supervised teams', 'Betreute Teams', 'Подчинённые команды'],
   contact: ['Static SIP URI', 'Feste SIP-URI', 'Постоянный SIP URI'],
-  login_name: ['Username', 'Benutzername', 'Имя пользователя'],
+  login_name: ['Alternative login', 'Alternativer Login', 'Дополнительный логин'],
   sso_name: ['SSO identity', 'SSO-Kennung', 'Идентификатор SSO'],
   'agent.email': ['E-mail address', 'E-Mail-Adresse', 'Адрес эл. почты'],
   deactivated: ['Deactivated', 'Deaktiviert', 'Деактивирован'],

@@ -23,8 +23,8 @@ export const USER_HELP: Record<string, readonly [de: string, ru: string]> = {
     'Деактивированный пользователь не может входить и принимать звонки. Имя, настройки и история сохраняются.',
   ],
   'agent.sso_name': [
-    'Der Wert des SSO-Claims, an dem der Benutzer bei der ersten Anmeldung erkannt wird. Ohne Angabe sein Benutzername oder Login.',
-    'Значение утверждения SSO, по которому пользователь определяется при первом входе. Если пусто — имя пользователя или логин.',
+    'Der Wert des SSO-Claims, an dem der Benutzer bei der ersten Anmeldung erkannt wird. Ohne Angabe sein alternativer Login oder sein Login.',
+    'Значение утверждения SSO, по которому пользователь определяется при первом входе. Если пусто — дополнительный логин или логин.',
   ],
 
   'queue-membership.name': ['Die Warteschlange, die bedient wird.', 'Обслуживаемая очередь.'],
