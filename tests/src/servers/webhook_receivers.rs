@@ -80,6 +80,8 @@ pub struct PendingRequest {
     stream: TcpStream,
     /// The request's event.
     pub event: ReceivedEvent,
+    /// The value of the request's `Authorization` header.
+    pub authorization: Option<String>,
 }
 
 impl ManualEndpoint {
@@ -88,6 +90,12 @@ impl ManualEndpoint {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         listener.set_nonblocking(true)?;
         Ok(Self { url: format!("http://{}/", listener.local_addr()?), listener })
+    }
+
+    /// Returns whether a client has connected since the last request was taken.
+    #[must_use]
+    pub fn was_contacted(&self) -> bool {
+        self.listener.accept().is_ok()
     }
 
     /// Waits for the next complete request.
@@ -105,6 +113,12 @@ impl PendingRequest {
         let _ = self.stream.write_all(head.as_bytes());
         self.event
     }
+
+    /// Answers with a redirect that asks for the same request at `url`.
+    pub fn redirect(mut self, url: &str) {
+        let head = format!("HTTP/1.1 307 \r\nLocation: {url}\r\nContent-Length: 0\r\n\r\n");
+        let _ = self.stream.write_all(head.as_bytes());
+    }
 }
 
 fn read_request(stream: TcpStream) -> anyhow::Result<PendingRequest> {
@@ -119,5 +133,6 @@ fn read_request(stream: TcpStream) -> anyhow::Result<PendingRequest> {
     let mut body = vec![0; header("content-length: ")?.parse()?];
     reader.read_exact(&mut body)?;
     let event = (header("webhook-id: ")?.to_owned(), serde_json::from_slice(&body)?);
-    Ok(PendingRequest { stream, event })
+    let authorization = header("authorization: ").ok().map(str::to_owned);
+    Ok(PendingRequest { stream, event, authorization })
 }

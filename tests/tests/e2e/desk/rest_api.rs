@@ -3,6 +3,7 @@
 mod checked_client;
 mod description_checks;
 mod schema_validator;
+mod token_scopes;
 
 use std::{fs, path::Path, process::Command, sync::Arc, time::Duration};
 
@@ -129,6 +130,7 @@ fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()
     evaluate_call(&centre.api, &call)?;
     let recording = play_recording(&centre, &call)?;
     read_transcripts(&centre.api, &call, &recording)?;
+    token_scopes::check(&centre, &recording)?;
     run_campaign(&centre.api)?;
     let sms = send_sms(&centre.api)?;
     review_sms(&mut centre, &sms)?;
@@ -441,6 +443,9 @@ fn read_history(Centre { api, caller, cluster, .. }: &Centre, call: &str) -> any
     let deliveries = format!("GET /webhooks/crm/deliveries?call_id={call}");
     api.wait(&deliveries, "/deliveries/0/event", "call.ended")?;
     api.check("GET /webhooks", "/webhooks/0/name", "crm")?;
+    api.expect(200, r#"POST /webhooks/crm/signing-key {"keep_current": true}"#)?;
+    api.expect(200, r#"PUT /webhooks/crm/authorization {"value": "Bearer 4f9a"}"#)?;
+    api.check("DELETE /webhooks/crm/authorization", "/origin", "")?;
     api.expect(200, "POST /webhooks/crm/test")?;
     api.check(r#"POST /webhooks/crm/replay {"failed": true}"#, "/replayed", 0)?;
     api.expect(200, "POST /webhooks/crm/enable")?;
@@ -468,6 +473,8 @@ fn play_recording(centre: &Centre, call: &str) -> anyhow::Result<String> {
     api.check("GET /reports/missed-recordings?reason=stopped", "/calls/0/recording_ids/0", id)?;
     api.expect(400, "GET /reports/missed-recordings?reason=forgotten")?;
     api.check("POST /recording-keys/rotate", "/version", 2)?;
+    api.expect(200, &format!("POST /recordings/{id}/links"))?;
+    api.expect(400, &format!("GET /recordings/{id}/audio?format=wav&original=true"))?;
     let audio = api.send(&format!("GET /recordings/{id}/audio"))?;
     let etag = format!("etag: {}", page["recordings"][0]["sha256"]);
     ensure!(audio.text.starts_with("OggS") && audio.head.contains(&etag), "{}", audio.head);
@@ -654,6 +661,8 @@ fn read_as_another_tenant(
     }
     api.expect(404, &format!("DELETE /recordings/{recording}"))?;
     api.expect(404, &format!(r#"PUT /recordings/{recording}/legal-hold {{"reason": "mine"}}"#))?;
+    api.expect(404, &format!("POST /recordings/{recording}/links"))?;
+    api.expect(404, "POST /webhooks/crm/signing-key")?;
     api.check("GET /recording-keys", "/keys", json!([]))?;
     api.expect(404, "DELETE /config/queues/sales")?;
     api.expect(422, r#"PUT /config/queues/sales {"tenant": "main"}"#)?;
@@ -701,7 +710,7 @@ fn delete_personal_data(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
 fn examples_in_the_manual_work() -> anyhow::Result<()> {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     let mut pages = String::new();
-    for page in ["http-api.md", "change-feed.md", "scim.md"] {
+    for page in ["http-api.md", "change-feed.md", "scim.md", "api-tokens.md"] {
         pages += &fs::read_to_string(docs.join(page))?;
     }
     let binary = binary("cordboard")?;

@@ -8,4 +8,5 @@ mod fair_shares;
 mod figure_agreement;
 mod history_export;
 mod time_syntax;
+mod webhook_setup;
 mod webhooks;

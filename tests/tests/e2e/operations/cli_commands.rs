@@ -321,6 +321,11 @@ fn operate_webhook(cli: &Cli) -> anyhow::Result<()> {
         &format!("{{ kind: Webhook, name: crm, url: '{}', {fields} }}", endpoint.url),
     )?;
     cli.run("apply -f hook.yaml")?;
+    ensure!(cli.text("webhook set-signing-key crm --keep-current")?.starts_with("whsec_"));
+    cli.write("header", "Bearer 4f9a\n")?;
+    let origin = endpoint.url.trim_end_matches('/');
+    cli.expect("webhook set-authorization crm --from-file header", json!({ "origin": origin }))?;
+    cli.expect("webhook set-authorization crm --remove", json!({ "origin": null }))?;
     cli.write("clara.yaml", "{ kind: Agent, name: clara }")?;
     cli.run("apply -f clara.yaml")?;
     cli.run("agent login clara")?;

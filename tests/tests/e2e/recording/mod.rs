@@ -4,6 +4,7 @@ mod quality_evaluation;
 pub(crate) mod recording_audio;
 mod recording_formats;
 mod recording_integrity;
+mod recording_links;
 mod recording_pauses;
 mod recording_retention;
 mod transcripts;

@@ -16,7 +16,7 @@ use tests::{
 use crate::recording::recording_audio::{RECORD_ALL, SHORT, download};
 
 /// Records a call, checks its audio, and returns the recording as `cordctl` shows it.
-fn record_call(format: &str) -> anyhow::Result<(CallFixture, Value)> {
+pub(super) fn record_call(format: &str) -> anyhow::Result<(CallFixture, Value)> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let options = DevClusterOptions::one_node(&format!("{RECORD_ALL}recording_format: {format}\n"));
     let mut it = CallFixture::start_with_options(ports, options)?;
@@ -51,6 +51,7 @@ fn kept_recording_is_wav_on_request_and_otherwise_ogg_opus() -> anyhow::Result<(
     };
     let (head, body) = get(&format!("/{id}/audio?original=true"), "\r\nRange: bytes=1000-")?;
     ensure!(head.contains("audio/wav") && body == wav[1_000..], "{head}");
+    ensure!(get(&format!("/{id}/audio?format=wav"), "")?.1 == wav, "the stored file is served");
     let (ogg_head, body) = get(&format!("/{id}/audio"), "")?;
     ensure!(ogg_head.contains("audio/ogg") && body == ogg, "{ogg_head}");
 

@@ -28,6 +28,7 @@ use tower::Service as _;
 
 mod audit_log;
 mod session_permissions;
+mod token_scopes;
 
 /// The time after which an unanswered gRPC call counts as authorized. Denials are immediate, but an
 /// authorized call may block.
@@ -533,6 +534,9 @@ async fn denial_with_session(
         "the certificate has the role",
         "the session has the role",
         "requires a client certificate; use cordctl",
+        "the API token needs the scope",
+        "an API token may not call",
+        "an API token with scopes may not call",
     ];
     denial_messages.into_iter().any(|text| status.message().contains(text)).then_some(status)
 }

@@ -22,6 +22,7 @@ const CONFIG: &str = "
 --- { kind: Agent, name: otto, password: otto-secret, role: operator }
 --- { kind: Agent, name: petra, password: petra-secret, role: supervisor, extension: '21' }
 --- { kind: Tenant, name: acme }
+--- { kind: Queue, name: orders, title: Orders, tenant: acme }
 --- { kind: Agent, name: chief, password: chief-secret, role: admin, tenant: acme }
 ";
 
@@ -38,6 +39,12 @@ fn start() -> anyhow::Result<(DevCluster, String)> {
 fn manager_administers_the_centre_without_yaml() -> anyhow::Result<()> {
     let (mut cluster, port) = start()?;
     run_browser_script(&mut cluster, "admin", &port, |_, _| Ok(()))
+}
+
+#[test]
+fn tenant_admin_creates_a_scoped_token_and_sets_up_a_webhook() -> anyhow::Result<()> {
+    let (mut cluster, _) = start()?;
+    run_browser_script(&mut cluster, "integrations", "", |_, _| Ok(()))
 }
 
 #[test]

@@ -23,9 +23,9 @@ use crate::{
 const DAY_MS: u64 = 86_400_000;
 const LIFETIME_DAYS_DEFAULT: u64 = 7;
 const LIFETIME_DAYS_MAX: u64 = 90;
-/// The extra lifetime that is accepted, because a client's clock may be ahead, and because 90
-/// calendar days may include the end of daylight saving time. The link does not get it.
-const LIFETIME_TOLERANCE_MS: u64 = 2 * 3_600_000;
+/// The extra lifetime that a client may ask for, because its clock may be ahead. The link does not
+/// get it.
+const LIFETIME_TOLERANCE_MS: u64 = 300_000;
 
 impl RecordingsService {
     pub(super) async fn create_link(

@@ -15,7 +15,7 @@ use super::{
 use crate::{limits, values::time_syntax::DisplayDuration, yaml::yaml_key_aliases::standard_key};
 
 /// The `says` fields that name other documents, with the kind of those documents.
-const REFERENCES: [(&str, &str); 34] = [
+const REFERENCES: [(&str, &str); 35] = [
     ("Agent.excluded_queues", "Queue"),
     ("Agent.excluded_skills", "Skill"),
     ("Agent.leads", "Team"),
@@ -50,6 +50,7 @@ const REFERENCES: [(&str, &str); 34] = [
     ("Schedule.calendars", "Calendar"),
     ("SmsStep.provider", "SmsProvider"),
     ("SmsStep.template", "SmsTemplate"),
+    ("Webhook.queues", "Queue"),
 ];
 
 /// The table row that documents one YAML key.
