@@ -42,7 +42,7 @@ export const FORM_LAYOUTS: Record<string, FormLayout> = {
   Forwarding: { initial: { rules: [{ when: 'no-answer', to: [{}] }] }, notCopied: ['agent'] },
   Trunk: { primary: ['addresses', 'hosts', 'login', 'registration'] },
   Tenant: { primary: [] },
-  Webhook: { primary: ['url', 'secret', 'events'] },
+  Webhook: { primary: ['url', 'events', 'queues'], notCopied: ['secret'] },
   Campaign: {
     primary: ['mode', 'compliance', 'queue', 'flow', 'sms_template', 'sms_provider', 'caller_id', 'abandon_prompt', 'opt_out_key', 'preview_seconds', 'hours', 'holidays', 'zone'],
     groups: {

@@ -23,7 +23,7 @@ const COLUMN_KEYS: Record<string, string[]> = {
   Region: ['numbers'],
   Forwarding: ['agent', 'rules'],
   Trunk: ['hosts', 'addresses'],
-  Webhook: ['url', 'events'],
+  Webhook: ['url', 'events', 'queues'],
   SmsProvider: ['sender'],
   SmsTemplate: ['text'],
   Category: ['phrases', 'speaker', 'queues'],

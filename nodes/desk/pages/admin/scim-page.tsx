@@ -14,7 +14,7 @@ import { useQuery } from '../ui/hooks.ts';
 import { CentrePage, SCIM_KEYS } from './centre-pages.tsx';
 import { t } from './scim-messages.ts';
 import { pageTitles } from './titles.ts';
-import { CreatedToken } from './tokens-page.tsx';
+import { ShownOnce } from './shown-once.tsx';
 
 const SCOPE = 'scim';
 
@@ -47,7 +47,7 @@ function Connection({ publicUrl }: { publicUrl: string }): VNode {
         {session.role === 'admin' ? <Button icon="plus" variant="primary" disabled={!query.data} onClick={createToken}>{t.createToken}</Button> : <p class="muted">{t.onlyAdmins}</p>}
         {scimTokens.length > 0 && <p>{t.tokens} <a href={routeTo(['configuration', 'tokens'])}>{scimTokens.map((token) => token.name).join(', ')}</a></p>}
       </div>
-      {created && <Dialog title={t.newToken} onClose={close}><CreatedToken token={created} onClose={close} /></Dialog>}
+      {created && <Dialog title={t.newToken} onClose={close}><ShownOnce value={created} onClose={close} /></Dialog>}
     </section>
   );
 }

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { ApiError, rpc } from '../api/client.ts';
+import { hasIntegrationSettings } from '../api/cluster-version.ts';
 import { serverTime } from '../api/server-clock.ts';
 import { nameFromTitle } from '../config/identifiers.ts';
 import { fieldLabel, valueLabel } from '../config/labels.ts';
@@ -12,34 +13,24 @@ import { Button } from '../ui/button.tsx';
 import { DataTable } from '../ui/data-table.tsx';
 import { Dialog, confirmAction } from '../ui/dialog.tsx';
 import { QueryResult, errorMessage, withErrorToast } from '../ui/errors.tsx';
-import { Field, Options } from '../ui/field.tsx';
+import { Field, Options, SelectField } from '../ui/field.tsx';
 import { formatDay, formatNumber, parseLocalInput } from '../ui/format.ts';
 import { useQuery } from '../ui/hooks.ts';
 import { common } from '../ui/messages.ts';
 import { t } from './messages.ts';
+import { ShownOnce } from './shown-once.tsx';
 import { pageTitles } from './titles.ts';
+import { ScopeFields, scopeLabel } from './token-scopes.tsx';
 
 const REQUESTS_PER_MINUTE = { type: 'integer', min: 1, max: 1_000_000 } as const;
 const [nameLabel = '', roleLabel = ''] = ['name', 'role'].map((key) => fieldLabel({ section: '', key }));
 
-export function CreatedToken({ token, onClose }: { token: string, onClose: () => void }): VNode {
-  const [isCopied, setCopied] = useState(false);
-  return (
-    <div class="stack">
-      <Field label={t.token} help={t.tokenShownOnce}>
-        {(attributes) => <textarea {...attributes} class="config-yaml" readOnly rows={3} value={token} onFocus={(event) => event.currentTarget.select()} />}
-      </Field>
-      <footer>
-        {isSecureContext && <Button icon="copy" onClick={() => navigator.clipboard.writeText(token).then(() => setCopied(true), () => setCopied(false))}>{isCopied ? t.copied : t.copy}</Button>}
-        <Button variant="primary" onClick={onClose}>{common.close}</Button>
-      </footer>
-    </div>
-  );
-}
-
 function NewTokenDialog({ onClose }: { onClose: () => void }): VNode {
-  const roles = useApp().session.role === 'admin' ? ['viewer', 'supervisor', 'operator', 'auditor', 'admin'] : ['viewer', 'operator'];
-  const [state, setState] = useState<{ isBusy?: boolean, token?: string, errors?: Partial<Record<'name' | 'lastDay' | 'rate' | 'form', string>> }>({});
+  const { session } = useApp();
+  // Undefined stands for the whole role.
+  const [scopes, setScopes] = useState<string[]>();
+  const roles = session.role === 'admin' ? ['viewer', 'supervisor', 'operator', 'auditor', 'admin'] : ['viewer', 'operator'];
+  const [state, setState] = useState<{ isBusy?: boolean, token?: string, errors?: Partial<Record<'name' | 'lastDay' | 'rate' | 'scopes' | 'form', string>> }>({});
   async function create(form: HTMLFormElement): Promise<void> {
     const { name: typed = '', role, lastDay, rate = '' } = Object.fromEntries(new FormData(form)) as Record<string, string>;
     // A token has no display name, so a name that is not an identifier becomes one.
@@ -49,21 +40,26 @@ function NewTokenDialog({ onClose }: { onClose: () => void }): VNode {
       name: scalarProblem({ type: 'text', format: 'name' }, name),
       lastDay: lastDay && !(expiresAtMs > serverTime()) ? t.futureDate : undefined,
       rate: rate && scalarProblem(REQUESTS_PER_MINUTE, rate),
+      scopes: scopes?.length === 0 ? t.chooseScope : undefined,
     };
     if (Object.values(errors).some(Boolean)) return setState({ errors });
     setState({ isBusy: true });
     try {
-      setState({ token: (await rpc('Tokens/CreateToken', { name, role, expires_at_ms: expiresAtMs, requests_per_minute: Number(rate) })).token });
+      const request = { name, role, scopes, expires_at_ms: expiresAtMs, requests_per_minute: Number(rate) };
+      setState({ token: (await rpc(scopes ? 'Tokens/CreateScopedToken' : 'Tokens/CreateToken', request)).token });
     } catch (error) {
       setState({ errors: error instanceof ApiError && error.code === 'AlreadyExists' ? { name: editorText.nameTaken } : { form: errorMessage(error) } });
     }
   }
   return (
     <Dialog title={t.addToken} onClose={onClose}>
-      {state.token ? <CreatedToken token={state.token} onClose={onClose} /> : (
+      {state.token ? <ShownOnce value={state.token} onClose={onClose} /> : (
         <form class="stack" onSubmit={(event) => { event.preventDefault(); void create(event.currentTarget); }}>
           <Field label={nameLabel} error={state.errors?.name}>{(attributes) => <input {...attributes} name="name" autocomplete="off" />}</Field>
           <Field label={roleLabel}>{(attributes) => <select {...attributes} name="role"><Options options={roles.map((role) => [role, valueLabel('role', role)])} /></select>}</Field>
+          <SelectField label={t.access} help={hasIntegrationSettings(session) ? t.accessHelp : t.afterUpgrade} error={state.errors?.scopes} disabled={!hasIntegrationSettings(session)}
+            value={scopes ? 'scopes' : ''} options={[['', t.wholeRole], ['scopes', t.selectedScopes]]} onChange={(value) => setScopes(value ? [] : undefined)} />
+          {scopes && <ScopeFields scopes={scopes} onChange={setScopes} />}
           <Field label={t.expiresOptional} error={state.errors?.lastDay}>{(attributes) => <input {...attributes} name="lastDay" type="date" />}</Field>
           <Field label={t.requestsPerMinute} error={state.errors?.rate}>{(attributes) => <input {...attributes} name="rate" inputMode="numeric" placeholder="6000" />}</Field>
           {state.errors?.form && <p class="error-box" role="alert">{state.errors.form}</p>}
@@ -98,6 +94,7 @@ export function TokensPage(): VNode {
             <DataTable label={pageTitles.tokens} rows={tokens} rowKey={({ name }) => name} columns={[
               { title: nameLabel, value: ({ name }) => name },
               { title: roleLabel, value: ({ role }) => valueLabel('role', role) },
+              { title: t.access, value: ({ scopes }) => scopes.map(scopeLabel).join(', ') || t.wholeRole },
               { title: t.created, value: (token) => token.created_at_ms, render: (token) => [formatDay(token.created_at_ms), token.created_by].filter(Boolean).join(', ') },
               {
                 title: t.expires,

@@ -1,4 +1,4 @@
-// A webhook's form, followed by its status and its delivery log.
+// A webhook's form, followed by its secrets, its status and its delivery log.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { rpc, type Request } from '../api/client.ts';
@@ -7,6 +7,7 @@ import { valueLabel } from '../config/labels.ts';
 import type { ConfigDocument } from '../config/values.ts';
 import { labelOf } from '../i18n.ts';
 import { useApp } from '../shell/app-context.ts';
+import { replaceRoute, routeTo } from '../shell/router.ts';
 import { Button } from '../ui/button.tsx';
 import { DataTable } from '../ui/data-table.tsx';
 import { Dialog, showDialog } from '../ui/dialog.tsx';
@@ -18,6 +19,7 @@ import { common } from '../ui/messages.ts';
 import { DocumentFrame, IdentityFields, usePageEditor, type DocumentFormProps } from './document-form.tsx';
 import { KindFields } from './editor-layout.tsx';
 import { t, webhookStates } from './messages.ts';
+import { WebhookSecrets } from './webhook-secrets.tsx';
 
 const PAGE_SIZE = 50;
 
@@ -51,7 +53,7 @@ function Deliveries({ webhook }: { webhook: ConfigDocument }): VNode {
     setTest('running');
     setTest(await withErrorToast(() => rpc('Webhooks/TestWebhook', { name })));
   };
-  return (
+  const log = (
     <section class="card" aria-label={t.deliveries}>
       <div class="buttons">
         <h2>{t.deliveries}</h2>
@@ -85,10 +87,12 @@ function Deliveries({ webhook }: { webhook: ConfigDocument }): VNode {
       </QueryResult>
     </section>
   );
+  return <>{status && <WebhookSecrets webhook={status} onChange={() => { setTest(undefined); query.reload(); }} />}{log}</>;
 }
 
 export function WebhookForm(props: DocumentFormProps): VNode {
-  const editor = usePageEditor(props);
+  // A new webhook has no signing key yet. Its page says so and offers one, which makes the warning unnecessary.
+  const editor = usePageEditor(props, { onSaved: (saved) => { if (!props.name) replaceRoute(routeTo([...props.basePath, saved.name])); } });
   return (
     <>
       <DocumentFrame editor={editor} basePath={props.basePath}><KindFields editor={editor}><IdentityFields editor={editor} /></KindFields></DocumentFrame>

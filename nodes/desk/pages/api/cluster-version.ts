@@ -4,3 +4,8 @@ import type { Session } from './types.ts';
 export function storesUserSettings(session: Session): boolean {
   return session.cluster_version >= 15;
 }
+
+/** Returns whether API tokens can have scopes, and whether webhooks' secrets can be set here. Both need cluster version 15. */
+export function hasIntegrationSettings(session: Session): boolean {
+  return session.cluster_version >= 15;
+}

@@ -277,9 +277,14 @@ export const FIELD_HELP: Record<string, Translations> = {
   hosts: ['Outbound calls go to these servers.', 'Ausgehende Anrufe gehen an diese Server.', 'Исходящие звонки идут на эти серверы.'],
   'webhook.url': ['Each event is posted to this URL.', 'Jedes Ereignis wird an diese URL gesendet.', 'Каждое событие отправляется на этот URL.'],
   'webhook.secret': [
-    'The name of the signing key that was stored with “cordctl secret set”.',
-    'Der Name des mit „cordctl secret set“ gespeicherten Signaturschlüssels.',
-    'Имя ключа подписи, сохранённого командой «cordctl secret set».',
+    'The name of the secret that holds the signing key. If it is empty, the name follows from the webhook’s.',
+    'Der Name des Secrets mit dem Signaturschlüssel. Ist er leer, ergibt er sich aus dem Namen des Webhooks.',
+    'Имя секрета с ключом подписи. Если оно не задано, оно образуется из имени вебхука.',
+  ],
+  'webhook.queues': [
+    'Sends only the calls, voicemails and alerts of these queues. If none is chosen, all are sent.',
+    'Sendet nur die Anrufe, Sprachnachrichten und Warnungen dieser Warteschlangen. Ohne Auswahl werden alle gesendet.',
+    'Отправляются только звонки, голосовые сообщения и оповещения этих очередей. Если ничего не выбрано, отправляются все.',
   ],
   events: ['The events to send.', 'Die zu sendenden Ereignisse.', 'События для отправки.'],
   pass_percent: ['The lowest score that passes.', 'Das niedrigste Ergebnis, das besteht.', 'Наименьший проходной результат.'],

@@ -1,0 +1,52 @@
+// The choice of an API token's scopes, and their names in the list of tokens. docs/api-tokens.md describes the scopes.
+import type { VNode } from 'preact';
+import { defineMessages, labelOf } from '../i18n.ts';
+import { SelectField } from '../ui/field.tsx';
+import { t } from './messages.ts';
+
+const areas = defineMessages({
+  calls: ['Live calls and agents', 'Laufende Anrufe und Agenten', 'Текущие звонки и операторы'],
+  monitoring: ['Call monitoring', 'Mithören', 'Прослушивание звонков'],
+  history: ['History and reports', 'Verlauf und Berichte', 'История и отчёты'],
+  recordings: ['Recordings', 'Aufzeichnungen', 'Записи разговоров'],
+  transcripts: ['Transcripts', 'Transkripte', 'Расшифровки'],
+  voicemail: ['Voicemail', 'Sprachnachrichten', 'Голосовая почта'],
+  campaigns: ['Campaigns', 'Kampagnen', 'Кампании'],
+  sms: ['Text messages', 'SMS', 'SMS'],
+  quality: ['Evaluations', 'Bewertungen', 'Оценки качества'],
+  config: ['Configuration', 'Konfiguration', 'Настройки'],
+  users: ['Users and teams', 'Benutzer und Teams', 'Пользователи и команды'],
+  webhooks: ['Webhooks', 'Webhooks', 'Вебхуки'],
+  scim: ['SCIM provisioning', 'SCIM-Bereitstellung', 'Синхронизация по SCIM'],
+  audit: ['Audit log', 'Audit-Protokoll', 'Журнал аудита'],
+  erasure: ['Erasure of personal data', 'Löschen personenbezogener Daten', 'Удаление персональных данных'],
+  cluster: ['Cluster', 'Cluster', 'Кластер'],
+});
+const READ_SUFFIX = ':read';
+/** The scopes that have no separate read-only form, with whether they only read. */
+const SINGLE_SCOPES: Record<string, boolean | undefined> = { monitoring: false, transcripts: true, scim: false, audit: true, erasure: false };
+
+/** Returns a scope's display name. */
+export function scopeLabel(scope: string): string {
+  const area = labelOf(areas, scope.replace(READ_SUFFIX, ''));
+  return scope.endsWith(READ_SUFFIX) ? t.readOnlyScope(area) : area;
+}
+
+function optionsOf(area: string): [string, string][] {
+  const onlyReads = SINGLE_SCOPES[area];
+  const granted: [string, string][] = onlyReads === undefined ? [[area + READ_SUFFIX, t.readOnly], [area, t.fullAccess]] : [[area, onlyReads ? t.readOnly : t.fullAccess]];
+  return [['', t.noAccess], ...granted];
+}
+
+/** One choice for each area of the API. */
+export function ScopeFields({ scopes, onChange }: { scopes: string[], onChange: (scopes: string[]) => void }): VNode {
+  return (
+    <div class="admin-scopes">
+      {Object.entries(areas).map(([area, label]) => {
+        const current = scopes.find((scope) => scope.replace(READ_SUFFIX, '') === area) ?? '';
+        const choose = (scope: string): void => onChange([...scopes.filter((other) => other !== current), scope].filter(Boolean));
+        return <SelectField key={area} label={label} value={current} options={optionsOf(area)} onChange={choose} />;
+      })}
+    </div>
+  );
+}
