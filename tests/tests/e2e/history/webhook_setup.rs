@@ -52,7 +52,8 @@ impl Client {
 #[test]
 fn webhook_is_set_up_by_rest_and_sends_its_header_only_to_its_host() -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
-    let centre = "--- { kind: Centre, name: main, dispositions: [sold], recording: { inbound: always } }\n";
+    let centre =
+        "--- { kind: Centre, name: main, dispositions: [sold], recording: { inbound: always } }\n";
     let mut it = CallFixture::start_on(Arc::clone(&ports), centre)?;
     let scopes = "webhooks,calls:read,recordings:read";
     let token = it.cluster.query(&["token", "create", "crm", "--role=admin", "--scope", scopes])?;
@@ -89,7 +90,8 @@ fn follow_manual(api: &Client, endpoint: &ManualEndpoint) -> anyhow::Result<Stri
     let page = page.replace("https://crm.example.com", endpoint.url.trim_end_matches('/'));
     let programs = binary("cordboard")?;
     let mut shell = DocCommandShell::open_on_loopback(programs.parent().context("no folder")?)?;
-    shell.run(&format!("export no_proxy=127.0.0.1 DESK=http://{} TOKEN={}", api.desk, api.token))?;
+    shell
+        .run(&format!("export no_proxy=127.0.0.1 DESK=http://{} TOKEN={}", api.desk, api.token))?;
 
     let authorization = thread::scope(|scope| {
         let receiver = scope.spawn(|| {

@@ -47,7 +47,9 @@ fn recording_is_served_as_wav_and_by_links_until_they_end() -> anyhow::Result<()
     let wav = follow_manual(desk, &token, &details)?;
     // `record_call` has found both parties' tones in this file, which cordctl decoded.
     let decoded = fs::read(it.cluster.dir().join("recording.wav"))?;
-    ensure!(wav.len() == decoded.len() && wav.iter().take(900_000).eq(decoded.iter().take(900_000)));
+    ensure!(
+        wav.len() == decoded.len() && wav.iter().take(900_000).eq(decoded.iter().take(900_000))
+    );
 
     let [link, link_id] = create_link(desk, &token, id, r#"{"format": "wav"}"#)?;
     ensure!(fetch(desk, 200, &link, "Origin: https://crm.example.com")? == wav);
@@ -86,7 +88,8 @@ fn follow_manual(desk: SocketAddr, token: &str, recording: &Value) -> anyhow::Re
     let programs = binary("cordboard")?;
     let mut shell = DocCommandShell::open_on_loopback(programs.parent().context("no folder")?)?;
     let call = &recording["call_id"];
-    shell.run(&format!("export no_proxy=127.0.0.1 DESK=http://{desk} TOKEN={token} CALL={call}"))?;
+    shell
+        .run(&format!("export no_proxy=127.0.0.1 DESK=http://{desk} TOKEN={token} CALL={call}"))?;
     steps(&fs::read_to_string(page)?)?.iter().try_for_each(|step| shell.run_step(step))?;
 
     let samples = recording["duration_ms"].as_u64().context("there is no duration")? * 16;

@@ -260,7 +260,10 @@ fn cases(calls: &[String], recording: &str) -> Vec<(&'static str, Value)> {
         ("Staffing/ChangeAssignments", lend("agent", "zebra-queue")),
         ("Staffing/EndTemporaryAssignments", json!({ "agents": ["zebra-colleague"] })),
         ("Tokens/CreateToken", json!({ "name": "own", "role": "viewer" })),
-        ("Tokens/CreateScopedToken", json!({ "name": "scoped", "role": "viewer", "scopes": ["calls"] })),
+        (
+            "Tokens/CreateScopedToken",
+            json!({ "name": "scoped", "role": "viewer", "scopes": ["calls"] }),
+        ),
         ("Tokens/ListTokens", json!({})),
         ("Tokens/RevokeToken", json!({ "name": "zebra-token" })),
         ("Tokens/AwaitToken", json!({ "name": "zebra-token", "exists": true })),

@@ -24,7 +24,8 @@ impl MtlsTestNode {
 
 /// Returns why the authorization layer refuses a method. A handler's own refusal does not count.
 async fn refusal(channel: Channel, method: &str, token: &str) -> Option<String> {
-    let status = denial_with_session(channel, &format!("/cordboard.v1.{method}"), Some(token)).await?;
+    let status =
+        denial_with_session(channel, &format!("/cordboard.v1.{method}"), Some(token)).await?;
     assert_eq!(status.code(), Code::PermissionDenied, "{status}");
     Some(status.message().to_owned()).filter(|message| message.contains(method))
 }
@@ -52,7 +53,8 @@ async fn each_scope_opens_exactly_its_methods() {
         let token = node.create_token("admin", scope).await.expect("the token is created");
         for method in METHODS.iter().filter(|method| method.roles.contains(&Role::Admin)) {
             let (channel, token) = (channel.clone(), token.clone());
-            calls.spawn(async move { (scope, method, refusal(channel, method.name, &token).await) });
+            calls
+                .spawn(async move { (scope, method, refusal(channel, method.name, &token).await) });
         }
     }
     let (mut mismatches, mut allowed) = (Vec::new(), BTreeSet::new());
@@ -73,7 +75,9 @@ async fn each_scope_opens_exactly_its_methods() {
     assert_eq!(methods_of(Scope::Scim), ["Desk/GetSession", "Scim/ReadScim", "Scim/WriteScim"]);
     let of_calls = methods_of(Scope::Calls);
     assert!(of_calls.contains(&"Calls/PlaceCall") && of_calls.contains(&"Admin/ActOnCall"));
-    for closed in ["Recording", "Transcript", "Messages/", "Sounds/", "Monitor", "Follow", "Records"] {
+    for closed in
+        ["Recording", "Transcript", "Messages/", "Sounds/", "Monitor", "Follow", "Records"]
+    {
         assert!(!of_calls.iter().any(|method| method.contains(closed)), "{closed}: {of_calls:?}");
     }
 
