@@ -73,9 +73,9 @@ pub(super) async fn run(
     });
     let next = cut_page(&mut activities, task).map(|last| HistoryPagePosition {
         started_ms: last.started_at_ms,
-        contact_id: 0,
         name: last.agent.clone(),
         kind: last.kind.clone(),
+        ..HistoryPagePosition::default()
     });
     let page = ListAgentActivityResponse { activities, next_page_token: String::new() };
     Ok((page, next))
