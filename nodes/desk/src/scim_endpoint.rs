@@ -26,6 +26,8 @@ pub(crate) const PATH_PREFIX: &str = "/scim/v2";
 const OPERATION: &str = "scim";
 /// The maximum size of a body. Okta sends all members of a group at once, in about 100 bytes each.
 const BODY_BYTES_MAX: usize = 3 << 20;
+/// The maximum length of the origin, which a response repeats in every URL.
+const ORIGIN_BYTES_MAX: usize = 300;
 
 /// Makes the RPCs of one SCIM request.
 struct ScimCaller<'a> {
@@ -93,13 +95,14 @@ async fn forward(
         Err(_) => return Ok(scim::error_response(408, "the body did not arrive in time")),
     };
 
+    let origin = desk.origins.own_origin(&head.headers).filter(|it| it.len() <= ORIGIN_BYTES_MAX);
     let method = if head.method == Method::HEAD { Method::GET } else { head.method };
     let request = ScimRequest {
         method: method.to_string(),
         path: head.uri.path().strip_prefix(PATH_PREFIX).unwrap_or_default().to_owned(),
         query: head.uri.query().unwrap_or_default().to_owned(),
         body: body.into(),
-        base_url: format!("{}{PATH_PREFIX}", desk.origins.own_origin(&head.headers)),
+        base_url: format!("{}{PATH_PREFIX}", origin.unwrap_or_default()),
         by: String::new(),
     };
     let response = Box::pin(caller.call(&request)).await?;

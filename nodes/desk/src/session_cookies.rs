@@ -20,8 +20,6 @@ pub(crate) const REDIRECT_PATH: &str = "/log-in";
 /// Lifetime of the session cookie. It is longer than any login session, because the cluster nodes
 /// decide when a session expires.
 const COOKIE_SECONDS: u32 = 86_400;
-/// Maximum length of a host name with its port.
-const HOST_BYTES_MAX: usize = 260;
 
 /// The origin at which browsers reach this web server, which determines Origin header checks and
 /// cookie attributes.
@@ -62,16 +60,6 @@ impl OriginPolicy {
         self.public_origin.clone().or_else(|| {
             let scheme = if self.secure { "https" } else { "http" };
             Some(format!("{scheme}://{}", header_text(headers, header::HOST)?))
-        })
-    }
-
-    /// Returns the origin at which a request has reached this web server.
-    pub(crate) fn own_origin(&self, headers: &HeaderMap) -> String {
-        self.public_origin.clone().unwrap_or_else(|| {
-            let scheme = if self.secure { "https" } else { "http" };
-            // A response repeats the origin in every URL, so its length must be limited.
-            let host = header_text(headers, header::HOST).filter(|it| it.len() <= HOST_BYTES_MAX);
-            format!("{scheme}://{}", host.unwrap_or("localhost"))
         })
     }
 
