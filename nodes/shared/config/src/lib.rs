@@ -71,7 +71,7 @@ pub use plans::mobile_forwarding::{is_mobile_change, plan_mobile_forwarding};
 pub use plans::shortened_retention::ShortenedRetention;
 pub use plans::single_document::{etag, etag_after, merge_patch};
 pub use plans::submitted_files::format_error;
-pub use plans::user_status::{is_deactivated, plan_user_status, with_user_status};
+pub use plans::user_status::{is_deactivated, plan_user_status, restored_user};
 pub use values::address_syntax::{REALM, hash_password, is_host_pattern, is_mail_address};
 pub use values::country_dial_plans::{country_of_number, find_country};
 pub use values::generated_names::{comparable, slug};

@@ -100,7 +100,7 @@ impl AdminService {
             };
             let plan = move |current: &CurrentConfig| {
                 let mut then = current.documents_at(number)?;
-                deactivate_deleted_users(current, &mut then);
+                restrict_deleted_users(current, &mut then);
                 config::plan_rollback(&current.documents, &then, number)
             };
             self.change_as_leader(options, plan).await.map(Response::new)
@@ -137,12 +137,11 @@ fn own_tenant<T>(request: &Request<T>) -> Option<String> {
     }
 }
 
-/// Makes a rollback to `then` restore users as deactivated if they were deactivated when they were
-/// deleted.
-fn deactivate_deleted_users(current: &CurrentConfig, then: &mut DocumentStore) {
+/// Keeps a rollback to `then` from giving access back to deleted users who had left.
+fn restrict_deleted_users(current: &CurrentConfig, then: &mut DocumentStore) {
     for (key, deleted) in current.versions.deleted_documents(&current.documents) {
-        if let Some(user) = then.get(key).filter(|_| config::is_deactivated(deleted)) {
-            let user = Arc::new(config::with_user_status(user, true));
+        if let Some(user) = then.get(key).filter(|_| key.kind.name == "Agent") {
+            let user = Arc::new(config::restored_user(&current.documents, user, deleted));
             then.put(&user);
         }
     }

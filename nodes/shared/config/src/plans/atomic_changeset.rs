@@ -15,6 +15,8 @@ use super::{
 };
 use crate::checks::{config_submitter::ConfigSubmitter, pending_change::RemovedDocuments};
 use crate::model::{
+    document_index::IndexTerm,
+    document_kinds::ConfigKey,
     document_store::DocumentStore,
     parsed_document::{ParsedDocument, SourceLocation},
 };
@@ -62,6 +64,12 @@ pub fn plan_rollback(
         field_lines: Vec::new(),
     };
     let (mut incoming, mut removed) = (Vec::new(), RemovedDocuments::new());
+    // A team may have been created by hand, and then filled by a group of the identity provider.
+    let is_team_of_group = |key: &ConfigKey| {
+        let (tenant, name) = (key.tenant.clone(), key.name.clone());
+        let mut referrers = then.indexed(IndexTerm::Reference { tenant, kind: "Team", name });
+        key.kind.name == "Team" && referrers.any(|(_, referrer)| is_provisioned(referrer))
+    };
     for (key, now, then) in then.changes_since(stored).filter(|(key, ..)| key.kind.is_user_kind()) {
         // Agents set their mobiles themselves, so a rollback must not restore an earlier number.
         let then = then.and_then(|then| with_mobile_of(then, now.map(|now| &**now)));
@@ -73,7 +81,9 @@ pub fn plan_rollback(
                     source: source.clone(),
                 });
             }
-            (Some(now), None) if is_deletable(key.kind) && !is_provisioned(now) => {
+            (Some(now), None)
+                if is_deletable(key.kind) && !is_provisioned(now) && !is_team_of_group(key) =>
+            {
                 drop(removed.insert(key.clone(), Arc::clone(now)))
             }
             (_, None) => {}

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use api_types::v1::{Document, DocumentError, document::Kind};
 
-use super::{ConfigChangePlan, config_diff};
+use super::{ConfigChangePlan, config_diff, scim_ownership::is_provisioned};
 use crate::model::{
     document_kinds::key,
     document_store::DocumentStore,
@@ -21,13 +21,29 @@ pub fn is_deactivated(document: &Document) -> bool {
 }
 
 /// Returns a copy of a user's document that is deactivated or active.
-#[must_use]
-pub fn with_user_status(user: &Document, deactivated: bool) -> Document {
+fn with_user_status(user: &Document, deactivated: bool) -> Document {
     let mut changed = user.clone();
     if let Some(Kind::Agent(agent)) = &mut changed.kind {
         agent.deactivated = deactivated;
     }
     changed
+}
+
+/// Returns the document with which a rollback restores a deleted user, who was `then` in the restored
+/// version and `deleted` at the deletion.
+///
+/// The user comes back deactivated if they were, or if an identity provider managed them, because it
+/// could not report that they have left meanwhile. A login name that somebody else has taken is dropped.
+#[must_use]
+pub fn restored_user(stored: &DocumentStore, then: &Document, deleted: &Document) -> Document {
+    let mut user = then.clone();
+    if let Some(Kind::Agent(agent)) = &mut user.kind {
+        agent.deactivated |= is_deactivated(deleted) || is_provisioned(deleted);
+        if stored.login_owner(&then.tenant, &agent.login_name).is_some() {
+            agent.login_name.clear();
+        }
+    }
+    user
 }
 
 /// Plans deactivating or reactivating a stored user. It runs no checks, so that nothing else in the
@@ -100,6 +116,22 @@ mod tests {
 
         let renamed = apply(&deactivated, &ACTIVE.replace('}', ", title: Tom}")).upserts;
         assert!(is_deactivated(&renamed[0]) && renamed[0].title == "Tom");
+    }
+
+    #[test]
+    fn rollback_restores_a_provisioned_user_without_access_or_a_reused_login_name() {
+        let with_login = ACTIVE.replace('}', ", login_name: t@example.com}");
+        let tom = apply(&DocumentStore::default(), &with_login).upserts.remove(0);
+        assert_eq!(restored_user(&DocumentStore::default(), &tom, &tom), tom);
+
+        let mut provisioned = tom.clone();
+        if let Some(Kind::Agent(agent)) = &mut provisioned.kind {
+            agent.scim.get_or_insert_default();
+        }
+        let successor = apply(&DocumentStore::default(), &with_login.replace("tom", "tom-2"));
+        let restored = restored_user(&successor.upserts.into_iter().collect(), &tom, &provisioned);
+        let Some(Kind::Agent(agent)) = restored.kind else { panic!("the document is an agent") };
+        assert!(agent.deactivated && agent.login_name.is_empty());
     }
 
     #[test]

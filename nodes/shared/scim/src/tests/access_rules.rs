@@ -218,3 +218,19 @@ fn old_file_prune_and_rollback_keep_what_scim_has_set() {
     }
     assert_eq!(config::compare(&current, &server.store), []);
 }
+
+#[test]
+fn rollback_keeps_a_team_that_a_group_has_filled() {
+    let mut server = Server::new("{ kind: Queue, name: support }");
+    server.apply("{ kind: Team, name: late, title: Late Shift }");
+    let anna = server.user("anna@example.com");
+    server.group("Late Shift", &[&anna]);
+    assert_eq!(server.store.agents_of_team("", "late").count(), 1);
+
+    // The history undoes only the versions that managers have made.
+    let mut then = server.store.clone();
+    let team = then.find("Team", "", "late").and_then(config::key).expect("the team exists");
+    then.remove(&team);
+    server.commit(config::plan_rollback(&server.store, &then, 1));
+    assert_eq!(server.written, 0);
+}
