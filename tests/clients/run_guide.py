@@ -6,7 +6,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Any, TypeVar
 
 import httpx
 
@@ -45,7 +45,7 @@ def main(port: str) -> None:
     contacts = {}
     cursor = None
 
-    def logged_contact():
+    def logged_contact() -> Any:
         nonlocal cursor
         cursor = crm.log_calls(cursor, lambda contact: contacts.update({contact.call_id: contact}))
         return contacts.get(call_id)
