@@ -3,19 +3,19 @@
 //! Users may send only the commands marked `by_people` in `shard.proto`. The shard then checks
 //! whether the state of the call or agent allows the command.
 
-use api_types::{Field, Value};
+use api_types::{Field, Value, token_scopes::Scope};
 use proto::v1::{
     ActOnCallRequest, AgentChange, AgentInfo, CallDetail, CallVariable, ChangeAgentRequest,
     ExtendWrapUp, GetCallRequest, LogInAgent, LogOutAgent, MakeAgentNotReady, MakeAgentReady,
     SetAgentDisposition, SetDisposition, act_on_call_request::Action, command::Kind,
 };
-use tonic::Status;
+use tonic::{Request, Status};
 
 use super::{
     access_control::TenantAccessLevel, admin_service::AdminService,
     agents_service::dispositions::latest_answers, tenant_scope::TenantScope,
 };
-use crate::acd_proto_conversion;
+use crate::{acd_proto_conversion, rbac};
 
 impl AdminService {
     /// Runs a user's command on a call. `user` is the authenticated name, or empty if the client is
@@ -130,6 +130,15 @@ fn call_command(
 /// Checks call variables as the shard does, so that an oversized value never enters the Raft log.
 pub(super) fn check_variables(variables: &[CallVariable]) -> Result<(), Status> {
     acd::check_variables(variables).map_err(|rejection| Status::invalid_argument(rejection.detail))
+}
+
+/// Requires the scope of a command that `ChangeAgent` carries but that does not concern calls.
+pub(super) fn require_command_scope(request: &Request<ChangeAgentRequest>) -> Result<(), Status> {
+    let kind = request.get_ref().command.as_ref().and_then(|command| command.kind.as_ref());
+    if !matches!(kind, Some(Kind::ChangeMessage(_))) {
+        return Ok(());
+    }
+    rbac::require_scopes(rbac::scopes_of(request), &[Scope::Voicemail], "change a voicemail")
 }
 
 fn agent_command(request: ChangeAgentRequest, user: &str) -> Result<Kind, Status> {

@@ -134,8 +134,7 @@ impl webhooks_server::Webhooks for WebhooksService {
         &self,
         request: Request<SetWebhookSigningKeyRequest>,
     ) -> Result<Response<WebhookSigningKey>, Status> {
-        let key = self.set_signing_key(&request).await?;
-        Ok(Response::new(WebhookSigningKey { key }))
+        self.set_signing_key(&request).await.map(Response::new)
     }
 
     async fn set_webhook_authorization(

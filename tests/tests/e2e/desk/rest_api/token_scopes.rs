@@ -52,7 +52,12 @@ pub(super) fn check(centre: &Centre, recording: &str) -> anyhow::Result<()> {
     let (_, list) = post(&centre.token, "Messages/ListMessages", "{}")?;
     let list: serde_json::Value = serde_json::from_str(&list)?;
     let fetch = format!(r#"{{"sound": "{}"}}"#, text(&list["messages"][0]["sounds"][0])?);
-    for (method, body) in [("Sounds/Fetch", fetch.as_str()), ("Admin/StreamRecords", "{}")] {
+    let change = r#"{"name": "anna", "command": {"change_message": {"message": 1}}}"#;
+    for (method, body) in [
+        ("Sounds/Fetch", fetch.as_str()),
+        ("Admin/ChangeAgent", change),
+        ("Admin/StreamRecords", "{}"),
+    ] {
         let (head, refusal) = post(token, method, body)?;
         ensure!(head.contains(" 403 ") && refusal.contains("scope"), "{method}: {head} {refusal}");
     }

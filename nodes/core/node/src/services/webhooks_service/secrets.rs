@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use cluster_version::Feature;
 use proto::v1::{
-    SecretValue, SetWebhookSecret, SetWebhookSigningKeyRequest, directory_entry::Kind,
-    set_webhook_secret::Secret,
+    SecretValue, SetWebhookSecret, SetWebhookSigningKeyRequest, WebhookSigningKey,
+    directory_entry::Kind, set_webhook_secret::Secret,
 };
 use tokio::time::{Instant, sleep};
 use tonic::{Code, Request, Status};
@@ -16,6 +16,7 @@ use tonic::{Code, Request, Status};
 use super::{WebhooksService, require_event_scopes};
 use crate::{
     directory::{ConfiguredWebhook, Directory, SecretAccess},
+    idempotent_attempt,
     rbac::requester_name,
     services::{
         audit_layer::sanitise,
@@ -36,7 +37,7 @@ impl WebhooksService {
     pub(super) async fn set_signing_key(
         &self,
         request: &Request<SetWebhookSigningKeyRequest>,
-    ) -> Result<String, Status> {
+    ) -> Result<WebhookSigningKey, Status> {
         let SetWebhookSigningKeyRequest { name, key, keep_current, by } = request.get_ref();
         let key = if key.is_empty() { generate_key()? } else { validate_key(key)? };
         let webhook = self.find_for_change(request, name).await?;
@@ -60,8 +61,10 @@ impl WebhooksService {
             let stored = directory.secret(&tenant, &secret).value.unwrap_or_default();
             stored == expected || keep_current && stored.starts_with(&expected)
         };
+        let reply = WebhookSigningKey { key };
+        idempotent_attempt::save_result(&reply);
         self.commit(&webhook, &requester_name(request, by), change, is_applied).await?;
-        Ok(key)
+        Ok(reply)
     }
 
     /// Stores a header, or removes it if `value` is empty. Returns the origin of the webhook's URL.
