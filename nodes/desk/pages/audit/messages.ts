@@ -76,6 +76,7 @@ export const actionLabels = defineMessages({
   'Admin.StopMonitoring': ['Stop monitoring', 'Mithören beenden', 'Завершение прослушивания'],
   'HistoryDatabase.Rewind': ['Refill a restored history database', 'Wiederhergestellte Verlaufsdatenbank auffüllen', 'Дозапись восстановленной базы истории'],
   'Recordings.Expire': ['Delete expired recordings', 'Abgelaufene Aufzeichnungen löschen', 'Удаление устаревших записей'],
+  'DocumentChanges.ChangeDocument': ['Change a configuration document', 'Konfigurationsdokument ändern', 'Изменение документа конфигурации'],
   'FlowDrafts.DiscardFlowDraft': ['Discard an IVR draft', 'IVR-Entwurf verwerfen', 'Удаление черновика IVR'],
   'FlowDrafts.SaveFlowDraft': ['Save an IVR draft', 'IVR-Entwurf speichern', 'Сохранение черновика IVR'],
   'FlowDrafts.PublishFlowDraft': ['Publish an IVR flow', 'IVR-Ablauf veröffentlichen', 'Публикация сценария IVR'],

@@ -2,6 +2,7 @@
 
 mod agent_self_service;
 mod alerts;
+mod api_retries;
 mod desk_web_app;
 mod generated_clients;
 mod office_logins;

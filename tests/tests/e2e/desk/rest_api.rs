@@ -117,6 +117,7 @@ fn text(value: &Value) -> anyhow::Result<&str> {
 fn every_operation_works_and_matches_the_openapi_document() -> anyhow::Result<()> {
     let mut centre = Centre::start()?;
     description_checks::subscribe_to_all_events(&centre)?;
+    centre.api.retry_changes();
     change_configuration(&centre.api)?;
     manage_flow_drafts(&centre.api)?;
     open_and_close(&centre.api)?;
@@ -191,6 +192,7 @@ fn change_configuration(api: &CheckedClient) -> anyhow::Result<()> {
     api.expect(409, &format!("PUT {path}?base_version=1 {{}}"))?;
     let invalid = api.expect(422, r#"PUT /config/queues/x {"strategy": "fastest"}"#)?;
     ensure!(invalid["details"][0]["field"] == "strategy", "{invalid}");
+    api.check(&format!("PATCH {path} {{}}"), "/changes/0/action", "unchanged")?;
     api.check("GET /config-versions?page_size=1", "/versions/0/note", "new agent")?;
     api.check(
         "GET /config-versions?kind=Agent&name=clara",
@@ -218,6 +220,8 @@ fn change_configuration(api: &CheckedClient) -> anyhow::Result<()> {
         let is_unchanged = changes.iter().all(|change| change["action"] == "unchanged");
         ensure!(changes.len() > 10 && is_unchanged, "{applied}");
     }
+
+    api.expect(200, r#"POST /config {"kind": "Skill", "name": "german"}"#)?;
 
     // A number routes to this queue.
     api.expect(409, "DELETE /config/queues/support")?;
@@ -710,7 +714,7 @@ fn delete_personal_data(api: &CheckedClient, call: &str) -> anyhow::Result<()> {
 fn examples_in_the_manual_work() -> anyhow::Result<()> {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     let mut pages = String::new();
-    for page in ["http-api.md", "change-feed.md", "scim.md", "api-tokens.md"] {
+    for page in ["http-api.md", "api-retries.md", "change-feed.md", "scim.md", "api-tokens.md"] {
         pages += &fs::read_to_string(docs.join(page))?;
     }
     let binary = binary("cordboard")?;

@@ -175,6 +175,10 @@ impl IdempotencyLayer {
         };
 
         let is_resumed = is_resumed(&record);
+        if is_resumed {
+            let method = request.uri().path();
+            tracing::info!(method, "a retry is completing an interrupted request");
+        }
         let (Ok(response), progress) = if request.headers().contains_key(HAS_REQUEST_ID) {
             (handler(request).await, Progress::untracked())
         } else {

@@ -285,6 +285,7 @@ const DOCUMENTED_PERMISSIONS: &[(&str, &[&str])] = &[
         &[
             "Admin/Apply",
             "Admin/Delete",
+            "DocumentChanges/ChangeDocument",
             "Admin/GetDocuments",
             "Admin/ListVersions",
             "Admin/GetVersionChanges",

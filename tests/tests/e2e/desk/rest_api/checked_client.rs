@@ -1,6 +1,10 @@
 //! A REST client that checks every response against the OpenAPI document.
 
-use std::{cell::RefCell, collections::BTreeSet, net::SocketAddr};
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeSet,
+    net::SocketAddr,
+};
 
 use anyhow::{Context as _, ensure};
 use serde_json::Value;
@@ -29,13 +33,26 @@ pub(super) struct CheckedClient {
     credentials: RefCell<String>,
     /// The IDs of the operations that have succeeded.
     succeeded: RefCell<BTreeSet<String>>,
+    /// The number of idempotency keys so far, if requests are [retried](Self::retry_changes).
+    keys: Cell<Option<u64>>,
 }
 
 impl CheckedClient {
     pub(super) fn new(desk: SocketAddr) -> anyhow::Result<Self> {
         let (_, document) = http_client::send(desk, "GET /api/v1/openapi.json", "Accept: */*", "")?;
         let document = serde_json::from_slice(&document)?;
-        Ok(Self { desk, document, credentials: RefCell::default(), succeeded: RefCell::default() })
+        Ok(Self {
+            desk,
+            document,
+            credentials: RefCell::default(),
+            succeeded: RefCell::default(),
+            keys: Cell::default(),
+        })
+    }
+
+    /// Gives every later `POST` and `PATCH` an idempotency key, and checks its retries.
+    pub(super) fn retry_changes(&self) {
+        self.keys.set(Some(0));
     }
 
     pub(super) fn use_token(&self, token: &str) {
@@ -54,11 +71,39 @@ impl CheckedClient {
     /// Sends a request such as `POST /agents/anna/not-ready {"reason": "lunch"}`. A body that starts
     /// with `---` is YAML.
     pub(super) fn send(&self, request: &str) -> anyhow::Result<Reply> {
+        let is_change = request.starts_with("POST ") || request.starts_with("PATCH ");
+        let Some(count) = self.keys.get().filter(|_| is_change) else {
+            return self.send_once(request, "");
+        };
+        self.keys.set(Some(count + 1));
+        let key = format!("\r\nIdempotency-Key: {count}");
+        let first = self.send_once(request, &key)?;
+        if !first.head.contains("idempotent-replayed: false") {
+            ensure!(first.status >= 400 || request.contains("dry_run"), "{request}: {first:?}");
+        } else if first.status < 429 {
+            let mut retry = self.send_once(request, &key)?;
+            if request.starts_with("POST /erasures") && retry.json["number"] == "" {
+                retry.json["number"] = first.json["number"].clone();
+            }
+            let is_same = (retry.status, &retry.json) == (first.status, &first.json);
+            let is_replay = retry.head.contains("idempotent-replayed: true");
+            ensure!(is_same && is_replay, "{request}: {first:?} was followed by {retry:?}");
+
+            let other = self.send_once(request, &format!("{key}\r\nIf-Match: *"))?;
+            ensure!(other.json["code"] == "idempotency_key_reused", "{request}: {other:?}");
+        }
+        Ok(first)
+    }
+
+    /// Sends a request with further header lines, each of which follows a line break.
+    fn send_once(&self, request: &str, more_headers: &str) -> anyhow::Result<Reply> {
         let mut words = request.splitn(3, ' ');
         let [method, url, body] = [(); 3].map(|()| words.next().unwrap_or_default());
         let format = if body.starts_with("---") { "yaml" } else { "json" };
-        let headers =
-            format!("{}\r\nContent-Type: application/{format}", self.credentials.borrow());
+        let headers = format!(
+            "{}\r\nContent-Type: application/{format}{more_headers}",
+            self.credentials.borrow()
+        );
         let (head, bytes) =
             http_client::send(self.desk, &format!("{method} /api/v1{url}"), &headers, body)?;
         let status = head.split(' ').nth(1).unwrap_or_default().parse()?;
