@@ -3,13 +3,11 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { requestStep } from './people.mjs';
+import { launchWithTone, requestStep } from './people.mjs';
 
 export const EXAMPLE = await readFile(new URL('../../nodes/desk/pages/embed/example-crm.html', import.meta.url), 'utf8');
 /** The frequency of the agent's microphone tone, in hertz. */
 export const ANNA_HZ = 700;
-/** These flags block third-party cookies, and restore the rule that audio needs a user gesture. */
-export const STRICT_CHROMIUM = ['--test-third-party-cookie-phaseout', '--autoplay-policy=document-user-activation-required'];
 const TIMEOUT_MS = 30_000;
 
 /** Exposes the example's phone, and reports its call events and what `listenInFrame` hears to the server. */
@@ -18,6 +16,22 @@ const REPORTER = `
   for (const name of ['call', 'connected', 'ended']) phone.on(name, (call) => navigator.sendBeacon('/report', JSON.stringify({ name, call })));
   addEventListener('message', ({ data }) => data.heard && navigator.sendBeacon('/report', JSON.stringify({ name: 'heard ' + location.search })));
 `;
+
+/** Launches Chromium with the usual rule that audio needs a user gesture. The tabs of `newPage` block third-party cookies. */
+export async function launchStrictChromium() {
+  const browser = await launchWithTone(ANNA_HZ, ['--autoplay-policy=document-user-activation-required']);
+  const context = await browser.newContext({ locale: 'en-GB', permissions: ['microphone'], reducedMotion: 'reduce' });
+  await context.addInitScript(listenInFrame);
+  async function newPage() {
+    const page = await context.newPage();
+    // The headless shell has no cookie settings, and ignores the flag that blocks third-party cookies.
+    const devTools = await context.newCDPSession(page);
+    await devTools.send('Network.enable');
+    await devTools.send('Network.setCookieControls', { enableThirdPartyCookieRestriction: true, disableThirdPartyCookieMetadata: true, disableThirdPartyCookieHeuristics: true });
+    return page;
+  }
+  return { context, newPage };
+}
 
 /** @param {string} desk the desk's URL @param {string} port */
 export async function serveCrm(desk, port) {

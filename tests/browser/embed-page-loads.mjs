@@ -1,9 +1,9 @@
 // Measures twenty page loads of a CRM during a call: node embed-page-loads.mjs http://127.0.0.1:PORT 'CRM_PORT SSO_PORT chromium|firefox'.
 // The desk is open in a second tab.
 import assert from 'node:assert/strict';
-import { ANNA_HZ, assertCookiesBlocked, listenInFrame, serveCrm, STRICT_CHROMIUM } from './crm.mjs';
+import { ANNA_HZ, assertCookiesBlocked, launchStrictChromium, listenInFrame, serveCrm } from './crm.mjs';
 import { launchFirefox } from './firefox-launcher.mjs';
-import { launchWithTone, requestStep, runScenario } from './people.mjs';
+import { requestStep, runScenario } from './people.mjs';
 
 const [home = '', settings = ''] = process.argv.slice(2);
 const [crmPort = '', , browserName] = settings.split(' ');
@@ -12,19 +12,14 @@ const AUDIO_GAP_MS_MAX = 2000;
 /** These preferences reject all third-party cookies, and restore the rule that audio needs a user gesture. */
 const STRICT_FIREFOX = { 'network.cookie.cookieBehavior': 1, 'media.autoplay.default': 1 };
 
-/** Returns a browser with the methods that Playwright and Puppeteer have in common. @returns {Promise<any>} */
-async function launch() {
-  if (browserName === 'firefox') return launchFirefox(ANNA_HZ, STRICT_FIREFOX);
-  return (await launchWithTone(ANNA_HZ, STRICT_CHROMIUM)).newContext({ locale: 'en-GB', permissions: ['microphone'] });
-}
-
 /** @param {any} within a page or a frame @param {string} text */
 async function click(within, text) {
   await (await within.waitForSelector(`xpath${browserName === 'firefox' ? '/' : '='}//button[normalize-space()="${text}"]`)).click();
 }
 
 const crm = await serveCrm(home, crmPort);
-const browser = await launch();
+/** The test uses only the methods that Playwright and Puppeteer have in common. @type {any} */
+const browser = await (browserName === 'firefox' ? launchFirefox(ANNA_HZ, STRICT_FIREFOX) : launchStrictChromium());
 await runScenario(async () => {
   const desk = await browser.newPage();
   await desk.goto(home);
@@ -35,7 +30,7 @@ await runScenario(async () => {
   await desk.waitForSelector('[data-phone="ready"]');
 
   const page = await browser.newPage();
-  await (browserName === 'firefox' ? page.evaluateOnNewDocument(listenInFrame) : page.addInitScript(listenInFrame));
+  if (browserName === 'firefox') await page.evaluateOnNewDocument(listenInFrame);
   await page.goto(crm.url);
   /** @param {string} condition */
   const waitForState = (condition) => page.waitForFunction(`globalThis.phone?.state?.${condition}`);
@@ -56,4 +51,4 @@ await runScenario(async () => {
 
   assert.deepEqual(crm.callEvents.map(({ name }) => name), ['call', 'connected'], 'the call must continue, and no event may be repeated');
   assert.ok(Math.max(...times) <= AUDIO_GAP_MS_MAX, `the audio returned after ${times.join(', ')} ms`);
-}).finally(() => browser.close());
+}).finally(() => browser.close?.());

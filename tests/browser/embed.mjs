@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { assertAccessible } from './accessible.mjs';
-import { ANNA_HZ, assertCookiesBlocked, EXAMPLE, listenInFrame, serveCrm, STRICT_CHROMIUM } from './crm.mjs';
-import { launchWithTone, logIn, requestStep, runScenario } from './people.mjs';
+import { assertCookiesBlocked, EXAMPLE, launchStrictChromium, serveCrm } from './crm.mjs';
+import { logIn, requestStep, runScenario } from './people.mjs';
 import { serve } from './provider.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -12,13 +12,12 @@ const [home = '', settings = ''] = process.argv.slice(2);
 const [crmPort = '', ssoPort] = settings.split(' ');
 const crm = await serveCrm(home, crmPort);
 const stopProvider = await serve(Number(ssoPort), `${home}/log-in`, 'hush');
-const context = await (await launchWithTone(ANNA_HZ, STRICT_CHROMIUM)).newContext({ locale: 'en-GB', permissions: ['microphone'], reducedMotion: 'reduce' });
-await context.addInitScript(listenInFrame);
+const { context, newPage } = await launchStrictChromium();
 context.on('weberror', (error) => { throw error.error(); });
 
 /** @param {string} url */
 async function openTab(url) {
-  const page = await context.newPage();
+  const page = await newPage();
   await page.goto(url);
   return page;
 }
@@ -41,6 +40,17 @@ async function openWindow(button) {
   return opened;
 }
 
+/** Tries to list another origin as the page's user, and returns the field that is refused. @param {Page} page */
+function fieldRefusedTo(page) {
+  return page.evaluate(async () => {
+    const post = async (/** @type {string} */ method, /** @type {object} */ body) => (
+      await fetch(`/api/Admin/${method}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })).json();
+    const { yaml } = await post('GetDocuments', { kind: 'Centre', name: 'main' });
+    const text = yaml.replace(/(embed_origins:[^]*?)localhost/, '$1other.localhost');
+    return (await post('Apply', { files: [{ name: 'centre.yaml', text }] })).errors[0]?.field;
+  });
+}
+
 /** Logs in with SSO, at a provider that separates its window from the opener. Returns the frame's token. @param {Page} page */
 async function logsInWithSso(page) {
   await waitForState(page, 'agent === null');
@@ -50,6 +60,7 @@ async function logsInWithSso(page) {
   const popup = await openWindow(frameOf(page).getByRole('button', { name: 'Log in' }));
   await logIn(popup, 'otto');
   await popup.getByRole('alert').getByText('This account cannot use the phone').waitFor();
+  assert.equal(await fieldRefusedTo(popup), 'embed_origins', 'only an admin may list an origin');
   await assertAccessible(popup, 'embed-login');
   const provider = await openWindow(popup.getByRole('button', { name: 'Log in with Acme' }));
   await provider.getByLabel('Who are you?').fill('anna');
@@ -75,7 +86,7 @@ async function otherOriginsGetNothing() {
 
   // Only the tenant acme lists this origin.
   const acmeUrl = `http://acme.localhost:${crmPort}`;
-  const page = await context.newPage();
+  const page = await newPage();
   await Promise.all([page.waitForEvent('console', (message) => message.text().includes('frame-ancestors')), page.goto(acmeUrl)]);
   assert.equal(await page.evaluate('phone.state'), null);
 

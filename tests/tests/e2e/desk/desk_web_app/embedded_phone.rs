@@ -1,6 +1,6 @@
 //! Tests the embedded phone in a CRM on another site, with third-party cookies blocked.
 
-use std::{fs, sync::Arc};
+use std::{fs, sync::Arc, time::Duration};
 
 use anyhow::{Context as _, bail, ensure};
 use tests::{
@@ -9,6 +9,7 @@ use tests::{
         test_tones::{self, G711Law},
     },
     condition_polling::wait_for,
+    http_client,
     phones::sip_test_phone::{CallAnswerPolicy, SipTestPhone, TestCallState},
     port_reservation::ReservedPortRange,
     processes::dev_cluster::{DevCluster, DevClusterOptions},
@@ -54,6 +55,23 @@ fn audio_returns_within_two_seconds_of_twenty_page_loads_in_chromium() -> anyhow
 #[ignore = "needs Firefox; `make nightly` installs it and runs this test"]
 fn audio_returns_within_two_seconds_of_twenty_page_loads_in_firefox() -> anyhow::Result<()> {
     run_with_crm("embed-page-loads", "firefox")
+}
+
+#[test]
+fn demo_serves_the_example_crm_and_lets_it_embed_the_phone() -> anyhow::Result<()> {
+    let options = DevClusterOptions { demo: true, ..DevClusterOptions::one_node("") };
+    let mut cluster = DevCluster::start(options)?;
+    let desk = cluster.desk()?;
+    let get = |path: &str| http_client::get(desk, path, Duration::from_secs(10));
+
+    let (_, page) = get("/crm")?;
+    ensure!(page.contains(&format!("from 'http://{desk}/embed/cordboard-phone.js'")), "{page}");
+    let (_, types) = get("/embed/cordboard-phone.d.ts")?;
+    ensure!(types.contains("export class CordboardPhone"), "{types}");
+    let policy = format!("frame-ancestors http://localhost:{};", desk.port());
+    wait_for("the example may frame the phone", || {
+        get("/embed").ok().filter(|(head, _)| head.contains(&policy)).map(drop)
+    })
 }
 
 /// Runs a browser script, which serves the CRM and the SSO provider, and plays the customers for it.
