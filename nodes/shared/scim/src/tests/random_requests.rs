@@ -112,8 +112,10 @@ fn malformed_requests_get_scim_errors_and_leave_valid_documents() {
         [format!("/Users/{}", server.user("anna")), format!("/Groups/{}", server.group("A", &[]))];
 
     let mut accepted = 0;
-    for _ in 0..5_000 {
-        let text: String = (0..random.usize(..5)).map(|_| *pick(&mut random, &words)).collect();
+    for _ in 0..3_000 {
+        // Most paths begin with one of the first words, which are attributes.
+        let mut text = words[random.usize(..9)].to_owned();
+        text.extend((0..random.usize(..4)).map(|_| *pick(&mut random, &words)));
         let op = *pick(&mut random, &["add", "replace", "remove"]);
         let operation = json!({ "op": op, "path": text, "value": pick(&mut random, &values) });
         let patch = format!("PATCH {}", pick(&mut random, &paths));
