@@ -47,7 +47,7 @@ export async function visit(browser, address, locale = 'en-GB') {
 export async function logIn(page, name, password = `${name}-secret`) {
   await page.getByLabel('Username').fill(name);
   await page.getByLabel('Password').fill(password);
-  await page.getByRole('button', { name: 'Log in' }).click();
+  await page.getByRole('button', { name: 'Log in', exact: true }).click();
   return page;
 }
 

@@ -7,6 +7,7 @@ use std::{
     collections::BTreeMap,
     fs,
     net::SocketAddr,
+    thread,
     time::{Duration, Instant},
 };
 
@@ -22,7 +23,10 @@ use tests::{
     http_client,
     phones::sip_test_phone::{CallAnswerPolicy, SipTestPhone, TestCallState, TestPhoneCall},
     port_reservation::ReservedPortRange,
-    processes::dev_cluster::{DevCluster, DevClusterOptions},
+    processes::{
+        cluster_client::ClusterClient,
+        dev_cluster::{DevCluster, DevClusterOptions},
+    },
 };
 
 use super::run_script_with_fixture;
@@ -80,23 +84,23 @@ struct Clients {
     customer: CallParticipant,
     colleague: CallParticipant,
     dialler: CallParticipant,
-    /// The gateway that outlives the other one.
+    /// The gateway that later fails.
     gateway: SocketAddr,
     desk: SocketAddr,
 }
 
 #[test]
 fn deactivated_user_loses_every_way_in_but_not_the_current_call() -> anyhow::Result<()> {
-    users_leave(&[&["agent", "deactivate"][..], &LEAVERS].concat())
+    users_leave(&["agent", "deactivate"])
 }
 
 #[test]
 #[ignore = "slow; `make test` covers deactivation, and the deletion of a user who is on a call"]
 fn deleted_user_loses_every_way_in_but_not_the_current_call() -> anyhow::Result<()> {
-    users_leave(&[&["delete", "agent", "--yes"][..], &LEAVERS].concat())
+    users_leave(&["delete", "agent", "--yes"])
 }
 
-/// Runs the scenario, in which `cordctl` removes the users with these arguments.
+/// Runs the scenario, in which `cordctl` removes each user with these arguments and their name.
 fn users_leave(arguments: &[&str]) -> anyhow::Result<()> {
     let options = DevClusterOptions { gateways: 2, ..DevClusterOptions::one_node(CONFIG) };
     let campaign = always_open_campaign("mode: preview, queue: outbound");
@@ -192,8 +196,8 @@ impl Clients {
         Ok(["21", "22"].map(|number| self.colleague.phone.call(self.gateway, number, "colleague")))
     }
 
-    /// Removes the users once every way in is open, and returns the Unix time of that in
-    /// milliseconds, and how long each way then stays open.
+    /// Removes the users once every way in is open. Returns when that began, in Unix milliseconds, and
+    /// how long each way stayed open.
     fn measure_delays(
         &self,
         fixture: &CampaignFixture,
@@ -230,7 +234,7 @@ impl Clients {
 
         // The delays include the start of `cordctl` and the earlier checks, so they are upper bounds.
         let (started, started_ms, mut delays) = (Instant::now(), unix_ms(), BTreeMap::new());
-        fixture.cordctl(arguments)?;
+        remove_users(&fixture.cluster, arguments)?;
         for (way, is_open) in ways {
             wait_for(&format!("{way} stops"), || (!is_open().ok()?).then_some(()))?;
             delays.insert(way.to_owned(), started.elapsed());
@@ -277,6 +281,15 @@ impl Clients {
         }
         Ok(is_accepted)
     }
+}
+
+/// Removes all users at once, each with a configuration change of their own.
+fn remove_users(cluster: &ClusterClient, arguments: &[&str]) -> anyhow::Result<()> {
+    thread::scope(|scope| {
+        let remove = |name| scope.spawn(move || cluster.query(&[arguments, &[name]].concat()));
+        let mut commands = LEAVERS.map(remove).into_iter();
+        commands.try_for_each(|it| it.join().ok().context("a thread panicked")?.map(drop))
+    })
 }
 
 /// Returns the status of a request after the phone has answered the digest challenge.
