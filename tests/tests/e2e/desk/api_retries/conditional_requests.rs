@@ -61,8 +61,7 @@ fn patch_agent(api: &Client, acme: &Client) -> anyhow::Result<()> {
     let media_type = "Content-Type: application/merge-patch+json";
     api.expect(200, &patch(r#"{"title": "Anna \ud83d\ude00", "start": null}"#), &[media_type])?;
     let anna = api.expect(200, "GET /config/agents/anna", &[])?;
-    let expected =
-        json!({ "kind": "Agent", "name": "anna", "title": "Anna \u{1f600}", "team": "north" });
+    let expected = json!({ "kind": "Agent", "name": "anna", "title": "Anna \u{1f600}", "team": "north", "start": "logged-out" });
     ensure!(anna.json == expected, "{anna:?}");
     Client::log_in(api.desk, "anna")?;
     let lent = api.expect(200, "GET /assignments?agents=anna", &[])?.json;
