@@ -33,7 +33,7 @@ pub(crate) fn called_party_title<'a>(cx: &'a Context, call: &'a Call) -> Option<
     if !call.is_outbound() {
         return None;
     }
-    let requested = || call.requested_by.as_ref().and(call.attributes.as_ref())?.value(CALLER_NAME);
+    let requested = || call.requested_by().and(call.attributes.as_ref())?.value(CALLER_NAME);
     if let Some(name) = call.contact_name().or_else(requested) {
         return Some(name);
     }

@@ -146,7 +146,7 @@ fn call_record(
             .unwrap_or_default(),
         waited_ms: call.waited_ms,
         made_by: call.placed_by.as_deref().unwrap_or_default().to_owned(),
-        requested_by: call.requested_by.as_deref().unwrap_or_default().to_owned(),
+        requested_by: call.requested_by().unwrap_or_default().to_owned(),
         caller_normal: call.caller_e164.as_deref().unwrap_or_default().to_owned(),
         closed_by: call.closed_by.as_deref().unwrap_or_default().to_owned(),
         team: call.parts.last().map(|part| part.team.clone()).unwrap_or_default(),
@@ -307,7 +307,7 @@ fn free_calling_agent(cx: &mut Context, key: CallKey) {
 /// Ends an agent's call that no target accepted. A busy target is reported as SIP 486.
 fn reject_agent_call(cx: &mut Context<impl CallHooks>, key: CallKey, reason: &str) {
     // The phone of a click to call has answered, so it can no longer play a busy tone by itself.
-    if cx.calls[key].requested_by.is_some() {
+    if cx.calls[key].requested_by().is_some() {
         return play_code_result(cx, key, false);
     }
     if reason == "busy" {

@@ -18,7 +18,7 @@ use crate::context::Context;
 use crate::ivr::{self, bot_for_leg};
 use crate::monitoring::without_call_routing;
 use crate::parts::Parts;
-use crate::{Name, caller_details, calls, campaigns};
+use crate::{Name, campaigns};
 
 /// Appends the latest desired state of each changed leg to the output, addressed to the leg's
 /// gateway.
@@ -138,9 +138,9 @@ fn encode_leg_state(
 
 fn ring_order(cx: &Context, call: &Call, leg: &CallLeg, phone: &PhoneRingTarget) -> RingPhone {
     // For a click to call, the phone shows whom the agent is about to call.
-    let (caller, caller_name) = match call.state {
-        CallState::Originating(_) => {
-            (&call.number, caller_details::called_party_title(cx, call).unwrap_or_default())
+    let (caller, caller_name) = match call.requested_by() {
+        Some(_) if leg.party == call.placed_by => {
+            (&call.number, call.called_name().unwrap_or_default())
         }
         _ => (call.caller(), &*call.caller_name),
     };
@@ -206,19 +206,15 @@ fn dial_order(cx: &Context, call: &Call, leg: &CallLeg, target: &str) -> DialOut
     let centre = &cx.centre;
     let to_caller = leg.party.is_none();
     let presentation = if to_caller { Presentation::Company } else { centre.outside() };
-    let main_number = match (centre.number.as_str(), &*call.number) {
-        // A callback that the API has requested came through no DID.
-        ("", "") => calls::tenant_caller_id(cx).to_string(),
-        ("", number) | (number, _) => number.to_owned(),
-    };
+    let main_number = if centre.number.is_empty() { &*call.number } else { &centre.number };
     let (caller, caller_name) = match presentation {
         Presentation::Unspecified | Presentation::Caller => {
             (call.caller().to_string(), call.caller_name.to_string())
         }
-        Presentation::Company => (main_number, String::new()),
+        Presentation::Company => (main_number.to_owned(), String::new()),
         // Set the main number even though the caller ID is hidden, because trusted trunks still
         // receive it in P-Asserted-Identity (RFC 3325).
-        Presentation::Hidden => (main_number, String::new()),
+        Presentation::Hidden => (main_number.to_owned(), String::new()),
     };
     let hidden = presentation == Presentation::Hidden;
     let passes_on_caller = matches!(presentation, Presentation::Unspecified | Presentation::Caller);

@@ -208,7 +208,7 @@ impl Call {
     /// configuration, contact lists or API requests.
     pub(crate) const fn has_original_caller(&self) -> bool {
         self.placed_by.is_none()
-            && self.requested_by.is_none()
+            && self.requested_by().is_none()
             && self.campaign.is_none()
             && !self.is_test_call
     }

@@ -25,7 +25,7 @@ use crate::recent_requests::RecentRequest;
 use crate::router_state::is_free;
 use crate::slab_table::{AgentKey, CallKey, GatewayKey};
 use crate::state_machine_output::{CallOutcome, id_to_hex};
-use crate::{Name, agents, call_legs, call_timeline, call_timers, calls, queues};
+use crate::{Name, agents, call_legs, call_timeline, call_timers, caller_details, calls, queues};
 
 pub(crate) fn originate_call(cx: &mut Context<Parts>, request: &OriginateCall) -> CommandReply {
     // A retry must be recognised first, because its own call has made the agent busy.
@@ -88,6 +88,7 @@ fn begin_click_to_call(
     (call.placed_by, call.calling_agent) = (Some(name.clone()), Some(agent));
     let key = insert_call(cx, call, direction, request);
     keep_dialled_e164(cx, key, e164.as_deref().unwrap_or_default());
+    keep_called_name(cx, key);
     call_timeline::write_call_event(cx, key, CallEventKind::Offered, Some(agent));
 
     call_timeline::begin_agent_ring(cx, key, agent);
@@ -100,6 +101,14 @@ fn begin_click_to_call(
     agents::assign_call(cx, agent, key, AssignmentStage::Reserved);
     call_timers::set_call_timer(cx, key);
     Ok(())
+}
+
+/// Stores the name for the agent's phone. A repeated order must not differ from the INVITE, even if the
+/// variables or the configuration have changed.
+fn keep_called_name(cx: &mut Context, key: CallKey) {
+    let name = caller_details::called_party_title(cx, &cx.calls[key]);
+    let name = name.filter(|name| name.len() <= cx.limits.name_bytes_max).map(Name::from);
+    cx.calls[key].desk_details.get_or_insert_default().called_name = name;
 }
 
 /// Rejects a click to call that is known to fail. A break or a wrap-up is no obstacle.
@@ -212,7 +221,7 @@ fn insert_call(
 ) -> CallKey {
     let requester = if request.by.is_empty() { "admin" } else { request.by.as_str() };
     call.skip_caller_leg_number();
-    call.requested_by = Some(requester.into());
+    call.desk_details.get_or_insert_default().requested_by = Some(requester.into());
     call.timeline = Some(Box::new(CallTimeline::new(direction, String::new())));
     let key = cx.calls.insert(call);
     set_variables(cx, key, &request.variables);

@@ -69,8 +69,6 @@ pub(crate) struct Call {
     pub(crate) region: Option<Name>,
     /// The agent who placed the call, or `None` for a customer's call.
     pub(crate) placed_by: Option<Name>,
-    /// The user or API token that started the call, if the API did.
-    pub(crate) requested_by: Option<Name>,
     /// True if a test caller placed the call, which otherwise counts as a customer's.
     pub(crate) is_test_call: bool,
     /// The agent who is in the caller's role, if an agent placed this call from their phone.
@@ -132,7 +130,6 @@ impl Call {
             closed_by: None,
             region: None,
             placed_by: None,
-            requested_by: None,
             is_test_call: false,
             calling_agent: None,
             static_contact_agent: None,

@@ -55,7 +55,6 @@ stored! {
         campaign: optional message<SavedAttempt> = 200, // Since cluster version 14.
         warm_transfer: optional message<SavedWarmTransfer> = 470, // Since cluster version 15.
         is_forwarded_to_mobile: bool = 471, // Since cluster version 15.
-        requested_by: optional string = 500, // Since cluster version 15.
     }
     save(row) {
         slot: uint32 = 1 => 0, // This is a placeholder, which `save_call` replaces with the call's table index.

@@ -1,5 +1,5 @@
-//! The data that a call keeps only so that the web application can show it: the agents' notes, and
-//! the number by which the called party's name is looked up. It also lists the answered script fields.
+//! The data that most calls lack, and that is mainly for display: the agents' notes, the answered
+//! script fields, the called party's number and name, and who has requested the call through the API.
 
 use super::Call;
 use crate::Name;
@@ -9,6 +9,10 @@ use crate::snapshot_encoding::{Result, SnapshotValue};
 pub(crate) struct DeskDetails {
     /// The dialled number of an outbound call in E.164 form.
     pub(crate) dialled_e164: Option<Name>,
+    /// The user or API token that started the call, if the API did.
+    pub(crate) requested_by: Option<Name>,
+    /// The name that the agent's phone shows for a click to call.
+    pub(crate) called_name: Option<Name>,
     /// The latest note of each agent, oldest first.
     pub(crate) notes: Vec<AgentNote>,
     /// The names of the script fields that have an answer. Only records contain the answers.
@@ -26,6 +30,14 @@ impl Call {
         self.desk_details.as_ref()?.dialled_e164.as_deref()
     }
 
+    pub(crate) fn requested_by(&self) -> Option<&str> {
+        self.desk_details.as_ref()?.requested_by.as_deref()
+    }
+
+    pub(crate) fn called_name(&self) -> Option<&str> {
+        self.desk_details.as_ref()?.called_name.as_deref()
+    }
+
     pub(crate) fn notes(&self) -> &[AgentNote] {
         self.desk_details.as_ref().map_or(&[], |details| &details.notes)
     }
@@ -40,6 +52,8 @@ stored! {
         dialled_e164: optional string = 1,
         notes: repeated message<SavedAgentNote> = 2,
         answered_fields: repeated string = 3, // Since cluster version 15.
+        requested_by: optional string = 4, // Since cluster version 15.
+        called_name: optional string = 5, // Since cluster version 15.
     }
 }
 

@@ -216,7 +216,7 @@ pub(super) fn inherit_callback(cx: &mut Context<impl CallHooks>, key: CallKey, q
             .clone()
             .filter(|_| Feature::DurableCallbacks.is_enabled(cx.cluster_version));
         // What an earlier caller has entered in the IVR must not pass to whoever uses their caller ID.
-        if cx.calls[old].requested_by.is_some() {
+        if cx.calls[old].requested_by().is_some() {
             cx.calls.inherit_variables(old, key);
         }
         calls::end_call(cx, old, CallOutcome::Abandoned, "caller", ReleaseReason::CallerLeft);
@@ -255,12 +255,10 @@ pub(super) fn dial_callback(
     let call = &mut cx.calls[key];
     call.offer_count = call.offer_count.saturating_add(1);
     call_timeline::begin_ring(cx, key, &ConnectedParty::External(number.clone()));
-    let leg = call_legs::add_leg(
-        cx,
-        key,
-        None,
-        DesiredLegState::Dial { target: number, replaces: None, caller_id: None },
-    );
+
+    // A callback that the API has requested came through no DID, which it could present.
+    let caller_id = cx.calls[key].requested_by().map(|_| calls::tenant_caller_id(cx));
+    let leg = call_legs::add_leg(cx, key, None, DesiredLegState::dial(number, caller_id));
 
     // The agent is reserved now, so that the customer does not wait again after answering.
     let until = cx.now.saturating_add(ring_ms);

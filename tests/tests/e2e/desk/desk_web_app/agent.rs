@@ -91,7 +91,7 @@ fn agent_sees_the_data_of_a_click_to_call() -> anyhow::Result<()> {
         SipTestPhone::new(ports.socket()?, rtp.address, &[G711Law::Mu], CallAnswerPolicy::Answer)?;
     let config = "\
 --- { kind: Centre, name: main, country: DE, screen_pop: 'https://crm.example/tickets/{ticket_id}' }
---- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CARRIER }] }
+--- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+49'], hosts: [{ host: 127.0.0.1, port: CARRIER }] }
 --- { kind: Queue, name: support, wrap_up_seconds: 0 }
 --- { kind: Number, name: '5000', route: { queue: support } }
 --- { kind: Agent, name: anna, title: Anna Lindqvist, password: anna-secret, queues: [support], calls_out: ['+49'] }

@@ -185,7 +185,11 @@ fn restore_record(record: SavedCallRecord, call: &SavedCall) -> Result<CallRecor
         skills: record.skills,
         waited_ms: call.waited_ms,
         made_by: call.placed_by.clone().unwrap_or_default(),
-        requested_by: call.requested_by.clone().unwrap_or_default(),
+        requested_by: call
+            .desk_details
+            .as_ref()
+            .and_then(|it| it.requested_by.clone())
+            .unwrap_or_default(),
         caller_normal: call.caller_e164.clone().unwrap_or_default(),
         closed_by: call.closed_by.clone().unwrap_or_default(),
         team: call.parts.last().map(|part| part.team.clone()).unwrap_or_default(),

@@ -66,7 +66,7 @@ impl RandomScenario {
 
     fn answer_origination(&mut self) -> Option<Command> {
         let calls = self.tenant.cx.calls.iter().map(|(_, call)| call);
-        let calls: Vec<&Call> = calls.filter(|call| call.requested_by.is_some()).collect();
+        let calls: Vec<&Call> = calls.filter(|call| call.requested_by().is_some()).collect();
         let row = self.rng.choice(calls)?;
         let (call, leg, tenure) = row.gateway_leg_id(row.legs().iter().find(|it| it.is_ringing())?);
         Some(Kind::AnswerLeg(AnswerLeg { call, leg, passport: vec![1], tenure }))
@@ -85,7 +85,7 @@ fn run_scenarios(seeds: u64) {
         for _ in 0..STEPS {
             scenario.step();
             let calls = scenario.tenant.cx.calls.iter().map(|(_, call)| call);
-            for call in calls.filter(|call| call.requested_by.is_some()) {
+            for call in calls.filter(|call| call.requested_by().is_some()) {
                 seen.extend(match call.state {
                     CallState::Originating(_) => Some("originating"),
                     CallState::Talking(_) => Some("talking"),
