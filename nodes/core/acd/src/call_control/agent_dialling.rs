@@ -206,7 +206,7 @@ fn find_call_to_pick_up(cx: &Context, agent: AgentKey, colleague_name: &str) -> 
 impl Call {
     /// Returns true if the call's caller ID came from a trunk, and not from the tenant's own
     /// configuration, contact lists or API requests.
-    pub(crate) const fn has_original_caller(&self) -> bool {
+    pub(crate) fn has_original_caller(&self) -> bool {
         self.placed_by.is_none()
             && self.requested_by().is_none()
             && self.campaign.is_none()
