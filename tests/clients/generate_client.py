@@ -1,29 +1,56 @@
-"""generate_client.py DESK_URL: generates the Python client in the current folder, and checks its models."""
+"""generate_client.py DESK_URL ADMIN_TOKEN: generates the Python client in the current folder, and checks it."""
 
 import importlib
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
 
 import httpx
 
+# The settings of docs/openapi.md. Formatting the generated code would only take time.
+GENERATOR_CONFIG = """
+content_type_overrides: {audio/ogg: application/octet-stream, audio/wav: application/octet-stream}
+post_hooks: []
+"""
+
 
 def generate(url: str) -> None:
-    """Runs the generator. It warns of each operation or schema that it leaves out, which fails the test."""
-    # Formatting the generated code would only take time.
-    Path("generator.yaml").write_text("post_hooks: []")
+    """Runs the generator, which warns of everything that it leaves out."""
+    Path("generator.yaml").write_text(GENERATOR_CONFIG)
     generator = str(Path(sys.executable).with_name("openapi-python-client"))
-    options = ["--meta=none", "--output-path=cordboard", "--config=generator.yaml", "--fail-on-warning"]
-    subprocess.run([generator, "generate", f"--url={url}", *options], check=True)
+    command = [generator, "generate", f"--url={url}", "--meta=none", "--output-path=cordboard"]
+    output = subprocess.check_output([*command, "--config=generator.yaml"], stderr=subprocess.STDOUT, text=True)
+    # The generator cannot send YAML, so `apply_documents` takes only JSON.
+    warnings = re.findall(r"^(?:WARNING|Unable|Error).*", output, re.MULTILINE)
+    assert warnings == ["WARNING parsing POST /api/v1/config within config."], output
 
 
-def main(desk: str) -> None:
+def change_a_queue(desk: str, token: str) -> None:
+    """Writes and reads a typed document."""
+    client = importlib.import_module("cordboard").AuthenticatedClient(desk, token)
+    models = importlib.import_module("cordboard.models")
+    apply, put, patch, get = (
+        importlib.import_module(f"cordboard.api.config.{name}").sync
+        for name in ["apply_documents", "put_document", "patch_document", "get_document"]
+    )
+    overflow = models.ConfigOverflowRule(after="1m", do=models.ConfigQueueRuleAction(add_queue="support"))
+    queue = models.QueueDocument(kind="Queue", name="sales", overflow=[overflow])
+    assert apply(client=client, body=[queue], dry_run=True).changes[0].action == "created"
+    assert put("queues", "sales", client=client, body=queue).changes[0].action == "created"
+    patch("queues", "sales", client=client, body=models.DocumentPatch.from_dict({"strategy": "ring-all"}))
+    stored = get("queues", "sales", client=client)
+    assert (stored.strategy, stored.overflow) == (models.QueueDocumentStrategy.RING_ALL, [overflow]), stored
+
+
+def main(desk: str, token: str) -> None:
     """Checks that the client loses nothing of a document, and that it accepts what a later release adds."""
     url = f"{desk}/api/v1/openapi.json"
     generate(url)
     sys.path.insert(0, ".")
     models = importlib.import_module("cordboard.models")
+    change_a_queue(desk, token)
 
     for block in json.loads(Path("documents.json").read_text()):
         for document in map(json.loads, block["json"]):

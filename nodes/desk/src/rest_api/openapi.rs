@@ -242,7 +242,8 @@ fn request_body(schemas: &mut Schemas<'_>, route: &Route) -> Option<Value> {
             content(JSON, json!({ "anyOf": [reference("Document"), partial], "description": text }))
         } else if route.method == Method::PATCH {
             let text = "The keys of the document to change. Null removes a key.";
-            let mut types = content(JSON, json!({ "type": "object", "description": text }));
+            let patch = json!({ "type": "object", "description": text });
+            let mut types = content(JSON, schemas.define("DocumentPatch", patch));
             types[MERGE_PATCH] = types[JSON].clone();
             types
         } else {

@@ -115,9 +115,11 @@ fn the_crm_guide_works_with_generated_clients() -> anyhow::Result<()> {
     fs::write(folder.join("crm.py"), code_blocks(&page, "python").join("\n"))?;
     fs::write(folder.join("crm.ts"), code_blocks(&page, "typescript").join("\n"))?;
     write_documents(&folder)?;
+    let admin = cluster.query(&["token", "create", "admin", "--role", "admin"])?;
+    let admin = admin["token"].as_str().context("the token is missing")?;
     thread::scope(|scope| {
         let typescript = scope.spawn(|| compile_typescript(&folder, &desk));
-        run(python("generate_client.py", &folder).arg(&desk))?;
+        run(python("generate_client.py", &folder).args([desk.as_str(), admin]))?;
         typescript.join().map_err(|_| anyhow!("the thread panicked"))?
     })?;
 

@@ -41,7 +41,7 @@ const STRING_ENUMS: &[(Source, &str)] = &[
         "CallInfo.direction ContactRecord.direction CallRecording.direction \
          MissedRecording.direction ListRecordingsRequest.direction SearchContactsRequest.direction",
     ),
-    (Comment("LegState"), "LegInfo.state"),
+    (Code("LegState", || vec!["offered", "answered", "ending"]), "LegInfo.state"),
     (Comment("MonitorState"), "MonitorInfo.state"),
     (Comment("AgentState"), "AgentInfo.state"),
     (Code("AgentEventState", agent_event_states), "AgentRecord.from AgentRecord.to"),

@@ -152,7 +152,7 @@ async fn failures_have_the_right_status_and_headers() {
         ("GET /contacts/0000000000000001", BEARER, "", 403, "the role does not allow this"),
         ("GET /contacts/", BEARER, "", 404, "openapi.json lists them all"),
         ("GET /config/queue", BEARER, "", 404, "(allowed: numbers, queues, "),
-        ("POST /config/queues/a", BEARER, "", 405, "allow: delete, get, head, put\r"),
+        ("POST /config/queues/a", BEARER, "", 405, "allow: delete, get, head, patch, put\r"),
         ("GET /contact-changes?cursor=1", BEARER, "", 410, "\"code\":\"gone\""),
         ("POST /config", too_long.as_str(), "", 413, "larger than 256 kib"),
         ("POST /config", BEARER, "kind: Queue", 415, "must be application/yaml or"),
