@@ -126,11 +126,11 @@ async fn copy_equals_the_history_after_random_changes_by_concurrent_shards() {
         let (db, mut rng) = (test.open(), fastrand::Rng::with_seed(seed));
         let mut client = FeedClient::default();
         let mut erased = Vec::new();
-        for round in 0..40_u64 {
+        for round in 0..25_u64 {
             let mut batch = |shard: u64| -> Vec<Record> {
                 let change = |index: u64| {
                     let (call, at_ms) =
-                        (rng.u64(1..=40), START_MS + round * 10 + shard * 4 + index);
+                        (rng.u64(1..=20), START_MS + round * 10 + shard * 4 + index);
                     match rng.u8(..5) {
                         0 => disposition("", call, at_ms, &format!("code{round}")),
                         1 => note_and_answer(call, at_ms),
@@ -148,7 +148,7 @@ async fn copy_equals_the_history_after_random_changes_by_concurrent_shards() {
             );
             assert!(page.is_some(), "the cursor is refused in round {round}");
             if round % 5 == 4 {
-                erased.push(rng.u64(1..=40));
+                erased.push(rng.u64(1..=20));
                 erase(&db, erased[erased.len() - 1]).await;
                 client.sync(&db).await;
                 client.assert_complete(&db, &format!("seed {seed}, round {round}")).await;

@@ -1,5 +1,5 @@
-//! Counts what PostgreSQL reads for ingest and for the agent report while its statistics are missing
-//! or wrong, and the round trips of a batch.
+//! Counts what PostgreSQL reads for ingest, the change feed and the agent report while its statistics
+//! are missing or wrong, and the round trips of a batch.
 
 use std::{
     ops::Range,
@@ -7,9 +7,9 @@ use std::{
 };
 
 use api_types::v1::{
-    AgentRecord, CallSegment, GetAgentReportRequest, HistoryQueryTask, Record, RecordingRecord,
-    RecordingSpan, RecordingSpanKind, SegmentKind, WebhookSubscription, history_query_task::Query,
-    record::Kind,
+    AgentRecord, CallSegment, GetAgentReportRequest, HistoryQueryTask, ListContactChangesRequest,
+    Record, RecordingRecord, RecordingSpan, RecordingSpanKind, SegmentKind, WebhookSubscription,
+    history_query_task::Query, record::Kind,
 };
 
 use super::{START_MS, answered_call, batch, cdr, disposition, record};
@@ -53,6 +53,16 @@ async fn the_rows_read_do_not_depend_on_statistics() {
         store(&db, starts).await;
         drop(db);
         assert_few_reads(&test, &format!("ingest, {statistics}")).await;
+
+        reset_counters(&test).await;
+        let task = HistoryQueryTask {
+            tenant: "main".into(),
+            page_size: BATCH_CALLS as u32,
+            query: Some(Query::Changes(ListContactChangesRequest::default())),
+            ..HistoryQueryTask::default()
+        };
+        test.open().answer(&task).await.expect("the change feed is read");
+        assert_few_reads(&test, &format!("change feed, {statistics}")).await;
 
         for team in ["", "team1"] {
             reset_counters(&test).await;
