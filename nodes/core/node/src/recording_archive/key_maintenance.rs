@@ -8,7 +8,7 @@ use std::{
 };
 
 use config::DocumentStore;
-use proto::v1::{RecordingKey, document::Kind};
+use proto::v1::{Document, RecordingKey, document::Kind};
 use tokio::time::Instant;
 
 use super::RecordingTasks;
@@ -46,6 +46,7 @@ impl KeyMaintenance {
 
     pub(crate) async fn run(mut self) {
         let (mut scanned_version, mut without_key) = (0, BTreeSet::new());
+        let mut recording = RecordingTenants::default();
         let (mut next_check, mut without_master_key) = (Instant::now(), 0);
         loop {
             next_poll(POLL_INTERVAL).await;
@@ -61,9 +62,12 @@ impl KeyMaintenance {
                 if let Some(Some((version, documents, with_key))) =
                     self.tasks.shards.queries().read_local_directory(changed).await
                 {
-                    let scan = move || &recording_tenants(&documents) - &with_key;
-                    if let Ok(tenants) = tokio::task::spawn_blocking(scan).await {
-                        (scanned_version, without_key) = (version, tenants);
+                    let known = recording.clone();
+                    let update = move || known.updated(documents);
+                    if let Ok(updated) = tokio::task::spawn_blocking(update).await {
+                        (scanned_version, recording) = (version, updated);
+                        let tenants = recording.counts.keys().cloned();
+                        without_key = tenants.filter(|name| !with_key.contains(name)).collect();
                     }
                 }
                 if Instant::now() >= next_check {
@@ -128,12 +132,33 @@ impl KeyMaintenance {
     }
 }
 
-/// Returns the tenants that have a document that can cause recording.
-fn recording_tenants(documents: &DocumentStore) -> BTreeSet<String> {
-    let recording = documents
-        .documents()
-        .filter(|document| document.kind.as_ref().and_then(Kind::field_that_records).is_some());
-    recording.map(|document| document_tenant(document).to_owned()).collect()
+/// The tenants that have a document that can cause recording.
+#[derive(Clone, Default)]
+struct RecordingTenants {
+    /// The configuration that was counted.
+    documents: Arc<DocumentStore>,
+    /// The number of such documents, by tenant.
+    counts: BTreeMap<String, usize>,
+}
+
+impl RecordingTenants {
+    /// Follows the configuration to another version, reading only the documents that differ.
+    fn updated(self, documents: Arc<DocumentStore>) -> Self {
+        let mut counts = self.counts;
+        let records = |document: &&Arc<Document>| {
+            document.kind.as_ref().and_then(Kind::field_that_records).is_some()
+        };
+        for (_, before, after) in documents.changes_since(&self.documents) {
+            if let Some(before) = before.filter(records) {
+                counts.entry(document_tenant(before).to_owned()).and_modify(|count| *count -= 1);
+            }
+            if let Some(after) = after.filter(records) {
+                *counts.entry(document_tenant(after).to_owned()).or_default() += 1;
+            }
+        }
+        counts.retain(|_, count| *count > 0);
+        Self { documents, counts }
+    }
 }
 
 fn master_keys(directory: &Directory) -> Vec<MasterKeyUse> {

@@ -164,8 +164,8 @@ fn users_leave(arguments: &[&str]) -> anyhow::Result<()> {
         on_request,
     )?;
 
-    eprintln!("{delays:#.0?}");
-    ensure!(delays.len() == 14 && delays.values().all(|it| *it < DELAY_MAX), "{delays:#.0?}");
+    eprintln!("{delays:#.2?}");
+    ensure!(delays.len() == 14 && delays.values().all(|it| *it < DELAY_MAX), "{delays:#.2?}");
     Ok(())
 }
 
