@@ -44,7 +44,7 @@ async function createScopedToken(page) {
   const statuses = await Promise.all(['calls', 'contacts', 'recordings'].map(async (path) => (await fetch(`${address}/api/v1/${path}`, { headers })).status));
   assert.deepEqual(statuses, [200, 200, 403]);
   await press(dialog, 'Close');
-  await waitVisible(page.getByText('Live calls and agents, History and reports (read only)'));
+  await waitVisible(page.getByText('History and reports (read only)'));
   await assertAccessible(page, 'token-list');
 }
 
@@ -65,8 +65,8 @@ async function setUpWebhook(page) {
   await field(page, 'Name').fill('CRM');
   await field(page, 'URL').fill(`${origin}/calls`);
   await field(page, 'Call ended').check();
-  await field(page, 'Queues').fill('Ord');
-  await page.getByRole('option', { name: 'Orders' }).click();
+  await page.getByRole('group', { name: 'Queues' }).getByRole('button', { name: /Add/ }).click();
+  await field(page, 'Queue').selectOption('Orders');
   await press(page, 'Save');
 
   const dialog = page.getByRole('dialog');

@@ -30,7 +30,7 @@ function NewTokenDialog({ onClose }: { onClose: () => void }): VNode {
   // Undefined stands for the whole role.
   const [scopes, setScopes] = useState<string[]>();
   const roles = session.role === 'admin' ? ['viewer', 'supervisor', 'operator', 'auditor', 'admin'] : ['viewer', 'operator'];
-  const [state, setState] = useState<{ isBusy?: boolean, token?: string, errors?: Partial<Record<'name' | 'lastDay' | 'rate' | 'scopes' | 'form', string>> }>({});
+  const [state, setState] = useState<{ isBusy?: boolean, token?: string, errors?: Partial<Record<'name' | 'lastDay' | 'rate' | 'form', string>> }>({});
   async function create(form: HTMLFormElement): Promise<void> {
     const { name: typed = '', role, lastDay, rate = '' } = Object.fromEntries(new FormData(form)) as Record<string, string>;
     // A token has no display name, so a name that is not an identifier becomes one.
@@ -40,7 +40,7 @@ function NewTokenDialog({ onClose }: { onClose: () => void }): VNode {
       name: scalarProblem({ type: 'text', format: 'name' }, name),
       lastDay: lastDay && !(expiresAtMs > serverTime()) ? t.futureDate : undefined,
       rate: rate && scalarProblem(REQUESTS_PER_MINUTE, rate),
-      scopes: scopes?.length === 0 ? t.chooseScope : undefined,
+      form: scopes?.length === 0 ? t.chooseScope : undefined,
     };
     if (Object.values(errors).some(Boolean)) return setState({ errors });
     setState({ isBusy: true });
@@ -52,12 +52,12 @@ function NewTokenDialog({ onClose }: { onClose: () => void }): VNode {
     }
   }
   return (
-    <Dialog title={t.addToken} onClose={onClose}>
+    <Dialog title={t.addToken} wide={Boolean(scopes) && !state.token} onClose={onClose}>
       {state.token ? <ShownOnce value={state.token} onClose={onClose} /> : (
         <form class="stack" onSubmit={(event) => { event.preventDefault(); void create(event.currentTarget); }}>
           <Field label={nameLabel} error={state.errors?.name}>{(attributes) => <input {...attributes} name="name" autocomplete="off" />}</Field>
           <Field label={roleLabel}>{(attributes) => <select {...attributes} name="role"><Options options={roles.map((role) => [role, valueLabel('role', role)])} /></select>}</Field>
-          <SelectField label={t.access} help={hasIntegrationSettings(session) ? t.accessHelp : t.afterUpgrade} error={state.errors?.scopes} disabled={!hasIntegrationSettings(session)}
+          <SelectField label={t.access} help={hasIntegrationSettings(session) ? t.accessHelp : t.afterUpgrade} disabled={!hasIntegrationSettings(session)}
             value={scopes ? 'scopes' : ''} options={[['', t.wholeRole], ['scopes', t.selectedScopes]]} onChange={(value) => setScopes(value ? [] : undefined)} />
           {scopes && <ScopeFields scopes={scopes} onChange={setScopes} />}
           <Field label={t.expiresOptional} error={state.errors?.lastDay}>{(attributes) => <input {...attributes} name="lastDay" type="date" />}</Field>
@@ -94,7 +94,11 @@ export function TokensPage(): VNode {
             <DataTable label={pageTitles.tokens} rows={tokens} rowKey={({ name }) => name} columns={[
               { title: nameLabel, value: ({ name }) => name },
               { title: roleLabel, value: ({ role }) => valueLabel('role', role) },
-              { title: t.access, value: ({ scopes }) => scopes.map(scopeLabel).join(', ') || t.wholeRole },
+              {
+                title: t.access,
+                value: ({ scopes }) => scopes.map(scopeLabel).join(', ') || t.wholeRole,
+                render: ({ scopes }) => <span class="admin-scope-list">{(scopes.length ? scopes.map(scopeLabel) : [t.wholeRole]).map((label) => <span key={label}>{label}</span>)}</span>,
+              },
               { title: t.created, value: (token) => token.created_at_ms, render: (token) => [formatDay(token.created_at_ms), token.created_by].filter(Boolean).join(', ') },
               {
                 title: t.expires,

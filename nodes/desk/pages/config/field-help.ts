@@ -283,7 +283,7 @@ export const FIELD_HELP: Record<string, Translations> = {
   ],
   'webhook.queues': [
     'Sends only the calls, voicemails and alerts of these queues. If none is chosen, all are sent.',
-    'Sendet nur die Anrufe, Sprachnachrichten und Warnungen dieser Warteschlangen. Ohne Auswahl werden alle gesendet.',
+    'Sendet nur die Anrufe, Sprachnachrichten und Alarme dieser Warteschlangen. Ohne Auswahl werden alle gesendet.',
     'Отправляются только звонки, голосовые сообщения и оповещения этих очередей. Если ничего не выбрано, отправляются все.',
   ],
   events: ['The events to send.', 'Die zu sendenden Ereignisse.', 'События для отправки.'],

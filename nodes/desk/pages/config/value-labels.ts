@@ -183,6 +183,9 @@ export const VALUE_LABELS: Record<string, Translations> = {
   'sms.updated': ['SMS status changed', 'SMS-Status geändert', 'Статус SMS изменён'],
   'campaign.state_changed': ['Campaign status changed', 'Kampagnenstatus geändert', 'Статус кампании изменён'],
   'campaign.attempt_ended': ['Campaign attempt ended', 'Kampagnenversuch beendet', 'Попытка кампании завершена'],
+  'alert.raised': ['Alert raised', 'Alarm ausgelöst', 'Оповещение создано'],
+  'alert.escalated': ['Alert became critical', 'Alarm wurde kritisch', 'Оповещение стало критическим'],
+  'alert.resolved': ['Alert resolved', 'Alarm beendet', 'Оповещение снято'],
 
   'shrove-monday': ['Shrove Monday', 'Rosenmontag', 'Розенмонтаг'],
   'ash-wednesday': ['Ash Wednesday', 'Aschermittwoch', 'Пепельная среда'],
