@@ -27,7 +27,7 @@ export async function launchStrictChromium() {
     // The headless shell has no cookie settings, and ignores the flag that blocks third-party cookies.
     const devTools = await context.newCDPSession(page);
     await devTools.send('Network.enable');
-    await devTools.send('Network.setCookieControls', { enableThirdPartyCookieRestriction: true, disableThirdPartyCookieMetadata: true, disableThirdPartyCookieHeuristics: true });
+    await devTools.send('Network.setCookieControls', { enableThirdPartyCookieRestriction: true });
     return page;
   }
   return { context, newPage };

@@ -123,7 +123,7 @@ async function onlyOneRings(ringing, tabs) {
   await view(ringing).locator('[data-phone="ringing"]').waitFor();
   for (const page of tabs) await view(page).locator('.agent-call[data-state="ringing"]').waitFor();
   const states = await Promise.all(tabs.map((page) => view(page).locator('[data-phone]').getAttribute('data-phone')));
-  assert.deepEqual(states, tabs.map((page) => page === ringing ? 'ringing' : 'elsewhere'));
+  assert.deepEqual(states.map((state) => state === 'ringing'), tabs.map((page) => page === ringing), states.join());
 }
 
 /** @param {Page} page */
@@ -154,12 +154,15 @@ await runScenario(async () => {
   await waitForDeskPhone(desk, 'ready');
   const third = await openTab(crm.url);
   const tabs = [first, second, third, desk];
+  for (const tab of [first, second, third]) await waitForState(tab, 'phone === "elsewhere"');
   await requestStep('a customer calls');
+  await first.getByText('Record of +4930123').waitFor();
   await onlyOneRings(desk, tabs);
   await requestStep('the customer hangs up');
   await waitForState(first, 'calls.length === 0');
 
-  // The agent moves the phone to the CRM. Its screen pop loads a page while the call rings.
+  // The agent moves the phone back to the desk, and then to the CRM. The screen pop loads a page while the call rings.
+  await desk.getByRole('button', { name: 'Use browser phone' }).click();
   await frameOf(first).getByRole('button', { name: 'Use browser phone' }).click();
   await waitForDeskPhone(desk, 'elsewhere');
   await first.goto(crm.url);

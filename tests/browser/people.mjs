@@ -64,7 +64,7 @@ export async function runScenario(scenario) {
     await scenario();
   } catch (error) {
     const pages = browsers.flatMap((browser) => browser.contexts()).flatMap((context) => context.pages());
-    for (const page of pages) console.error(`${page.url()}: ${(await page.innerText('body').catch(String)).replace(/\s+/g, ' ')}`);
+    for (const frame of pages.flatMap((page) => page.frames())) console.error(`${frame.url()}: ${(await frame.innerText('body').catch(String)).replace(/\s+/g, ' ')}`);
     throw error;
   } finally {
     await Promise.all(browsers.map((browser) => browser.close()));

@@ -18,7 +18,6 @@ import { PreviewButtons } from './campaign-preview.tsx';
 import type { Handover } from './dial-targets.ts';
 import { FollowUpButtons } from './follow-up-buttons.tsx';
 import { directionLabels, monitorModeLabels, t } from './messages.ts';
-import { isInThisTab } from './microphone-permission.ts';
 import { phoneTexts, qualityProblemLabels } from './phone-messages.ts';
 import { stateLabels } from './state-messages.ts';
 
@@ -31,7 +30,6 @@ interface ActiveCallProps {
 
 export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode {
   const [{ session, live, phone }, names] = [useApp(), useNames()];
-  const usesBrowserPhone: boolean = isInThisTab(phone);
   const isPlacedByAgent = placedBy(call) === agent.name;
   const isRinging = isRingingFor(call, agent);
   const stage = call.campaign?.stage ?? 'answered';
@@ -84,7 +82,7 @@ export function ActiveCall({ call, agent, onHandover }: ActiveCallProps): VNode 
 
   function warning(): string {
     if (!isRinging) return labelOf(qualityProblemLabels, phone?.call?.qualityProblem ?? '');
-    if (!usesBrowserPhone) return phone?.canAnswer ? '' : t.answerOnPhone;
+    if (!phone?.call) return phone?.canAnswer || phone?.state === 'connecting' ? '' : t.answerOnPhone;
     // An answered call counts as ringing until its audio has connected.
     return phone?.call?.answered ? t.connectingAudio : '';
   }

@@ -174,12 +174,13 @@ export class CordboardPhone implements Api.CordboardPhone {
 
     // A request without options only waits until the lock is free.
     const keepsLock = options.ifAvailable || options.steal;
-    navigator.locks.request(this.#prefix, isReserved ? { steal: true } : options, (lock) => {
+    // Another tab may have got the lock before it saw the reservation.
+    const steals = isReserved || options.steal;
+    if (steals) localStorage.removeItem(key);
+    navigator.locks.request(this.#prefix, steals ? { steal: true } : options, (lock) => {
       if (port !== this.#port) return undefined;
       reply(lock ? 'granted' : 'unavailable');
-      if (!lock || !keepsLock) return undefined;
-      localStorage.removeItem(key);
-      return new Promise<void>((release) => this.#locks.set(id, release));
+      return lock && keepsLock ? new Promise<void>((release) => this.#locks.set(id, release)) : undefined;
     }).catch(() => {
       if (port === this.#port) this.#locks.delete(id);
       reply('stolen');
