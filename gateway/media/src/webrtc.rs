@@ -52,6 +52,8 @@ pub(crate) struct WebrtcSession {
     check_rate: (u64, u32),
     handshake: Option<Box<DtlsHandshake>>,
     handshakes_started: u32,
+    /// The random value in the ClientHello of the browser's latest handshake.
+    client_random: Option<[u8; 32]>,
     /// The time at which the handshake completed.
     completed_ms: Option<u64>,
     /// The result of a DTLS handshake: the browser's certificate fingerprint and the SRTP keys. The
@@ -94,6 +96,7 @@ impl WebrtcSession {
             check_rate: (0, 0),
             handshake: None,
             handshakes_started: 0,
+            client_random: None,
             completed_ms: None,
             unverified_result: None,
         }
@@ -183,14 +186,16 @@ impl WebrtcSession {
         }
         let is_over =
             self.completed_ms.is_none_or(|completed_ms| now_ms >= completed_ms + LATE_HELLO_MS);
-        if is_client_hello(datagram)
-            && !self.negotiated.is_dtls_client
-            && is_over
-            && (self.handshake.is_none() || self.completed_ms.is_some())
-        {
+        if is_client_hello(datagram) && !self.negotiated.is_dtls_client && is_over {
             // A new ClientHello replaces any earlier DTLS handshake. A browser starts one whenever
-            // its page is reloaded, even if its certificate is unchanged.
-            self.start_handshake(now, identity)?;
+            // its page is reloaded, even if its certificate is unchanged. An unfinished handshake
+            // is replaced only if the random value differs, because a client repeats its ClientHello.
+            let random = client_random(datagram);
+            let is_from_new_page = random.is_some() && random != self.client_random;
+            if self.handshake.is_none() || self.completed_ms.is_some() || is_from_new_page {
+                self.start_handshake(now, identity)?;
+                self.client_random = random;
+            }
         }
         self.advance_handshake((now_ms, now), Some(datagram))
     }
@@ -265,6 +270,13 @@ impl WebrtcSession {
 /// 6347 4.1, 4.2.2).
 fn is_client_hello(datagram: &[u8]) -> bool {
     matches!(datagram, [22, _, _, 0, 0, ..]) && datagram.get(13) == Some(&1)
+}
+
+/// Returns the random value of a ClientHello, unless the datagram has a later fragment of it.
+fn client_random(hello: &[u8]) -> Option<[u8; 32]> {
+    // The record header has 13 bytes, the handshake header 12, and the version 2.
+    let is_first_fragment = hello.get(19..22)?.iter().all(|offset| *offset == 0);
+    hello.get(27..)?.first_chunk().copied().filter(|_| is_first_fragment)
 }
 
 #[cfg(test)]
@@ -428,6 +440,37 @@ mod tests {
             ..negotiated_parameters(other, false)
         }));
         assert!(!browser.renew(negotiated_parameters(one, false)));
+    }
+
+    #[test]
+    fn reloaded_page_replaces_an_unfinished_handshake() {
+        let [gateway, old_page, new_page] =
+            &[(); 3].map(|()| DtlsIdentity::new().expect("the DTLS identity is created"));
+        let (peer_address, now) = (at("192.0.2.7:4000"), Instant::now());
+        let browser = || verified_session(negotiated_parameters(gateway, true), peer_address);
+        let mut session = verified_session(negotiated_parameters(old_page, false), peer_address);
+
+        // The old page is unloaded after two flights, which include the answer to a cookie.
+        let mut old = browser();
+        let mut flight = old.handle_timeout((0, now), old_page).datagrams;
+        for _ in 0..2 {
+            let replies: Vec<_> = flight
+                .iter()
+                .filter(|datagram| is_client_hello(datagram))
+                .filter_map(|hello| session.handle_dtls((0, now), peer_address, hello, gateway))
+                .flat_map(|output| output.datagrams)
+                .collect();
+            flight = replies
+                .iter()
+                .filter_map(|reply| old.handle_dtls((0, now), peer_address, reply, old_page))
+                .flat_map(|output| output.datagrams)
+                .collect();
+        }
+        assert_eq!((session.handshakes_started, session.completed_ms), (1, None));
+
+        session.renew(negotiated_parameters(new_page, false));
+        let keys = run_handshake(&mut [(session, gateway), (browser(), new_page)], now);
+        assert!(keys.iter().all(Option::is_some));
     }
 
     #[test]
