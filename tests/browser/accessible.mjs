@@ -9,6 +9,12 @@ const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.
 
 /** @param {import('playwright-core').Page} page @param {string} label */
 export async function assertAccessible(page, label) {
+  await assertNoViolations(page, label);
+  await assertNoOverflow(page, label);
+}
+
+/** @param {import('playwright-core').Page | import('playwright-core').Frame} page @param {string} label */
+export async function assertNoViolations(page, label) {
   // Compiling axe is expensive, and it stays loaded until the page reloads.
   if (!await page.evaluate(() => 'axe' in globalThis)) await page.evaluate(axe);
   const problems = await page.evaluate(async () => {
@@ -17,7 +23,6 @@ export async function assertAccessible(page, label) {
       .map((/** @type {any} */ violation) => `${violation.id}: ${violation.nodes.map((/** @type {any} */ node) => node.html).join(' | ')}`);
   });
   assert.deepEqual(problems, [], label);
-  await assertNoOverflow(page, label);
 }
 
 /**

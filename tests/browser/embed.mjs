@@ -1,17 +1,17 @@
-// Tests the embedded phone in the example CRM: node embed.mjs http://127.0.0.1:PORT 'CRM_PORT SSO_PORT'. Anna is an admin.
+// Tests the embedded phone in the example CRM: node embed.mjs http://127.0.0.1:PORT 'CRM_PORT SSO_PORT [full]'. Anna is an admin.
+// The full variant adds SSO and the slow cases.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
-import { assertAccessible } from './accessible.mjs';
+import { assertAccessible, assertNoViolations } from './accessible.mjs';
 import { assertCookiesBlocked, EXAMPLE, launchStrictChromium, serveCrm } from './crm.mjs';
 import { logIn, requestStep, runScenario } from './people.mjs';
-import { serve } from './provider.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 
 const [home = '', settings = ''] = process.argv.slice(2);
-const [crmPort = '', ssoPort] = settings.split(' ');
+const [crmPort = '', ssoPort, variant] = settings.split(' ');
+const isFull = variant === 'full';
 const crm = await serveCrm(home, crmPort);
-const stopProvider = await serve(Number(ssoPort), `${home}/log-in`, 'hush');
 const { context, newPage } = await launchStrictChromium();
 context.on('weberror', (error) => { throw error.error(); });
 
@@ -51,23 +51,30 @@ function fieldRefusedTo(page) {
   });
 }
 
-/** Logs in with SSO, at a provider that separates its window from the opener. Returns the frame's token. @param {Page} page */
-async function logsInWithSso(page) {
+/** Logs in with SSO, at a provider that separates its window from the opener. @param {Page} popup */
+async function logInWithSso(popup) {
+  await logIn(popup, 'otto');
+  await popup.getByRole('alert').getByText('This account cannot use the phone').waitFor();
+  assert.equal(await fieldRefusedTo(popup), 'embed_origins', 'only an admin may list an origin');
+  await assertAccessible(popup, 'embed-login');
+
+  const { serve } = await import('./provider.mjs');
+  await serve(Number(ssoPort), `${home}/log-in`, 'hush');
+  const provider = await openWindow(popup.getByRole('button', { name: 'Log in with Acme' }));
+  await provider.getByLabel('Who are you?').fill('anna');
+  await Promise.all([provider.waitForEvent('close'), provider.getByRole('button', { name: 'Continue' }).click({ noWaitAfter: true })]);
+}
+
+/** Returns the frame's token. @param {Page} page */
+async function logsInThroughPopup(page) {
   await waitForState(page, 'agent === null');
   await assertCookiesBlocked(page.frames()[1]);
   assert.equal(await errorOf(page, 'dial("+442079460101")'), 'Unauthenticated');
 
   const popup = await openWindow(frameOf(page).getByRole('button', { name: 'Log in' }));
-  await logIn(popup, 'otto');
-  await popup.getByRole('alert').getByText('This account cannot use the phone').waitFor();
-  assert.equal(await fieldRefusedTo(popup), 'embed_origins', 'only an admin may list an origin');
-  await assertAccessible(popup, 'embed-login');
-  const provider = await openWindow(popup.getByRole('button', { name: 'Log in with Acme' }));
-  await provider.getByLabel('Who are you?').fill('anna');
-  const request = page.waitForRequest('**/api/Desk/GetDisposition');
-  await Promise.all([provider.waitForEvent('close'), popup.waitForEvent('close'), provider.getByRole('button', { name: 'Continue' }).click({ noWaitAfter: true })]);
+  const [request] = await Promise.all([page.waitForRequest('**/api/Desk/GetDisposition'), popup.waitForEvent('close'), isFull ? logInWithSso(popup) : logIn(popup, 'anna')]);
   await waitForState(page, 'phone === "ready"');
-  return (await request).headers()['authorization']?.replace('Bearer ', '') ?? '';
+  return request.headers()['authorization']?.replace('Bearer ', '') ?? '';
 }
 
 /** @param {string} token */
@@ -141,87 +148,117 @@ async function controlsTheCall(page) {
   for (const call of ['setStatus("asleep")', 'sendDtmf("x")', 'transfer()', 'setVariables({ ticket: {} })']) assert.equal(await errorOf(page, call), 'InvalidArgument', call);
 }
 
+/** @param {Page} page */
+async function frameIsAccessible(page) {
+  const [, frame] = page.frames();
+  assert.ok(frame);
+  await assertNoViolations(frame, 'embed');
+  assert.ok(await frame.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'the phone is wider than its frame');
+}
+
+/** The example's screen pop loads a page at about the time at which the phone answers. @param {Page} page */
+async function clicksToCall(page) {
+  await Promise.all([page.waitForEvent('load'), page.getByRole('button', { name: '+442079460101' }).click()]);
+  await page.getByText('Record of 4711').waitFor();
+  await waitForState(page, 'calls[0]?.state === "connected" && phone.state.phone === "talking"');
+  await requestStep('the customer hears anna');
+}
+
+/** @param {Page} page */
+async function hangsUp(page) {
+  await page.evaluate('phone.hangUp()');
+  await waitForState(page, 'calls.length === 0');
+}
+
+/** The delays put the page load before, around and after the moment at which the answer is sent. @param {Page} page */
+async function callSurvivesPageLoadWhileItIsAnswered(page) {
+  for (const delayMs of [0, 10, 20, 40, 80, 160]) {
+    await page.goto(crm.url);
+    await waitForState(page, 'phone === "ready" && phone.state.agent.status === "ready"');
+    await requestStep('a customer calls');
+    await waitForState(page, 'phone === "ringing" && location.search');
+    await Promise.all([page.waitForEvent('load'), page.evaluate(`void phone.answer().then(() => setTimeout(() => location.reload(), ${delayMs}))`)]);
+    await waitForState(page, 'calls[0]?.state === "connected" && phone.state.phone === "talking"');
+    await requestStep('the customer hears anna');
+    await hangsUp(page);
+  }
+}
+
+/** @param {Page} page a tab with a call @param {Page} desk @param {string} token */
+async function logoutEndsTheTokenButNotTheCall(page, desk, token) {
+  await desk.evaluate(() => fetch('/api/Desk/EndSession', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }));
+  await frameOf(page).getByText('Your call is still connected.').waitFor();
+  assert.equal((await callApi('Desk/GetSession', token)).status, 401);
+  await requestStep('the customer hears anna');
+  await logIn(await openWindow(frameOf(page).getByRole('button', { name: 'Log in' })), 'anna');
+  await waitForState(page, 'calls.length === 1');
+}
+
+/** @param {Page} page the last tab of the CRM @param {Page} desk */
+async function deskTakesOverAndRingsAlone(page, desk) {
+  await desk.reload();
+  await waitForDeskPhone(desk, 'ready');
+  await page.reload();
+  await waitForDeskPhone(desk, 'elsewhere');
+  await page.close();
+  await waitForDeskPhone(desk, 'ready');
+
+  const tab = await openTab(crm.url);
+  await desk.getByRole('button', { name: 'Use browser phone' }).click();
+  await waitForState(tab, 'phone === "elsewhere"');
+  await requestStep('a customer calls');
+  await tab.getByText('Record of +4930123').waitFor();
+  await onlyOneRings(desk, [tab, desk]);
+}
+
 await runScenario(async () => {
   assert.ok((await readFile(new URL('../../docs/embedded-phone.md', import.meta.url), 'utf8')).includes(EXAMPLE), 'the manual shows the example');
   assert.ok(EXAMPLE.trimEnd().split('\n').length <= 30, 'the example has at most 30 lines');
   const first = await openTab(crm.url);
-  const token = await logsInWithSso(first);
+  const token = await logsInThroughPopup(first);
   await tokenHasOnlyTheAgentRole(token);
   const second = await otherOriginsGetNothing();
 
-  // The desk has connected last, so it rings.
-  const desk = await openTab(`${home}/#desk`);
-  await waitForDeskPhone(desk, 'ready');
-  const third = await openTab(crm.url);
-  const tabs = [first, second, third, desk];
-  for (const tab of [first, second, third]) await waitForState(tab, 'phone === "elsewhere"');
-  await requestStep('a customer calls');
-  await first.getByText('Record of +4930123').waitFor();
-  await onlyOneRings(desk, tabs);
-  await requestStep('the customer hangs up');
-  await waitForState(first, 'calls.length === 0');
-
-  // The agent moves the phone back to the desk, and then to the CRM. The screen pop loads a page while the call rings.
-  await desk.getByRole('button', { name: 'Use browser phone' }).click();
+  // The desk connects last, so it has the phone until the agent moves it. The screen pop loads a page while the call rings.
+  const [third, desk] = await Promise.all([openTab(crm.url), openTab(`${home}/#desk`)]);
   await frameOf(first).getByRole('button', { name: 'Use browser phone' }).click();
   await waitForDeskPhone(desk, 'elsewhere');
-  await first.goto(crm.url);
-  await waitForState(first, 'phone === "ready"');
-  crm.callEvents.length = 0;
   await requestStep('a customer calls');
   await first.getByText('Record of +4930123').waitFor();
-  await onlyOneRings(first, tabs);
+  await onlyOneRings(first, [first, second, third, desk]);
   assert.deepEqual([second.url(), third.url()], [`${crm.url}/`, `${crm.url}/`], 'only one tab gets the screen pop');
 
-  // Answering in another tab moves the phone there, but a new tab does not.
+  // Answering in another tab moves the phone there, but loading another tab does not.
   await frameOf(second).getByRole('button', { name: 'Answer' }).click();
   await waitForState(second, 'calls[0]?.state === "connected"');
-  await third.reload();
-  await desk.reload();
+  await Promise.all([third.reload(), desk.reload()]);
   await waitForState(third, 'phone === "elsewhere"');
+  await third.close();
   await crm.measurePageLoads(second, 3);
   await waitForState(second, 'phone === "talking"');
   await controlsTheCall(second);
-  await second.screenshot({ path: '/tmp/embed-call.png' });
+  await frameIsAccessible(second);
 
-  // Another tab continues the call when its tab is closed.
-  await Promise.all([second.close(), third.close()]);
-  await waitForState(first, 'phone === "talking"');
+  // After five seconds, another tab continues the call of a tab that was closed.
+  const [closed, page] = isFull ? [second, first] : [first, second];
+  await closed.close();
+  await waitForState(page, 'phone === "talking"');
   await requestStep('the customer hears anna');
-  await first.evaluate('phone.transfer({ queue: "billing" })');
-  await waitForState(first, 'calls.length === 0');
+  await page.evaluate('phone.transfer({ queue: "billing" })');
+  await waitForState(page, 'calls.length === 0');
   await requestStep('the customer hangs up');
 
-  // Click to call. The example's screen pop loads a page at about the time at which the phone answers.
-  await first.getByRole('button', { name: '+442079460101' }).click();
-  await first.getByText('Record of 4711').waitFor();
-  await waitForState(first, 'calls[0]?.state === "connected" && phone.state.phone === "talking"');
-  await requestStep('the customer hears anna');
+  await clicksToCall(page);
   const events = crm.callEvents.map(({ name, call }) => [name, call.direction, call.number, call.variables['ticket'] ?? call.variables['customer']].join(' ').trim());
   assert.deepEqual(events, [
     'call inbound +4930123', 'connected inbound +4930123', 'ended inbound +4930123 T-9', 'call outbound +442079460101 4711', 'connected outbound +442079460101 4711',
   ]);
+  if (!isFull) return;
 
-  // A logout in the desk ends the token, but not the call.
-  await desk.evaluate(() => fetch('/api/Desk/EndSession', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }));
-  await frameOf(first).getByText('Your call is still connected.').waitFor();
-  assert.equal((await callApi('Desk/GetSession', token)).status, 401);
-  await requestStep('the customer hears anna');
-  await logIn(await openWindow(frameOf(first).getByRole('button', { name: 'Log in' })), 'anna');
-  await waitForState(first, 'calls.length === 1');
-  await first.evaluate('phone.hangUp()');
-  await waitForState(first, 'calls.length === 0');
-
-  // The desk takes over when the last tab of the CRM is closed.
-  await desk.reload();
-  await waitForDeskPhone(desk, 'ready');
-  await first.reload();
-  await waitForDeskPhone(desk, 'elsewhere');
-  await first.screenshot({ path: '/tmp/embed-idle.png' });
-  await first.close();
-  await waitForDeskPhone(desk, 'ready');
-  await requestStep('a customer calls');
-  await onlyOneRings(desk, [desk]);
-}).finally(stopProvider);
-// Exit explicitly, because nodes keep their connections to the provider open for a while.
+  await logoutEndsTheTokenButNotTheCall(page, desk, token);
+  await hangsUp(page);
+  await callSurvivesPageLoadWhileItIsAnswered(page);
+  await deskTakesOverAndRingsAlone(page, desk);
+});
+// Exit explicitly, because nodes keep their connections to the SSO provider open for a while.
 process.exit();

@@ -71,7 +71,7 @@ export class PhoneError extends Error {
 
 /** The embedded phone. Its methods wait until it has loaded, and reject with a `PhoneError`. */
 export class CordboardPhone {
-  /** Adds the phone's frame to `container`, which it fills. It needs about 360 by 560 pixels. */
+  /** Adds the phone's frame to `container`, which it fills. It needs about 360 by 600 pixels. */
   constructor(container: Element, options?: PhoneOptions);
 
   /** The latest state, or null until the phone has loaded. */

@@ -80,16 +80,19 @@ function AgentCards({ onLoggedOut }: { onLoggedOut: () => void }): VNode {
   const { startHandover, ...directory } = useHandover(agent);
   useLayoutEffect(() => directory.searchField.current?.focus(), [directory.handover, directory.searchField]);
   const campaignStage = calls.map((call) => call.campaign?.stage).find((stage) => stage && stage !== 'answered');
+  // The phone's card is usually below the visible part of the frame.
+  const needsAttention = isMicrophoneDenied || Boolean(phone && (['lost', 'elsewhere'].includes(phone.state) || phone.mediaFailure));
   return (
     <>
       <header><h1>{title || name}</h1><Button icon="power" variant="plain" label={shellTexts.logOut} onClick={() => logOut(app, onLoggedOut)} /></header>
       {!live.isFresh && live.updatedAtMs > 0 && <p class="banner" role="alert">{shellTexts.connectionLost} {formatTimeWithSeconds(live.updatedAtMs)}</p>}
+      {needsAttention && <PhoneStatus />}
       {directory.handover && <Directory agent={agent} {...directory} />}
       {agent && calls.map((call) => <ActiveCall key={call.call} call={call} agent={agent} onHandover={startHandover} />)}
       {agent && <StatusCard agent={agent} campaignStage={campaignStage} canBecomeReady={!isMicrophoneDenied && !agent.disposition_due} />}
       {agent && <DispositionForms agent={agent} calls={calls} recentCalls={[]} />}
       {isInThisTab(phone) && <DialPad phone={phone} isHidden={calls.length > 0} onDial={(number) => withErrorToast(() => dialFromKeypad(app, number))} />}
-      <PhoneStatus />
+      {!needsAttention && <PhoneStatus />}
     </>
   );
 }

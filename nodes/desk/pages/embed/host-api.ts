@@ -11,6 +11,8 @@ import type { Commands } from './protocol.ts';
 const LOGGED_OUT: PhoneState = { agent: null, phone: 'off', muted: false, calls: [] };
 /** How long a command waits for the first live update. A later click to call would surprise the agent. */
 const STARTUP_TIMEOUT_MS = 10_000;
+/** How long the events of a call wait for it to reach this tab's phone. It may ring on another phone instead. */
+const INVITE_WAIT_MS = 1000;
 
 /** A call whose events have been sent. All tabs of the host share the list, so that no event is sent twice. */
 interface ReportedCall {
@@ -23,6 +25,7 @@ export class HostApi {
   #app: App | null | undefined;
   #stopWatching = new AbortController();
   #sentState = '';
+  #inviteWait: AbortSignal | undefined;
   readonly #started = Promise.withResolvers<void>();
 
   constructor(private readonly host: HostConnection) {
@@ -59,7 +62,20 @@ export class HostApi {
     if (json !== this.#sentState) this.host.post({ type: 'event', name: 'state', detail: state });
     this.#sentState = json;
     this.#started.resolve();
-    if (app && sendsCallEvents(app)) this.#sendCallEvents(`calls ${app.session.name}`, state.calls);
+    if (app && !this.#awaitsInvite(state) && sendsCallEvents(app)) this.#sendCallEvents(`calls ${app.session.name}`, state.calls);
+  }
+
+  /** A live update can arrive before the call's INVITE, which a screen pop's page load would then lose. */
+  #awaitsInvite({ calls, phone }: PhoneState): boolean {
+    if (!calls.length || (phone !== 'ready' && phone !== 'connecting')) {
+      this.#inviteWait = undefined;
+      return false;
+    }
+    if (!this.#inviteWait) {
+      this.#inviteWait = AbortSignal.timeout(INVITE_WAIT_MS);
+      this.#inviteWait.onabort = () => this.#publish();
+    }
+    return !this.#inviteWait.aborted;
   }
 
   #sendCallEvents(storageKey: string, calls: Call[]): void {

@@ -46,6 +46,12 @@ fn crm_controls_the_phone_and_only_one_tab_rings() -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "slow; `make test` has the main path, and `make nightly` runs this test"]
+fn phone_logs_in_with_sso_and_hands_over_between_tabs() -> anyhow::Result<()> {
+    run_with_crm("embed", "full")
+}
+
+#[test]
 #[ignore = "slow; `make test` has three page loads, and `make nightly` runs this test"]
 fn audio_returns_within_two_seconds_of_twenty_page_loads_in_chromium() -> anyhow::Result<()> {
     run_with_crm("embed-page-loads", "chromium")
@@ -76,7 +82,7 @@ fn demo_serves_the_example_crm_and_lets_it_embed_the_phone() -> anyhow::Result<(
 
 /// Runs a browser script, which serves the CRM and the SSO provider, and plays the customers for it.
 #[allow(clippy::print_stdout, reason = "the measured times are the result of the nightly tests")]
-fn run_with_crm(script: &str, browser: &str) -> anyhow::Result<()> {
+fn run_with_crm(script: &str, variant: &str) -> anyhow::Result<()> {
     let ports = Arc::new(ReservedPortRange::reserve()?);
     let (crm_port, sso_port) = (ports.next_port()?, ports.next_port()?);
     let rtp = RtpPeer::new(ports.socket()?)?;
@@ -95,7 +101,7 @@ fn run_with_crm(script: &str, browser: &str) -> anyhow::Result<()> {
     ensure!(set.status.success(), "{}", String::from_utf8_lossy(&set.stderr));
 
     let mut call = String::new();
-    let argument = format!("{crm_port} {sso_port} {browser}");
+    let argument = format!("{crm_port} {sso_port} {variant}");
     run_browser_script(&mut cluster, script, &argument, |cluster, request| {
         match request.split_once(": ").unwrap_or((request, "")) {
             ("a customer calls", _) => {
