@@ -301,4 +301,7 @@ export const VALUE_HELP: Record<string, string> = {
   'answer.on-entry': 'The call is connected at once, and the caller hears music on hold.',
   'answer.on-agent': 'The caller hears the ringing tone until an agent answers.',
   'answer.early-music': 'The caller hears music, but is not charged until an agent answers. Not every carrier supports this.',
+  'scim_access.except-admins': 'The SCIM token cannot take over an admin, operator, supervisor or auditor whose role you assigned by hand.',
+  'scim_access.all-users': 'Whoever has the SCIM token can change, deactivate or take over every account.',
+  'scim_access.disabled': 'SCIM requests are refused, and you can edit provisioned users freely.',
 };
