@@ -19,7 +19,7 @@ const areas = defineMessages({
   webhooks: ['Webhooks', 'Webhooks', 'Вебхуки'],
   scim: ['SCIM provisioning', 'SCIM-Bereitstellung', 'Синхронизация по SCIM'],
   audit: ['Audit log', 'Audit-Protokoll', 'Журнал аудита'],
-  erasure: ['Erasure of personal data', 'Löschen personenbezogener Daten', 'Удаление персональных данных'],
+  erasure: ['Data erasure', 'Datenlöschung', 'Удаление данных'],
   cluster: ['Cluster', 'Cluster', 'Кластер'],
 });
 const READ_SUFFIX = ':read';

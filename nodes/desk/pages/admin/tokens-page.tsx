@@ -59,7 +59,7 @@ function NewTokenDialog({ onClose }: { onClose: () => void }): VNode {
           <Field label={roleLabel}>{(attributes) => <select {...attributes} name="role"><Options options={roles.map((role) => [role, valueLabel('role', role)])} /></select>}</Field>
           <SelectField label={t.access} help={hasIntegrationSettings(session) ? t.accessHelp : t.afterUpgrade} disabled={!hasIntegrationSettings(session)}
             value={scopes ? 'scopes' : ''} options={[['', t.wholeRole], ['scopes', t.selectedScopes]]} onChange={(value) => setScopes(value ? [] : undefined)} />
-          {scopes && <ScopeFields scopes={scopes} onChange={setScopes} />}
+          {scopes && <ScopeFields scopes={scopes} onChange={(chosen) => { setScopes(chosen); setState({}); }} />}
           <Field label={t.expiresOptional} error={state.errors?.lastDay}>{(attributes) => <input {...attributes} name="lastDay" type="date" />}</Field>
           <Field label={t.requestsPerMinute} error={state.errors?.rate}>{(attributes) => <input {...attributes} name="rate" inputMode="numeric" placeholder="6000" />}</Field>
           {state.errors?.form && <p class="error-box" role="alert">{state.errors.form}</p>}
