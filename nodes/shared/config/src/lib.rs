@@ -55,8 +55,9 @@ pub use model::effective_config::{
     permanent_agent, tenant_zone,
 };
 pub use model::parsed_document::{ParsedDocument, SourceLocation};
-pub use model::scim_index::{ScimIndex, ScimKey};
-pub use model::scim_rules::{follow_groups, is_protected_from_scim, scim_access, scim_record};
+pub use model::scim_index::ScimIndex;
+pub use model::scim_keys::{ScimKey, scim_record};
+pub use model::scim_rules::{follow_groups, is_protected_from_scim, scim_access};
 pub use model::temporary_assignments::is_temporary_change;
 pub use plans::ConfigChangePlan;
 pub use plans::assignment_changes::{

@@ -8,7 +8,7 @@ use imbl::OrdSet;
 use super::{
     document_kinds::{ConfigKey, key},
     document_references::references,
-    scim_index::{self, ScimKey},
+    scim_keys::{self, ScimKey},
 };
 use crate::values::login_names::fold_login_name;
 
@@ -40,8 +40,7 @@ pub(crate) struct DocumentIndex(OrdSet<(IndexTerm, Option<ConfigKey>)>);
 impl DocumentIndex {
     /// Updates the index for a document that was created, changed or removed.
     pub(super) fn update(&mut self, before: Option<&Document>, after: Option<&Document>) {
-        let all_terms =
-            |document: &Document| [terms(document), scim_index::terms(document)].concat();
+        let all_terms = |document: &Document| [terms(document), scim_terms(document)].concat();
         let [old, new] = [before, after].map(|it| it.map(all_terms).unwrap_or_default());
         if old == new {
             return;
@@ -86,6 +85,13 @@ pub(crate) fn reserved_login(agent: &Agent) -> Option<&str> {
         "" => Some(&agent.name),
         login_name => Some(login_name),
     }
+}
+
+fn scim_terms(document: &Document) -> Vec<IndexTerm> {
+    let values = scim_keys::indexed_values(document).into_iter();
+    values
+        .map(|(key, value)| IndexTerm::Scim { tenant: document.tenant.clone(), key, value })
+        .collect()
 }
 
 fn terms(document: &Document) -> Vec<IndexTerm> {

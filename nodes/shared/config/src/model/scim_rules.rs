@@ -1,7 +1,7 @@
 //! Decides which users an identity provider manages, and which team and role their groups give them
 //! (ADR 0134).
 
-use api_types::v1::{Agent, Document, Group, ScimAccess, ScimRecord, UserRole, document::Kind};
+use api_types::v1::{Agent, Group, ScimAccess, ScimRecord, UserRole, document::Kind};
 
 use super::document_store::{DocumentStore, tenant_settings};
 
@@ -16,18 +16,6 @@ const ROLES_BY_POWER: [UserRole; 6] = [
 ];
 /// The maximum length of an Agent document's `leads`.
 const LEADS_MAX: usize = 64;
-
-/// Returns the SCIM resource that a document represents. A user whom the identity provider has
-/// deleted represents none.
-#[must_use]
-pub fn scim_record(document: &Document) -> Option<&ScimRecord> {
-    let record = match document.kind.as_ref()? {
-        Kind::Agent(agent) => agent.scim.as_deref(),
-        Kind::Group(group) => group.scim.as_deref(),
-        _ => None,
-    };
-    record.filter(|record| !record.id.is_empty())
-}
 
 /// Returns which users of a tenant an identity provider may manage.
 #[must_use]

@@ -11,8 +11,9 @@ use crate::model::{
     document_kinds::{ConfigKey, key},
     document_store::DocumentStore,
     parsed_document::{ParsedDocument, SourceLocation, field_error},
-    scim_index::ScimKey,
-    scim_rules::{follow_groups, is_protected_from_scim, is_same_role, scim_access, scim_record},
+    scim_keys::{ScimKey, scim_record},
+    scim_rules::{follow_groups, is_protected_from_scim, is_same_role, scim_access},
+    usernames::agent_in,
 };
 
 const SET_BY_PROVIDER: &str =
@@ -100,7 +101,8 @@ fn keep_user(
     let before = stored.get(&parsed.key).filter(|it| it.tenant == parsed.document.tenant);
     // A deleted user whom an admin has reactivated is an ordinary user again.
     let is_managed = |it: &&Arc<Document>| {
-        scim_record(it).is_some() || is_provisioned(it) && super::user_status::is_deactivated(it)
+        let is_deactivated = agent_in(it).is_some_and(|agent| agent.deactivated);
+        scim_record(it).is_some() || is_provisioned(it) && is_deactivated
     };
     let before = before.filter(is_managed);
     if before.is_none() && !is_provisioned(&parsed.document) {
