@@ -43,6 +43,7 @@ export interface Methods {
   'Alerts/GetAlertSettings': [GetAlertSettingsRequest, AlertSettingsReply];
   'Alerts/SetAlertSettings': [SetAlertSettingsRequest, AlertSettingsReply];
   'AuditLog/ListAuditEntries': [ListAuditEntriesRequest, AuditEntryList];
+  'Calls/PlaceCall': [PlaceCallRequest, PlacedCall];
   'Campaigns/ListCampaigns': [ListCampaignsRequest, CampaignList];
   'Campaigns/GetCampaign': [GetCampaignRequest, CampaignInfo];
   'Campaigns/StartCampaign': [ChangeCampaignStateRequest, CampaignInfo];
@@ -67,6 +68,7 @@ export interface Methods {
   'Desk/BeginLogIn': [BeginLogInRequest, BeginLogInReply];
   'Desk/EndLogIn': [EndLogInRequest, Session];
   'Desk/GetSession': [GetSessionRequest, Session];
+  'Desk/CreateEmbedSession': [CreateEmbedSessionRequest, Session];
   'Desk/EndSession': [EndSessionRequest, SessionsEnded];
   'Desk/ResetSso': [ResetSsoRequest, ResetSsoReply];
   'Desk/ChangePassword': [ChangePasswordRequest, Session];
@@ -89,6 +91,7 @@ export interface Methods {
   'Flows/TestFlow': [TestFlowRequest, TestFlowReply];
   'History/SearchContacts': [SearchContactsRequest, SearchContactsResponse];
   'History/GetContact': [GetContactRequest, ContactRecord];
+  'History/ListContactChanges': [ListContactChangesRequest, ListContactChangesResponse];
   'History/ListAgentActivity': [ListAgentActivityRequest, ListAgentActivityResponse];
   'History/GetContactReport': [GetContactReportRequest, ContactReport];
   'History/GetPerformanceReport': [GetPerformanceReportRequest, PerformanceReport];
@@ -118,6 +121,7 @@ export interface Methods {
   'Recordings/ListRecordings': [ListRecordingsRequest, ListRecordingsResponse];
   'Recordings/GetRecording': [GetRecordingRequest, CallRecording];
   'Recordings/GetRecordingAudio': [GetRecordingAudioRequest, RecordingAudioBlock];
+  'Recordings/CreateRecordingLink': [CreateRecordingLinkRequest, RecordingLink];
   'Recordings/DeleteRecording': [DeleteRecordingRequest, CallRecording];
   'Recordings/SetLegalHold': [SetLegalHoldRequest, CallRecording];
   'Recordings/ReleaseLegalHold': [ReleaseLegalHoldRequest, CallRecording];
@@ -145,6 +149,7 @@ export interface Methods {
   'Staffing/EndTemporaryAssignments': [EndTemporaryAssignmentsRequest, ChangedAssignments];
   'Staffing/GetStaffingOptions': [GetStaffingOptionsRequest, StaffingOptions];
   'Tokens/CreateToken': [CreateTokenRequest, CreatedToken];
+  'Tokens/CreateScopedToken': [CreateTokenRequest, CreatedToken];
   'Tokens/ListTokens': [ListTokensRequest, TokenList];
   'Tokens/RevokeToken': [RevokeTokenRequest, RevokedToken];
   'Tokens/AwaitToken': [AwaitTokenRequest, AwaitTokenReply];
@@ -162,6 +167,9 @@ export interface Methods {
   'Webhooks/ListWebhooks': [ListWebhooksRequest, WebhookList];
   'Webhooks/ListWebhookDeliveries': [ListWebhookDeliveriesRequest, WebhookDeliveryList];
   'Webhooks/ReplayWebhook': [ReplayWebhookRequest, ReplayWebhookReply];
+  'Webhooks/SetWebhookSigningKey': [SetWebhookSigningKeyRequest, WebhookSigningKey];
+  'Webhooks/SetWebhookAuthorization': [SetWebhookAuthorizationRequest, WebhookAuthorization];
+  'Webhooks/DeleteWebhookAuthorization': [DeleteWebhookAuthorizationRequest, WebhookAuthorization];
   'Webhooks/TestWebhook': [TestWebhookRequest, WebhookTestResult];
   'Webhooks/EnableWebhook': [EnableWebhookRequest, EnableWebhookReply];
 }
@@ -262,6 +270,8 @@ export interface Agent {
   calls_out_max: number;
   minutes_out_max: number;
   team: string;
+  ignore_groups: boolean;
+  scim?: ScimRecord;
   excluded_queues: string[];
   excluded_skills: string[];
   temporary_assignments: TemporaryAssignment[];
@@ -270,6 +280,7 @@ export interface Agent {
   mail_to: string[];
   role: UserRole;
   leads: string[];
+  login_name: string;
   sso_name: string;
   email: string;
   deactivated: boolean;
@@ -458,6 +469,7 @@ export interface ApplyReply {
   changes: DocumentChange[];
   errors: DocumentError[];
   warnings: DocumentError[];
+  etag: string;
 }
 
 export interface ApplyRequest {
@@ -597,6 +609,7 @@ export interface CallEventRecord {
   agent: string;
   direction: CallDirection;
   sip_call_id: string;
+  variables: CallVariable[];
 }
 
 export interface CallExplanation {
@@ -660,6 +673,7 @@ export interface CallRecord {
   skills: string;
   waited_ms: number;
   made_by: string;
+  requested_by: string;
   caller_normal: string;
   closed_by: string;
   team: string;
@@ -1015,7 +1029,9 @@ export interface Centre {
   language: string;
   messages_days: number;
   log_in?: Provider;
+  scim_access: ScimAccess;
   public_url: string;
+  embed_origins: string[];
   screen_pop: string;
   callback_allow: string[];
   callback_allow_premium: string[];
@@ -1055,6 +1071,7 @@ export interface ChangeCall {
   boost_seconds: number;
   move_to: string;
   by: string;
+  variables: CallVariable[];
 }
 
 export interface ChangeCampaignStateRequest {
@@ -1145,6 +1162,7 @@ export interface Command {
   report_recording_code?: ReportRecordingCode;
   request_callback?: RequestCallback;
   cancel_callback?: CancelCallback;
+  originate_call?: OriginateCall;
   monitor_call?: MonitorCallRequest;
   follow_agent?: FollowAgentRequest;
   stop_monitoring?: StopMonitoringRequest;
@@ -1246,6 +1264,12 @@ export interface Contact {
   direction: string;
   party: string;
   duration_ms: number;
+}
+
+export interface ContactChange {
+  changed_at_ms: number;
+  erased: boolean;
+  contact?: ContactRecord;
 }
 
 export interface ContactDisposition {
@@ -1444,6 +1468,11 @@ export interface CountsRequest {
   date: string;
 }
 
+export interface CreateEmbedSessionRequest {
+  tenant: string;
+  origin: string;
+}
+
 export interface CreateLegalHoldRequest {
   reason: string;
   customer: string;
@@ -1459,9 +1488,17 @@ export interface CreateLegalHoldResponse {
   is_counted: boolean;
 }
 
+export interface CreateRecordingLinkRequest {
+  id: number;
+  format: RecordingAudioFormat;
+  expires_at_ms: number;
+  expires_at: string;
+}
+
 export interface CreateTokenRequest {
   name: string;
   role: string;
+  scopes: string[];
   expires_at_ms: number;
   expires_at: string;
   requests_per_minute: number;
@@ -1568,6 +1605,11 @@ export interface DeleteSavedReportRequest {
   owner: string;
 }
 
+export interface DeleteWebhookAuthorizationRequest {
+  name: string;
+  by: string;
+}
+
 export type DependencyState = 'DEPENDENCY_STATE_UNSPECIFIED' | 'DEPENDENCY_STATE_UNKNOWN' | 'DEPENDENCY_STATE_UP' | 'DEPENDENCY_STATE_DEGRADED' | 'DEPENDENCY_STATE_DOWN';
 
 export interface DependencyStatus {
@@ -1594,6 +1636,7 @@ export interface DeskAgent {
   queues: string[];
   answered: number;
   reachable: boolean;
+  active_browser_phone: string;
   deactivated: boolean;
   alerts: ActiveAlert[];
   disposition_due: string;
@@ -1745,6 +1788,7 @@ export interface DispositionRecord {
   note: string;
   answers: ScriptAnswer[];
   answers_only: boolean;
+  queue: string;
 }
 
 export interface DoNotCallEntry {
@@ -1801,6 +1845,7 @@ export interface Document {
   sms_provider?: SmsProvider;
   sms_template?: SmsTemplate;
   campaign?: Campaign;
+  group?: Group;
   tenant: string;
   title: string;
   standard_keys: boolean;
@@ -2365,6 +2410,8 @@ export interface GetRecordingAudioRequest {
   sha256: string;
   starts_download: boolean;
   original: boolean;
+  format: RecordingAudioFormat;
+  link: string;
 }
 
 export interface GetRecordingRequest {
@@ -2412,6 +2459,15 @@ export interface GetVoicemailTranscriptRequest {
 }
 
 export type GetWallboardSettingsRequest = { [key: string]: never };
+
+export interface Group {
+  name: string;
+  team: string;
+  priority: number;
+  role: UserRole;
+  leads: string[];
+  scim?: ScimRecord;
+}
 
 export interface HangUp {
   prompt: string;
@@ -2638,6 +2694,18 @@ export interface ListCampaignContactsRequest {
 
 export type ListCampaignsRequest = { [key: string]: never };
 
+export interface ListContactChangesRequest {
+  cursor: string;
+  from: string;
+  page_size: number;
+}
+
+export interface ListContactChangesResponse {
+  changes: ContactChange[];
+  next_cursor: string;
+  has_more: boolean;
+}
+
 export interface ListDoNotCallRequest {
   number: string;
   page_size: number;
@@ -2802,11 +2870,13 @@ export interface LogInAgent {
 
 export interface LogInList {
   providers: ProviderInfo[];
+  embed_origins: string[];
 }
 
 export interface LogInRequest {
   name: string;
   password: string;
+  tenant: string;
 }
 
 export interface LogOutAgent {
@@ -3001,6 +3071,20 @@ export interface OrderReceived {
   want: string;
 }
 
+export interface OriginateCall {
+  call: number | string;
+  agent: string;
+  queue: string;
+  to: string;
+  variables: CallVariable[];
+  auto_answer: boolean;
+  prefer_browser: boolean;
+  request_key: number;
+  request_digest: number;
+  by: string;
+  country?: Country;
+}
+
 export interface OverflowStep {
   after_seconds: number;
   when?: Condition;
@@ -3020,6 +3104,7 @@ export type PasswordResetReply = { [key: string]: never };
 
 export interface PasswordResetRequest {
   account: string;
+  tenant: string;
 }
 
 export interface PasswordStatus {
@@ -3072,6 +3157,20 @@ export interface PhoneLogin {
   user: string;
   password: string;
   ice_servers: IceServer[];
+}
+
+export interface PlaceCallRequest {
+  agent: string;
+  queue: string;
+  to: string;
+  variables: { [key: string]: string };
+  auto_answer: boolean;
+  request_id: string;
+  by: string;
+}
+
+export interface PlacedCall {
+  call: string;
 }
 
 export type Presentation = 'PRESENTATION_UNSPECIFIED' | 'PRESENTATION_CALLER' | 'PRESENTATION_COMPANY' | 'PRESENTATION_HIDDEN';
@@ -3325,7 +3424,10 @@ export interface RecordingAudioBlock {
   sha256: string;
   data: string;
   format: string;
+  duration_ms?: number;
 }
+
+export type RecordingAudioFormat = 'RECORDING_AUDIO_FORMAT_UNSPECIFIED' | 'RECORDING_AUDIO_FORMAT_OGG' | 'RECORDING_AUDIO_FORMAT_WAV';
 
 export type RecordingChannel = 'RECORDING_CHANNEL_UNSPECIFIED' | 'RECORDING_CHANNEL_CUSTOMER' | 'RECORDING_CHANNEL_AGENT';
 
@@ -3366,6 +3468,12 @@ export type RecordingKeyState = 'RECORDING_KEY_STATE_UNSPECIFIED' | 'RECORDING_K
 export interface RecordingLegalHold {
   reason: string;
   hold_id: number;
+}
+
+export interface RecordingLink {
+  url: string;
+  link_id: string;
+  expires_at_ms: number;
 }
 
 export interface RecordingRecord {
@@ -3823,6 +3931,20 @@ export interface ScheduleRoute {
   goes: string;
 }
 
+export type ScimAccess = 'SCIM_ACCESS_UNSPECIFIED' | 'SCIM_ACCESS_EXCEPT_ADMINS' | 'SCIM_ACCESS_ALL_USERS' | 'SCIM_ACCESS_DISABLED';
+
+export interface ScimRecord {
+  id: string;
+  unique_name: string;
+  external_id: string;
+  attributes: string;
+  created_at_ms: number;
+  modified_at_ms: number;
+  groups: string[];
+  team_from_groups: boolean;
+  role_from_groups: boolean;
+}
+
 export interface ScopedLegalHold {
   id: number;
   reason: string;
@@ -3878,6 +4000,7 @@ export interface SearchContactsRequest {
   figure: string;
   team: string;
   include_notes: boolean;
+  include_variables: boolean;
 }
 
 export interface SearchContactsResponse {
@@ -3945,7 +4068,9 @@ export interface Session {
   token: string;
   name: string;
   tenant: string;
+  embed_origin: string;
   title: string;
+  login_name: string;
   role: string;
   team: string;
   supervised_teams: string[];
@@ -4023,6 +4148,19 @@ export interface SetPasswordRequest {
 export interface SetWallboardRequest {
   name: string;
   end: boolean;
+}
+
+export interface SetWebhookAuthorizationRequest {
+  name: string;
+  value: string;
+  by: string;
+}
+
+export interface SetWebhookSigningKeyRequest {
+  name: string;
+  key: string;
+  keep_current: boolean;
+  by: string;
 }
 
 export interface ShardInfo {
@@ -4489,6 +4627,7 @@ export interface TokenInfo {
   name: string;
   tenant: string;
   role: string;
+  scopes: string[];
   created_at_ms: number;
   created_by: string;
   expires_at_ms: number;
@@ -4856,8 +4995,13 @@ export interface Webhook {
   url: string;
   secret: string;
   events: string[];
+  queues: string[];
   timeout_seconds: number;
   concurrency_max: number;
+}
+
+export interface WebhookAuthorization {
+  origin: string;
 }
 
 export interface WebhookDelivery {
@@ -4885,6 +5029,10 @@ export interface WebhookList {
   webhooks: WebhookStatus[];
 }
 
+export interface WebhookSigningKey {
+  key: string;
+}
+
 export type WebhookState = 'WEBHOOK_STATE_UNSPECIFIED' | 'WEBHOOK_STATE_ACTIVE' | 'WEBHOOK_STATE_FAILING' | 'WEBHOOK_STATE_DISABLED' | 'WEBHOOK_STATE_MISCONFIGURED';
 
 export interface WebhookStatus {
@@ -4892,6 +5040,9 @@ export interface WebhookStatus {
   name: string;
   url: string;
   events: string[];
+  queues: string[];
+  has_signing_key: boolean;
+  authorization_origin: string;
   state: WebhookState;
   error: string;
   backlog: number;

@@ -1,1 +1,0 @@
-import{r as o}from"./chunk-V6J4NP2P.js";import{g as m}from"./chunk-QBSAHZB4.js";import{A as e}from"./chunk-B7X6JQ2W.js";function r(){return e("span",{class:"zone-name",title:m.timeZoneNote(o()),children:o().replaceAll("_"," ")})}export{r as a};
