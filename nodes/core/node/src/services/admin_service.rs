@@ -203,8 +203,7 @@ impl admin_server::Admin for AdminService {
         request: Request<ChangeAgentRequest>,
     ) -> Result<Response<AgentInfo>, Status> {
         let (user, scope) = (requester_name(&request, ""), TenantScope::of(&request)?);
-        TenantAccessLevel::of(&request).require_agent(&request.get_ref().name)?;
-        super::user_commands::require_command_scope(&request)?;
+        self.authorize_agent_command(&scope, &request).await?;
         self.run_agent_command(&scope, request.into_inner(), &user).await.map(Response::new)
     }
 

@@ -14,6 +14,7 @@ use tonic::{Request, Status};
 use super::{
     access_control::TenantAccessLevel, admin_service::AdminService,
     agents_service::dispositions::latest_answers, tenant_scope::TenantScope,
+    voicemail_service::VoicemailService,
 };
 use crate::{acd_proto_conversion, rbac};
 
@@ -43,6 +44,26 @@ impl AdminService {
         }
         self.querier.submit(shard, kind).await?;
         self.querier.call(scope, request).await.map(|(_, call)| access.filter_monitors(call))
+    }
+
+    /// Requires access to the request's agent, and to anything else that its command changes.
+    pub(super) async fn authorize_agent_command(
+        &self,
+        scope: &TenantScope,
+        request: &Request<ChangeAgentRequest>,
+    ) -> Result<(), Status> {
+        let (access, asked) = (TenantAccessLevel::of(request), request.get_ref());
+        access.require_agent(&asked.name)?;
+
+        let kind = asked.command.as_ref().and_then(|command| command.kind.as_ref());
+        let Some(Kind::ChangeMessage(change)) = kind else { return Ok(()) };
+        rbac::require_scopes(rbac::scopes_of(request), &[Scope::Voicemail], "change a voicemail")?;
+        if matches!(access, TenantAccessLevel::All) {
+            return Ok(());
+        }
+        let voicemails = VoicemailService::new(self.audio_store.clone());
+        let (_, voicemail) = Box::pin(voicemails.find_one(scope, change.message)).await?;
+        access.require_voicemail(&voicemail)
     }
 
     pub(super) async fn run_agent_command(
@@ -132,15 +153,6 @@ pub(super) fn check_variables(variables: &[CallVariable]) -> Result<(), Status> 
     acd::check_variables(variables).map_err(|rejection| Status::invalid_argument(rejection.detail))
 }
 
-/// Requires the scope of a command that `ChangeAgent` carries but that does not concern calls.
-pub(super) fn require_command_scope(request: &Request<ChangeAgentRequest>) -> Result<(), Status> {
-    let kind = request.get_ref().command.as_ref().and_then(|command| command.kind.as_ref());
-    if !matches!(kind, Some(Kind::ChangeMessage(_))) {
-        return Ok(());
-    }
-    rbac::require_scopes(rbac::scopes_of(request), &[Scope::Voicemail], "change a voicemail")
-}
-
 fn agent_command(request: ChangeAgentRequest, user: &str) -> Result<Kind, Status> {
     let mut kind = match (request.change(), request.command.and_then(|command| command.kind)) {
         (_, Some(kind)) => kind,
@@ -172,7 +184,22 @@ fn agent_command(request: ChangeAgentRequest, user: &str) -> Result<Kind, Status
     // Make the command apply to the agent in `request.name`, whatever its own `agent` field says.
     // Permissions are checked only for `request.name`.
     kind.inner_mut().set_by_name("agent", Value::Text(&request.name));
-    validate_command("command", kind, user)
+    let kind = validate_command("command", kind, user)?;
+
+    // A command that changes more than its agent needs a check in `authorize_agent_command`
+    // before it is listed here.
+    match kind {
+        Kind::LogInAgent(_)
+        | Kind::LogOutAgent(_)
+        | Kind::MakeAgentReady(_)
+        | Kind::MakeAgentNotReady(_)
+        | Kind::ExtendWrapUp(_)
+        | Kind::TakeNext(_)
+        | Kind::GiveResult(_)
+        | Kind::SetDisposition(_)
+        | Kind::ChangeMessage(_) => Ok(kind),
+        _ => Err(invalid_field("command", "does not act on an agent")),
+    }
 }
 
 /// Checks that users may send the command and that it has all required fields, and sets the

@@ -1,7 +1,7 @@
 //! Checks that a CRM's token controls calls, but reaches no recording, transcript or voicemail.
 
 use anyhow::ensure;
-use tests::http_client;
+use tests::{condition_polling::wait_for, http_client};
 
 use super::{Centre, text};
 
@@ -63,5 +63,24 @@ pub(super) fn check(centre: &Centre, recording: &str) -> anyhow::Result<()> {
     }
 
     api.use_token(&centre.token);
-    api.expect(200, "DELETE /tokens/scoped").map(drop)
+    api.expect(200, "DELETE /tokens/scoped")?;
+    change_voicemail_of_another_queue(centre)
+}
+
+/// `ChangeAgent` can carry a voicemail command, which needs the same access as `Messages/Change`.
+fn change_voicemail_of_another_queue(Centre { api, .. }: &Centre) -> anyhow::Result<()> {
+    let nora = "--- { kind: Agent, name: nora, password: nora-secret, queues: [sales] }";
+    api.expect(200, &format!("POST /config {nora}"))?;
+    let cookie = wait_for("the new agent logs in", || {
+        let login = r#"{"name": "nora", "password": "nora-secret"}"#;
+        let (head, _) = http_client::post(api.desk, "/api/Desk/LogIn", "", login).ok()?;
+        let cookie = head.lines().find_map(|it| it.strip_prefix("set-cookie: ")?.split(';').next());
+        cookie.map(str::to_owned)
+    })?;
+
+    let change = r#"{"name": "nora", "command": {"change_message": {"message": 1, "state": 1}}}"#;
+    let (head, refusal) = http_client::post(api.desk, "/api/Admin/ChangeAgent", &cookie, change)?;
+    ensure!(head.contains(" 403 ") && refusal.contains("that voicemail"), "{head} {refusal}");
+    api.check("GET /voicemails/1", "/state", "taken")?;
+    api.expect(200, "DELETE /config/agents/nora").map(drop)
 }
