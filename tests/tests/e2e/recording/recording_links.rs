@@ -53,6 +53,7 @@ fn recording_is_served_as_wav_and_by_links_until_they_end() -> anyhow::Result<()
 
     let [link, link_id] = create_link(desk, &token, id, r#"{"format": "wav"}"#)?;
     ensure!(fetch(desk, 200, &link, "Origin: https://crm.example.com")? == wav);
+    ensure!(fetch(desk, 200, &format!("{link}&utm_source=crm&download"), NO_TOKEN)? == wav);
     ensure!(fetch(desk, 206, &link, "Range: bytes=20001-30000")? == wav[20_001..=30_000]);
     ensure!(fetch(desk, 206, &link, "Range: bytes=-3")? == wav[wav.len() - 3..]);
     fetch(desk, 416, &link, &format!("Range: bytes={}-", wav.len()))?;

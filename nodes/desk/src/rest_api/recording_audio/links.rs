@@ -24,6 +24,19 @@ pub(in crate::rest_api) fn use_as_token(route: &Route, request: &mut Parts) {
     if let Ok(bearer) = HeaderValue::try_from(format!("Bearer {credential}")) {
         request.headers.insert(header::AUTHORIZATION, bearer);
     }
+    remove_unknown_parameters(route, request);
+}
+
+/// Removes what CRMs and mail programs append to a link, such as `utm_source`.
+fn remove_unknown_parameters(route: &Route, request: &mut Parts) {
+    let known = route.query_names();
+    let mut pairs: Vec<&str> = request.uri.query().unwrap_or_default().split('&').collect();
+    pairs.retain(|pair| pair.split_once('=').is_some_and(|(name, _)| known.contains(&name)));
+
+    let target = format!("{}?{}", request.uri.path(), pairs.join("&"));
+    if let Ok(uri) = target.parse() {
+        request.uri = uri;
+    }
 }
 
 /// Completes the URL of a new link with the desk's own address, if the tenant has no `public_url`.
