@@ -19,6 +19,8 @@ const AUDITED_DOCUMENTS_MAX: usize = 10;
 /// The highest number that is appended to a name which is taken. After that, random digits are
 /// appended, so that many namesakes do not make the search for a name slow.
 const NAME_SUFFIX_MAX: u32 = 9;
+/// The kinds of documents, apart from agents, to which a call can be placed by name.
+const DESTINATION_KINDS: [&str; 3] = ["Queue", "Flow", "Number"];
 
 /// The configuration change that a request makes.
 pub(crate) struct Change<'a> {
@@ -92,8 +94,12 @@ impl<'a> Change<'a> {
         let random =
             (0..5).map(|part| format!("{stem}-{:06x}", (self.random >> (24 * part)) & 0xff_ffff));
         let is_free = |name: &String| {
-            let is_login = kind_name == "Agent" && store.login_owner(tenant, name).is_some();
-            !is_login && store.get(&ConfigKey::new(kind, tenant, name.clone())).is_none()
+            // An agent's name is also a login and a destination, and must not hide another one.
+            let is_destination = |kind: &&str| store.find(kind, tenant, name).is_some();
+            let hides_another = kind_name == "Agent"
+                && (store.login_owner(tenant, name).is_some()
+                    || DESTINATION_KINDS.iter().any(is_destination));
+            !hides_another && store.get(&ConfigKey::new(kind, tenant, name.clone())).is_none()
         };
         let mut names = [stem.clone()].into_iter().chain(numbered).chain(random);
         names.find(is_free).ok_or_else(|| ScimError::new(503, "", "no name was free; try again"))

@@ -99,7 +99,7 @@ fn save(
         .map_err(|problem| ScimError::invalid_value(format!("`userName` {problem}")))?;
     let is_renamed = config::fold_login_name(user_name) != config::fold_login_name(old_name);
     let is_taken = login_owners(context, user_name).any(|owner| owner != old.name);
-    if is_renamed && is_taken {
+    if is_renamed && (is_taken || is_name_of_another(context, user_name, old)) {
         return Err(name_in_use(&USER, user_name));
     }
 
@@ -162,6 +162,14 @@ fn login_owners<'a>(context: Context<'a>, user_name: &'a str) -> impl Iterator<I
         store.agent_by_sso_name(tenant, user_name),
     ];
     owners.into_iter().flatten()
+}
+
+/// Returns whether a `userName` is the name of another active agent. That agent can log in under
+/// their name even if they also have a login name.
+fn is_name_of_another(context: Context<'_>, user_name: &str, user: &Agent) -> bool {
+    let spellings = [user_name.to_owned(), config::fold_login_name(user_name)];
+    let mut agents = spellings.iter().filter_map(|name| context.by_name(&USER, name));
+    agents.any(|other| name_of(other) != user.name && !config::is_deactivated(other))
 }
 
 /// Returns the agent whom a `userName` denotes: by their login name, by their name in the domain of

@@ -194,3 +194,18 @@ fn names_are_readable_and_unique_in_the_cluster() {
     }
     assert_eq!(server.get("/Users")["totalResults"], 34);
 }
+
+#[test]
+fn new_user_hides_neither_a_destination_nor_a_login() {
+    let mut server = Server::new("{kind: Queue, name: support}");
+    server
+        .succeed("POST /Users", &json!({ "userName": "x@example.com", "displayName": "Support" }));
+    assert_eq!(server.agent("support-2").login_name, "x@example.com");
+
+    let lena = server.user("lena@example.com");
+    let other = format!("PATCH /Users/{}", server.user("other@example.com"));
+    let rename = json!({ "Operations": [replace("userName", "lena")] });
+    assert_eq!(server.fail("POST /Users", &json!({ "userName": "Lena" })), "409 uniqueness");
+    assert_eq!(server.fail(&other, &rename), "409 uniqueness");
+    server.succeed(&format!("PATCH /Users/{lena}"), &rename);
+}
