@@ -23,8 +23,8 @@ const CONFIG: &str = "\
 --- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: CARRIER }] }
 --- { kind: Queue, name: returns, callback: true, wrap_up_seconds: 0 }
 --- { kind: Team, name: north }
---- { kind: Agent, name: dora, password: dora-secret, contact: 'sip:dora@127.0.0.1:DORA', queues: [returns], start: ready, calls_out: ['+49'], number: '+4930555001' }
---- { kind: Agent, name: emil, contact: 'sip:emil@127.0.0.1:DORA', start: ready, calls_out: ['+49'] }
+--- { kind: Agent, name: dora, login_name: d.roth@example.com, password: dora-secret, contact: 'sip:dora@127.0.0.1:DORA', queues: [returns], start: ready, calls_out: ['+49'], number: '+4930555001' }
+--- { kind: Agent, name: emil, login_name: e.lang@example.com, contact: 'sip:emil@127.0.0.1:DORA', start: ready, calls_out: ['+49'] }
 --- { kind: Agent, name: nora, password: nora-secret, role: supervisor, leads: [north] }
 ";
 const CUSTOMER: &str = "+4930555123";
@@ -149,10 +149,14 @@ fn click_to_call_carries_its_data_to_colleagues_webhooks_and_the_history() -> an
     fixture.cluster.query(&["secret", "set", "key", "--from-file", &key.to_string_lossy()])?;
     check_refusals(crm)?;
 
+    // The CRM knows Dora by her e-mail address, but events have her name.
+    let found = crm.expect(200, "GET /agents/d.roth%40example.com", &Value::Null)?;
+    ensure!(found["name"] == "dora", "{found}");
+
     // Dora's phone shows the customer, who is not called until she has answered and hears ringback.
     let lead = json!({ "leadId": "4711" });
-    let call =
-        crm.place(&json!({ "agent": "dora", "to": "+49 (0)30 555-123", "variables": lead }))?;
+    let (login_name, number) = ("D.Roth@example.com", "+49 (0)30 555-123");
+    let call = crm.place(&json!({ "agent": login_name, "to": number, "variables": lead }))?;
     let agent_leg = ringing(dora, 1)?;
     ensure!(agent_leg.remote_user == CUSTOMER, "{}", agent_leg.text);
     let busy = crm.expect(409, "POST /calls", &json!({ "agent": "dora", "to": CUSTOMER }))?;
@@ -234,7 +238,10 @@ fn check_refusals(crm: &ApiClient) -> anyhow::Result<()> {
     // Neither an agent nor the supervisor of another team can use Emil's phone or Dora's queue.
     for name in ["dora", "nora"] {
         let user = ApiClient::log_in(crm.desk, name)?;
-        user.expect(403, "POST /calls", &json!({ "agent": "emil", "to": CUSTOMER }))?;
+        for emil in ["emil", "e.lang@example.com"] {
+            user.expect(403, "POST /calls", &json!({ "agent": emil, "to": CUSTOMER }))?;
+            user.expect(403, &format!("GET /agents/{emil}"), &Value::Null)?;
+        }
         user.expect(403, "POST /calls", &json!({ "queue": "returns", "to": CUSTOMER }))?;
     }
     Ok(())

@@ -190,12 +190,10 @@ impl admin_server::Admin for AdminService {
         &self,
         request: Request<GetAgentRequest>,
     ) -> Result<Response<AgentInfo>, Status> {
-        let scope = TenantScope::of(&request)?;
-        TenantAccessLevel::of(&request).require_agent(&request.get_ref().name)?;
-        self.querier
-            .agent(&scope, request.into_inner().name)
-            .await
-            .map(|(_, agent)| Response::new(agent))
+        let (scope, access) = (TenantScope::of(&request)?, TenantAccessLevel::of(&request));
+        let name = self.querier.resolve_login_name(&scope, request.into_inner().name).await;
+        access.require_agent(&name)?;
+        self.querier.agent(&scope, name).await.map(|(_, agent)| Response::new(agent))
     }
 
     async fn change_agent(

@@ -32,7 +32,10 @@ impl Calls for CallsService {
         let by = requester_name(&request, &request.get_ref().by);
         let user = request.extensions().get::<Arc<AuthenticatedUser>>().cloned();
         let own_name = user.filter(|user| !user.is_api_token()).map(|user| user.name.clone());
-        let mut command = originate_command(request.into_inner(), by, own_name)?;
+        let querier = &self.0.querier;
+        let mut request = request.into_inner();
+        request.agent = querier.resolve_login_name(&scope, request.agent).await;
+        let mut command = originate_command(request, by, own_name)?;
 
         if command.queue.is_empty() {
             access.require_agent(&command.agent)?;
@@ -40,7 +43,6 @@ impl Calls for CallsService {
             access.require_callback_request(&command.queue)?;
         }
 
-        let querier = &self.0.querier;
         let (shard, tenant) = self.tenant_of(&scope, &command.agent).await?;
         let documents = querier.shards.queries().document_store().await;
         command.country = documents.and_then(|documents| documents.country_of(&tenant));

@@ -223,6 +223,17 @@ impl ClusterQuerier {
         }
     }
 
+    /// Replaces a login name, such as an e-mail address, with the name of the agent who has it. An
+    /// agent's name takes precedence, and an unknown name is returned unchanged.
+    pub(super) async fn resolve_login_name(&self, scope: &TenantScope, name: String) -> String {
+        let Some(documents) = self.shards.queries().document_store().await else { return name };
+        let tenant = scope.record_name().unwrap_or_default();
+        if name.is_empty() || documents.find("Agent", tenant, &name).is_some() {
+            return name;
+        }
+        documents.agent_by_login_name(tenant, &name).map_or(name, str::to_owned)
+    }
+
     /// Returns a call and the number of its tenant.
     pub(super) async fn call(
         &self,
