@@ -33,12 +33,13 @@ function StatusDialog({ users, deactivated, onClose }: { users: readonly string[
 
   // A refusal for one user must not leave the others active.
   async function change(): Promise<void> {
-    let [done, failures] = [0, [] as typeof state.failures];
+    let [done, failures, hasWarning] = [0, [] as typeof state.failures, false];
     for (const name of users) {
       setState({ isBusy: true, done, failures });
       const pause = new Promise((resolve) => setTimeout(resolve, CHANGE_INTERVAL_MS));
       try {
-        await rpc(deactivated ? 'Users/DeactivateUser' : 'Users/ReactivateUser', { name, note });
+        const { warnings } = await rpc(deactivated ? 'Users/DeactivateUser' : 'Users/ReactivateUser', { name, note });
+        hasWarning ||= warnings.some(({ field }) => field === 'deactivated');
         done += 1;
       } catch (error) {
         failures = [...failures, [name, errorMessage(error)]];
@@ -46,6 +47,7 @@ function StatusDialog({ users, deactivated, onClose }: { users: readonly string[
       await pause;
     }
     notifyDocumentsChanged();
+    if (hasWarning) showToast(t.overridesProvider, true);
     if (failures.length) return setState({ done, failures });
     showToast(t.usersChanged(done));
     onClose(true);

@@ -35,6 +35,11 @@ export const t = defineMessages({
     'Ein reaktivierter Benutzer kann sich mit seinem bisherigen Passwort anmelden und hat seine bisherige Rolle und seine Warteschlangen.',
     'Активированный пользователь сможет войти с прежним паролем и получит прежнюю роль и очереди.',
   ],
+  overridesProvider: [
+    'You reactivated a user from your identity provider. Check that they are active there too, because it will not deactivate them again.',
+    'Sie haben einen Benutzer Ihres Identitätsanbieters reaktiviert. Prüfen Sie, ob er auch dort aktiv ist, denn der Anbieter deaktiviert ihn nicht erneut.',
+    'Вы активировали пользователя из провайдера учётных записей. Проверьте, что он активен и там: провайдер не деактивирует его повторно.',
+  ],
   isDeactivated: [
     'This user is deactivated, and cannot log in or take calls.',
     'Dieser Benutzer ist deaktiviert und kann sich weder anmelden noch Anrufe annehmen.',

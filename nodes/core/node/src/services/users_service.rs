@@ -9,11 +9,11 @@ use std::sync::Arc;
 
 use auth::{AuthenticatedUser, Authenticator};
 use cluster_version::Feature;
-use config::{ConfigKey, DocumentKind};
+use config::{ConfigKey, DocumentKind, DocumentStore};
 use proto::v1::{
-    ApplyReply, DocumentError, GetPasswordLinkRequest, Invitation, InviteUserRequest,
-    PasswordLinkUser, PasswordResetReply, PasswordResetRequest, UsePasswordLinkRequest,
-    UserStatusRequest, users_client::UsersClient, users_server,
+    ApplyReply, Document, DocumentError, GetPasswordLinkRequest, Invitation, InviteUserRequest,
+    PasswordLinkUser, PasswordResetReply, PasswordResetRequest, ScimAccess, UsePasswordLinkRequest,
+    UserStatusRequest, document::Kind, users_client::UsersClient, users_server,
 };
 use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status, transport::Channel};
@@ -154,8 +154,12 @@ impl UsersService {
             let user = key.and_then(|key| current.documents.get(&key));
             let user = user.filter(|user| scope.record_name().is_none_or(|own| own == user.tenant));
             let unknown = DocumentError { field: "name".to_owned(), ..DocumentError::default() };
-            user.map(|user| config::plan_user_status(user, deactivated))
-                .ok_or_else(|| vec![unknown])
+            let user = user.ok_or_else(|| vec![unknown])?;
+            let mut plan = config::plan_user_status(user, deactivated);
+            if !deactivated {
+                plan.warnings.extend(reactivation_warning(&current.documents, user));
+            }
+            Ok(plan)
         };
         let options = ConfigChangeOptions { by, editor, note, ..ConfigChangeOptions::default() };
         let reply = Box::pin(self.admin.change_as_leader(options, plan)).await?;
@@ -168,5 +172,45 @@ impl UsersService {
             }
             Some(error) => Err(Status::permission_denied(error.message.clone())),
         }
+    }
+}
+
+/// Warns that reactivating a provisioned user overrides the identity provider, which does not send an
+/// unchanged status again. It is no error, because an admin may have deactivated the user by mistake.
+fn reactivation_warning(documents: &DocumentStore, user: &Document) -> Option<DocumentError> {
+    let Some(Kind::Agent(agent)) = &user.kind else { return None };
+    let is_managed = agent.scim.is_some()
+        && config::scim_access(documents, &user.tenant) != ScimAccess::Disabled;
+    let message = if config::scim_record(user).is_some() {
+        "the identity provider manages this user, and will not deactivate them again if it already \
+         has; check that they are active there"
+    } else {
+        "the identity provider has deleted this user, and can no longer deactivate them; do that in \
+         Cordboard when they leave"
+    };
+    (is_managed && agent.deactivated).then(|| DocumentError {
+        document: format!("Agent {}", agent.name),
+        field: "deactivated".to_owned(),
+        message: message.to_owned(),
+        ..DocumentError::default()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::v1::Agent;
+
+    use super::*;
+
+    #[test]
+    fn only_reactivating_a_provisioned_user_warns() {
+        let warns = |is_provisioned: bool, deactivated: bool| {
+            let scim = is_provisioned.then(Default::default);
+            let agent = Agent { name: "lena".into(), scim, deactivated, ..Agent::default() };
+            let user = Document { kind: Some(Kind::Agent(agent)), ..Document::default() };
+            reactivation_warning(&DocumentStore::default(), &user).is_some()
+        };
+        assert!(warns(true, true));
+        assert!(!warns(false, true) && !warns(true, false));
     }
 }
