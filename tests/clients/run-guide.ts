@@ -20,13 +20,13 @@ async function waitFor<T>(description: string, poll: () => Promise<T | undefined
 }
 
 const port = Number(process.argv[2]);
-const pops: [string, string | undefined][] = [];
-const server = webhookServer(port, (agent, _caller, lead) => pops.push([agent, lead]));
+const pops: unknown[][] = [];
+const server = webhookServer(port, (...pop) => pops.push(pop));
 assert.equal((await fetch(`http://127.0.0.1:${port}/`, { method: 'POST', body: '{"type": "call.ringing"}' })).status, 401);
 
 const callId = await clickToCall('anna', '+4930555124', '4712', 'typescript-click');
 assert.equal(await clickToCall('anna', '+4930555124', '4712', 'typescript-click'), callId);
-assert.deepEqual(await waitFor('the screen pops', () => pops[0]), ['anna', '4712']);
+assert.deepEqual(await waitFor('the screen pops', () => pops[0]), ['anna', '+4930555124', '4712']);
 const params = { path: { call_id: callId } };
 await waitFor('the call is recorded', async () => checked(await client.GET('/api/v1/calls/{call_id}', { params })).recording_state === 'recording');
 await attachTicket(callId, 'T-10');

@@ -29,15 +29,15 @@ def main(port: str) -> None:
     crm = importlib.import_module("crm")
     calls = importlib.import_module("cordboard.api.calls.get_call")
     hang_up = importlib.import_module("cordboard.api.calls.hang_up_call")
-    pops: queue.Queue[tuple[str, str | None]] = queue.Queue()
-    server = crm.webhook_server(int(port), lambda agent, _caller, lead: pops.put((agent, lead)))
+    pops: queue.Queue[tuple[str | None, ...]] = queue.Queue()
+    server = crm.webhook_server(int(port), lambda *pop: pops.put(pop))
     threading.Thread(target=server.serve_forever, daemon=True).start()
     unsigned = httpx.post(f"http://127.0.0.1:{port}/", json={"type": "call.ringing"})
     assert unsigned.status_code == httpx.codes.UNAUTHORIZED
 
     call_id = crm.click_to_call("anna", "+4930555123", "4711", "python-click")
     assert crm.click_to_call("anna", "+4930555123", "4711", "python-click") == call_id
-    assert pops.get(timeout=TIMEOUT_SECONDS) == ("anna", "4711")
+    assert pops.get(timeout=TIMEOUT_SECONDS) == ("anna", "+4930555123", "4711")
     wait_for("the call is recorded", lambda: calls.sync(call_id, client=crm.client).recording_state == "recording")
     crm.attach_ticket(call_id, "T-9")
     crm.checked(hang_up.sync(call_id, client=crm.client))

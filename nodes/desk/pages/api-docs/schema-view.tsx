@@ -29,7 +29,7 @@ function TypeName({ schema }: { schema: Schema }): VNode {
     const range = form.maximum !== undefined && form.format !== 'int64' ? ` (${form.minimum}–${form.maximum})` : '';
     return [form.type ?? []].flat().map((type) => type === 'string' && form.format ? form.format : type).join(' | ') + range;
   };
-  return joined(formsOf(schema).map(nameOfForm), ' | ');
+  return joined([...new Set(formsOf(schema).map(nameOfForm))], ' | ');
 }
 
 /** Returns the objects and enums that a value consists of, looking through references, unions, lists and mappings. */
