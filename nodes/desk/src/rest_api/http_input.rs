@@ -2,7 +2,7 @@
 
 use axum::{
     body::{Body, HttpBody as _},
-    http::{HeaderMap, StatusCode, Uri, header, request::Parts},
+    http::{HeaderMap, Method, StatusCode, Uri, header, request::Parts},
 };
 use futures::StreamExt as _;
 use percent_encoding::percent_decode_str;
@@ -27,7 +27,7 @@ pub(super) struct HttpInput {
     pub(super) headers: HeaderMap,
     path: Vec<(String, String)>,
     query: Vec<(String, String)>,
-    /// The body's media type in lower case, without parameters.
+    /// The body's media type in lower case, without parameters. A merge patch counts as JSON.
     pub(super) content_type: String,
     pub(super) body: Vec<u8>,
     /// Whether the client asked for the route's `other_format` instead of JSON.
@@ -53,7 +53,11 @@ impl HttpInput {
         let query = parse_query(parts.uri.query().unwrap_or_default())?;
         check_query_names(route, &query)?;
         let content_type = parts.headers.get(header::CONTENT_TYPE);
-        let content_type = media_type(content_type.and_then(|it| it.to_str().ok()).unwrap_or(""));
+        let mut content_type =
+            media_type(content_type.and_then(|it| it.to_str().ok()).unwrap_or(""));
+        if route.method == Method::PATCH && content_type == MERGE_PATCH {
+            JSON.clone_into(&mut content_type);
+        }
         let Parts { uri, headers, .. } = parts;
         let mut input =
             Self { uri, headers, path, query, content_type, body, wants_other_format: false };
@@ -93,20 +97,9 @@ impl HttpInput {
         named.map(|(_, value)| value.as_str())
     }
 
-    /// Parses the body, which must be declared as JSON.
-    pub(super) fn json(&self) -> Result<Value, ApiError> {
-        if self.content_type != JSON {
-            return Err(unsupported_media_type(JSON));
-        }
-        self.parse_json()
-    }
-
     /// Returns the body of a `PATCH` request, which must be a JSON Merge Patch.
     pub(super) fn merge_patch(&self) -> Result<String, ApiError> {
-        if ![MERGE_PATCH, JSON].contains(&self.content_type.as_str()) {
-            return Err(unsupported_media_type(&format!("{MERGE_PATCH} or {JSON}")));
-        }
-        if !self.parse_json()?.is_object() {
+        if !self.json()?.is_object() {
             return Err(ApiError::invalid(
                 "the body must be a JSON object with the settings to change",
             ));
@@ -114,7 +107,11 @@ impl HttpInput {
         Ok(String::from_utf8_lossy(&self.body).into_owned())
     }
 
-    fn parse_json(&self) -> Result<Value, ApiError> {
+    /// Parses the body, which must be declared as JSON.
+    pub(super) fn json(&self) -> Result<Value, ApiError> {
+        if self.content_type != JSON {
+            return Err(unsupported_media_type(JSON));
+        }
         serde_json::from_slice(&self.body)
             .map_err(|error| ApiError::invalid(format!("the body is not valid JSON: {error}")))
     }

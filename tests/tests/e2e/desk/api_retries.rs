@@ -3,20 +3,23 @@
 mod conditional_requests;
 mod crashes;
 
-use std::{fs, net::SocketAddr, path::Path};
+use std::{fs, net::SocketAddr, path::Path, sync::Arc};
 
 use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
 use tests::{
     condition_polling::wait_for,
     http_client,
+    port_reservation::ReservedPortRange,
     processes::dev_cluster::{DevCluster, DevClusterOptions},
     servers::mock_crm::MockCrm,
 };
 
-/// `CRM` stands for the address of an HTTP server.
+/// `CRM` stands for the address of an HTTP server, and `TRUNK` for a reserved port.
 const CONFIG: &str = "\
---- { kind: Centre, name: main, country: DE }
+--- { kind: Centre, name: main, country: DE, number: '+4930555000' }
+--- { kind: Trunk, name: carrier, addresses: [127.0.0.1/32], prefixes: ['+'], hosts: [{ host: 127.0.0.1, port: TRUNK }] }
+--- { kind: Queue, name: visits, callback: true }
 --- { kind: Queue, name: support }
 --- { kind: Team, name: north }
 --- { kind: Team, name: south }
@@ -118,8 +121,10 @@ impl Reply {
 
 fn start(nodes: u64, crm: &MockCrm) -> anyhow::Result<(DevCluster, Client)> {
     let config = CONFIG.replace("CRM", &crm.address.to_string());
+    let ports = Arc::new(ReservedPortRange::reserve()?);
+    let config = config.replace("TRUNK", &ports.next_port()?.to_string());
     let options = DevClusterOptions { nodes, ..DevClusterOptions::with_config(&config) };
-    let mut cluster = DevCluster::start(options)?;
+    let mut cluster = DevCluster::start_on(ports, options)?;
     let api = Client::with_token(&mut cluster, "main", "crm")?;
     Ok((cluster, api))
 }
@@ -189,10 +194,16 @@ fn keep_secrets(cluster: &DevCluster, api: &Client) -> anyhow::Result<()> {
 
     let sms = r#"POST /sms/messages {"to": "+4915112340001", "text": "erased"}"#;
     api.check("sms", sms, "200 first")?;
+    let callback = r#"POST /calls {"queue": "visits", "to": "+4930555123"}"#;
+    let call = api.check("callback", callback, "200 first")?.json;
+    let id = call["call_id"].as_str().context("there is no call ID")?;
+    let patch = format!(r#"PATCH /calls/{id} {{"variables": {{"ticket": "T-9"}}}}"#);
+    api.expect(200, &patch, &["Content-Type: application/merge-patch+json"])?;
     let erase = r#"POST /erasures {"number": "+4915112340001"}"#;
     let mut report = api.check("erase", erase, "200 first")?.json;
     ensure!(std::mem::replace(&mut report["number"], json!("")) == "+4915112340001");
     ensure!(api.check("erase", erase, "200 replayed")?.json == report);
+    ensure!(api.check("callback", callback, "200 replayed")?.json == call);
     api.check("sms", sms, "410 response_unavailable")?;
     api.check("many", &many, "410 response_unavailable").map(drop)
 }

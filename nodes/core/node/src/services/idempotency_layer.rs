@@ -51,6 +51,7 @@ use crate::{
     directory::{Directory, can_resume},
     grpc_metadata::{FORWARDED_HEADER, call_with_timeout},
     idempotent_attempt::{self, Attempt, Progress, RESULT_BYTES_MAX, ResultCipher, is_resumed},
+    monotonic_clock::now_ms,
     resource_limits::{self, ResourceLimit},
     shard_router::ShardRouter,
 };
@@ -67,6 +68,9 @@ const ATTEMPT_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 const STORE_WAIT: Duration = Duration::from_secs(1);
 /// How long a node tries to store a response while the directory has no leader.
 const STORE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long a handler is trusted to recognise a `request_id`. A shard keeps only the latest 100,000,
+/// which a large tenant can use up long before its keys expire.
+const REQUEST_ID_WINDOW_MS: u64 = 15 * 60_000;
 
 type HandlerFuture = BoxFuture<'static, Result<Response<Body>, Infallible>>;
 
@@ -91,12 +95,15 @@ struct RequestKey {
     cipher: Arc<ResultCipher>,
     credential: u64,
     fingerprint: u64,
+    has_request_id: bool,
 }
 
 /// What to do with a request.
 enum Claim {
     Run(IdempotencyRecord),
     Replay(IdempotentResponse),
+    /// The response is gone, but the handler recognises the repetition and answers it again.
+    Repeat,
 }
 
 impl<S> Layer<S> for IdempotencyLayer {
@@ -165,12 +172,11 @@ impl IdempotencyLayer {
         let running = self.attempts.start()?;
         let record = match Box::pin(self.claim(&key, running.id)).await? {
             Claim::Run(record) => record,
-            Claim::Replay(stored) => {
-                let mut response = stored_responses::to_response(stored);
-                let outcome = "replayed: a retry got the response to an earlier request";
-                response.extensions_mut().insert(AuditOutcome(outcome.to_owned()));
-                response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
-                return Ok(response);
+            Claim::Replay(stored) => return Ok(as_replay(stored_responses::to_response(stored))),
+            Claim::Repeat => {
+                let Ok(response) = handler(request).await;
+                let is_error = Status::from_header_map(response.headers()).is_some();
+                return Ok(if is_error { response } else { as_replay(response) });
             }
         };
 
@@ -179,7 +185,7 @@ impl IdempotencyLayer {
             let method = request.uri().path();
             tracing::info!(method, "a retry is completing an interrupted request");
         }
-        let (Ok(response), progress) = if request.headers().contains_key(HAS_REQUEST_ID) {
+        let (Ok(response), progress) = if key.has_request_id {
             (handler(request).await, Progress::untracked())
         } else {
             request.headers_mut().insert(ATTEMPT_HEADER, running.id.into());
@@ -226,6 +232,7 @@ impl IdempotencyLayer {
             id: IdempotencyRecordId { tenant, high: half(0), low: half(8) },
             credential: cipher.hash(b"credential"),
             fingerprint: cipher.hash(header(FINGERPRINT)),
+            has_request_id: request.headers().contains_key(HAS_REQUEST_ID),
             cipher: Arc::new(cipher),
         })
     }
@@ -267,8 +274,13 @@ impl IdempotencyLayer {
                 }
                 Some(record) => {
                     check_same_request(key, &record)?;
+                    let is_recent =
+                        now_ms().saturating_sub(record.created_at_ms) < REQUEST_ID_WINDOW_MS;
                     if record.is_finished {
-                        return self.stored_response(key, record).await.map(Claim::Replay);
+                        return match self.stored_response(key, record).await {
+                            Err(_) if key.has_request_id && is_recent => Ok(Claim::Repeat),
+                            stored => stored.map(Claim::Replay),
+                        };
                     }
                     if self.query_attempt(&record).await.is_running {
                         if Instant::now() >= deadline {
@@ -281,7 +293,7 @@ impl IdempotencyLayer {
                     if self.read_record(id).await?.as_ref() != Some(&record) {
                         continue;
                     }
-                    if !can_resume(&record) {
+                    if !can_resume(&record) || key.has_request_id && !is_recent {
                         return Err(outcome_unknown(""));
                     }
                     let resume = ResumeIdempotentRequest { interrupted: record.attempt, node };
@@ -419,6 +431,13 @@ impl IdempotencyLayer {
         let proposal = self.querier.shards.propose(Kind::ChangeIdempotencyRecord(change), wait);
         Box::pin(proposal).await?.map_err(|rejection| rejection_status(&rejection))
     }
+}
+
+fn as_replay(mut response: Response<Body>) -> Response<Body> {
+    let outcome = "replayed: a retry got the response to an earlier request";
+    response.extensions_mut().insert(AuditOutcome(outcome.to_owned()));
+    response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
+    response
 }
 
 fn check_same_request(key: &RequestKey, record: &IdempotencyRecord) -> Result<(), Status> {
