@@ -7,6 +7,7 @@ use crate::{
     cli_error::CliError,
     cluster_connection::ClusterConnection,
     json_output::{impl_to_json, json_object},
+    local_time_parsing::{TimeArg, parse_time},
     output_rendering::{OutputRenderer, TenantScope},
 };
 
@@ -24,8 +25,9 @@ pub(crate) struct ChangesArgs {
     #[arg(long)]
     cursor: Option<String>,
     /// Start with the changes since this time, such as 2026-05-04, yesterday or now.
-    #[arg(long, value_name = "TIME", allow_hyphen_values = true, conflicts_with = "cursor")]
-    from: Option<String>,
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+    #[arg(conflicts_with = "cursor")]
+    from: Option<TimeArg>,
     /// Show at most this many changes.
     #[arg(long, value_name = "N", default_value_t = 100)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=1000))]
@@ -46,7 +48,7 @@ pub(super) async fn run(
 ) -> Result<String, CliError> {
     let request = ListContactChangesRequest {
         cursor: args.cursor.unwrap_or_default(),
-        from: args.from.unwrap_or_default(),
+        from: args.from.as_ref().map(TimeArg::text).unwrap_or_default(),
         page_size: args.limit,
     };
     let feed =
