@@ -89,11 +89,12 @@ const GRPC_ONLY: [&str; 7] = [
 ];
 
 /// Fields whose JSON type does not follow from their proto type.
-const JSON_TYPES: [(&str, &str); 7] = [
+const JSON_TYPES: [(&str, &str); 8] = [
     ("CampaignAttemptRecord.attempt", "call ID"),
     ("CampaignAttemptRecord.answers", "object of name to value"),
     ("SmsRequestRecord.variables", "list of names and values"),
     ("CallRecord.kept", "object of name to value"),
+    ("CallEventRecord.variables", "object of name to value"),
     ("Counts.state_ms", "object of state to integer"),
     ("Counts.waits", "list of integers"),
     ("Counts.handles", "list of integers"),
