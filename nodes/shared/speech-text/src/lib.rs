@@ -18,6 +18,7 @@ mod recognition;
 mod redaction;
 mod search;
 mod similarity;
+pub mod slots;
 mod spoken_digits;
 mod stemming;
 mod tokenizer;
