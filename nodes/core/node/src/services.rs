@@ -46,6 +46,7 @@ pub(crate) mod preferences_service;
 mod presence_stream;
 mod prompt_audio_ownership;
 mod prompt_audio_quota;
+mod prompt_voice_warnings;
 pub(crate) mod quality_service;
 mod queue_deletion;
 mod recording_readiness;

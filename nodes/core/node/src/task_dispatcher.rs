@@ -21,6 +21,7 @@ mod doctor_tasks;
 mod errors;
 mod recording_workers;
 mod transcription_workers;
+mod tts_workers;
 mod worker_requests;
 mod worker_streams;
 
@@ -45,7 +46,7 @@ use tokio::{
 
 pub use self::worker_streams::EmbeddedWorkerStream;
 pub(crate) use self::{
-    database_workers::DatabaseAttachment, errors::WorkerTaskError,
+    database_workers::DatabaseAttachment, errors::WorkerTaskError, tts_workers::TtsLanguages,
     worker_streams::WorkerStreamHandle,
 };
 use self::{worker_requests::RequestQueues, worker_streams::WorkerStream};

@@ -176,6 +176,10 @@ impl TaskExecutor {
             capabilities,
             voicemail_store_hash: self.store_hash.clone(),
             uses_default_tts: matches!(self.tts, Some(TtsEngine::Espeak)),
+            tts_languages: match &self.tts {
+                Some(TtsEngine::Http { voices, .. }) => voices.keys().cloned().collect(),
+                _ => Vec::new(),
+            },
             database: self.history.as_ref().map(HistoryDatabase::status),
         }
     }

@@ -266,6 +266,23 @@ fn only_the_nodes_own_object_store_is_used() {
     }
 }
 
+#[tokio::test]
+async fn tts_languages_are_those_of_the_workers_that_get_the_tasks() {
+    let dispatcher = dispatcher();
+    assert_eq!(dispatcher.tts_languages(), TtsLanguages::Unknown);
+    let _without_engine = dispatcher.attach(&hello(Background, &[Basic]));
+    assert_eq!(dispatcher.tts_languages(), TtsLanguages::NoEngine);
+
+    let command = hello(Background, &[Basic, WorkerCapability::Tts]);
+    let _espeak = dispatcher.attach(&WorkerHello { uses_default_tts: true, ..command.clone() });
+    assert_eq!(dispatcher.tts_languages(), TtsLanguages::Unknown);
+    let service = WorkerHello { tts_languages: vec!["de".to_owned()], ..command.clone() };
+    let _service = dispatcher.attach(&service);
+    assert_eq!(dispatcher.tts_languages(), TtsLanguages::Only(["de".to_owned()].into()));
+    let _command = dispatcher.attach(&command);
+    assert_eq!(dispatcher.tts_languages(), TtsLanguages::Unknown);
+}
+
 #[tokio::test(start_paused = true)]
 async fn configured_tts_engine_is_preferred_even_on_the_embedded_worker() {
     let dispatcher = dispatcher();

@@ -30,6 +30,8 @@ pub(super) struct WorkerStream {
     priority: TaskPriority,
     pub(super) capabilities: Vec<WorkerCapability>,
     pub(super) uses_default_tts: bool,
+    /// The languages of the worker's text-to-speech voices. It is empty if they are unknown.
+    pub(super) tts_languages: Vec<String>,
     /// The state of the worker's history database, if it has one.
     pub(super) database: Option<DatabaseStatus>,
     /// What the worker has last reported about its dependencies, with the times of this node's clock.
@@ -105,6 +107,7 @@ impl TaskDispatcher {
             priority: hello.priority(),
             capabilities,
             uses_default_tts: hello.uses_default_tts,
+            tts_languages: hello.tts_languages.clone(),
             database: hello.database.clone(),
             dependencies: Arc::new(DependencyReport { process, ..DependencyReport::default() }),
             is_embedded,
