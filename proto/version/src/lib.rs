@@ -261,6 +261,8 @@ features! {
     ScriptAnswers = 15,
     /// An identity provider can provision users and groups by SCIM.
     Scim = 15,
+    /// Callers can correct a spoken answer, ask for an agent, and have a question repeated.
+    SpeechDialogue = 15,
     /// Agents can forward their own calls to a mobile.
     MobileForwarding = 15,
     /// One of an agent's browser phones is active. The others cannot replace it by refreshing their

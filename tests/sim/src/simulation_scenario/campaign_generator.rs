@@ -38,7 +38,7 @@ pub(super) fn add_campaigns(scenario: &mut SimulationScenario) {
     let say = StepKind::Say(ivr_flow_generator::speech("appointment"));
     let steps = vec![FlowStep { kind: Some(say), ..FlowStep::default() }];
     let documents = [
-        Kind::Flow(Flow { name: FLOW.into(), steps }),
+        Kind::Flow(Flow { name: FLOW.into(), steps, ..Flow::default() }),
         Kind::Campaign(with_agents.into()),
         Kind::Campaign(agentless.into()),
     ];

@@ -175,7 +175,7 @@ fn menu(rng: &mut Rng, index: usize, queues: &[String], agents: &[String]) -> Fl
         1 => ActionKind::HangUp(HangUp { prompt: "goodbye".into(), sip_status: 0 }),
         _ => go(TargetKind::Queue(last)),
     }))));
-    Flow { name: format!("menu{index}"), steps }
+    Flow { name: format!("menu{index}"), steps, ..Flow::default() }
 }
 
 /// Builds an IVR flow that collects a card number by DTMF, reads it back and sends the call to a
@@ -204,7 +204,7 @@ fn card(rng: &mut Rng, queues: &[String]) -> Flow {
         StepKind::Say(read_back),
         StepKind::Act(action(go(TargetKind::Queue(queue)))),
     ];
-    Flow { name: format!("menu{CARD_MENU}"), steps: steps.map(step).into() }
+    Flow { name: format!("menu{CARD_MENU}"), steps: steps.map(step).into(), ..Flow::default() }
 }
 
 /// Builds the IVR flow for queued callers, which repeats an announcement over the music on hold and
@@ -224,7 +224,7 @@ fn in_queue_flow(rng: &mut Rng, queues: &[String]) -> Flow {
         step(StepKind::Ask(offer_voicemail)),
         step(StepKind::Act(action(ActionKind::Jump("top".into())))),
     ];
-    Flow { name: IN_QUEUE_FLOW.into(), steps }
+    Flow { name: IN_QUEUE_FLOW.into(), steps, ..Flow::default() }
 }
 
 fn survey() -> Flow {
@@ -238,6 +238,7 @@ fn survey() -> Flow {
     Flow {
         name: SURVEY.into(),
         steps: vec![step(StepKind::Ask(ask)), step(StepKind::Say(speech("goodbye")))],
+        ..Flow::default()
     }
 }
 

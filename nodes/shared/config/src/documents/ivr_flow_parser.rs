@@ -52,7 +52,7 @@ pub(crate) fn parse_flow(
     diagnostics: &mut ParseDiagnostics<'_>,
 ) -> Flow {
     let Some(node) = fields.require("steps", STEP_ALLOWED, diagnostics) else {
-        return Flow { name, steps: Vec::new() };
+        return Flow { name, ..Flow::default() };
     };
     let (line, errors) = (node.line, diagnostics.errors.len());
     let mut steps = Vec::new();
@@ -68,7 +68,7 @@ pub(crate) fn parse_flow(
             ivr_step_reachability::check(&steps, &lines, diagnostics);
         }
     }
-    Flow { name, steps }
+    Flow { name, steps, ..Flow::default() }
 }
 
 fn parse_step(

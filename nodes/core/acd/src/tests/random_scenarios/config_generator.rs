@@ -498,7 +498,7 @@ impl RandomScenario {
 
     fn flow(&mut self, name: &str, queues: &[String], agents: &[String]) -> Flow {
         let steps = (0..self.rng.usize(0..6)).map(|_| self.flow_step(queues, agents)).collect();
-        Flow { name: name.to_owned(), steps }
+        Flow { name: name.to_owned(), steps, ..Flow::default() }
     }
 
     fn flow_step(&mut self, queues: &[String], agents: &[String]) -> FlowStep {

@@ -71,6 +71,7 @@ impl RandomScenario {
             intent: self.text(&["a", "b", "yes", "no", "other"]),
             alternative: self.text(&["", "a", "b", "other"]),
             digits: self.text(&["", "1", "10", "123", "1234567", "x"]),
+            ..RecognitionResult::default()
         };
         Some(match self.rng.u8(..8) {
             0 => {

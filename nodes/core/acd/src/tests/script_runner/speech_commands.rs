@@ -32,6 +32,7 @@ impl GoldenScriptRunner {
                 intent: setting("intent"),
                 alternative: setting("alternative"),
                 digits: setting("digits"),
+                ..RecognitionResult::default()
             }
         });
         self.send(Kind::ReportSpeech(ReportSpeech { call, leg, owner_epoch, number, result }));

@@ -34,7 +34,7 @@ fn each_input_answers_its_own_question() {
     let read_back = step(flow_step::Kind::Say(Speech { parts: read_back.into() }));
     let steps = vec![ask("account"), ask("pin"), read_back];
     let documents = vec![
-        Document::Flow(Flow { name: "f".to_owned(), steps }),
+        Document::Flow(Flow { name: "f".to_owned(), steps, ..Flow::default() }),
         Document::Number(Number { name: "1".into(), flow: "f".into(), ..Number::default() }),
     ];
     let call = IvrTestCall { number: "1".to_owned(), at: 1_000_000, ..IvrTestCall::default() };
@@ -69,7 +69,7 @@ fn speech_menu() -> Vec<Document> {
     let queue =
         |name: &str| Document::Queue(Box::new(Queue { name: name.to_owned(), ..Queue::default() }));
     let mut documents = Vec::from(["billing", "support", "reception"].map(queue));
-    documents.push(Document::Flow(Flow { name: "f".to_owned(), steps }));
+    documents.push(Document::Flow(Flow { name: "f".to_owned(), steps, ..Flow::default() }));
     documents.push(Document::Number(Number {
         name: "1".into(),
         flow: "f".into(),

@@ -45,7 +45,7 @@ impl RandomConfigGenerator {
             kind: Some(ActionKind::Act(self.exit_step_action())),
             ..FlowStep::default()
         });
-        Flow { name: self.name(), steps }
+        Flow { name: self.name(), steps, ..Flow::default() }
     }
 
     fn exit_step_action(&mut self) -> Action {
