@@ -33,6 +33,7 @@ const CORE_FILES: &[&str] = &[
     "flows.proto",
     "health.proto",
     "hours.proto",
+    "intent_matching.proto",
     "idempotency.proto",
     "journal.proto",
     "log.proto",

@@ -278,6 +278,9 @@ features! {
     /// The directory buffers SMS opt-outs while the history database is unavailable, and users
     /// review possible opt-outs.
     SmsOptOuts = 15,
+    /// A speech menu can have more and longer phrases, and the history database has the intents that
+    /// callers declined.
+    ExampleSentences = 15,
     /// Shards store the alerts about queues and agents.
     Alerts = 15,
     /// The directory stores saved reports and wallboard settings.
