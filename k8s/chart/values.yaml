@@ -314,6 +314,8 @@ tts:
   voices: {}
   # The Secret and key that hold the API key.
   apiKeySecret: { name: "", key: api-key }
+  # The HTTP header for the key, such as api-key for Azure OpenAI. By default, the key is a bearer token.
+  apiKeyHeader: ""
 
 # OpenAI-compatible speech-to-text (STT) service, for speech in IVR flows and for transcripts.
 # A flag in nodes.flags or workers.flags overrides these values.
@@ -323,11 +325,21 @@ stt:
   model: ""
   # The Secret and key that hold the API key.
   apiKeySecret: { name: "", key: api-key }
+  # The HTTP header for the key, such as api-key for Azure OpenAI. By default, the key is a bearer token.
+  apiKeyHeader: ""
   # A second service, which is used when the first one fails or is slow.
   fallback:
     url: ""
     model: ""
     apiKeySecret: { name: "", key: api-key }
+    apiKeyHeader: ""
+  # An OpenAI-compatible embeddings service, which matches what callers say with intents by meaning.
+  embeddings:
+    url: ""
+    # Defaults to text-embedding-3-small.
+    model: ""
+    apiKeySecret: { name: "", key: api-key }
+    apiKeyHeader: ""
 
 # The local speech-to-text engine, instead of stt.url; see docs/speech-engines.md. `make push` builds and pushes its image.
 whisper:

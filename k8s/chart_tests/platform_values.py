@@ -26,6 +26,7 @@ FILES: Values = {
     "volumes": [{"name": "extra", "configMap": {"name": "extra"}}],
     "volumeMounts": [{"name": "extra", "mountPath": "/extra"}],
 }
+AZURE_KEY: Values = {"apiKeySecret": {"name": "azure"}, "apiKeyHeader": "api-key"}
 DOCUMENTS = "kind: Queue\nname: support\n---\nkind: Prompt\nname: hello\ntext: '{{ not a template }}'\n"
 # Values that make the chart render every kind of pod, with every setting.
 EVERYTHING: Values = {
@@ -49,8 +50,13 @@ EVERYTHING: Values = {
     "certificates": {"users": [{"name": "reports", "role": "supervisor"}]},
     "configuration": {"documents": DOCUMENTS, "configMaps": ["centre"], "secrets": ["centre"]},
     "mail": {"server": "smtp:587", "from": "a@example.com", "user": "a", "passwordSecret": {"name": "smtp"}},
-    "tts": {"url": "http://tts", "voices": {"en": "alloy", "de": "nova"}, "apiKeySecret": {"name": "tts"}},
-    "stt": {"url": "http://stt", "fallback": {"url": "http://second", "apiKeySecret": {"name": "stt"}}},
+    "tts": {"url": "http://tts", "voices": {"en": "alloy", "de": "nova"}, **AZURE_KEY},
+    "stt": {
+        "url": "http://stt",
+        "apiKeyHeader": "x-api-key",
+        "fallback": {"url": "http://second", **AZURE_KEY},
+        "embeddings": {"url": "http://embeddings", **AZURE_KEY},
+    },
     "monitoring": {
         "operator": True,
         "dashboards": True,
@@ -138,9 +144,15 @@ def flag_problems(objects: list[Object]) -> Iterator[str]:
         "--tts-url=http://tts",
         "--tts-voices=de=nova,en=alloy",
         "--tts-key-file=/tts-key/value",
+        "--tts-key-header=api-key",
         "--stt-url=http://stt",
+        "--stt-key-header=x-api-key",
         "--stt-fallback-url=http://second",
         "--stt-fallback-key-file=/stt-fallback-key/value",
+        "--stt-fallback-key-header=api-key",
+        "--stt-embeddings-url=http://embeddings",
+        "--stt-embeddings-key-file=/stt-embeddings-key/value",
+        "--stt-embeddings-key-header=api-key",
     }
     sources = {f"--file=/configuration/{path}" for path in ("values", "configmaps/centre", "secrets/centre")}
     expected = {

@@ -7,10 +7,12 @@ mod language;
 mod loudness;
 mod resample;
 
+pub mod api_key;
 pub mod audio_file;
 pub mod builtin_voice;
 pub mod clip_catalogue;
 pub mod external_program;
+pub mod service_url;
 pub mod spoken_values;
 pub mod traced_http;
 pub mod tts;

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::AudioClip;
+use crate::api_key::ApiKey;
 use crate::audio_file::{self, AudioFileError};
 use crate::external_program::{self, ProgramError};
 
@@ -32,10 +33,10 @@ pub enum TtsEngine {
     Http {
         /// The HTTP client, which determines the proxy and the trusted CAs.
         client: reqwest::Client,
-        /// The base URL, such as `https://speech.example`.
+        /// The base URL, such as `https://speech.example`, or the full URL.
         url: String,
-        /// The API key, sent as a bearer token unless it is empty.
-        key: String,
+        /// The API key, if the service needs one.
+        key: Option<ApiKey>,
         /// The name of the service's TTS model.
         model: String,
         /// The service's voice name by language tag, such as `de` or `de-AT`.
@@ -108,7 +109,7 @@ impl TtsEngine {
             TtsEngine::Http { client, url, key, model, voices } => {
                 let voice = select_voice(voices, language)
                     .ok_or_else(|| TtsError::NoVoice(language.to_owned()))?;
-                http_tts_client::synthesize(client, url, key, model, voice, text).await
+                http_tts_client::synthesize(client, url, key.as_ref(), model, voice, text).await
             }
             TtsEngine::Espeak => {
                 let args = ["--stdin", "--stdout", "-b", "1", "-v", language].map(str::to_owned);

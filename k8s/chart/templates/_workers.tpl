@@ -80,6 +80,7 @@ named after the flag that reads it.
   (dict "name" "tts-key" "secret" (.Values.tts).apiKeySecret "defaultKey" "api-key")
   (dict "name" "stt-key" "secret" (.Values.stt).apiKeySecret "defaultKey" "api-key")
   (dict "name" "stt-fallback-key" "secret" ((.Values.stt).fallback).apiKeySecret "defaultKey" "api-key")
+  (dict "name" "stt-embeddings-key" "secret" ((.Values.stt).embeddings).apiKeySecret "defaultKey" "api-key")
 }}
 {{- if (.secret).name }}
 {{- $files = append $files (include "cordboard.secretFile" . | fromJson) }}
@@ -102,6 +103,8 @@ named after the flag that reads it.
   "smtp-oauth-token-url" ($mail.oauth).tokenUrl "smtp-oauth-client-id" ($mail.oauth).clientId "smtp-oauth-scope" ($mail.oauth).scope
   "tts-url" $tts.url "tts-model" $tts.model "tts-voices" (join "," $voices)
   "stt-url" (include "cordboard.stt.url" .) "stt-model" $stt.model "stt-fallback-url" ($stt.fallback).url "stt-fallback-model" ($stt.fallback).model
+  "tts-key-header" $tts.apiKeyHeader "stt-key-header" $stt.apiKeyHeader "stt-fallback-key-header" ($stt.fallback).apiKeyHeader
+  "stt-embeddings-url" ($stt.embeddings).url "stt-embeddings-model" ($stt.embeddings).model "stt-embeddings-key-header" ($stt.embeddings).apiKeyHeader
 }}
 {{- range include "cordboard.workers.secretFiles" . | fromJsonArray }}
 {{- $_ := set $values (printf "%s-file" .mount.name) (printf "%s/value" .mount.mountPath) }}

@@ -70,7 +70,7 @@
 {{- end }}
 {{- end }}
 {{- with .stt }}
-{{- if and (or .model (.apiKeySecret).name (.fallback).url) (not (include "cordboard.stt.url" $)) }}
+{{- if and (or .model (.apiKeySecret).name (.fallback).url (.embeddings).url) (not (include "cordboard.stt.url" $)) }}
 {{- fail "the stt values need a speech-to-text service. Set stt.url or whisper.enabled." }}
 {{- end }}
 {{- if and .url ($.Values.whisper).enabled }}
@@ -78,6 +78,9 @@
 {{- end }}
 {{- if and (or (.fallback).model ((.fallback).apiKeySecret).name) (not (.fallback).url) }}
 {{- fail "the stt.fallback values need a second speech-to-text service. Set stt.fallback.url." }}
+{{- end }}
+{{- if and (or (.embeddings).model ((.embeddings).apiKeySecret).name) (not (.embeddings).url) }}
+{{- fail "the stt.embeddings values need an embeddings service. Set stt.embeddings.url." }}
 {{- end }}
 {{- end }}
 {{- $postgres := (.database).postgres | default dict }}

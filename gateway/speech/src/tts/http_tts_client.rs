@@ -4,7 +4,7 @@ use reqwest::{Client, Response};
 use serde_json::{Value, json};
 
 use super::{OUTPUT_BYTES_MAX, TtsError};
-use crate::traced_http;
+use crate::{api_key::ApiKey, service_url, traced_http};
 
 /// Maximum number of characters quoted from an error response.
 const ERROR_CHARS_MAX: usize = 200;
@@ -12,18 +12,18 @@ const ERROR_CHARS_MAX: usize = 200;
 pub(super) async fn synthesize(
     client: &Client,
     url: &str,
-    key: &str,
+    key: Option<&ApiKey>,
     model: &str,
     voice: &str,
     text: &str,
 ) -> Result<Vec<u8>, TtsError> {
     let payload =
         json!({ "model": model, "input": text, "voice": voice, "response_format": "wav" });
-    // Accept base URLs that already end in `/v1`.
-    let base = url.trim_end_matches('/').trim_end_matches("/v1");
-    let mut request = client.post(format!("{}/v1/audio/speech", base)).json(&payload);
-    if !key.is_empty() {
-        request = request.bearer_auth(key);
+    let url = service_url::endpoint(url, "/audio/speech")
+        .ok_or_else(|| TtsError::Failed("--tts-url is not an HTTP URL".to_owned()))?;
+    let mut request = client.post(url).json(&payload);
+    if let Some(key) = key {
+        request = key.authorize(request);
     }
     let response = traced_http::send(request, &[]).await.map_err(|error| root_cause(&error))?;
     let status = response.status();

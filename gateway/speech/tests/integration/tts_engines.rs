@@ -140,7 +140,7 @@ async fn mock_service(
     let engine = TtsEngine::Http {
         client: reqwest::Client::builder().no_proxy().build()?,
         url: format!("http://{}", listener.local_addr()?),
-        key: "secret".to_owned(),
+        key: Some(speech::api_key::ApiKey::new("secret".to_owned(), None)),
         model: "tts-1".to_owned(),
         voices: BTreeMap::from([("de".to_owned(), "anna".to_owned())]),
     };

@@ -2,6 +2,8 @@
 //!
 //! - The fallback engine gets a request when the primary engine fails, or when half of the time
 //!   limit has passed without an answer. The first transcript wins.
+//! - The last engine gets a live request a second time after status 429 or 5xx, or a broken
+//!   connection.
 //! - Live requests never wait for background requests. Background requests start only while no live
 //!   request is in flight, and respect `Retry-After`.
 //! - Each tenant gets a fair share of the live requests and of the background requests.
@@ -39,6 +41,8 @@ pub(crate) use self::{error::SttError, metrics::SttMetrics};
 
 /// Time limit for a live request, including the fallback engine.
 const LIVE_TIMEOUT: Duration = Duration::from_secs(6);
+/// The delay before a live request is repeated, unless the engine sends `Retry-After`.
+const LIVE_RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Time limit for a background request, to which twice the duration of the audio is added.
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(60);
 /// The concurrent background requests. Further requests wait.
@@ -87,6 +91,8 @@ pub(crate) struct SttText {
     pub(crate) text: String,
     /// The same text with timestamps, in order. It is empty if the engine gives no timestamps.
     pub(crate) segments: Vec<SttSegment>,
+    /// True if the engine has reported a low confidence in the text.
+    pub(crate) is_doubtful: bool,
 }
 
 /// A part of a transcript. Its times lie within the request's audio.
@@ -232,8 +238,7 @@ impl SttEngine {
     /// Asks one engine. A background request is repeated if the engine asks for a short delay.
     async fn ask(&self, backend: &Backend, request: &EncodedRequest) -> Result<SttText, SttError> {
         if request.priority == SttPriority::Live {
-            let _permit = backend.live_permits.acquire(&current_tenant()).await;
-            return self.send(backend, request).await;
+            return self.ask_live(backend, request).await;
         }
         for _ in 0..RATE_LIMITED_ATTEMPTS_MAX {
             let delay = backend.suspension();
@@ -250,6 +255,31 @@ impl SttEngine {
             }
         }
         Err(SttError::RateLimited(backend.suspension()))
+    }
+
+    /// Sends a live request, and repeats it once after a temporary failure. The primary engine is
+    /// not asked again if there is a fallback engine, which is likelier to succeed.
+    async fn ask_live(
+        &self,
+        backend: &Backend,
+        request: &EncodedRequest,
+    ) -> Result<SttText, SttError> {
+        let started = Instant::now();
+        let _permit = backend.live_permits.acquire(&current_tenant()).await;
+        let error = match self.send(backend, request).await {
+            Ok(text) => return Ok(text),
+            Err(error) => error,
+        };
+
+        let is_last = self.0.fallback.as_ref().is_none_or(|last| last.name == backend.name);
+        // A later start would leave the engine too little time, and only keep the caller waiting.
+        let time_left = (self.0.live_timeout * 3 / 4).saturating_sub(started.elapsed());
+        let Some(delay) = error.retry_delay().filter(|delay| is_last && *delay < time_left) else {
+            return Err(error);
+        };
+        tracing::warn!(%error, engine = backend.name, "the STT engine failed; retrying once");
+        sleep(delay).await;
+        self.send(backend, request).await
     }
 
     async fn send(&self, backend: &Backend, request: &EncodedRequest) -> Result<SttText, SttError> {

@@ -7,7 +7,8 @@ use std::{
 };
 
 use clap::Args;
-use speech::tts::TtsEngine;
+use reqwest::header::HeaderName;
+use speech::{api_key::ApiKey, tts::TtsEngine};
 
 use crate::http_transport::HttpTransport;
 
@@ -21,7 +22,7 @@ pub struct TtsConfig {
     #[arg(long = "tts-command", env = "CORDBOARD_TTS_COMMAND", value_name = "COMMAND")]
     pub speech_command: Option<String>,
     /// Base URL of an OpenAI-compatible TTS service. The worker sends POST requests to
-    /// URL/v1/audio/speech.
+    /// URL/v1/audio/speech. The URL may also end in /v1, or be the full path.
     #[arg(
         long = "tts-url",
         env = "CORDBOARD_TTS_URL",
@@ -37,6 +38,10 @@ pub struct TtsConfig {
         requires = "speech_url"
     )]
     pub speech_key_file: Option<PathBuf>,
+    /// HTTP header that carries the TTS service's API key, such as api-key for Azure OpenAI. By
+    /// default, the key is a bearer token in Authorization.
+    #[arg(long = "tts-key-header", env = "CORDBOARD_TTS_KEY_HEADER", value_name = "NAME")]
+    pub speech_key_header: Option<HeaderName>,
     /// Model name to request from the TTS service.
     #[arg(
         long = "tts-model",
@@ -83,12 +88,11 @@ impl TtsConfig {
             let voices = self.speech_voices.iter().filter_map(|voice| voice.split_once('='));
             let voices: BTreeMap<String, String> =
                 voices.map(|(language, voice)| (language.to_owned(), voice.to_owned())).collect();
-            let (url, key) =
-                (url.trim_end_matches('/').to_owned(), key.unwrap_or_default().trim().to_owned());
+            let key = key.map(|key| key.trim().to_owned()).filter(|key| !key.is_empty());
             return Some(TtsEngine::Http {
                 client,
-                url,
-                key,
+                url: url.trim_end_matches('/').to_owned(),
+                key: key.map(|key| ApiKey::new(key, self.speech_key_header.clone())),
                 model: self.speech_model.clone(),
                 voices,
             });

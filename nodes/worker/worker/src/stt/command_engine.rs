@@ -43,7 +43,7 @@ impl CommandEngine {
             response::parse_json(&output, request.duration_ms)
         } else {
             let text = response::one_line(&String::from_utf8_lossy(&output));
-            Ok(SttText { text, segments: Vec::new() })
+            Ok(SttText { text, ..SttText::default() })
         }
     }
 }

@@ -8,6 +8,8 @@ use std::{
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
+use reqwest::header::HeaderName;
+use speech::api_key::ApiKey;
 
 use super::{
     CommandEngine, HttpEngine, IntentEmbeddings, LIVE_TIMEOUT, SttEngine, SttMetrics, Transport,
@@ -19,7 +21,7 @@ use crate::http_transport::HttpTransport;
 pub struct SttConfig {
     /// URL of an OpenAI-compatible speech-to-text (STT) service, for speech in IVR flows and for
     /// transcripts. The worker sends POST requests to URL/v1/audio/transcriptions. The URL may also
-    /// end in /v1, or be the full path.
+    /// end in /v1, or be the full path, such as whisper.cpp's /inference.
     #[arg(long, env = "CORDBOARD_STT_URL", value_name = "URL", hide_env_values = true)]
     pub stt_url: Option<String>,
     /// Model name to request from the STT service.
@@ -28,6 +30,10 @@ pub struct SttConfig {
     /// File containing the API key for the STT service.
     #[arg(long, env = "CORDBOARD_STT_KEY_FILE", value_name = "FILE")]
     pub stt_key_file: Option<PathBuf>,
+    /// HTTP header that carries the STT service's API key, such as api-key for Azure OpenAI. By
+    /// default, the key is a bearer token in Authorization.
+    #[arg(long, env = "CORDBOARD_STT_KEY_HEADER", value_name = "NAME")]
+    pub stt_key_header: Option<HeaderName>,
     /// STT command and its arguments, separated by spaces, instead of --stt-url. The command reads a
     /// WAV file from standard input and writes the text to standard output; CORDBOARD_LANGUAGE holds
     /// the language.
@@ -52,6 +58,10 @@ pub struct SttConfig {
     /// File containing the API key for the second STT service.
     #[arg(long, env = "CORDBOARD_STT_FALLBACK_KEY_FILE", value_name = "FILE")]
     pub stt_fallback_key_file: Option<PathBuf>,
+    /// HTTP header that carries the second STT service's API key, such as api-key for Azure OpenAI. By
+    /// default, the key is a bearer token in Authorization.
+    #[arg(long, env = "CORDBOARD_STT_FALLBACK_KEY_HEADER", value_name = "NAME")]
+    pub stt_fallback_key_header: Option<HeaderName>,
     /// STT command to use as the second engine, instead of --stt-fallback-url.
     #[arg(long, env = "CORDBOARD_STT_FALLBACK_COMMAND", value_name = "COMMAND")]
     pub stt_fallback_command: Option<String>,
@@ -70,6 +80,10 @@ pub struct SttConfig {
     /// File containing the API key for the embeddings service.
     #[arg(long, env = "CORDBOARD_STT_EMBEDDINGS_KEY_FILE", value_name = "FILE")]
     pub stt_embeddings_key_file: Option<PathBuf>,
+    /// HTTP header that carries the embeddings service's API key, such as api-key for Azure OpenAI. By
+    /// default, the key is a bearer token in Authorization.
+    #[arg(long, env = "CORDBOARD_STT_EMBEDDINGS_KEY_HEADER", value_name = "NAME")]
+    pub stt_embeddings_key_header: Option<HeaderName>,
 }
 
 /// The flags of one engine.
@@ -79,6 +93,7 @@ struct EngineFlags<'a> {
     url: Option<&'a str>,
     model: &'a str,
     key_file: Option<&'a Path>,
+    key_header: Option<&'a HeaderName>,
     command: Option<&'a str>,
 }
 
@@ -94,6 +109,7 @@ impl SttConfig {
             url: self.stt_url.as_deref(),
             model: &self.stt_model,
             key_file: self.stt_key_file.as_deref(),
+            key_header: self.stt_key_header.as_ref(),
             command: self.stt_command.as_deref(),
         };
         let fallback = EngineFlags {
@@ -101,6 +117,7 @@ impl SttConfig {
             url: self.stt_fallback_url.as_deref(),
             model: &self.stt_fallback_model,
             key_file: self.stt_fallback_key_file.as_deref(),
+            key_header: self.stt_fallback_key_header.as_ref(),
             command: self.stt_fallback_command.as_deref(),
         };
         let (primary, fallback) = (primary.open(http)?, fallback.open(http)?);
@@ -121,8 +138,9 @@ impl SttConfig {
     fn embeddings(&self, http: &HttpTransport) -> anyhow::Result<Option<Arc<IntentEmbeddings>>> {
         let url = self.stt_embeddings_url.as_deref().filter(|url| !url.trim().is_empty());
         let Some(url) = url else { return Ok(None) };
-        let key = self.stt_embeddings_key_file.as_deref().map(read_key).transpose();
-        let key = key.context("invalid --stt-embeddings-key-file")?;
+        let header = self.stt_embeddings_key_header.as_ref();
+        let key = self.stt_embeddings_key_file.as_deref().map(|file| read_key(file, header));
+        let key = key.transpose().context("invalid --stt-embeddings-key-file")?;
         let client = http.unrestricted_client()?;
         let embeddings = IntentEmbeddings::new(client, url, &self.stt_embeddings_model, key);
         embeddings.map(Some).context("invalid --stt-embeddings-url")
@@ -145,7 +163,7 @@ impl EngineFlags<'_> {
             }
             (Some(url), None) => {
                 let key = self.key_file.map(|file| {
-                    read_key(file)
+                    read_key(file, self.key_header)
                         .with_context(|| format!("invalid {prefix}-key-file {}", file.display()))
                 });
                 let engine =
@@ -157,11 +175,11 @@ impl EngineFlags<'_> {
     }
 }
 
-fn read_key(file: &Path) -> anyhow::Result<String> {
+fn read_key(file: &Path, header: Option<&HeaderName>) -> anyhow::Result<ApiKey> {
     let key = std::fs::read_to_string(file)?.trim().to_owned();
     ensure!(
         !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic()),
         "the file must contain only the API key"
     );
-    Ok(key)
+    Ok(ApiKey::new(key, header.cloned()))
 }

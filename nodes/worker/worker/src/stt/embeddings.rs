@@ -13,6 +13,7 @@ use anyhow::{Context as _, anyhow, ensure};
 use proto::v1::{GrammarIntent, RecognitionOutcome, RecognitionResult, SpeechGrammar};
 use reqwest::Client;
 use serde_json::{Value, json};
+use speech::api_key::ApiKey;
 use tokio::time::timeout;
 use url::Url;
 
@@ -43,7 +44,7 @@ pub(super) struct IntentEmbeddings {
     client: Client,
     url: Url,
     model: String,
-    key: Option<String>,
+    key: Option<ApiKey>,
     phrases: Mutex<HashMap<String, Vec<f32>>>,
     /// Keeps simultaneous calls from fetching the same phrases.
     loading: tokio::sync::Mutex<()>,
@@ -54,7 +55,7 @@ impl IntentEmbeddings {
         client: Client,
         url: &str,
         model: &str,
-        key: Option<String>,
+        key: Option<ApiKey>,
     ) -> anyhow::Result<Arc<Self>> {
         let (url, model) = (endpoint(url, "/embeddings")?, model.to_owned());
         let (phrases, loading) = Default::default();
@@ -160,7 +161,7 @@ impl IntentEmbeddings {
         let body = json!({ "model": self.model, "input": texts });
         let mut post = self.client.post(self.url.clone()).json(&body);
         if let Some(key) = &self.key {
-            post = post.bearer_auth(key);
+            post = key.authorize(post);
         }
         let response =
             speech::traced_http::send(post, &[]).await.map_err(|error| {

@@ -1,4 +1,5 @@
-//! Transcribes audio with an OpenAI-compatible service: `POST /v1/audio/transcriptions`.
+//! Transcribes audio with an OpenAI-compatible service: `POST /v1/audio/transcriptions`. The server
+//! of whisper.cpp takes the same form at `/inference`.
 
 use std::{
     sync::atomic::{AtomicBool, Ordering},
@@ -7,22 +8,35 @@ use std::{
 
 use anyhow::Context as _;
 use reqwest::{Client, Response, StatusCode, header::CONTENT_TYPE};
-use speech::traced_http;
+use speech::{api_key::ApiKey, service_url, traced_http};
 use url::Url;
 
-use super::{EncodedRequest, RESPONSE_BYTES_MAX, SttError, SttPriority, SttText, response};
+use super::{
+    EncodedRequest, LIVE_RETRY_DELAY, RESPONSE_BYTES_MAX, SttError, SttPriority, SttText, response,
+};
 use crate::http_transport::retry_after;
 
-/// The delay after a 429 response that has no `Retry-After` header.
-const DEFAULT_RETRY_DELAY: Duration = Duration::from_secs(2);
+/// The delay of a background request after a 429 response that has no `Retry-After` header.
+const BACKGROUND_RETRY_DELAY: Duration = Duration::from_secs(2);
 /// The statuses with which services refuse the format `verbose_json`.
 const FORMAT_REFUSALS: [u16; 3] = [400, 422, 501];
+/// The default path of whisper.cpp's server.
+const WHISPER_CPP_PATH: &str = "/inference";
+/// The form fields that keep whisper.cpp from ending a segment within a word, and from running its
+/// model a second time to detect the language.
+const WHISPER_CPP_FIELDS: [(&str, &str); 2] =
+    [("split_on_word", "true"), ("no_language_probabilities", "true")];
 
 pub(super) struct HttpEngine {
     client: Client,
     url: Url,
+    /// The configured URL, if it ends in whisper.cpp's path. Other services have a base URL that
+    /// ends in the same way, so it is used only after `url` has answered 404.
+    whisper_cpp_url: Option<Url>,
+    /// True once `whisper_cpp_url` has returned a transcript.
+    is_whisper_cpp: AtomicBool,
     model: String,
-    key: Option<String>,
+    key: Option<ApiKey>,
     /// True once the service has refused `verbose_json`, the format with timestamps, and has
     /// accepted `json`.
     refuses_verbose_json: AtomicBool,
@@ -33,36 +47,72 @@ impl HttpEngine {
         client: Client,
         url: &str,
         model: &str,
-        key: Option<String>,
+        key: Option<ApiKey>,
     ) -> anyhow::Result<Self> {
-        let (url, model) = (endpoint(url, "/audio/transcriptions")?, model.to_owned());
-        Ok(Self { client, url, model, key, refuses_verbose_json: AtomicBool::new(false) })
+        let configured = Url::parse(url.trim()).ok();
+        Ok(Self {
+            client,
+            url: endpoint(url, "/audio/transcriptions")?,
+            whisper_cpp_url: configured.filter(|url| url.path().ends_with(WHISPER_CPP_PATH)),
+            is_whisper_cpp: AtomicBool::new(false),
+            model: model.to_owned(),
+            key,
+            refuses_verbose_json: AtomicBool::new(false),
+        })
     }
 
     pub(super) async fn transcribe(&self, request: &EncodedRequest) -> Result<SttText, SttError> {
+        let Some(whisper_cpp_url) = &self.whisper_cpp_url else {
+            return self.negotiate_format(&self.url, &[], request).await;
+        };
+        if !self.is_whisper_cpp.load(Ordering::Relaxed) {
+            match self.negotiate_format(&self.url, &[], request).await {
+                Err(SttError::Status(StatusCode::NOT_FOUND, _)) => {}
+                result => return result,
+            }
+        }
+        let text = self.negotiate_format(whisper_cpp_url, &WHISPER_CPP_FIELDS, request).await?;
+        self.is_whisper_cpp.store(true, Ordering::Relaxed);
+        Ok(text)
+    }
+
+    /// Asks for `verbose_json`, and for `json` if the service refuses that.
+    async fn negotiate_format(
+        &self,
+        url: &Url,
+        extra_fields: &[(&str, &str)],
+        request: &EncodedRequest,
+    ) -> Result<SttText, SttError> {
         if !self.refuses_verbose_json.load(Ordering::Relaxed) {
-            match self.post(request, "verbose_json").await {
+            match self.post(url, extra_fields, request, "verbose_json").await {
                 Err(SttError::Status(status, _)) if FORMAT_REFUSALS.contains(&status.as_u16()) => {}
                 result => return result,
             }
         }
-        let text = self.post(request, "json").await?;
+        let text = self.post(url, extra_fields, request, "json").await?;
         self.refuses_verbose_json.store(true, Ordering::Relaxed);
         Ok(text)
     }
 
-    async fn post(&self, request: &EncodedRequest, format: &str) -> Result<SttText, SttError> {
-        let fields = [
+    async fn post(
+        &self,
+        url: &Url,
+        extra_fields: &[(&str, &str)],
+        request: &EncodedRequest,
+        format: &str,
+    ) -> Result<SttText, SttError> {
+        let mut fields = vec![
             ("model", self.model.as_str()),
             ("response_format", format),
             ("temperature", "0"),
             ("language", request.language.as_str()),
             ("prompt", request.hints.as_str()),
         ];
+        fields.extend_from_slice(extra_fields);
         let (content_type, body) = multipart_form(&fields, &request.wav);
-        let mut post = self.client.post(self.url.clone()).header(CONTENT_TYPE, content_type);
+        let mut post = self.client.post(url.clone()).header(CONTENT_TYPE, content_type);
         if let Some(key) = &self.key {
-            post = post.bearer_auth(key);
+            post = key.authorize(post);
         }
         if request.priority == SttPriority::Background {
             // The lowest urgency, which is for background tasks (RFC 9218, section 4.1).
@@ -74,7 +124,10 @@ impl HttpEngine {
         match (status, retry_after(response.headers(), SystemTime::now())) {
             (StatusCode::TOO_MANY_REQUESTS, delay)
             | (StatusCode::SERVICE_UNAVAILABLE, delay @ Some(_)) => {
-                Err(SttError::RateLimited(delay.unwrap_or(DEFAULT_RETRY_DELAY)))
+                Err(SttError::RateLimited(delay.unwrap_or(match request.priority {
+                    SttPriority::Live => LIVE_RETRY_DELAY,
+                    SttPriority::Background => BACKGROUND_RETRY_DELAY,
+                })))
             }
             _ if status.is_success() => {
                 response::parse_json(&read_body(response).await?, request.duration_ms)
@@ -89,16 +142,7 @@ impl HttpEngine {
 
 /// Completes a base URL. The error does not quote the URL, because it may contain a password.
 pub(super) fn endpoint(text: &str, resource: &str) -> anyhow::Result<Url> {
-    let url = Url::parse(text.trim()).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-    let mut url = url.context("expected a URL such as http://127.0.0.1:8178")?;
-    let path = url.path().trim_end_matches('/');
-    let path = if path.ends_with(resource) {
-        path.to_owned()
-    } else {
-        format!("{}/v1{resource}", path.strip_suffix("/v1").unwrap_or(path))
-    };
-    url.set_path(&path);
-    Ok(url)
+    service_url::endpoint(text, resource).context("expected a URL such as http://127.0.0.1:8178")
 }
 
 /// Returns the content type and the body of a form (RFC 7578). Empty fields are left out.

@@ -1,5 +1,7 @@
 //! Tests the STT engines against stand-in services on loopback and against shell scripts.
 
+mod service_variants;
+
 use axum::{
     Router,
     body::Bytes,
@@ -40,13 +42,18 @@ struct Received {
 
 impl StandIn {
     async fn start() -> Self {
+        Self::at("/v1/audio/transcriptions").await
+    }
+
+    /// Starts a service that answers 404 on every other path.
+    async fn at(path: &str) -> Self {
         let (sender, requests) = mpsc::channel(16);
         let handler = move |headers: HeaderMap, body: Bytes| async move {
             let ((reply, response), body) = (oneshot::channel(), String::from_utf8_lossy(&body));
             let _ = sender.send(Received { headers, body: body.into_owned(), reply }).await;
             response.await.unwrap_or_default()
         };
-        let address = serve(Router::new().route("/v1/audio/transcriptions", post(handler))).await;
+        let address = serve(Router::new().route(path, post(handler))).await;
         Self { url: format!("http://{address}"), requests }
     }
 
@@ -191,6 +198,35 @@ async fn bad_responses_are_errors() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
+async fn live_request_is_repeated_once_after_a_temporary_failure() -> anyhow::Result<()> {
+    let mut service = StandIn::start().await;
+    let engine = service.engine(None, LONG);
+    let broken_body = futures::stream::iter([Err::<Bytes, _>(std::io::Error::other("reset"))]);
+    for failure in [
+        StatusCode::TOO_MANY_REQUESTS.into_response(),
+        StatusCode::INTERNAL_SERVER_ERROR.into_response(),
+        axum::body::Body::from_stream(broken_body).into_response(),
+    ] {
+        let result = start(&engine, Live);
+        service.next().await.respond(failure);
+        service.next().await.say("billing");
+        assert_eq!(result.await??, "billing");
+    }
+
+    let result = start(&engine, Live);
+    for _ in 0..2 {
+        service.next().await.respond(StatusCode::BAD_GATEWAY);
+    }
+    assert!(matches!(result.await?, Err(SttError::Status(StatusCode::BAD_GATEWAY, _))));
+
+    // The caller does not wait for a retry that would come too late.
+    let result = start(&engine, Live);
+    service.next().await.rate_limit("590");
+    assert_eq!(result.await?, Err(SttError::RateLimited(Duration::from_secs(590))));
+    Ok(())
+}
+
+#[tokio::test]
 async fn hung_engine_times_out_and_is_counted() -> anyhow::Result<()> {
     let service = StandIn::start().await;
     let engine = service.engine(None, QUIET);
@@ -229,7 +265,7 @@ async fn slow_primary_races_with_the_fallback() -> anyhow::Result<()> {
     let engine = primary.engine(Some(&fallback), Duration::from_secs(4));
     let results = [start(&engine, Live), start(&engine, Live)];
     let waiting = [primary.next().await, primary.next().await];
-    fallback.next().await.respond(StatusCode::BAD_GATEWAY);
+    fallback.next().await.respond(StatusCode::PAYLOAD_TOO_LARGE);
     fallback.next().await.say("second");
     // Once the fallback has answered one request, the primary engine answers the other.
     let (first, _, rest) = futures::future::select_all(results).await;

@@ -123,7 +123,8 @@ mod tests {
             end_ms,
             text: text.into(),
         };
-        let heard = SttText { text: "text".into(), segments: parts.iter().map(part).collect() };
+        let segments = parts.iter().map(part).collect();
+        let heard = SttText { text: "text".into(), segments, is_doubtful: false };
         let segments = assign(heard, &[&turn(10_000..12_000), &turn(50_000..54_000)]);
         let describe =
             |it: TranscriptSegment| format!("{}+{} {}", it.offset_ms, it.duration_ms, it.text);
