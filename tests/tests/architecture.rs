@@ -160,6 +160,8 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "telemetry",
             "proto",
             "mtls",
+            // This is only for the voice of the demo's simulated caller.
+            "audio",
             // These two are only for the demo's generated history.
             "config",
             "history-db",

@@ -16,6 +16,10 @@ export type StepKind = ActionKind | 'say' | 'menu' | 'digits' | 'survey' | 'wait
 /** The keys that a spoken intent may have beside its action and its `phrases`. */
 export const CONFIRM_PROMPT = 'confirm-prompt';
 export const ALWAYS_CONFIRM = 'always-confirm';
+/** The key of a Flow document that says where callers go who ask for an agent. */
+export const AGENT_REQUEST = 'agent-request';
+/** The key of a question that names the prompt that explains its DTMF keys. */
+export const KEYPAD_PROMPT = 'keypad-prompt';
 /** The spoken intents that need no phrases. */
 export const BUILT_IN_INTENTS = ['yes', 'no'];
 

@@ -52,4 +52,92 @@ export const TEMPLATE_PROMPTS = {
     'Насколько вы довольны разговором? Нажмите цифру от 1, если совсем не довольны, до 5, если очень довольны.',
   ],
   thanksForRating: ['Thank you for your feedback. Goodbye.', 'Vielen Dank für Ihre Bewertung. Auf Wiederhören.', 'Спасибо за оценку. До свидания.'],
+
+  // Book an appointment.
+  askName: ['I can book an appointment for you. What is your name?', 'Ich kann einen Termin für Sie buchen. Wie ist Ihr Name?', 'Я могу записать вас на приём. Как вас зовут?'],
+  askDay: ['Which day would you like to come?', 'An welchem Tag möchten Sie kommen?', 'В какой день вы хотели бы прийти?'],
+  dayKeys: [
+    'You can also enter four digits: two for the day, and two for the month. Then press the hash key.',
+    'Sie können auch vier Ziffern eingeben: zwei für den Tag und zwei für den Monat. Drücken Sie danach die Raute-Taste.',
+    'Можно также набрать четыре цифры: две для числа и две для месяца. Затем нажмите решётку.',
+  ],
+  monthFirstDayKeys: [
+    'You can also enter four digits: two for the month, and two for the day. Then press the pound key.',
+    'Sie können auch vier Ziffern eingeben: zwei für den Monat und zwei für den Tag. Drücken Sie danach die Raute-Taste.',
+    'Можно также набрать четыре цифры: две для месяца и две для числа. Затем нажмите решётку.',
+  ],
+  askTime: ['At what time?', 'Um wie viel Uhr?', 'В какое время?'],
+  timeKeys: [
+    'You can also enter the time as four digits. For half past two in the afternoon, press one, four, three, zero.',
+    'Sie können die Uhrzeit auch mit vier Ziffern eingeben. Für vierzehn Uhr dreißig drücken Sie eins, vier, drei, null.',
+    'Можно также набрать время четырьмя цифрами. Например, четырнадцать тридцать: один, четыре, три, ноль.',
+  ],
+  timeTaken: [
+    'I am sorry, that time is taken. Please choose another, or ask for an agent.',
+    'Dieser Termin ist leider vergeben. Wählen Sie bitte einen anderen, oder fragen Sie nach einem Mitarbeiter.',
+    'К сожалению, это время занято. Выберите другое или попросите оператора.',
+  ],
+  booked: ['Your appointment is booked.', 'Ihr Termin ist gebucht.', 'Вы записаны.'],
+  bookingFailed: [
+    'I could not confirm your appointment. An agent will help you.',
+    'Ich konnte Ihren Termin nicht bestätigen. Ein Mitarbeiter hilft Ihnen weiter.',
+    'Не удалось подтвердить запись. Вам поможет оператор.',
+  ],
+
+  // Take an order.
+  askAddress: [
+    'I can take your order. Which address shall we deliver to?',
+    'Ich kann Ihre Bestellung aufnehmen. An welche Adresse sollen wir liefern?',
+    'Я могу принять ваш заказ. По какому адресу его доставить?',
+  ],
+  askProduct: [
+    'What would you like: still water, sparkling water or apple juice?',
+    'Was möchten Sie bestellen: stilles Wasser, Sprudelwasser oder Apfelsaft?',
+    'Что вы хотите заказать: питьевую воду, газировку или яблочный сок?',
+  ],
+  productKeys: [
+    'You can also press 1 for still water, 2 for sparkling water, or 3 for apple juice.',
+    'Sie können auch die 1 für stilles Wasser, die 2 für Sprudelwasser oder die 3 für Apfelsaft drücken.',
+    'Можно также нажать клавишу: 1 — питьевая вода, 2 — газировка, 3 — яблочный сок.',
+  ],
+  askQuantity: ['How many crates?', 'Wie viele Kisten?', 'Сколько ящиков?'],
+  quantityKeys: [
+    'You can also enter the number, followed by the hash key.',
+    'Sie können die Anzahl auch eingeben und danach die Raute-Taste drücken.',
+    'Можно также набрать количество и нажать решётку.',
+  ],
+  askDeliveryDay: ['Which day shall we deliver?', 'An welchem Tag sollen wir liefern?', 'В какой день доставить заказ?'],
+  yourOrder: ['This is your order.', 'Das ist Ihre Bestellung.', 'Вот ваш заказ.'],
+  quantityIs: ['Number of crates:', 'Anzahl der Kisten:', 'Количество ящиков:'],
+  deliveryIs: ['Delivery:', 'Lieferung:', 'Доставка:'],
+  confirmOrder: [
+    'Shall I place this order? Say yes or press 1. To change it, say no or press 2.',
+    'Soll ich die Bestellung aufgeben? Sagen Sie ja oder drücken Sie die 1. Zum Ändern sagen Sie nein oder drücken die 2.',
+    'Оформить заказ? Скажите «да» или нажмите 1. Чтобы изменить его, скажите «нет» или нажмите 2.',
+  ],
+  dayTaken: [
+    'I am sorry, all deliveries on that day are taken. Please choose another, or ask for an agent.',
+    'An diesem Tag sind leider alle Liefertermine vergeben. Wählen Sie bitte einen anderen, oder fragen Sie nach einem Mitarbeiter.',
+    'К сожалению, в этот день доставка занята. Выберите другой день или попросите оператора.',
+  ],
+  soldOut: [
+    'I am sorry, that is sold out. Please choose something else, or ask for an agent.',
+    'Das ist leider ausverkauft. Wählen Sie bitte etwas anderes, oder fragen Sie nach einem Mitarbeiter.',
+    'К сожалению, этот товар закончился. Выберите другой или попросите оператора.',
+  ],
+  ordered: ['Thank you. Your order is placed.', 'Vielen Dank. Ihre Bestellung ist aufgegeben.', 'Спасибо. Ваш заказ оформлен.'],
+  orderNumberIs: ['Your order number is', 'Ihre Bestellnummer lautet', 'Номер заказа:'],
+  totalIs: ['The total is', 'Der Gesamtbetrag ist', 'Сумма заказа:'],
+  orderFailed: [
+    'I could not confirm your order. An agent will help you.',
+    'Ich konnte Ihre Bestellung nicht bestätigen. Ein Mitarbeiter hilft Ihnen weiter.',
+    'Не удалось подтвердить заказ. Вам поможет оператор.',
+  ],
 } satisfies Record<string, Translations>;
+
+/** The example products of the order template. Each has its name, followed by other words that callers use for it. */
+export const TEMPLATE_PRODUCTS: Record<TemplateLanguage, [string, ...string[]][]> = {
+  en: [['still water', 'still', 'plain water'], ['sparkling water', 'sparkling', 'fizzy water', 'soda water'], ['apple juice', 'juice']],
+  de: [['stilles Wasser', 'still'], ['Sprudelwasser', 'Sprudel', 'Mineralwasser'], ['Apfelsaft', 'Saft']],
+  ru: [['питьевая вода', 'простая вода'], ['газировка', 'газированная вода', 'минералка'], ['яблочный сок', 'сок']],
+};

@@ -195,6 +195,12 @@ pub(crate) struct DemoArgs {
     /// UDP port for the simulated agent phones that --demo starts.
     #[arg(long)]
     pub(crate) agents_port: u16,
+    /// TCP port for the appointment calendar that the booking line's HTTP lookup contacts.
+    #[arg(long)]
+    pub(crate) calendar_port: u16,
+    /// Let a simulated caller book appointments by voice, which needs a speech-to-text engine.
+    #[arg(long)]
+    pub(crate) speaking_caller: bool,
     /// Certificates for mTLS with the nodes.
     #[command(flatten)]
     pub(crate) trust: ClusterTls,

@@ -84,9 +84,18 @@ pub(crate) async fn log_out(tls: &ClusterTls, node: &str) -> anyhow::Result<()> 
 }
 
 async fn connect(tls: &ClusterTls, node: &str) -> anyhow::Result<Channel> {
+    connect_with_timeout(tls, node, REQUEST_TIMEOUT).await
+}
+
+/// Connects to a node, which must answer each request within `timeout`.
+pub(super) async fn connect_with_timeout(
+    tls: &ClusterTls,
+    node: &str,
+    timeout: Duration,
+) -> anyhow::Result<Channel> {
     let endpoint = Endpoint::from_shared(format!("http://{node}"))?
         .connect_timeout(REQUEST_TIMEOUT)
-        .timeout(REQUEST_TIMEOUT);
+        .timeout(timeout);
     Ok(tls.connect(&endpoint, ExpectedServerIdentity::AnyNode).await?)
 }
 

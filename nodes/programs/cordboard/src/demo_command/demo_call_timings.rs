@@ -8,6 +8,8 @@ pub(crate) const SILENCE_MS: u64 = 3_000;
 pub(crate) const TALK_MS_MAX: u64 = 30_000;
 /// How long an agent waits for a campaign's contact or a real caller to hang up.
 pub(crate) const AGENT_WAIT_MS_MAX: u64 = 300_000;
+/// The time after which a caller gives up booking an appointment.
+pub(crate) const BOOKING_MS_MAX: u64 = 180_000;
 /// While a campaign runs, one call in this many arrives, so that the agents have time for it.
 pub(crate) const CAMPAIGN_ARRIVAL_DIVISOR: u8 = 6;
 

@@ -8,6 +8,7 @@ use std::{
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
+        mpsc::Receiver,
     },
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
@@ -20,8 +21,9 @@ use sip::{
 };
 
 use super::{
-    AGENTS, NUMBERS, demo_call_timings, demo_carrier,
+    AGENTS, NUMBERS, demo_appointments, demo_call_timings, demo_carrier,
     rtp_tone_stream::{FRAME_MS, PartyTone, RtpToneStream},
+    speaking_caller::SpeakingCaller,
 };
 
 /// The tenant ID given to the simulated agents' call legs. All phones share one SIP endpoint, so
@@ -54,6 +56,8 @@ pub(crate) struct DemoPhones {
     /// agent, the previous leg is hung up.
     agent_legs: HashMap<String, LegId>,
     is_campaign_running: Arc<AtomicBool>,
+    /// The callers who are about to call the booking line.
+    speaking_callers: Receiver<SpeakingCaller>,
 }
 
 /// One call leg of a simulated phone.
@@ -127,6 +131,7 @@ impl DemoPhones {
         socket: UdpSocket,
         gateways: Vec<SocketAddr>,
         is_campaign_running: Arc<AtomicBool>,
+        speaking_callers: Receiver<SpeakingCaller>,
     ) -> anyhow::Result<Self> {
         let port = socket.local_addr()?.port();
         let mut secret = [0; 32];
@@ -148,6 +153,7 @@ impl DemoPhones {
             legs: BTreeMap::new(),
             agent_legs: HashMap::new(),
             is_campaign_running,
+            speaking_callers,
         })
     }
 
@@ -175,8 +181,11 @@ impl DemoPhones {
             if !self.is_campaign_running.load(Ordering::Relaxed)
                 || fastrand::u8(..demo_call_timings::CAMPAIGN_ARRIVAL_DIVISOR) == 0
             {
-                self.place_call(now_ms);
+                self.place_call(now_ms, None);
             }
+        }
+        if let Ok(speaker) = self.speaking_callers.try_recv() {
+            self.place_call(now_ms, Some(speaker));
         }
         let due: Vec<_> = self
             .legs
@@ -210,23 +219,28 @@ impl DemoPhones {
         }
     }
 
-    /// Starts a call from a new caller.
-    fn place_call(&mut self, now_ms: u64) {
+    /// Starts a call from a new caller. A `speaker` calls the booking line, and others call a queue.
+    fn place_call(&mut self, now_ms: u64, speaker: Option<SpeakingCaller>) {
         let callers = self.legs.keys().filter(|leg| leg.tenant == CALLERS_TENANT).count();
         let Some(gateway) = self.gateways.get(self.gateway).copied() else { return };
-        if callers >= demo_call_timings::CALLERS_MAX {
+        if speaker.is_none() && callers >= demo_call_timings::CALLERS_MAX {
             return;
         }
-        let Some((stream, media)) = open_stream(PartyTone::Caller) else { return };
+        let Some((mut stream, media)) = open_stream(PartyTone::Caller) else { return };
         let leg = LegId { tenant: CALLERS_TENANT, call: fastrand::u64(..), leg: 1 };
-        let number = NUMBERS[fastrand::usize(..NUMBERS.len())].to_owned();
+        let (number, patience_ms) = if speaker.is_some() {
+            (demo_appointments::NUMBER, demo_call_timings::BOOKING_MS_MAX)
+        } else {
+            (NUMBERS[fastrand::usize(..NUMBERS.len())], demo_call_timings::abandon_after_ms())
+        };
+        stream.speaker = speaker;
         let invite = InviteParams {
             caller: demo_call_timings::caller_id(),
             caller_name: "Demo caller".to_owned(),
-            number: number.clone(),
+            number: number.to_owned(),
             ..InviteParams::to(&format!("sip:{number}@{gateway}"), media)
         };
-        let due_ms = now_ms + demo_call_timings::abandon_after_ms();
+        let due_ms = now_ms + patience_ms;
         self.legs.insert(
             leg,
             DemoCallLeg {

@@ -2,14 +2,16 @@
 //! cluster. It runs as a child of `cordboard dev --demo` and uses SIP and RTP like any phone.
 
 mod demo_agent_states;
+pub(crate) mod demo_appointments;
 mod demo_call_timings;
 pub(crate) mod demo_carrier;
 mod demo_phones;
 mod rtp_tone_stream;
+mod speaking_caller;
 
 use std::{
     net::{Ipv4Addr, UdpSocket},
-    sync::{Arc, atomic::AtomicBool},
+    sync::{Arc, atomic::AtomicBool, mpsc},
 };
 
 use anyhow::Context as _;
@@ -30,6 +32,15 @@ const AGENT_PROFILES: [(&str, &str, &str); 4] = [
 ];
 /// The numbers that simulated callers dial. The demo configuration defines both.
 const NUMBERS: [&str; 2] = ["5000", "5001"];
+
+/// The ports on which the simulation listens.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct DemoPorts {
+    /// The SIP port of the simulated phones.
+    pub(crate) phones: u16,
+    /// The HTTP port of the appointment calendar.
+    pub(crate) calendar: u16,
+}
 
 /// Returns the SIP URI of a demo agent's phone.
 pub(crate) fn contact(name: &str, port: u16) -> String {
@@ -54,7 +65,9 @@ pub(crate) async fn run(args: DemoArgs, stop: impl Future<Output = ()>) -> anyho
         format!("the demo phones cannot listen on {}:{} (UDP)", address.0, address.1)
     })?;
     let is_campaign_running = Arc::<AtomicBool>::default();
-    let phones = DemoPhones::new(socket, args.gateway, Arc::clone(&is_campaign_running))?;
+    let (callers, speaking_callers) = mpsc::channel();
+    let phones =
+        DemoPhones::new(socket, args.gateway, Arc::clone(&is_campaign_running), speaking_callers)?;
     // The simulation thread is never stopped and ends with the process. Its calls are not hung up,
     // because the cluster must also cope with real callers that vanish.
     let simulation = tokio::task::spawn_blocking(move || phones.run());
@@ -62,6 +75,8 @@ pub(crate) async fn run(args: DemoArgs, stop: impl Future<Output = ()>) -> anyho
         outcome = simulation => outcome?,
         () = demo_agent_states::keep_agents_ready(&tls, &args.nodes) => Ok(()),
         () = demo_agent_states::watch_campaigns(&tls, &args.nodes, &is_campaign_running) => Ok(()),
+        outcome = demo_appointments::serve(args.calendar_port) => outcome,
+        () = speaking_caller::send_callers(&tls, &args.nodes, callers), if args.speaking_caller => Ok(()),
         () = stop => Ok(()),
     }
 }

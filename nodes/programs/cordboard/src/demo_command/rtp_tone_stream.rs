@@ -1,5 +1,5 @@
-//! The audio of a demo phone: a non-blocking RTP stream that sends a soft tone and detects an
-//! agent's tone.
+//! The audio of a demo phone: a non-blocking RTP stream that sends a soft tone or a caller's
+//! speech, and detects an agent's tone.
 
 use std::{
     io::ErrorKind,
@@ -7,6 +7,8 @@ use std::{
 };
 
 use media::{Codec, g711, rtp};
+
+use super::speaking_caller::SpeakingCaller;
 
 /// Duration of one RTP packet in milliseconds.
 pub(crate) const FRAME_MS: u64 = 20;
@@ -47,6 +49,8 @@ impl PartyTone {
 pub(crate) struct RtpToneStream {
     socket: UdpSocket,
     tone: PartyTone,
+    /// The caller whose speech replaces the tone until an agent answers.
+    pub(super) speaker: Option<SpeakingCaller>,
     remote: Option<(SocketAddr, Codec)>,
     header: rtp::RtpHeader,
 }
@@ -63,7 +67,7 @@ impl RtpToneStream {
             timestamp: fastrand::u32(..),
             ssrc: fastrand::u32(..),
         };
-        Ok(Self { socket, tone, remote: None, header })
+        Ok(Self { socket, tone, speaker: None, remote: None, header })
     }
 
     pub(crate) fn port(&self) -> std::io::Result<u16> {
@@ -80,7 +84,11 @@ impl RtpToneStream {
         if let Some((address, codec)) = self.remote {
             self.header.payload_type = codec.payload_type();
             let mut packet = self.header.to_bytes().to_vec();
-            packet.extend_from_slice(&self.tone.frame(codec));
+            let frame: [u8; FRAME_SAMPLES as usize] = match &mut self.speaker {
+                Some(speaker) => speaker.next_frame().map(|sample| g711::encode(codec, sample)),
+                None => self.tone.frame(codec),
+            };
+            packet.extend_from_slice(&frame);
             // Ignore send errors. To the receiver, an unsent RTP packet is just ordinary packet
             // loss.
             let _ = self.socket.send_to(&packet, address);
@@ -88,19 +96,26 @@ impl RtpToneStream {
             self.header.sequence = self.header.sequence.wrapping_add(1);
         }
         self.header.timestamp = self.header.timestamp.wrapping_add(FRAME_SAMPLES);
-        self.receive_agent_tone()
+        self.receive()
     }
 
-    fn receive_agent_tone(&self) -> bool {
+    /// Reads the pending packets. Returns true if one of them has an agent's tone.
+    fn receive(&mut self) -> bool {
         let mut detected = false;
         let mut packet = [0; PACKET_BYTES_MAX];
         for _ in 0..READS_MAX {
             match self.socket.recv(&mut packet) {
                 Ok(length) => {
-                    detected |= packet
-                        .get(..length)
-                        .and_then(rtp::parse)
-                        .is_some_and(|rtp| is_agent_tone(&rtp))
+                    let Some(rtp) = packet.get(..length).and_then(rtp::parse) else { continue };
+                    let Some(codec) = Codec::from_payload_type(rtp.header.payload_type) else {
+                        continue;
+                    };
+                    if rtp.payload == PartyTone::Agent.frame(codec) {
+                        detected = true;
+                        self.speaker = None;
+                    } else if let Some(speaker) = &mut self.speaker {
+                        speaker.hear(rtp.payload.iter().map(|octet| g711::decode(codec, *octet)));
+                    }
                 }
                 Err(error) if error.kind() == ErrorKind::WouldBlock => break,
                 // Ignore receive errors and keep reading. On a UDP socket, they report an ICMP
@@ -110,11 +125,6 @@ impl RtpToneStream {
         }
         detected
     }
-}
-
-fn is_agent_tone(packet: &rtp::RtpPacket<'_>) -> bool {
-    let Some(codec) = Codec::from_payload_type(packet.header.payload_type) else { return false };
-    packet.payload == PartyTone::Agent.frame(codec)
 }
 
 #[cfg(test)]

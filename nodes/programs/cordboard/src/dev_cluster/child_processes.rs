@@ -25,7 +25,7 @@ use tokio::{
 use super::{
     dev_certificates::DevCertificates, dev_database, dev_recording, port_allocation::DevPorts,
 };
-use crate::cli_args::DevArgs;
+use crate::{cli_args::DevArgs, demo_command::DemoPorts};
 
 /// Name of the child process that simulates callers and agents. It names the log file and is the
 /// argument of `cordboard dev restart`.
@@ -200,9 +200,10 @@ impl DevProcesses {
         environment.extend(otlp_environment(args));
         all.push(DevProcess { environment, ..worker });
 
-        let mut demo = args.demo.then(|| DemoProcess::new(&all, ports.phones()));
+        let mut demo = ports.demo(args).map(|ports| DemoProcess::new(&all, ports));
         if let Some(demo) = &mut demo {
             demo.arguments.extend(certificates.admin_arguments()?);
+            demo.arguments.extend(args.stt_url.is_some().then(|| "--speaking-caller".to_owned()));
         }
 
         let tls = certificates.folder().map(Path::to_owned);
@@ -369,7 +370,7 @@ impl DevProcesses {
 }
 
 impl DemoProcess {
-    fn new(cluster: &[DevProcess], port: u16) -> Self {
+    fn new(cluster: &[DevProcess], ports: DemoPorts) -> Self {
         let nodes: Vec<_> = cluster
             .iter()
             .filter(|child| child.role == "node")
@@ -385,10 +386,11 @@ impl DemoProcess {
             "--nodes",
             &nodes.join(","),
             "--agents-port",
+            &ports.phones.to_string(),
+            "--calendar-port",
+            &ports.calendar.to_string(),
         ];
-        let mut arguments = strings(&parts);
-        arguments.push(port.to_string());
-        Self { arguments, process: None }
+        Self { arguments: strings(&parts), process: None }
     }
 
     fn start(&mut self, dir: &Path) -> anyhow::Result<()> {

@@ -19,8 +19,9 @@ use tonic_health::pb::{
 use super::{
     child_processes::DevProcesses,
     demo_config::{CONTACTS_FILE, example_crm_origin},
+    dev_cluster_config::DemoContent,
 };
-use crate::cli_args::DevArgs;
+use crate::{cli_args::DevArgs, demo_command::demo_appointments};
 
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -109,7 +110,7 @@ async fn is_ready(address: SocketAddr) -> std::io::Result<bool> {
 }
 
 /// Returns the getting-started text, with commands that can be pasted into a shell.
-pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, has_demo: bool) -> String {
+pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, demo: DemoContent) -> String {
     let mut text = String::new();
     let sip: Vec<_> =
         children.iter().filter_map(|child| child.sip).map(|sip| sip.to_string()).collect();
@@ -120,7 +121,7 @@ pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, has_demo:
     let mut line = |what: &str, how: String| {
         let _ = writeln!(text, "  {what:<17}  {how}");
     };
-    if has_demo {
+    if demo.has_users {
         line(
             "register a phone",
             format!("server {first}, user anna, password anna-secret (or boris, boris-secret)"),
@@ -162,6 +163,14 @@ pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, has_demo:
             None => "speech needs --stt-url or `make dev STT=whisper`; keys work",
         };
         line("speak to the IVR", format!("sip:5004@{first} ({speech})"));
+        if demo.has_booking_line {
+            let number = demo_appointments::NUMBER;
+            let answers = match args.stt_url {
+                Some(_) => "say your name, a day and a time for an appointment",
+                None => "enter a day and a time for an appointment with the keys",
+            };
+            line("make a booking", format!("sip:{number}@{first} ({answers})"));
+        }
         if !args.no_database {
             line("find a recording", format!("{cordctl} recording list"));
         }

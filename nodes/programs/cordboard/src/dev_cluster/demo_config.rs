@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fs, io, net::SocketAddr, path::Path};
 
 use proto::v1::SourceFile;
 
-use crate::demo_command::{self, demo_carrier};
+use crate::demo_command::{self, DemoPorts, demo_appointments, demo_carrier};
 
 const DEMO_CONFIG: &str = include_str!("demo_centre.yaml");
 pub(super) const DEMO_QUALITY: &str = include_str!("demo_quality.yaml");
@@ -22,13 +22,15 @@ pub(super) fn write_contacts(dir: &Path) -> io::Result<()> {
 }
 
 /// Returns the demo's YAML configuration for a new cluster. It includes the simulated agents, the
-/// carrier and a campaign if `phones` gives the port of the simulated phones.
-pub(super) fn for_new_cluster(phones: Option<u16>, can_record: bool) -> Vec<SourceFile> {
+/// carrier, a campaign and the booking line if `demo` gives the ports of the simulation.
+pub(super) fn for_new_cluster(demo: Option<DemoPorts>, can_record: bool) -> Vec<SourceFile> {
+    let phones = demo.map(|ports| ports.phones);
     // A cluster that can record also has the history database that evaluations and campaigns need.
     let mut documents = match can_record {
         true => vec![DEMO_CONFIG.to_owned(), DEMO_QUALITY.to_owned()],
         false => vec![without_recording()],
     };
+    documents.extend(demo.map(|ports| demo_appointments::documents(ports.calendar)));
     documents.extend(phones.map(demo_carrier::trunk_document));
     documents.extend(phones.filter(|_| can_record).map(|_| DEMO_CAMPAIGN.to_owned()));
     source_file("demo.yaml", documents)
@@ -53,12 +55,17 @@ pub(super) fn allow_example_crm(files: &mut [SourceFile], desk: SocketAddr) {
 }
 
 /// Returns the YAML files that prepare an existing cluster for the demo. `present` is the cluster's
-/// current configuration, and `phones` is the SIP port of the simulated phones.
+/// current configuration.
 ///
 /// If the simulated agents already exist, only their SIP port is updated. Otherwise they are added,
-/// along with any missing demo documents. The carrier's trunk is replaced if its port is outdated.
-pub(super) fn for_existing_cluster(present: &str, phones: u16) -> Vec<SourceFile> {
-    let present = split_documents(present);
+/// along with any missing demo documents. The carrier's trunk and the booking line's IVR flow are
+/// replaced if their ports are outdated.
+pub(super) fn for_existing_cluster(present: &str, ports: DemoPorts) -> Vec<SourceFile> {
+    let (present, phones) = (split_documents(present), ports.phones);
+    let booking_flow = present
+        .iter()
+        .find(|document| kind_and_name(document) == ("Flow", demo_appointments::FLOW))
+        .and_then(|flow| demo_appointments::with_port(flow, ports.calendar));
     let has_carrier = present.iter().any(|document| {
         kind_and_name(document) == ("Trunk", demo_carrier::TRUNK)
             && document.contains(&format!("port: {phones}"))
@@ -71,7 +78,7 @@ pub(super) fn for_existing_cluster(present: &str, phones: u16) -> Vec<SourceFile
     if agents.peek().is_some() {
         return source_file(
             "demo-agents.yaml",
-            agents.filter_map(|document| with_contact_port(document, phones)).chain(carrier),
+            agents.filter_map(|document| with_contact_port(document, phones)).chain(carrier).chain(booking_flow),
         )
         .into_iter()
         .collect();
@@ -81,7 +88,7 @@ pub(super) fn for_existing_cluster(present: &str, phones: u16) -> Vec<SourceFile
     let missing = split_documents(&without_recording())
         .into_iter()
         .filter(|document| !known.contains(&kind_and_name(document)));
-    source_file("demo.yaml", missing.chain(carrier))
+    source_file("demo.yaml", missing.chain(carrier).chain(booking_flow))
         .into_iter()
         .chain([demo_command::agent_documents(phones)])
         .collect()
@@ -134,6 +141,8 @@ fn field_value(line: &str) -> &str {
 mod tests {
     use super::*;
 
+    const PORTS: DemoPorts = DemoPorts { phones: 5_080, calendar: 30_100 };
+
     /// Joins files into one YAML stream, as a cluster prints them.
     fn join_files(files: &[SourceFile]) -> String {
         files.iter().map(|file| file.text.as_str()).collect::<Vec<_>>().join("---\n")
@@ -144,13 +153,13 @@ mod tests {
         let names =
             |files: Vec<SourceFile>| files.into_iter().map(|file| file.name).collect::<Vec<_>>();
         assert_eq!(names(for_new_cluster(None, true)), ["demo.yaml"]);
-        assert_eq!(names(for_new_cluster(Some(5_080), true)), ["demo.yaml", "demo-agents.yaml"]);
+        assert_eq!(names(for_new_cluster(Some(PORTS), true)), ["demo.yaml", "demo-agents.yaml"]);
     }
 
     #[test]
     fn demo_documents_parse() {
         for can_record in [true, false] {
-            let parsed = config::parse(&for_new_cluster(Some(5_080), can_record));
+            let parsed = config::parse(&for_new_cluster(Some(PORTS), can_record));
             assert!(parsed.is_ok(), "{:?}", parsed.err());
         }
     }
@@ -164,8 +173,8 @@ mod tests {
 
     #[test]
     fn restart_only_updates_the_contacts_of_moved_demo_phones() {
-        let present = join_files(&for_new_cluster(Some(5_080), true));
-        assert!(for_existing_cluster(&present, 5_080).is_empty());
+        let present = join_files(&for_new_cluster(Some(PORTS), true));
+        assert!(for_existing_cluster(&present, PORTS).is_empty());
         let own = present
             .replace(
                 "name: demo2\ncontact: sip:demo2@127.0.0.1:5080",
@@ -174,11 +183,11 @@ mod tests {
             .replace("name: demo1\n", "name: demo1\nwrap_up_seconds: 7\n")
             .replace("contact: sip:demo3@127.0.0.1:5080", "contact: \"sip:demo3@127.0.0.1:5080\"");
         let [file]: [SourceFile; 1] =
-            for_existing_cluster(&own, 6_080).try_into().expect("exactly one file is generated");
+            for_existing_cluster(&own, DemoPorts { phones: 6_080, calendar: 30_200 }).try_into().expect("exactly one file is generated");
         let changed = split_documents(&file.text);
         assert_eq!(
             changed.iter().map(|document| kind_and_name(document).1).collect::<Vec<_>>(),
-            ["demo1", "demo3", "demo4", "demo-carrier"]
+            ["demo1", "demo3", "demo4", "demo-carrier", "book-appointment"]
         );
         assert!(
             changed[0].contains("wrap_up_seconds: 7\ncontact: sip:demo1@127.0.0.1:6080\n"),
@@ -191,7 +200,7 @@ mod tests {
     #[test]
     fn demo_adds_only_missing_documents_to_a_custom_configuration() {
         let own = "kind: Queue\nname: support\nring_seconds: 9\n---\nkind: Number\nname: '5000'\nroute:\n  queue: support\n";
-        let files = for_existing_cluster(own, 5_080);
+        let files = for_existing_cluster(own, PORTS);
         let added = join_files(&files);
         let keys: Vec<_> = split_documents(&added)
             .into_iter()

@@ -16,7 +16,10 @@ use tonic::{
 };
 
 use super::demo_config;
-use crate::{cli_args::DevArgs, demo_command};
+use crate::{
+    cli_args::DevArgs,
+    demo_command::{self, DemoPorts, demo_appointments},
+};
 
 type AdminChannel = AdminClient<Channel>;
 
@@ -34,6 +37,14 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 const WORKER_RETRY_DELAY: Duration = Duration::from_millis(20);
 /// The configuration version of a cluster that has just been bootstrapped.
 const BOOTSTRAP_VERSION: u64 = 1;
+
+/// The parts of the demo that a cluster has.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct DemoContent {
+    pub(crate) has_users: bool,
+    /// Whether the booking line exists and its calendar runs.
+    pub(crate) has_booking_line: bool,
+}
 
 /// Reads the `--config` file, if one is set.
 pub(crate) fn load(args: &DevArgs) -> anyhow::Result<Option<SourceFile>> {
@@ -70,21 +81,20 @@ fn lacks_worker(reply: &ApplyReply) -> bool {
     reply.errors.iter().any(|error| flags.iter().any(|flag| error.message.contains(flag)))
 }
 
-/// Applies the configuration of the development cluster, and returns true if the demo users exist.
+/// Applies the configuration of the development cluster, and returns which parts of the demo exist.
 ///
 /// - If the user gave a file, that file is applied. A default trunk is added if the cluster then
 ///   has none.
 /// - Otherwise, a new cluster gets the full demo configuration.
-/// - An existing cluster gets only what the simulated phones need. `phones` is their SIP port, if
-///   they run.
+/// - An existing cluster gets only what the simulation needs. `demo` has its ports, if it runs.
 pub(crate) async fn apply(
     tls: &ClusterTls,
     endpoints: &[String],
     file: Option<SourceFile>,
-    phones: Option<u16>,
+    demo: Option<DemoPorts>,
     desk: Option<SocketAddr>,
     can_record: bool,
-) -> anyhow::Result<bool> {
+) -> anyhow::Result<DemoContent> {
     let endpoint = endpoints
         .first()
         .context("cannot apply the configuration: the development cluster has no nodes")?;
@@ -97,27 +107,34 @@ pub(crate) async fn apply(
             let file = SourceFile { name: "loopback.yaml".into(), text: LOOPBACK_TRUNK.into() };
             apply_files(&mut admin, vec![file], can_record).await?;
         }
-        return Ok(false);
+        return Ok(DemoContent::default());
     }
     // Fetch the current configuration. If no simulated phones run, only its version number is
     // needed, so ask for just the `Centre` documents to keep the response small.
-    let current = get_documents(&mut admin, if phones.is_some() { "" } else { "Centre" }).await?;
-    let files = match phones {
+    let current = get_documents(&mut admin, if demo.is_some() { "" } else { "Centre" }).await?;
+    let files = match demo {
         _ if current.version <= BOOTSTRAP_VERSION => {
-            let mut files = demo_config::for_new_cluster(phones, can_record);
+            let mut files = demo_config::for_new_cluster(demo, can_record);
             if let Some(desk) = desk {
                 demo_config::allow_example_crm(&mut files, desk);
             }
             files
         }
-        Some(phones) => demo_config::for_existing_cluster(&current.yaml, phones),
+        Some(ports) => demo_config::for_existing_cluster(&current.yaml, ports),
         None => Vec::new(),
     };
     if !files.is_empty() {
         apply_files(&mut admin, files, can_record).await?;
     }
-    let anna = GetDocumentsRequest { kind: "Agent".into(), name: "anna".into() };
-    Ok(admin.get_documents(anna).await.is_ok())
+    Ok(DemoContent {
+        has_users: has_document(&mut admin, "Agent", "anna").await,
+        has_booking_line: demo.is_some()
+            && has_document(&mut admin, "Number", demo_appointments::NUMBER).await,
+    })
+}
+
+async fn has_document(admin: &mut AdminChannel, kind: &str, name: &str) -> bool {
+    admin.get_documents(GetDocumentsRequest { kind: kind.into(), name: name.into() }).await.is_ok()
 }
 
 async fn get_documents(admin: &mut AdminChannel, kind: &str) -> anyhow::Result<DocumentList> {

@@ -25,7 +25,7 @@ use std::{
 use anyhow::{Context as _, bail};
 use nix::fcntl::{Flock, FlockArg};
 
-use crate::cli_args::DevArgs;
+use crate::{cli_args::DevArgs, demo_command::DemoPorts};
 use child_processes::DevProcesses;
 use dev_certificates::DevCertificates;
 use mtls::ClusterTls;
@@ -60,13 +60,13 @@ pub(crate) async fn run(args: DevArgs) -> anyhow::Result<()> {
     if args.demo {
         demo_config::write_contacts(&dir).context("cannot write the sample contact list")?;
     }
-    let phones = args.demo.then(|| ports.phones());
+    let demo = ports.demo(&args);
 
     let certificates = DevCertificates::prepare(&dir, args.open)?;
     let mut children = DevProcesses::plan(&dir, &args, &certificates, ports)?;
     let _published = certificates.publish_location(&children.node_endpoints());
     let outcome = tokio::select! {
-        outcome = serve(&dir, &args, (file, phones, &statistics), (&mut children, &certificates.admin_tls)) => outcome,
+        outcome = serve(&dir, &args, (file, demo, &statistics), (&mut children, &certificates.admin_tls)) => outcome,
         () = crate::stop_signal() => Ok(()),
     };
     children.stop().await;
@@ -81,7 +81,7 @@ pub(crate) async fn restart(dir: PathBuf, id: String) -> anyhow::Result<()> {
 async fn serve(
     dir: &Path,
     args: &DevArgs,
-    (file, phones, statistics): (Option<SourceFile>, Option<u16>, &[IntervalRecord]),
+    (file, demo, statistics): (Option<SourceFile>, Option<DemoPorts>, &[IntervalRecord]),
     (children, tls): (&mut DevProcesses, &ClusterTls),
 ) -> anyhow::Result<()> {
     let mut restarts = control_socket::listen(dir)?;
@@ -103,8 +103,8 @@ async fn serve(
             attach().await?;
         }
         let can_record = dev_recording::is_enabled(dir, args);
-        let has_demo =
-            dev_cluster_config::apply(tls, &nodes, file, phones, desk, can_record).await?;
+        let content =
+            dev_cluster_config::apply(tls, &nodes, file, demo, desk, can_record).await?;
         if !args.demo {
             dev_cluster_config::log_out_demo_agents(tls, &nodes).await;
         }
@@ -112,14 +112,14 @@ async fn serve(
         attach().await?;
         cluster_readiness::wait_for_gateways(tls, &gateways).await?;
         cluster_readiness::wait_for_probes(&probes).await?;
-        anyhow::Ok(has_demo)
+        anyhow::Ok(content)
     };
-    let has_demo = tokio::select! {
+    let content = tokio::select! {
         started = start => started?,
         (id, status) = children.next_exit() => bail!("{id} exited during startup ({status}): {}", last_log_line(dir, &id)),
     };
     children.write_dev_json(dir)?;
-    println!("{}", cluster_readiness::getting_started(args, children, has_demo));
+    println!("{}", cluster_readiness::getting_started(args, children, content));
     println!("ready");
     children.start_demo()?;
     loop {

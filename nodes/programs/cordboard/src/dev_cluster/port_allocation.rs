@@ -11,7 +11,7 @@ use std::{
 
 use anyhow::{Context as _, bail};
 
-use crate::cli_args::DevArgs;
+use crate::{cli_args::DevArgs, demo_command::DemoPorts};
 
 /// The range from which gRPC, HTTP and WebSocket ports are assigned. It is below the kernel's
 /// ephemeral port range, so an outgoing connection cannot take the port of a process that is
@@ -29,6 +29,8 @@ const PHONES_PORT_OFFSET: u16 = 20;
 const PORTS_FILE: &str = "ports.json";
 /// Key of the first gateway's SIP port in `ports.json`.
 const SIP_KEY: &str = "sip";
+/// Key of the port of the demo's appointment calendar in `ports.json`.
+const CALENDAR_KEY: &str = "demo.http";
 
 /// Port numbers by name, such as `sip`, `n1.grpc` and `n1.http`.
 type PortsByName = BTreeMap<String, u16>;
@@ -66,6 +68,7 @@ impl DevPorts {
         let missing: Vec<_> = endpoints
             .chain(sockets)
             .chain(others)
+            .chain(args.demo.then(|| CALENDAR_KEY.to_owned()))
             .filter(|name| !ports.reuse_saved(name))
             .collect();
         missing.into_iter().try_for_each(|name| ports.assign_new(name))?;
@@ -109,8 +112,14 @@ impl DevPorts {
         loopback(self.first_sip().saturating_add(gateway))
     }
 
+    /// Returns the ports of the simulation, which `reserve` assigns only for `--demo`.
+    pub(crate) fn demo(&self, args: &DevArgs) -> Option<DemoPorts> {
+        let calendar = *self.assigned.get(CALENDAR_KEY).filter(|_| args.demo)?;
+        Some(DemoPorts { phones: self.phones(), calendar })
+    }
+
     /// Returns the port of the demo phones.
-    pub(crate) fn phones(&self) -> u16 {
+    fn phones(&self) -> u16 {
         self.first_sip().saturating_add(PHONES_PORT_OFFSET)
     }
 
