@@ -1,5 +1,6 @@
 //! Tests IVR flows, speech recognition and voice bots.
 
+mod demo_booking;
 pub(crate) mod flow_drafts;
 mod ivr_flows;
 mod secret_dtmf_digits;

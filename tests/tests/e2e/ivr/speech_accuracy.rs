@@ -73,7 +73,7 @@ const PACKET: Duration = Duration::from_millis(20);
 const AUDIBLE_LEVEL: u32 = 50;
 
 /// The local Whisper server, which stops on drop.
-struct Whisper(Child);
+pub(super) struct Whisper(Child);
 
 /// What happened to one caller.
 struct CallResult {
@@ -186,7 +186,7 @@ impl Totals {
 }
 
 impl Whisper {
-    fn start() -> anyhow::Result<(Self, SocketAddr)> {
+    pub(super) fn start() -> anyhow::Result<(Self, SocketAddr)> {
         let mut run = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../nodes/whisper/run.sh"));
         let mut whisper = Self(run.args(["--port", "0"]).stdout(Stdio::piped()).spawn()?);
         let output = BufReader::new(whisper.0.stdout.as_mut().context("the output is not piped")?);

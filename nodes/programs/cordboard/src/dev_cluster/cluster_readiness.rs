@@ -110,7 +110,11 @@ async fn is_ready(address: SocketAddr) -> std::io::Result<bool> {
 }
 
 /// Returns the getting-started text, with commands that can be pasted into a shell.
-pub(crate) fn getting_started(args: &DevArgs, children: &DevProcesses, demo: DemoContent) -> String {
+pub(crate) fn getting_started(
+    args: &DevArgs,
+    children: &DevProcesses,
+    demo: DemoContent,
+) -> String {
     let mut text = String::new();
     let sip: Vec<_> =
         children.iter().filter_map(|child| child.sip).map(|sip| sip.to_string()).collect();

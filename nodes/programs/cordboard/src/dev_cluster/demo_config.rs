@@ -78,7 +78,10 @@ pub(super) fn for_existing_cluster(present: &str, ports: DemoPorts) -> Vec<Sourc
     if agents.peek().is_some() {
         return source_file(
             "demo-agents.yaml",
-            agents.filter_map(|document| with_contact_port(document, phones)).chain(carrier).chain(booking_flow),
+            agents
+                .filter_map(|document| with_contact_port(document, phones))
+                .chain(carrier)
+                .chain(booking_flow),
         )
         .into_iter()
         .collect();
@@ -183,7 +186,9 @@ mod tests {
             .replace("name: demo1\n", "name: demo1\nwrap_up_seconds: 7\n")
             .replace("contact: sip:demo3@127.0.0.1:5080", "contact: \"sip:demo3@127.0.0.1:5080\"");
         let [file]: [SourceFile; 1] =
-            for_existing_cluster(&own, DemoPorts { phones: 6_080, calendar: 30_200 }).try_into().expect("exactly one file is generated");
+            for_existing_cluster(&own, DemoPorts { phones: 6_080, calendar: 30_200 })
+                .try_into()
+                .expect("exactly one file is generated");
         let changed = split_documents(&file.text);
         assert_eq!(
             changed.iter().map(|document| kind_and_name(document).1).collect::<Vec<_>>(),

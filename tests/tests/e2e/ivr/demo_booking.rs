@@ -1,0 +1,85 @@
+//! Tests the demo's booking line, which runs the template "Book an appointment".
+
+use std::{collections::BTreeSet, time::Duration};
+
+use anyhow::{Context as _, ensure};
+use serde_json::Value;
+use tests::{
+    audio::test_tones,
+    condition_polling::{DEFAULT_TIMEOUT, wait_for, wait_for_command_with_timeout},
+    phones::test_caller::TestCaller,
+    processes::dev_cluster::{DevCluster, DevClusterOptions},
+};
+
+use super::speech_accuracy::Whisper;
+
+const NUMBER: &str = "5005";
+/// The prompts at which a caller without speech recognition presses keys, with the frequency of the
+/// tone that replaces each, and the keys. The caller hangs up at the last one.
+const KEYPAD_DIALOGUE: [(&str, u32, &str); 6] = [
+    ("book-appointment-ask-name", 700, "##"),
+    ("book-appointment-ask-day", 900, "20990302#"),
+    ("say-yes-or-no", 1_100, "1"),
+    ("book-appointment-ask-time", 1_300, "1430#"),
+    ("say-yes-or-no", 1_100, "1"),
+    ("book-appointment-booked", 1_500, ""),
+];
+
+#[test]
+fn caller_books_with_keys_without_an_engine() -> anyhow::Result<()> {
+    let options = DevClusterOptions { demo: true, ..DevClusterOptions::one_node("") };
+    let mut cluster = DevCluster::start(options)?;
+    let mut documents = BTreeSet::new();
+    for (name, hz, _) in KEYPAD_DIALOGUE {
+        test_tones::write_wav(&cluster.dir().join(format!("{name}.wav")), hz, 20_000)?;
+        documents.insert(format!("--- {{ kind: Prompt, name: {name}, file: {name}.wav }}\n"));
+    }
+    cluster.apply(&documents.into_iter().collect::<String>())?;
+    wait_for("the gateway has all prompts", || {
+        let version = cluster.metric("g1", "cordboard_gateway_directory_version").ok()?;
+        let latest = cluster.metric("n1", "cordboard_node_directory_version").ok()?;
+        let missing = cluster.metric("g1", "cordboard_gateway_prompts_missing").ok()?;
+        (version == latest && missing == 0.0).then_some(())
+    })?;
+
+    let caller = TestCaller::open(&cluster.ports)?;
+    let (call, _) = caller.call(cluster.sip(1), NUMBER)?;
+    for (prompt, hz, keys) in KEYPAD_DIALOGUE {
+        caller.wait_for_tone(prompt, hz.into())?;
+        caller.send_dtmf(&call, keys)?;
+    }
+    caller.phone.hang_up(&call);
+
+    let booking = wait_for_booking(&cluster, DEFAULT_TIMEOUT)?;
+    ensure!(booking["day"] == "2099-03-02" && booking["time"] == "14:30", "{booking}");
+    Ok(())
+}
+
+#[test]
+#[ignore = "downloads the local speech engine, and the simulated caller speaks for a minute"]
+fn simulated_caller_books_by_voice() -> anyhow::Result<()> {
+    let (_whisper, address) = Whisper::start()?;
+    let url = format!("http://{address}");
+    let cluster = DevCluster::start(DevClusterOptions {
+        demo: true,
+        environment: vec![("CORDBOARD_TTS_URL", url.clone())],
+        dev_flags: vec!["--stt-url".to_owned(), url],
+        ..DevClusterOptions::one_node("")
+    })?;
+    let booking = wait_for_booking(&cluster, Duration::from_secs(420))?;
+    ensure!(["name", "day", "time"].iter().all(|name| booking[name].is_string()), "{booking}");
+    Ok(())
+}
+
+/// Returns the variables of the first call in the history that has booked an appointment.
+fn wait_for_booking(cluster: &DevCluster, timeout: Duration) -> anyhow::Result<Value> {
+    let mut seen = Vec::new();
+    let booking = wait_for_command_with_timeout("the history has a booking", timeout, || {
+        let contacts = cluster.query(&["contact", "list", "--number", NUMBER]).ok()?;
+        let ids = contacts.as_array()?.iter().filter_map(|contact| contact["call_id"].as_str());
+        let details = ids.filter_map(|id| cluster.query(&["contact", "get", id]).ok());
+        seen = details.map(|contact| contact["variables"].clone()).collect();
+        seen.iter().find(|variables| variables["status"] == "booked").cloned()
+    });
+    booking.with_context(|| format!("the calls have these variables: {seen:?}"))
+}
