@@ -244,6 +244,9 @@ impl SipWorker {
             SipWorkerMessage::BotEnded { key, number, result } => {
                 reconciler.on_bot_ended(key, number, result)
             }
+            SipWorkerMessage::SetWaitingTone { key, number, is_on } => {
+                reconciler.set_waiting_tone(key, number, is_on);
+            }
             SipWorkerMessage::SpeechReported { key, number, result } => {
                 reconciler.on_speech_reported(key, number, result.map(|result| *result))
             }

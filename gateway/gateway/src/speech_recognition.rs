@@ -4,38 +4,41 @@
 //! Sessions run on the main Tokio runtime, so that they cannot delay SIP or media threads. The audio
 //! is kept in memory only. Answering machine detection runs in the same way, but needs no node.
 
+mod answer_tracker;
 mod machine_detection_session;
+mod pauses;
 mod utterance_listener;
 
 use std::{
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     time::Duration,
 };
 
 use fair_share::{FairSemaphore, Limits};
-use media::{
-    MediaLegId, TappedAudio,
-    endpointing::{Endpointer, UTTERANCE_MS_MAX, Utterance},
-};
+use media::{MediaLegId, TappedAudio};
 use mtls::GrpcChannelPool;
 use proto::v1::{
-    RecognitionOutcome, RecognitionResult, RecognizeRequest, RecognizeSpeech, SpeechGrammar,
+    RecognitionOutcome, RecognitionResult, RecognizeRequest, RecognizeSpeech,
     speech_recognition_client::SpeechRecognitionClient,
 };
 use telemetry::{Span, TraceSpanKind};
 use tokio::{
     runtime::Handle,
-    sync::mpsc,
-    time::{Instant, sleep_until, timeout, timeout_at},
+    sync::{mpsc, oneshot},
+    time::{Instant, timeout},
 };
 use tokio_util::sync::CancellationToken;
 use tonic::{Code, Request};
 
 pub(crate) use self::machine_detection_session::MachineDetectionSession;
-use self::utterance_listener::{wait_for_end, wait_for_speech};
+use self::{
+    answer_tracker::{AnswerTracker, engine_failure},
+    pauses::Pauses,
+    utterance_listener::UtteranceListener,
+};
 use crate::{
     cluster_config::SharedDirectory,
     cluster_config_sync::known_endpoints,
@@ -45,15 +48,9 @@ use crate::{
 
 /// Maximum number of packets (5 seconds) that wait for voice activity detection.
 pub(crate) const TAPPED_PACKETS_MAX: usize = 250;
-/// The pause that ends an utterance.
-const END_SILENCE_MS: u64 = 700;
-/// The pause that may follow an opening word, such as "um", in the answer to an open question.
-const OPENING_SILENCE_MS: u64 = 1_200;
-/// For this long after the pause that ended it, further speech continues an open answer or a string
-/// of digits, unless the first part has already matched. VoiceXML calls this `incompletetimeout`.
-const CONTINUATION_MS: u64 = 1_300;
-/// The pause that ends a string of digits, which callers read out in groups.
-const DIGITS_END_SILENCE_MS: u64 = 1_500;
+/// After a request that took this long, answers get no early requests. These would save little, and
+/// add to the load of an engine that is probably overloaded.
+const SLOW_REQUEST: Duration = Duration::from_secs(3);
 /// Time limit for recognising an utterance, on all nodes together.
 const RECOGNITION_TIMEOUT: Duration = Duration::from_secs(7);
 /// The name of the RPC in traces.
@@ -84,6 +81,8 @@ pub(crate) struct SpeechRecognizer {
     /// Index of the node that last returned a result. It is tried first, because other nodes may be
     /// down or have no engine.
     preferred_node: AtomicUsize,
+    /// True if the latest request took longer than [`SLOW_REQUEST`].
+    is_engine_slow: AtomicBool,
 }
 
 impl SpeechRecognizer {
@@ -104,6 +103,7 @@ impl SpeechRecognizer {
             runtime: Handle::current(),
             permits: FairSemaphore::new("recognitions", REQUESTS),
             preferred_node: AtomicUsize::new(0),
+            is_engine_slow: AtomicBool::new(false),
         })
     }
 
@@ -118,66 +118,61 @@ impl SpeechRecognizer {
 
     /// Recognises one answer. Returns `None` if the leg closes first.
     async fn run(
-        &self,
+        self: &Arc<Self>,
         key: MediaLegId,
         tenant_number: u32,
         order: RecognizeSpeech,
-        mut audio: mpsc::Receiver<TappedAudio>,
+        audio: mpsc::Receiver<TappedAudio>,
     ) -> Option<()> {
         let (number, grammar) = (order.number, order.grammar.unwrap_or_default());
-        let report = |result| {
-            let message = SipWorkerMessage::SpeechReported { key, number, result };
-            self.router.send(self.router.worker_of(key.call), message);
-        };
-        let mut speech = wait_for_speech(&mut audio, endpointer(&grammar)).await?;
+        let tell_worker = |message| self.router.send(self.router.worker_of(key.call), message);
+        let report = |result| tell_worker(SipWorkerMessage::SpeechReported { key, number, result });
+        let mut listener = UtteranceListener::wait_for_speech(audio, Pauses::new(&grammar)).await?;
         report(None);
-        let cut_off = Instant::now() + Duration::from_millis(UTTERANCE_MS_MAX);
-        let end_silence_ms = end_silence_ms(&grammar);
-        let pause_max = Duration::from_millis(end_silence_ms + CONTINUATION_MS);
-        let mut utterance = Utterance { samples: Vec::new(), is_truncated: false };
-        let (result, speech_ended) = loop {
-            let (part, speech_ended) = wait_for_end(&mut audio, speech, cut_off).await?;
-            utterance.append(part);
-            let samples: Vec<u8> =
-                utterance.samples.iter().flat_map(|it| it.to_le_bytes()).collect();
-            let request = RecognizeRequest {
-                samples: samples.into(),
-                grammar: Some(grammar.clone()),
-                tenant_number,
-            };
-            let may_continue =
-                !utterance.is_truncated && (is_open_question(&grammar) || grammar.digits_max > 1);
-            let deadline = cut_off.min(speech_ended + pause_max);
-            let more_speech = wait_for_speech(&mut audio, Endpointer::new(end_silence_ms));
-            let final_result = async {
-                let result = self.recognize(key.call, &request).await;
-                // The rest of the sentence must not be matched alone: "I don't want to ... cancel".
-                let outcome = result.as_ref().map(RecognitionResult::outcome);
-                if may_continue && outcome == Ok(RecognitionOutcome::NoMatch) {
-                    sleep_until(deadline).await;
-                }
-                result
-            };
-            speech = tokio::select! {
-                result = final_result => break (result, speech_ended),
-                Ok(Some(speech)) = timeout_at(deadline, more_speech), if may_continue => speech,
-            };
+
+        let send = |samples: &[i16]| {
+            let samples: Vec<u8> = samples.iter().flat_map(|it| it.to_le_bytes()).collect();
+            let grammar = Some(grammar.clone());
+            let request = RecognizeRequest { samples: samples.into(), grammar, tenant_number };
+            self.start_request(key.call, request)
         };
-        let mut result = result.unwrap_or_else(|why| {
-            tracing::warn!(
-                call = format!("{:016x}", key.call),
-                why,
-                "speech recognition failed, so the IVR step falls back to its keys or `otherwise`"
-            );
-            let outcome = RecognitionOutcome::EngineFailed.into();
-            RecognitionResult { outcome, ..RecognitionResult::default() }
-        });
-        if utterance.is_truncated {
-            distrust_match(&mut result);
-        }
-        self.metrics.speech.record(result.outcome(), speech_ended.elapsed());
+        let set_waiting_tone = |is_on| {
+            tell_worker(SipWorkerMessage::SetWaitingTone { key, number, is_on });
+        };
+        let starts_early = !self.is_engine_slow.load(Ordering::Relaxed);
+        let tracker = AnswerTracker::new(&grammar, starts_early, Box::new(send));
+        let result = tracker.run(&mut listener, set_waiting_tone).await?;
+
+        self.metrics.speech.record(result.outcome(), Duration::from_millis(listener.pause_ms()));
         report(Some(Box::new(result)));
         Some(())
+    }
+
+    /// Recognises audio in the background, until the returned receiver is dropped.
+    fn start_request(
+        self: &Arc<Self>,
+        call: u64,
+        request: RecognizeRequest,
+    ) -> oneshot::Receiver<RecognitionResult> {
+        let (recognizer, (mut sender, receiver)) = (Arc::clone(self), oneshot::channel());
+        self.runtime.spawn(async move {
+            let started = Instant::now();
+            let result = tokio::select! {
+                result = recognizer.recognize(call, &request) => result,
+                () = sender.closed() => return,
+            };
+            recognizer.is_engine_slow.store(started.elapsed() > SLOW_REQUEST, Ordering::Relaxed);
+
+            let _ = sender.send(result.unwrap_or_else(|why| {
+                tracing::warn!(
+                    call = format!("{call:016x}"),
+                    why,
+                    "speech recognition failed, so the IVR step falls back to its keys or `otherwise`"
+                );
+                engine_failure()
+            }));
+        });
+        receiver
     }
 
     /// Returns the result for an utterance, or the reason why there is none.
@@ -231,52 +226,5 @@ impl SpeechRecognizer {
             }
         }
         Err(why)
-    }
-}
-
-/// Returns true if the caller answers in their own words, rather than with digits, yes or no.
-fn is_open_question(grammar: &SpeechGrammar) -> bool {
-    grammar.digits_max <= 1 && grammar.intents.iter().any(|intent| !intent.phrases.is_empty())
-}
-
-const fn end_silence_ms(grammar: &SpeechGrammar) -> u64 {
-    if grammar.digits_max > 1 { DIGITS_END_SILENCE_MS } else { END_SILENCE_MS }
-}
-
-fn endpointer(grammar: &SpeechGrammar) -> Endpointer {
-    let endpointer = Endpointer::new(end_silence_ms(grammar));
-    match is_open_question(grammar) {
-        true => endpointer.with_opening_silence(OPENING_SILENCE_MS),
-        false => endpointer,
-    }
-}
-
-/// Weakens a match in speech that did not end, such as a radio's, so that it cannot route the call
-/// without the caller's confirmation.
-fn distrust_match(result: &mut RecognitionResult) {
-    if result.outcome() == RecognitionOutcome::Match {
-        result.digits.clear();
-        result.set_outcome(match result.intent.is_empty() {
-            true => RecognitionOutcome::NoMatch,
-            false => RecognitionOutcome::Uncertain,
-        });
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn match_in_endless_speech_is_not_trusted() {
-        let distrusted = |intent: &str, digits: &str| {
-            let (intent, digits) = (intent.to_owned(), digits.to_owned());
-            let outcome = RecognitionOutcome::Match.into();
-            let mut result = RecognitionResult { outcome, intent, digits, ..Default::default() };
-            distrust_match(&mut result);
-            (result.outcome(), result.digits)
-        };
-        assert_eq!(distrusted("billing", ""), (RecognitionOutcome::Uncertain, String::new()));
-        assert_eq!(distrusted("", "1234"), (RecognitionOutcome::NoMatch, String::new()));
     }
 }

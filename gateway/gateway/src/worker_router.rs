@@ -44,6 +44,8 @@ pub(crate) enum SipWorkerMessage {
     BotEnded { key: MediaLegId, number: u32, result: VoiceBotResult },
     /// The start of a caller's speech if `result` is `None`, or else what the caller said.
     SpeechReported { key: MediaLegId, number: u32, result: Option<Box<RecognitionResult>> },
+    /// The result of the speech recognition with this number has become late, or no longer is.
+    SetWaitingTone { key: MediaLegId, number: u32, is_on: bool },
     /// A result of answering machine detection.
     MachineDetected { key: MediaLegId, result: DetectionResult },
     /// A SIP message that matched no call on this gateway, and the result of asking the cluster

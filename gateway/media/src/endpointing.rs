@@ -23,27 +23,6 @@ const CONSONANT_FRAMES_MAX: usize = 15;
 const ONSET_FRAMES_MAX: usize = 10;
 /// The most audio (1 s) that is kept while nobody speaks.
 const PRE_ROLL_FRAMES_MAX: usize = 50;
-/// Speech of at most this length (400 ms) may be only an opening word, such as "um" or "sorry".
-const OPENING_FRAMES_MAX: usize = 20;
-
-/// The audio of a finished utterance.
-#[derive(Debug, PartialEq, Eq)]
-pub struct Utterance {
-    /// The speech with a margin on each side.
-    pub samples: Vec<i16>,
-    /// True if the speech was cut off at [`UTTERANCE_MS_MAX`].
-    pub is_truncated: bool,
-}
-
-impl Utterance {
-    /// Adds the speech that followed a pause, up to [`UTTERANCE_MS_MAX`] in total.
-    pub fn append(&mut self, next: Utterance) {
-        let samples_max = UTTERANCE_FRAMES_MAX * FRAME_SAMPLES;
-        self.samples.extend(next.samples);
-        self.is_truncated |= next.is_truncated || self.samples.len() > samples_max;
-        self.samples.truncate(samples_max);
-    }
-}
 
 /// The progress of an [`Endpointer`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,7 +46,6 @@ pub enum EndpointerState {
 pub struct Endpointer {
     classifier: FrameClassifier,
     end_silence_ms: u64,
-    opening_silence_ms: u64,
     /// The frame at which the speech began.
     first_frame: usize,
     /// The kept frames, followed by the samples that do not fill a frame yet.
@@ -90,7 +68,6 @@ impl Endpointer {
         Self {
             classifier: FrameClassifier::default(),
             end_silence_ms,
-            opening_silence_ms: end_silence_ms,
             first_frame: 0,
             samples: Vec::new(),
             frames: 0,
@@ -99,18 +76,6 @@ impl Endpointer {
             since_sound: MARGIN_FRAMES,
             since_voice: None,
         }
-    }
-
-    /// Sets the longer pause that is allowed after an opening word.
-    #[must_use]
-    pub fn with_opening_silence(self, opening_silence_ms: u64) -> Self {
-        Self { opening_silence_ms, ..self }
-    }
-
-    /// Returns the pause that ends the utterance so far.
-    pub fn end_silence_ms(&self) -> u64 {
-        let spoken = self.frames.saturating_sub(self.first_frame.saturating_add(self.since_sound));
-        if spoken <= OPENING_FRAMES_MAX { self.opening_silence_ms } else { self.end_silence_ms }
     }
 
     /// Analyses more audio. `prompt_level` is the mean amplitude of the prompt that may echo in it.
@@ -129,10 +94,8 @@ impl Endpointer {
 
     /// Returns the progress of the utterance.
     pub fn state(&self) -> EndpointerState {
-        let silence_ms = self.since_sound as u64 * FRAME_MS;
-        // A sound that has just begun delays the end, because it may turn out to be speech.
-        let may_resume = (1..=ONSET_FRAMES_MAX).contains(&self.sound_frames);
-        let is_pause_over = silence_ms >= self.end_silence_ms() && !may_resume;
+        let silence_ms = self.silence_ms();
+        let is_pause_over = silence_ms >= self.end_silence_ms && !self.is_sound_beginning();
         if self.since_voice.is_none() {
             EndpointerState::Waiting
         } else if is_pause_over || self.frames >= UTTERANCE_FRAMES_MAX {
@@ -142,12 +105,30 @@ impl Endpointer {
         }
     }
 
-    /// Returns the utterance so far. It can be called before the end, because a phone with silence
-    /// suppression sends no audio after the speech.
-    pub fn finish(mut self) -> Utterance {
+    /// Returns the time from the first to the latest sound of speech.
+    pub fn speech_ms(&self) -> u64 {
+        let pause_and_margin = self.first_frame.saturating_add(self.since_sound);
+        self.frames.saturating_sub(pause_and_margin) as u64 * FRAME_MS
+    }
+
+    /// Returns the time since the latest sound of speech.
+    pub fn silence_ms(&self) -> u64 {
+        self.since_sound as u64 * FRAME_MS
+    }
+
+    /// Returns true if a sound has just begun. It delays the end of a pause, because it may turn out
+    /// to be speech.
+    pub fn is_sound_beginning(&self) -> bool {
+        (1..=ONSET_FRAMES_MAX).contains(&self.sound_frames)
+    }
+
+    /// Returns the speech so far with a margin on each side, up to [`UTTERANCE_MS_MAX`]. Silence
+    /// completes the margin if a phone with silence suppression has sent no audio after the speech.
+    pub fn utterance(&self) -> Vec<i16> {
         let end = self.frames.saturating_sub(self.since_sound) + MARGIN_FRAMES;
-        self.samples.resize(end.min(UTTERANCE_FRAMES_MAX) * FRAME_SAMPLES, 0);
-        Utterance { samples: self.samples, is_truncated: self.frames >= UTTERANCE_FRAMES_MAX }
+        let mut samples = self.samples.clone();
+        samples.resize(end.min(UTTERANCE_FRAMES_MAX) * FRAME_SAMPLES, 0);
+        samples
     }
 
     fn has_ended(&self) -> bool {

@@ -95,6 +95,10 @@ pub(crate) enum MediaCommand {
         key: MediaLegId,
         to: Option<RecordedAudioSender>,
     },
+    SetWaitingTone {
+        key: MediaLegId,
+        is_on: bool,
+    },
     TapSpeech {
         key: MediaLegId,
         to: Option<TappedAudioSender>,
@@ -356,10 +360,12 @@ impl MediaEventLoop {
                 self.leg_table.find_open_mut(key).map(|(_, open_leg)| open_leg.leg.record(to))
             }
             MediaCommand::TapSpeech { key, to } => {
-                self.leg_table.find_open_mut(key).map(|(_, open_leg)| {
-                    open_leg.leg.speech_tap = to.map(|to| Box::new(SpeechTap::new(to)));
-                })
+                let tap = to.map(|to| Box::new(SpeechTap::new(to)));
+                self.leg_table.update_leg(key, |leg| leg.speech_tap = tap)
             }
+            MediaCommand::SetWaitingTone { key, is_on } => self.leg_table.update_leg(key, |leg| {
+                leg.speech_tap.iter_mut().for_each(|tap| tap.set_waiting_tone(is_on));
+            }),
             MediaCommand::Capture { key, target } => {
                 self.leg_table.find_open_mut(key).map(|(_, open_leg)| {
                     open_leg.leg.capture =

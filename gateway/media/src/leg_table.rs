@@ -172,10 +172,7 @@ impl<L> LegTable<L> {
         announcement: Option<AnnouncementPlayback>,
         notify: bool,
     ) -> Result<(), MediaCommandIgnored> {
-        let (index, open_leg) = self.find_open_mut(key)?;
-        open_leg.leg.announce(number, announcement, notify);
-        self.update_schedule(index);
-        Ok(())
+        self.update_leg(key, |leg| leg.announce(number, announcement, notify))
     }
 
     /// Plays an announcement that has no ID on a leg in place of its sources.
@@ -184,8 +181,17 @@ impl<L> LegTable<L> {
         key: MediaLegId,
         announcement: Option<AnnouncementPlayback>,
     ) -> Result<(), MediaCommandIgnored> {
+        self.update_leg(key, |leg| leg.play(announcement))
+    }
+
+    /// Makes a change to a leg that may start or stop its generated audio.
+    pub(crate) fn update_leg(
+        &mut self,
+        key: MediaLegId,
+        change: impl FnOnce(&mut MediaLeg),
+    ) -> Result<(), MediaCommandIgnored> {
         let (index, open_leg) = self.find_open_mut(key)?;
-        open_leg.leg.play(announcement);
+        change(&mut open_leg.leg);
         self.update_schedule(index);
         Ok(())
     }

@@ -21,7 +21,8 @@
 //! DTLS on its RTP port (`webrtc`) and is then an ordinary SRTP leg. `voicemail_recorder` captures
 //! voicemail, and `call_capture` copies the payloads of recorded calls. For speech recognition,
 //! `speech_tap` copies the decoded audio, in which `endpointing` finds an utterance with the help of
-//! `voice_activity`. `machine_detection` tells answering machines from people in the same audio.
+//! `voice_activity`, and `waiting_tone` fills a long wait for the result. `machine_detection` tells
+//! answering machines from people in the same audio.
 //!
 //! An external media relay would implement [`MediaBackend`]. After a failover, a stream restarts
 //! with a new SSRC (announced by re-INVITE) and its music resumes at about the same position
@@ -71,6 +72,7 @@ mod transcoding;
 pub mod voice_activity;
 mod voice_bot;
 mod voicemail_recorder;
+mod waiting_tone;
 mod webrtc;
 
 pub use announcement_playback::{DIGITS_MAX, LATE_MS_MAX, PARTS_MAX};
@@ -95,3 +97,4 @@ pub use recording_pause::{PauseCause, PauseEffect};
 pub use speech_tap::{TappedAudio, TappedAudioSender};
 pub use voice_bot::{BotAudioHandle, BotMediaPort, VoiceBotInputFrame, bot_channel};
 pub use voicemail_recorder::RecordedAudioSender;
+pub use waiting_tone::WAITING_TONE_HZ;

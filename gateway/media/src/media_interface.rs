@@ -381,6 +381,9 @@ pub trait MediaBackend: Send + Sync {
     /// Sends the remote party's audio to the channel `to`, also during announcements, until `to` is
     /// `None` or the channel is closed.
     fn tap_speech(&self, key: MediaLegId, to: Option<TappedAudioSender>);
+    /// Starts or stops the soft tone that tells a caller that speech recognition is under way. It
+    /// plays only while the leg has a speech tap and hears nothing else.
+    fn set_waiting_tone(&self, key: MediaLegId, is_on: bool);
     /// Copies the leg's audio to a call recording, or stops doing so if `target` is `None`.
     fn capture(&self, key: MediaLegId, target: Option<CaptureTarget>);
     /// Pauses the leg for one cause, or ends that cause's pause if `effect` is `None`.

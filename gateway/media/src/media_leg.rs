@@ -243,12 +243,14 @@ impl MediaLeg {
     }
 
     /// Returns whether the media thread must generate a frame for this leg every 20 ms: an
-    /// announcement, DTMF, a prompt, a mix or silence.
+    /// announcement, DTMF, the waiting tone, a prompt, a mix or silence.
     pub(crate) fn needs_frames(&self) -> bool {
         self.announcement.is_some()
             || self.dtmf_sender.is_some()
             || self.last_comfort_noise.is_some()
             || self.sources.mode == AudioOutputMode::Generated
+            || (self.sources.mode == AudioOutputMode::Silence
+                && self.speech_tap.as_ref().is_some_and(|tap| tap.plays_waiting_tone()))
     }
 
     /// Applies the remote party's SDP parameters. The call is idempotent.

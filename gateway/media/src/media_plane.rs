@@ -405,6 +405,10 @@ impl MediaBackend for MediaPlane {
         self.tap_speech(key, to);
     }
 
+    fn set_waiting_tone(&self, key: MediaLegId, is_on: bool) {
+        self.shared.send(key, MediaCommand::SetWaitingTone { key, is_on });
+    }
+
     fn capture(&self, key: MediaLegId, target: Option<CaptureTarget>) {
         self.capture(key, target);
     }

@@ -51,7 +51,7 @@ pub struct EncodedPrompt {
 
 impl EncodedPrompt {
     /// Encodes linear samples and pads the last frame with silence.
-    fn new(samples: &[i16]) -> EncodedPrompt {
+    pub(crate) fn new(samples: &[i16]) -> EncodedPrompt {
         let octets = samples.len().div_ceil(FRAME_BYTES).max(1) * FRAME_BYTES;
         let encode = |codec| {
             let mut encoded = vec![g711::silence(codec); octets];

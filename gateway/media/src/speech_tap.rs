@@ -1,5 +1,6 @@
 //! Copies a remote party's audio to a channel for speech recognition, also while an announcement
-//! plays. The tap restores the order of packets, fills gaps with silence, and never blocks.
+//! plays. The tap restores the order of packets, fills gaps with silence, and never blocks. It also
+//! holds the position of the waiting tone, which therefore never outlasts the recognition.
 
 use std::collections::VecDeque;
 
@@ -10,6 +11,7 @@ use crate::media_interface::Codec;
 use crate::rtp::RtpHeader;
 use crate::voice_activity::mean_amplitude;
 use crate::voicemail_recorder::{LegAudioRecorder, REORDER_PACKETS_MAX};
+use crate::waiting_tone;
 
 /// A missing packet counts as lost when more than this many later packets have arrived.
 const HELD_PACKETS_MAX: usize = 3;
@@ -38,12 +40,31 @@ pub(crate) struct SpeechTap {
     held: Vec<(RtpHeader, Vec<i16>)>,
     /// The time and the level of the announcement's recent frames.
     played: VecDeque<(u64, u32)>,
+    /// The index of the waiting tone's next frame, while the tone plays.
+    waiting_tone_frame: Option<u64>,
 }
 
 impl SpeechTap {
-    pub(crate) const fn new(to: TappedAudioSender) -> SpeechTap {
+    pub(crate) fn new(to: TappedAudioSender) -> SpeechTap {
         let recorder = LegAudioRecorder::new(to);
-        SpeechTap { recorder, expected: None, held: Vec::new(), played: VecDeque::new() }
+        let (held, played) = (Vec::new(), VecDeque::new());
+        SpeechTap { recorder, expected: None, held, played, waiting_tone_frame: None }
+    }
+
+    /// Starts the waiting tone from its beginning, or stops it.
+    pub(crate) fn set_waiting_tone(&mut self, is_on: bool) {
+        self.waiting_tone_frame = is_on.then_some(0);
+    }
+
+    pub(crate) const fn plays_waiting_tone(&self) -> bool {
+        self.waiting_tone_frame.is_some()
+    }
+
+    /// Returns the next G.711 frame of the waiting tone, if it plays.
+    pub(crate) fn next_waiting_tone_frame(&mut self, codec: Codec) -> Option<&'static [u8]> {
+        let number = self.waiting_tone_frame?;
+        self.waiting_tone_frame = Some(number + 1);
+        Some(waiting_tone::frame(codec, number))
     }
 
     /// Notes a G.711 frame of an announcement that is sent to the remote party.

@@ -67,6 +67,13 @@ impl LegReconciler {
         }
     }
 
+    /// Starts or stops the waiting tone, unless the order has changed.
+    pub(crate) fn set_waiting_tone(&self, key: MediaLegId, number: u32, is_on: bool) {
+        if self.recognitions.get(&key).map(LegRecognition::number) == Some(number) {
+            self.media.set_waiting_tone(key, is_on);
+        }
+    }
+
     /// Reports the start of speech, or the result, to the cluster unless the order has changed.
     pub(crate) fn on_speech_reported(
         &mut self,

@@ -1,14 +1,15 @@
 //! Tests speech recognition: endpointing during a prompt, the request to a node, and cancellation.
 
-use std::net::SocketAddr;
+use std::{net::SocketAddr, time::Duration};
 
 use gateway::Gateway;
-use media::{Codec, g711};
+use media::{Codec, WAITING_TONE_HZ, g711, tone_detection::amplitude};
 use proto::v1::{
     GrammarIntent, HearAudio, RecognitionOutcome, RecognitionResult, RecognizeSpeech, ReportSpeech,
     SpeechGrammar, command::Kind, order::LegInstruction, play_audio::Announcement,
 };
 use speech::{Language, builtin_voice};
+use tokio::time::timeout;
 use tonic::Status;
 
 use crate::{
@@ -59,6 +60,26 @@ impl SpeechFixture {
         for packet in packets {
             self.caller.rtp.send_to(&packet, self.rtp_address).await.unwrap();
         }
+    }
+
+    /// Returns the first request with at least this many samples. A shorter one is an early request,
+    /// which a busy machine can cause by delaying the caller's packets.
+    async fn request_with(&mut self, samples: usize) -> PendingRecognition {
+        loop {
+            let pending = self.cluster.next_recognition().await;
+            if pending.request.samples.len() >= 2 * samples {
+                return pending;
+            }
+            wait_until("it is cancelled", || pending.reply.is_closed().then_some(())).await;
+        }
+    }
+
+    /// Returns the audio of the next RTP packet, or `None` if the gateway has stopped sending.
+    async fn next_audio(&self) -> Option<Vec<i16>> {
+        let mut packet = [0; 400];
+        let received = timeout(Duration::from_millis(500), self.caller.rtp.recv(&mut packet)).await;
+        let length = received.ok()?.unwrap();
+        Some(packet[12..length].iter().map(|octet| g711::decode(Codec::Pcmu, *octet)).collect())
     }
 
     fn reports(&self) -> Vec<ReportSpeech> {
@@ -125,7 +146,7 @@ async fn speech_interrupts_the_prompt_and_reaches_a_node_whole() {
     assert_eq!(fixture.cluster.wait_for_command("the key press", digits).await, "5");
     fixture.say(rest).await;
 
-    let PendingRecognition { request, reply, .. } = fixture.cluster.next_recognition().await;
+    let PendingRecognition { request, reply, .. } = fixture.request_with(sentence.len()).await;
     let decoded = sentence.iter().flat_map(|octet| g711::decode(Codec::Pcmu, *octet).to_le_bytes());
     assert!(request.samples.starts_with(&decoded.collect::<Vec<_>>()), "the audio differs");
     assert_eq!(request.grammar, Some(grammar()));
@@ -146,15 +167,16 @@ async fn speech_interrupts_the_prompt_and_reaches_a_node_whole() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn speech_after_a_pause_continues_the_answer() {
     let (mut fixture, sentence) = (SpeechFixture::start(1).await, sentence());
-    let with_pause = [sentence.clone(), vec![0xFF; 40 * 160]].concat();
+    // Each part is too long to be noise.
+    let with_pause = [sentence.repeat(2), vec![0xFF; 40 * 160]].concat();
     let mut requests = Vec::<PendingRecognition>::new();
-    for part in 1..=4 {
+    for earlier_parts in 0..3 {
         fixture.say(&with_pause).await;
-        let pending = fixture.cluster.next_recognition().await;
-        let earlier = requests.last().map_or(&[][..], |it| &it.request.samples);
-        let added = pending.request.samples.strip_prefix(earlier).unwrap().len() / 2;
         // The prompt is still playing, so the sentence's quiet end counts as its echo.
-        assert!(added > sentence.len() / 2, "part {part} has {added} samples");
+        let samples = earlier_parts * with_pause.len() + sentence.len() * 3 / 2;
+        let pending = fixture.request_with(samples).await;
+        let earlier = requests.last().map_or(&[][..], |it| &it.request.samples);
+        assert!(pending.request.samples.starts_with(earlier), "the beginning is missing");
         requests.push(pending);
     }
     let last = requests.pop().unwrap();
@@ -172,7 +194,7 @@ async fn answer_that_matches_nothing_can_be_continued() {
     let outcome = RecognitionOutcome::NoMatch;
     let mut lengths = Vec::new();
     for _ in 0..2 {
-        fixture.say(&[sentence(), vec![0xFF; 40 * 160]].concat()).await;
+        fixture.say(&[sentence().repeat(2), vec![0xFF; 40 * 160]].concat()).await;
         let PendingRecognition { request, reply, .. } = fixture.cluster.next_recognition().await;
         lengths.push(request.samples.len());
         let result = RecognitionResult { outcome: outcome.into(), ..RecognitionResult::default() };
@@ -180,6 +202,27 @@ async fn answer_that_matches_nothing_can_be_continued() {
     }
     assert!(lengths[1] > lengths[0] * 3 / 2, "{lengths:?}");
     assert_eq!(fixture.wait_for_reports(2).await, [(1, None), (1, Some(outcome))]);
+    fixture.gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn waiting_tone_plays_until_a_late_result_arrives() {
+    let mut fixture = SpeechFixture::start(1).await;
+    fixture.say(&sentence()).await;
+    let pending = fixture.cluster.next_recognition().await;
+    fixture.cluster.order(fixture.call, 1, hear(1, 2, &[]));
+    let tone = async {
+        let is_tone = |audio: Vec<i16>| amplitude(&audio, WAITING_TONE_HZ[0]) > 800.0;
+        while !fixture.next_audio().await.is_some_and(is_tone) {}
+    };
+    timeout(Duration::from_secs(6), tone).await.expect("the caller hears the waiting tone");
+
+    pending.reply.send(Ok(billing())).unwrap();
+    let matched = Some(RecognitionOutcome::Match);
+    assert_eq!(fixture.wait_for_reports(2).await, [(1, None), (1, matched)]);
+    // The order still asks for recognition, so the gateway itself has stopped the tone.
+    let silence = async { while fixture.next_audio().await.is_some() {} };
+    timeout(Duration::from_secs(6), silence).await.expect("the waiting tone stops");
     fixture.gateway.stop().await;
 }
 

@@ -63,9 +63,9 @@ fn short_words_and_sentences_are_kept_whole() {
                     EndpointerState::Ended { silence_ms: 700 },
                     "{case}"
                 );
-                let Utterance { samples, is_truncated } = endpointer.finish();
+                let samples = endpointer.utterance();
                 assert!(contains(&samples, &line[2_010 * 8..][..voice.len()]), "{case}");
-                assert!(!is_truncated && samples.len() <= voice.len() + 700 * 8, "{case}");
+                assert!(samples.len() <= voice.len() + 700 * 8, "{case}");
             }
         }
     }
@@ -77,7 +77,7 @@ fn word_without_any_audio_around_it_is_speech() {
         let voice = phrase(language, "number-9");
         let endpointer = listen(&voice, 0);
         assert!(matches!(endpointer.state(), EndpointerState::Speaking { .. }), "{language:?}");
-        assert!(endpointer.finish().samples.starts_with(&voice), "{language:?}");
+        assert!(endpointer.utterance().starts_with(&voice), "{language:?}");
     }
 }
 
@@ -86,7 +86,7 @@ fn short_pause_continues_the_utterance_and_long_pause_ends_it() {
     let word = phrase(Language::ALL[0], "number-9");
     let length_ms = |pause_ms| {
         let audio = [word.clone(), silence(pause_ms), word.clone(), silence(900)].concat();
-        listen(&audio, 0).finish().samples.len() / 8
+        listen(&audio, 0).utterance().len() / 8
     };
     let word_ms = word.len() / 8;
     assert!(length_ms(660) >= 2 * word_ms + 660, "{}", length_ms(660));
@@ -150,9 +150,21 @@ fn echo_of_the_prompt_is_not_speech_but_the_caller_is() {
 }
 
 #[test]
+fn echo_of_the_waiting_tone_is_never_speech() {
+    let tone = crate::waiting_tone::samples().repeat(2);
+    let clipped: Vec<i16> = tone.iter().map(|sample| *sample.clamp(&-300, &700)).collect();
+    for echo in [&tone, &clipped, &attenuated(&tone, 6)] {
+        for (delay_ms, noise) in (500..520).zip([0, 8, 100].into_iter().cycle()) {
+            let line = over_the_line(&[silence(delay_ms), echo.clone()].concat(), noise);
+            assert_eq!(listen(&line, 0).state(), EndpointerState::Waiting, "{delay_ms}");
+        }
+    }
+}
+
+#[test]
 fn endless_speech_is_truncated_and_endless_silence_is_not_stored() {
     let sentence = [phrase(Language::ALL[0], "please-hold"), silence(100)].concat();
-    let utterance = listen(&sentence.repeat(20 * 8_000 / sentence.len()), 0).finish();
-    assert_eq!((utterance.samples.len(), utterance.is_truncated), (15 * 8_000, true));
+    let utterance = listen(&sentence.repeat(20 * 8_000 / sentence.len()), 0).utterance();
+    assert_eq!(utterance.len(), 15 * 8_000);
     assert!(listen(&silence(60_000), 0).samples.len() < 8_000);
 }

@@ -140,7 +140,9 @@ fn play_frame(
         }
         (None, None) => {
             let prompt_frame = open_leg.leg.sources.prompt_loop.frame(target.codec, number);
-            octets.copy_from_slice(prompt_frame.unwrap_or_else(|| silence(target.codec)));
+            let tap = open_leg.leg.speech_tap.as_mut();
+            let frame = prompt_frame.or_else(|| tap?.next_waiting_tone_frame(target.codec));
+            octets.copy_from_slice(frame.unwrap_or_else(|| silence(target.codec)));
         }
     }
     send_frame(open_leg, target, clock, &mut packet, counters);
